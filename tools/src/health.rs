@@ -69,6 +69,7 @@ fn of_nodes(topology: &Topology, status: &ClusterStatus, without: Option<u64>) -
     problems.extend(listed(status.doubled_nodes().into_iter().collect(), "runs twice"));
     problems.extend(listed(status.newcomers().into_keys().collect(), "is new and waits for other nodes"));
     problems.extend(listed(status.joining_nodes().into_iter().collect(), "is still joining"));
+    problems.extend(listed(status.nodes_with("stopping").into_iter().collect(), "is stopping"));
     problems.extend(listed(status.full_nodes().into_iter().collect(), "has a full disk"));
     problems.extend(listed(status.nodes_with("disk_stalled").into_iter().collect(), "has a disk that does not answer"));
     let with = |key: &str, holds: fn(&Value) -> bool| {

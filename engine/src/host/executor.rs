@@ -139,6 +139,7 @@ impl ShardHost {
             if let Some(bytes) = resident_bytes {
                 board.supply_mut().resident_bytes = bytes;
             }
+            board.is_stopping = self.node.stopping.load(Ordering::Relaxed);
             if self.node.stop.load(Ordering::Relaxed) {
                 board.life_mut().end_as(End::Asked);
             }

@@ -245,7 +245,7 @@ pub fn run_as(
         );
     }
     let reloader = Reloader::new(reload, config.clone())?;
-    let node = Arc::new(NodeContext::new(&config, &identity, tls, Arc::clone(&stop))?);
+    let node = Arc::new(NodeContext::new(&config, &identity, tls, Arc::clone(&stop), observer.stopping())?);
     old_peers::check(&config, &node)?;
     observer.attach(&node);
     let config = Arc::new(config);
@@ -306,6 +306,8 @@ struct NodeContext {
     board: Mutex<NodeBoard>,
     /// Set when the node should stop, for example by a signal.
     stop: Arc<AtomicBool>,
+    /// Set by a signal, `stop_delay_ms` before `stop`.
+    stopping: Arc<AtomicBool>,
 }
 
 impl Board for &NodeContext {
@@ -320,6 +322,7 @@ impl NodeContext {
         identity: &NodeIdentity,
         tls: Tls,
         stop: Arc<AtomicBool>,
+        stopping: Arc<AtomicBool>,
     ) -> Result<Self, HostError> {
         let data_directory = config.data_dir.clone();
         let unusable = |reason: String| HostError::Topology { directory: config.data_dir.clone(), reason };
@@ -385,6 +388,7 @@ impl NodeContext {
             keeper: OnceLock::new(),
             board: Mutex::new(board),
             stop,
+            stopping,
         })
     }
 

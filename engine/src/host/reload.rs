@@ -14,7 +14,7 @@ use ringraft_net::tls::{Keys, Tls};
 use tracing::{info, warn};
 
 use super::{HostError, NodeContext};
-use crate::config::{SETTINGS, ValidNodeConfig};
+use crate::config::ValidNodeConfig;
 use crate::identity::NodeIdentity;
 use crate::shard::board::Reloaded;
 
@@ -151,8 +151,7 @@ impl Reloader {
             ));
         }
         if let Err(error) = NodeIdentity::check(&read) {
-            let is_fixed = |key: &str| key == "id" || SETTINGS.iter().any(|info| info.shared && info.key == key);
-            reloaded.restart.retain(|key| !is_fixed(key));
+            reloaded.restart.clear();
             let warning = format!("do not restart this node, it would not start: {error}");
             warn!("{warning}");
             reloaded.changed.push((String::from(RELOAD_WARNING), warning));

@@ -165,6 +165,8 @@ pub struct NodeBoard {
     /// Whether an operator has told the node to lead no group, and whether its data directory says so.
     pub(crate) is_drained: bool,
     pub(crate) is_drain_saved: bool,
+    /// The node was told to stop. It may still serve for its `stop_delay_ms`.
+    pub(crate) is_stopping: bool,
 }
 
 /// Access to a node's board, which may involve a lock.
@@ -199,6 +201,7 @@ impl NodeBoard {
             tuning: None,
             is_drained: false,
             is_drain_saved: false,
+            is_stopping: false,
         }
     }
 

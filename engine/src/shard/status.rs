@@ -98,6 +98,8 @@ struct HostedStatus {
     slow: bool,
     /// An operator has told the node to lead no group, and a restart keeps that.
     drained: bool,
+    /// The node was told to stop.
+    stopping: bool,
     /// See [`Shard::needs_operator`].
     needs_operator: bool,
     /// The nodes that are getting their first data.
@@ -266,6 +268,7 @@ impl<D: Disk> Shard<D> {
             process_cpu_us,
             slow: self.is_slow(),
             drained: self.control.is_drain_saved,
+            stopping: self.control.is_stopping,
             needs_operator: self.needs_operator(),
             joining_nodes: nodes.filter(|node| node.state == NodeState::Joining).map(|node| node.id.0).collect(),
             voters_wanted: staying.min(topology.replication_factor() as usize).min(CONTROL_VOTERS_MAX),

@@ -44,7 +44,7 @@ fn metric(cluster: &TestCluster, nodes: &[u64], name: &str) -> f64 {
 #[test]
 fn a_stopping_node_is_not_ready_but_serves_until_its_delay_is_over() {
     let mut delayed = shape(1);
-    delayed.node_arguments.push(String::from("--stop-delay-ms=8000"));
+    delayed.node_arguments.push(String::from("--stop-delay-ms=15000"));
     let mut cluster = http::cluster(&delayed);
     let address = http(&cluster, 1);
     let says =
@@ -53,6 +53,9 @@ fn a_stopping_node_is_not_ready_but_serves_until_its_delay_is_over() {
     cluster.signal(1, Signal::TERM).expect("it runs");
     says("this node is stopping").expect("it is not ready");
     http::send(&address, "PUT /kv/late", &serde_json::json!({ "value": "1" })).ok();
+    let wait = ["wait", "--healthy", "--timeout-ms=500", "--endpoints", &cluster.address(1)];
+    eventually(START_PATIENCE, || fails(&wait).1.contains("node 1 is stopping").then_some(()))
+        .expect("it is not counted on");
     assert!(cluster.wait_gone(1, START_PATIENCE) && cluster.exit_status(1).is_some_and(|status| status.success()));
 }
 

@@ -74,6 +74,8 @@ pub(super) struct Control {
     pub(super) drain_request: Option<bool>,
     /// Whether the data directory says that the node is drained.
     pub(super) is_drain_saved: bool,
+    /// Whether the node was told to stop.
+    pub(super) is_stopping: bool,
 }
 
 impl Control {
@@ -83,6 +85,7 @@ impl Control {
         self.services = Arc::clone(board.services());
         self.protection = board.protection();
         self.is_drain_saved = board.is_drain_saved;
+        self.is_stopping = board.is_stopping;
     }
 
     /// On each tick of shard 0: reports to the other nodes, and does the work of the leader of group 0.

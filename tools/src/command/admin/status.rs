@@ -106,6 +106,9 @@ pub(crate) fn print(status: &ClusterStatus, as_json: bool) -> Result<CommandOutc
         for node in status.nodes_with("drained") {
             println!("node {node} is drained: `ringraft node drain {node} --undo` lets it lead again");
         }
+        for node in status.nodes_with("stopping") {
+            println!("node {node} is stopping");
+        }
         for node in status.joining_nodes() {
             println!("node {node} is still joining");
         }

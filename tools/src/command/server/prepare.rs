@@ -20,6 +20,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 use clap::Args;
+use ringraft_engine::config::SETTINGS;
 use ringraft_net::text;
 use ringraft_tools::authority::{self, Authority, NODE_DAYS, USER_DAYS};
 
@@ -82,7 +83,8 @@ pub(crate) struct Prepare {
     /// Make no certificates: whoever can connect to a node can read and change all data.
     #[arg(long)]
     open: bool,
-    /// Write the files of further nodes for the cluster in --dir. They get the next ids and the settings of the first nodes.
+    /// Write the files of further nodes for the cluster in --dir. They get the next ids, and the ports, folders and
+    /// settings of the first nodes. Settings behind `--`, such as `--data-dir`, replace those.
     #[arg(long, conflicts_with_all = ["shards", "port", "http_port", "data_dir", "config_dir", "open", "restore"])]
     add: bool,
     /// The new cluster begins with this backup: the first machine restores it, and the others join. Repeat the flag for
@@ -119,7 +121,7 @@ fn found(arguments: &Prepare, hosts: Vec<Host>) -> Result<String> {
             Usage::of(format_args!("{} is not empty, and nothing is overwritten: {remedy}", dir.display())).into()
         );
     }
-    let old = arguments.authority.as_deref().map(Authority::open).transpose()?;
+    let old = arguments.authority.as_deref().map(old_authority).transpose()?;
     let mut old_groups = None;
     for path in &arguments.restore {
         let (head, _) = verify(path)?;
@@ -133,7 +135,12 @@ fn found(arguments: &Prepare, hosts: Vec<Host>) -> Result<String> {
     }
     let plan = Plan::new(arguments, &hosts, old_groups).map_err(Usage::of)?;
     let nodes = plan.nodes(hosts, 1).map_err(Usage::of)?;
-    let steps = steps(dir, &plan, &nodes);
+    let preface = match (&old, old_groups) {
+        (_, None) => "",
+        (Some(_), _) => steps::UNDER_OLD_AUTHORITY,
+        (None, _) => steps::UNDER_NEW_AUTHORITY,
+    };
+    let steps = format!("{preface}{}", steps(dir, &plan, &nodes));
     let write = || {
         let signer = write_common(dir, &plan, old.as_ref(), &nodes[0])?;
         nodes.iter().try_for_each(|node| write_node(dir, &plan, signer.as_ref(), node))?;
@@ -141,6 +148,12 @@ fn found(arguments: &Prepare, hosts: Vec<Host>) -> Result<String> {
     };
     write().with_context(|| format!("the files in {} are not whole", dir.display()))?;
     Ok(steps)
+}
+
+fn old_authority(folder: &Path) -> Result<Authority> {
+    let remedy = "name the folder with the old cluster's authority.json and authority.key, such as prod/operator";
+    let problem = || Usage::of(format_args!("--authority: {} has no authority: {remedy}", folder.display()));
+    if folder.join("authority.json").exists() { Authority::open(folder) } else { Err(problem().into()) }
 }
 
 /// Writes the files of further nodes. Returns what remains to do.
@@ -153,12 +166,26 @@ fn add(arguments: &Prepare, hosts: Vec<Host>) -> Result<String> {
         )
     })?;
     let mut plan: Plan = serde_json::from_str(&read).with_context(|| format!("{} is damaged", path.display()))?;
+    let is_shared = |given: &&String| {
+        let flag = given.split('=').next().and_then(|flag| flag.strip_prefix("--")).map(|flag| flag.replace('-', "_"));
+        SETTINGS.iter().any(|info| info.shared && flag.as_deref() == Some(info.key))
+    };
+    if let Some(given) = arguments.node_arguments.iter().find(is_shared) {
+        return Err(Usage::of(format_args!("{given} is the same on all nodes, so --add cannot change it")).into());
+    }
+    let inventory = fs::read_to_string(dir.join(INVENTORY)).unwrap_or_default();
+    if let Some(at) = hosts.iter().map(|host| host.at(plan.port)).find(|at| inventory.contains(&format!("\"{at}\""))) {
+        let remedy = "to replace that node, delete its line there first";
+        return Err(Usage::of(format_args!("{INVENTORY} has a node at {at} already: {remedy}")).into());
+    }
     plan.node_arguments.extend_from_slice(&arguments.node_arguments);
     let first_id = highest_id(dir)?.max(plan.endpoints.len() as u64) + 1;
     let nodes = plan.nodes(hosts, first_id).map_err(Usage::of)?;
     let signer = (!plan.open).then(|| Authority::open(&dir.join("operator"))).transpose()?;
     nodes.iter().try_for_each(|node| write_node(dir, &plan, signer.as_ref(), node))?;
-    Ok(steps(dir, &plan, &nodes))
+    let steps = steps(dir, &plan, &nodes);
+    authority::write(&dir.join(format!("operator/steps-{first_id}.txt")), &steps, true)?;
+    Ok(steps)
 }
 
 /// The highest id of which there is a folder, a certificate or a note of the playbook.
@@ -214,10 +241,14 @@ fn copy_certificate(dir: &Path, owner: &str) -> Result<()> {
     })
 }
 
-/// Appends a line to a file that an editor may have saved without a last line break. The operator may have moved it away.
+/// Appends a line, unless the file has it. An editor may have dropped the last line break, or the operator moved the file.
 fn append(path: &Path, line: &str) -> Result<()> {
     let append = || {
-        let gap = if fs::read(path)?.ends_with(b"\n") { "" } else { "\n" };
+        let text = fs::read_to_string(path)?;
+        if text.lines().any(|present| present.trim() == line.trim()) {
+            return Ok(());
+        }
+        let gap = if text.ends_with('\n') { "" } else { "\n" };
         let mut file = File::options().append(true).open(path)?;
         write!(file, "{gap}{line}").and_then(|()| file.sync_all())
     };
@@ -286,6 +317,11 @@ mod tests {
         assert!(
             prepare("--add c=16").unwrap().contains("join --config /etc/ringraft/node.toml --seed 'a:7200,b:7200'")
         );
+        for (line, cause) in
+            [("--add c=16", "a node at c:7200 already"), ("--add d=8 -- --groups=9", "same on all nodes")]
+        {
+            assert!(prepare(line).unwrap_err().to_string().contains(cause), "{line}");
+        }
         let [first, added] = ["node-1/node.toml", "node-4/node.toml"].map(|file| {
             NodeArgs { config: Some(dir.join(file)), ..NodeArgs::default() }.resolve_file().unwrap().config
         });

@@ -14,6 +14,15 @@ const LOGIN_LOCKED_BYTES: u64 = 8 << 20;
 /// Where a backup waits on the machine that restores it.
 const BACKUPS: &str = "/var/lib/ringraft/restore";
 
+pub(super) const UNDER_OLD_AUTHORITY: &str = "\
+First stop the old nodes, and move their data away from the machines that you use again.
+Clients keep their certificates, and the tokens that the backup knows.
+";
+pub(super) const UNDER_NEW_AUTHORITY: &str = "\
+On machines that you use again, first stop the old node and move its data away.
+Without --authority, no certificate or token file of the old cluster works with the new one.
+";
+
 fn quoted(word: &str) -> String {
     shlex::try_quote(word).map_or_else(|_| word.to_owned(), String::from)
 }
@@ -64,11 +73,10 @@ pub(super) fn steps(dir: &Path, plan: &Plan, nodes: &[PreparedNode]) -> String {
         "  ringraft wait --healthy\n\n4. Watch the cluster:\n  prometheus --config.file={}\n",
         here(dir, SCRAPE)
     );
-    if scrapes_with_tls(plan, &nodes[0]) {
-        let _ = writeln!(
-            text,
-            "It is the user {SCRAPER}, who needs the right `--cluster status` once you switch rights on."
-        );
+    if nodes[0].creation == Creation::Join {
+        text.push_str("If it runs already, give it this file and let it reload (SIGHUP).\n");
+    } else if scrapes_with_tls(plan, &nodes[0]) {
+        let _ = writeln!(text, "It is the user {SCRAPER}, who needs the right `--cluster status` while rights are on.");
     }
     text.push_str(if plan.open {
         "\nThe cluster is open: whoever can connect to one of these ports can read and change all data.\n"

@@ -16,7 +16,8 @@ use crate::state_machine::RESERVED;
 /// Handles a client's request to watch the changes of a group.
 pub(super) fn watch<D: Disk>(requester: Requester, request: &WatchRequest, shard: &mut ShardPort<'_, D>) {
     let group = GroupId(request.group);
-    let may_watch = shard.io.clients.caller(requester.connection).check_watch(&request.prefix);
+    let caller = shard.io.clients.caller(requester.connection);
+    let (may_watch, is_dismissed) = (caller.check_watch(&request.prefix), caller.is_nobody());
     if let Err(denied) = &may_watch {
         shard.io.clients.note_denied(requester.connection, "watch", &denied.to_string(), shard.io.now_us);
     }
@@ -29,7 +30,7 @@ pub(super) fn watch<D: Disk>(requester: Requester, request: &WatchRequest, shard
         return end(WatchEnd::BadRequest, RESERVED_MESSAGE);
     }
     if let Err(denied) = may_watch {
-        let code = if denied.is_temporary() { WatchEnd::Unavailable } else { WatchEnd::BadRequest };
+        let code = if denied.is_temporary() || is_dismissed { WatchEnd::Unavailable } else { WatchEnd::BadRequest };
         return end(code, &denied.to_string());
     }
     if shard.stopping {

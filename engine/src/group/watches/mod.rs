@@ -308,7 +308,10 @@ impl Watches {
         for id in self.ids_where(|_, _| true) {
             let caller = clients.caller(requester_of(id).connection);
             if let Err(denied) = caller.check_watch(&self.watchers[&id].reader.prefix) {
-                self.end(id, WatchEnd::BadRequest, 0, &denied.to_string(), clients);
+                // A node that does not know the users says nothing of them. If they are gone, the next greeting tells.
+                let is_final = !denied.is_temporary() && !caller.is_nobody();
+                let end = if is_final { WatchEnd::BadRequest } else { WatchEnd::Unavailable };
+                self.end(id, end, 0, &denied.to_string(), clients);
             }
         }
     }

@@ -213,6 +213,11 @@ impl Clients {
         self.connections_max
     }
 
+    /// The bound on the unsent bytes of a connection.
+    pub(crate) fn outgoing_bytes_max(&self) -> usize {
+        self.outgoing_bytes_max
+    }
+
     /// Changes the bounds. Connections beyond the new limit stay open.
     pub(crate) fn set_bounds(&mut self, connections_max: usize, outgoing_bytes_max: usize) {
         (self.connections_max, self.outgoing_bytes_max) = (connections_max, outgoing_bytes_max);

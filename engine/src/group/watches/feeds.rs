@@ -121,13 +121,20 @@ impl Feeds {
         woken.extend(self.by_prefix.values_mut().flat_map(|feed| std::mem::take(&mut feed.waiting)));
     }
 
-    /// Appends a reader's next changes to `items`, as many as fit into a frame. Returns the entry of the change after them.
-    /// If there is none, the reader waits.
-    pub(super) fn read(&mut self, id: WatchId, reader: &mut FeedReader, items: &mut Vec<u8>) -> Option<Index> {
+    /// Appends a reader's next changes to `items`, as many as fit into a frame and `bytes_max`, but at least one. Returns
+    /// the entry of the change after them. If there is none, the reader waits.
+    pub(super) fn read(
+        &mut self,
+        id: WatchId,
+        reader: &mut FeedReader,
+        items: &mut Vec<u8>,
+        bytes_max: usize,
+    ) -> Option<Index> {
+        let bytes_max = bytes_max.min(WATCH_BYTES_MAX);
         let feed = self.by_prefix.get_mut(&reader.prefix)?;
         let mut count = 0;
         while let Some(change) = reader.peek(feed) {
-            if count == WATCH_EVENTS_MAX || (!items.is_empty() && items.len() + change.bytes.len() > WATCH_BYTES_MAX) {
+            if count == WATCH_EVENTS_MAX || (!items.is_empty() && items.len() + change.bytes.len() > bytes_max) {
                 return Some(change.index);
             }
             if change.index >= reader.from {
@@ -222,7 +229,7 @@ mod tests {
                         let Some((id, reader, owed)) = readers.get_mut(at) else { continue };
                         prop_assert_eq!(feeds.lag_bytes(reader), owed.len() as u64);
                         let mut items = Vec::new();
-                        prop_assert_eq!(feeds.read(*id, reader, &mut items), None);
+                        prop_assert_eq!(feeds.read(*id, reader, &mut items, usize::MAX), None);
                         prop_assert_eq!(items, std::mem::take(owed));
                     }
                     FeedStep::Leave(at) if at < readers.len() => {

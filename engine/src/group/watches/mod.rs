@@ -248,7 +248,7 @@ impl Watches {
                 return;
             }
         }
-        let unsent = self.feeds.read(id, &mut watcher.reader, items);
+        let unsent = self.feeds.read(id, &mut watcher.reader, items, clients.outgoing_bytes_max());
         if std::mem::take(&mut watcher.lacks_position) || !items.is_empty() {
             let next = unsent.unwrap_or(self.seen + 1).max(watcher.reader.from);
             send(requester, WatchEventRef::Changes { group: self.group, next, items }, clients);

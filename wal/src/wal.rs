@@ -362,7 +362,9 @@ impl<D: Disk> Wal<D> {
     /// Whether the counters match a full recount over all batches and segments.
     pub(crate) fn counts_are_right(&self) -> bool {
         let held: usize = self.batches.iter().map(|batch| batch.closed.held_bytes()).sum();
-        let waiting = self.batches.iter().filter(|batch| batch.ticket.is_none());
+        // A batch that found no space has no ticket either, but it was submitted.
+        let unwritten = self.batches.iter().filter(|batch| batch.ticket.is_none());
+        let waiting = unwritten.filter(|batch| !self.refused.contains(&batch.closed.place.sequence));
         let waiting: usize = waiting.map(|batch| batch.closed.length).sum();
         let live: u64 = self.segments.log().iter().map(|segment| segment.live_entries).sum();
         let entries: usize = self.groups.values().map(|group| group.locations.len()).sum();

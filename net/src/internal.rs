@@ -5,6 +5,7 @@ pub use crate::connection::{Connection, Direction, Wait, listener};
 pub use crate::excerpt::{MESSAGE_CHARS_MAX, VALUE_CHARS_MAX, excerpt};
 pub use crate::redis::added::AddedVerb;
 pub use crate::shared_settings::with_differences;
+pub use crate::status::{LogView, ShardView};
 pub use crate::tls::lineage::successor_names;
 pub use crate::wire::health::{HealthReport, STATE_BYTES_MAX, StateSize, StateSizes};
 pub use crate::wire::standing::{ALL_GROUPS, LogTimeReading, SNAPSHOT_WINDOW_BYTES, STANDING_SINCE, Standing};

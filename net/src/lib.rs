@@ -10,6 +10,7 @@
 //! redis ──── Redis commands and replies           keys ──── bounds of key ranges
 //! pending ── connections in their handshake       text ──── files that people save, as text
 //! client_library ── the client                    compat ── what only releases need
+//! status ─── the JSON of a shard's status, as programs read it
 //! ```
 //!
 //! Invariants: `frame`, `wire`, `handshake` and `link` use no I/O, clock or ambient randomness. Bytes from a socket
@@ -41,11 +42,13 @@ mod rules;
 mod shared_settings;
 pub mod slots;
 pub mod socket;
+mod status;
 pub mod text;
 pub mod tls;
 pub mod wire;
 
 pub use compat::client;
+pub use status::{ElsewhereView, FollowerView, NodeView, ReplicaView};
 
 /// Two lower-case hexadecimal digits for each byte.
 #[must_use]

@@ -16,7 +16,8 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, PoisonError, RwLock};
 use std::time::{Duration, Instant, SystemTime};
 
-use serde::Deserialize;
+pub(crate) use ringraft_net::internal::ShardView;
+pub(crate) use ringraft_net::{ElsewhereView, FollowerView, NodeView, ReplicaView};
 use tokio::sync::{Mutex, OwnedMutexGuard};
 use tokio::task::JoinHandle;
 use tracing::info;
@@ -31,101 +32,6 @@ const LATE_FACTOR: u32 = 4;
 
 /// A view is refreshed only once its age exceeds this multiple of its fetch time.
 const AGE_FACTOR: u32 = 20;
-
-/// A replica on the local node.
-#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
-pub struct ReplicaView {
-    /// Its group.
-    pub group: u32,
-    /// `follower`, `pre_candidate`, `candidate` or `leader`.
-    pub role: String,
-    /// Its term.
-    pub term: u64,
-    /// The leader, if known.
-    pub leader: Option<u64>,
-    /// When that leader became known, in microseconds of the node's clock.
-    #[serde(default)]
-    pub leader_since_us: Option<u64>,
-    /// Whether it has applied what was committed before its start.
-    pub serving: bool,
-    /// Highest committed entry it knows.
-    pub commit_index: u64,
-    /// Highest applied entry.
-    pub last_applied: u64,
-    /// Last entry of its log.
-    pub last_index: u64,
-    /// Keys it holds.
-    pub keys: u64,
-    /// The voting members.
-    pub voters: Vec<u64>,
-    /// The non-voting members.
-    pub learners: Vec<u64>,
-    /// The last entry in its newest snapshot; 0 without one.
-    pub snapshot_index: u64,
-    /// On a leader: the replication progress of the other members.
-    pub followers: Vec<FollowerView>,
-}
-
-/// A member's replication progress, as known to its leader.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
-pub struct FollowerView {
-    /// The node.
-    pub node: u64,
-    /// Highest entry known to be durable there.
-    pub match_index: u64,
-    /// Next entry to send.
-    pub next_index: u64,
-}
-
-/// A group that has no replica on the local node.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
-pub struct ElsewhereView {
-    /// The group.
-    pub group: u32,
-    /// Its leader.
-    pub leader: u64,
-    /// The leader's term.
-    pub term: u64,
-}
-
-/// A node, as the local node knows it.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
-pub struct NodeView {
-    /// The node.
-    pub node: u64,
-    /// Whether the node has reported recently.
-    pub alive: bool,
-    /// Its release.
-    pub release: String,
-    /// Requests per second.
-    pub requests_per_second: u64,
-    /// The node's HTTP address; empty if it reported none.
-    #[serde(default)]
-    pub http_address: String,
-    /// The node's gRPC address; empty if it reported none.
-    #[serde(default)]
-    pub grpc_address: String,
-}
-
-/// The fields of a shard's status that are needed here.
-#[derive(Clone, Debug, Deserialize)]
-pub(crate) struct ShardView {
-    pub(crate) now_us: u64,
-    pub(crate) groups: Vec<ReplicaView>,
-    #[serde(default)]
-    pub(crate) elsewhere: Vec<ElsewhereView>,
-    #[serde(default)]
-    pub(crate) nodes: Vec<NodeView>,
-    pub(crate) disk_stalled: bool,
-    #[serde(default)]
-    pub(crate) disk_slow: bool,
-    #[serde(default)]
-    pub(crate) repair: Option<serde::de::IgnoredAny>,
-    #[serde(default)]
-    pub(crate) http_address: String,
-    #[serde(default)]
-    pub(crate) grpc_address: String,
-}
 
 /// The cluster as one node sees it at one moment.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

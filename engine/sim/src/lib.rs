@@ -28,11 +28,9 @@ mod checkers;
 mod compat;
 mod disk;
 mod events;
-pub mod history;
 #[doc(hidden)]
 pub mod internal;
 pub mod kit;
-pub mod linearizability;
 pub mod matrix;
 #[cfg(feature = "mutants")]
 pub mod mutation;
@@ -50,6 +48,7 @@ mod world;
 
 pub use checkers::Violation;
 pub use plan::Fault;
+pub use ringraft_checker::{history, linearizability};
 pub use run::RunOutcome;
 pub use statistics::Statistics;
 pub use trace::TraceMode;

@@ -35,12 +35,14 @@ describe() { # describe SOURCE_FOLDER NAME
 release=$(tools/tests/releases/source.sh)
 describe "$release" release
 describe . tree
+tools/tests/releases/moved.py "$work/release"
 
 failed=0
 for before in "$work"/release/*.json; do
-    echo "$(basename "$before" .json):"
+    name=$(basename "$before" .json)
+    echo "$name:"
     # Whatever the version numbers say, only additions are allowed.
     "$checker" semver-checks --release-type minor --baseline-rustdoc "$before" \
-        --current-rustdoc "$work/tree/$(basename "$before")" || failed=1
+        --current-rustdoc "$work/tree/${name%%.*}.json" || failed=1
 done
 exit "$failed"

@@ -1,5 +1,4 @@
 //! The tests of the simulator and its checkers, in one binary.
 
-mod linearizability;
 mod matrix;
 mod seeds;

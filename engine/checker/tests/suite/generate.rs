@@ -1,8 +1,8 @@
 //! Histories of a real sequential execution with random overlaps, and random damage to them.
 
 use rand::{Rng, SeedableRng, rngs::SmallRng, seq::IndexedRandom};
+use ringraft_checker::history::{CallOutcome, ClientCall, Ended, History};
 use ringraft_net::wire::{Consistency, Operation, OperationResult, Position};
-use ringraft_sim::history::{CallOutcome, ClientCall, Ended, History};
 
 use super::script::{State, execute};
 

@@ -3,8 +3,8 @@
 use std::time::Instant;
 
 use proptest::prelude::*;
-use ringraft_sim::history::{CallOutcome, ClientCall, History};
-use ringraft_sim::linearizability::{Rule, check, check_without_positions};
+use ringraft_checker::history::{CallOutcome, ClientCall, History};
+use ringraft_checker::linearizability::{Rule, check, check_without_positions};
 
 use super::brute;
 use super::generate::{self, Shape};

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use ringraft_checker::history::{CallOutcome, ClientCall, Ended, History};
 use ringraft_net::wire::{Consistency, Operation, OperationResult, Position};
-use ringraft_sim::history::{CallOutcome, ClientCall, Ended, History};
 
 pub(crate) type State = BTreeMap<Vec<u8>, Vec<u8>>;
 

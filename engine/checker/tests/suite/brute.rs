@@ -2,8 +2,8 @@
 //!
 //! It is usable only for a handful of calls.
 
+use ringraft_checker::history::{CallOutcome, ClientCall, History};
 use ringraft_net::wire::{Consistency, Operation, OperationResult, Position};
-use ringraft_sim::history::{CallOutcome, ClientCall, History};
 
 use super::script::{State, execute};
 

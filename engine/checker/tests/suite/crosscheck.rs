@@ -3,9 +3,9 @@
 //! That one supports neither positions nor unknown outcomes, so it gets only complete histories of linearizable calls.
 
 use proptest::prelude::*;
+use ringraft_checker::history::{CallOutcome, History};
+use ringraft_checker::linearizability::check_without_positions;
 use ringraft_net::wire::{Operation, OperationResult};
-use ringraft_sim::history::{CallOutcome, History};
-use ringraft_sim::linearizability::check_without_positions;
 use todc_utils::{Action, Specification, WGLChecker};
 
 use super::generate::{self, Shape};

@@ -1,7 +1,7 @@
 //! Hand-written histories: each kind of violation, and valid histories that resemble it.
 
+use ringraft_checker::linearizability::{CheckSummary, Rule, Violation, check, check_without_positions};
 use ringraft_net::wire::OperationResult;
-use ringraft_sim::linearizability::{CheckSummary, Rule, Violation, check, check_without_positions};
 
 use super::script::{ABSENT, NEW, REPLACED, SWAPPED, Script, compare, delete, found, get, put};
 
@@ -238,8 +238,9 @@ fn answers_that_are_none_are_refused() {
     assert_eq!(rule(&script), Err(Rule::Malformed));
     let mut script = Script::default();
     script.write(10..20, 1, 0, vec![put("x", "1")], vec![NEW]).read(30..40, 1, "x", found("1"));
-    let Some(ringraft_sim::history::Ended {
-        outcome: ringraft_sim::history::CallOutcome::Done { position, .. }, ..
+    let Some(ringraft_checker::history::Ended {
+        outcome: ringraft_checker::history::CallOutcome::Done { position, .. },
+        ..
     }) = &mut script.history.calls[1].ended
     else {
         panic!("it is done");
@@ -272,7 +273,9 @@ fn a_chain_of_compare_and_sets_counts_each_once() {
     let again = script.history.calls[20].clone();
     script.history.calls.push(again);
     let Some(ended) = &mut script.history.calls[52].ended else { panic!("it is done") };
-    let ringraft_sim::history::CallOutcome::Done { position, .. } = &mut ended.outcome else { panic!("it is done") };
+    let ringraft_checker::history::CallOutcome::Done { position, .. } = &mut ended.outcome else {
+        panic!("it is done")
+    };
     position.position = 60;
     assert_eq!(rule(&script), Err(Rule::NotLinearizable));
 }

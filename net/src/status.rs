@@ -1,0 +1,130 @@
+//! A shard's status as programs read it from its JSON. Keys without a field here are skipped without being stored.
+
+use serde::Deserialize;
+use serde::de::IgnoredAny;
+
+/// A replica on the node that was asked.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
+pub struct ReplicaView {
+    /// Its group.
+    pub group: u32,
+    /// `follower`, `pre_candidate`, `candidate` or `leader`.
+    pub role: String,
+    /// Its term.
+    pub term: u64,
+    /// The leader, if known.
+    pub leader: Option<u64>,
+    /// When that leader became known, in microseconds of the node's clock.
+    #[serde(default)]
+    pub leader_since_us: Option<u64>,
+    /// Whether it has applied what was committed before its start.
+    pub serving: bool,
+    /// Highest committed entry it knows.
+    pub commit_index: u64,
+    /// Highest applied entry.
+    pub last_applied: u64,
+    /// Last entry of its log.
+    pub last_index: u64,
+    /// Keys it holds.
+    pub keys: u64,
+    /// The voting members.
+    pub voters: Vec<u64>,
+    /// The non-voting members.
+    pub learners: Vec<u64>,
+    /// The last entry in its newest snapshot; 0 without one.
+    pub snapshot_index: u64,
+    /// On a leader: the replication progress of the other members.
+    pub followers: Vec<FollowerView>,
+}
+
+/// A member's replication progress, as known to its leader.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+pub struct FollowerView {
+    /// The node.
+    pub node: u64,
+    /// Highest entry known to be durable there.
+    pub match_index: u64,
+    /// Next entry to send.
+    pub next_index: u64,
+}
+
+/// A group that has no replica on the node that was asked.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+pub struct ElsewhereView {
+    /// The group.
+    pub group: u32,
+    /// Its leader.
+    pub leader: u64,
+    /// The leader's term.
+    pub term: u64,
+}
+
+/// A node, as the node that was asked knows it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
+pub struct NodeView {
+    /// The node.
+    pub node: u64,
+    /// Whether the node has reported recently.
+    pub alive: bool,
+    /// Its release.
+    pub release: String,
+    /// Requests per second.
+    pub requests_per_second: u64,
+    /// The node's HTTP address; empty if it reported none.
+    #[serde(default)]
+    pub http_address: String,
+    /// The node's gRPC address; empty if it reported none.
+    #[serde(default)]
+    pub grpc_address: String,
+}
+
+/// The status of one shard.
+#[derive(Clone, Debug, Default, Deserialize)]
+pub struct ShardView {
+    /// Its node.
+    #[serde(default)]
+    pub node: u64,
+    /// Its number on that node.
+    #[serde(default)]
+    pub shard: u16,
+    /// The node's own clock.
+    pub now_us: u64,
+    /// The replicas that live there.
+    pub groups: Vec<ReplicaView>,
+    /// Its groups that have no replica there.
+    #[serde(default)]
+    pub elsewhere: Vec<ElsewhereView>,
+    /// The other nodes; empty except in shard 0.
+    #[serde(default)]
+    pub nodes: Vec<NodeView>,
+    /// The epoch of the topology that it acts on.
+    #[serde(default)]
+    pub topology_epoch: u64,
+    /// The CPU time of the node; nodes of protocol 6 do not say it.
+    pub process_cpu_us: Option<u64>,
+    /// Its log.
+    #[serde(default)]
+    pub wal: LogView,
+    /// Whether its disk stands still.
+    pub disk_stalled: bool,
+    /// Whether its disk is slow.
+    #[serde(default)]
+    pub disk_slow: bool,
+    /// Present while the node repairs itself.
+    #[serde(default)]
+    pub repair: Option<IgnoredAny>,
+    /// The node's HTTP address; empty if it has none.
+    #[serde(default)]
+    pub http_address: String,
+    /// The node's gRPC address; empty if it has none.
+    #[serde(default)]
+    pub grpc_address: String,
+}
+
+/// The log of a shard.
+#[derive(Clone, Copy, Debug, Default, Deserialize)]
+pub struct LogView {
+    /// Flushes since the start.
+    #[serde(default)]
+    pub flushes: u64,
+}

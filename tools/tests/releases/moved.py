@@ -1,0 +1,35 @@
+#!/usr/bin/env python3
+"""Splits rustdoc's JSON of a release as its items are split among today's crates: moved.py JSON_FOLDER
+
+cargo-semver-checks does not follow a re-export into another crate. So what has moved is compared with its new crate, and
+`signatures.rs` of the release checks that the old paths still lead there.
+"""
+
+import json
+import sys
+from pathlib import Path
+
+# The old crate, the new one, and the items that both export at their root.
+MOVED = [
+    ("ringraft_sim", "ringraft_checker", {"history", "linearizability"}),
+    ("ringraft_gateway", "ringraft_net", {"ElsewhereView", "FollowerView", "NodeView", "ReplicaView"}),
+]
+
+
+def keep(text, names, are_kept, path):
+    crate = json.loads(text)
+    root = crate["index"][str(crate["root"])]["inner"]["module"]
+
+    def name(number):
+        item = crate["index"][str(number)]
+        return item["name"] or item["inner"].get("use", {}).get("name")
+
+    root["items"] = [number for number in root["items"] if (name(number) in names) == are_kept]
+    path.write_text(json.dumps(crate))
+
+
+folder = Path(sys.argv[1])
+for old, new, names in MOVED:
+    text = (folder / f"{old}.json").read_text()
+    keep(text, names, False, folder / f"{old}.json")
+    keep(text.replace(old, new), names, True, folder / f"{new}.from-{old}.json")

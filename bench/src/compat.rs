@@ -1,18 +1,66 @@
-//! Entry points that releases export and the product does not use. They only forward.
+//! What releases export and the product does not use. It forwards to the runner and the report.
 
-use std::sync::atomic::AtomicBool;
+pub(crate) mod plots;
+pub mod verdict;
 
-use crate::arguments::BenchArgs;
-use crate::ended::Ended;
-use crate::error::BenchError;
-use crate::findings::{Findings, WholeReport};
-use crate::nodes::WatchNodes;
-use crate::report::BenchReport;
-use crate::run::{ClusterUnderLoad, Run, RunSignals, measure};
-use crate::run_arguments::RunArgs;
-use crate::system::ServerProcess;
-use crate::table::format_whole;
-use crate::workload::OperationKind;
+use std::collections::BTreeSet;
+use std::path::Path;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use crate::clock::MonotonicClock;
+use crate::load::arguments::{BenchArgs, TargetName};
+use crate::load::recorder::Recorder;
+use crate::load::samples;
+use crate::reporting::ended::Ended;
+use crate::reporting::error::BenchError;
+use crate::reporting::findings::{Findings, WholeReport};
+use crate::reporting::report::{BenchReport, Deployment, MeasuredRound, SystemReport, of_system};
+use crate::reporting::table::format_whole;
+use crate::runner::command_line::Arguments;
+use crate::runner::rounds::Asking;
+use crate::runner::run::{RunSignals, measure, measure_asking};
+use crate::runner::run_arguments::RunArgs;
+use crate::targets::TargetFacts;
+use crate::targets::operation::OperationKind;
+use crate::watch::cluster::Cluster;
+use crate::watch::machine::CountFlushes;
+use crate::watch::nodes::{NodeNews, WatchNodes};
+use crate::watch::steps::{self, AskTimes};
+use crate::watch::system::{DeviceNumber, ServerProcess};
+
+/// How often [`ClusterUnderLoad::ask_times`] is called.
+const ASK_EVERY: Duration = Duration::from_millis(250);
+
+/// The caller's description of the ringraft cluster under test.
+#[derive(Clone, Copy, Default)]
+pub struct ClusterUnderLoad<'a> {
+    /// The processes whose CPU, memory and writes are counted. If empty, the local listeners at the endpoints are used,
+    /// provided that they cover all nodes.
+    pub servers: &'a [ServerProcess],
+    /// Its addresses.
+    pub endpoints: &'a [String],
+    /// A writable folder on the cluster's data disk, for the disk probe.
+    pub folder: Option<&'a Path>,
+    /// Asks the nodes how often they flushed their logs.
+    pub count_flushes: Option<&'a CountFlushes<'a>>,
+    /// Fetches the stage timestamps of the latest log entries. The nodes must run on this machine.
+    pub ask_times: Option<&'a AskTimes<'a>>,
+}
+
+/// A run of one system with every operation recorded individually.
+pub struct Sampled {
+    /// Its figures.
+    pub report: SystemReport,
+    /// Its histograms.
+    pub recorder: Recorder,
+    /// Its operations, in the order in which they ended.
+    pub samples: Vec<samples::OperationSample>,
+    /// Start of the window, by the given clock.
+    pub window_start_ns: u64,
+    /// The devices that hold the servers' files.
+    pub devices: BTreeSet<DeviceNumber>,
+}
 
 /// Runs the load that the flags describe. `servers` are the processes of the ringraft cluster and `endpoints` its
 /// addresses, as in [`ClusterUnderLoad`]. Call [`Ended::write`] to write the output files.
@@ -40,14 +88,83 @@ pub fn run_with(
     watch_nodes: Option<&WatchNodes<'_>>,
     signals: RunSignals<'_>,
 ) -> Result<Ended, BenchError> {
-    measure(Run { args, more, cluster, watch_nodes, signals })
+    let asked: &WatchNodes<'_> = &|_, stop, tell| {
+        let mut is_last = false;
+        while !is_last {
+            std::thread::sleep(ASK_EVERY);
+            is_last = stop.load(Ordering::Relaxed);
+            let times = cluster.ask_times.into_iter().flat_map(|ask| ask());
+            times.for_each(|(node, entries)| tell(NodeNews::Times { node, entries }));
+        }
+    };
+    let both: &WatchNodes<'_> = &|clock, stop, tell| {
+        std::thread::scope(|scope| {
+            scope.spawn(|| cluster.ask_times.map(|_| asked(clock, stop, tell)));
+            watch_nodes.inspect(|watch| watch(clock, stop, tell));
+        });
+    };
+    let news = (watch_nodes.is_some() || cluster.ask_times.is_some()).then_some(both);
+    let asking = Asking { news, flushes: cluster.count_flushes };
+    let place = Cluster { folder: cluster.folder.map(Path::to_owned), ..place(cluster.servers, cluster.endpoints) };
+    measure_asking(&Arguments::of(args.clone(), more.clone()), &place, asking, MonotonicClock::start(), signals)
+}
+
+fn place(servers: &[ServerProcess], endpoints: &[String]) -> Cluster {
+    Cluster { servers: servers.to_vec(), endpoints: endpoints.to_vec(), ..Cluster::default() }
+}
+
+/// Runs one round of one system and records every operation, timed by `clock`. Sets `begun` when the window begins, and
+/// ends early when `stop` becomes true.
+pub fn run_sampled(
+    args: &BenchArgs,
+    servers: &[ServerProcess],
+    endpoints: &[String],
+    clock: MonotonicClock,
+    signals: RunSignals<'_>,
+) -> Result<Sampled, BenchError> {
+    let mut alone = BenchArgs { repeat: 1, ..args.clone() };
+    alone.etcd.retain(|_| args.target == TargetName::Etcd);
+    alone.redis.take_if(|_| args.target != TargetName::Redis);
+    alone.valkey.take_if(|_| args.target != TargetName::Valkey);
+    let mut arguments = Arguments::of(alone, RunArgs::default());
+    arguments.keeps_samples = true;
+    let Ended { report, mut recordings, samples, window_start_ns, devices, .. } =
+        measure(&arguments, &place(servers, endpoints), clock, signals)?;
+    Ok(Sampled { report: report.system, recorder: recordings.remove(0).total, samples, window_start_ns, devices })
+}
+
+/// Makes the figures of one system; `total` is the sum of the rounds' recorders.
+#[must_use]
+pub fn system_report(
+    target: TargetName,
+    args: &BenchArgs,
+    facts: TargetFacts,
+    place: Deployment<'_>,
+    rounds: &[MeasuredRound],
+    total: &Recorder,
+) -> SystemReport {
+    let mut report = of_system(target, args, facts, place, rounds, total);
+    report.steps = steps::report(rounds.iter().flat_map(|round| round.traced.clone()).collect());
+    let tail = verdict::Tail {
+        latency: &report.latency_us,
+        is_open_loop: report.mode == "open",
+        steal_percent: report.steal_percent,
+        steal_ordered_percent: args.steal,
+        slowest_waited_for: report.steps.as_ref().and_then(steps::slowest_waited_for),
+    };
+    if let Some(machine) = &mut report.machine {
+        machine.verdict = verdict::verdict(&tail, machine);
+    }
+    report
 }
 
 /// Formats a report.
 #[must_use]
 pub fn format(report: &BenchReport) -> String {
-    let nothing = Findings::default();
-    format_whole(&WholeReport::new(report, |_| &nothing))
+    let systems = std::iter::once(&report.system).chain(&report.rivals);
+    let verdicts = systems.map(|system| system.machine.iter().filter_map(|machine| machine.verdict.clone()).collect());
+    let findings: Vec<Findings> = verdicts.map(|verdict| Findings { verdict, ..Findings::default() }).collect();
+    format_whole(&WholeReport::new(report, |place| &findings[place]))
 }
 
 impl OperationKind {

@@ -1,11 +1,13 @@
 //! The load generator of ringraft: open and closed loop, HDR latencies, the same load for rivals.
 //!
-//! It runs outside the servers and sees them as any client does.
+//! It runs outside the servers and sees them as any client does. The `runner` takes a run through four folders:
 //!
-//! Each load thread runs one event loop ([`driver`]) over one [`targets::LoadTarget`] at a time, and tells a collector
-//! thread what has ended.
-//! The loop decides when an operation is due and what its latency is; a target only turns operations into bytes and
-//! bytes into completions, so that every system is measured by the same code.
+//! | folder | job |
+//! |---|---|
+//! | `load` | decides when an operation is due, and what its latency is |
+//! | `targets` | turns operations into bytes and bytes into completions, so that one loop measures every system |
+//! | `watch` | asks the nodes and the machine what they used, and what happened |
+//! | `reporting` | makes figures, a verdict, a page and files of all that |
 //!
 //! Invariants:
 //! - open loop: latency runs from the *intended* start, which is computed and never moves ([`schedule`]);
@@ -16,52 +18,25 @@
 //! This crate does not start or stop servers; `ringraft bench` does that. It does not compare runs from different
 //! times either: ratios are only meaningful within one report. `tools/docs/benchmarking.md` explains them.
 
-pub mod arguments;
 pub mod clock;
-mod collector;
 mod compat;
-pub mod conditions;
-pub mod driver;
 pub mod duration;
-mod ended;
-mod error;
 pub mod figures;
-mod findings;
-pub mod hgrm;
-mod hlog;
-pub mod host;
-pub mod html;
 #[doc(hidden)]
 pub mod internal;
-pub mod machine;
-pub mod merge;
-pub mod nodes;
-mod pictures;
-pub mod plot;
-pub mod progress;
-mod real_time;
-pub mod recorder;
-pub mod report;
-mod report_page;
-pub mod run;
-pub mod run_arguments;
-pub mod samples;
-pub mod schedule;
-pub mod scratch;
-mod share;
-pub mod steal;
-pub mod steps;
-pub mod system;
-pub mod table;
+mod load;
+mod reporting;
+mod runner;
 pub mod targets;
-mod timeline;
-pub mod verdict;
-mod verification;
-pub mod workload;
+mod watch;
 
 pub use arguments::{BenchArgs, Protocol, TargetName};
-pub use compat::{run, run_until, run_with};
+pub use compat::{ClusterUnderLoad, Sampled, run, run_sampled, run_until, run_with, verdict};
+pub use load::{arguments, driver, progress, recorder, samples, schedule, workload};
 pub use report::{BenchReport, Floor};
-pub use run::{BenchError, ClusterUnderLoad, Ended, RunSignals, Sampled, check_rights, prepare_output, run_sampled};
+pub use reporting::{conditions, hgrm, html, merge, plot, report, table};
+pub use run::{BenchError, Ended, RunSignals, check_rights, prepare_output};
 pub use run_arguments::RunArgs;
+pub use runner::{run, run_arguments};
 pub use system::ServerProcess;
+pub use watch::{host, machine, nodes, scratch, steal, steps, system};

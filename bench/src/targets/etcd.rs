@@ -6,7 +6,7 @@
 use super::channel::{Channel, unary};
 use super::grpc::{Api, Empty, GrpcTarget};
 use super::{KEYS_END, Observation, TargetFacts};
-use crate::recorder::ErrorKind;
+use crate::targets::operation::ErrorKind;
 
 /// An etcd cluster under load.
 pub type EtcdTarget = GrpcTarget<EtcdApi>;

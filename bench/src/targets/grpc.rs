@@ -21,8 +21,7 @@ use tonic::codegen::http::Uri;
 use super::channel::Channel;
 use super::{Busy, Completion, LoadTarget, Observation, TargetError, TargetFacts};
 use crate::clock::{Clock, MonotonicClock};
-use crate::recorder::ErrorKind;
-use crate::workload::{Operation, OperationKind};
+use crate::targets::operation::{ErrorKind, Operation, OperationKind};
 
 /// A message whose fields are all ignored.
 #[derive(Clone, PartialEq, prost::Message)]

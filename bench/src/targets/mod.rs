@@ -10,6 +10,7 @@ pub mod channel;
 pub mod etcd;
 pub mod grpc;
 pub mod http1;
+pub(crate) mod operation;
 pub mod pipelined;
 pub mod redis;
 pub mod resp;
@@ -23,10 +24,9 @@ use std::time::Duration;
 
 use thiserror::Error;
 
-use crate::recorder::ErrorKind;
-use crate::workload::{Operation, mark_of};
+use crate::targets::operation::{ErrorKind, Operation, mark_of};
 
-/// Where scans end: the first key behind all that begin with [`KEY_PREFIX`](crate::workload::KEY_PREFIX).
+/// Where scans end: the first key behind all that begin with [`KEY_PREFIX`](operation::KEY_PREFIX).
 const KEYS_END: &str = "bench.";
 
 /// The target cannot accept more now: poll, then retry.

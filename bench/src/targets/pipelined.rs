@@ -12,8 +12,7 @@ use std::time::{Duration, Instant};
 use super::socket::{BufferedSocket, Poller};
 use super::{Busy, Completion, LoadTarget, Observation, TargetError, TargetFacts};
 use crate::clock::{Clock, MonotonicClock};
-use crate::recorder::ErrorKind;
-use crate::workload::{Operation, OperationKind};
+use crate::targets::operation::{ErrorKind, Operation, OperationKind};
 
 /// Timeout for the first connection and for the initial queries about the system.
 pub(super) const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);

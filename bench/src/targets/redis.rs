@@ -11,8 +11,7 @@ use super::resp::{self, RespReply};
 use super::socket::resolve;
 use super::{Busy, Observation, TargetError};
 use crate::clock::MonotonicClock;
-use crate::recorder::ErrorKind;
-use crate::workload::{KEY_BYTES, KEY_PREFIX, Operation, OperationKind};
+use crate::targets::operation::{ErrorKind, KEY_BYTES, KEY_PREFIX, Operation, OperationKind};
 
 /// Answers as SET does if the key has the first argument as its value, and otherwise as GET does.
 const COMPARE_AND_SET: &[u8] =

@@ -22,8 +22,7 @@ use ringraft_net::wire::{Consistency, OperationRef, OperationResultRef, items};
 use super::socket::{BufferedSocket, Poller, in_turn, resolve};
 use super::{Busy, Completion, KEYS_END, LoadTarget, Observation, TargetError, TargetFacts};
 use crate::clock::{Clock, MonotonicClock};
-use crate::recorder::ErrorKind;
-use crate::workload::{Operation, OperationKind};
+use crate::targets::operation::{ErrorKind, Operation, OperationKind};
 
 /// Timeout for discovering the cluster at startup.
 const START_TIMEOUT: Duration = Duration::from_secs(10);

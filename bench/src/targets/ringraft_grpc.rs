@@ -8,7 +8,7 @@ use ringraft_net::wire::Consistency;
 use super::channel::{Channel, unary};
 use super::grpc::{Api, Empty, GrpcTarget};
 use super::{KEYS_END, Observation, TargetFacts};
-use crate::recorder::ErrorKind;
+use crate::targets::operation::ErrorKind;
 
 /// A ringraft cluster under load through its gateways.
 pub type RingraftGrpcTarget = GrpcTarget<RingraftApi>;

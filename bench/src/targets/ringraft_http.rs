@@ -16,8 +16,7 @@ use super::pipelined::{Malformed, Parsed, PipelinedTarget, Wire};
 use super::socket::resolve;
 use super::{Busy, KEYS_END, Observation, TargetError};
 use crate::clock::MonotonicClock;
-use crate::recorder::ErrorKind;
-use crate::workload::{Operation, OperationKind};
+use crate::targets::operation::{ErrorKind, Operation, OperationKind};
 
 /// A ringraft cluster under load through its gateways.
 pub type RingraftHttpTarget = PipelinedTarget<HttpWire>;

@@ -166,10 +166,11 @@ fn the_page_loads_nothing_and_keeps_markup_as_text() {
     let (temporary, address) = (tempfile::tempdir().unwrap(), serve(Planted::Nothing).0);
     let ended = run(&address, &format!("--rate 500 --duration 300ms --valkey {address}"));
     let page = fs::read_to_string(written(&ended, temporary.path().join("a")).join("report.html")).unwrap();
-    assert!(page.contains("version=&lt;script&gt;alert(1)") && !page.contains("<script"));
-    assert!(!page.contains("src=") && !page.contains("href=") && !page.contains("url("));
-    let place = |text: &str| page.find(text).unwrap();
-    assert!(place("redis did not reach 10,000 ops/s") < place("<svg") && place("<svg") < place("valkey p99"));
+    let markup = page.split("<script").next().unwrap();
+    assert!(markup.contains("version=&lt;script&gt;alert(1)") && markup.contains("default-src 'none'"));
+    assert!(!page.contains(MARKUP) && !markup.contains("src=") && !markup.contains("url("));
+    let place = |text: &str| markup.find(text).unwrap();
+    assert!(place("p99 / valkey") < place(" up with 500 ops/s") && place(" up with 500 ops/s") < place("valkey p99"));
 }
 
 /// The folders of two generators that ran at the same time.

@@ -10,7 +10,7 @@ use ringraft_tools::local_cluster::Shape;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 
-use crate::harness::{TestCluster, binary, ringraft, shape, text};
+use crate::harness::{TestCluster, binary, folder, ringraft, shape, text};
 
 /// A generator that runs until it is stopped, or for five minutes.
 struct Generator(Child, Lines<BufReader<ChildStderr>>);
@@ -60,7 +60,8 @@ fn the_answers_are_linearizable_over_three_killed_leaders() {
     let report = generator.stop();
     assert_eq!((&report["verification"]["linearizable"], &report["errors"]), (&true.into(), &0.into()), "{report}");
     assert!(report["verification"]["operations"].as_u64() > report["operations"].as_u64(), "{report}");
-    assert!(!events(&report, "election").is_empty(), "{report}");
+    let of_nodes = |kind| events(&report, kind).iter().any(|event| event["node"].is_u64());
+    assert!(of_nodes("election") && of_nodes("silent_node"), "{report}");
 }
 
 #[test]
@@ -81,7 +82,9 @@ fn an_early_pause_is_an_event_and_explains_the_tail() {
     assert!(figure("/per_node/0/log_flushes_per_op") > 0.0 && figure("/per_node/0/cpu_us_per_op") > 0.0);
     let mut paths = Vec::new();
     figures_of(&report, "", &mut paths);
-    for path in paths.iter().filter(|path| !["run.", "host.", "events."].iter().any(|fact| path.starts_with(fact))) {
+    for path in
+        paths.iter().filter(|path| !["run.", "host.", "events.", "stalls_s."].iter().any(|fact| path.starts_with(fact)))
+    {
         assert!(["1", "1s"].iter().any(|bound| format!("{path}>{bound}").parse::<FailCondition>().is_ok()), "{path}");
     }
 }
@@ -115,10 +118,56 @@ fn each_workload_reports_its_kinds_and_leaves_no_keys() {
     }
     let listed = ringraft(&["list", "--endpoints", &address]);
     assert!(listed.status.success() && listed.stdout.is_empty(), "{}", text(&listed));
-    for (condition, code) in [("p99>1h", 0), ("p99>1us", 1), ("get.p99>1h", 1), ("p98>1h", 2)] {
+    for (condition, code) in
+        [("p99>1h", 0), ("p99>1us", 1), ("get.p99>1h", 1), ("p98.5>1us", 1), ("error_rate>1%", 0), ("p101>1h", 2)]
+    {
         let output = ringraft(&[&short[..], &["--fail-if", condition]].concat());
         assert_eq!(output.status.code(), Some(code), "{condition}: {}", text(&output));
         let last = String::from_utf8_lossy(&output.stdout).lines().last().map(str::to_owned);
-        assert_eq!(last.is_some_and(|last| last.contains("10,000 ops/s with a p99 below 10 ms")), code != 2);
+        assert_eq!(last.is_some_and(|last| last.contains("ops/s in a closed loop")), code != 2);
     }
+}
+
+#[test]
+fn a_workload_file_gives_the_load_however_it_was_saved_and_a_temporary_cluster_is_named() {
+    let (cluster, folder) = (TestCluster::start(&shape(1)), folder());
+    let (address, file) = (cluster.address(1), folder.path().join("workload"));
+    let properties = "\u{feff}recordcount=30\r\noperationcount=200\r\nthreadcount=4\r\nfieldcount=2\r\nreadproportion=1\r\n\
+                      updateproportion=0\r\nscanproportion=1\r\ninsertproportion=1\r\nreadmodifywriteproportion=1\r\ntable=t";
+    std::fs::write(&file, properties.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<u8>>()).expect("a file");
+    let run = |place: &[&str]| {
+        let mut command = Command::new(binary());
+        command.args(["bench", "--json", "--verify", "--warmup=0s", "--workload"]).arg(&file).args(place);
+        let output = command.env("RINGRAFT_ENDPOINTS", &address).output().expect("it runs");
+        let said = String::from_utf8_lossy(&output.stderr).into_owned();
+        assert!(output.status.success(), "{said}");
+        (serde_json::from_slice::<Value>(&output.stdout).expect("a report"), said)
+    };
+    let (report, said) = run(&["--endpoints", &address]);
+    assert!(said.contains("ignored properties: table") && !said.contains("temporary"), "{said}");
+    let figures = ["/operations", "/run/keys", "/value_bytes", "/clients"].map(|path| report.pointer(path)?.as_u64());
+    assert_eq!(figures, [200, 30, 200, 4].map(Some), "{report}");
+    assert!(["get", "scan", "insert", "read_modify_write"].iter().all(|kind| report[kind].is_object()), "{report}");
+    let (report, said) = run(&["--nodes=1", "--keys=7"]);
+    assert!(said.contains("temporary cluster, not that of RINGRAFT_ENDPOINTS"), "{said}");
+    assert!(report["run"]["keys"] == 7 && report["warnings"].to_string().contains("RINGRAFT_ENDPOINTS"), "{report}");
+}
+
+#[test]
+fn commands_take_turns_and_a_missing_figure_is_named() {
+    let output = ringraft(&[
+        "bench",
+        "turns",
+        "--json",
+        "--figure=a.b",
+        r#"echo '{"a": {"b": 2}}'"#,
+        r#"echo '{"a": {"b": 5}}'"#,
+    ]);
+    let report: Value = serde_json::from_slice(&output.stdout).expect("JSON");
+    assert_eq!(report["figures"]["a.b"][1]["over"][0]["ratio"], 2.5, "{report}");
+    assert_eq!(report["reports"][1].as_array().map(Vec::len), Some(6));
+    let output = ringraft(&["bench", "turns", "echo {}"]);
+    assert!(
+        !output.status.success() && String::from_utf8_lossy(&output.stderr).contains("no number at achieved_ops_s")
+    );
 }

@@ -1,8 +1,5 @@
 //! Tests what the load generator receives from a real cluster in which nodes are paused, killed and added.
 
-#[path = "../../src/command/experiment/nodes/mod.rs"]
-mod nodes;
-
 use std::collections::BTreeSet;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -41,9 +38,11 @@ impl Watch {
     /// Watches the cluster that has this address while `act` runs.
     fn during(address: String, act: impl FnOnce(&Self)) -> Self {
         let watch = Self { clock: MonotonicClock::start(), stop: AtomicBool::new(false), told: Mutex::default() };
+        let addresses = [address];
+        let tls = ringraft_tools::credentials::tls_of(&addresses);
         let tell = |news| watch.told.lock().expect("the lock").push(news);
         thread::scope(|scope| {
-            scope.spawn(|| nodes::watch(&[address], watch.clock, &watch.stop, &tell));
+            scope.spawn(|| ringraft_bench::internal::watch(&addresses, &tls, watch.clock, &watch.stop, &tell));
             let _stopper = Stopper(&watch.stop);
             act(&watch);
         });
@@ -57,7 +56,9 @@ impl Watch {
     /// The times of the events whose text begins like this.
     fn events(&self, begin: &str) -> Vec<u64> {
         let time = |news| match news {
-            NodeNews::Event { at_ns, text, .. } if text.starts_with(begin) => Some(at_ns),
+            NodeNews::Event { at_ns, text, .. } | NodeNews::OfNode { at_ns, text, .. } if text.starts_with(begin) => {
+                Some(at_ns)
+            }
             _ => None,
         };
         self.told().into_iter().filter_map(time).collect()

@@ -40,6 +40,6 @@ fn every_benchmark_of_the_suite_gives_its_figures() {
     assert!(of("stale_reads")["stale"]["staleness"]["reads"].as_u64() > Some(10));
     let recoveries = of("slow_follower_recovery")["recoveries"].as_array().expect("recoveries");
     assert_eq!(recoveries.iter().map(|recovery| &recovery["way"]).collect::<Vec<_>>(), ["slept", "killed"]);
-    assert!(page.matches("<svg").count() >= 10 && !page.contains("<script"), "{}", page.matches("<svg").count());
+    assert_eq!(page.matches("data-plot=").count(), 12);
     assert_eq!(fs::read_dir(work.path()).expect("the folder").count(), 0, "its clusters are gone");
 }

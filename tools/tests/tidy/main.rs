@@ -20,7 +20,7 @@ use source::SourceFile;
 
 /// Files that may hold `unsafe` code; each documents why.
 const UNSAFE_FILES: [&str; 10] = [
-    "bench/src/real_time.rs",
+    "bench/src/watch/real_time.rs",
     "engine/heap/src/lib.rs",
     "engine/heap/src/names.rs",
     "engine/heap/src/purge.rs",
@@ -50,6 +50,15 @@ const ENGINE_LAYERS: [&[&str]; 13] = [
 /// The folders of the command line, from the top. Each imports only from the layers below it.
 const COMMAND_LAYERS: [&[&str]; 4] =
     [&["mod"], &["client", "experiment", "help", "server"], &["admin", "machine"], &["shared"]];
+/// The layers of the load generator, from the top.
+const BENCH_LAYERS: [&[&str]; 6] = [
+    &["compat", "internal"],
+    &["runner"],
+    &["reporting"],
+    &["load"],
+    &["targets", "watch"],
+    &["clock", "duration", "figures"],
+];
 /// The only file that may access rkyv archives directly.
 const ARCHIVE_DOOR: &str = "net/src/wire/archive.rs";
 /// The files that run the simulator with one mutant after the other.
@@ -125,6 +134,11 @@ fn modules_of_the_engine_import_downwards() {
 #[test]
 fn folders_of_commands_import_downwards() {
     check(|files| imports::imports_against_layers(files, "tools/src/command/", &COMMAND_LAYERS));
+}
+
+#[test]
+fn folders_of_the_load_generator_import_downwards() {
+    check(|files| imports::imports_against_layers(files, "bench/src/", &BENCH_LAYERS));
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use crate::source::{ItemPath, SourceFile};
 
 /// The crates: package, folder, allowed dependencies, and further dependencies allowed in tests and benches.
-pub(crate) const CRATES: [(&str, &str, &[&str], &[&str]); 13] = [
+pub(crate) const CRATES: [(&str, &str, &[&str], &[&str]); 14] = [
     ("ringraft-heap", "engine/heap/", &[], &[]),
     ("ringraft-mutants", "engine/mutants/", &[], &[]),
     ("ringraft-raft", "engine/raft/", &["mutants"], &[]),
@@ -12,10 +12,11 @@ pub(crate) const CRATES: [(&str, &str, &[&str], &[&str]); 13] = [
     ("ringraft-client", "net/client/", &["net"], &[]),
     ("ringraft-access", "engine/access/", &["net"], &[]),
     ("ringraft-scripts", "engine/lua/", &["net"], &[]),
-    ("ringraft-sim", "engine/sim/", &["access", "client", "engine", "mutants", "net", "raft", "wal"], &[]),
+    ("ringraft-checker", "engine/checker/", &["net"], &[]),
+    ("ringraft-sim", "engine/sim/", &["access", "checker", "client", "engine", "mutants", "net", "raft", "wal"], &[]),
     ("ringraft-gateway", "engine/gateway/", &["access", "client", "heap", "net"], &[]),
     ("ringraft-engine", "engine/", &["access", "heap", "mutants", "net", "raft", "scripts", "wal"], &["sim"]),
-    ("ringraft-bench", "bench/", &["client", "net", "sim"], &["engine", "raft", "wal"]),
+    ("ringraft-bench", "bench/", &["checker", "client", "net"], &["engine", "raft", "wal"]),
     (
         "ringraft-tools",
         "tools/",

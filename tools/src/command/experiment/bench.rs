@@ -2,32 +2,30 @@
 //!
 //! Invariant: the measurements are printed even if a later step fails.
 
-use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
 use std::time::Instant;
 
 use anyhow::{Context, Error, Result, ensure};
-use clap::builder::ArgPredicate;
 use clap::{Args, Subcommand};
+use ringraft_bench::clock::MonotonicClock;
 use ringraft_bench::conditions::FailCondition;
-use ringraft_bench::internal::{Run, measure};
-use ringraft_bench::machine::CountFlushes;
-use ringraft_bench::nodes::WatchNodes;
+use ringraft_bench::internal::{Arguments, Cluster};
 use ringraft_bench::workload::{KEY_PREFIX, KEYS_MAX, number_of};
-use ringraft_bench::{BenchArgs, ClusterUnderLoad, Ended, Floor, Protocol, RunArgs, RunSignals, TargetName};
+use ringraft_bench::{Ended, Floor, Protocol, RunSignals, TargetName};
 use ringraft_client::tokio::Client;
 use ringraft_client::{Options, RangeQuery};
-use ringraft_tools::local_cluster::{ClusterFile, Http, LocalCluster, Shape};
-use ringraft_tools::{admin, credentials, greeting, output, status};
+use ringraft_tools::local_cluster::{Http, LocalCluster, Shape};
+use ringraft_tools::{admin, credentials, greeting, output};
 
 use super::compare::{self, Compare};
-use super::local_run::{LocalRun, servers};
 use super::scenario::{self, Scenario};
 use super::suite::{self, Suite};
 use super::sweep::{self, Sweep};
-use super::{idle, interrupt, nodes};
+use super::testbed::{Testbed, measure_secured, once};
+use super::turns::{self, Turns};
+use super::{idle, interrupt};
 use crate::command::machine::doctor;
 use crate::command::shared::client::runtime;
 use crate::command::shared::outcome::{COMPARE_FAILED, CommandOutcome, SUCCESS, Usage};
@@ -38,14 +36,11 @@ use crate::command::shared::removal;
 /// Exit code 0 only if every operation succeeded, 4 if --verify finds a violation, and otherwise 1.
 #[derive(Debug, Args)]
 #[command(args_conflicts_with_subcommands = true)]
-#[command(mut_arg("value_size", |size| size.default_value_if("workload", ArgPredicate::IsPresent, "1000")))]
 pub(crate) struct Bench {
     #[command(subcommand)]
     further: Option<BenchCommand>,
     #[command(flatten)]
-    pub(super) bench: BenchArgs,
-    #[command(flatten)]
-    pub(super) more: RunArgs,
+    pub(super) load: Arguments,
     /// Where to create the folder of the temporary cluster; must be on a real disk [default: the temporary folder, or
     /// the current folder if that one is in memory]
     #[arg(long, value_name = "FOLDER", help_heading = "Local cluster", conflicts_with = "endpoints")]
@@ -85,6 +80,7 @@ enum BenchCommand {
     Merge(Merge),
     Suite(Suite),
     Sweep(Sweep),
+    Turns(Turns),
 }
 
 /// Makes one report from the --output folders of several generators that ran at the same time.
@@ -110,7 +106,7 @@ struct Merge {
 impl Bench {
     /// The temporary cluster that this load asks for.
     pub(super) fn shape(&self) -> Result<Shape> {
-        let protocol = self.bench.protocol;
+        let protocol = self.load.protocol;
         let mut node_arguments = self.node_arguments.clone();
         if protocol == Protocol::Http {
             // Proxying lets the load spread its connections over all nodes, as it does for other systems.
@@ -127,14 +123,6 @@ impl Bench {
             secure: self.secure,
         })
     }
-
-    /// Where the load is sent to.
-    pub(super) fn endpoints(&self, file: &ClusterFile) -> Vec<String> {
-        match self.bench.protocol {
-            Protocol::Native | Protocol::Redis => file.endpoints(),
-            Protocol::Http | Protocol::Grpc => file.nodes.iter().filter_map(|node| node.http.clone()).collect(),
-        }
-    }
 }
 
 pub(crate) fn run(arguments: &Bench) -> Result<CommandOutcome> {
@@ -143,55 +131,60 @@ pub(crate) fn run(arguments: &Bench) -> Result<CommandOutcome> {
         Some(BenchCommand::Compare(compare)) => return compare::run(compare, &stop).map(CommandOutcome::of),
         Some(BenchCommand::Suite(suite)) => return suite::run(suite, &stop).map(CommandOutcome::of),
         Some(BenchCommand::Sweep(sweep)) => return sweep::run(sweep, &stop).map(|()| SUCCESS),
+        Some(BenchCommand::Turns(turns)) => return turns::run(turns, &stop).map(|()| SUCCESS),
         Some(BenchCommand::Merge(merge)) => {
-            let ended = ringraft_bench::merge::merge(&merge.folders)?;
+            let mut ended = ringraft_bench::merge::merge(&merge.folders)?;
+            ended.conditions.clone_from(&merge.fail_if);
             merge.output.as_deref().map(ringraft_bench::prepare_output).transpose().map_err(once)?;
-            return Ok(tell(&ended, merge.output.as_deref(), merge.json, &merge.fail_if, None));
+            return Ok(tell(&ended, merge.output.as_deref(), merge.json, None));
         }
         None => {}
     }
-    let (bench, more) = (&arguments.bench, &arguments.more);
-    more.validate(bench).map_err(Usage::of)?;
-    ringraft_bench::check_rights(&arguments.bench)?;
-    let scenarios = [(arguments.grow, Scenario::Grow), (arguments.outage, Scenario::Outage)];
-    if let Some((_, scenario)) = scenarios.into_iter().find(|(is_asked, _)| *is_asked) {
-        scenario::prepare_output(scenario, &arguments.bench)?;
-        let mut local = LocalRun::start(arguments.dir.as_deref(), None, &arguments.shape()?)?;
-        let outcome = scenario::run(scenario, bench, more, &mut local.cluster, &stop);
-        local.stop()?;
+    let scenario = arguments.grow.then_some(Scenario::Grow).or(arguments.outage.then_some(Scenario::Outage));
+    let load = &prepared(&arguments.load, scenario.is_some())?;
+    let start = |stop| Testbed::start(arguments.dir.as_deref(), None, &arguments.shape()?, stop);
+    // A step that has begun is not interrupted, so that it is reported.
+    let never = AtomicBool::new(false);
+    if let Some(scenario) = scenario {
+        scenario::prepare_output(scenario, load)?;
+        let mut testbed = start(&never)?;
+        let outcome = scenario::run(scenario, load, &mut testbed, &stop);
+        testbed.stop()?;
         return outcome;
     }
     if arguments.idle {
         let started = Instant::now();
-        let mut local = LocalRun::start(arguments.dir.as_deref(), None, &arguments.shape()?)?;
-        let good = idle::run(&arguments.bench, &mut local.cluster, started, &stop);
-        local.stop()?;
-        return good.map(CommandOutcome::of);
+        let mut testbed = start(&stop)?;
+        let measured = idle::run(load, &mut testbed, started);
+        testbed.stop()?;
+        return measured.map(|()| SUCCESS);
     }
-    if let Some(folder) = &arguments.bench.output {
+    if let Some(folder) = &load.output {
         ringraft_bench::prepare_output(folder).map_err(once)?;
     }
-    let (ended, trouble) = if arguments.bench.needs_cluster() {
-        with_local_cluster(arguments, &stop)?
-    } else {
-        in_cluster_of_others(bench, more, &stop)?
-    };
-    Ok(tell(&ended, bench.output.as_deref(), bench.json, &more.fail_if, trouble.as_ref()))
+    let (ended, trouble) =
+        if load.needs_cluster() { in_own_cluster(load, start(&stop)?)? } else { in_cluster_of_others(load, &stop)? };
+    Ok(tell(&ended, load.output.as_deref(), load.json, trouble.as_ref()))
 }
 
-/// The message of such an error has its cause already, which the chain of causes would repeat.
-fn once(error: impl std::fmt::Display) -> Error {
-    anyhow::anyhow!("{error}")
+/// Checks a load, and says what the user must know before it runs. An endless load is ended by its caller, whatever a
+/// workload file says.
+pub(super) fn prepared(load: &Arguments, is_endless: bool) -> Result<Arguments> {
+    let mut load = load.clone();
+    load.given.extend(is_endless.then(|| "duration".to_owned()));
+    load.prepare().map_err(Usage::of)?;
+    ringraft_bench::check_rights(&load)?;
+    if load.needs_cluster() && std::env::var_os("RINGRAFT_ENDPOINTS").is_some_and(|value| !value.is_empty()) {
+        let warning =
+            "this measures a temporary cluster, not that of RINGRAFT_ENDPOINTS; only --endpoints names a running one";
+        load.warnings.push(warning.to_owned());
+    }
+    load.warnings.iter().for_each(|warning| eprintln!("ringraft: {warning}"));
+    Ok(load)
 }
 
 /// Saves and prints the report. It is printed even if saving fails.
-fn tell(
-    ended: &Ended,
-    folder: Option<&Path>,
-    json: bool,
-    conditions: &[FailCondition],
-    trouble: Option<&Error>,
-) -> CommandOutcome {
+fn tell(ended: &Ended, folder: Option<&Path>, json: bool, trouble: Option<&Error>) -> CommandOutcome {
     let written = folder.map_or(Ok(()), |folder| ended.write(folder));
     // Print errors first: if the reader closes the pipe, printing the report ends this process.
     if let Err(error) = &written {
@@ -200,7 +193,7 @@ fn tell(
     if let Some(error) = trouble {
         eprintln!("ringraft: {error:#}");
     }
-    let judged = ended.judge(conditions);
+    let judged = ended.judge(&ended.conditions);
     output::checked(ended.print(json));
     let violations = if json && ended.has_violation() { ended.verification() } else { Vec::new() };
     judged.clone().err().into_iter().flatten().chain(violations).for_each(|line| eprintln!("ringraft: {line}"));
@@ -213,7 +206,7 @@ fn tell(
 
 /// Runs against an existing cluster and cleans up. Returns the result and any error after the run. Keys that will be
 /// deleted start at a random number, so they are unlikely to collide with those of a user or another run.
-fn in_cluster_of_others(bench: &BenchArgs, more: &RunArgs, stop: &AtomicBool) -> Result<(Ended, Option<Error>)> {
+fn in_cluster_of_others(bench: &Arguments, stop: &AtomicBool) -> Result<(Ended, Option<Error>)> {
     let is_ringraft = bench.target == TargetName::Ringraft;
     let is_cleaned = is_ringraft && bench.protocol == Protocol::Native && !bench.keep_keys;
     // The addresses of the gateways do not speak the native protocol.
@@ -226,19 +219,14 @@ fn in_cluster_of_others(bench: &BenchArgs, more: &RunArgs, stop: &AtomicBool) ->
         eprintln!("ringraft: the load writes keys that begin with {KEY_PREFIX} into this cluster. {afterwards}.");
     }
     // Inserts need room behind the keys.
-    let first_key_max = (KEYS_MAX - bench.keys) / if more.inserts() { 2 } else { 1 };
+    let first_key_max = (KEYS_MAX - bench.keys) / if bench.more.inserts() { 2 } else { 1 };
     let first_key = if is_cleaned { rand::random_range(0..=first_key_max) } else { 0 };
-    let bench = &BenchArgs { first_key, tls: credentials::tls_of(&bench.endpoints), ..bench.clone() };
-    let cluster = ClusterUnderLoad { endpoints: &bench.endpoints, ..ClusterUnderLoad::default() };
-    let watch: &WatchNodes<'_> = &|clock, stop, tell| nodes::watch(&bench.endpoints, clock, stop, tell);
-    let watch = are_shards.then_some(watch);
-    let ended = measure(Run {
-        args: bench,
-        more,
-        cluster: &cluster,
-        watch_nodes: watch,
-        signals: RunSignals { begun: &AtomicBool::new(false), stop },
-    });
+    let (mut load, endpoints) = (bench.clone(), bench.endpoints.clone());
+    load.bench.first_key = first_key;
+    let watched = if are_shards { endpoints.clone() } else { Vec::new() };
+    let signals = RunSignals { begun: &AtomicBool::new(false), stop };
+    let cluster = Cluster { endpoints, watched, ..Cluster::default() };
+    let ended = measure_secured(load, &cluster, MonotonicClock::start(), signals);
     let keys = ended.as_ref().map_or(bench.keys, Ended::keys_written);
     let cleaned = if is_cleaned { remove_keys(&bench.endpoints, first_key..first_key + keys) } else { Ok(()) };
     let trouble =
@@ -246,7 +234,7 @@ fn in_cluster_of_others(bench: &BenchArgs, more: &RunArgs, stop: &AtomicBool) ->
     if let (Err(_), Some(trouble)) = (&ended, &trouble) {
         eprintln!("ringraft: {trouble:#}");
     }
-    Ok((ended.map_err(once)?, trouble))
+    Ok((ended?, trouble))
 }
 
 fn remove_keys(endpoints: &[String], numbers: Range<u64>) -> Result<()> {
@@ -261,31 +249,11 @@ fn remove_keys(endpoints: &[String], numbers: Range<u64>) -> Result<()> {
 }
 
 /// Runs against a temporary cluster. Returns the result and any error after the run.
-fn with_local_cluster(arguments: &Bench, stop: &AtomicBool) -> Result<(Ended, Option<Error>)> {
-    let shape = arguments.shape()?;
-    let mut local = LocalRun::start(arguments.dir.as_deref(), None, &shape)?;
-    let (folder, count) = (local.folder.path().to_owned(), shape.nodes);
-    let alone = arguments.bench.is_one_at_a_time();
-    let floor_before = alone.then(|| doctor::floor(&folder, count)).transpose()?;
-    let processes = servers(&mut local.cluster);
-    let file = local.cluster.file();
-    let endpoints = arguments.endpoints(file);
-    let bench = BenchArgs { tls: credentials::tls_of(&endpoints), ..arguments.bench.clone() };
-    let signals = RunSignals { begun: &AtomicBool::new(false), stop };
-    let addresses = file.addresses();
-    let count_flushes = || flushes_by_node(&addresses);
-    let count_flushes = Some(&count_flushes as &CountFlushes<'_>);
-    let watch: &WatchNodes<'_> = &|clock, stop, tell| nodes::watch(&addresses, clock, stop, tell);
-    let cluster = ClusterUnderLoad {
-        servers: &processes,
-        endpoints: &endpoints,
-        folder: Some(&folder),
-        count_flushes,
-        ask_times: None,
-    };
-    let mut ended =
-        measure(Run { args: &bench, more: &arguments.more, cluster: &cluster, watch_nodes: Some(watch), signals });
-    let nodes_ended = report_ended(&mut local.cluster);
+fn in_own_cluster(load: &Arguments, mut testbed: Testbed<'_>) -> Result<(Ended, Option<Error>)> {
+    let (folder, count) = (testbed.folder.path().to_owned(), testbed.cluster.file().nodes.len() as u64);
+    let floor_before = load.is_one_at_a_time().then(|| doctor::floor(&folder, count)).transpose()?;
+    let mut ended = testbed.measure(load);
+    let nodes_ended = report_ended(&mut testbed.cluster);
     let mut trouble = None;
     if let (Some(before), Ok(ended)) = (floor_before, &mut ended) {
         match doctor::floor(&folder, count) {
@@ -293,21 +261,9 @@ fn with_local_cluster(arguments: &Bench, stop: &AtomicBool) -> Result<(Ended, Op
             Err(error) => trouble = Some(error.context("the floor was not measured")),
         }
     }
-    let stopped = local.stop();
-    let ended = ended.map_err(once).with_context(|| format!("the run gave no report{nodes_ended}"))?;
+    let stopped = testbed.stop();
+    let ended = ended.with_context(|| format!("the run gave no report{nodes_ended}"))?;
     Ok((ended, trouble.or(stopped.err())))
-}
-
-/// The number of log flushes per node; empty if any shard does not report it.
-fn flushes_by_node(addresses: &[String]) -> BTreeMap<u64, u64> {
-    let status = status::cluster(addresses);
-    let mut by_node = BTreeMap::new();
-    for shard in &status.shards {
-        let flushes = shard.rest.get("wal").and_then(|wal| wal["flushes"].as_u64());
-        let Some(flushes) = flushes.filter(|_| status.unreachable.is_empty()) else { return BTreeMap::new() };
-        *by_node.entry(shard.node).or_default() += flushes;
-    }
-    by_node
 }
 
 /// Reports nodes that exited during the run on standard error. Returns the text for use in an error message.
@@ -349,7 +305,7 @@ mod tests {
 
     #[test]
     fn contradicting_flags_are_wrong_usage() {
-        for words in [["--target", "etcd"], ["--target", "redis"], ["--duration", "0s"]] {
+        for words in [["--target", "etcd"], ["--target", "redis"], ["--duration", "0s"], ["--workload", "g"]] {
             let refused = run(&parsed(&words)).expect_err("it is refused");
             assert!(refused.is::<Usage>(), "{words:?}: {refused}");
         }

@@ -4,21 +4,23 @@
 //! because a machine's speed varies over time. A difference counts only if chance alone would produce it in fewer than
 //! one in ten comparisons.
 
-use std::path::{Path, PathBuf};
+use std::collections::BTreeSet;
+use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::{Context, Result, ensure};
 use clap::Args;
 use ringraft_bench::figures::median;
+use ringraft_bench::internal::{Across, Block, Chart, Grid, Line, MedianRatio, Page, Tile, Tone, in_turns};
 use serde::Serialize;
 
 use super::reports::{self, System};
-use crate::command::shared::table;
 
 /// The significance level: the accepted rate of false positives.
 const CHANCE_MAX: f64 = 0.1;
 /// Above this CPU steal, latencies say more about the host than about the builds.
 const STEAL_PERCENT: f64 = 5.0;
+const REPORT: &str = "compare.json";
 
 const EXAMPLES: &str = "\
 Examples:
@@ -46,6 +48,9 @@ pub(crate) struct Compare {
     /// Ignore differences of up to this many percent
     #[arg(long, value_name = "PERCENT", default_value_t = 3.0, value_parser = percent)]
     tolerance: f64,
+    /// Write compare.html and compare.json to this folder
+    #[arg(long, value_name = "DIR")]
+    output: Option<PathBuf>,
     /// Print the comparison as one JSON object
     #[arg(long)]
     json: bool,
@@ -105,6 +110,8 @@ struct Compared {
     ratio_low: f64,
     ratio_high: f64,
     verdict: ComparisonVerdict,
+    /// Before and now, in each round.
+    rounds: Vec<(f64, f64)>,
 }
 
 #[derive(Clone, Debug, Serialize)]
@@ -124,43 +131,35 @@ pub(super) fn run(arguments: &Compare, stop: &AtomicBool) -> Result<bool> {
     for binary in [&arguments.before, &arguments.now] {
         ensure!(binary.is_file(), "{} is no file: give the path of a ringraft binary", binary.display());
     }
-    let mut rounds = Vec::new();
-    for number in 1..=arguments.rounds {
-        let one = |binary: &Path| {
-            let run = run_once(binary, &arguments.bench_arguments);
-            let run = run.with_context(|| format!("round {number}: {} bench failed", binary.display()))?;
-            eprintln!(
-                "round {number} of {}: {}: {:.0} operations/s, p99 {:.0} us",
-                arguments.rounds,
-                binary.display(),
-                run.achieved_ops_s,
-                run.latency_us.p99
-            );
-            Ok::<_, anyhow::Error>(run)
-        };
-        let pair = if number % 2 == 1 {
-            let before = one(&arguments.before)?;
-            (before, one(&arguments.now)?)
-        } else {
-            let now = one(&arguments.now)?;
-            (one(&arguments.before)?, now)
-        };
-        ensure!(!stop.load(Ordering::Relaxed), "stopped in round {number} of {}", arguments.rounds);
-        rounds.push(pair);
+    if let Some(folder) = &arguments.output {
+        reports::prepare_folder(folder, REPORT)?;
     }
-    let comparison = compare(arguments, &rounds);
-    if arguments.json {
-        println!("{}", serde_json::to_string_pretty(&comparison)?);
-    } else {
-        tell(&comparison);
-    }
-    Ok(comparison.figures.iter().all(|figure| figure.verdict != ComparisonVerdict::Worse))
-}
-
-fn run_once(binary: &Path, bench_arguments: &[String]) -> Result<System> {
-    let run = reports::run(binary, bench_arguments)?.system;
-    ensure!(run.errors == 0, "{} operations failed", run.errors);
-    Ok(run)
+    let mut warnings = BTreeSet::new();
+    let runs = in_turns(2, arguments.rounds, |round, build| {
+        let (binary, round) =
+            ([&arguments.before, &arguments.now][build], format!("round {} of {}", round + 1, arguments.rounds));
+        let report = reports::run(binary, &arguments.bench_arguments);
+        ensure!(!stop.load(Ordering::Relaxed), "stopped in {round}");
+        let report = report.with_context(|| format!("{round}: {} bench failed", binary.display()))?;
+        let run = report.system;
+        ensure!(run.errors == 0, "{round}: {} bench failed: {} operations failed", binary.display(), run.errors);
+        eprintln!(
+            "{round}: {}: {:.0} operations/s, p99 {:.0} us",
+            binary.display(),
+            run.achieved_ops_s,
+            run.latency_us.p99
+        );
+        warnings.extend(report.warnings);
+        Ok(run)
+    })?;
+    let comparison = compare(arguments, &std::iter::zip(runs[0].clone(), runs[1].clone()).collect::<Vec<_>>());
+    let (as_json, page) = (serde_json::to_string_pretty(&comparison)?, page(&comparison, warnings));
+    let written = arguments.output.as_ref().map_or(Ok(()), |folder| {
+        reports::write(folder, REPORT, &format!("{as_json}\n"))?;
+        reports::write(folder, "compare.html", &page.html())
+    });
+    println!("{}", if arguments.json { as_json } else { page.text() });
+    written.map(|()| comparison.figures.iter().all(|figure| figure.verdict != ComparisonVerdict::Worse))
 }
 
 fn compare(arguments: &Compare, rounds: &[(System, System)]) -> Comparison {
@@ -186,11 +185,8 @@ fn judge(figure: Figure, rounds: &[(f64, f64)], tolerance_percent: f64) -> Optio
     if rounds.iter().any(|(before, now)| *before <= 0.0 || *now <= 0.0) {
         return None;
     }
-    let mut ratios: Vec<f64> = rounds.iter().map(|(before, now)| now / before).collect();
-    ratios.sort_by(f64::total_cmp);
-    let outside = outside(ratios.len());
-    let (low, high) = (ratios[outside], ratios[ratios.len() - 1 - outside]);
-    let ratio = median(ratios)?;
+    let MedianRatio { ratio, ratio_low: low, ratio_high: high } =
+        MedianRatio::of(rounds.iter().map(|(before, now)| (*now, *before)), CHANCE_MAX)?;
     let is_large = (ratio - 1.0).abs() * 100.0 > tolerance_percent;
     let verdict = match (low > 1.0, high < 1.0) {
         (true, _) if is_large && figure.more_is_better => ComparisonVerdict::Better,
@@ -206,47 +202,47 @@ fn judge(figure: Figure, rounds: &[(f64, f64)], tolerance_percent: f64) -> Optio
         ratio_low: low,
         ratio_high: high,
         verdict,
+        rounds: rounds.to_vec(),
     })
 }
 
-/// The number of sorted ratios outside the confidence interval at each end. Uses the sign test: each ratio exceeds the
-/// true median with probability one half, whatever the distribution.
-fn outside(rounds: usize) -> usize {
-    let mut chance = 2.0 * 0.5_f64.powi(rounds as i32); // that all ratios fall on one side
-    let (mut sum, mut outside) = (chance, 0);
-    while outside < rounds / 2 {
-        chance *= (rounds - outside) as f64 / (outside + 1) as f64;
-        sum += chance;
-        if sum > CHANCE_MAX {
-            break;
-        }
-        outside += 1;
-    }
-    outside
-}
-
-fn tell(comparison: &Comparison) {
-    let mut table = table::headed(["median of the rounds", "before", "now", "now / before", "interval", "now is"]);
+fn page(comparison: &Comparison, warnings: BTreeSet<String>) -> Page {
+    let mut grid = Grid::new(["median of the rounds", "before", "now", "now / before", "interval", "now is"]);
+    let (mut tiles, mut plots) = (Vec::new(), Vec::new());
     for figure in &comparison.figures {
         let value = |value: f64| if value < 100.0 { format!("{value:.1}") } else { format!("{value:.0}") };
-        table.add_row([
-            figure.figure.to_owned(),
-            value(figure.before),
-            value(figure.now),
-            format!("{:.2}", figure.ratio),
-            format!("{:.2} to {:.2}", figure.ratio_low, figure.ratio_high),
-            figure.verdict.text().to_owned(),
-        ]);
+        let (name, verdict) = (figure.figure.to_owned(), figure.verdict.text().to_owned());
+        let (ratio, interval) =
+            (format!("{:.2}", figure.ratio), format!("{:.2} to {:.2}", figure.ratio_low, figure.ratio_high));
+        let is_shown = figure.verdict != ComparisonVerdict::NoDifference;
+        let tone = if is_shown { Tone::of(figure.verdict == ComparisonVerdict::Better) } else { Tone::Plain };
+        tiles.push(Tile {
+            name: name.clone(),
+            value: format!("{ratio}×"),
+            detail: format!("{interval}: {verdict}"),
+            tone,
+        });
+        grid.row([name, value(figure.before), value(figure.now), ratio, interval, verdict]);
+        let line = |name, system, of: fn(&(f64, f64)) -> f64| {
+            let points = (1..).map(f64::from).zip(figure.rounds.iter().map(of));
+            Line::new(name, Line::colour_of(system), points.collect())
+        };
+        let lines = vec![line("now", "ringraft", |round| round.1), line("before", "", |round| round.0)];
+        plots.push(Chart { lines, logarithmic: false, ..Chart::new(figure.figure, Across::Round, "") }.into());
     }
-    println!("{table}");
-    let steal = [comparison.steal_percent_before, comparison.steal_percent_now].map(Option::unwrap_or_default);
-    if steal.iter().any(|steal| *steal >= STEAL_PERCENT) {
-        println!(
-            "The host took processor time away (steal: {:.0}% before, {:.0}% now). Trust the CPU per operation more than the \
-             other figures.",
-            steal[0], steal[1]
-        );
+    let Comparison { before, now, rounds, bench_arguments, .. } = comparison;
+    let about =
+        format!("{} / {}, in {rounds} rounds of: bench {}", now.display(), before.display(), bench_arguments.join(" "));
+    let mut blocks = vec![Block::Note(about), Block::Tiles(tiles), Block::Table(grid)];
+    let [before, now] = [comparison.steal_percent_before, comparison.steal_percent_now].map(Option::unwrap_or_default);
+    if before.max(now) >= STEAL_PERCENT {
+        blocks.push(Block::Warning(format!(
+            "The host took processor time away (steal: {before:.0}% before, {now:.0}% now). Trust the CPU per operation \
+             more than the other figures."
+        )));
     }
+    blocks.extend(warnings.into_iter().map(Block::Warning).chain(plots));
+    Page { title: "ringraft bench compare", blocks }
 }
 
 #[cfg(test)]
@@ -282,12 +278,5 @@ mod tests {
             ComparisonVerdict::Better,
             "one of eight may differ"
         );
-    }
-
-    /// Matches the table of the sign test at a significance level of 0.1.
-    #[test]
-    fn more_rounds_leave_more_outside() {
-        let expected = [(5, 0), (6, 0), (7, 0), (8, 1), (10, 1), (11, 2), (13, 3), (20, 5), (100, 41)];
-        assert_eq!(expected.map(|(rounds, _)| (rounds, outside(rounds))), expected);
     }
 }

@@ -9,23 +9,16 @@
 //! ```
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use anyhow::{Context, Result, ensure};
-use comfy_table::Table;
 use ringraft_bench::BenchArgs;
+use ringraft_bench::internal::Grid;
 use ringraft_bench::system::Sampler;
-use ringraft_tools::local_cluster::LocalCluster;
 use ringraft_tools::status::{self, ClusterStatus};
 use serde::Serialize;
 
-use super::local_run::{START_PATIENCE, STOP_PATIENCE, servers};
-use crate::command::shared::table;
-
-/// How long a sleep may go on after ^C.
-const SLICE: Duration = Duration::from_millis(100);
+use super::testbed::{START_PATIENCE, STOP_PATIENCE, Testbed, servers};
 
 /// The measurements after one start of all nodes.
 #[derive(Clone, Debug, Serialize)]
@@ -44,34 +37,26 @@ struct Phase {
 }
 
 /// Measures a newly started cluster. `started` is the start time of its first process.
-pub(super) fn run(bench: &BenchArgs, cluster: &mut LocalCluster, started: Instant, stop: &AtomicBool) -> Result<bool> {
-    let mut phases = Vec::new();
-    let status = cluster.wait_until_serving(START_PATIENCE)?;
-    phases.push(counted(bench, cluster, "first start", started.elapsed(), &status, stop)?);
-    cluster.stop(STOP_PATIENCE)?;
+pub(super) fn run(bench: &BenchArgs, testbed: &mut Testbed<'_>, started: Instant) -> Result<()> {
+    let first = counted(bench, testbed, "first start", started)?;
+    testbed.cluster.stop(STOP_PATIENCE)?;
     let started = Instant::now();
-    cluster.start()?;
-    let status = cluster.wait_until_serving(START_PATIENCE)?;
-    phases.push(counted(bench, cluster, "restart", started.elapsed(), &status, stop)?);
-    print(&phases, cluster.file().groups, cluster.file().nodes.len(), bench)?;
-    Ok(true)
+    testbed.cluster.start()?;
+    let second = counted(bench, testbed, "restart", started)?;
+    print(&[first, second], testbed.cluster.file().groups, testbed.cluster.file().nodes.len(), bench);
+    Ok(())
 }
 
-fn counted(
-    bench: &BenchArgs,
-    cluster: &mut LocalCluster,
-    phase: &'static str,
-    elected: Duration,
-    status: &ClusterStatus,
-    stop: &AtomicBool,
-) -> Result<Phase> {
+fn counted(bench: &BenchArgs, testbed: &mut Testbed<'_>, phase: &'static str, started: Instant) -> Result<Phase> {
+    let status = &testbed.cluster.wait_until_serving(START_PATIENCE)?;
+    let elected = started.elapsed();
     eprintln!("{phase}: all groups have a leader after {:.2} s", elected.as_secs_f64());
-    sleep(bench.warmup, stop)?;
-    let nodes = servers(cluster);
-    ensure!(nodes.len() == cluster.file().nodes.len(), "a node ended by itself");
+    testbed.sleep(bench.warmup)?;
+    let nodes = servers(&mut testbed.cluster);
+    ensure!(nodes.len() == testbed.cluster.file().nodes.len(), "a node ended by itself");
     let sampler = Sampler::new(&nodes);
     let (before, begun) = (sampler.sample(0), Instant::now());
-    sleep(bench.duration, stop)?;
+    testbed.sleep(bench.duration)?;
     let (after, counted) = (sampler.sample(0), begun.elapsed());
     let cpu_us = |sample: Option<u64>| sample.context("the processor time of a node cannot be read");
     let used_us = cpu_us(after.server_cpu_us)? - cpu_us(before.server_cpu_us)?;
@@ -80,7 +65,7 @@ fn counted(
         elected_ms: u64::try_from(elected.as_millis()).unwrap_or(u64::MAX),
         leaders_at_once: led(status),
         cpu_percent: used_us as f64 * 100.0 / counted.as_micros() as f64,
-        leaders: led(&status::cluster(&cluster.file().addresses())),
+        leaders: led(&status::cluster(&testbed.cluster.file().addresses())),
         rss_bytes: after.server_rss_bytes.unwrap_or(0),
     })
 }
@@ -94,16 +79,7 @@ fn led(status: &ClusterStatus) -> BTreeMap<u64, usize> {
     led
 }
 
-fn sleep(duration: Duration, stop: &AtomicBool) -> Result<()> {
-    let end = Instant::now() + duration;
-    while let Some(left) = end.checked_duration_since(Instant::now()) {
-        ensure!(!stop.load(Ordering::Relaxed), "interrupted before anything was measured");
-        thread::sleep(left.min(SLICE));
-    }
-    Ok(())
-}
-
-fn print(phases: &[Phase], groups: u32, nodes: usize, bench: &BenchArgs) -> Result<()> {
+fn print(phases: &[Phase], groups: u32, nodes: usize, bench: &BenchArgs) {
     if bench.json {
         let (seconds, version) = (bench.duration.as_secs_f64(), env!("CARGO_PKG_VERSION"));
         let host = ringraft_bench::host::facts(&BTreeSet::new());
@@ -111,20 +87,18 @@ fn print(phases: &[Phase], groups: u32, nodes: usize, bench: &BenchArgs) -> Resu
             "idle": phases, "groups": groups, "nodes": nodes, "duration_s": seconds, "version": version, "host": host,
         });
         println!("{report}");
-        return Ok(());
+    } else {
+        println!("{groups} groups on {nodes} nodes\n{}", table(phases).text());
     }
-    println!("{groups} groups on {nodes} nodes\n{}", table(phases));
-    Ok(())
 }
 
-fn table(phases: &[Phase]) -> Table {
-    let mut table =
-        table::headed(["", "all have a leader", "leaders then", "CPU of all nodes", "leaders later", "memory"]);
+fn table(phases: &[Phase]) -> Grid {
+    let mut table = Grid::new(["", "all have a leader", "leaders then", "CPU of all nodes", "leaders later", "memory"]);
     let shown = |led: &BTreeMap<u64, usize>| {
         led.iter().map(|(node, count)| format!("n{node} {count}")).collect::<Vec<_>>().join(", ")
     };
     for phase in phases {
-        table.add_row([
+        table.row([
             phase.phase.to_owned(),
             format!("{:.2} s", phase.elected_ms as f64 / 1e3),
             shown(&phase.leaders_at_once),
@@ -146,7 +120,7 @@ mod tests {
         let (leaders_at_once, rss_bytes) = (leaders.clone(), 5 << 20);
         let phase =
             Phase { phase: "restart", elected_ms: 1_500, leaders_at_once, cpu_percent: 3.25, leaders, rss_bytes };
-        let text = table(&[phase]).to_string();
+        let text = table(&[phase]).text();
         assert!(
             text.contains("1.50 s") && text.contains("3.25 % of one core") && text.contains("n1 3, n2 4"),
             "{text}"

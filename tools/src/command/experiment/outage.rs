@@ -8,7 +8,7 @@ use anyhow::{Context, Result};
 use ringraft_tools::status::{self, ClusterStatus};
 use rustix::process::Signal;
 
-use super::under_load::LoadContext;
+use super::testbed::Testbed;
 
 /// How a follower goes away.
 #[derive(Clone, Copy, Debug)]
@@ -17,7 +17,7 @@ pub(super) enum OutageKind {
     Kill,
 }
 
-/// The outage of one follower. Times are those of the context's clock.
+/// The outage of one follower. Times are those of the testbed's clock.
 #[derive(Debug)]
 pub(super) struct Outage {
     pub(super) way: OutageKind,
@@ -35,42 +35,42 @@ pub(super) struct Outage {
 
 impl Outage {
     /// Pauses or kills the highest node that does not lead group 0.
-    pub(super) fn begin(context: &mut LoadContext<'_>, way: OutageKind) -> Result<Self> {
-        let leader = context.leader()?;
-        let others = context.cluster.file().nodes.iter().map(|node| node.id).filter(|id| *id != leader);
+    pub(super) fn begin(testbed: &mut Testbed<'_>, way: OutageKind) -> Result<Self> {
+        let leader = testbed.leader(&testbed.cluster.file().addresses())?;
+        let others = testbed.cluster.file().nodes.iter().map(|node| node.id).filter(|id| *id != leader);
         let node = others.max().context("the cluster has one node")?;
-        let applied = applied(&status::cluster(&context.cluster.file().addresses()), node)
+        let applied = applied(&status::cluster(&testbed.cluster.file().addresses()), node)
             .with_context(|| format!("node {node} does not answer"))?;
-        let left_ns = context.now();
+        let left_ns = testbed.now();
         match way {
-            OutageKind::Sleep => context.cluster.signal(node, Signal::STOP)?,
-            OutageKind::Kill => context.cluster.kill(node)?,
+            OutageKind::Sleep => testbed.cluster.signal(node, Signal::STOP)?,
+            OutageKind::Kill => testbed.cluster.kill(node)?,
         }
         Ok(Self { way, node, left_ns, returned_ns: 0, caught_up_ns: 0, behind: 0, lags: Vec::new(), applied })
     }
 
     /// Notes the lag of the follower while it is away.
-    pub(super) fn look(&mut self, context: &LoadContext<'_>) {
-        let lag = lag(&status::cluster(&context.addresses_without(self.node)), &self.applied);
-        self.lags.push((context.now(), lag));
+    pub(super) fn look(&mut self, testbed: &Testbed<'_>) {
+        let lag = lag(&status::cluster(&testbed.addresses_without(self.node)), &self.applied);
+        self.lags.push((testbed.now(), lag));
     }
 
     /// Brings the follower back, and waits until its lag is at most `lag_max`: some entries are always in flight.
-    pub(super) fn end(mut self, context: &mut LoadContext<'_>, lag_max: u64) -> Result<Self> {
+    pub(super) fn end(mut self, testbed: &mut Testbed<'_>, lag_max: u64) -> Result<Self> {
         let node = self.node;
-        self.returned_ns = context.now();
+        self.returned_ns = testbed.now();
         match self.way {
-            OutageKind::Sleep => context.cluster.signal(node, Signal::CONT)?,
-            OutageKind::Kill => context.cluster.start_node(node)?,
+            OutageKind::Sleep => testbed.cluster.signal(node, Signal::CONT)?,
+            OutageKind::Kill => testbed.cluster.start_node(node)?,
         }
-        let (addresses, mut first) = (context.cluster.file().addresses(), None);
-        (self.behind, self.caught_up_ns) = context.wait(&format!("node {node} to catch up"), || {
+        let (addresses, mut first) = (testbed.cluster.file().addresses(), None);
+        (self.behind, self.caught_up_ns) = testbed.wait(&format!("node {node} to catch up"), || {
             let status = status::cluster(&addresses);
-            let Some(applied) = applied(&status, node) else { return Ok(None) };
-            let (lag, now_ns) = (lag(&status, &applied), context.now());
+            let applied = applied(&status, node)?;
+            let (lag, now_ns) = (lag(&status, &applied), testbed.now());
             self.lags.push((now_ns, lag));
             let first = *first.get_or_insert(lag);
-            Ok((lag <= lag_max).then_some((first, now_ns)))
+            (lag <= lag_max).then_some((first, now_ns))
         })?;
         let took_s = (self.caught_up_ns - self.returned_ns) as f64 / 1e9;
         eprintln!("  node {node} lacked {} entries and has them after {took_s:.2} s", self.behind);

@@ -1,11 +1,12 @@
-//! Runs `ringraft bench` of any build as a child process and parses its report.
+//! Runs `ringraft bench` of any build as a child process and parses its report, and saves what is made of such reports.
 //!
 //! Invariant: only fields that every release writes are read.
 
+use std::fs;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, bail, ensure};
 use serde::{Deserialize, Serialize};
 
 /// The results of the main system, and of its rivals under the same load.
@@ -15,6 +16,8 @@ pub(super) struct ParsedReport {
     pub(super) system: System,
     #[serde(default)]
     pub(super) rivals: Vec<System>,
+    #[serde(default)]
+    pub(super) warnings: Vec<String>,
 }
 
 /// The figures of one system; names and units are those of `ringraft bench --json`.
@@ -50,6 +53,19 @@ pub(super) fn run(binary: &Path, arguments: &[String]) -> Result<ParsedReport> {
     report.context("its report is not understood")
 }
 
+/// Makes a folder for results, unless it has this report already.
+pub(super) fn prepare_folder(folder: &Path, report: &str) -> Result<()> {
+    fs::create_dir_all(folder).with_context(|| format!("cannot make {}", folder.display()))?;
+    let report = folder.join(report);
+    ensure!(!report.exists(), "{} exists already: choose another folder, or move it away", report.display());
+    Ok(())
+}
+
+pub(super) fn write(folder: &Path, name: &str, text: &str) -> Result<()> {
+    let path = folder.join(name);
+    fs::write(&path, text).with_context(|| format!("cannot write {}", path.display()))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -59,7 +75,7 @@ mod tests {
         let system = r#""target": "ringraft", "achieved_ops_s": 9.5, "errors": 0,
             "latency_us": {"p50": 1.5, "p90": 2, "p99": 3.5}, "server_cpu_us_per_op": null, "steal_percent": 0.1"#;
         let text = format!(r#"{{{system}, "run": {{}}, "rivals": [{{{system}}}]}}"#);
-        let ParsedReport { system, rivals } = serde_json::from_str(&text).expect("a report");
+        let ParsedReport { system, rivals, .. } = serde_json::from_str(&text).expect("a report");
         assert_eq!((system.achieved_ops_s, system.latency_us.p99, system.server_cpu_us_per_op), (9.5, 3.5, None));
         assert_eq!(rivals.len(), 1);
     }

@@ -12,35 +12,24 @@
 use std::fs;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
-use comfy_table::Table;
-use ringraft_bench::clock::MonotonicClock;
-use ringraft_bench::internal::{Run, measure};
-use ringraft_bench::nodes::WatchNodes;
-use ringraft_bench::{BenchArgs, ClusterUnderLoad, Ended, RunArgs, RunSignals};
-use ringraft_tools::credentials;
-use ringraft_tools::local_cluster::LocalCluster;
+use ringraft_bench::figures::time;
+use ringraft_bench::internal::{Arguments, Cluster, Grid};
+use ringraft_bench::{BenchArgs, Ended};
 use serde::Serialize;
 
-use super::nodes;
 use super::outage::{Outage, OutageKind};
-use super::under_load::{LOAD_MAX, LoadContext, run_under_load};
+use super::testbed::{PATIENCE, Testbed};
 use crate::command::shared::outcome::{COMPARE_FAILED, CommandOutcome};
-use crate::command::shared::table;
 
-/// Longest a step may take.
-const STEP_PATIENCE: Duration = Duration::from_secs(300);
 /// The duration of a baseline phase without any change.
 const STEADY: Duration = Duration::from_secs(10);
 /// The duration of a node's outage.
 const OUTAGE: Duration = Duration::from_secs(30);
 /// A node with at most this lag, in entries, has caught up: some entries are always in flight.
 const LAG_MAX: u64 = 2_000;
-/// The interval for polling a node that catches up.
-const LOOK: Duration = Duration::from_millis(50);
 /// The length of the warm-up, and also of the measured load before a step.
 const BEFORE: Duration = Duration::from_secs(1);
 
@@ -138,31 +127,24 @@ pub(super) fn prepare_output(scenario: Scenario, bench: &BenchArgs) -> Result<()
 /// Runs all steps. Each is judged as a run of its own.
 pub(super) fn run(
     scenario: Scenario,
-    bench: &BenchArgs,
-    more: &RunArgs,
-    cluster: &mut LocalCluster,
+    load: &Arguments,
+    testbed: &mut Testbed<'_>,
     stop: &AtomicBool,
 ) -> Result<CommandOutcome> {
-    let steps = scenario.steps();
-    let tls = credentials::tls_of(&cluster.file().endpoints());
-    let load = BenchArgs { duration: LOAD_MAX, warmup: BEFORE, tls, ..bench.clone() };
-    // A step that has begun is not interrupted, so that its phase is reported.
-    let (clock, never) = (MonotonicClock::start(), AtomicBool::new(false));
-    let mut context = LoadContext { cluster, clock, stop: &never, patience: STEP_PATIENCE, look: LOOK };
+    let (steps, mut load) = (scenario.steps(), load.clone());
+    load.bench.warmup = BEFORE;
     let (mut phases, mut is_good, mut has_violation, mut outage) = (Vec::new(), true, false, None);
-    for (&step, output) in steps.iter().zip(outputs(scenario, bench)) {
+    for (&step, output) in steps.iter().zip(outputs(scenario, &load)) {
         if stop.load(Ordering::Relaxed) {
             break;
         }
-        let Some((phase, mut ended)) = measured(&load, more, &mut context, &mut outage, step, stop)? else { break };
+        let (phase, ended) = measured(&load, testbed, &mut outage, step)?;
         eprintln!("{}: {} ms, {} of {} failed", phase.step, phase.step_ms, phase.errors, phase.operations);
         if let Some(Err(error)) = output.map(|folder| ended.write(&folder)) {
             eprintln!("ringraft: {error}");
             is_good = false;
         }
-        // The load of every step is stopped from outside.
-        ended.report.run.interrupted = false;
-        let judged = ended.judge(&more.fail_if);
+        let judged = ended.judge(&ended.conditions);
         (is_good, has_violation) = (is_good && judged.is_ok(), has_violation || ended.has_violation());
         ended
             .verification()
@@ -171,37 +153,30 @@ pub(super) fn run(
             .for_each(|line| eprintln!("  {line}"));
         phases.push(phase);
     }
-    print(&phases, bench.json)?;
+    print(&phases, load.json)?;
     Ok(if has_violation { COMPARE_FAILED } else { CommandOutcome::of(phases.len() == steps.len() && is_good) })
 }
 
-/// Measures one step under load. Returns `None` if stopped before the step.
+/// Measures one step under load.
 fn measured(
-    load: &BenchArgs,
-    more: &RunArgs,
-    context: &mut LoadContext<'_>,
+    load: &Arguments,
+    testbed: &mut Testbed<'_>,
     outage: &mut Option<Outage>,
     step: Step,
-    stop: &AtomicBool,
-) -> Result<Option<(Phase, Ended)>> {
-    let endpoints = context.cluster.file().endpoints();
-    let all = ClusterUnderLoad { endpoints: &endpoints, ..ClusterUnderLoad::default() };
-    let watch: &WatchNodes<'_> = &|clock, stop, tell| nodes::watch(&endpoints, clock, stop, tell);
-    let run = |signals: RunSignals<'_>| {
-        Ok(measure(Run { args: load, more, cluster: &all, watch_nodes: Some(watch), signals })?)
-    };
-    let taken = run_under_load(run, BEFORE, stop, || {
+) -> Result<(Phase, Ended)> {
+    // The step changes which processes there are.
+    let cluster = Cluster { servers: Vec::new(), folder: None, ..testbed.described(load.protocol) };
+    let taken = testbed.measure_during(load, &cluster, |testbed| {
+        testbed.sleep(BEFORE)?;
         let start = Instant::now();
-        take(context, outage, step).map(|name| (name, start.elapsed()))
+        take(testbed, outage, step).map(|name| (name, start.elapsed()))
     });
-    let Some((ended, (name, took))) = taken.with_context(|| format!("step `{}`", step.word()))? else {
-        return Ok(None);
-    };
+    let (ended, (name, took)) = taken.with_context(|| format!("step `{}`", step.word()))?;
     let report = &ended.report;
     let latency = &report.system.latency_us;
     let phase = Phase {
         step: name,
-        nodes: context.cluster.file().nodes.len(),
+        nodes: testbed.cluster.file().nodes.len(),
         step_ms: u64::try_from(took.as_millis()).unwrap_or(u64::MAX),
         operations: report.system.operations,
         errors: report.system.errors,
@@ -209,26 +184,26 @@ fn measured(
         p99_us: latency.p99,
         max_us: latency.max,
     };
-    Ok(Some((phase, ended)))
+    Ok((phase, ended))
 }
 
 /// Executes a step and returns its name. `outage` holds the follower that is away from one step to the next.
-fn take(context: &mut LoadContext<'_>, outage: &mut Option<Outage>, step: Step) -> Result<String> {
-    let cluster = &mut *context.cluster;
+fn take(testbed: &mut Testbed<'_>, outage: &mut Option<Outage>, step: Step) -> Result<String> {
+    let cluster = &mut testbed.cluster;
     let tell = |line: &str| eprintln!("  {line}");
     let oldest = || cluster.file().nodes.iter().map(|node| node.id).min().context("the cluster has no nodes");
     match step {
         Step::Steady => {
-            thread::sleep(STEADY);
-            Ok(format!("{} nodes, no change", cluster.file().nodes.len()))
+            testbed.sleep(STEADY)?;
+            Ok(format!("{} nodes, no change", testbed.cluster.file().nodes.len()))
         }
         Step::Add => {
-            let id = cluster.add_node(None, STEP_PATIENCE, tell)?;
+            let id = cluster.add_node(None, PATIENCE, tell)?;
             Ok(format!("add node {id}"))
         }
         Step::RemoveOldest => {
             let id = oldest()?;
-            cluster.remove_node(id, STEP_PATIENCE, tell)?;
+            cluster.remove_node(id, PATIENCE, tell)?;
             Ok(format!("remove node {id}"))
         }
         Step::ReplaceWiped => {
@@ -236,7 +211,7 @@ fn take(context: &mut LoadContext<'_>, outage: &mut Option<Outage>, step: Step) 
             cluster.kill(old)?;
             let data = cluster.data_directory(old);
             fs::remove_dir_all(&data).with_context(|| format!("cannot wipe {}", data.display()))?;
-            let id = cluster.add_node(Some(old), STEP_PATIENCE, tell)?;
+            let id = cluster.add_node(Some(old), PATIENCE, tell)?;
             Ok(format!("wipe node {old}, replace it by {id}"))
         }
         Step::Sleep | Step::Kill => {
@@ -244,12 +219,12 @@ fn take(context: &mut LoadContext<'_>, outage: &mut Option<Outage>, step: Step) 
                 Step::Sleep => (OutageKind::Sleep, "sleeps"),
                 _ => (OutageKind::Kill, "is down"),
             };
-            let id = outage.insert(Outage::begin(context, way)?).node;
-            thread::sleep(OUTAGE);
+            let id = outage.insert(Outage::begin(testbed, way)?).node;
+            testbed.sleep(OUTAGE)?;
             Ok(format!("node {id} {does}"))
         }
         Step::Wake | Step::Start => {
-            let Outage { node, behind, .. } = outage.take().context("no node is away")?.end(context, LAG_MAX)?;
+            let Outage { node, behind, .. } = outage.take().context("no node is away")?.end(testbed, LAG_MAX)?;
             let does = if matches!(step, Step::Wake) { "wakes" } else { "starts" };
             Ok(format!("node {node} {does}, {behind} entries behind"))
         }
@@ -262,18 +237,18 @@ fn print(phases: &[Phase], as_json: bool) -> Result<()> {
         println!("{}", serde_json::to_string_pretty(&serde_json::json!({ "phases": phases }))?);
         return Ok(());
     }
-    println!("{}", table(phases));
+    println!("{}", table(phases).text());
     Ok(())
 }
 
-fn table(phases: &[Phase]) -> Table {
-    let mut table = table::headed(["step", "nodes", "time", "operations", "failed", "p50", "p99", "max"]);
+fn table(phases: &[Phase]) -> Grid {
+    let mut table = Grid::new(["step", "nodes", "time", "operations", "failed", "p50", "p99", "max"]);
     for phase in phases {
-        let latencies = [phase.p50_us, phase.p99_us, phase.max_us].map(|us| format!("{:.2} ms", us / 1e3));
+        let latencies = [phase.p50_us, phase.p99_us, phase.max_us].map(time);
         let mut row = vec![phase.step.clone(), phase.nodes.to_string(), format!("{:.1} s", phase.step_ms as f64 / 1e3)];
         row.extend([phase.operations.to_string(), phase.errors.to_string()]);
         row.extend(latencies);
-        table.add_row(row);
+        table.row(row);
     }
     table
 }
@@ -322,7 +297,7 @@ mod tests {
             p99_us: 4_200.0,
             max_us: 9_000.0,
         };
-        let text = table(&[phase]).to_string();
+        let text = table(&[phase]).text();
         assert!(text.contains("add node 4") && text.contains("1.5 s") && text.contains("4.20 ms"), "{text}");
     }
 }

@@ -3,8 +3,7 @@
 //! Invariant: each rate has a run of its own, on a new temporary cluster unless `--endpoints` names one, so no rate suffers
 //! from the one before it.
 
-use std::collections::BTreeMap;
-use std::fs;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -12,15 +11,13 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use clap::Args;
 use ringraft_bench::duration;
-use ringraft_bench::plot::{self, PlotLine};
+use ringraft_bench::figures::{count, time};
+use ringraft_bench::internal::{Across, Block, Chart, Grid, KEEPS_UP, Line, Page, Tile, Tone};
 use serde::Serialize;
 
 use super::reports::{self, System};
 use crate::command::shared::outcome::Usage;
-use crate::command::shared::table;
 
-/// A system keeps up with a rate if it answers this share of it.
-const KEEPS_UP: f64 = 0.95;
 /// The flags of `ringraft bench` that name another system. Each takes one value.
 const RIVAL_FLAGS: [&str; 3] = ["--etcd", "--redis", "--valkey"];
 const REPORT: &str = "sweep.json";
@@ -50,7 +47,7 @@ pub(crate) struct Sweep {
     /// Also measure this earlier build of ringraft at each rate, on a temporary cluster of its own
     #[arg(long, value_name = "BINARY")]
     before: Option<PathBuf>,
-    /// Write sweep.json, latency.svg and cpu.svg to this folder
+    /// Write sweep.html, sweep.json, latency.svg and cpu.svg to this folder
     #[arg(long, value_name = "DIR")]
     output: Option<PathBuf>,
     /// Print the report as one JSON object
@@ -88,20 +85,19 @@ pub(super) fn run(arguments: &Sweep, stop: &AtomicBool) -> Result<()> {
         return Err(Usage::of("with --before, each build starts its own cluster: leave out --endpoints").into());
     }
     if let Some(folder) = &arguments.output {
-        fs::create_dir_all(folder).with_context(|| format!("cannot make {}", folder.display()))?;
-        let report = folder.join(REPORT);
-        ensure!(!report.exists(), "{} exists already: choose another folder, or move it away", report.display());
+        reports::prepare_folder(folder, REPORT)?;
     }
     let binary = std::env::current_exe().context("cannot find the own binary")?;
     let mut rates = arguments.rates.clone();
     rates.sort_unstable();
     rates.dedup();
-    let mut points: Vec<Point> = Vec::new();
+    let (mut points, mut warnings) = (Vec::new(), BTreeSet::new());
     for rate in rates {
         eprintln!("{rate} operations/s ...");
         let load = [[String::from("--rate"), rate.to_string()].as_slice(), &arguments.bench_arguments].concat();
         let report =
             reports::run(&binary, &load).with_context(|| format!("the run with {rate} operations/s failed"))?;
+        warnings.extend(report.warnings);
         let mut systems = vec![report.system];
         if let Some(before) = arguments.before.as_ref().filter(|_| !stop.load(Ordering::Relaxed)) {
             let failed = || format!("the run of {} with {rate} operations/s failed", before.display());
@@ -120,15 +116,10 @@ pub(super) fn run(arguments: &Sweep, stop: &AtomicBool) -> Result<()> {
     let highest_rate = highest(&points, p99_limit_us as f64);
     let curve = Curve { bench_arguments: &arguments.bench_arguments, p99_limit_us, highest_rate, points };
     let as_json = serde_json::to_string_pretty(&curve)?;
-    if let Some(folder) = &arguments.output {
-        write(folder, &curve, &as_json)?;
-    }
-    if arguments.json {
-        println!("{as_json}");
-    } else {
-        tell(&curve, arguments.limit);
-    }
-    Ok(())
+    let page = page(&curve, arguments.limit, warnings);
+    let written = arguments.output.as_ref().map_or(Ok(()), |folder| write(folder, &curve, &as_json, &page));
+    println!("{}", if arguments.json { as_json } else { page.text() });
+    written
 }
 
 /// Removes the other systems from arguments of `ringraft bench`, so that they are measured only once at each rate.
@@ -155,58 +146,69 @@ fn highest(points: &[Point], limit_us: f64) -> BTreeMap<String, u64> {
     highest
 }
 
-/// One line for each system.
-fn lines<'a>(points: &'a [Point], value: impl Fn(&System) -> Option<f64>) -> Vec<PlotLine<'a>> {
-    let Some(first) = points.first() else { return Vec::new() };
-    let line = |(place, system): (usize, &'a System)| {
+/// A plot with one line for each system.
+fn chart(points: &[Point], title: &str, y: &str, value: impl Fn(&System) -> Option<f64>) -> Chart {
+    let line = |(place, system): (usize, &System)| {
         let values = points.iter().map(|point| Some((point.rate as f64, value(point.systems.get(place)?)?)));
-        PlotLine { name: &system.target, points: values.flatten().collect() }
+        Line::new(&system.target, Line::colour_of(&system.target), values.flatten().collect())
     };
-    first.systems.iter().enumerate().map(line).collect()
+    let lines = points.first().into_iter().flat_map(|first| first.systems.iter().enumerate()).map(line).collect();
+    Chart { lines, ..Chart::new(title, Across::Rate, y) }
 }
 
-fn write(folder: &Path, curve: &Curve<'_>, as_json: &str) -> Result<()> {
-    let latency = lines(&curve.points, |system| Some(system.latency_us.p99 / 1e3));
-    let cpu = lines(&curve.points, |system| system.server_cpu_us_per_op);
-    let files = [
-        (REPORT, format!("{as_json}\n")),
-        ("latency.svg", plot::over_rate("Latency at rising rates", "p99 from intended start, ms", &latency)?),
-        ("cpu.svg", plot::over_rate("CPU of the servers at rising rates", "us per operation", &cpu)?),
-    ];
-    for (name, text) in files {
-        let path = folder.join(name);
-        fs::write(&path, text).with_context(|| format!("cannot write {}", path.display()))?;
-    }
-    Ok(())
+fn latency(points: &[Point]) -> Chart {
+    let mut tail = chart(points, "Latency at rising rates", "latency, ms", |system| Some(system.latency_us.p99 / 1e3));
+    let medians = chart(points, "", "", |system| Some(system.latency_us.p50 / 1e3)).lines;
+    tail.lines.iter_mut().for_each(|line| line.name += " p99");
+    tail.lines.extend(medians.into_iter().map(|line| Line { name: line.name + " p50", dash: 1, ..line }));
+    tail
 }
 
-fn tell(curve: &Curve<'_>, limit: Duration) {
-    let mut table =
-        table::headed(["rate", "system", "answered/s", "errors", "p50, ms", "p99, ms", "server CPU, us/op", "steal"]);
+fn cpu(points: &[Point]) -> Chart {
+    chart(points, "CPU of the servers at rising rates", "us per operation", |system| system.server_cpu_us_per_op)
+}
+
+fn write(folder: &Path, curve: &Curve<'_>, as_json: &str, page: &Page) -> Result<()> {
+    reports::write(folder, REPORT, &format!("{as_json}\n"))?;
+    reports::write(folder, "latency.svg", &latency(&curve.points).svg()?)?;
+    reports::write(folder, "cpu.svg", &cpu(&curve.points).svg()?)?;
+    reports::write(folder, "sweep.html", &page.html())
+}
+
+fn page(curve: &Curve<'_>, limit: Duration, warnings: BTreeSet<String>) -> Page {
+    let mut grid = Grid::new(["rate", "system", "answered/s", "errors", "p50", "p99", "server CPU, us/op", "steal"]);
     for point in &curve.points {
         for system in &point.systems {
             let optional =
                 |value: Option<f64>, unit: &str| value.map_or(String::new(), |value| format!("{value:.1}{unit}"));
-            table.add_row([
-                point.rate.to_string(),
+            grid.row([
+                count(point.rate as f64),
                 system.target.clone(),
-                format!("{:.0}", system.achieved_ops_s),
-                system.errors.to_string(),
-                format!("{:.2}", system.latency_us.p50 / 1e3),
-                format!("{:.2}", system.latency_us.p99 / 1e3),
+                count(system.achieved_ops_s),
+                count(system.errors as f64),
+                time(system.latency_us.p50),
+                time(system.latency_us.p99),
                 optional(system.server_cpu_us_per_op, ""),
                 optional(system.steal_percent, "%"),
             ]);
         }
     }
-    println!("{table}");
-    for system in curve.points.first().into_iter().flat_map(|point| &point.systems) {
-        let name = &system.target;
-        match curve.highest_rate.get(name) {
-            Some(rate) => println!("{name} answers {rate} operations/s with a p99 of at most {limit:?}."),
-            None => println!("{name} keeps a p99 of at most {limit:?} at none of these rates."),
-        }
+    let (mut tiles, mut verdicts) = (Vec::new(), Vec::new());
+    for name in curve.points.first().into_iter().flat_map(|point| &point.systems).map(|system| &system.target) {
+        let highest = curve.highest_rate.get(name);
+        let value = highest.map_or("-".to_owned(), |rate| count(*rate as f64));
+        let detail = format!("the highest rate with a p99 of at most {limit:?}");
+        tiles.push(Tile { name: format!("{name} ops/s"), value, detail, tone: Tone::Plain });
+        verdicts.push(Block::Note(match highest {
+            Some(rate) => format!("{name} answers {rate} operations/s with a p99 of at most {limit:?}."),
+            None => format!("{name} keeps a p99 of at most {limit:?} at none of these rates."),
+        }));
     }
+    let mut blocks =
+        vec![Block::Note(format!("ringraft bench --rate N {}", curve.bench_arguments.join(" "))), Block::Tiles(tiles)];
+    blocks.extend(warnings.into_iter().map(Block::Warning));
+    blocks.extend([latency(&curve.points).into(), cpu(&curve.points).into(), Block::Table(grid)]);
+    Page { title: "ringraft bench sweep", blocks: [blocks, verdicts].concat() }
 }
 
 #[cfg(test)]
@@ -238,7 +240,7 @@ mod tests {
             [point(10, 10.0, 900.0), point(20, 19.5, 1_000.0), point(40, 39.0, 1_100.0), point(80, 60.0, 900.0)];
         assert_eq!(highest(&curve, 1_000.0), BTreeMap::from([(String::from("ringraft"), 20)]));
         assert!(highest(&curve, 100.0).is_empty());
-        let cpu = lines(&curve, |system| system.server_cpu_us_per_op);
+        let cpu = cpu(&curve).lines;
         assert_eq!(cpu[0].points, [(20.0, 5.0), (40.0, 5.0), (80.0, 5.0)]);
     }
 }

@@ -17,8 +17,8 @@ use clap::parser::ValueSource;
 use clap::{Args, Command, FromArgMatches};
 use inferno::flamegraph::color::{MultiPalette, Palette};
 use inferno::flamegraph::{self, Options};
-use ringraft_bench::internal::{Run, measure};
-use ringraft_bench::{BenchArgs, ClusterUnderLoad, RunSignals, duration};
+use ringraft_bench::duration;
+use ringraft_bench::internal::Cluster;
 use ringraft_tools::local_cluster::{Lifetime, LocalCluster};
 use ringraft_tools::perf::{self, FREQUENCY, Process, RecordMode, Recording, Stacks};
 use ringraft_tools::status;
@@ -26,11 +26,10 @@ use serde::{Deserialize, Serialize};
 use tempfile::TempDir;
 
 use self::costs::{Comparison, Costs, Per};
-use super::bench::Bench;
+use super::bench::{Bench, prepared};
 use super::interrupt;
-use super::local_run::{self, LocalRun};
 use super::reports::{self, ParsedLatency, System};
-use super::under_load::{LOAD_MAX, run_under_load};
+use super::testbed::{self, Testbed};
 use crate::command::shared::outcome::{CommandOutcome, SUCCESS, Usage};
 use crate::command::shared::table;
 
@@ -182,7 +181,7 @@ pub(crate) fn run(arguments: &Profile) -> Result<CommandOutcome> {
         let mut cluster = LocalCluster::open(folder, &std::env::current_exe()?, Lifetime::Detached)?;
         (record(nodes(&mut cluster)?)?, None)
     } else if let Some((bench, _)) = load {
-        let (recording, seen) = under_load(bench, arguments.binary.as_deref(), &stop, record)?;
+        let (recording, seen) = under_load(&bench, arguments.binary.as_deref(), &stop, record)?;
         (recording, Some(seen))
     } else {
         let processes = arguments.pid.iter().map(|pid| {
@@ -234,25 +233,23 @@ fn unfinished(output: &Path) -> Result<TempDir> {
 
 /// Records a temporary cluster under load.
 fn under_load(
-    bench: Bench,
+    bench: &Bench,
     binary: Option<&Path>,
     stop: &AtomicBool,
     record: impl FnOnce(Vec<Process>) -> Result<Recording>,
 ) -> Result<(Recording, System)> {
     eprintln!("starting a cluster ...");
-    let mut local = LocalRun::start(bench.dir.as_deref(), binary, &bench.shape()?)?;
-    let (processes, servers) = (nodes(&mut local.cluster)?, local_run::servers(&mut local.cluster));
-    let endpoints = bench.endpoints(local.cluster.file());
-    let cluster = ClusterUnderLoad { servers: &servers, endpoints: &endpoints, ..ClusterUnderLoad::default() };
-    let endless = BenchArgs { duration: LOAD_MAX, tls: ringraft_tools::credentials::tls_of(&endpoints), ..bench.bench };
-    let load = |signals: RunSignals<'_>| {
-        let ended = measure(Run { args: &endless, more: &bench.more, cluster: &cluster, watch_nodes: None, signals })?;
-        Ok(serde_json::from_value::<reports::ParsedReport>(serde_json::to_value(&ended.report)?)?.system)
-    };
-    let recorded = run_under_load(load, BEFORE, stop, || record(processes));
-    local.stop()?;
-    let (load, recording) = recorded?.context("stopped before anything was recorded")?;
-    Ok((recording, load))
+    let mut testbed = Testbed::start(bench.dir.as_deref(), binary, &bench.shape()?, stop)?;
+    let processes = nodes(&mut testbed.cluster)?;
+    // Answers to the generator's own questions would be in the profile.
+    let cluster = Cluster { watched: Vec::new(), folder: None, ..testbed.described(bench.load.protocol) };
+    let recorded = testbed.measure_during(&bench.load, &cluster, |testbed| {
+        testbed.sleep(BEFORE)?;
+        record(processes)
+    });
+    testbed.stop()?;
+    let (ended, recording) = recorded?;
+    Ok((recording, serde_json::from_value::<reports::ParsedReport>(serde_json::to_value(&ended.report)?)?.system))
 }
 
 /// Parses the arguments for `ringraft bench` into a load and, if given, its duration.
@@ -269,10 +266,9 @@ fn load(arguments: &[String]) -> Result<(Bench, Option<Duration>)> {
             Usage::of(format!("--{} does not describe the load of a profile{remedy}", name.replace('_', "-"))).into()
         );
     }
-    let bench = Bench::from_arg_matches(&matches)?;
-    bench.more.validate(&bench.bench).map_err(Usage::of)?;
-    ringraft_bench::check_rights(&bench.bench)?;
-    let duration = is_given("duration").then_some(bench.bench.duration);
+    let mut bench = Bench::from_arg_matches(&matches)?;
+    bench.load = prepared(&bench.load, true)?;
+    let duration = is_given("duration").then_some(bench.load.duration);
     Ok((bench, duration))
 }
 
@@ -285,7 +281,7 @@ fn nodes(cluster: &mut LocalCluster) -> Result<Vec<Process>> {
         led if led == groups => String::from("leader"),
         led => format!("leads {led} of {groups} groups"),
     };
-    let running = local_run::servers(cluster).into_iter();
+    let running = testbed::servers(cluster).into_iter();
     let nodes: Vec<_> = running
         .map(|server| Process { pid: server.pid, name: format!("node {} ({})", server.node, role(server.node)) })
         .collect();
@@ -443,7 +439,7 @@ mod tests {
     fn only_a_load_is_taken() {
         let load = |line: &str| load(&line.split(' ').map(String::from).collect::<Vec<_>>());
         let (bench, duration) = load("--closed --clients 9 --duration 3s").expect("a load");
-        assert_eq!((bench.bench.clients, duration), (9, Some(Duration::from_secs(3))));
+        assert_eq!((bench.load.clients, duration), (9, Some(Duration::from_secs(3))));
         assert_eq!(load("--nodes 5").expect("a load").1, None);
         for line in ["--endpoints a:1", "sweep", "--grow", "--no-such-flag", "--timeout 0s"] {
             assert!(load(line).expect_err(line).is::<Usage>(), "{line}");

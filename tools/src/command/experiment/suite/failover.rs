@@ -6,15 +6,15 @@
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use ringraft_bench::plot::Moments;
+use ringraft_bench::Ended;
+use ringraft_bench::internal::{Block, Grid, Mark};
 use ringraft_bench::samples::first_success_after;
-use ringraft_bench::{BenchArgs, Sampled};
-use ringraft_tools::status;
 use serde::Serialize;
 use serde_json::json;
 
-use super::section::{self, Grid, Section, seconds};
-use super::testbed::{LoadContext, PATIENCE, Testbed};
+use super::Suite;
+use super::section::{self, Section, seconds};
+use crate::command::experiment::testbed::{PATIENCE, Testbed};
 
 /// The time between two kills.
 const CALM: Duration = Duration::from_secs(1);
@@ -45,12 +45,14 @@ struct FailoverRound {
 }
 
 /// Runs the benchmark.
-pub(super) fn run(testbed: &mut Testbed<'_>) -> Result<Section> {
-    let rounds = testbed.suite.rounds;
-    let load = BenchArgs { timeout: Duration::from_secs(30), ..testbed.load()? };
-    let (sampled, kills) = testbed.run_during(&load, |context| {
-        let kills = (0..rounds).map(|_| kill(context)).collect::<Result<Vec<_>>>()?;
-        context.sleep(CALM)?;
+pub(super) fn run(suite: &Suite, testbed: &mut Testbed<'_>) -> Result<Section> {
+    let rounds = suite.rounds;
+    let mut load = suite.load();
+    load.bench.timeout = Duration::from_secs(30);
+    let cluster = testbed.described(load.protocol);
+    let (ended, kills) = testbed.measure_during(&load, &cluster, |testbed| {
+        let kills = (0..rounds).map(|_| kill(testbed)).collect::<Result<Vec<_>>>()?;
+        testbed.sleep(CALM)?;
         Ok(kills)
     })?;
     let about = format!(
@@ -59,36 +61,35 @@ pub(super) fn run(testbed: &mut Testbed<'_>) -> Result<Section> {
         load.rate
     );
     let mut section = Section::new("failover_time", about);
-    section.expect_no_errors("failover_time", &sampled);
-    fill(&mut section, &sampled, &kills)?;
+    fill(&mut section, &ended, &kills);
     Ok(section)
 }
 
-fn kill(context: &mut LoadContext<'_>) -> Result<Kill> {
-    context.sleep(CALM)?;
-    let old = context.leader()?;
-    let others = context.addresses_without(old);
-    let killed_ns = context.now();
-    context.cluster.kill(old)?;
-    let gone_ns = context.now();
-    let new = context.wait("a new leader", || Ok(status::cluster(&others).leaders().get(&0).map(|(node, _)| *node)))?;
-    let elected_ns = context.now();
-    context.sleep(CALM)?;
-    let started_ns = context.now();
-    context.cluster.start_node(old)?;
-    context.cluster.wait_until_serving(PATIENCE).with_context(|| format!("node {old} does not come back"))?;
+fn kill(testbed: &mut Testbed<'_>) -> Result<Kill> {
+    testbed.sleep(CALM)?;
+    let old = testbed.leader(&testbed.cluster.file().addresses())?;
+    let others = testbed.addresses_without(old);
+    let killed_ns = testbed.now();
+    testbed.cluster.kill(old)?;
+    let gone_ns = testbed.now();
+    let new = testbed.leader(&others)?;
+    let elected_ns = testbed.now();
+    testbed.sleep(CALM)?;
+    let started_ns = testbed.now();
+    testbed.cluster.start_node(old)?;
+    testbed.cluster.wait_until_serving(PATIENCE).with_context(|| format!("node {old} does not come back"))?;
     eprintln!("  node {old} was killed, node {new} leads");
     Ok(Kill { old, new, killed_ns, gone_ns, elected_ns, started_ns })
 }
 
-fn fill(section: &mut Section, sampled: &Sampled, kills: &[Kill]) -> Result<()> {
-    let start_ns = sampled.window_start_ns;
-    let rounds: Vec<FailoverRound> = kills.iter().map(|kill| round(kill, sampled)).collect();
+fn fill(section: &mut Section, ended: &Ended, kills: &[Kill]) {
+    let start_ns = ended.window_start_ns;
+    let rounds: Vec<FailoverRound> = kills.iter().map(|kill| round(kill, ended)).collect();
     let unfinished = rounds.iter().filter(|round| round.first_write_ms.is_none()).count();
     if unfinished > 0 {
         section.problems.push(format!("{unfinished} failovers without a write after them"));
     }
-    let mut grid = Grid::new(&["kill", "at", "old leader", "new leader", "elected after", "first write after"]);
+    let mut grid = Grid::new(["kill", "at", "old leader", "new leader", "elected after", "first write after"]);
     for (number, round) in rounds.iter().enumerate() {
         let first = round.first_write_ms.map_or_else(|| "never".to_owned(), |ms| format!("{ms:.0} ms"));
         let (old, new) = (round.old_leader, round.new_leader);
@@ -96,10 +97,10 @@ fn fill(section: &mut Section, sampled: &Sampled, kills: &[Kill]) -> Result<()> 
         let at = format!("{:.1} s", round.killed_at_s);
         grid.row([format!("{}", number + 1), at, format!("node {old}"), format!("node {new}"), elected, first]);
     }
-    section.grids.push(grid);
+    section.blocks.push(Block::Table(grid));
     let mut sorted: Vec<f64> = rounds.iter().filter_map(|round| round.first_write_ms).collect();
     sorted.sort_by(f64::total_cmp);
-    let mut summary = Grid::new(&["first write after a kill", "time"]);
+    let mut summary = Grid::new(["first write after a kill", "time"]);
     if let (Some(least), Some(greatest)) = (sorted.first(), sorted.last()) {
         let middle = sorted[(sorted.len() - 1) / 2];
         for (name, value) in [("least", least), ("median", &middle), ("greatest", greatest)] {
@@ -107,28 +108,24 @@ fn fill(section: &mut Section, sampled: &Sampled, kills: &[Kill]) -> Result<()> 
         }
         section.figures["first_write_ms"] = json!({ "min": least, "p50": middle, "max": greatest });
     }
-    section.grids.push(summary);
-    section.grids.push(section::loads(&[("put", sampled)]));
+    section.blocks.push(Block::Table(summary));
+    section.add_loads(&[("put", ended)]);
     section.figures["rounds"] = json!(rounds);
-    section.figures["load"] = section::load_figures(sampled);
-    let times = |at: fn(&Kill) -> u64| kills.iter().map(|kill| seconds(at(kill), start_ns)).collect();
-    let killed = Moments { name: "leader killed", at_s: times(|kill| kill.killed_ns) };
-    let started = Moments { name: "old leader started", at_s: times(|kill| kill.started_ns) };
-    let title = "puts while leaders are killed: latency over time";
-    section.plots.push(section::over_time(title, sampled, vec![killed, started])?);
-    section
-        .plots
-        .push(section::percentiles("puts while leaders are killed: latency by percentile", &[("put", sampled)])?);
-    Ok(())
+    section.figures["load"] = section::load_figures(ended);
+    let moments = |kill: &Kill| {
+        let killed = Mark::moment("leader killed", 3, seconds(kill.killed_ns, start_ns));
+        [killed, Mark::moment("old leader started", 2, seconds(kill.started_ns, start_ns))]
+    };
+    section.add_course(ended, kills.iter().flat_map(moments).collect());
 }
 
-fn round(kill: &Kill, sampled: &Sampled) -> FailoverRound {
+fn round(kill: &Kill, ended: &Ended) -> FailoverRound {
     let since = |at_ns: u64| (at_ns.saturating_sub(kill.killed_ns) as f64 / 1e5).round() / 10.0;
     FailoverRound {
         old_leader: kill.old,
         new_leader: kill.new,
-        killed_at_s: seconds(kill.killed_ns, sampled.window_start_ns),
+        killed_at_s: seconds(kill.killed_ns, ended.window_start_ns),
         elected_ms: since(kill.elected_ns),
-        first_write_ms: first_success_after(&sampled.samples, kill.gone_ns).map(since),
+        first_write_ms: first_success_after(&ended.samples, kill.gone_ns).map(since),
     }
 }

@@ -2,13 +2,15 @@
 
 use anyhow::Result;
 use ringraft_bench::BenchArgs;
+use ringraft_bench::internal::Arguments;
 
+use super::Suite;
 use super::section::{self, Section};
-use super::testbed::Testbed;
+use crate::command::experiment::testbed::Testbed;
 
 /// Puts.
-pub(super) fn write(testbed: &mut Testbed<'_>) -> Result<Section> {
-    let load = testbed.load()?;
+pub(super) fn write(suite: &Suite, testbed: &mut Testbed<'_>) -> Result<Section> {
+    let load = suite.load();
     let about = format!(
         "{} over {} keys; acknowledged when a majority has flushed.",
         pace(&format!("puts of {} bytes", load.value_size), &load),
@@ -18,8 +20,9 @@ pub(super) fn write(testbed: &mut Testbed<'_>) -> Result<Section> {
 }
 
 /// Linearizable gets.
-pub(super) fn read(testbed: &mut Testbed<'_>) -> Result<Section> {
-    let load = BenchArgs { read_percent: 100, ..testbed.load()? };
+pub(super) fn read(suite: &Suite, testbed: &mut Testbed<'_>) -> Result<Section> {
+    let mut load = suite.load();
+    load.bench.read_percent = 100;
     let about = format!(
         "{} over {} keys, all of which were written before; every value is verified. Linearizable: the leader asks a majority.",
         pace("gets", &load),
@@ -29,12 +32,12 @@ pub(super) fn read(testbed: &mut Testbed<'_>) -> Result<Section> {
 }
 
 /// Deletes of keys that exist.
-pub(super) fn delete(testbed: &mut Testbed<'_>) -> Result<Section> {
-    let load = testbed.load()?;
+pub(super) fn delete(suite: &Suite, testbed: &mut Testbed<'_>) -> Result<Section> {
+    let mut load = suite.load();
     // One key for each scheduled operation.
     let seconds = (load.warmup + load.duration).as_secs_f64();
     let keys = ((load.rate as f64 * seconds).ceil() as u64 + 1).max(1);
-    let load = BenchArgs { deletes: true, keys, ..load };
+    load.bench = BenchArgs { deletes: true, keys, ..load.bench };
     let about = format!("{}; each of the {keys} keys was written before and is deleted once.", pace("deletes", &load));
     measured(testbed, "delete_latency", about, "delete", &load)
 }
@@ -48,15 +51,12 @@ fn measured(
     name: &'static str,
     about: String,
     kind: &str,
-    load: &BenchArgs,
+    load: &Arguments,
 ) -> Result<Section> {
-    let sampled = testbed.run(load)?;
+    let ended = testbed.measure(load)?;
     let mut section = Section::new(name, about);
-    section.expect_no_errors(name, &sampled);
-    let loads = [(kind, &sampled)];
-    section.grids.push(section::loads(&loads));
-    section.plots.push(section::percentiles(&format!("{kind}: latency by percentile"), &loads)?);
-    section.plots.push(section::over_time(&format!("{kind}: latency over time"), &sampled, Vec::new())?);
-    section.figures = section::load_figures(&sampled);
+    section.add_loads(&[(kind, &ended)]);
+    section.add_course(&ended, Vec::new());
+    section.figures = section::load_figures(&ended);
     Ok(section)
 }

@@ -10,29 +10,28 @@
 
 mod failover;
 mod latency;
-mod page;
 mod section;
 mod slow_follower;
 mod stale;
-mod testbed;
 
-use std::collections::BTreeSet;
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use clap::{Args, ValueEnum};
-use ringraft_bench::duration;
-use ringraft_bench::host::{self, HostFacts};
-use ringraft_bench::system::DeviceNumber;
+use ringraft_bench::host::HostFacts;
+use ringraft_bench::internal::{Arguments, Block, Page};
+use ringraft_bench::{BenchArgs, duration};
+use ringraft_tools::local_cluster::{Http, Shape};
 use serde_json::{Map, Value, json};
 use tracing_subscriber::fmt::format::Writer;
 use tracing_subscriber::fmt::time::{FormatTime, SystemTime};
 
-use section::Section;
-use testbed::Testbed;
+use self::section::Section;
+use super::reports::write;
+use super::testbed::Testbed;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -66,14 +65,14 @@ enum Name {
 }
 
 impl Name {
-    fn run(self, testbed: &mut Testbed<'_>) -> Result<Section> {
+    fn run(self, suite: &Suite, testbed: &mut Testbed<'_>) -> Result<Section> {
         match self {
-            Self::WriteLatency => latency::write(testbed),
-            Self::ReadLatency => latency::read(testbed),
-            Self::DeleteLatency => latency::delete(testbed),
-            Self::FailoverTime => failover::run(testbed),
-            Self::StaleReads => stale::run(testbed),
-            Self::SlowFollowerRecovery => slow_follower::run(testbed),
+            Self::WriteLatency => latency::write(suite, testbed),
+            Self::ReadLatency => latency::read(suite, testbed),
+            Self::DeleteLatency => latency::delete(suite, testbed),
+            Self::FailoverTime => failover::run(suite, testbed),
+            Self::StaleReads => stale::run(suite, testbed),
+            Self::SlowFollowerRecovery => slow_follower::run(suite, testbed),
         }
     }
 }
@@ -128,6 +127,28 @@ pub(crate) struct Suite {
 }
 
 impl Suite {
+    /// An open loop of puts, as the command line describes it.
+    fn load(&self) -> Arguments {
+        let mut load = Arguments::default();
+        load.keeps_samples = true;
+        let Self { rate, duration, warmup, seed, value_size, keys, .. } = *self;
+        load.bench = BenchArgs { rate, duration, warmup, seed, value_size, keys, ..load.bench };
+        load
+    }
+
+    fn shape(&self) -> Shape {
+        Shape {
+            nodes: self.nodes,
+            groups: 1,
+            shards: 1,
+            base_port: None,
+            http: Http::Off,
+            hosts: Vec::new(),
+            node_arguments: [&["--lease-reads=on".to_owned()][..], &self.node_arguments].concat(),
+            secure: false,
+        }
+    }
+
     /// The selected benchmarks in run order, without duplicates.
     fn chosen(&self) -> Vec<Name> {
         let is_chosen = |name: &Name| self.names.is_empty() || self.names.contains(name);
@@ -160,7 +181,6 @@ const CAVEATS: [&str; 5] = [
 pub(super) fn run(suite: &Suite, stop: &AtomicBool) -> Result<bool> {
     ensure!(!suite.duration.is_zero() && !suite.absence.is_zero(), "--duration and --absence must be longer than zero");
     fs::create_dir_all(&suite.out).with_context(|| format!("cannot make {}", suite.out.display()))?;
-    let mut devices = BTreeSet::new();
     let mut report = SuiteReport {
         generated_utc: now_utc()?,
         command: std::env::args().collect::<Vec<_>>().join(" "),
@@ -172,34 +192,30 @@ pub(super) fn run(suite: &Suite, stop: &AtomicBool) -> Result<bool> {
         if stop.load(Ordering::Relaxed) {
             break;
         }
-        report.sections.push(one(name, suite, stop, &mut devices)?);
+        report.sections.push(one(name, suite, stop)?);
     }
     ensure!(!report.sections.is_empty(), "stopped before anything was measured");
-    report.host = host::facts(&devices);
+    report.host = report.sections[0].host.clone();
     let as_json = serde_json::to_string_pretty(&report.to_json())?;
     write(&suite.out, "suite.json", &(as_json.clone() + "\n"))?;
-    write(&suite.out, "suite.html", &page::page(&report))?;
+    write(&suite.out, "suite.html", &report.page().html())?;
     if suite.json {
         println!("{as_json}");
     } else {
-        println!("{}\n\nfiles: {}", report.text(), suite.out.display());
+        println!("{}\n\nfiles: {}", report.page().text(), suite.out.display());
     }
     Ok(report.is_good() && !stop.load(Ordering::Relaxed))
 }
 
-fn one(name: Name, suite: &Suite, stop: &AtomicBool, devices: &mut BTreeSet<DeviceNumber>) -> Result<Section> {
+fn one(name: Name, suite: &Suite, stop: &AtomicBool) -> Result<Section> {
     let label = name.to_possible_value().map_or_else(String::new, |value| value.get_name().to_owned());
     eprintln!("{label}: a cluster of {} nodes", suite.nodes);
-    let mut testbed = Testbed::start(suite, stop)?;
-    let section = name.run(&mut testbed).with_context(|| format!("{label} gave no figures"))?;
-    devices.append(&mut testbed.stop()?);
-    write(&suite.out, &format!("{}.txt", section.name), &(section.text() + "\n"))?;
+    let mut testbed = Testbed::start(suite.dir.as_deref(), None, &suite.shape(), stop)?;
+    let section = name.run(suite, &mut testbed).with_context(|| format!("{label} gave no figures"))?;
+    ensure!(!testbed.is_stopped(), "{label} was interrupted");
+    testbed.stop()?;
+    write(&suite.out, &format!("{label}.txt"), &(Page { title: "", blocks: section.all_blocks() }.text() + "\n"))?;
     Ok(section)
-}
-
-fn write(folder: &Path, name: &str, text: &str) -> Result<()> {
-    let path = folder.join(name);
-    fs::write(&path, text).with_context(|| format!("cannot write {}", path.display()))
 }
 
 /// Now, as `2026-02-22T23:35:50.123456Z`.
@@ -243,17 +259,15 @@ impl SuiteReport {
         })
     }
 
-    fn text(&self) -> String {
-        let mut text = format!("generated (UTC): {}\n{}\n", self.generated_utc, self.machine());
-        for warning in &self.warnings {
-            text.push_str(&format!("warning: {warning}\n"));
-        }
-        for section in &self.sections {
-            text.push_str(&format!("\n{}\n", section.text()));
-        }
-        text.push('\n');
-        text.push_str(&CAVEATS.map(|caveat| format!("- {caveat}")).join("\n"));
-        text
+    fn page(&self) -> Page {
+        let command = format!("ringraft {}, {}", env!("CARGO_PKG_VERSION"), self.command);
+        let facts = [format!("generated (UTC): {}", self.generated_utc), self.machine(), command];
+        let mut blocks = Vec::from(facts.map(Block::Note));
+        blocks.extend(self.warnings.iter().cloned().map(Block::Warning));
+        blocks.extend(self.sections.iter().flat_map(Section::all_blocks));
+        blocks.push(Block::Heading("How to read this".to_owned()));
+        blocks.extend(CAVEATS.map(|caveat| Block::Note(format!("- {caveat}"))));
+        Page { title: "ringraft bench suite", blocks }
     }
 }
 

@@ -8,16 +8,17 @@
 use std::time::Duration;
 
 use anyhow::Result;
-use ringraft_bench::Sampled;
+use ringraft_bench::Ended;
 use ringraft_bench::figures::count;
-use ringraft_bench::plot::{self, Moments, OverTime, PlotLine};
+use ringraft_bench::internal::{Across, Block, Chart, Grid, Line, Mark};
 use ringraft_bench::samples::{self, OperationSample};
 use serde::Serialize;
 use serde_json::json;
 
-use super::section::{self, Grid, Plot, Section, seconds};
-use super::testbed::Testbed;
+use super::Suite;
+use super::section::{self, Section, seconds};
 use crate::command::experiment::outage::{Outage, OutageKind};
+use crate::command::experiment::testbed::Testbed;
 
 const CALM: Duration = Duration::from_secs(2);
 /// The polling interval while a node is away.
@@ -28,21 +29,22 @@ const LAG_TIME: Duration = Duration::from_millis(50);
 const LAG_MIN: u64 = 100;
 
 /// Runs the benchmark.
-pub(super) fn run(testbed: &mut Testbed<'_>) -> Result<Section> {
-    let load = testbed.load()?;
-    let away = testbed.suite.absence;
+pub(super) fn run(suite: &Suite, testbed: &mut Testbed<'_>) -> Result<Section> {
+    let load = suite.load();
+    let away = suite.absence;
     let lag_max = ((load.rate as f64 * LAG_TIME.as_secs_f64()) as u64).max(LAG_MIN);
-    let (sampled, absences) = testbed.run_during(&load, |context| {
+    let cluster = testbed.described(load.protocol);
+    let (ended, absences) = testbed.measure_during(&load, &cluster, |testbed| {
         let mut absences = Vec::new();
-        context.sleep(CALM)?;
+        testbed.sleep(CALM)?;
         for way in [OutageKind::Sleep, OutageKind::Kill] {
-            let mut outage = Outage::begin(context, way)?;
-            while context.now() < outage.left_ns + away.as_nanos() as u64 {
-                outage.look(context);
-                context.sleep(SLOW_LOOK)?;
+            let mut outage = Outage::begin(testbed, way)?;
+            while testbed.now() < outage.left_ns + away.as_nanos() as u64 {
+                outage.look(testbed);
+                testbed.sleep(SLOW_LOOK)?;
             }
-            absences.push(outage.end(context, lag_max)?);
-            context.sleep(CALM)?;
+            absences.push(outage.end(testbed, lag_max)?);
+            testbed.sleep(CALM)?;
         }
         Ok(absences)
     })?;
@@ -53,8 +55,7 @@ pub(super) fn run(testbed: &mut Testbed<'_>) -> Result<Section> {
         away.as_secs_f64()
     );
     let mut section = Section::new("slow_follower_recovery", about);
-    section.expect_no_errors("slow_follower_recovery", &sampled);
-    fill(&mut section, &sampled, &absences)?;
+    fill(&mut section, &ended, &absences);
     Ok(section)
 }
 
@@ -77,23 +78,22 @@ struct Recovery {
     catch_up_ms: f64,
 }
 
-fn fill(section: &mut Section, sampled: &Sampled, absences: &[Outage]) -> Result<()> {
-    let start_ns = sampled.window_start_ns;
-    let mut grid = Grid::new(&["follower", "node", "away", "entries behind", "caught up after"]);
+fn fill(section: &mut Section, ended: &Ended, absences: &[Outage]) {
+    let start_ns = ended.window_start_ns;
+    let mut grid = Grid::new(["follower", "node", "away", "entries behind", "caught up after"]);
     let recoveries: Vec<Recovery> = absences.iter().map(recovery).collect();
     for recovery in &recoveries {
         let (node, away) = (format!("node {}", recovery.node), format!("{:.1} s", recovery.away_s));
         let behind = count(recovery.behind_entries as f64);
         grid.row([recovery.way.to_owned(), node, away, behind, format!("{:.0} ms", recovery.catch_up_ms)]);
     }
-    section.grids.push(grid);
-    section.grids.push(phases(sampled, absences));
-    section.grids.push(section::loads(&[("put", sampled)]));
+    section.blocks.push(Block::Table(grid));
+    section.blocks.push(Block::Table(phases(ended, absences)));
+    section.add_loads(&[("put", ended)]);
     section.figures["recoveries"] = json!(recoveries);
-    section.figures["load"] = section::load_figures(sampled);
-    section.plots.push(section::over_time("puts: latency over time", sampled, moments(absences, start_ns))?);
-    section.plots.push(lag_plot(absences, start_ns)?);
-    Ok(())
+    section.figures["load"] = section::load_figures(ended);
+    section.add_course(ended, moments(absences, start_ns));
+    section.blocks.push(lag_plot(absences, ended).into());
 }
 
 fn recovery(absence: &Outage) -> Recovery {
@@ -107,18 +107,18 @@ fn recovery(absence: &Outage) -> Recovery {
 }
 
 /// The latencies per phase. An operation belongs to the phase of its intended start.
-fn phases(sampled: &Sampled, absences: &[Outage]) -> Grid {
-    let mut grid = Grid::new(&["puts meanwhile", "operations", "failed", "p50", "p99", "max"]);
+fn phases(ended: &Ended, absences: &[Outage]) -> Grid {
+    let mut grid = Grid::new(["puts meanwhile", "operations", "failed", "p50", "p99", "max"]);
     let mut row = |name: String, from_ns: u64, to_ns: u64| {
         let within = |sample: &&OperationSample| (from_ns..to_ns).contains(&sample.intended_ns);
-        let samples: Vec<OperationSample> = sampled.samples.iter().filter(within).copied().collect();
+        let samples: Vec<OperationSample> = ended.samples.iter().filter(within).copied().collect();
         for phase in samples::intervals(&samples, from_ns, u64::MAX) {
             let latencies = [phase.p50_ms, phase.p99_ms, phase.max_ms].map(|ms| format!("{ms:.2} ms"));
             let counts = [phase.operations, phase.errors].map(|number| count(number as f64));
             grid.row(std::iter::once(name.clone()).chain(counts).chain(latencies));
         }
     };
-    let mut calm_ns = sampled.window_start_ns;
+    let mut calm_ns = ended.window_start_ns;
     for absence in absences {
         let word = absence.way.word();
         row("all nodes there".to_owned(), calm_ns, absence.left_ns);
@@ -130,30 +130,27 @@ fn phases(sampled: &Sampled, absences: &[Outage]) -> Grid {
     grid
 }
 
-fn moments(absences: &[Outage], start_ns: u64) -> Vec<Moments<'static>> {
-    let of = |name, read: fn(&Outage) -> u64| Moments {
-        name,
-        at_s: absences.iter().map(|absence| seconds(read(absence), start_ns)).collect(),
+fn moments(absences: &[Outage], start_ns: u64) -> Vec<Mark> {
+    let of = |absence: &Outage| {
+        let all = [
+            ("follower goes", 3, absence.left_ns),
+            ("follower returns", 1, absence.returned_ns),
+            ("has caught up", 2, absence.caught_up_ns),
+        ];
+        all.map(|(name, kind, at_ns)| Mark::moment(name, kind, seconds(at_ns, start_ns)))
     };
-    vec![
-        of("follower goes", |absence| absence.left_ns),
-        of("follower returns", |absence| absence.returned_ns),
-        of("has caught up", |absence| absence.caught_up_ns),
-    ]
+    absences.iter().flat_map(of).collect()
 }
 
-fn lag_plot(absences: &[Outage], start_ns: u64) -> Result<Plot> {
+fn lag_plot(absences: &[Outage], ended: &Ended) -> Chart {
     let lags = absences.iter().flat_map(|absence| &absence.lags);
-    let points = lags.map(|(at_ns, lag)| (seconds(*at_ns, start_ns), *lag as f64)).collect();
-    let lines = vec![PlotLine { name: "entries behind", points }];
-    let moments = moments(absences, start_ns);
-    let drawing = OverTime {
-        title: "entries that the follower lacks, over time",
-        y: "entries behind",
+    let points = lags.map(|(at_ns, lag)| (seconds(*at_ns, ended.window_start_ns), *lag as f64)).collect();
+    Chart {
+        caption: "Entries that are committed and that the follower has not applied.".to_owned(),
         logarithmic: false,
-        lines,
-        moments,
-    };
-    let caption = "Entries that are committed and that the follower has not applied.".to_owned();
-    Ok(Plot { caption, svg: plot::over_time(&drawing)? })
+        lines: vec![Line::new("entries behind", Line::colour_of("ringraft"), points)],
+        marks: moments(absences, ended.window_start_ns),
+        end: ended.report.system.duration_s,
+        ..Chart::new("The lag of the follower", Across::Time, "entries behind")
+    }
 }

@@ -9,8 +9,9 @@ use std::cell::RefCell;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
+use ringraft_bench::Ended;
 use ringraft_bench::clock::Clock;
-use ringraft_bench::{BenchArgs, Sampled};
+use ringraft_bench::internal::{Block, Grid};
 use ringraft_client::Options;
 use ringraft_client::tokio::Client;
 use ringraft_net::wire::{Consistency, Operation, OperationResult};
@@ -19,8 +20,9 @@ use serde::Serialize;
 use serde_json::json;
 use tokio::runtime::Builder;
 
-use super::section::{self, Grid, Section};
-use super::testbed::{LoadContext, Testbed};
+use super::Suite;
+use super::section::{self, Section};
+use crate::command::experiment::testbed::Testbed;
 
 const KINDS: [Consistency; 4] =
     [Consistency::Linearizable, Consistency::Lease, Consistency::Follower, Consistency::Stale];
@@ -48,14 +50,17 @@ struct ReadStaleness {
 }
 
 /// Runs the benchmark.
-pub(super) fn run(testbed: &mut Testbed<'_>) -> Result<Section> {
-    let load = BenchArgs { read_percent: 100, ..testbed.load()? };
+pub(super) fn run(suite: &Suite, testbed: &mut Testbed<'_>) -> Result<Section> {
+    let mut load = suite.load();
+    load.bench.read_percent = 100;
     let mut measured = Vec::new();
     for kind in KINDS {
-        let load = BenchArgs { read_consistency: kind, ..load.clone() };
-        let (sampled, staleness) = testbed.run_during(&load, |context| probe(context, kind, load.duration))?;
+        load.bench.read_consistency = kind;
+        let cluster = testbed.described(load.protocol);
+        let (ended, staleness) =
+            testbed.measure_during(&load, &cluster, |testbed| probe(testbed, kind, load.duration))?;
         eprintln!("  {}: {} of {} reads were stale", kind.name(), staleness.stale, staleness.reads);
-        measured.push((kind, sampled, staleness));
+        measured.push((kind, ended, staleness));
     }
     let about = format!(
         "{} gets per second (open loop) for {} s of each consistency; stale and follower reads are spread over all nodes. \
@@ -65,13 +70,13 @@ pub(super) fn run(testbed: &mut Testbed<'_>) -> Result<Section> {
         load.duration.as_secs_f64()
     );
     let mut section = Section::new("stale_reads", about);
-    fill(&mut section, &measured)?;
+    fill(&mut section, &measured);
     Ok(section)
 }
 
-fn probe(context: &mut LoadContext<'_>, kind: Consistency, duration: Duration) -> Result<Staleness> {
-    let endpoints = context.cluster.file().endpoints();
-    let clock = context.clock;
+fn probe(testbed: &mut Testbed<'_>, kind: Consistency, duration: Duration) -> Result<Staleness> {
+    let endpoints = testbed.cluster.file().endpoints();
+    let clock = testbed.clock;
     let end_ns = clock.now() + duration.as_nanos() as u64;
     let runtime = Builder::new_current_thread().enable_all().build().context("cannot start a runtime")?;
     runtime.block_on(async {
@@ -150,12 +155,11 @@ fn summary(writes: usize, seen: &[ReadStaleness]) -> Staleness {
     }
 }
 
-fn fill(section: &mut Section, measured: &[(Consistency, Sampled, Staleness)]) -> Result<()> {
+fn fill(section: &mut Section, measured: &[(Consistency, Ended, Staleness)]) {
     let mut grid =
-        Grid::new(&["consistency", "writes", "reads", "stale", "missed writes, max", "age p50", "age p99", "age max"]);
-    for (kind, sampled, staleness) in measured {
+        Grid::new(["consistency", "writes", "reads", "stale", "missed writes, max", "age p50", "age p99", "age max"]);
+    for (kind, ended, staleness) in measured {
         let name = kind.name();
-        section.expect_no_errors(name, sampled);
         if *kind != Consistency::Stale && staleness.stale > 0 {
             section.problems.push(format!("{name}: {} reads missed writes that were acknowledged", staleness.stale));
         }
@@ -167,13 +171,11 @@ fn fill(section: &mut Section, measured: &[(Consistency, Sampled, Staleness)]) -
         let ages = [staleness.age_ms_p50, staleness.age_ms_p99, staleness.age_ms_max].map(|ms| format!("{ms:.2} ms"));
         let stale = [format!("{} ({share:.2} %)", staleness.stale), staleness.missed_writes_max.to_string()];
         grid.row(std::iter::once(name.to_owned()).chain(counts).chain(stale).chain(ages));
-        section.figures[name] = json!({ "staleness": staleness, "load": section::load_figures(sampled) });
+        section.figures[name] = json!({ "staleness": staleness, "load": section::load_figures(ended) });
     }
-    let loads: Vec<(&str, &Sampled)> = measured.iter().map(|(kind, sampled, _)| (kind.name(), sampled)).collect();
-    section.grids.push(grid);
-    section.grids.push(section::loads(&loads));
-    section.plots.push(section::percentiles("gets by consistency: latency by percentile", &loads)?);
-    Ok(())
+    let loads: Vec<(&str, &Ended)> = measured.iter().map(|(kind, ended, _)| (kind.name(), ended)).collect();
+    section.blocks.push(Block::Table(grid));
+    section.add_loads(&loads);
 }
 
 #[cfg(test)]

@@ -1,0 +1,204 @@
+//! The thread that does the bookkeeping of one round: intervals, steps, events, the check, and the line of progress.
+//!
+//! It keeps that work away from the load threads, whose delays would count as latency.
+//! Invariant: its memory does not grow with the length of the round.
+
+use std::collections::BTreeMap;
+use std::sync::mpsc::Receiver;
+
+use ringraft_checker::linearizability::stream::KeyCall;
+
+use crate::clock::{Clock, MonotonicClock};
+use crate::figures::{LatencyPercentiles, count, time};
+use crate::load::driver::journal::{Finished, JournalPage, ToCollector};
+use crate::load::progress;
+use crate::load::team::GeneratorReport;
+use crate::load::timeline::{Slice, Timeline};
+use crate::load::verification::{Verification, Verifier};
+use crate::watch::nodes::{EVENTS_MAX, EventKind, NodeNews, RunEvent};
+use crate::watch::steps::{AcknowledgedWrite, StepSums, Tracer};
+
+const SECOND_NS: u64 = 1_000_000_000;
+
+/// CPU time in µs and flushes of a node; `None` if it does not say.
+pub(crate) type NodeUse = [Option<f64>; 2];
+
+/// What the collector found.
+pub(crate) struct Collected {
+    pub(crate) timeline: Timeline,
+    pub(crate) steps: StepSums,
+    pub(crate) events: Vec<RunEvent>,
+    /// What each node says that it used during the window.
+    pub(crate) used: BTreeMap<u64, NodeUse>,
+    pub(crate) verification: Option<Verification>,
+    /// The writes that may still take effect.
+    pub(crate) failed_writes: Vec<KeyCall>,
+    /// The load threads measure this themselves.
+    pub(crate) busiest: GeneratorReport,
+}
+
+/// What a collector has to do.
+pub(crate) struct Collector {
+    pub(crate) clock: MonotonicClock,
+    pub(crate) window_start_ns: u64,
+    pub(crate) timeline: Timeline,
+    pub(crate) intervals_max: usize,
+    pub(crate) tracer: Option<Tracer>,
+    pub(crate) verifier: Option<Verifier>,
+    /// The name in the line of progress; `None`: no such line.
+    pub(crate) label: Option<&'static str>,
+}
+
+/// What it keeps while it runs.
+#[derive(Default)]
+struct RoundTally {
+    events: Vec<RunEvent>,
+    used: BTreeMap<u64, NodeUse>,
+    /// The latest counters of each node, and their time.
+    readings: BTreeMap<u64, (u64, [Option<u64>; 2])>,
+    /// What has ended since the last line of progress, and the time of that line.
+    second: (Slice, u64),
+    /// Outstanding and unsent operations of each thread.
+    threads: BTreeMap<usize, (usize, u64)>,
+}
+
+impl RoundTally {
+    fn add_event(&mut self, event: Option<RunEvent>) {
+        if self.events.len() < EVENTS_MAX {
+            self.events.extend(event);
+        }
+    }
+}
+
+impl Collector {
+    /// Runs until all senders are gone.
+    pub(crate) fn run(mut self, messages: Receiver<ToCollector>) -> Collected {
+        let mut tally = RoundTally::default();
+        for message in messages {
+            match message {
+                ToCollector::Page(page) => self.read(&page, &mut tally),
+                ToCollector::News(news) => self.note(news, &mut tally),
+                ToCollector::WindowEnded(at_ns) => {
+                    self.timeline.window_ns = self.timeline.window_ns.min(at_ns.saturating_sub(self.window_start_ns));
+                    if self.label.take().is_some() {
+                        progress::clear_line();
+                    }
+                }
+            }
+        }
+        tally.events.retain(|event| event.at_s * 1e9 <= self.timeline.window_ns as f64);
+        let (verification, failed_writes) = self.verifier.map(Verifier::finish).unzip();
+        Collected {
+            timeline: self.timeline,
+            steps: self.tracer.map(Tracer::finish).unwrap_or_default(),
+            events: tally.events,
+            used: tally.used,
+            verification,
+            failed_writes: failed_writes.unwrap_or_default(),
+            busiest: GeneratorReport::default(),
+        }
+    }
+
+    fn read(&mut self, page: &JournalPage, tally: &mut RoundTally) {
+        for (operation, count) in &page.finished {
+            self.record(operation, *count);
+            if self.label.is_some() {
+                add(&mut tally.second.0, operation, *count);
+            }
+        }
+        let now_ns = self.clock.now();
+        // Not by the clock: if this thread is behind, so is the news in its queue.
+        if let (Some(tracer), Some((last, _))) = (&mut self.tracer, page.finished.last()) {
+            tracer.advance(last.ended_ns);
+        }
+        if let Some(verifier) = &mut self.verifier {
+            verifier.add(page.thread, &page.calls, page.told_before_ns);
+        }
+        tally.threads.insert(page.thread, (page.outstanding, page.backlog));
+        if tally.second.1 == 0 {
+            tally.second.1 = now_ns;
+        } else if let Some(label) = self.label.filter(|_| now_ns >= tally.second.1 + SECOND_NS) {
+            progress::show_line(&self.line(label, now_ns, tally));
+        }
+    }
+
+    fn record(&mut self, operation: &Finished, count: u32) {
+        let Finished { intended_ns, sent_ns, ended_ns, .. } = *operation;
+        let Some(since_ns) = ended_ns.checked_sub(self.window_start_ns) else { return };
+        let interval = self.timeline.at(since_ns, self.intervals_max);
+        if !operation.is_measured {
+            interval.achieved += if operation.error.is_none() { u64::from(count) } else { 0 };
+            return;
+        }
+        add(interval, operation, count);
+        interval.slowest = interval.slowest.max((ended_ns.saturating_sub(intended_ns), since_ns));
+        if let (Some(tracer), Some(entry)) = (&mut self.tracer, operation.entry) {
+            tracer.add_write(AcknowledgedWrite { intended_ns, sent_ns, ended_ns, entry }, count);
+        }
+    }
+
+    fn note(&mut self, news: NodeNews, tally: &mut RoundTally) {
+        match news {
+            NodeNews::Times { node, entries } => {
+                if let Some(tracer) = self.tracer.as_mut().filter(|_| self.clock.now() >= self.window_start_ns) {
+                    tracer.add_times(node, &entries);
+                }
+            }
+            NodeNews::Event { at_ns, kind, text } => tally.add_event(self.event(at_ns, 0, kind, text)),
+            NodeNews::OfNode { at_ns, length_ns, node, kind, text } => {
+                let event = self.event(at_ns, length_ns, kind, text);
+                tally.add_event(event.map(|event| RunEvent { node: Some(node), ..event }));
+            }
+            NodeNews::Used { at_ns, node, cpu_us, log_flushes } => {
+                let now = [cpu_us, log_flushes];
+                let Some((from_ns, before)) = tally.readings.insert(node, (at_ns, now)) else { return };
+                let end_ns = self.window_start_ns + self.timeline.window_ns;
+                let inside_ns = at_ns.min(end_ns).saturating_sub(from_ns.max(self.window_start_ns));
+                let share = inside_ns as f64 / at_ns.saturating_sub(from_ns).max(1) as f64;
+                for (sum, (before, now)) in
+                    tally.used.entry(node).or_default().iter_mut().zip(before.into_iter().zip(now))
+                {
+                    // The counters of a restarted node begin at zero.
+                    let more = before.zip(now).map(|(before, now)| now.checked_sub(before).unwrap_or(now));
+                    *sum = more.map(|more| sum.unwrap_or(0.0) + more as f64 * share).or(*sum);
+                }
+            }
+        }
+    }
+
+    /// The part of an event that lies behind the warm-up.
+    fn event(&self, at_ns: u64, length_ns: u64, kind: EventKind, text: String) -> Option<RunEvent> {
+        let end_ns = (at_ns + length_ns).checked_sub(self.window_start_ns)?;
+        let since_ns = at_ns.saturating_sub(self.window_start_ns);
+        Some(RunEvent::new(since_ns, end_ns - since_ns, kind, text))
+    }
+
+    /// Describes the last second, and begins the next.
+    fn line(&self, label: &str, now_ns: u64, tally: &mut RoundTally) -> String {
+        let (second, began_ns) = std::mem::replace(&mut tally.second, (Slice::default(), now_ns));
+        let measured_s = now_ns.checked_sub(self.window_start_ns + SECOND_NS / 2).map(|ns| ns / SECOND_NS + 1);
+        let phase = measured_s.map_or("warm-up".to_owned(), |seconds| format!("{seconds} s"));
+        let rate = count(second.achieved as f64 * 1e9 / (now_ns - began_ns) as f64);
+        let mut line = format!("{label} {phase:>7} {rate:>7} ops/s");
+        let latency = LatencyPercentiles::of(&second.latencies.histogram(None));
+        if latency.samples > 0 {
+            line += &format!("  p50 {}  p99 {}  max {}", time(latency.p50), time(latency.p99), time(latency.max));
+        }
+        let outstanding: usize = tally.threads.values().map(|thread| thread.0).sum();
+        let backlog: u64 = tally.threads.values().map(|thread| thread.1).sum();
+        for (name, number) in [("outstanding", outstanding as u64), ("behind", backlog), ("errors", second.errors)] {
+            if number > 0 {
+                line += &format!("  {name} {}", count(number as f64));
+            }
+        }
+        line
+    }
+}
+
+fn add(interval: &mut Slice, operation: &Finished, count: u32) {
+    let latency_ns = operation.ended_ns.saturating_sub(operation.intended_ns);
+    *if operation.error.is_none() { &mut interval.achieved } else { &mut interval.errors } += u64::from(count);
+    if operation.error.is_none_or(|error| error.is_a_latency(latency_ns)) {
+        interval.latencies.add(operation.kind, latency_ns, count);
+    }
+}

@@ -1,0 +1,110 @@
+//! What a load thread tells the collector: the operations that ended, a page at a time.
+//!
+//! Invariant: the queue of pages is bounded. If it is full the load thread waits, and the report says so.
+
+use std::sync::mpsc::SyncSender;
+use std::time::{Duration, Instant};
+
+use ringraft_checker::linearizability::stream::KeyCall;
+
+use crate::load::recorder::ErrorKind;
+use crate::load::workload::LoadKind;
+use crate::watch::nodes::NodeNews;
+
+/// A page is sent after this time, or when it has [`PAGE_OPERATIONS_MAX`] items. Each page wakes the collector, which
+/// can delay a request.
+const PAGE_NS: u64 = 200_000_000;
+const PAGE_OPERATIONS_MAX: usize = 16_384;
+
+/// An operation that ended. Times are nanoseconds of the run's clock.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Finished {
+    pub(crate) kind: LoadKind,
+    pub(crate) error: Option<ErrorKind>,
+    /// It was meant to start within the window.
+    pub(crate) is_measured: bool,
+    pub(crate) intended_ns: u64,
+    pub(crate) sent_ns: u64,
+    pub(crate) ended_ns: u64,
+    /// Group and index of its log entry.
+    pub(crate) entry: Option<(u32, u64)>,
+}
+
+/// The news of one thread.
+#[derive(Debug, Default)]
+pub(crate) struct JournalPage {
+    pub(crate) thread: usize,
+    /// Each with the number of equal ones: under a high load, a whole batch has the same times.
+    pub(crate) finished: Vec<(Finished, u32)>,
+    /// The requests for the checker, if there is one.
+    pub(crate) calls: Vec<KeyCall>,
+    /// All requests of the thread that began before this time have been told.
+    pub(crate) told_before_ns: u64,
+    pub(crate) outstanding: usize,
+    /// Due and unsent.
+    pub(crate) backlog: u64,
+}
+
+/// A message to the collector.
+#[derive(Debug)]
+pub(crate) enum ToCollector {
+    Page(JournalPage),
+    News(NodeNews),
+    /// The window has ended at this time.
+    WindowEnded(u64),
+}
+
+/// A thread's end of the queue.
+#[derive(Debug)]
+pub(crate) struct Journal {
+    collector: SyncSender<ToCollector>,
+    page: JournalPage,
+    due_ns: u64,
+    /// Whether the checker needs every request.
+    pub(crate) takes_calls: bool,
+    /// Whether operations count for the report.
+    pub(crate) takes_finished: bool,
+    /// How long the thread has waited for the collector.
+    pub(crate) waited: Duration,
+}
+
+impl Journal {
+    pub(crate) fn new(collector: SyncSender<ToCollector>, thread: usize, takes_calls: bool) -> Self {
+        let page = JournalPage { thread, ..JournalPage::default() };
+        Self { collector, page, due_ns: 0, takes_calls, takes_finished: true, waited: Duration::ZERO }
+    }
+
+    pub(super) fn finished(&mut self, operation: Finished) {
+        match self.page.finished.last_mut() {
+            Some((last, count)) if *last == operation => *count += 1,
+            _ if self.takes_finished => self.page.finished.push((operation, 1)),
+            _ => {}
+        }
+    }
+
+    pub(super) fn call(&mut self, call: KeyCall) {
+        self.page.calls.push(call);
+    }
+
+    pub(super) fn is_due(&self, now_ns: u64) -> bool {
+        now_ns >= self.due_ns || self.page.finished.len().max(self.page.calls.len()) >= PAGE_OPERATIONS_MAX
+    }
+
+    /// Sends the page, with the thread's state at `now_ns`.
+    pub(super) fn send(&mut self, now_ns: u64, told_before_ns: u64, outstanding: usize, backlog: u64) {
+        let next = JournalPage {
+            thread: self.page.thread,
+            finished: Vec::with_capacity(self.page.finished.len()),
+            calls: Vec::with_capacity(self.page.calls.len()),
+            ..JournalPage::default()
+        };
+        let page = JournalPage { told_before_ns, outstanding, backlog, ..std::mem::replace(&mut self.page, next) };
+        self.due_ns = now_ns + PAGE_NS;
+        // The collector is gone only if it panicked, which the end of its thread reports.
+        if let Err(std::sync::mpsc::TrySendError::Full(page)) = self.collector.try_send(ToCollector::Page(page)) {
+            let began = Instant::now();
+            let _ = self.collector.send(page);
+            self.waited += began.elapsed();
+        }
+    }
+}

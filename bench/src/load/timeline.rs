@@ -1,0 +1,193 @@
+//! A window cut into intervals, each with the latencies of the operations that ended in it.
+//!
+//! Invariants: the intervals together have exactly the latencies of the window's histograms; their number is bounded,
+//! because their length doubles when there are too many.
+
+use std::ops::Range;
+
+use hdrhistogram::Histogram;
+use serde::{Deserialize, Serialize};
+
+use crate::load::recorder::{LATENCY_NS_MAX, histogram};
+use crate::load::workload::LoadKind;
+
+/// The length of an interval at first.
+pub(crate) const INTERVAL_NS: u64 = 100_000_000;
+/// The intervals of all rounds of a system together. The default run just fits without doubling.
+pub(crate) const INTERVALS_MAX: usize = 320;
+/// The leading bits that a histogram of three significant digits tells apart.
+const VALUE_BITS: u32 = 11;
+const KIND_SHIFT: u32 = 24;
+
+/// Latencies with the precision of [`histogram`], in memory that grows with the number of different ones.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Latencies {
+    /// Kind, shift and leading bits of a latency, and how often it occurred.
+    counts: Vec<(u32, u32)>,
+    /// The length of `counts` when it was last without duplicates.
+    compacted: usize,
+}
+
+impl Latencies {
+    pub(crate) fn add(&mut self, kind: LoadKind, latency_ns: u64, count: u32) {
+        let latency_ns = latency_ns.clamp(1, LATENCY_NS_MAX);
+        let shift = (u64::BITS - latency_ns.leading_zeros()).saturating_sub(VALUE_BITS);
+        self.counts.push(((kind as u32) << KIND_SHIFT | shift << VALUE_BITS | (latency_ns >> shift) as u32, count));
+        if self.counts.len() > 2 * self.compacted + 8_192 {
+            self.compact();
+        }
+    }
+
+    fn compact(&mut self) {
+        self.counts.sort_unstable_by_key(|count| count.0);
+        self.counts.dedup_by(|later, earlier| {
+            earlier.1 = earlier.1.saturating_add(if later.0 == earlier.0 { later.1 } else { 0 });
+            later.0 == earlier.0
+        });
+        self.counts.shrink_to_fit();
+        self.compacted = self.counts.len();
+    }
+
+    /// The latencies of one kind, or of all.
+    pub(crate) fn histogram(&self, kind: Option<LoadKind>) -> Histogram<u64> {
+        let mut histogram = histogram();
+        for (key, count) in self.counts.iter().filter(|it| kind.is_none_or(|kind| it.0 >> KIND_SHIFT == kind as u32)) {
+            let (shift, bits) = ((key % (1 << KIND_SHIFT)) >> VALUE_BITS, key % (1 << VALUE_BITS));
+            histogram.saturating_record_n(u64::from(bits) << shift, u64::from(*count));
+        }
+        histogram
+    }
+}
+
+/// What ended in one interval.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Slice {
+    /// Successful answers, also to operations of the warm-up.
+    pub(crate) achieved: u64,
+    pub(crate) errors: u64,
+    /// The longest latency, and when that operation ended: nanoseconds since the window began.
+    #[serde(default)]
+    pub(crate) slowest: (u64, u64),
+    /// The interval log has them.
+    #[serde(skip)]
+    pub(crate) latencies: Latencies,
+}
+
+impl Slice {
+    fn add(&mut self, other: &Self) {
+        self.achieved = self.achieved.saturating_add(other.achieved);
+        self.errors = self.errors.saturating_add(other.errors);
+        self.slowest = self.slowest.max(other.slowest);
+        self.latencies.counts.extend_from_slice(&other.latencies.counts);
+        self.latencies.compact();
+    }
+}
+
+/// One window. Intervals behind its end hold the answers that came late.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Timeline {
+    pub(crate) began_unix_ns: u64,
+    pub(crate) window_ns: u64,
+    pub(crate) interval_ns: u64,
+    pub(crate) intervals: Vec<Slice>,
+}
+
+impl Timeline {
+    pub(crate) fn new(began_unix_ns: u64, window_ns: u64) -> Self {
+        Self { began_unix_ns, window_ns, interval_ns: INTERVAL_NS, intervals: Vec::new() }
+    }
+
+    /// The interval of a time since the window began.
+    pub(crate) fn at(&mut self, since_ns: u64, intervals_max: usize) -> &mut Slice {
+        while since_ns / self.interval_ns >= intervals_max as u64 {
+            self.interval_ns *= 2;
+            let pairs = self.intervals.chunks(2).map(|pair| {
+                let mut both = Slice::default();
+                pair.iter().for_each(|half| both.add(half));
+                both
+            });
+            self.intervals = pairs.collect();
+        }
+        let number = (since_ns / self.interval_ns) as usize;
+        while self.intervals.len() <= number {
+            // No thread is so late that it still adds to this one.
+            if let Some(finished) = self.intervals.len().checked_sub(2) {
+                self.intervals[finished].latencies.compact();
+            }
+            self.intervals.push(Slice::default());
+        }
+        &mut self.intervals[number]
+    }
+
+    /// Adds a window that began no earlier, and whose intervals are no longer. Each goes where its middle is.
+    pub(crate) fn merge(&mut self, other: &Self) {
+        let later_ns = other.began_unix_ns - self.began_unix_ns;
+        self.window_ns = self.window_ns.max(later_ns + other.window_ns);
+        for (number, interval) in (0..).zip(&other.intervals) {
+            let slowest = (interval.slowest.0, interval.slowest.1.saturating_add(later_ns));
+            let middle_ns = later_ns + number * other.interval_ns + other.interval_ns / 2;
+            self.at(middle_ns, INTERVALS_MAX).add(&Slice { slowest, ..interval.clone() });
+        }
+    }
+}
+
+/// An interval on the time axis of a report, where the windows of several rounds follow each other.
+pub(crate) struct Placed<'a> {
+    pub(crate) slice: &'a Slice,
+    pub(crate) latencies: Histogram<u64>,
+    /// The part of it that lies in its window, in seconds. It is empty for the answers that came late.
+    pub(crate) span: Range<f64>,
+    /// Whether all of it lies in its window, or all of its window in it.
+    pub(crate) is_whole: bool,
+    /// When its slowest operation was due, and when that ended.
+    pub(crate) wait: Range<f64>,
+}
+
+/// All intervals of a system's windows.
+pub(crate) fn placed(windows: &[Timeline]) -> Vec<Placed<'_>> {
+    let (mut all, mut earlier_ns) = (Vec::new(), 0);
+    for window in windows {
+        let seconds = |ns: u64| (earlier_ns + ns) as f64 / 1e9;
+        for (number, slice) in (0..).zip(&window.intervals) {
+            let (start_ns, end_ns) = (number * window.interval_ns, (number + 1) * window.interval_ns);
+            let latencies = slice.latencies.histogram(None);
+            // A file may lack the end of the slowest operation, or have any.
+            let ended_ns = slice.slowest.1.clamp(start_ns, end_ns);
+            let wait = seconds(ended_ns.saturating_sub(latencies.max()))..seconds(ended_ns);
+            let span = seconds(start_ns.min(window.window_ns))..seconds(end_ns.min(window.window_ns));
+            let is_whole = !span.is_empty() && (end_ns <= window.window_ns || number == 0);
+            all.push(Placed { slice, latencies, span, is_whole, wait });
+        }
+        earlier_ns += window.window_ns;
+    }
+    all
+}
+
+#[cfg(test)]
+mod tests {
+    use rand::rngs::SmallRng;
+    use rand::{Rng, SeedableRng};
+
+    use super::*;
+
+    #[test]
+    fn a_long_window_has_few_intervals_and_all_latencies() {
+        let (mut timeline, mut gets, mut random) = (Timeline::new(0, 0), histogram(), SmallRng::seed_from_u64(1));
+        for number in 0..100_000 {
+            let latency_ns = 1 + (random.random::<u64>() >> random.random_range(23..64));
+            let kind = if number % 3 == 0 { LoadKind::CompareAndSet } else { LoadKind::Get };
+            let interval = timeline.at(number * 36_000_000, 50);
+            interval.latencies.add(kind, latency_ns, 2);
+            interval.achieved += 2;
+            gets.record_n(latency_ns, if kind == LoadKind::Get { 2 } else { 0 }).unwrap();
+        }
+        assert_eq!((timeline.intervals.len(), timeline.interval_ns), (36, INTERVAL_NS << 10));
+        let mut all = Slice::default();
+        timeline.intervals.iter().for_each(|interval| all.add(interval));
+        assert_eq!((all.achieved, all.latencies.histogram(None).len()), (200_000, 200_000));
+        let counts = |histogram: &Histogram<u64>| -> Vec<(u64, u64)> {
+            histogram.iter_recorded().map(|it| (it.value_iterated_to(), it.count_at_value())).collect()
+        };
+        assert_eq!(counts(&all.latencies.histogram(Some(LoadKind::Get))), counts(&gets));
+    }
+}

@@ -1,0 +1,82 @@
+//! The ways to choose the key of an operation.
+
+use rand::rngs::SmallRng;
+use rand::{Rng, RngCore};
+use rand_distr::{Distribution as _, Zipf};
+
+use super::values::{mix, scale};
+
+/// Exponent of the zipfian distribution (YCSB's).
+pub const ZIPF_EXPONENT: f64 = 0.99;
+
+/// YCSB draws from so many ranks however few keys there are, and hashes each to a key (`ScrambledZipfianGenerator`).
+/// So the first rank always gets 3.8% of the operations, and the ranks far behind reach every key.
+const YCSB_RANKS: f64 = 1e10;
+
+/// A distribution of keys.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) enum KeyChoice {
+    Uniform,
+    /// As many zipfian ranks as there are keys, hashed to keys.
+    Zipfian,
+    /// The zipfian distribution of YCSB.
+    Ycsb,
+    /// The newest key has the first zipfian rank.
+    Latest,
+    /// The first keys, a share of all, get a share of the operations.
+    Hotspot {
+        keys: f64,
+        operations: f64,
+    },
+    Sequential,
+}
+
+impl KeyChoice {
+    pub(super) fn description(self) -> String {
+        match self {
+            Self::Uniform => "uniform keys".to_owned(),
+            Self::Zipfian | Self::Ycsb => "zipfian keys".to_owned(),
+            Self::Latest => "latest keys".to_owned(),
+            Self::Hotspot { keys, operations } => {
+                format!("{:.1}% of them on {:.1}% of the keys", operations * 100.0, keys * 100.0)
+            }
+            Self::Sequential => "keys in order".to_owned(),
+        }
+    }
+}
+
+/// Draws numbers below `keys`.
+pub(super) struct KeyChooser {
+    choice: KeyChoice,
+    keys: u64,
+    zipf: Zipf<f64>,
+    /// The last key in order.
+    last: u64,
+}
+
+impl KeyChooser {
+    /// Keys in order begin with `first`.
+    pub(super) fn new(choice: KeyChoice, keys: u64, first: u64) -> Self {
+        let ranks = if choice == KeyChoice::Ycsb { YCSB_RANKS } else { keys as f64 };
+        let zipf = Zipf::new(ranks, ZIPF_EXPONENT).expect("there is a key");
+        Self { choice, keys, zipf, last: first + keys - 1 }
+    }
+
+    /// The number of a key; for [`KeyChoice::Latest`], how many keys are newer.
+    pub(super) fn draw(&mut self, random: &mut SmallRng) -> u64 {
+        match self.choice {
+            KeyChoice::Uniform => scale(random.next_u64(), self.keys),
+            KeyChoice::Zipfian | KeyChoice::Ycsb => scale(mix(self.zipf.sample(random) as u64), self.keys),
+            KeyChoice::Latest => self.zipf.sample(random) as u64 - 1,
+            KeyChoice::Hotspot { keys, operations } => {
+                let hot = ((self.keys as f64 * keys) as u64).clamp(1, self.keys);
+                let is_hot = hot == self.keys || random.random_bool(operations);
+                random.random_range(if is_hot { 0..hot } else { hot..self.keys })
+            }
+            KeyChoice::Sequential => {
+                self.last = (self.last + 1) % self.keys;
+                self.last
+            }
+        }
+    }
+}

@@ -1,0 +1,213 @@
+//! A finished run: its report, its verdict, and the files of `--output`.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::Path;
+
+use hdrhistogram::Histogram;
+use serde::{Deserialize, Serialize};
+
+use super::chart::Chart;
+use super::conditions::FailCondition;
+use super::error::BenchError;
+use super::findings::{Findings, WholeReport};
+use super::page::Grid;
+use super::pictures::Plotted;
+use super::report::{BenchReport, SystemReport};
+use super::story::Evidence;
+use super::{hgrm, hlog, pictures, report_page, table};
+use crate::load::recorder::Recorder;
+use crate::load::samples::OperationSample;
+use crate::load::timeline::{Timeline, placed};
+use crate::watch::steps::StepSums;
+use crate::watch::system::DeviceNumber;
+
+/// The report in the folder of `--output`.
+pub(crate) const REPORT: &str = "report.json";
+
+/// What is kept of one system beside its report. As JSON it is what neither the report nor the interval log has.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Recording {
+    #[serde(skip)]
+    pub(crate) total: Recorder,
+    #[serde(skip)]
+    pub(crate) findings: Findings,
+    /// One for each round.
+    pub(crate) windows: Vec<Timeline>,
+    pub(crate) steps: StepSums,
+}
+
+impl Recording {
+    /// Completes the findings, and the system's verdict on the machine.
+    pub(crate) fn conclude(&mut self, system: &mut SystemReport, steal_ordered_percent: Option<u8>) {
+        self.findings.conclude(system, &self.total);
+        let (intervals, events) = (&placed(&self.windows), &self.findings.events);
+        let story = Evidence { system, intervals, events, steal_ordered_percent }.story();
+        self.findings.verdict = story.sentences;
+        self.findings.stalls_s = story.stalls_s;
+        if let Some(machine) = &mut system.machine {
+            machine.verdict = story.of_tail;
+        }
+    }
+}
+
+/// A finished run: its report and the data for the `--output` files.
+pub struct Ended {
+    /// Its figures.
+    pub report: BenchReport,
+    /// Of the first system, and of each rival.
+    pub(crate) recordings: Vec<Recording>,
+    pub(crate) keys_written: u64,
+    /// The devices that hold the files of the first system.
+    pub(crate) devices: BTreeSet<DeviceNumber>,
+    /// Those of `--fail-if`, for the page.
+    #[doc(hidden)]
+    pub conditions: Vec<FailCondition>,
+    /// The operations of the first system's last round, in the order in which they ended, if they were to be kept.
+    #[doc(hidden)]
+    pub samples: Vec<OperationSample>,
+    /// When the window of that round began, by the run's clock.
+    #[doc(hidden)]
+    pub window_start_ns: u64,
+}
+
+impl Ended {
+    fn whole(&self) -> WholeReport<'_> {
+        WholeReport::new(&self.report, |place| &self.recordings[place].findings)
+    }
+
+    fn json(&self) -> String {
+        serde_json::to_string(&self.whole()).expect("a report has only string keys")
+    }
+
+    fn plotted(&self) -> Vec<Plotted<'_>> {
+        let whole = self.whole();
+        let systems = whole.systems().zip(&self.recordings);
+        systems.map(|(system, it)| Plotted { system, total: &it.total, intervals: placed(&it.windows) }).collect()
+    }
+
+    /// The latencies of the first system.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn latencies(&self) -> Histogram<u64> {
+        self.recordings[0].total.response()
+    }
+
+    /// The plot of its latency over time.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn latency_over_time(&self) -> Chart {
+        pictures::latency_over_time(&self.plotted())
+    }
+
+    /// The figures of several runs side by side, each under its name.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn side_by_side(runs: &[(&str, &Self)]) -> Grid {
+        table::figures(&runs.iter().map(|(name, ended)| (*name, ended.whole().first)).collect::<Vec<_>>())
+    }
+
+    /// A sentence for each condition that is met.
+    fn met(&self, conditions: &[FailCondition]) -> Vec<String> {
+        let figures = serde_json::to_value(self.whole()).expect("a report has only string keys");
+        let totals: Vec<&Recorder> = self.recordings.iter().map(|recording| &recording.total).collect();
+        conditions.iter().filter_map(|condition| condition.met_by(&figures, &totals)).collect()
+    }
+
+    /// How many keys from the first one on the run may have written to the first system: `--keys`, and its inserts.
+    #[must_use]
+    pub fn keys_written(&self) -> u64 {
+        self.keys_written
+    }
+
+    /// Whether `--verify` found a system not to be linearizable.
+    #[must_use]
+    pub fn has_violation(&self) -> bool {
+        self.verdicts().any(|linearizable| linearizable == Some(false))
+    }
+
+    fn verdicts(&self) -> impl Iterator<Item = Option<bool>> {
+        self.recordings.iter().filter_map(|recording| Some(recording.findings.verification.as_ref()?.linearizable))
+    }
+
+    /// The results of `--verify` as text, with the verdicts last.
+    #[must_use]
+    pub fn verification(&self) -> Vec<String> {
+        table::verification(&self.whole())
+    }
+
+    /// Whether the run is [ok](BenchReport::ok), all that was to be verified is proved, and no condition is met. A
+    /// condition on `errors` or `error_rate` replaces the rule that the first system has none.
+    ///
+    /// # Errors
+    /// It is not. The error has a sentence for each condition that is met.
+    pub fn judge(&self, conditions: &[FailCondition]) -> Result<(), Vec<String>> {
+        let met = self.met(conditions);
+        let mut report = self.report.clone();
+        if conditions.iter().any(FailCondition::is_about_errors) {
+            report.system.errors = 0;
+        }
+        let is_good = met.is_empty() && report.ok() && self.verdicts().all(|linearizable| linearizable == Some(true));
+        if is_good { Ok(()) } else { Err(met) }
+    }
+
+    /// Writes the files of `--output`.
+    pub fn write(&self, folder: &Path) -> Result<(), BenchError> {
+        let error = |name: &str, source| BenchError::Output { path: folder.join(name).display().to_string(), source };
+        let write = |name: &str, text: &str| fs::write(folder.join(name), text).map_err(|source| error(name, source));
+        write(REPORT, &(self.json() + "\n"))?;
+        let whole = self.whole();
+        for (system, recording) in whole.systems().zip(&self.recordings) {
+            let name = system.report.target.name();
+            for (kind, recorder) in recording.total.kinds() {
+                write(&format!("{name}-{}.hgrm", kind.name()), &hgrm::format(&recorder.response))?;
+                write(&format!("{name}-{}-service.hgrm", kind.name()), &hgrm::format(&recorder.service))?;
+            }
+            let log = format!("{name}.hlog");
+            write(&log, &hlog::format(&recording.windows, &recording.total).map_err(|source| error(&log, source))?)?;
+            write(&format!("{name}-timeline.json"), &(serde_json::to_string(recording).expect("it is JSON") + "\n"))?;
+        }
+        let plotted = self.plotted();
+        write("latency.svg", &pictures::by_percentile(&plotted).svg()?)?;
+        write("latency-over-time.svg", &pictures::latency_over_time(&plotted).svg()?)?;
+        write("throughput.svg", &pictures::throughput(&plotted).svg()?)?;
+        write("report.html", &report_page::page(&whole, &plotted, &self.met(&self.conditions)).html())
+    }
+
+    /// Prints the report on standard output, as one JSON object or as a table.
+    pub fn print(&self, json: bool) -> std::io::Result<()> {
+        use std::io::Write as _;
+        let mut out = std::io::stdout().lock();
+        writeln!(out, "{}", if json { self.json() } else { table::format_whole(&self.whole()) })?;
+        out.flush()
+    }
+}
+
+/// Creates the `--output` folder before the run. Fails if it already holds a report.
+pub fn prepare_output(folder: &Path) -> Result<(), BenchError> {
+    let error = |source| BenchError::Output { path: folder.display().to_string(), source };
+    fs::create_dir_all(folder).map_err(error)?;
+    let path = folder.join(REPORT);
+    if path.try_exists().map_err(error)? {
+        return Err(BenchError::Exists { path: path.display().to_string() });
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_report_that_is_there_already_is_refused() {
+        let folder = tempfile::tempdir().unwrap();
+        let output = folder.path().join("a/b");
+        prepare_output(&output).unwrap();
+        prepare_output(&output).unwrap();
+        fs::write(output.join("report.json"), "kept").unwrap();
+        let error = prepare_output(&output).unwrap_err().to_string();
+        assert!(error.contains("report.json exists already"), "{error}");
+        assert_eq!(fs::read_to_string(output.join("report.json")).unwrap(), "kept");
+        assert!(prepare_output(&output.join("report.json")).is_err(), "no folder");
+    }
+}

@@ -1,0 +1,183 @@
+//! The figures of a system that stand beside those of its [`SystemReport`], and the report as a whole.
+//!
+//! In JSON both are one object.
+
+use serde::{Deserialize, Serialize};
+
+use crate::figures::{count, time};
+use crate::load::recorder::Recorder;
+use crate::load::team::GeneratorReport;
+use crate::load::verification::Verification;
+use crate::load::workload::{LoadKind, Mix};
+use crate::reporting::report::{BenchReport, Floor, KindReport, Ratio, RunFacts, SystemReport, kind_report};
+use crate::watch::host::HostFacts;
+use crate::watch::nodes::{EVENTS_MAX, RunEvent};
+
+/// A system keeps up with a rate if it answers this share of it.
+pub const KEEPS_UP: f64 = 0.95;
+/// The goal of the default run: so many operations per second without an error, with a p99 below [`GOAL_P99_US`].
+const GOAL_OPS_S: f64 = 10_000.0;
+pub(super) const GOAL_P99_US: f64 = 10_000.0;
+/// A thread that is busy for this share of the time has no reserve.
+const BUSY_PERCENT: f64 = 90.0;
+
+impl GeneratorReport {
+    /// An open loop may be busy all the time and still keep its schedule.
+    fn find_limit(&mut self, system: &SystemReport) {
+        let Self { cpu_percent: cpu, core_wait_percent: core, collector_wait_percent: collector, .. } = *self;
+        let is_late = system.latency_us.p99 > 1.5 * system.service_us.p99;
+        let is_behind = system.mode == "closed" || is_late || system.achieved_ops_s < 0.99 * system.offered_ops_s;
+        self.limit = (is_behind && self.busy_percent() >= BUSY_PERCENT).then(|| {
+            if collector > core.max(100.0 - BUSY_PERCENT) {
+                format!("it waited {collector:.0}% of the time for its own bookkeeping; run several generators")
+            } else if cpu >= BUSY_PERCENT {
+                format!("a thread was busy for {cpu:.0}% of the time; give it more --threads")
+            } else {
+                format!(
+                    "a thread ran for {cpu:.0}% of the time and waited {core:.0}% for a core; give it cores of its own"
+                )
+            }
+        });
+    }
+}
+
+/// Further figures of one system.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Findings {
+    pub(crate) workload: Option<Mix>,
+    /// The operations and keys of that workload, in words.
+    pub(crate) mix: Option<String>,
+    /// The rate of an open loop.
+    pub(crate) asked_ops_s: Option<u64>,
+    /// The share of the operations that failed.
+    #[serde(default)]
+    pub(crate) error_rate: f64,
+    pub(crate) value_bytes_max: usize,
+    pub(crate) insert: Option<KindReport>,
+    pub(crate) scan: Option<KindReport>,
+    pub(crate) read_modify_write: Option<KindReport>,
+    pub(crate) compare_and_set: Option<KindReport>,
+    /// Compare-and-sets that found another value. They are no errors.
+    pub(crate) conflicts: Option<u64>,
+    pub(crate) generator: GeneratorReport,
+    pub(crate) events: Vec<RunEvent>,
+    pub(crate) verification: Option<Verification>,
+    /// Whether it reached the goal of the default run, whatever was asked for.
+    pub(crate) goal_reached: bool,
+    /// What happened, the most important first; empty for a calm run.
+    #[serde(default)]
+    pub(crate) verdict: Vec<String>,
+    /// From and to which second answers stalled.
+    #[serde(default)]
+    pub(crate) stalls_s: Vec<[f64; 2]>,
+}
+
+impl Findings {
+    /// Fills in what follows from the system's other figures.
+    pub(crate) fn conclude(&mut self, system: &SystemReport, total: &Recorder) {
+        self.insert = kind_report(total, LoadKind::Insert);
+        self.scan = kind_report(total, LoadKind::Scan);
+        self.read_modify_write = kind_report(total, LoadKind::ReadModifyWrite);
+        self.compare_and_set = kind_report(total, LoadKind::CompareAndSet);
+        self.conflicts = self.compare_and_set.map(|_| total.conflicts);
+        self.error_rate = system.errors as f64 / system.operations.max(1) as f64;
+        self.generator.find_limit(system);
+        self.events.sort_by(|one, other| one.at_s.total_cmp(&other.at_s));
+        self.events.truncate(EVENTS_MAX);
+        self.goal_reached = misses(system).is_empty();
+    }
+
+    /// The operations and keys in words, such as `workload c (100% get, zipfian keys)`.
+    pub(crate) fn operations(&self, run: &RunFacts) -> String {
+        let Some(mix) = self.workload else {
+            let operations = if run.deletes { "deletes".to_owned() } else { format!("{}% gets", run.read_percent) };
+            return format!("{operations}, {:?} keys", run.distribution).to_lowercase();
+        };
+        let shares = self.mix.clone().or_else(|| Some(mix.blend()?.description())).unwrap_or_default();
+        format!("workload {} ({shares})", format!("{mix:?}").to_lowercase())
+    }
+
+    /// The kinds of operations that the system ran.
+    pub(crate) fn kinds(&self, system: &SystemReport) -> Vec<(LoadKind, KindReport)> {
+        let Self { insert, scan, read_modify_write, compare_and_set, .. } = *self;
+        let all = [system.put, system.get, system.delete, insert, scan, read_modify_write, compare_and_set];
+        LoadKind::ALL.into_iter().zip(all).filter_map(|(kind, report)| Some((kind, report?))).collect()
+    }
+}
+
+/// In what a system missed the goal. The rate is the offered one: all those operations were answered if none failed.
+fn misses(system: &SystemReport) -> Vec<String> {
+    let rate = if system.mode == "open" { "offered" } else { "achieved" };
+    let misses = [
+        (system.offered_ops_s.round() < GOAL_OPS_S)
+            .then(|| format!("only {} ops/s {rate}", count(system.offered_ops_s))),
+        (system.latency_us.p99 >= GOAL_P99_US).then(|| format!("a p99 of {}", time(system.latency_us.p99))),
+        (system.errors > 0).then(|| format!("{} errors", count(system.errors as f64))),
+    ];
+    misses.into_iter().flatten().collect()
+}
+
+/// All figures of one system.
+#[derive(Clone, Copy, Debug, Serialize)]
+pub(crate) struct WholeSystem<'a> {
+    #[serde(flatten)]
+    pub(crate) report: &'a SystemReport,
+    #[serde(flatten)]
+    pub(crate) findings: &'a Findings,
+}
+
+impl WholeSystem<'_> {
+    /// Whether the system did what was asked of it, and one line that says so. Only the default rate asks for a p99.
+    pub(crate) fn goal(&self) -> (bool, String) {
+        let system = self.report;
+        let (name, rate, p99) = (system.target.name(), count(system.achieved_ops_s), time(system.latency_us.p99));
+        let errors = (system.errors > 0).then(|| format!("{} errors", count(system.errors as f64)));
+        if system.mode != "open" {
+            let ending = errors.unwrap_or(format!("p99 {p99}"));
+            return (system.errors == 0, format!("{name} answered {rate} ops/s in a closed loop: {ending}"));
+        }
+        let asked = self.findings.asked_ops_s.map_or(system.offered_ops_s.round(), |asked| asked as f64);
+        if asked == GOAL_OPS_S {
+            let goal = format!("{} ops/s with a p99 below {} ms", count(GOAL_OPS_S), GOAL_P99_US / 1e3);
+            return match misses(system).as_slice() {
+                [] => (true, format!("{name} reached {goal}: {rate} ops/s, p99 {p99}")),
+                misses => (false, format!("{name} did not reach {goal}: {}", misses.join(", "))),
+            };
+        }
+        // The answer to the last operation may come after the window.
+        let is_behind = (system.achieved_ops_s + 1.0 / system.duration_s) < KEEPS_UP * system.offered_ops_s;
+        let misses: Vec<String> =
+            is_behind.then(|| format!("only {rate} ops/s answered")).into_iter().chain(errors).collect();
+        if misses.is_empty() {
+            (true, format!("{name} kept up with {} ops/s: p99 {p99}", count(asked)))
+        } else {
+            (false, format!("{name} did not keep up with {} ops/s: {}", count(asked), misses.join(", ")))
+        }
+    }
+}
+
+/// A [`BenchReport`] with the findings of its systems.
+#[derive(Clone, Debug, Serialize)]
+pub(crate) struct WholeReport<'a> {
+    #[serde(flatten)]
+    pub(crate) first: WholeSystem<'a>,
+    rivals: Vec<WholeSystem<'a>>,
+    pub(crate) ratios: &'a [Ratio],
+    pub(crate) floor: Option<Floor>,
+    pub(crate) run: &'a RunFacts,
+    pub(crate) host: &'a HostFacts,
+}
+
+impl<'a> WholeReport<'a> {
+    /// `findings` are those of the first system and of each rival.
+    pub(crate) fn new(report: &'a BenchReport, findings: impl Fn(usize) -> &'a Findings) -> Self {
+        let whole = |place, report| WholeSystem { report, findings: findings(place) };
+        let rivals = (1..).zip(&report.rivals).map(|(place, rival)| whole(place, rival)).collect();
+        let BenchReport { system, ratios, floor, run, host, .. } = report;
+        Self { first: whole(0, system), rivals, ratios, floor: *floor, run, host }
+    }
+
+    pub(crate) fn systems(&self) -> impl Iterator<Item = WholeSystem<'a>> {
+        std::iter::once(self.first).chain(self.rivals.clone())
+    }
+}

@@ -1,0 +1,254 @@
+//! `bench merge`: one report from the `--output` folders of generators that loaded one system at the same time.
+//!
+//! Counts, rates and histograms add up exactly. Every generator saw the whole cost of the servers, so those are averaged.
+
+use std::path::{Path, PathBuf};
+
+use ringraft_net::internal::{MESSAGE_CHARS_MAX, excerpt};
+use ringraft_net::text;
+use thiserror::Error;
+
+use crate::figures::{LatencyPercentiles, rounded};
+use crate::load::timeline::{INTERVAL_NS, INTERVALS_MAX};
+use crate::load::workload::LoadKind;
+use crate::reporting::ended::{Ended, REPORT, Recording};
+use crate::reporting::findings::Findings;
+use crate::reporting::hlog;
+use crate::reporting::report::{BenchReport, SystemReport, kind_report};
+use crate::watch::nodes::RunEvent;
+
+const FILE_BYTES_MAX: usize = 64 << 20;
+/// Twice the longest `--duration`.
+const WINDOW_NS_MAX: u64 = 2 * 86_400_000_000_000;
+/// Far above any count of operations, and far below an overflow of their sum.
+const COUNT_MAX: u64 = 1 << 48;
+/// Windows are simultaneous if they share this much of the time from the first start to the last end.
+const SHARED_MIN: f64 = 0.9;
+
+/// Why reports cannot be merged.
+#[derive(Debug, Error)]
+#[error("{}: {}", excerpt(path.display(), MESSAGE_CHARS_MAX), excerpt(problem, MESSAGE_CHARS_MAX))]
+pub struct MergeError {
+    path: PathBuf,
+    problem: String,
+}
+
+fn problem(path: &Path, problem: impl Into<String>) -> MergeError {
+    MergeError { path: path.to_owned(), problem: problem.into() }
+}
+
+/// The files of one generator.
+struct Generator {
+    folder: PathBuf,
+    report: BenchReport,
+    recording: Recording,
+}
+
+impl Generator {
+    /// `path` is the folder, or a file in it.
+    fn read(path: &Path) -> Result<Self, MergeError> {
+        let folder = if path.is_file() { path.parent().unwrap_or(path) } else { path };
+        let read = |name: &str| {
+            let path = folder.join(name);
+            text::read(&path, FILE_BYTES_MAX)
+                .map(|text| (text, path.clone()))
+                .map_err(|error| problem(&path, error.to_string()))
+        };
+        let foreign = |path: &Path, error| {
+            problem(path, format!("it is not as this version of `bench --output` writes it: {error}"))
+        };
+        let (text, path) = read(REPORT)?;
+        let report: BenchReport = serde_json::from_str(&text).map_err(|error| foreign(&path, error))?;
+        let findings: Findings = serde_json::from_str(&text).map_err(|error| foreign(&path, error))?;
+        if report.run.repeat != 1 || !report.rivals.is_empty() {
+            return Err(problem(&path, "it has rivals or several rounds; only runs without them can be merged"));
+        }
+        let (system, name) = (&report.system, report.system.target.name());
+        let counts = [
+            system.operations,
+            system.errors,
+            findings.conflicts.unwrap_or(0),
+            system.clients as u64,
+            system.connections as u64,
+        ];
+        if counts.iter().chain(system.errors_by_kind.values()).any(|count| *count > COUNT_MAX) {
+            return Err(problem(&path, "its counts are impossible"));
+        }
+        let (text, path) = read(&format!("{name}-timeline.json"))?;
+        let mut recording =
+            Recording { findings, ..serde_json::from_str(&text).map_err(|error| foreign(&path, error))? };
+        let [window] = recording.windows.as_mut_slice() else { return Err(problem(&path, "it has not one window")) };
+        let is_possible =
+            (INTERVAL_NS..=WINDOW_NS_MAX).contains(&window.interval_ns) && window.intervals.len() <= INTERVALS_MAX;
+        if !is_possible || !(1..=WINDOW_NS_MAX).contains(&window.window_ns) || window.began_unix_ns > u64::MAX / 2 {
+            return Err(problem(&path, "its times are impossible"));
+        }
+        let errors = window.intervals.iter().fold(0, |sum, interval| interval.errors.saturating_add(sum));
+        if errors != system.errors || (window.window_ns as f64 / 1e9 - system.duration_s).abs() > 0.001 {
+            return Err(problem(&path, format!("it is of another run than {REPORT}")));
+        }
+        let (text, path) = read(&format!("{name}.hlog"))?;
+        hlog::read(&text, window, &mut recording.total).map_err(|error| problem(&path, error))?;
+        let found = [recording.total.response(), recording.total.service()].map(|it| LatencyPercentiles::of(&it));
+        if found != [system.latency_us, system.service_us] {
+            return Err(problem(
+                &path,
+                format!("it is cut off or of another run: its latencies are not those of {REPORT}"),
+            ));
+        }
+        Ok(Self { folder: folder.to_owned(), report, recording })
+    }
+
+    /// Start and end of its window, in nanoseconds since 1970.
+    fn times(&self) -> (u64, u64) {
+        let window = &self.recording.windows[0];
+        (window.began_unix_ns, window.began_unix_ns + window.window_ns)
+    }
+
+    /// Checks that this generator's figures can be added to those of one that began no later.
+    fn check_beside(&self, other: &Self) -> Result<(), MergeError> {
+        let load = |it: &Self| {
+            let (system, findings, run) = (&it.report.system, &it.recording.findings, &it.report.run);
+            [
+                ("system", format!("{} over {}", system.target.name(), system.protocol)),
+                ("loop", system.mode.to_owned()),
+                ("workload", findings.operations(run)),
+                ("use of keys", run.keys.to_string()),
+                ("kind of reads", system.settings.get("reads").cloned().unwrap_or_default()),
+                ("--verify", if findings.verification.is_some() { "on" } else { "off" }.to_owned()),
+                ("value size", format!("{} to {}", system.value_bytes, findings.value_bytes_max)),
+            ]
+        };
+        let (name, ours, theirs) = (other.folder.display(), self.times(), other.times());
+        if let Some((ours, theirs)) = load(self).into_iter().zip(load(other)).find(|pair| pair.0 != pair.1) {
+            return Err(problem(
+                &self.folder,
+                format!("its {} is {}, and that of {name} is {}", ours.0, ours.1, theirs.1),
+            ));
+        }
+        if ours == theirs && self.recording.total.response() == other.recording.total.response() {
+            return Err(problem(&self.folder, format!("it is the same run as {name}")));
+        }
+        let shared = ours.1.min(theirs.1).saturating_sub(ours.0) as f64 / (ours.1.max(theirs.1) - theirs.0) as f64;
+        if shared < SHARED_MIN {
+            let advice =
+                "give all generators the same --start-at, --warmup and --duration, and keep their clocks right";
+            return Err(problem(
+                &self.folder,
+                format!("it measured only {:.0}% of the time together with {name}; {advice}", shared * 100.0),
+            ));
+        }
+        Ok(())
+    }
+}
+
+/// Reads the folders and merges them. The machine and the flags in the report are those of the first to begin.
+pub fn merge(paths: &[PathBuf]) -> Result<Ended, MergeError> {
+    let mut all = paths.iter().map(|path| Generator::read(path)).collect::<Result<Vec<_>, _>>()?;
+    if let Some(merged) = all.iter().find(|it| all.len() > 1 && it.recording.findings.generator.processes > 1) {
+        return Err(problem(
+            &merged.folder,
+            "it is a merged report, whose runs could count twice: give those runs instead",
+        ));
+    }
+    all.sort_by_key(Generator::times);
+    for (place, later) in all.iter().enumerate() {
+        all[..place].iter().try_for_each(|earlier| later.check_beside(earlier))?;
+    }
+    let mut report = all.first().ok_or_else(|| problem(Path::new("bench merge"), "no folder is given"))?.report.clone();
+    let mut recording = merged_recording(&all);
+    add_counts(&mut report.system, &all);
+    average_costs(&mut report.system, &all);
+    let (system, total) = (&mut report.system, &recording.total);
+    (system.latency_us, system.service_us) =
+        (LatencyPercentiles::of(&total.response()), LatencyPercentiles::of(&total.service()));
+    [system.put, system.get, system.delete] =
+        [LoadKind::Put, LoadKind::Get, LoadKind::Delete].map(|kind| kind_report(total, kind));
+    system.steps = recording.steps.report();
+    for round in &mut system.rounds {
+        (round.achieved_ops_s, round.errors) = (system.achieved_ops_s, system.errors);
+        (round.p50_us, round.p99_us) = (system.latency_us.p50, system.latency_us.p99);
+        round.server_cpu_us_per_op = system.server_cpu_us_per_op;
+    }
+    recording.conclude(system, report.run.steal_ordered_percent);
+    report.run.interrupted = all.iter().any(|it| it.report.run.interrupted);
+    report.floor = None;
+    let (devices, conditions, samples) = Default::default();
+    Ok(Ended { report, recordings: vec![recording], keys_written: 0, devices, conditions, samples, window_start_ns: 0 })
+}
+
+fn merged_recording(all: &[Generator]) -> Recording {
+    let (first, mut sum) = (&all[0].recording, Recording::default());
+    let interval_ns = all.iter().map(|it| it.recording.windows[0].interval_ns).fold(0, u64::max);
+    let mut window = crate::load::timeline::Timeline { interval_ns, intervals: Vec::new(), ..first.windows[0] };
+    (sum.findings.workload, sum.findings.value_bytes_max) = (first.findings.workload, first.findings.value_bytes_max);
+    sum.findings.mix.clone_from(&first.findings.mix);
+    let mut asked = all.iter().map(|it| it.recording.findings.asked_ops_s);
+    sum.findings.asked_ops_s = asked.try_fold(0, |sum: u64, rate| sum.checked_add(rate?));
+    for Recording { total, findings, windows, steps } in all.iter().map(|it| &it.recording) {
+        window.merge(&windows[0]);
+        sum.total.merge(total);
+        sum.total.conflicts += findings.conflicts.unwrap_or(0);
+        sum.steps.merge(steps);
+        let generator = &mut sum.findings.generator;
+        generator.take_busier(&findings.generator);
+        generator.processes = generator.processes.saturating_add(findings.generator.processes);
+        generator.threads = generator.threads.saturating_add(findings.generator.threads);
+        let later_s = (windows[0].began_unix_ns - window.began_unix_ns) as f64 / 1e9;
+        let mut events: Vec<RunEvent> =
+            findings.events.iter().map(|it| RunEvent { at_s: rounded(it.at_s + later_s), ..it.clone() }).collect();
+        // Each generator saw the events of the cluster, a little earlier or later.
+        events.retain(|new| {
+            !sum.findings
+                .events
+                .iter()
+                .any(|old| old.kind == new.kind && old.node == new.node && (old.at_s - new.at_s).abs() < 0.5)
+        });
+        sum.findings.events.extend(events);
+        if let Some(verification) = &findings.verification {
+            sum.findings.verification.get_or_insert_default().merge(verification);
+        }
+    }
+    sum.windows.push(window);
+    sum
+}
+
+fn add_counts(sum: &mut SystemReport, all: &[Generator]) {
+    for system in all[1..].iter().map(|it| &it.report.system) {
+        sum.offered_ops_s = rounded(sum.offered_ops_s + system.offered_ops_s);
+        sum.achieved_ops_s = rounded(sum.achieved_ops_s + system.achieved_ops_s);
+        sum.operations += system.operations;
+        sum.errors += system.errors;
+        sum.clients += system.clients;
+        sum.connections += system.connections;
+        sum.duration_s = sum.duration_s.max(system.duration_s);
+        system.errors_by_kind.iter().for_each(|(kind, count)| *sum.errors_by_kind.entry(kind).or_default() += count);
+        let new: Vec<String> = system.warnings.iter().filter(|new| !sum.warnings.contains(new)).cloned().collect();
+        sum.warnings.extend(new);
+    }
+    sum.settings.remove("sessions");
+}
+
+/// `sum` has the rate of all generators already.
+fn average_costs(sum: &mut SystemReport, all: &[Generator]) {
+    let (rate, count) = (sum.achieved_ops_s, all.len() as f64);
+    // `witnesses` is the number of generators that saw each part of a cost.
+    let per_op = |read: &dyn Fn(&SystemReport) -> Option<f64>, witnesses: f64| {
+        let per_second = all.iter().map(|it| Some(read(&it.report.system)? * it.report.system.achieved_ops_s));
+        per_second.sum::<Option<f64>>().filter(|_| rate > 0.0).map(|per_second| rounded(per_second / witnesses / rate))
+    };
+    let is_one_machine = all.iter().all(|it| it.report.host.hostname == all[0].report.host.hostname);
+    sum.generator_cpu_us_per_op = per_op(&|it| it.generator_cpu_us_per_op, 1.0);
+    sum.machine_cpu_us_per_op = per_op(&|it| it.machine_cpu_us_per_op, count).filter(|_| is_one_machine);
+    sum.server_cpu_us_per_op = per_op(&|it| it.server_cpu_us_per_op, count);
+    sum.server_written_bytes_per_op = per_op(&|it| it.server_written_bytes_per_op, count);
+    sum.device_writes_per_op = per_op(&|it| it.device_writes_per_op, count);
+    sum.device_written_bytes_per_op = per_op(&|it| it.device_written_bytes_per_op, count);
+    sum.device_flushes_per_op = per_op(&|it| it.device_flushes_per_op, count);
+    for node in sum.per_node.iter_mut().flatten() {
+        let id = node.node;
+        let of = |system: &SystemReport| system.per_node.as_ref()?.iter().find(|other| other.node == id).copied();
+        node.cpu_us_per_op = per_op(&|it| of(it)?.cpu_us_per_op, count);
+        node.log_flushes_per_op = per_op(&|it| of(it)?.log_flushes_per_op, count);
+    }
+}

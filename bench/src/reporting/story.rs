@@ -1,0 +1,215 @@
+//! Says what happened in a run: when answers stalled and why, and what explains a long tail.
+//!
+//! Invariant: a cause is named only if it falls in the time in which operations waited, and is large enough.
+//!
+//! | cause | same time | large enough |
+//! |---|---|---|
+//! | a silent node | its silence begins with the stall | it lasts half of the longest wait |
+//! | an election | it ends within the stall | always |
+//! | steal, a slow flush | it overlaps the wait | it took a third of the wait, beyond what the host takes all the time |
+
+use std::collections::BTreeSet;
+use std::ops::Range;
+
+use super::findings::GOAL_P99_US;
+use super::report::SystemReport;
+use crate::figures::{rounded, time};
+use crate::load::timeline::Placed;
+use crate::watch::nodes::{EventKind, RunEvent};
+use crate::watch::steps::slowest_waited_for;
+
+/// A wait is a stall if it is this long, and [`STALL_RATIO`] times the median latency of calm intervals.
+const STALL_S: f64 = 0.1;
+const STALL_RATIO: f64 = 10.0;
+/// More stalls are only counted.
+const STALLS_TOLD_MAX: usize = 3;
+/// The machine is sampled so often, so the time of steal or of a slow flush is known no better.
+const SAMPLE_S: f64 = 0.1;
+/// The time of an event of the nodes may be off by so much.
+const NODE_SLACK_S: f64 = 0.3;
+/// In a closed loop all operations queue, so the p99 counts as a tail only above this multiple of the median.
+const TAIL_RATIO: f64 = 3.0;
+
+/// What is known of one system.
+pub(super) struct Evidence<'a> {
+    pub(super) system: &'a SystemReport,
+    pub(super) intervals: &'a [Placed<'a>],
+    pub(super) events: &'a [RunEvent],
+    /// The share of `--steal`, which the kernel does not count as steal.
+    pub(super) steal_ordered_percent: Option<u8>,
+}
+
+/// What follows from it.
+pub(super) struct Story {
+    /// The most important first, without their full stops.
+    pub(super) sentences: Vec<String>,
+    pub(super) stalls_s: Vec<[f64; 2]>,
+    /// Whether the machine explains a long tail; `None` if there is none.
+    pub(super) of_tail: Option<String>,
+}
+
+/// A time in which some operation waited for long without a break.
+struct Stall {
+    span: Range<f64>,
+    longest: Range<f64>,
+}
+
+fn length(span: &Range<f64>) -> f64 {
+    span.end - span.start
+}
+
+fn overlap(event: &RunEvent, from_s: f64, to_s: f64) -> f64 {
+    ((event.at_s + event.length_s).min(to_s) - event.at_s.max(from_s)).max(0.0)
+}
+
+/// Such as `node 1` or `nodes 1, 2 and 3`.
+fn nodes_of(events: &[&RunEvent]) -> String {
+    let nodes: BTreeSet<u64> = events.iter().filter_map(|event| event.node).collect();
+    match nodes.iter().map(u64::to_string).collect::<Vec<_>>().as_slice() {
+        [] => "a node".to_owned(),
+        [only] => format!("node {only}"),
+        [others @ .., last] => format!("nodes {} and {last}", others.join(", ")),
+    }
+}
+
+impl Evidence<'_> {
+    pub(super) fn story(&self) -> Story {
+        let mut stalls = self.stalls();
+        let stalls_s = stalls.iter().map(|stall| [stall.span.start, stall.span.end].map(rounded)).collect();
+        stalls.sort_by(|one, other| length(&other.longest).total_cmp(&length(&one.longest)));
+        let mut sentences: Vec<String> =
+            stalls.iter().take(STALLS_TOLD_MAX).map(|stall| self.of_stall(stall)).collect();
+        match stalls.len().saturating_sub(STALLS_TOLD_MAX) {
+            0 => {}
+            1 => sentences.push("there was one more stall, a shorter one".to_owned()),
+            more => sentences.push(format!("there were {more} shorter stalls")),
+        }
+        let is_stalled = |interval: &Placed<'_>| stalls.iter().any(|stall| stall.span.contains(&interval.wait.start));
+        let is_told = self.share_of_tail(is_stalled) >= 0.5;
+        let of_tail = self.of_tail(is_told);
+        sentences.extend(of_tail.clone().filter(|_| !is_told));
+        Story { sentences, stalls_s, of_tail }
+    }
+
+    /// In the order of time.
+    fn stalls(&self) -> Vec<Stall> {
+        let answered = self.intervals.iter().filter(|interval| interval.slice.achieved > 0);
+        let mut medians: Vec<u64> = answered.map(|interval| interval.latencies.value_at_quantile(0.5)).collect();
+        medians.sort_unstable();
+        let calm_s = medians.get(medians.len() / 4).map_or(0.0, |ns| *ns as f64 / 1e9);
+        let waits = self.intervals.iter().map(|interval| interval.wait.clone());
+        let mut waits: Vec<Range<f64>> =
+            waits.filter(|wait| length(wait) >= STALL_S.max(STALL_RATIO * calm_s)).collect();
+        waits.sort_by(|one, other| one.start.total_cmp(&other.start));
+        let mut stalls: Vec<Stall> = Vec::new();
+        for wait in waits {
+            match stalls.last_mut().filter(|last| wait.start < last.span.end) {
+                Some(last) => {
+                    last.span.end = last.span.end.max(wait.end);
+                    if length(&wait) > length(&last.longest) {
+                        last.longest = wait;
+                    }
+                }
+                None => stalls.push(Stall { span: wait.clone(), longest: wait }),
+            }
+        }
+        stalls
+    }
+
+    fn of_stall(&self, stall: &Stall) -> String {
+        let Range { start, end } = stall.span;
+        let (mut told, waited) = (self.of_nodes(stall), time(length(&stall.longest) * 1e6));
+        let of_machine = self.of_machine(&stall.longest).join(" and ");
+        if told.is_empty() {
+            told.push(format!("answers stalled from {start:.1} s to {end:.1} s"));
+        }
+        let cause = match (of_machine.is_empty(), self.not_the_machine()) {
+            (false, _) => format!(", while {of_machine}"),
+            (true, Some(not)) if self.of_nodes(stall).is_empty() => format!(", and {not} it"),
+            (true, _) => String::new(),
+        };
+        format!("{}: operations waited up to {waited}{cause}", told.join(", and "))
+    }
+
+    fn events(&self, kind: EventKind) -> impl Iterator<Item = &RunEvent> {
+        self.events.iter().filter(move |event| event.kind == kind)
+    }
+
+    /// The silences and elections that belong to a stall.
+    fn of_nodes(&self, stall: &Stall) -> Vec<String> {
+        let is_cause = |event: &&RunEvent| {
+            let begins = |at_s: f64| (event.at_s - at_s).abs() <= NODE_SLACK_S;
+            (begins(stall.span.start) || begins(stall.longest.start)) && event.length_s >= length(&stall.longest) / 2.0
+        };
+        let silent: Vec<&RunEvent> = self.events(EventKind::SilentNode).filter(is_cause).collect();
+        let during = stall.span.start..stall.span.end + NODE_SLACK_S;
+        let elected: Vec<&RunEvent> = self.events(EventKind::Election).filter(|it| during.contains(&it.at_s)).collect();
+        // A silence counts from the last sign of life, which may be earlier than the last answer to the load.
+        let went = silent
+            .first()
+            .map(|first| format!("{} went silent at {:.1} s", nodes_of(&silent), first.at_s.max(stall.span.start)));
+        let took = elected.last().map(|last| format!("{} took over at {:.1} s", nodes_of(&elected), last.at_s));
+        went.into_iter().chain(took).collect()
+    }
+
+    /// What the machine did that accounts for a wait.
+    fn of_machine(&self, wait: &Range<f64>) -> Vec<&'static str> {
+        let (from_s, to_s) = (wait.start - SAMPLE_S, wait.end + SAMPLE_S);
+        let stolen = |event: &RunEvent| overlap(event, from_s, to_s) * event.percent.unwrap_or(0.0) / 100.0;
+        // What is taken all the time slows every operation, and cannot be why this one waited for so long.
+        let usual_s = length(wait) * self.system.steal_percent.unwrap_or(0.0) / 100.0;
+        let stolen_s = self.events(EventKind::Steal).map(stolen).sum::<f64>() - usual_s;
+        let ordered_s = 2.0 * SAMPLE_S * f64::from(self.steal_ordered_percent.unwrap_or(0)) / 100.0;
+        let flushing_s = self.events(EventKind::DiskStall).map(|event| overlap(event, from_s, to_s)).sum();
+        let causes = [
+            (ordered_s, "--steal took the cores"),
+            (stolen_s, "the host took processor time away (steal)"),
+            (flushing_s, "the bare disk stood still"),
+        ];
+        causes.into_iter().filter(|cause| cause.0 > 0.0 && cause.0 >= length(wait) / 3.0).map(|cause| cause.1).collect()
+    }
+
+    /// The start of a clause that clears the machine; `None` if that was not watched.
+    fn not_the_machine(&self) -> Option<&'static str> {
+        let machine = self.system.machine.as_ref().filter(|machine| machine.steal_felt_percent.is_some())?;
+        Some(match machine.disk_stalled_percent {
+            Some(_) => "neither steal nor the bare disk explains",
+            None => "steal does not explain",
+        })
+    }
+
+    /// The share of the slowest 1% of the operations that ended in such intervals.
+    fn share_of_tail(&self, is_such: impl Fn(&Placed<'_>) -> bool) -> f64 {
+        // A little less, because the report's p99 is rounded.
+        let p99_ns = (self.system.latency_us.p99 * 999.0) as u64;
+        let slow = |interval: &Placed<'_>| interval.latencies.count_between(p99_ns, u64::MAX);
+        let all: u64 = self.intervals.iter().map(slow).sum();
+        self.intervals.iter().filter(|interval| is_such(interval)).map(slow).sum::<u64>() as f64 / all.max(1) as f64
+    }
+
+    /// The steps of the slowest puts are no cause if those puts waited for a stall, which `is_told` says.
+    fn of_tail(&self, is_told: bool) -> Option<String> {
+        let latency = &self.system.latency_us;
+        if latency.p99 <= GOAL_P99_US || (self.system.mode != "open" && latency.p99 <= TAIL_RATIO * latency.p50) {
+            return None;
+        }
+        let p99 = time(latency.p99);
+        let causes: BTreeSet<&str> = self.intervals.iter().flat_map(|it| self.of_machine(&it.wait)).collect();
+        let is_frequent = |cause: &&str| self.share_of_tail(|it| self.of_machine(&it.wait).contains(cause)) >= 0.1;
+        let causes = causes.into_iter().filter(is_frequent).collect::<Vec<_>>().join(", or ");
+        let share = self.share_of_tail(|interval| !self.of_machine(&interval.wait).is_empty());
+        let waited = format!("{:.0}% of the slowest operations waited while {causes}", share * 100.0);
+        let step = self.system.steps.as_ref().and_then(slowest_waited_for).filter(|_| !is_told);
+        let step = step.map(|step| format!("the slowest 1% of the puts waited longest for this: {step}"));
+        let unexplained = match (causes.is_empty(), self.not_the_machine()) {
+            (false, _) if share >= 0.5 => return Some(format!("this machine can explain the p99 of {p99}: {waited}")),
+            (false, _) => format!("this machine explains only a part of the p99 of {p99}: {waited}"),
+            (true, Some(not)) => format!("{not} the p99 of {p99}"),
+            (true, None) => return step,
+        };
+        Some(step.map_or(unexplained.clone(), |step| format!("{unexplained}; {step}")))
+    }
+}
+
+#[cfg(test)]
+mod tests;

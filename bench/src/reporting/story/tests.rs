@@ -1,0 +1,155 @@
+//! Tests of the verdict, on made-up runs of 10 s with one operation per millisecond.
+
+use super::*;
+use crate::figures::LatencyPercentiles;
+use crate::load::arguments::{BenchArgs, TargetName};
+use crate::load::recorder::Recorder;
+use crate::load::timeline::{INTERVALS_MAX, Timeline, placed};
+use crate::load::workload::LoadKind;
+use crate::reporting::report::{Deployment, of_system};
+use crate::targets::TargetFacts;
+use crate::watch::machine::MachineReport;
+
+const MS: u64 = 1_000_000;
+
+#[derive(Default)]
+struct MadeUp {
+    /// From and to which millisecond nothing is answered.
+    pauses: Vec<Range<u64>>,
+    events: Vec<RunEvent>,
+    steal_percent: f64,
+    steal_ordered_percent: Option<u8>,
+    /// Instead of 1 ms.
+    usual_ms: Option<u64>,
+    intervals_max: Option<usize>,
+}
+
+fn event(kind: EventKind, span: Range<u64>) -> RunEvent {
+    RunEvent::new(span.start * MS, (span.end - span.start) * MS, kind, String::new())
+}
+
+fn of_node(kind: EventKind, node: u64, span: Range<u64>) -> RunEvent {
+    RunEvent { node: Some(node), ..event(kind, span) }
+}
+
+fn steal(percent: f64, span: Range<u64>) -> RunEvent {
+    RunEvent { percent: Some(percent), ..event(EventKind::Steal, span) }
+}
+
+impl MadeUp {
+    fn paused(pause: Range<u64>, events: &[RunEvent]) -> Self {
+        Self { pauses: vec![pause], events: events.to_vec(), ..Self::default() }
+    }
+
+    fn story(&self) -> Story {
+        let (mut window, mut total) = (Timeline::new(0, 10_000 * MS), Recorder::new());
+        for due in 0..10_000 {
+            let pause = self.pauses.iter().find(|pause| pause.contains(&due));
+            let ended = pause.map_or(due + self.usual_ms.unwrap_or(1), |pause| pause.end);
+            let slice = window.at(ended * MS, self.intervals_max.unwrap_or(INTERVALS_MAX));
+            slice.achieved += 1;
+            slice.latencies.add(LoadKind::Put, (ended - due) * MS, 1);
+            slice.slowest = slice.slowest.max(((ended - due) * MS, ended * MS));
+            total.record(LoadKind::Put, Ok(1), (ended - due) * MS);
+        }
+        let (args, place) = (BenchArgs::defaults(), Deployment::default());
+        let watched = Some(0.0);
+        let system = SystemReport {
+            latency_us: LatencyPercentiles::of(&total.response()),
+            steal_percent: Some(self.steal_percent),
+            machine: Some(MachineReport {
+                steal_felt_percent: watched,
+                disk_stalled_percent: watched,
+                ..Default::default()
+            }),
+            ..of_system(TargetName::Ringraft, &args, TargetFacts::default(), place, &[], &total)
+        };
+        let windows = [window];
+        let Self { events, steal_ordered_percent, .. } = self;
+        Evidence {
+            system: &system,
+            intervals: &placed(&windows),
+            events,
+            steal_ordered_percent: *steal_ordered_percent,
+        }
+        .story()
+    }
+
+    #[track_caller]
+    fn says(&self, begin: &str, end: &str) {
+        let said = self.story().sentences;
+        assert!(matches!(&said[..], [only] if only.starts_with(begin) && only.ends_with(end)), "{said:?}");
+    }
+}
+
+const CLEARED: &str = "neither steal nor the bare disk explains it";
+
+#[test]
+fn a_calm_run_has_no_story_whatever_the_machine_did() {
+    let story = MadeUp { events: vec![steal(60.0, 0..10_000)], ..MadeUp::default() }.story();
+    assert!(story.sentences.is_empty() && story.stalls_s.is_empty() && story.of_tail.is_none());
+}
+
+#[test]
+fn a_dead_leader_comes_first_however_coarse_the_intervals_are() {
+    let events = [
+        steal(20.0, 1_000..9_000),
+        of_node(EventKind::SilentNode, 3, 2_000..10_000),
+        of_node(EventKind::Election, 3, 500..500),
+        of_node(EventKind::SilentNode, 1, 7_030..10_000),
+        of_node(EventKind::Election, 2, 8_480..8_480),
+    ];
+    for intervals_max in [None, Some(4)] {
+        let run = MadeUp { steal_percent: 16.0, intervals_max, ..MadeUp::paused(7_100..8_500, &events) };
+        run.says("node 1 went silent at 7.1 s, and node 2 took over at 8.5 s: ", "operations waited up to 1.40 s");
+        assert!(run.story().of_tail.unwrap().starts_with("neither steal nor"));
+    }
+}
+
+#[test]
+fn a_cause_at_another_time_or_a_small_one_is_not_named() {
+    for (events, steal_percent) in [
+        (vec![steal(90.0, 1_000..2_000), event(EventKind::DiskStall, 5_000..6_000)], 9.0),
+        (vec![steal(15.0, 2_900..3_600), event(EventKind::DiskStall, 3_100..3_130)], 1.0),
+        (vec![steal(50.0, 0..10_000)], 50.0),
+        (vec![of_node(EventKind::SilentNode, 2, 3_000..3_120), of_node(EventKind::Election, 1, 9_000..9_000)], 0.0),
+    ] {
+        let run = MadeUp { steal_percent, steal_ordered_percent: Some(20), ..MadeUp::paused(3_000..3_500, &events) };
+        run.says("answers stalled from 3.0 s to 3.5 s", CLEARED);
+        assert!(run.story().of_tail.unwrap().starts_with("neither steal nor"));
+    }
+}
+
+#[test]
+fn a_large_cause_at_the_same_time_is_named() {
+    for (event, said) in [
+        (steal(50.0, 3_000..3_500), "while the host took processor time away (steal)"),
+        (event(EventKind::DiskStall, 3_050..3_490), "while the bare disk stood still"),
+    ] {
+        let run = MadeUp { steal_percent: 2.5, ..MadeUp::paused(3_000..3_500, &[event]) };
+        run.says("answers stalled from 3.0 s to 3.5 s", said);
+        assert!(run.story().of_tail.unwrap().starts_with("this machine can explain"));
+    }
+}
+
+#[test]
+fn a_tail_of_short_waits_is_explained_as_far_as_their_times_agree() {
+    let pauses: Vec<Range<u64>> = (0..20).map(|number| number * 500 + 10..number * 500 + 50).collect();
+    let run = |events: &[RunEvent]| MadeUp { pauses: pauses.clone(), events: events.to_vec(), ..MadeUp::default() };
+    run(&[]).says("neither steal nor the bare disk explains the p99 of ", "ms");
+    run(&[steal(20.0, 0..7_800)]).says(
+        "this machine can explain",
+        "80% of the slowest operations waited while the host took processor time away (steal)",
+    );
+    run(&[steal(20.0, 0..1_800)]).says("this machine explains only a part", "(steal)");
+    MadeUp { steal_ordered_percent: Some(20), ..run(&[]) }.says("this machine can explain", "--steal took the cores");
+}
+
+#[test]
+fn the_longest_stalls_are_told_and_a_slow_system_has_none() {
+    let pauses = vec![1_000..1_200, 2_000..2_600, 4_000..4_300, 5_000..5_400, 7_000..7_150];
+    let story = MadeUp { pauses, ..MadeUp::default() }.story();
+    assert!(story.sentences[0].starts_with("answers stalled from 2.0 s"), "{:?}", story.sentences);
+    assert_eq!((story.sentences[3].as_str(), story.stalls_s.len()), ("there were 2 shorter stalls", 5));
+    assert!(MadeUp { usual_ms: Some(300), ..MadeUp::default() }.story().stalls_s.is_empty());
+}

@@ -1,0 +1,233 @@
+//! The report as text: a table with one column per system, notes below it, and the verdicts last.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Write as _;
+
+pub use crate::compat::format;
+use crate::figures::{LatencyPercentiles, count, time};
+use crate::reporting::findings::{WholeReport, WholeSystem};
+use crate::reporting::page::{Grid, printable};
+use crate::reporting::report::{NodeReport, SystemReport};
+use crate::watch::nodes::EventKind;
+use crate::watch::steps;
+
+/// More events than this are only counted.
+const EVENTS_SHOWN_MAX: usize = 6;
+
+pub(crate) fn format_whole(report: &WholeReport<'_>) -> String {
+    let mut lines = vec![head(report), rows(report).text()];
+    for system in report.systems() {
+        lines.extend(notes(system));
+        lines.extend(system.report.steps.as_ref().map(steps::format));
+        lines.extend(events(system).into_iter().chain(warnings(system)));
+    }
+    lines.extend(comparisons(report));
+    lines.push(host(report));
+    lines.extend(report.systems().flat_map(|system| named(system.report, system.findings.verdict.clone())));
+    lines.push(report.first.goal().1);
+    lines.extend(verification(report));
+    printable(&lines.join("\n"))
+}
+
+/// The violations, and then each system's verdict.
+pub(crate) fn verification(report: &WholeReport<'_>) -> Vec<String> {
+    let verified =
+        || report.systems().filter_map(|it| Some((it.report.target.name(), it.findings.verification.as_ref()?)));
+    let violations =
+        verified().filter(|it| !it.1.violation.is_empty()).map(|it| format!("{}: {}", it.0, it.1.violation.join("\n")));
+    violations.chain(verified().map(|it| it.1.verdict(it.0))).collect()
+}
+
+/// The ratios to the rivals and to the floor.
+pub(crate) fn comparisons(report: &WholeReport<'_>) -> Vec<String> {
+    let mut text = String::new();
+    for ratio in report.ratios {
+        let part = |name: &str, value: Option<f64>| value.map_or(String::new(), |v| format!("  {name} {v:.2}x"));
+        let _ = writeln!(
+            text,
+            "{} / {}:{}{}{}{}",
+            report.first.report.target.name(),
+            ratio.rival.name(),
+            part("throughput", ratio.achieved),
+            part("p50", ratio.p50),
+            part("p99", ratio.p99),
+            part("server CPU", ratio.server_cpu),
+        );
+    }
+    if let Some(floor) = &report.floor {
+        let _ = writeln!(
+            text,
+            "floor: flush of 4 KiB {} + loopback round trip {} = {}; the median put takes {:.1} times that",
+            time(floor.flush_us),
+            time(floor.round_trip_us),
+            time(floor.sum_us()),
+            report.first.report.latency_us.p50 / floor.sum_us(),
+        );
+        let _ = writeln!(
+            text,
+            "floor of {} nodes on this one disk: flush of a majority {} + two round trips = {}; {:.1} times that",
+            report.first.report.nodes,
+            time(floor.majority_flush_us),
+            time(floor.replicated_us()),
+            report.first.report.latency_us.p50 / floor.replicated_us(),
+        );
+    }
+    text.lines().map(String::from).collect()
+}
+
+/// The load in one line.
+pub(crate) fn head(report: &WholeReport<'_>) -> String {
+    let (system, findings, run) = (report.first.report, report.first.findings, report.run);
+    let load = if system.mode == "open" {
+        format!("open loop, {} ops/s offered", count(system.offered_ops_s))
+    } else {
+        format!("closed loop, {} clients x {} outstanding", system.clients, system.pipeline)
+    };
+    let sizes = Some(findings.value_bytes_max).filter(|max| *max > system.value_bytes);
+    let generators = match (findings.generator.processes, findings.generator.threads) {
+        (_, ..=1) => String::new(),
+        (1, threads) => format!(" by {threads} threads"),
+        (processes, threads) => format!(" by {threads} threads of {processes} generators"),
+    };
+    format!(
+        "{load}{generators}; {}, {} B values, {} keys; window {} s after {} s of warm-up{}{}{}",
+        findings.operations(run),
+        sizes.map_or(system.value_bytes.to_string(), |max| format!("{} to {max}", system.value_bytes)),
+        count(run.keys as f64),
+        system.duration_s,
+        run.warmup_s,
+        if run.repeat > 1 { format!(", {} rounds", run.repeat) } else { String::new() },
+        run.steal_ordered_percent.map_or(String::new(), |percent| format!("; --steal takes {percent}% of each core")),
+        if run.interrupted { "; STOPPED EARLY" } else { "" },
+    )
+}
+
+type TableRow = (&'static str, fn(&SystemReport) -> String);
+
+const ROWS: &[TableRow] = &[
+    ("offered ops/s", |s| count(s.offered_ops_s)),
+    ("achieved ops/s", |s| count(s.achieved_ops_s)),
+    ("operations", |s| count(s.operations as f64)),
+    ("errors", |s| count(s.errors as f64)),
+    ("latency p50", |s| time(s.latency_us.p50)),
+    ("latency p90", |s| time(s.latency_us.p90)),
+    ("latency p99", |s| time(s.latency_us.p99)),
+    ("latency p99.9", |s| time(s.latency_us.p999)),
+    ("latency p99.99", |s| time(s.latency_us.p9999)),
+    ("latency max", |s| time(s.latency_us.max)),
+    ("service p50", |s| time(s.service_us.p50)),
+    ("service p99", |s| time(s.service_us.p99)),
+];
+
+const ROWS_OF_COST: &[TableRow] = &[
+    ("server CPU us/op", |s| number(s.server_cpu_us_per_op)),
+    ("generator CPU us/op", |s| number(s.generator_cpu_us_per_op)),
+    ("machine CPU us/op", |s| number(s.machine_cpu_us_per_op)),
+    ("device writes/op (whole device)", |s| number(s.device_writes_per_op)),
+    ("device bytes/op (whole device)", |s| number(s.device_written_bytes_per_op)),
+    ("device flushes/op (whole device)", |s| number(s.device_flushes_per_op)),
+    ("server RSS", |s| s.server_rss_bytes.map_or(none(), |bytes| format!("{:.1} MiB", bytes as f64 / 1_048_576.0))),
+    ("nodes / groups", |s| format!("{} / {}", s.nodes, s.groups.map_or(none(), |groups| groups.to_string()))),
+    ("connections", |s| s.connections.to_string()),
+    ("protocol", |s| s.protocol.to_owned()),
+];
+
+/// The table of a report, with a column for each system.
+pub(crate) fn rows(report: &WholeReport<'_>) -> Grid {
+    figures(&report.systems().map(|system| (system.report.target.name(), system)).collect::<Vec<_>>())
+}
+
+/// The figures of these systems, each under its name.
+pub(crate) fn figures(columns: &[(&str, WholeSystem<'_>)]) -> Grid {
+    let systems = || columns.iter().map(|column| column.1);
+    let row = |name: &str, read: &dyn Fn(WholeSystem<'_>) -> String| -> Vec<String> {
+        std::iter::once(name.to_owned()).chain(systems().map(read)).collect()
+    };
+    let plain = |it: &TableRow| row(it.0, &|system| it.1(system.report));
+    let mut rows = Vec::new();
+    rows.extend(ROWS.iter().map(plain));
+    let kinds: BTreeSet<_> = systems().flat_map(|it| it.findings.kinds(it.report)).map(|kind| kind.0).collect();
+    for kind in kinds.iter().filter(|_| kinds.len() > 1) {
+        rows.push(row(&format!("{} latency p50 / p99", kind.name()), &|system| {
+            let found = system.findings.kinds(system.report).into_iter().find(|found| found.0 == *kind);
+            found.map_or(none(), |found| pair(&found.1.latency_us))
+        }));
+    }
+    if systems().any(|system| system.findings.conflicts.is_some()) {
+        rows.push(row("conflicts", &|system| {
+            system.findings.conflicts.map_or(none(), |conflicts| count(conflicts as f64))
+        }));
+    }
+    rows.extend(ROWS_OF_COST.iter().map(plain));
+    Grid { rows, ..Grid::new(std::iter::once("").chain(columns.iter().map(|column| column.0))) }
+}
+
+/// Settings and details of one system.
+pub(crate) fn notes(system: WholeSystem<'_>) -> Vec<String> {
+    let (system, mut notes) = (system.report, Vec::new());
+    if !system.settings.is_empty() {
+        notes
+            .push(system.settings.iter().map(|(name, value)| format!("{name}={value}")).collect::<Vec<_>>().join(", "));
+    }
+    notes.extend(system.errors_by_kind.iter().map(|(kind, number)| format!("error {kind}: {}", count(*number as f64))));
+    if let Some(nodes @ [_, _, ..]) = system.per_node.as_deref() {
+        notes.push(format!("per op, {}", nodes.iter().map(node).collect::<Vec<_>>().join("; ")));
+    }
+    if system.rounds.len() > 1 {
+        let rates: Vec<String> = system.rounds.iter().map(|round| count(round.achieved_ops_s)).collect();
+        notes.push(format!("ops/s by round: {}", rates.join("  ")));
+    }
+    named(system, notes)
+}
+
+/// The reasons to read the figures of one system with care.
+pub(crate) fn warnings(system: WholeSystem<'_>) -> Vec<String> {
+    let warnings = system.report.warnings.iter().map(|warning| format!("warning: {warning}"));
+    let generator = system.findings.generator.limit.iter().map(|why| format!("the generator was the limit: {why}"));
+    named(system.report, warnings.chain(generator))
+}
+
+fn events(system: WholeSystem<'_>) -> Vec<String> {
+    let events = &system.findings.events;
+    if events.len() <= EVENTS_SHOWN_MAX {
+        return named(system.report, events.iter().map(|event| format!("at {:.1} s {}", event.at_s, event.text)));
+    }
+    let mut counts: BTreeMap<EventKind, usize> = BTreeMap::new();
+    events.iter().for_each(|event| *counts.entry(event.kind).or_default() += 1);
+    let counts: Vec<String> = counts.iter().map(|(kind, count)| format!("{count} x {}", kind.name())).collect();
+    named(system.report, [format!("events: {}", counts.join(", "))])
+}
+
+fn named(system: &SystemReport, lines: impl IntoIterator<Item = String>) -> Vec<String> {
+    lines.into_iter().map(|line| format!("{}: {line}", system.target.name())).collect()
+}
+
+fn node(node: &NodeReport) -> String {
+    let flushes = node.log_flushes_per_op.map_or(String::new(), |flushes| format!(", {flushes:.2} flushes"));
+    format!("node {}: {} us CPU{flushes}", node.node, number(node.cpu_us_per_op))
+}
+
+/// The machine in one line.
+pub(crate) fn host(report: &WholeReport<'_>) -> String {
+    let mut text = report.host.summary();
+    for disk in &report.host.disks {
+        let cache = disk.write_cache.as_deref().unwrap_or("unknown");
+        let _ = write!(text, "; {} on {} ({}, cache {cache})", disk.filesystem, disk.device, disk.mount_point);
+    }
+    if let Some(steal) = report.first.report.steal_percent.filter(|steal| *steal >= 0.5) {
+        let _ = write!(text, "; steal {steal:.1}%");
+    }
+    text
+}
+
+fn none() -> String {
+    "-".to_owned()
+}
+
+fn number(value: Option<f64>) -> String {
+    value.map_or(none(), |value| if value >= 100.0 { count(value) } else { format!("{value:.2}") })
+}
+
+fn pair(latency: &LatencyPercentiles) -> String {
+    format!("{} / {}", time(latency.p50), time(latency.p99))
+}

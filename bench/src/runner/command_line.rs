@@ -1,0 +1,116 @@
+//! The one set of arguments of a run: all flags, and what a workload file adds to them.
+
+use std::collections::BTreeSet;
+use std::ffi::OsStr;
+use std::ops::Deref;
+use std::path::PathBuf;
+
+use clap::builder::{ArgPredicate, EnumValueParser, PossibleValue, TypedValueParser};
+use clap::parser::ValueSource;
+use clap::{Arg, ArgMatches, Args, Command, FromArgMatches, ValueEnum};
+use ringraft_net::internal::{MESSAGE_CHARS_MAX, excerpt};
+
+use crate::load::arguments::BenchArgs;
+use crate::load::workload::Mix;
+use crate::load::ycsb::WorkloadFile;
+use crate::runner::run_arguments::RunArgs;
+
+/// All that describes a run. Call [`prepare`](Self::prepare) after parsing.
+#[derive(Clone, Debug)]
+pub struct Arguments {
+    /// The frozen flags.
+    pub bench: BenchArgs,
+    /// The others.
+    pub more: RunArgs,
+    /// Whether every single operation is kept.
+    pub keeps_samples: bool,
+    /// What the user must know about this run. They become warnings of its report.
+    pub warnings: Vec<String>,
+    /// The flags that a workload file does not replace.
+    pub given: BTreeSet<String>,
+    file: Option<PathBuf>,
+}
+
+impl Arguments {
+    pub(crate) fn of(bench: BenchArgs, more: RunArgs) -> Self {
+        Self { bench, more, keeps_samples: false, warnings: Vec::new(), given: BTreeSet::new(), file: None }
+    }
+
+    /// Reads the workload file, if there is one, and finds contradictions.
+    ///
+    /// # Errors
+    /// A message for the user.
+    pub fn prepare(&mut self) -> Result<(), String> {
+        if let Some(path) = self.file.take() {
+            let name = excerpt(path.display(), MESSAGE_CHARS_MAX);
+            let names = if path.exists() { "" } else { "; give a, b, c, d, e, f, cas or a file" };
+            let refused = |problem: String| format!("--workload {name}: {problem}{names}");
+            let mut file = WorkloadFile::read(&path).map_err(refused)?;
+            self.more.of_file = Some(file.apply(&mut self.bench, &|flag| self.given.contains(flag)).map_err(refused)?);
+            let ignored = file.ignored().join(", ");
+            self.warnings.extend((!ignored.is_empty()).then(|| format!("{name}: ignored properties: {ignored}")));
+        }
+        self.more.validate(&self.bench).map_err(|error| error.to_string())
+    }
+}
+
+impl Default for Arguments {
+    fn default() -> Self {
+        Self::of(BenchArgs::defaults(), RunArgs::default())
+    }
+}
+
+impl Deref for Arguments {
+    type Target = BenchArgs;
+
+    fn deref(&self) -> &BenchArgs {
+        &self.bench
+    }
+}
+
+/// Reads the name of a workload, and takes anything else for a file.
+#[derive(Clone)]
+struct NameOrFile;
+
+impl TypedValueParser for NameOrFile {
+    type Value = Mix;
+
+    fn parse_ref(&self, command: &Command, flag: Option<&Arg>, value: &OsStr) -> Result<Mix, clap::Error> {
+        Ok(EnumValueParser::new().parse_ref(command, flag, value).unwrap_or(Mix::File))
+    }
+
+    fn possible_values(&self) -> Option<Box<dyn Iterator<Item = PossibleValue> + '_>> {
+        Some(Box::new(Mix::value_variants().iter().filter_map(Mix::to_possible_value)))
+    }
+}
+
+const WORKLOAD_HELP: &str = "A workload file of YCSB, or one of the names below. With a name, keys are zipfian as in \
+    YCSB, and values have 1000 bytes unless --value-size is given";
+
+impl Args for Arguments {
+    fn augment_args(command: Command) -> Command {
+        RunArgs::augment_args(BenchArgs::augment_args(command))
+            .mut_arg("value_size", |size| size.default_value_if("workload", ArgPredicate::IsPresent, "1000"))
+            .mut_arg("workload", |name| name.value_parser(NameOrFile).value_name("NAME|FILE").help(WORKLOAD_HELP))
+    }
+
+    fn augment_args_for_update(command: Command) -> Command {
+        Self::augment_args(command)
+    }
+}
+
+impl FromArgMatches for Arguments {
+    fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
+        let mut all = Self::of(BenchArgs::from_arg_matches(matches)?, RunArgs::from_arg_matches(matches)?);
+        let given = matches.ids().filter(|id| matches.value_source(id.as_str()) == Some(ValueSource::CommandLine));
+        all.given = given.map(ToString::to_string).collect();
+        if all.more.workload == Some(Mix::File) {
+            all.file = matches.get_raw("workload").and_then(|mut values| values.next()).map(PathBuf::from);
+        }
+        Ok(all)
+    }
+
+    fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
+        Self::from_arg_matches(matches).map(|new| *self = new)
+    }
+}

@@ -1,0 +1,6 @@
+//! The runner: takes the flags, and leads each system through its rounds.
+
+pub(crate) mod command_line;
+pub(crate) mod rounds;
+pub mod run;
+pub mod run_arguments;

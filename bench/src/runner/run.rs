@@ -1,0 +1,150 @@
+//! One run: connects to each system in turn, loads it, and produces the report and its files.
+//!
+//! Only one system is loaded at a time. With several rounds the systems alternate, because a machine's speed drifts
+//! over minutes and only adjacent rounds are comparable.
+
+use std::path::Path;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::{SystemTime, UNIX_EPOCH};
+
+use super::command_line::Arguments;
+use super::rounds::{Asking, SystemRounds};
+use crate::clock::MonotonicClock;
+pub use crate::compat::{ClusterUnderLoad, Sampled, run, run_sampled, run_until, run_with};
+use crate::load::arguments::{BenchArgs, TargetName};
+use crate::load::turns::in_turns;
+pub use crate::reporting::ended::{Ended, prepare_output};
+pub use crate::reporting::error::BenchError;
+use crate::reporting::report::{self, BenchReport, RunFacts, SystemReport};
+use crate::watch::cluster::{Cluster, flushes_by_node, watch};
+use crate::watch::machine::{self, BareReport, CountFlushes};
+use crate::watch::nodes::WatchNodes;
+use crate::watch::scratch::Scratch;
+use crate::watch::{host, steal};
+
+/// The flags through which another thread follows and ends a run.
+#[derive(Clone, Copy, Debug)]
+pub struct RunSignals<'a> {
+    /// The run sets this flag when its first measurement window begins.
+    pub begun: &'a AtomicBool,
+    /// The caller sets this flag to end the run early.
+    pub stop: &'a AtomicBool,
+}
+
+/// Checks in advance that the process has the privileges that the flags need.
+pub fn check_rights(args: &BenchArgs) -> Result<(), BenchError> {
+    if args.steal.is_some() { steal::check().map_err(BenchError::Steal) } else { Ok(()) }
+}
+
+/// Runs the load that the arguments describe, timed by `clock`. Call [`Ended::write`] to write the output files.
+#[doc(hidden)]
+pub fn measure(
+    arguments: &Arguments,
+    cluster: &Cluster,
+    clock: MonotonicClock,
+    signals: RunSignals<'_>,
+) -> Result<Ended, BenchError> {
+    let (watched, tls) = (&cluster.watched, &arguments.tls);
+    let news: &WatchNodes<'_> = &|clock, stop, tell| watch(watched, tls, clock, stop, tell);
+    let flushes: &CountFlushes<'_> = &|| flushes_by_node(watched, tls);
+    let news = (!watched.is_empty()).then_some(news);
+    let flushes = (news.is_some() && !cluster.servers.is_empty()).then_some(flushes);
+    measure_asking(arguments, cluster, Asking { news, flushes }, clock, signals)
+}
+
+/// Like [`measure`], with any way to ask the nodes.
+pub(crate) fn measure_asking(
+    arguments: &Arguments,
+    cluster: &Cluster,
+    asking: Asking<'_>,
+    clock: MonotonicClock,
+    signals: RunSignals<'_>,
+) -> Result<Ended, BenchError> {
+    let mut arguments = arguments.clone();
+    arguments.bench = arguments.more.applied_to(&arguments.bench);
+    let args = &arguments;
+    args.validate()?;
+    check_rights(args)?;
+    // A sleep of 100 us must not become 150: the default slack is 50 us. A refusal costs only precision.
+    let _ = rustix::thread::set_current_timer_slack(std::num::NonZeroU64::new(1_000));
+    let started_unix_s = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |elapsed| elapsed.as_secs());
+    let disk = cluster.folder.as_deref().map(look_at_disk).transpose().map_err(BenchError::Disk)?;
+    let mut systems = Vec::new();
+    for name in args.systems() {
+        let mut system = SystemRounds::new(name, args, cluster, asking)?;
+        let is_there = |folder| name == TargetName::Ringraft || system.sampler.is_on_disk_of(folder);
+        system.disk = disk.as_ref().filter(|_| cluster.folder.as_deref().is_some_and(is_there));
+        systems.push(system);
+    }
+    // Report an unreachable rival before spending time on the other systems.
+    for rival in systems.iter().skip(1) {
+        rival.connect(0, clock)?;
+    }
+    in_turns(systems.len(), args.repeat, |_, place| {
+        if signals.stop.load(Ordering::Relaxed) {
+            Ok(())
+        } else {
+            systems[place].round(clock, signals.begun, signals.stop)
+        }
+    })?;
+    let interrupted = signals.stop.load(Ordering::Relaxed);
+    // After inserts the caller needs the result, to know which keys to delete.
+    let is_untouched =
+        |system: &SystemRounds<'_>| system.recording.total.operations() == 0 && system.first_new_key == args.keys;
+    // Who keeps samples may end a load in its first moment.
+    let is_wanted = args.keeps_samples && !systems[0].rounds.is_empty();
+    if interrupted && !is_wanted && systems.iter().all(is_untouched) {
+        return Err(BenchError::Interrupted);
+    }
+    let report = assemble(args, &mut systems, started_unix_s, interrupted);
+    let last = systems[0].rounds.pop().map(|round| (round.outcome.samples, round.outcome.window_start_ns));
+    let (samples, window_start_ns) = last.unwrap_or_default();
+    Ok(Ended {
+        report,
+        samples,
+        window_start_ns,
+        conditions: args.more.fail_if.clone(),
+        keys_written: systems[0].first_new_key,
+        devices: systems[0].sampler.devices().clone(),
+        recordings: systems.into_iter().map(|system| system.recording).collect(),
+    })
+}
+
+/// Probes a folder's disk while the cluster is idle.
+fn look_at_disk(folder: &Path) -> std::io::Result<(Scratch, BareReport)> {
+    let scratch = machine::scratch(folder)?;
+    let bare = machine::bare(&scratch)?;
+    Ok((scratch, bare))
+}
+
+fn assemble(args: &Arguments, systems: &mut [SystemRounds<'_>], started_unix_s: u64, interrupted: bool) -> BenchReport {
+    let mut reports: Vec<SystemReport> = systems.iter_mut().map(SystemRounds::report).collect();
+    let rivals = reports.split_off(1);
+    let mut system = reports.remove(0);
+    system.warnings.extend(args.warnings.iter().cloned());
+    let devices = systems.iter().flat_map(|system| system.sampler.devices().iter().copied()).collect();
+    BenchReport {
+        ratios: rivals.iter().map(|rival| report::ratio(&system, rival)).collect(),
+        rivals,
+        system,
+        floor: None,
+        run: RunFacts {
+            version: env!("CARGO_PKG_VERSION"),
+            started_unix_s,
+            command: std::env::args().collect(),
+            keys: args.keys,
+            distribution: args.distribution,
+            read_percent: args.read_percent,
+            deletes: args.deletes,
+            seed: args.seed,
+            warmup_s: args.warmup.as_secs_f64(),
+            repeat: args.repeat,
+            preloaded: args.preloads(),
+            wake_us: args.wake.as_secs_f64() * 1e6,
+            steal_ordered_percent: args.steal,
+            steal_seed: args.steal.map(|_| args.steal_seed),
+            interrupted,
+        },
+        host: host::facts(&devices),
+    }
+}

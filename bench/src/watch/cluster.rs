@@ -1,0 +1,128 @@
+//! Watches the nodes of a cluster during a run of the load generator, and passes on their news.
+//!
+//! ```text
+//!   a thread per given address ── the topology ──┐
+//!   a thread per shard (`polling`) ── answers ────┴─▶ the caller's thread (`news`) ─▶ tell
+//! ```
+//! Invariant: the caller's thread never waits for a node. So a silent node delays neither the news of the others nor the
+//! end of the watch. A thread that still waits for one then ends at its own time limit.
+
+mod news;
+mod polling;
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::{self, Sender};
+use std::thread;
+use std::time::{Duration, Instant};
+
+use crate::clock::{Clock, MonotonicClock};
+use crate::watch::nodes::NodeNews;
+use crate::watch::system::ServerProcess;
+use ringraft_client::blocking::ShardConnection;
+use ringraft_net::internal::ShardView;
+use ringraft_net::tls::Tls;
+use ringraft_net::wire::Topology;
+
+use news::News;
+use polling::{PATIENCE, Received, ShardAddress, ShardPoller};
+
+/// How often the answers are collected. A thread that waited for them would have to be woken for each.
+const ROUND: Duration = Duration::from_millis(100);
+/// How long the last answers may take.
+const LAST_PATIENCE: Duration = Duration::from_millis(800);
+/// The most answers that wait to be collected.
+const WAITING_MAX: usize = 4_096;
+
+/// The ringraft cluster under test.
+#[derive(Clone, Debug, Default)]
+pub struct Cluster {
+    /// The processes whose CPU, memory and writes are counted. If empty, the local listeners at the endpoints are used,
+    /// provided that they cover all nodes.
+    pub servers: Vec<ServerProcess>,
+    /// Where the load goes; if empty, to `--endpoints`.
+    pub endpoints: Vec<String>,
+    /// Its native addresses, which are asked for events, costs and steps; all of them if `servers` are given.
+    pub watched: Vec<String>,
+    /// A writable folder on its data disk, for the disk probe.
+    pub folder: Option<PathBuf>,
+}
+
+/// Tells the news of the cluster that has these native addresses until `stop` is set, and once more after that.
+pub fn watch(
+    addresses: &[String],
+    tls: &Tls,
+    clock: MonotonicClock,
+    stop: &AtomicBool,
+    tell: &(dyn Fn(NodeNews) + Sync),
+) {
+    let (sender, answers) = mpsc::sync_channel(WAITING_MAX);
+    let poller = ShardPoller { tls: tls.clone(), clock, received: sender };
+    let mut news = News::new(clock.now());
+    let mut finders: Vec<_> = addresses.iter().map(|address| poller.find_cluster(address.clone())).collect();
+    let mut shards = BTreeMap::new();
+    while !stop.load(Ordering::Relaxed) {
+        thread::sleep(ROUND);
+        for received in answers.try_iter().take(WAITING_MAX) {
+            if let Some(topology) = take(received, &mut news, tell) {
+                finders.clear();
+                follow(&topology, &mut shards, &poller);
+            }
+        }
+        news.take_ready(clock.now()).into_iter().for_each(tell);
+    }
+    let (stopped_ns, deadline) = (clock.now(), Instant::now() + LAST_PATIENCE);
+    for shard in shards.values() {
+        // A thread that could not start has nothing to say.
+        let _ = shard.send(());
+    }
+    drop((poller, finders));
+    while let Some(rest) = deadline.checked_duration_since(Instant::now())
+        && let Ok(received) = answers.recv_timeout(rest)
+    {
+        take(received, &mut news, tell);
+    }
+    news.finish(stopped_ns).into_iter().for_each(tell);
+}
+
+/// The flushes of each node's logs so far; empty if a shard does not tell.
+pub(crate) fn flushes_by_node(addresses: &[String], tls: &Tls) -> BTreeMap<u64, u64> {
+    let ask = |address: &str| {
+        let (mut connection, _) = ShardConnection::open(address, tls, PATIENCE).ok()?;
+        serde_json::from_str::<ShardView>(&connection.status().ok()?).ok()
+    };
+    let shards: Option<Vec<ShardView>> = thread::scope(|scope| {
+        let asked: Vec<_> = addresses.iter().map(|address| scope.spawn(|| ask(address))).collect();
+        asked.into_iter().map(|thread| thread.join().ok()?).collect()
+    });
+    let mut by_node = BTreeMap::new();
+    for shard in shards.unwrap_or_default() {
+        let flushes: &mut u64 = by_node.entry(shard.node).or_default();
+        *flushes = flushes.saturating_add(shard.wal.flushes);
+    }
+    by_node
+}
+
+/// Takes in one answer. Returns a topology if it is the newest so far.
+fn take(received: Received, news: &mut News, tell: &dyn Fn(NodeNews)) -> Option<Topology> {
+    match received {
+        Received::Topology { at_ns, topology } => return news.topology(at_ns, &topology).then_some(topology),
+        Received::Answer { node, asked_ns, at_ns } => news.answer(node, asked_ns, at_ns),
+        Received::Status { at_ns, status } => news.status(at_ns, &status),
+        Received::Times { node, entries } => tell(NodeNews::Times { node, entries }),
+    }
+    None
+}
+
+/// Starts a thread for each new shard of the topology, and ends those of the shards that it no longer has.
+fn follow(topology: &Topology, shards: &mut BTreeMap<ShardAddress, Sender<()>>, poller: &ShardPoller) {
+    let mut before = std::mem::take(shards);
+    for node in &topology.nodes {
+        for (shard, address) in (0..topology.shards).zip(&node.addresses) {
+            let place = ShardAddress { node: node.node, shard, address: address.clone() };
+            let thread = before.remove(&place).unwrap_or_else(|| poller.ask_shard(place.clone()));
+            shards.insert(place, thread);
+        }
+    }
+}

@@ -1,0 +1,181 @@
+//! A temporary cluster, and the one way in which benchmarks and profiles load it and act on it meanwhile.
+//!
+//! Invariants: work during a load starts and ends within the load's window. The cluster is stopped and its folder is
+//! removed, even after ^C. If this process is killed, the nodes stop by themselves.
+
+use std::path::Path;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::thread;
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Result, anyhow, ensure};
+use ringraft_bench::clock::{Clock, MonotonicClock};
+use ringraft_bench::internal::{Arguments, Cluster, measure};
+use ringraft_bench::{Ended, Protocol, RunSignals, ServerProcess};
+use ringraft_tools::folder::real_folder;
+use ringraft_tools::local_cluster::{Lifetime, LocalCluster, Shape};
+use ringraft_tools::{credentials, status};
+use tempfile::TempDir;
+
+pub(super) const START_PATIENCE: Duration = Duration::from_secs(30);
+pub(super) const STOP_PATIENCE: Duration = Duration::from_secs(10);
+/// The longest wait for anything else that the cluster has to do.
+pub(super) const PATIENCE: Duration = Duration::from_secs(300);
+/// The polling interval.
+const POLL: Duration = Duration::from_millis(10);
+/// Longer than any work, so that the end of the work ends the load.
+const LOAD_MAX: Duration = Duration::from_secs(86_400);
+
+/// A temporary cluster that serves.
+pub(super) struct Testbed<'a> {
+    pub(super) cluster: LocalCluster,
+    pub(super) folder: TempDir,
+    /// That of all its loads.
+    pub(super) clock: MonotonicClock,
+    stop: &'a AtomicBool,
+}
+
+/// Ends the load, also when the work panics.
+struct StopOnDrop<'a>(&'a AtomicBool);
+
+impl Drop for StopOnDrop<'_> {
+    fn drop(&mut self) {
+        self.0.store(true, Ordering::Relaxed);
+    }
+}
+
+impl<'a> Testbed<'a> {
+    /// Starts a cluster in a new folder under `parent` (default: on a real disk), running `binary` (default: this one).
+    /// `stop` ends its loads and waits.
+    pub(super) fn start(
+        parent: Option<&Path>,
+        binary: Option<&Path>,
+        shape: &Shape,
+        stop: &'a AtomicBool,
+    ) -> Result<Self> {
+        let parent = parent.map_or_else(real_folder, Path::to_owned);
+        let folder = TempDir::with_prefix_in("ringraft-bench-", &parent);
+        let folder = folder.with_context(|| format!("cannot make a folder in {}", parent.display()))?;
+        let executable = match binary {
+            Some(binary) => binary.canonicalize().with_context(|| format!("cannot find {}", binary.display()))?,
+            None => std::env::current_exe().context("cannot find the own binary")?,
+        };
+        let mut cluster = LocalCluster::create(folder.path(), &executable, Lifetime::Tied, shape)?;
+        cluster.start()?;
+        cluster.wait_until_serving(START_PATIENCE)?;
+        Ok(Self { cluster, folder, clock: MonotonicClock::start(), stop })
+    }
+
+    pub(super) fn stop(mut self) -> Result<()> {
+        self.cluster.stop(STOP_PATIENCE)?;
+        drop(self.cluster);
+        self.folder.close().context("cannot remove the folder of the cluster")
+    }
+
+    /// The cluster as the generator must know it to load and watch all of it.
+    pub(super) fn described(&mut self, protocol: Protocol) -> Cluster {
+        let (servers, file) = (servers(&mut self.cluster), self.cluster.file());
+        let endpoints = match protocol {
+            Protocol::Native | Protocol::Redis => file.endpoints(),
+            Protocol::Http | Protocol::Grpc => file.nodes.iter().filter_map(|node| node.http.clone()).collect(),
+        };
+        Cluster { servers, endpoints, watched: file.addresses(), folder: Some(self.folder.path().to_owned()) }
+    }
+
+    /// Runs a load to its end.
+    pub(super) fn measure(&mut self, load: &Arguments) -> Result<Ended> {
+        let signals = RunSignals { begun: &AtomicBool::new(false), stop: self.stop };
+        measure_secured(load.clone(), &self.described(load.protocol), self.clock, signals)
+    }
+
+    /// Runs a load until `work` is done, which starts when the window has begun.
+    pub(super) fn measure_during<T>(
+        &mut self,
+        load: &Arguments,
+        cluster: &Cluster,
+        work: impl FnOnce(&mut Self) -> Result<T>,
+    ) -> Result<(Ended, T)> {
+        let (mut load, clock) = (load.clone(), self.clock);
+        load.bench.duration = LOAD_MAX;
+        let (begun, done) = (AtomicBool::new(false), AtomicBool::new(false));
+        let (ended, worked) = thread::scope(|scope| {
+            let loading =
+                scope.spawn(|| measure_secured(load, cluster, clock, RunSignals { begun: &begun, stop: &done }));
+            let ends = StopOnDrop(&done);
+            while !(begun.load(Ordering::Acquire) || loading.is_finished() || self.is_stopped()) {
+                thread::sleep(POLL);
+            }
+            let worked = (begun.load(Ordering::Acquire) && !self.is_stopped()).then(|| work(self));
+            drop(ends);
+            (loading.join().unwrap_or_else(|_| Err(anyhow!("the load panicked"))), worked)
+        });
+        // The error of the work comes first: it is the reason why the load ended.
+        let (worked, mut ended) = (worked.transpose()?, ended?);
+        ended.report.run.interrupted = false;
+        Ok((ended, worked.context("stopped before anything was measured")?))
+    }
+
+    pub(super) fn is_stopped(&self) -> bool {
+        self.stop.load(Ordering::Relaxed)
+    }
+
+    /// Now, by the clock of the loads.
+    pub(super) fn now(&self) -> u64 {
+        self.clock.now()
+    }
+
+    /// Lets time pass.
+    pub(super) fn sleep(&self, duration: Duration) -> Result<()> {
+        let end = Instant::now() + duration;
+        while let Some(left) = end.checked_duration_since(Instant::now()) {
+            ensure!(!self.is_stopped(), "interrupted");
+            thread::sleep(left.min(10 * POLL));
+        }
+        Ok(())
+    }
+
+    /// Polls until `poll` returns a value.
+    pub(super) fn wait<T>(&self, what: &str, mut poll: impl FnMut() -> Option<T>) -> Result<T> {
+        let deadline = Instant::now() + PATIENCE;
+        loop {
+            if let Some(answer) = poll() {
+                return Ok(answer);
+            }
+            ensure!(Instant::now() < deadline, "waited {PATIENCE:?} in vain for {what}");
+            self.sleep(POLL)?;
+        }
+    }
+
+    /// Addresses of all nodes but one.
+    pub(super) fn addresses_without(&self, id: u64) -> Vec<String> {
+        let nodes = self.cluster.file().nodes.iter().filter(|node| node.id != id);
+        nodes.flat_map(|node| node.addresses.clone()).collect()
+    }
+
+    /// The node that leads group 0, as the shards at these addresses know.
+    pub(super) fn leader(&self, addresses: &[String]) -> Result<u64> {
+        self.wait("a leader", || status::cluster(addresses).leaders().get(&0).map(|(node, _)| *node))
+    }
+}
+
+/// Measures with the credentials that belong to the cluster.
+pub(super) fn measure_secured(
+    mut load: Arguments,
+    cluster: &Cluster,
+    clock: MonotonicClock,
+    signals: RunSignals<'_>,
+) -> Result<Ended> {
+    load.bench.tls = credentials::tls_of(&cluster.endpoints);
+    measure(&load, cluster, clock, signals).map_err(once)
+}
+
+/// The message of such an error has its cause already, which the chain of causes would repeat.
+pub(super) fn once(error: impl std::fmt::Display) -> anyhow::Error {
+    anyhow!("{error}")
+}
+
+/// The running processes of a cluster.
+pub(super) fn servers(cluster: &mut LocalCluster) -> Vec<ServerProcess> {
+    let ids: Vec<u64> = cluster.file().nodes.iter().map(|node| node.id).collect();
+    ids.into_iter().filter_map(|node| cluster.running_pid(node).map(|pid| ServerProcess { pid, node })).collect()
+}

@@ -1,0 +1,93 @@
+//! `ringraft bench turns`: compares any commands that print figures, as `compare` does with two builds.
+
+use std::process::{Command, Stdio};
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use anyhow::{Context, Result, ensure};
+use clap::Args;
+use ringraft_bench::figures::median;
+use ringraft_bench::internal::{Grid, MedianRatio, in_turns};
+use serde_json::{Value, json};
+
+use crate::command::shared::outcome::Usage;
+
+/// How often an interval may miss the true median.
+const CHANCE_MAX: f64 = 0.05;
+
+const EXAMPLES: &str = "\
+Examples:
+  ringraft bench turns 'ringraft bench --json --closed' 'ringraft bench --json --closed --nodes 5'
+      what two more nodes cost in throughput
+  ringraft bench turns --figure latency_us.p99 'ringraft bench --json' 'ringraft bench --json --secure'
+      what TLS does to the p99
+
+A command is split into words as by a shell, but no shell runs it. Its last line must be a JSON object.";
+
+/// Runs commands in turns, and compares their figures within each round.
+#[derive(Clone, Debug, Args)]
+#[command(after_help = EXAMPLES)]
+pub(crate) struct Turns {
+    /// The commands, each in quotes; the others are compared with the first
+    #[arg(value_name = "COMMAND", required = true, num_args = 1..=100)]
+    commands: Vec<String>,
+    /// Number of rounds; each runs every command once
+    #[arg(long, value_name = "N", default_value_t = 6, value_parser = clap::value_parser!(u32).range(1..=1_000))]
+    rounds: u32,
+    /// The path of a number in their JSON. May be given several times
+    #[arg(long, value_name = "PATH", default_value = "achieved_ops_s")]
+    figure: Vec<String>,
+    /// Print one JSON object, with all reports and the ratios of every pair
+    #[arg(long)]
+    json: bool,
+}
+
+fn figure(report: &Value, path: &str) -> Option<f64> {
+    report.pointer(&format!("/{}", path.replace('.', "/")))?.as_f64()
+}
+
+fn report_of(words: &[String], figures: &[String]) -> Result<Value> {
+    let output = Command::new(&words[0]).args(&words[1..]).stdin(Stdio::null()).output().context("it cannot be run")?;
+    ensure!(output.status.success(), "{}: {}", output.status, String::from_utf8_lossy(&output.stderr).trim());
+    let printed = String::from_utf8_lossy(&output.stdout);
+    let last = printed.trim_end().lines().last().unwrap_or_default();
+    let report = serde_json::from_str(last).context("its last line is not JSON")?;
+    for path in figures {
+        figure(&report, path).with_context(|| format!("its JSON has no number at {path}"))?;
+    }
+    Ok(report)
+}
+
+pub(super) fn run(turns: &Turns, stop: &AtomicBool) -> Result<()> {
+    let split = |command: &String| {
+        let words = shlex::split(command).filter(|words| !words.is_empty());
+        words.ok_or_else(|| Usage::of(format!("the command `{command}` is empty, or has a quote that is not closed")))
+    };
+    let commands = turns.commands.iter().map(split).collect::<Result<Vec<_>, _>>()?;
+    let reports = in_turns(commands.len(), turns.rounds, |round, place| {
+        let turn = format!("round {} of {}: {}", round + 1, turns.rounds, turns.commands[place]);
+        eprintln!("{turn}");
+        let report = report_of(&commands[place], &turns.figure);
+        ensure!(!stop.load(Ordering::Relaxed), "stopped in {turn}");
+        report.context(turn)
+    })?;
+    let (mut figures, mut text) = (json!({}), Vec::new());
+    for path in &turns.figure {
+        let of = |reports: &Vec<Value>| reports.iter().filter_map(|report| figure(report, path)).collect();
+        let values: Vec<Vec<f64>> = reports.iter().map(of).collect();
+        let (mut grid, mut each) = (Grid::new([path, "median", "/ the first", "95% interval"]), Vec::new());
+        for (command, own) in turns.commands.iter().zip(&values) {
+            let over = |other: &Vec<f64>| MedianRatio::of(std::iter::zip(own.clone(), other.clone()), CHANCE_MAX);
+            let (middle, over) = (median(own.clone()).unwrap_or_default(), values.iter().map(over).collect::<Vec<_>>());
+            let ratio =
+                over[0].map(|it| [format!("{:.2}", it.ratio), format!("{:.2} to {:.2}", it.ratio_low, it.ratio_high)]);
+            let shown = if middle < 100.0 { format!("{middle:.2}") } else { format!("{middle:.0}") };
+            grid.row([command.clone(), shown].into_iter().chain(ratio.unwrap_or_default()));
+            each.push(json!({ "median": middle, "over": over }));
+        }
+        figures[path] = each.into();
+        text.push(grid.text());
+    }
+    let all = json!({ "commands": turns.commands, "figures": figures, "reports": reports });
+    println!("{}", if turns.json { all.to_string() } else { text.join("\n") });
+    Ok(())
+}

@@ -2,12 +2,13 @@
 """A node's CPU time for one change of a collection, for each binary in turns: bench/redis_collections.py BINARY...
 
 One node each. A client sends pipelines of 50 commands, in which the collection keeps its size.
+The last binary must have `ringraft bench turns`, which calls this script for each turn, with `--turn FOLDER KIND SIZE`.
 """
 
 import contextlib
 import json
+import shlex
 import socket
-import statistics
 import subprocess
 import sys
 import tempfile
@@ -60,21 +61,31 @@ class Node:
 
 
 @contextlib.contextmanager
-def started(binary: str) -> Iterator[Node]:
+def started(binary: str) -> Iterator[str]:
     with tempfile.TemporaryDirectory(dir=".", prefix=".collections-") as folder:
         subprocess.run([binary, "cluster", "start", "--dir", folder, "--nodes", "1"], check=True, stdout=subprocess.DEVNULL)
         try:
-            yield Node(folder)
+            yield folder
         finally:
             subprocess.run([binary, "cluster", "stop", "--dir", folder], check=True, stdout=subprocess.DEVNULL)
 
 
-with contextlib.ExitStack() as stack:
-    nodes = [stack.enter_context(started(binary)) for binary in sys.argv[1:]]
-    for name, (add, *changes) in KINDS.items():
-        for size in SIZES:
-            for node in nodes:
-                node.fill(add, size)
-            rounds = [[node.cost_us(changes, size) for node in nodes] for _ in range(ROUNDS)]
-            costs = [statistics.median(column) for column in zip(*rounds, strict=True)]
-            print(f"{name:12}{size:7} members:", *(f"{cost:6.0f} us ({cost / costs[0]:.2f})" for cost in costs), flush=True)
+def measure(binaries: list[str]) -> None:
+    with contextlib.ExitStack() as stack:
+        folders = [stack.enter_context(started(binary)) for binary in binaries]
+        for name, (add, *_) in KINDS.items():
+            for size in SIZES:
+                for folder in folders:
+                    Node(folder).fill(add, size)
+                turns = (shlex.join([__file__, "--turn", folder, name, str(size)]) for folder in folders)
+                command = [binaries[-1], "bench", "turns", "--json", "--rounds", str(ROUNDS), "--figure", "cpu_us", *turns]
+                told = json.loads(subprocess.run(command, check=True, stdout=subprocess.PIPE).stdout)
+                costs = (f"{cost['median']:6.0f} us ({cost['over'][0]['ratio']:.2f})" for cost in told["figures"]["cpu_us"])
+                print(f"{name:12}{size:7} members:", *costs, flush=True)
+
+
+if sys.argv[1:2] == ["--turn"]:
+    _, *changes = KINDS[sys.argv[3]]
+    print(json.dumps({"cpu_us": Node(sys.argv[2]).cost_us(changes, int(sys.argv[4]))}))
+else:
+    measure(sys.argv[1:])

@@ -6,26 +6,22 @@ One node with default settings and six groups. Each watcher has an HTTP connecti
 
 import json
 import resource
+import shlex
 import socket
-import statistics
 import subprocess
 import sys
 import tempfile
 import time
 from pathlib import Path
 
-BINARY = sys.argv[1]
-WATCHERS = int(sys.argv[2]) if len(sys.argv) > 2 else 10_000
-ROUNDS = int(sys.argv[3]) if len(sys.argv) > 3 else 5
+# `ringraft bench turns` calls this script for each turn, with `--turn BINARY WATCHERS FOLDER`.
+IS_TURN = sys.argv[1] == "--turn"
+BINARY, *REST = sys.argv[2:] if IS_TURN else sys.argv[1:]
+WATCHERS = int(REST[0]) if REST else 10_000
 
 
 def ringraft(*words: str) -> str:
     return subprocess.run([BINARY, *words], check=True, capture_output=True, text=True).stdout
-
-
-def rate(endpoint: str) -> float:
-    report = json.loads(ringraft("bench", "--endpoints", endpoint, "--closed", "--clients", "256", "--duration", "3s", "--json"))
-    return float(report["achieved_ops_s"])
 
 
 def read_until(watcher: socket.socket, text: bytes) -> None:
@@ -45,28 +41,31 @@ def watch(port: int, number: int) -> socket.socket:
     return watcher
 
 
-def measure(folder: str) -> None:
+def turn(folder: str) -> None:
     node = json.loads(Path(folder, "cluster.json").read_text())["nodes"][0]
-    endpoint, port, ratios = node["addresses"][0], int(node["http"].rsplit(":", 1)[1]), []
-    for _ in range(ROUNDS):
-        alone = rate(endpoint)
-        watchers = [watch(port, number) for number in range(WATCHERS)]
-        beside = rate(endpoint)
-        for number in (0, WATCHERS - 1):
-            ringraft("put", "--endpoints", endpoint, f"app/{number}/key", "value")
-            read_until(watchers[number], b"event: put")
-        for watcher in watchers:
-            watcher.close()
-        time.sleep(2)
-        ratios.append(beside / alone)
-        print(f"{alone:.0f} puts/s alone, {beside:.0f} beside {WATCHERS} watchers", flush=True)
-    print(f"median ratio {statistics.median(ratios):.2f}, from {min(ratios):.2f} to {max(ratios):.2f}")
+    endpoint, port = node["addresses"][0], int(node["http"].rsplit(":", 1)[1])
+    watchers = [watch(port, number) for number in range(WATCHERS)]
+    print(ringraft("bench", "--endpoints", endpoint, "--closed", "--clients", "256", "--duration", "3s", "--json"))
+    for number in {0, WATCHERS - 1} if watchers else ():
+        ringraft("put", "--endpoints", endpoint, f"app/{number}/key", "value")
+        read_until(watchers[number], b"event: put")
+    for watcher in watchers:
+        watcher.close()
+    time.sleep(2)
+
+
+def measure(rounds: str = "5") -> None:
+    with tempfile.TemporaryDirectory(dir=".", prefix=".watchers-") as folder:
+        ringraft("cluster", "start", "--dir", folder, "--nodes", "1", "--groups", "6", "--http-port", "28081")
+        try:
+            turns = (shlex.join([__file__, "--turn", BINARY, str(count), folder]) for count in (0, WATCHERS))
+            subprocess.run([BINARY, "bench", "turns", "--rounds", rounds, *turns], check=True)
+        finally:
+            ringraft("cluster", "stop", "--dir", folder)
 
 
 resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
-with tempfile.TemporaryDirectory(dir=".", prefix=".watchers-") as cluster:
-    ringraft("cluster", "start", "--dir", cluster, "--nodes", "1", "--groups", "6", "--http-port", "28081")
-    try:
-        measure(cluster)
-    finally:
-        ringraft("cluster", "stop", "--dir", cluster)
+if IS_TURN:
+    turn(REST[1])
+else:
+    measure(*REST[1:])

@@ -1,14 +1,14 @@
 """Starts servers on loopback and runs loads against them, in turns and within one time limit."""
 
 import json
-import math
 import os
+import shlex
 import signal
 import statistics
 import subprocess
 import sys
 import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
@@ -17,6 +17,7 @@ from typing import Any
 CHECKOUT = Path(__file__).resolve().parents[2]
 WAL_BENCH = "cargo bench --quiet --locked -p ringraft-wal --bench device --".split()
 WAL_RIVAL = "cargo run --quiet --locked --release --manifest-path bench/rivals/Cargo.toml --".split()
+PROBE = CHECKOUT / "bench/probe.py"
 LIMIT_SECONDS = 45 * 60
 # For a race that is closer than the noise of a round, which is about a tenth.
 CLOSE_ROUNDS = 35
@@ -45,6 +46,9 @@ class Runs:
     """The reports of one load on one system, one for each round."""
 
     reports: list[Report]
+    # Its place among the commands, and the ratio of its rate to that of each.
+    place: int
+    ratios: list[Report | None]
 
     def each(self, path: str) -> list[float]:
         def look_up(value: Any) -> float:
@@ -63,21 +67,18 @@ class Runs:
     def rate(self) -> float:
         return self.median("achieved_ops_s")
 
-    def ratios(self, other: "Runs") -> list[float]:
-        """The ratios of the rates within the rounds, so that a slow minute hits both sides. The lowest comes first."""
-        pairs = zip(self.each("achieved_ops_s"), other.each("achieved_ops_s"), strict=True)
-        return sorted(ours / max(theirs, 1) for ours, theirs in pairs)
+    def compared(self, other: "Runs") -> Report:
+        if (ratio := self.ratios[other.place]) is None:
+            raise Failure("a system has answered nothing")
+        return ratio
 
     def over(self, other: "Runs") -> float:
-        return statistics.median(self.ratios(other))
+        """The median of the ratios within the rounds."""
+        return float(self.compared(other)["ratio"])
 
     def interval_over(self, other: "Runs") -> tuple[float, float]:
-        """The 95% interval of that median, by the sign test. With fewer than 6 rounds it is only their range."""
-        ratios = self.ratios(other)
-        count, outside = len(ratios), 0
-        while sum(math.comb(count, below) for below in range(outside + 2)) <= 0.025 * 2**count:
-            outside += 1
-        return ratios[outside], ratios[-1 - outside]
+        """Its 95% interval."""
+        return self.compared(other)["ratio_low"], self.compared(other)["ratio_high"]
 
 
 class Lab:
@@ -137,13 +138,15 @@ class Lab:
             self.steal.append(report["steal_percent"])
         return report
 
-    def in_turns(self, loads: dict[str, str], rounds: int, bench: Callable[[str], Report] | None = None) -> dict[str, Runs]:
-        """Runs each load once per round. Every second round has the opposite order."""
-        runs = {name: Runs([]) for name in loads}
-        for number in range(self.size(rounds, 1)):
-            for name in reversed(loads) if number % 2 else loads:
-                runs[name].reports.append((bench or self.bench)(loads[name]))
-        return runs
+    def in_turns(self, loads: dict[str, str], rounds: int, program: Command = ()) -> dict[str, Runs]:
+        """Runs a program in turns with each of these arguments. By default it is `ringraft bench`."""
+        start = shlex.join(map(str, program or [self.binary, "bench", "--json"]))
+        commands = (f"{start} {arguments}" for arguments in loads.values())
+        told = self.json([self.binary, "bench", "turns", "--json", "--rounds", str(self.size(rounds, 1)), *commands])
+        steals = (report.get("steal_percent") for reports in told["reports"] for report in reports)
+        self.steal.extend(steal for steal in steals if steal is not None)
+        rates = told["figures"]["achieved_ops_s"]
+        return {name: Runs(told["reports"][place], place, rates[place]["over"]) for place, name in enumerate(loads)}
 
     def warm(self, system: str, seconds: int) -> None:
         if seconds and not self.is_check:

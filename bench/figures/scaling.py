@@ -2,15 +2,13 @@
 
 import json
 import os
-import re
-import resource
 import shutil
 import statistics
 import time
 from contextlib import ExitStack
 from pathlib import Path
 
-from .lab import CLOSE_ROUNDS, Cluster, Failure, Lab, Report, Runs
+from .lab import CLOSE_ROUNDS, PROBE, Cluster, Command, Failure, Lab, Runs
 from .pages import interval, number, ratio, table
 
 SHARDS = (1, 2, 8, 32)
@@ -20,11 +18,6 @@ SMALL_LOG = "--segment-bytes 32MiB --segment-pool 1"
 MACHINES = {8: 7, 32: 28}
 
 
-def children_cpu_s() -> float:
-    used = resource.getrusage(resource.RUSAGE_CHILDREN)
-    return used.ru_utime + used.ru_stime
-
-
 def redis_benchmark(lab: Lab, node: Cluster, name: str, address: str | None) -> str:
     """One node beside the rival `name`, with the share of the time in which the client itself runs."""
     if address is None or not shutil.which("redis-benchmark"):
@@ -32,19 +25,11 @@ def redis_benchmark(lab: Lab, node: Cluster, name: str, address: str | None) -> 
     lab.say("redis-benchmark")
     requests = lab.size(100_000, 2_000)
     command = f"redis-benchmark -t set -n {requests}"
-
-    def run(arguments: str) -> Report:
-        before = children_cpu_s()
-        found = re.search(r'"SET","([\d.]+)"', lab.run([*command.split(), "--csv", *arguments.split()]))
-        if not found:
-            raise Failure(f"redis-benchmark {arguments} tells no rate")
-        rate = float(found[1])
-        return {"achieved_ops_s": rate, "busy": (children_cpu_s() - before) * rate / requests}
-
+    probe: Command = [PROBE, "redis-benchmark", str(requests), "-t", "set"]
     ports = {"ours": node.endpoints.rsplit(":", 1)[1], "theirs": address.rsplit(":", 1)[1]}
     rows = []
     for connections, rounds in ((50, 9), (256, CLOSE_ROUNDS)):
-        runs = lab.in_turns({whose: f"-c {connections} -p {port}" for whose, port in ports.items()}, rounds, run)
+        runs = lab.in_turns({whose: f"-c {connections} -p {port}" for whose, port in ports.items()}, rounds, probe)
         ours, theirs = runs["ours"], runs["theirs"]
         busy = " and ".join(f"{of.median('busy'):.0%}" for of in (ours, theirs))
         rates = (number(ours.rate), number(theirs.rate), ratio(ours.over(theirs)), interval(*ours.interval_over(theirs)))
@@ -101,13 +86,6 @@ def round_cost(lab: Lab, clusters: dict[str, Cluster]) -> str:
     )
 
 
-def interrupts() -> int:
-    """The interrupts that the cores of this machine have sent to each other."""
-    lines = Path("/proc/interrupts").read_text().splitlines()
-    between_cores = (line for line in lines if re.search("Rescheduling|Function call", line))
-    return sum(int(word) for line in between_cores for word in line.split() if word.isdigit())
-
-
 def use_of(node: Cluster) -> tuple[float, int]:
     """The seconds of CPU that a node has used, and its resident bytes."""
     fields = Path(f"/proc/{pids(node)[0]}/stat").read_text().rsplit(")", 1)[1].split()
@@ -119,15 +97,6 @@ def shards(lab: Lab) -> str:
     cores = sorted(os.sched_getaffinity(0))
     load, idle_s = f"--warmup 0s --duration {lab.size(2000, 200)}ms", lab.size(5, 1)
 
-    def counted(arguments: str) -> Report:
-        """Leaves out the interrupts that the machine has without the load."""
-        first, began = interrupts(), time.monotonic()
-        report = lab.bench(arguments)
-        loaded, seconds = interrupts(), time.monotonic() - began
-        time.sleep(seconds / 2)
-        idle = 2 * (interrupts() - loaded)
-        return report | {"interrupts": (loaded - first - idle) / report["operations"]}
-
     with ExitStack() as running:
         nodes, loads = {}, {}
         for count in SHARDS[:2] if lab.is_check else SHARDS:
@@ -135,7 +104,7 @@ def shards(lab: Lab) -> str:
             name = f"{count}, {'pinned' if pins else 'not pinned'}"
             nodes[name] = running.enter_context(lab.cluster(1, 6 * count, 0, count, f"{SMALL_LOG} {pins}"))
             loads[name] = f"{nodes[name].flags} {load} --rate {RATE_PER_SHARD * count}"
-        runs = lab.in_turns(loads, 3, counted)
+        runs = lab.in_turns(loads, 3, [PROBE, "interrupts", lab.binary])
         before = {name: use_of(node) for name, node in nodes.items()}
         time.sleep(idle_s)
         rows = []

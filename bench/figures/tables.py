@@ -14,6 +14,7 @@ from . import scaling
 from .lab import (
     CHECKOUT,
     CLOSE_ROUNDS,
+    PROBE,
     WAL_BENCH,
     WAL_RIVAL,
     Cluster,
@@ -219,13 +220,8 @@ def groups(lab: Lab) -> str:
     lab.say("many groups")
     load = f"--closed --clients 64 --warmup 0s --duration {lab.size(800, 200)}ms"
     with lab.cluster(1, 1, 2) as one, lab.cluster(1, 64, 2) as many:
-
-        def counted(endpoints: str) -> Report:
-            before = entries(lab, endpoints)
-            report = lab.bench(f"--endpoints {endpoints} --keep-keys {load}")
-            return report | {"entries_per_put": (entries(lab, endpoints) - before) / report["operations"]}
-
-        runs = lab.in_turns({"1": one.endpoints, "64": many.endpoints}, 5, counted)
+        loads = {"1": f"{one.endpoints} --keep-keys {load}", "64": f"{many.endpoints} --keep-keys {load}"}
+        runs = lab.in_turns(loads, 5, [PROBE, "entries", lab.binary])
     paths = ("entries_per_put", "server_cpu_us_per_op")
     more_entries, more_cpu = (runs["64"].median(path) - runs["1"].median(path) for path in paths)
 
@@ -239,11 +235,6 @@ def groups(lab: Lab) -> str:
         f"An idle group costs a node {number(memory / 1024)} KiB, and {number(cpu * 10_000)} us of CPU per second "
         f"(`ringraft bench {idle} --groups N`, from the difference between 1 and 1,000 groups)."
     )
-
-
-def entries(lab: Lab, endpoints: str) -> int:
-    status = json.loads(lab.run([lab.binary, "status", "--json", "--endpoints", endpoints]))
-    return sum(group["commit_index"] for shard in status["shards"] for group in shard["groups"])
 
 
 def wal(lab: Lab) -> str:

@@ -1,0 +1,74 @@
+#!/usr/bin/env python3
+"""Runs one measurement and prints its figures as JSON, for `ringraft bench turns`.
+
+    bench/probe.py redis-benchmark REQUESTS ARGUMENT...   its rate and latency, and its own CPU
+    bench/probe.py entries BINARY ENDPOINTS ARGUMENT...   `ringraft bench`, and the log entries per put
+    bench/probe.py interrupts BINARY ARGUMENT...          `ringraft bench`, and the interrupts between cores per put
+"""
+
+import csv
+import json
+import re
+import resource
+import subprocess
+import sys
+import time
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+
+Report = dict[str, Any]
+
+
+def output(*command: str) -> str:
+    return subprocess.run(command, check=True, stdout=subprocess.PIPE, text=True, timeout=300).stdout
+
+
+def bench(binary: str, *arguments: str) -> Report:
+    report: Report = json.loads(output(binary, "bench", "--json", *arguments))
+    return report
+
+
+def redis_benchmark(requests: str, *arguments: str) -> Report:
+    lines = output("redis-benchmark", "--csv", "-n", requests, *arguments).splitlines()
+    *_, row = csv.DictReader(line for line in lines if line.startswith('"'))
+    used, rate = resource.getrusage(resource.RUSAGE_CHILDREN), float(row["rps"])
+    cpu_s = (used.ru_utime + used.ru_stime) / int(requests)
+    latencies = {f"{name}_ms": float(row[f"{name}_latency_ms"]) for name in ("p50", "p99", "max")}
+    return {"achieved_ops_s": rate, "client_cpu_us": cpu_s * 1e6, "busy": cpu_s * rate, **latencies}
+
+
+def entries(binary: str, endpoints: str, *arguments: str) -> Report:
+    def count() -> int:
+        status = json.loads(output(binary, "status", "--json", "--endpoints", endpoints))
+        return sum(group["commit_index"] for shard in status["shards"] for group in shard["groups"])
+
+    before = count()
+    report = bench(binary, "--endpoints", endpoints, *arguments)
+    return report | {"entries_per_put": (count() - before) / report["operations"]}
+
+
+def interrupts(binary: str, *arguments: str) -> Report:
+    """Leaves out the interrupts that the machine has without the load."""
+
+    def count() -> int:
+        lines = Path("/proc/interrupts").read_text().splitlines()
+        between_cores = (line for line in lines if re.search("Rescheduling|Function call", line))
+        return sum(int(word) for line in between_cores for word in line.split() if word.isdigit())
+
+    first, began = count(), time.monotonic()
+    report = bench(binary, *arguments)
+    loaded = count()
+    time.sleep((time.monotonic() - began) / 2)
+    idle = 2 * (count() - loaded)
+    return report | {"interrupts": (loaded - first - idle) / report["operations"]}
+
+
+PROBES: dict[str, Callable[..., Report]] = {"redis-benchmark": redis_benchmark, "entries": entries, "interrupts": interrupts}
+
+if len(sys.argv) < 4 or sys.argv[1] not in PROBES:
+    sys.exit(__doc__)
+try:
+    print(json.dumps(PROBES[sys.argv[1]](*sys.argv[2:])))
+except (OSError, subprocess.SubprocessError) as error:
+    sys.exit(f"probe.py: {error}")

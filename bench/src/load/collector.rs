@@ -15,7 +15,7 @@ use crate::load::progress;
 use crate::load::team::GeneratorReport;
 use crate::load::timeline::{Slice, Timeline};
 use crate::load::verification::{Verification, Verifier};
-use crate::watch::nodes::{EVENTS_MAX, EventKind, NodeNews, RunEvent};
+use crate::watch::nodes::{EVENTS_MAX, EventKind, NodeNews, RunEvent, keep_important};
 use crate::watch::steps::{AcknowledgedWrite, StepSums, Tracer};
 
 const SECOND_NS: u64 = 1_000_000_000;
@@ -64,8 +64,9 @@ struct RoundTally {
 
 impl RoundTally {
     fn add_event(&mut self, event: Option<RunEvent>) {
-        if self.events.len() < EVENTS_MAX {
-            self.events.extend(event);
+        self.events.extend(event);
+        if self.events.len() > 2 * EVENTS_MAX {
+            keep_important(&mut self.events);
         }
     }
 }

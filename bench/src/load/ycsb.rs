@@ -138,7 +138,15 @@ impl WorkloadFile {
 
     /// The properties without an effect. Their values are left out: those for a database may be passwords.
     pub(crate) fn ignored(&self) -> Vec<String> {
-        self.0.keys().map(|name| excerpt(name, VALUE_CHARS_MAX)).collect()
+        let named = |name: &String| {
+            let name = excerpt(name, VALUE_CHARS_MAX);
+            let mut known =
+                PROPORTIONS.iter().map(|it| it.0).chain(["recordcount", "operationcount", "requestdistribution"]);
+            let meant =
+                known.find(|known| *known != name && strsim::damerau_levenshtein(&name.to_lowercase(), known) <= 2);
+            meant.map_or(name.clone(), |meant| format!("{name} (did you mean {meant}?)"))
+        };
+        self.0.keys().map(named).collect()
     }
 
     /// Takes a property if it asks for what the generator does anyway.
@@ -196,6 +204,10 @@ mod tests {
 
     #[test]
     fn mistakes_are_named() {
+        assert_eq!(
+            applied("recordcount=1\nreadProporton=1", &[]).unwrap().2,
+            ["readProporton (did you mean readproportion?)"]
+        );
         for (text, said) in [
             ("", "no workload of YCSB"),
             ("recordcount=1e6", "recordcount is `1e6`"),

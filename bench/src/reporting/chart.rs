@@ -92,7 +92,7 @@ impl Mark {
     }
 
     pub(super) fn stall([from_s, to_s]: [f64; 2]) -> Self {
-        let text = format!("answers stalled from {from_s:.1} s to {to_s:.1} s");
+        let text = format!("operations waited from {from_s:.1} s to {to_s:.1} s");
         Self { text, opacity: 0.1, to_s, ..Self::moment("stall", 0, from_s) }
     }
 

@@ -96,6 +96,10 @@ fn bound(path: &str, text: &str) -> Result<f64, &'static str> {
     let (number, scale) =
         units.filter_map(|unit| Some((text.strip_suffix(unit.0)?, unit.1))).next().unwrap_or((text, 1.0));
     let number = number.trim().parse::<f64>().ok().filter(|number| number.is_finite());
+    // Such a condition would never be met, and still allow errors.
+    if path.ends_with("error_rate") && !text.ends_with('%') && number >= Some(1.0) {
+        return Err("a percentage such as 5%, or a fraction below 1");
+    }
     number.map(|number| number * scale).ok_or("a number, such as 9900 or 0.5")
 }
 
@@ -237,6 +241,7 @@ mod tests {
             ("ratios.0.p98>1", "no figure"),
             ("get.p99.5>1", "get.latency_us.p99.5 is a time"),
             ("p99>10", "is a time"),
+            ("error_rate>5", "such as 5%"),
             ("errors>1ms", "is a number"),
         ];
         for (text, said) in

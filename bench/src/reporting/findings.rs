@@ -11,7 +11,7 @@ use crate::load::verification::Verification;
 use crate::load::workload::{LoadKind, Mix};
 use crate::reporting::report::{BenchReport, Floor, KindReport, Ratio, RunFacts, SystemReport, kind_report};
 use crate::watch::host::HostFacts;
-use crate::watch::nodes::{EVENTS_MAX, RunEvent};
+use crate::watch::nodes::{RunEvent, keep_important};
 
 /// A system keeps up with a rate if it answers this share of it.
 pub const KEEPS_UP: f64 = 0.95;
@@ -82,9 +82,8 @@ impl Findings {
         self.conflicts = self.compare_and_set.map(|_| total.conflicts);
         self.error_rate = system.errors as f64 / system.operations.max(1) as f64;
         self.generator.find_limit(system);
-        self.events.sort_by(|one, other| one.at_s.total_cmp(&other.at_s));
-        self.events.truncate(EVENTS_MAX);
-        self.goal_reached = misses(system).is_empty();
+        keep_important(&mut self.events);
+        self.goal_reached = misses(system, true).is_empty();
     }
 
     /// The operations and keys in words, such as `workload c (100% get, zipfian keys)`.
@@ -93,8 +92,8 @@ impl Findings {
             let operations = if run.deletes { "deletes".to_owned() } else { format!("{}% gets", run.read_percent) };
             return format!("{operations}, {:?} keys", run.distribution).to_lowercase();
         };
-        let shares = self.mix.clone().or_else(|| Some(mix.blend()?.description())).unwrap_or_default();
-        format!("workload {} ({shares})", format!("{mix:?}").to_lowercase())
+        let shares = self.mix.as_ref().map(|shares| format!(" ({shares})")).unwrap_or_default();
+        format!("workload {}{shares}", format!("{mix:?}").to_lowercase())
     }
 
     /// The kinds of operations that the system ran.
@@ -106,10 +105,10 @@ impl Findings {
 }
 
 /// In what a system missed the goal. The rate is the offered one: all those operations were answered if none failed.
-fn misses(system: &SystemReport) -> Vec<String> {
+fn misses(system: &SystemReport, judges_rate: bool) -> Vec<String> {
     let rate = if system.mode == "open" { "offered" } else { "achieved" };
     let misses = [
-        (system.offered_ops_s.round() < GOAL_OPS_S)
+        (judges_rate && system.offered_ops_s.round() < GOAL_OPS_S)
             .then(|| format!("only {} ops/s {rate}", count(system.offered_ops_s))),
         (system.latency_us.p99 >= GOAL_P99_US).then(|| format!("a p99 of {}", time(system.latency_us.p99))),
         (system.errors > 0).then(|| format!("{} errors", count(system.errors as f64))),
@@ -137,15 +136,16 @@ impl WholeSystem<'_> {
             return (system.errors == 0, format!("{name} answered {rate} ops/s in a closed loop: {ending}"));
         }
         let asked = self.findings.asked_ops_s.map_or(system.offered_ops_s.round(), |asked| asked as f64);
+        // The answer to the last operation may come after the window.
+        let is_behind = (system.achieved_ops_s + 1.0 / system.duration_s) < KEEPS_UP * asked;
         if asked == GOAL_OPS_S {
             let goal = format!("{} ops/s with a p99 below {} ms", count(GOAL_OPS_S), GOAL_P99_US / 1e3);
-            return match misses(system).as_slice() {
+            // With --operations the window lasts until the last answer, which lowers the offered rate.
+            return match misses(system, is_behind).as_slice() {
                 [] => (true, format!("{name} reached {goal}: {rate} ops/s, p99 {p99}")),
                 misses => (false, format!("{name} did not reach {goal}: {}", misses.join(", "))),
             };
         }
-        // The answer to the last operation may come after the window.
-        let is_behind = (system.achieved_ops_s + 1.0 / system.duration_s) < KEEPS_UP * system.offered_ops_s;
         let misses: Vec<String> =
             is_behind.then(|| format!("only {rate} ops/s answered")).into_iter().chain(errors).collect();
         if misses.is_empty() {

@@ -83,6 +83,13 @@ impl Generator {
         if !is_possible || !(1..=WINDOW_NS_MAX).contains(&window.window_ns) || window.began_unix_ns > u64::MAX / 2 {
             return Err(problem(&path, "its times are impossible"));
         }
+        let is_inside = |event: &RunEvent| {
+            (0.0..=window.window_ns as f64 / 1e9 + 1.0).contains(&event.at_s)
+                && (0.0..=WINDOW_NS_MAX as f64 / 1e9).contains(&event.length_s)
+        };
+        if !recording.findings.events.iter().all(is_inside) {
+            return Err(problem(&folder.join(REPORT), "it has an event that is not in its window"));
+        }
         let errors = window.intervals.iter().fold(0, |sum, interval| interval.errors.saturating_add(sum));
         if errors != system.errors || (window.window_ns as f64 / 1e9 - system.duration_s).abs() > 0.001 {
             return Err(problem(&path, format!("it is of another run than {REPORT}")));

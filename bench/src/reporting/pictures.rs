@@ -90,7 +90,8 @@ pub(super) fn latency_over_time(systems: &[Plotted<'_>]) -> Chart {
         shown.clone().enumerate().map(|(dash, (name, quantile))| plotted.line(name, dash, plotted.latency(quantile)))
     });
     let interval = time(systems[0].intervals.first().map_or(0.0, |first| first.span.end * 1e6));
-    let caption = format!("A point stands for the operations that ended within {interval}; in a gap none did.");
+    let caption =
+        format!("A point stands for the measured operations that ended within {interval}; in a gap none did.");
     Chart { caption, ..over_time(systems, "Latency over time", "latency, ms", lines.collect()) }
 }
 

@@ -106,12 +106,13 @@ impl Chart {
             Across::Rate => ("operations per second", logarithmic),
         };
         let y_label = |value: &f64| if self.logarithmic { logarithmic(value) } else { number(*value) };
+        let end = self.end();
         let mut mesh = chart.configure_mesh();
         mesh.x_labels(11).x_desc(across).y_desc(&self.y).label_style((FONT, 13)).axis_desc_style((FONT, 14));
         mesh.max_light_lines(1).bold_line_style(BLACK.mix(0.12)).axis_style(BLACK.mix(0.6));
         mesh.x_label_formatter(&x_label).y_label_formatter(&y_label).draw()?;
         chart.draw_series(
-            self.marks.iter().map(|mark| band(mark, [(mark.from_s, height.start), (mark.to_s, height.end)])),
+            self.marks.iter().map(|mark| band(mark, [(mark.from_s, height.start), (mark.to_s.min(end), height.end)])),
         )?;
         // The first lines are on top of the later ones.
         for line in self.lines.iter().rev() {

@@ -67,11 +67,14 @@ fn tiles(WholeSystem { report, findings }: WholeSystem<'_>) -> Vec<Tile> {
 /// The first system's figures divided by a rival's. Differences of up to a tenth get no colour: a round varies as much.
 fn ratios(first: WholeSystem<'_>, rival: WholeSystem<'_>, ratio: &Ratio) -> Vec<Tile> {
     let (name, theirs) = (rival.report.target.name(), rival.report);
+    let rounds = theirs.rounds.len();
     let compared = |what: &str, ratio: Option<f64>, is_more_better: bool, theirs: String| {
         let clear = ratio.filter(|ratio| (ratio - 1.0).abs() > 0.1);
         let tone = clear.map_or(Tone::Plain, |ratio| Tone::of((ratio > 1.0) == is_more_better));
         let value = ratio.map_or("-".to_owned(), |ratio| format!("{ratio:.2}×"));
-        Tile { tone, ..tile(&format!("{what} / {name}"), value, format!("{name}: {theirs}")) }
+        // The rival's figure is of all rounds together, and would not fit a median.
+        let detail = if rounds > 1 { format!("median of {rounds} rounds") } else { format!("{name}: {theirs}") };
+        Tile { tone, ..tile(&format!("{what} / {name}"), value, detail) }
     };
     let cpu = theirs.server_cpu_us_per_op.map_or("-".to_owned(), |us| format!("{us:.1} us"));
     let remarks = match (rival.findings.stalls_s.is_empty(), table::warnings(rival).is_empty()) {
@@ -108,7 +111,8 @@ fn verdicts(report: &WholeReport<'_>, met: &[String]) -> Vec<Block> {
     blocks.extend(story.first().map(|first| Block::Verdict(Tone::Notable, format!("{name}{first}"))));
     blocks.extend(story.iter().skip(1).map(|further| Block::Warning(format!("{name}{further}"))));
     let (is_reached, goal) = report.first.goal();
-    blocks.push(Block::Verdict(Tone::of(is_reached), goal));
+    let has_stalled = !report.first.findings.stalls_s.is_empty();
+    blocks.push(Block::Verdict(if is_reached && has_stalled { Tone::Plain } else { Tone::of(is_reached) }, goal));
     blocks.extend(met.iter().map(|sentence| Block::Verdict(Tone::Bad, sentence.clone())));
     blocks.extend((!proved.is_empty()).then(|| Block::Verdict(Tone::Good, proved.join("; "))));
     blocks

@@ -6,14 +6,14 @@
 //! |---|---|---|
 //! | a silent node | its silence begins with the stall | it lasts half of the longest wait |
 //! | an election | it ends within the stall | always |
-//! | steal, a slow flush | it overlaps the wait | it took a third of the wait, beyond what the host takes all the time |
+//! | steal, a slow flush | it overlaps the wait | it took a third of the wait; of steal, the mean of the run is deducted |
 
 use std::collections::BTreeSet;
 use std::ops::Range;
 
 use super::findings::GOAL_P99_US;
 use super::report::SystemReport;
-use crate::figures::{rounded, time};
+use crate::figures::{count, rounded, time};
 use crate::load::timeline::Placed;
 use crate::watch::nodes::{EventKind, RunEvent};
 use crate::watch::steps::slowest_waited_for;
@@ -23,7 +23,7 @@ const STALL_S: f64 = 0.1;
 const STALL_RATIO: f64 = 10.0;
 /// More stalls are only counted.
 const STALLS_TOLD_MAX: usize = 3;
-/// The machine is sampled so often, so the time of steal or of a slow flush is known no better.
+/// The machine is sampled so often, so the time of steal is known no better.
 const SAMPLE_S: f64 = 0.1;
 /// The time of an event of the nodes may be off by so much.
 const NODE_SLACK_S: f64 = 0.3;
@@ -48,7 +48,7 @@ pub(super) struct Story {
     pub(super) of_tail: Option<String>,
 }
 
-/// A time in which some operation waited for long without a break.
+/// A time in which some operation waited for long, or all failed, without a break.
 struct Stall {
     span: Range<f64>,
     longest: Range<f64>,
@@ -97,7 +97,7 @@ impl Evidence<'_> {
         let mut medians: Vec<u64> = answered.map(|interval| interval.latencies.value_at_quantile(0.5)).collect();
         medians.sort_unstable();
         let calm_s = medians.get(medians.len() / 4).map_or(0.0, |ns| *ns as f64 / 1e9);
-        let waits = self.intervals.iter().map(|interval| interval.wait.clone());
+        let waits = self.intervals.iter().map(|interval| interval.wait.clone()).chain(self.failures());
         let mut waits: Vec<Range<f64>> =
             waits.filter(|wait| length(wait) >= STALL_S.max(STALL_RATIO * calm_s)).collect();
         waits.sort_by(|one, other| one.start.total_cmp(&other.start));
@@ -116,23 +116,49 @@ impl Evidence<'_> {
         stalls
     }
 
+    /// The times in which all operations failed, however short their timeout was.
+    fn failures(&self) -> impl Iterator<Item = Range<f64>> {
+        self.intervals.split(|interval| interval.slice.achieved > 0).filter_map(|unanswered| {
+            let mut failing = unanswered.iter().filter(|interval| interval.slice.errors > 0);
+            let (first, last) = (failing.next()?, failing.next_back()?);
+            Some((first.span.start - length(&first.wait)).max(0.0)..last.span.end)
+        })
+    }
+
+    /// What the operations of a stall went through.
+    fn suffered(&self, stall: &Stall) -> String {
+        let inside =
+            || self.intervals.iter().filter(|it| it.span.end >= stall.span.start && it.span.start <= stall.span.end);
+        let waited = time(inside().map(|interval| length(&interval.wait)).fold(0.0, f64::max) * 1e6);
+        match inside().fold(0, |sum, interval| interval.slice.errors.saturating_add(sum)) {
+            0 => format!("operations waited up to {waited}"),
+            failed => format!("operations waited up to {waited} and {} failed", count(failed as f64)),
+        }
+    }
+
     fn of_stall(&self, stall: &Stall) -> String {
         let Range { start, end } = stall.span;
-        let (mut told, waited) = (self.of_nodes(stall), time(length(&stall.longest) * 1e6));
+        let mut told = self.of_nodes(stall);
         let of_machine = self.of_machine(&stall.longest).join(" and ");
         if told.is_empty() {
-            told.push(format!("answers stalled from {start:.1} s to {end:.1} s"));
+            let is_gap = |it: &Placed<'_>| it.is_whole && it.slice.achieved == 0 && stall.span.contains(&it.span.start);
+            let verb = if self.intervals.iter().any(is_gap) { "stalled" } else { "were late" };
+            told.push(format!("answers {verb} from {start:.1} s to {end:.1} s"));
         }
         let cause = match (of_machine.is_empty(), self.not_the_machine()) {
             (false, _) => format!(", while {of_machine}"),
             (true, Some(not)) if self.of_nodes(stall).is_empty() => format!(", and {not} it"),
             (true, _) => String::new(),
         };
-        format!("{}: operations waited up to {waited}{cause}", told.join(", and "))
+        format!("{}: {}{cause}", told.join(", and "), self.suffered(stall))
     }
 
     fn events(&self, kind: EventKind) -> impl Iterator<Item = &RunEvent> {
         self.events.iter().filter(move |event| event.kind == kind)
+    }
+
+    fn is_answered_after(&self, stall: &Stall) -> bool {
+        self.intervals.iter().any(|interval| interval.span.end >= stall.longest.end && interval.slice.achieved > 0)
     }
 
     /// The silences and elections that belong to a stall.
@@ -142,14 +168,19 @@ impl Evidence<'_> {
             (begins(stall.span.start) || begins(stall.longest.start)) && event.length_s >= length(&stall.longest) / 2.0
         };
         let silent: Vec<&RunEvent> = self.events(EventKind::SilentNode).filter(is_cause).collect();
-        let during = stall.span.start..stall.span.end + NODE_SLACK_S;
+        let first_s = silent.first().map_or(0.0, |first| first.at_s).max(stall.span.start);
+        let during = first_s..stall.span.end + NODE_SLACK_S;
         let elected: Vec<&RunEvent> = self.events(EventKind::Election).filter(|it| during.contains(&it.at_s)).collect();
         // A silence counts from the last sign of life, which may be earlier than the last answer to the load.
-        let went = silent
-            .first()
-            .map(|first| format!("{} went silent at {:.1} s", nodes_of(&silent), first.at_s.max(stall.span.start)));
+        let went = silent.first().map(|first| match first.at_s.max(stall.span.start) {
+            _ if first.at_s == 0.0 => format!("{} went silent in the warm-up", nodes_of(&silent)),
+            at_s => format!("{} went silent at {at_s:.1} s", nodes_of(&silent)),
+        });
         let took = elected.last().map(|last| format!("{} took over at {:.1} s", nodes_of(&elected), last.at_s));
-        went.into_iter().chain(took).collect()
+        // A client leaves a leader that is paused, not dead, only after a time limit of its own.
+        let is_late = |last: &&&RunEvent| stall.longest.end > last.at_s + NODE_SLACK_S && self.is_answered_after(stall);
+        let back = elected.last().filter(is_late).map(|_| format!("answers were back at {:.1} s", stall.longest.end));
+        went.into_iter().chain(took).chain(back).collect()
     }
 
     /// What the machine did that accounts for a wait.
@@ -160,7 +191,7 @@ impl Evidence<'_> {
         let usual_s = length(wait) * self.system.steal_percent.unwrap_or(0.0) / 100.0;
         let stolen_s = self.events(EventKind::Steal).map(stolen).sum::<f64>() - usual_s;
         let ordered_s = 2.0 * SAMPLE_S * f64::from(self.steal_ordered_percent.unwrap_or(0)) / 100.0;
-        let flushing_s = self.events(EventKind::DiskStall).map(|event| overlap(event, from_s, to_s)).sum();
+        let flushing_s = self.events(EventKind::DiskStall).map(|event| overlap(event, wait.start, wait.end)).sum();
         let causes = [
             (ordered_s, "--steal took the cores"),
             (stolen_s, "the host took processor time away (steal)"),
@@ -171,6 +202,10 @@ impl Evidence<'_> {
 
     /// The start of a clause that clears the machine; `None` if that was not watched.
     fn not_the_machine(&self) -> Option<&'static str> {
+        // The files of a release do not say how long its events lasted.
+        if self.events(EventKind::Steal).chain(self.events(EventKind::DiskStall)).any(|event| event.length_s == 0.0) {
+            return None;
+        }
         let machine = self.system.machine.as_ref().filter(|machine| machine.steal_felt_percent.is_some())?;
         Some(match machine.disk_stalled_percent {
             Some(_) => "neither steal nor the bare disk explains",
@@ -199,7 +234,9 @@ impl Evidence<'_> {
         let causes = causes.into_iter().filter(is_frequent).collect::<Vec<_>>().join(", or ");
         let share = self.share_of_tail(|interval| !self.of_machine(&interval.wait).is_empty());
         let waited = format!("{:.0}% of the slowest operations waited while {causes}", share * 100.0);
-        let step = self.system.steps.as_ref().and_then(slowest_waited_for).filter(|_| !is_told);
+        // A few puts among many gets do not set the p99.
+        let steps = self.system.steps.as_ref().filter(|steps| steps.writes as u64 >= latency.samples / 4 && !is_told);
+        let step = steps.and_then(slowest_waited_for);
         let step = step.map(|step| format!("the slowest 1% of the puts waited longest for this: {step}"));
         let unexplained = match (causes.is_empty(), self.not_the_machine()) {
             (false, _) if share >= 0.5 => return Some(format!("this machine can explain the p99 of {p99}: {waited}")),

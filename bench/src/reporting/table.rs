@@ -79,7 +79,10 @@ pub(crate) fn comparisons(report: &WholeReport<'_>) -> Vec<String> {
 pub(crate) fn head(report: &WholeReport<'_>) -> String {
     let (system, findings, run) = (report.first.report, report.first.findings, report.run);
     let load = if system.mode == "open" {
-        format!("open loop, {} ops/s offered", count(system.offered_ops_s))
+        format!(
+            "open loop, {} ops/s offered",
+            count(findings.asked_ops_s.map_or(system.offered_ops_s, |asked| asked as f64))
+        )
     } else {
         format!("closed loop, {} clients x {} outstanding", system.clients, system.pipeline)
     };
@@ -176,6 +179,8 @@ pub(crate) fn notes(system: WholeSystem<'_>) -> Vec<String> {
     if system.rounds.len() > 1 {
         let rates: Vec<String> = system.rounds.iter().map(|round| count(round.achieved_ops_s)).collect();
         notes.push(format!("ops/s by round: {}", rates.join("  ")));
+        let tails: Vec<String> = system.rounds.iter().map(|round| time(round.p99_us)).collect();
+        notes.push(format!("p99 by round: {}", tails.join("  ")));
     }
     named(system, notes)
 }

@@ -36,7 +36,7 @@ use crate::targets::ringraft_http::RingraftHttpTarget;
 use crate::targets::{LoadTarget, TargetError, TargetFacts};
 use crate::watch::cluster::Cluster;
 use crate::watch::machine::{self, BareReport, CountFlushes};
-use crate::watch::nodes::{EVENTS_MAX, RunEvent, WatchNodes};
+use crate::watch::nodes::{RunEvent, WatchNodes, keep_important};
 use crate::watch::scratch::Scratch;
 use crate::watch::steal::StealThreads;
 use crate::watch::steps::{self, Tracer};
@@ -335,8 +335,9 @@ impl<'a> SystemRounds<'a> {
         }
         let of_machine = round.watched.iter().flat_map(|watched| watched.events(round.outcome.window_start_ns));
         let earlier_s = windows.iter().map(|window| window.window_ns).sum::<u64>() as f64 / 1e9;
-        let events = collected.events.into_iter().chain(of_machine).take(EVENTS_MAX - findings.events.len());
+        let events = collected.events.into_iter().chain(of_machine);
         findings.events.extend(events.map(|event| RunEvent { at_s: rounded(earlier_s + event.at_s), ..event }));
+        keep_important(&mut findings.events);
         for (node, more) in collected.used {
             let sums = self.used.entry(node).or_insert([Some(0.0); 2]);
             *sums = std::array::from_fn(|place| Some(sums[place]? + more[place]?));

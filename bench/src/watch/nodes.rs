@@ -74,6 +74,18 @@ impl RunEvent {
     }
 }
 
+/// Sorts events by time. Of too many it keeps silences, elections and changes of members first, and then what took
+/// most time from the machine.
+pub(crate) fn keep_important(events: &mut Vec<RunEvent>) {
+    let weight = |event: &RunEvent| match event.kind {
+        EventKind::SilentNode | EventKind::Election | EventKind::Members => f64::INFINITY,
+        _ => event.length_s * event.percent.unwrap_or(100.0),
+    };
+    events.sort_by(|one, other| weight(other).total_cmp(&weight(one)));
+    events.truncate(EVENTS_MAX);
+    events.sort_by(|one, other| one.at_s.total_cmp(&other.at_s));
+}
+
 /// The kinds of events on the time axis.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -105,5 +117,20 @@ impl EventKind {
             Self::DiskStall => "disk stall",
             Self::Steal => "steal",
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn late_events_that_matter_outlast_many_small_ones() {
+        let event = |at_s: u64, length_ns, kind| RunEvent::new(at_s * 1_000_000_000, length_ns, kind, String::new());
+        let mut events: Vec<RunEvent> = (0..2_000).map(|at_s| event(at_s, 20_000_000, EventKind::DiskStall)).collect();
+        let late = [event(3_000, 900_000_000, EventKind::DiskStall), event(3_001, 0, EventKind::Election)];
+        events.extend(late.clone());
+        keep_important(&mut events);
+        assert!(events.len() == EVENTS_MAX && events.ends_with(&late));
     }
 }

@@ -216,6 +216,9 @@ fn two_reports_merge_into_one_and_wrong_ones_are_refused() {
     fs::copy(folders[0].join("redis.hlog"), folders[1].join("redis.hlog")).unwrap();
     assert!(refusal(&folders).contains("redis.hlog: "));
     let mut foreign = report(&folders[1]);
+    foreign["events"] = serde_json::json!([{ "at_s": 1e308, "kind": "steal", "text": "" }]);
+    fs::write(folders[1].join("report.json"), foreign.to_string()).unwrap();
+    assert!(refusal(&folders).contains("an event that is not in its window"));
     foreign["target"] = "\u{1b}[2J\n".repeat(100_000).into();
     fs::write(folders[1].join("report.json"), foreign.to_string()).unwrap();
     let said = refusal(&folders);

@@ -208,6 +208,7 @@ fn a_run_is_judged_by_what_was_asked_for() {
     let open = SystemReport { mode: "open", ..closed.clone() };
     assert_eq!(judged(Some(500), &open), (true, "ringraft kept up with 500 ops/s: p99 20.00 ms".to_owned()));
     assert_eq!(judged(None, &closed), (true, "ringraft answered 500 ops/s in a closed loop: p99 20.00 ms".to_owned()));
+    assert!(!judged(Some(900), &open).0, "with --operations the offered rate is the answered one");
     let behind = SystemReport { offered_ops_s: 900.0, errors: 3, ..open.clone() };
     let said = "ringraft did not keep up with 900 ops/s: only 500 ops/s answered, 3 errors";
     assert_eq!(judged(Some(900), &behind), (false, said.to_owned()));

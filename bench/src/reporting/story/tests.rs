@@ -21,6 +21,7 @@ struct MadeUp {
     steal_ordered_percent: Option<u8>,
     /// Instead of 1 ms.
     usual_ms: Option<u64>,
+    timeout_ms: Option<u64>,
     intervals_max: Option<usize>,
 }
 
@@ -46,8 +47,10 @@ impl MadeUp {
         for due in 0..10_000 {
             let pause = self.pauses.iter().find(|pause| pause.contains(&due));
             let ended = pause.map_or(due + self.usual_ms.unwrap_or(1), |pause| pause.end);
+            let failed = self.timeout_ms.map(|timeout| due + timeout).filter(|failed| *failed < ended);
+            let ended = failed.unwrap_or(ended);
             let slice = window.at(ended * MS, self.intervals_max.unwrap_or(INTERVALS_MAX));
-            slice.achieved += 1;
+            *if failed.is_some() { &mut slice.errors } else { &mut slice.achieved } += 1;
             slice.latencies.add(LoadKind::Put, (ended - due) * MS, 1);
             slice.slowest = slice.slowest.max(((ended - due) * MS, ended * MS));
             total.record(LoadKind::Put, Ok(1), (ended - due) * MS);
@@ -111,7 +114,7 @@ fn a_cause_at_another_time_or_a_small_one_is_not_named() {
     for (events, steal_percent) in [
         (vec![steal(90.0, 1_000..2_000), event(EventKind::DiskStall, 5_000..6_000)], 9.0),
         (vec![steal(15.0, 2_900..3_600), event(EventKind::DiskStall, 3_100..3_130)], 1.0),
-        (vec![steal(50.0, 0..10_000)], 50.0),
+        (vec![steal(50.0, 0..10_000), event(EventKind::DiskStall, 3_400..3_900)], 50.0),
         (vec![of_node(EventKind::SilentNode, 2, 3_000..3_120), of_node(EventKind::Election, 1, 9_000..9_000)], 0.0),
     ] {
         let run = MadeUp { steal_percent, steal_ordered_percent: Some(20), ..MadeUp::paused(3_000..3_500, &events) };
@@ -152,4 +155,22 @@ fn the_longest_stalls_are_told_and_a_slow_system_has_none() {
     assert!(story.sentences[0].starts_with("answers stalled from 2.0 s"), "{:?}", story.sentences);
     assert_eq!((story.sentences[3].as_str(), story.stalls_s.len()), ("there were 2 shorter stalls", 5));
     assert!(MadeUp { usual_ms: Some(300), ..MadeUp::default() }.story().stalls_s.is_empty());
+}
+
+#[test]
+fn an_outage_is_a_stall_however_short_the_timeout_is() {
+    let events = [1, 2, 3].map(|node| of_node(EventKind::SilentNode, node, 2_950..5_000));
+    let run = MadeUp { timeout_ms: Some(50), ..MadeUp::paused(3_000..5_000, &events) };
+    run.says("nodes 1, 2 and 3 went silent at 3.", "and 1,950 failed");
+}
+
+#[test]
+fn a_takeover_follows_its_silence_and_late_answers_are_told() {
+    let events = [
+        of_node(EventKind::Election, 1, 3_050..3_050),
+        of_node(EventKind::SilentNode, 1, 3_200..10_000),
+        of_node(EventKind::Election, 2, 3_700..3_700),
+    ];
+    let told = "node 1 went silent at 3.2 s, and node 2 took over at 3.7 s, and answers were back at 4.5 s";
+    MadeUp::paused(3_000..4_500, &events).says(told, "1.50 s");
 }

@@ -142,19 +142,17 @@ pub(crate) fn run(arguments: &Bench) -> Result<CommandOutcome> {
     }
     let scenario = arguments.grow.then_some(Scenario::Grow).or(arguments.outage.then_some(Scenario::Outage));
     let load = &prepared(&arguments.load, scenario.is_some())?;
-    let start = |stop| Testbed::start(arguments.dir.as_deref(), None, &arguments.shape()?, stop);
-    // A step that has begun is not interrupted, so that it is reported.
-    let never = AtomicBool::new(false);
+    let start = || Testbed::start(arguments.dir.as_deref(), None, &arguments.shape()?, &stop);
     if let Some(scenario) = scenario {
         scenario::prepare_output(scenario, load)?;
-        let mut testbed = start(&never)?;
-        let outcome = scenario::run(scenario, load, &mut testbed, &stop);
+        let mut testbed = start()?;
+        let outcome = scenario::run(scenario, load, &mut testbed);
         testbed.stop()?;
         return outcome;
     }
     if arguments.idle {
         let started = Instant::now();
-        let mut testbed = start(&stop)?;
+        let mut testbed = start()?;
         let measured = idle::run(load, &mut testbed, started);
         testbed.stop()?;
         return measured.map(|()| SUCCESS);
@@ -163,7 +161,7 @@ pub(crate) fn run(arguments: &Bench) -> Result<CommandOutcome> {
         ringraft_bench::prepare_output(folder).map_err(once)?;
     }
     let (ended, trouble) =
-        if load.needs_cluster() { in_own_cluster(load, start(&stop)?)? } else { in_cluster_of_others(load, &stop)? };
+        if load.needs_cluster() { in_own_cluster(load, start()?)? } else { in_cluster_of_others(load, &stop)? };
     Ok(tell(&ended, load.output.as_deref(), load.json, trouble.as_ref()))
 }
 

@@ -11,7 +11,6 @@
 
 use std::fs;
 use std::path::PathBuf;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
@@ -125,20 +124,16 @@ pub(super) fn prepare_output(scenario: Scenario, bench: &BenchArgs) -> Result<()
 }
 
 /// Runs all steps. Each is judged as a run of its own.
-pub(super) fn run(
-    scenario: Scenario,
-    load: &Arguments,
-    testbed: &mut Testbed<'_>,
-    stop: &AtomicBool,
-) -> Result<CommandOutcome> {
+pub(super) fn run(scenario: Scenario, load: &Arguments, testbed: &mut Testbed<'_>) -> Result<CommandOutcome> {
     let (steps, mut load) = (scenario.steps(), load.clone());
     load.bench.warmup = BEFORE;
     let (mut phases, mut is_good, mut has_violation, mut outage) = (Vec::new(), true, false, None);
     for (&step, output) in steps.iter().zip(outputs(scenario, &load)) {
-        if stop.load(Ordering::Relaxed) {
-            break;
-        }
-        let (phase, ended) = measured(&load, testbed, &mut outage, step)?;
+        let (phase, ended) = match measured(&load, testbed, &mut outage, step) {
+            // The steps that are done are still reported.
+            Err(_) if testbed.is_stopped() => break,
+            measured => measured?,
+        };
         eprintln!("{}: {} ms, {} of {} failed", phase.step, phase.step_ms, phase.errors, phase.operations);
         if let Some(Err(error)) = output.map(|folder| ended.write(&folder)) {
             eprintln!("ringraft: {error}");

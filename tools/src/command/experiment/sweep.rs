@@ -20,6 +20,7 @@ use crate::command::shared::outcome::Usage;
 
 /// The flags of `ringraft bench` that name another system. Each takes one value.
 const RIVAL_FLAGS: [&str; 3] = ["--etcd", "--redis", "--valkey"];
+const LIMIT_COLOUR: u32 = 0xb3_141f;
 const REPORT: &str = "sweep.json";
 
 const EXAMPLES: &str = "\
@@ -207,7 +208,10 @@ fn page(curve: &Curve<'_>, limit: Duration, warnings: BTreeSet<String>) -> Page 
     let mut blocks =
         vec![Block::Note(format!("ringraft bench --rate N {}", curve.bench_arguments.join(" "))), Block::Tiles(tiles)];
     blocks.extend(warnings.into_iter().map(Block::Warning));
-    blocks.extend([latency(&curve.points).into(), cpu(&curve.points).into(), Block::Table(grid)]);
+    let mut latency = latency(&curve.points);
+    let level = curve.points.iter().map(|point| (point.rate as f64, limit.as_secs_f64() * 1e3));
+    latency.lines.push(Line { dash: 2, ..Line::new("limit", LIMIT_COLOUR, level.collect()) });
+    blocks.extend([latency.into(), cpu(&curve.points).into(), Block::Table(grid)]);
     Page { title: "ringraft bench sweep", blocks: [blocks, verdicts].concat() }
 }
 

@@ -13,6 +13,8 @@ use crate::command::shared::outcome::Usage;
 
 /// How often an interval may miss the true median.
 const CHANCE_MAX: f64 = 0.05;
+/// With fewer rounds, even the range of the ratios misses it more often.
+const ROUNDS_MIN: u32 = 6;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -74,7 +76,8 @@ pub(super) fn run(turns: &Turns, stop: &AtomicBool) -> Result<()> {
     for path in &turns.figure {
         let of = |reports: &Vec<Value>| reports.iter().filter_map(|report| figure(report, path)).collect();
         let values: Vec<Vec<f64>> = reports.iter().map(of).collect();
-        let (mut grid, mut each) = (Grid::new([path, "median", "/ the first", "95% interval"]), Vec::new());
+        let interval = if turns.rounds < ROUNDS_MIN { "range" } else { "95% interval" };
+        let (mut grid, mut each) = (Grid::new([path, "median", "/ the first", interval]), Vec::new());
         for (command, own) in turns.commands.iter().zip(&values) {
             let over = |other: &Vec<f64>| MedianRatio::of(std::iter::zip(own.clone(), other.clone()), CHANCE_MAX);
             let (middle, over) = (median(own.clone()).unwrap_or_default(), values.iter().map(over).collect::<Vec<_>>());

@@ -85,7 +85,7 @@ fn an_early_pause_is_an_event_and_explains_the_tail() {
     for path in
         paths.iter().filter(|path| !["run.", "host.", "events.", "stalls_s."].iter().any(|fact| path.starts_with(fact)))
     {
-        assert!(["1", "1s"].iter().any(|bound| format!("{path}>{bound}").parse::<FailCondition>().is_ok()), "{path}");
+        assert!(["0.5", "1s"].iter().any(|bound| format!("{path}>{bound}").parse::<FailCondition>().is_ok()), "{path}");
     }
 }
 

@@ -118,13 +118,11 @@ fn time_in_send_and_recv_is_attributed_to_callers() {
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     let stacks = fs::read_to_string(folder.path().join("profile/on-cpu.folded")).expect("the stacks");
     let (mut all, mut attributed) = (0, 0);
-    for line in stacks
-        .lines()
-        .filter(|line| ["__send;", "__libc_recv;", ";send;", ";recv;"].iter().any(|name| line.contains(name)))
+    for line in stacks.lines().filter(|line| ["__sys_sendto", "__sys_recvfrom"].iter().any(|name| line.contains(name)))
     {
         let samples: u64 = line.rsplit(' ').next().and_then(|word| word.parse().ok()).expect("a weight");
         all += samples;
-        attributed += if line.contains("glommio") { samples } else { 0 };
+        attributed += if line.contains("ringraft_net::connection") { samples } else { 0 };
     }
     assert!(attributed * 2 > all, "{attributed} of {all} samples");
 }

@@ -15,6 +15,7 @@
 //!  data_dir/LOCK            held while running   (an advisory lock, released when the process ends)
 //!  data_dir/DRAINED         an operator has told the node to lead no group
 //!  data_dir/RECOVERED       the data was exported for another cluster: the node never starts again
+//!  data_dir/RESHARDING      new logs for another number of shards are taking the place of the old ones; then RESHARDED
 //!  wal_dir/identity.json    a copy, if the log is elsewhere, so that two directories cannot be mixed up
 //! ```
 
@@ -27,7 +28,7 @@ use std::path::Path;
 use serde::{Deserialize, Serialize};
 
 pub use self::error::IdentityError;
-use crate::config::{Switch, ValidNodeConfig, digest_of};
+use crate::config::{RESHARDING, Switch, ValidNodeConfig, digest_of};
 use crate::durable;
 pub use crate::rules::creation_steps;
 use crate::shard::introductions::Kept;
@@ -170,6 +171,7 @@ impl NodeIdentity {
         if data_directory.join(RESTORING).exists() {
             return Err(IdentityError::Restoring { path: data_directory.to_owned() });
         }
+        refuse_half_resharded(data_directory)?;
         let Some(stored) = read(data_directory)? else { return Ok(None) };
         let path = [LOCK, FILE].map(|name| data_directory.join(name)).into_iter().find(|path| path.exists());
         let path = path.unwrap_or_else(|| data_directory.to_owned());
@@ -333,6 +335,14 @@ pub fn finish_introduction(data_directory: &Path) -> Result<(), IdentityError> {
     change(data_directory, |stored| IdentityFile { newcomer: false, ..stored })
 }
 
+/// Records another number of shards in a data directory, or in the directory of its log.
+pub(crate) fn set_shards(directory: &Path, shards: u16) -> Result<(), IdentityError> {
+    change(directory, |mut stored| {
+        stored.shared.insert(String::from("shards"), shards.to_string());
+        stored
+    })
+}
+
 fn change(data_directory: &Path, change: impl FnOnce(IdentityFile) -> IdentityFile) -> Result<(), IdentityError> {
     let stored = read(data_directory)?;
     let stored = stored.ok_or_else(|| IdentityError::NotInitialised { path: data_directory.to_owned() })?;
@@ -368,7 +378,16 @@ fn may_start(data_directory: &Path) -> Result<(), IdentityError> {
     if data_directory.join(RECOVERED).exists() {
         return Err(IdentityError::Recovered { path: path() });
     }
-    Ok(())
+    refuse_half_resharded(data_directory)
+}
+
+/// Refuses a node whose folder has old and new logs side by side.
+fn refuse_half_resharded(data_directory: &Path) -> Result<(), IdentityError> {
+    if !data_directory.join(RESHARDING).exists() {
+        return Ok(());
+    }
+    let problem = "a change of its number of shards was interrupted; a start with `ringraft node` finishes it";
+    Err(io_error("use", data_directory)(io::Error::other(problem)))
 }
 
 fn io_error(action: &'static str, path: &Path) -> impl FnOnce(io::Error) -> IdentityError {
@@ -462,7 +481,7 @@ fn sync_directory(directory: &Path) -> Result<(), IdentityError> {
     File::open(directory).and_then(|opened| opened.sync_all()).map_err(io_error("sync the directory", directory))
 }
 
-fn lock(directory: &Path) -> Result<File, IdentityError> {
+pub(crate) fn lock(directory: &Path) -> Result<File, IdentityError> {
     let path = directory.join(LOCK);
     let file = File::options().create(true).truncate(false).write(true).open(&path).map_err(io_error("open", &path))?;
     locked(file, directory)

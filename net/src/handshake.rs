@@ -359,6 +359,12 @@ impl Dialer {
         Self { hello, introduction: None }
     }
 
+    /// Lets a client say that it follows a change of the number of shards.
+    pub(crate) fn following_shards(mut self) -> Self {
+        self.hello.config_digest = wire::resharding::FOLLOWS_SHARDS;
+        self
+    }
+
     /// A dialer that finds out whether a node of `cluster` speaks `protocol`. It greets as a client, so it leaves no trace.
     #[must_use]
     pub fn probe(cluster: [u8; 16], protocol: u16) -> Self {

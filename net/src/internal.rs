@@ -8,5 +8,7 @@ pub use crate::shared_settings::with_differences;
 pub use crate::status::{LogView, ShardView};
 pub use crate::tls::lineage::successor_names;
 pub use crate::wire::health::{HealthReport, STATE_BYTES_MAX, StateSize, StateSizes};
+pub use crate::wire::resharding::{FOLLOWS_SHARDS, requested_shards, shards_request};
 pub use crate::wire::standing::{ALL_GROUPS, LogTimeReading, SNAPSHOT_WINDOW_BYTES, STANDING_SINCE, Standing};
 pub use crate::wire::tagged::Tagged;
+pub use crate::wire::zone::{ZONE_BYTES_MAX, append_zone, is_zone};

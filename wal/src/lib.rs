@@ -27,6 +27,7 @@
 mod append;
 pub mod batch;
 mod buffers;
+mod carry;
 pub mod config;
 mod damage;
 pub mod disk;

@@ -7,7 +7,7 @@ use ringraft_mutants::internal::{Mutant, is_active};
 
 use crate::batch::BatchHeader;
 use crate::disk::{DiskError, Done, OpenStep};
-use crate::record::{RecordKind, SnapshotMark};
+use crate::record::{Beginning, HardState, RecordKind, SnapshotMark};
 
 pub(crate) fn finish_flush<B>(write: Result<Done<B>, DiskError>, flushed: &mut bool, poison: &mut Option<DiskError>) {
     if is_active(Mutant::FlushErrorIgnored) {
@@ -58,4 +58,21 @@ pub(crate) fn snapshot_is_needed(index: u64, marks: &[SnapshotMark], marks_are_d
         return marks.last().is_some_and(|mark| mark.index == index);
     }
     sound::snapshot_is_needed(index, marks, marks_are_durable)
+}
+
+pub(crate) fn carried_hard_state(state: HardState) -> HardState {
+    let voted_for = state.voted_for.filter(|_| !is_active(Mutant::ReshardingLosesVote));
+    sound::carried_hard_state(HardState { voted_for, ..state })
+}
+
+pub(crate) fn carried_beginning(beginning: Beginning) -> Beginning {
+    if is_active(Mutant::ReshardingLosesFloor) {
+        return Beginning { term: 0, index: 0, ..beginning };
+    }
+    sound::carried_beginning(beginning)
+}
+
+pub(crate) fn is_entry_carried(index: u64, first_uncommitted: u64) -> bool {
+    !(is_active(Mutant::ReshardingLosesTail) && index >= first_uncommitted)
+        && sound::is_entry_carried(index, first_uncommitted)
 }

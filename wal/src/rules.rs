@@ -2,7 +2,7 @@
 
 use crate::batch::BatchHeader;
 use crate::disk::{DiskError, Done, FileNumber, OpenStep};
-use crate::record::{RecordKind, SnapshotMark};
+use crate::record::{Beginning, HardState, RecordKind, SnapshotMark};
 
 /// A batch is flushed only if its write succeeded. No error is passed over: after a failed flush nobody knows
 /// what the file holds (Rebello 2020).
@@ -76,4 +76,22 @@ pub(crate) fn is_replayed(kind: RecordKind) -> bool {
 #[inline]
 pub(crate) fn snapshot_is_needed(index: u64, marks: &[SnapshotMark], marks_are_durable: bool) -> bool {
     !marks_are_durable || marks.iter().any(|mark| mark.index == index)
+}
+
+/// A log that is carried into a new one keeps its vote, or the replica could vote twice in a term (Raft figure 2).
+#[inline]
+pub(crate) fn carried_hard_state(state: HardState) -> HardState {
+    state
+}
+
+/// It keeps its floor too: earlier logs of the replica may have acknowledged entries up to there (thesis 4.2.1).
+#[inline]
+pub(crate) fn carried_beginning(beginning: Beginning) -> Beginning {
+    beginning
+}
+
+/// And it keeps every entry. One that is not known to be committed may be, with this replica in the majority (Raft 5.4).
+#[inline]
+pub(crate) fn is_entry_carried(_index: u64, _first_uncommitted: u64) -> bool {
+    true
 }

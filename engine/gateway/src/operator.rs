@@ -169,8 +169,10 @@ impl Operator {
         check_group(&topology, group)?;
         let known = topology.nodes.iter().find(|known| known.node == node);
         let known = known.ok_or_else(|| Failure::new(Code::NotFound, format!("there is no node {node}")))?;
-        let address = address_of(known, group, &topology)?;
-        let (mut connection, _) = self.connector.open(address).await?;
+        // During a change of the number of shards, only the node itself knows how many it has.
+        let topology = self.connector.open(address_of(known, 0, &topology)?).await?.1.topology;
+        let own = topology.nodes.iter().find(|own| own.node == node).unwrap_or(known);
+        let (mut connection, _) = self.connector.open(address_of(own, group, &topology)?).await?;
         match timeout(self.patience, connection.administrate(request)).await {
             Ok(Ok(reply)) => judged(reply),
             Ok(Err(error)) => Err(lost(&error.to_string())),

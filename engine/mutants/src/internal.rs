@@ -135,6 +135,9 @@ mutants! {
     SmallLeaderOverdraws, "small-leader-overdraws", "a leader without memory for its log passes its budget, although another voter could lead";
     FullWriteStops, "full-write-stops", "a write of the log that finds no space, as in a copied file, stops the node";
     DamagedLogKeepsSpace, "damaged-log-keeps-space", "a repair waits for the space that the damaged log holds";
+    ReshardingLosesVote, "resharding-loses-vote", "a node that changes its number of shards forgets whom it voted for (Raft figure 2)";
+    ReshardingLosesFloor, "resharding-loses-floor", "a node that changes its number of shards forgets what earlier logs may have acknowledged";
+    ReshardingLosesTail, "resharding-loses-tail", "a node that changes its number of shards keeps only the entries that it knows to be committed";
 }
 
 const NONE: u32 = u32::MAX;

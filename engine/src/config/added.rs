@@ -4,7 +4,7 @@
 //! releases from linking.
 
 use super::declare::{SettingInfo, help_of_text, help_text, is_reloaded, is_shared, settings, shared_note};
-use super::values::SettingText;
+use super::values::{SettingText, Zone};
 use super::{NodeConfigError, Switch, values};
 
 settings! {
@@ -23,6 +23,9 @@ settings! {
         /// many groups as the others, which takes load off a core that is full. Give all nodes the same value: that of
         /// the leader of group 0 counts.
         spread_leaders: Switch = "off", "off or on", "RINGRAFT_SPREAD_LEADERS", own + reload;
+        /// The rack, room or site of this node. No zone gets a majority of the replicas of a group, if the nodes allow that.
+        /// Empty: the node is a zone of its own.
+        zone: Zone = "", "up to 63 letters, digits, and the signs - _ . or empty", "RINGRAFT_ZONE", own + reload;
     }
 }
 

@@ -10,7 +10,7 @@ use serde_json::{Map, Value};
 
 use super::file;
 use super::resolved::{Environment, Resolved};
-use super::{NodeArgs, NodeConfig, NodeConfigError, SETTINGS, ValidNodeConfig, foreign, groups, values};
+use super::{NodeArgs, NodeConfig, NodeConfigError, SETTINGS, ValidNodeConfig, foreign, stored, values};
 
 impl Resolved {
     /// Applies every key of a configuration file. `path` selects the format and appears in messages.
@@ -84,7 +84,8 @@ impl NodeArgs {
             foreign::derive_cluster_id(&mut resolved)?;
         }
         resolved.complete_hosts()?;
-        groups::complete(&mut resolved)?;
+        stored::complete_shards(&mut resolved)?;
+        stored::complete_groups(&mut resolved)?;
         if resolved.config.spin_before_park_us > 0 && resolved.config.cpus.0.is_empty() {
             resolved.warn(String::from(
                 "spin_before_park_us has no effect, because only a shard that is pinned to a core spins: set cpus too",
@@ -140,7 +141,7 @@ impl NodeConfig {
         let mut resolved = Resolved::default();
         for (key, value) in shared {
             if SETTINGS.iter().any(|info| info.shared && info.key == key) {
-                resolved.set(key, value, groups::IDENTITY_FILE)?;
+                resolved.set(key, value, stored::IDENTITY_FILE)?;
             }
         }
         Ok(resolved.config)

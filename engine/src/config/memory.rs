@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use super::NodeConfig;
 
 /// The least budget. A node needs about this much without any data.
-pub(super) const BUDGET_BYTES_MIN: u64 = 32 << 20;
+pub(crate) const BUDGET_BYTES_MIN: u64 = 32 << 20;
 
 /// The memory of an idle HTTP connection.
 const HTTP_CONNECTION_BYTES: u64 = 20 << 10;

@@ -15,10 +15,10 @@ mod declare;
 mod descriptors;
 mod file;
 mod foreign;
-mod groups;
 mod load;
 pub(crate) mod memory;
 mod resolved;
+mod stored;
 mod valid;
 mod values;
 mod yaml;
@@ -31,8 +31,8 @@ pub use declare::{GivenSettings, SettingInfo};
 use declare::{help_of_text, help_text, is_reloaded, is_shared, settings, shared_note};
 pub use file::{Format, complete_file, default_file};
 pub use foreign::ForeignFlags;
-pub(crate) use groups::IDENTITY_FILE;
 pub use resolved::Resolved;
+pub(crate) use stored::{IDENTITY_FILE, RESHARDING};
 pub use valid::ValidNodeConfig;
 pub(crate) use valid::digest_of;
 use values::SettingText;
@@ -91,7 +91,8 @@ settings! {
         /// Number of replicas of each group, if the cluster has that many nodes. Group 0, which stores the cluster's
         /// topology, has up to five.
         replication_factor: u32 = 3, 1..=9, "replicas", "RINGRAFT_REPLICATION_FACTOR", shared;
-        /// Number of shards of every node, one CPU core each; fixed when the cluster is created.
+        /// Number of shards of every node, one CPU core each. `ringraft node shards` changes it for an existing cluster; from
+        /// then on, the number in the data directory counts.
         shards: u16 = 1, 1..=256, "shards", "RINGRAFT_SHARDS", shared;
         /// Length of a tick. Heartbeats and election timeouts are counted in ticks.
         tick_ms: u64 = 25, 1..=1_000, "milliseconds", "RINGRAFT_TICK_MS", own;

@@ -2,6 +2,7 @@
 //!
 //! Invariant: `read` applied to the output of `show` returns the same value.
 
+use ringraft_net::internal::is_zone;
 use ringraft_net::tls::Mode;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -342,6 +343,25 @@ impl SettingText for ServiceName {
             1..=255 if !text.contains(char::is_control) => Ok(Self(text.to_owned())),
             1..=255 => Err(String::from("it has control characters")),
             count => Err(format!("it has {count} characters")),
+        }
+    }
+
+    fn show(&self) -> String {
+        self.0.clone()
+    }
+}
+
+/// The name of a zone; empty if the node has none.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Zone(pub String);
+
+impl SettingText for Zone {
+    fn read(text: &str) -> Result<Self, String> {
+        let name = text.trim();
+        if name.is_empty() || is_zone(name) {
+            Ok(Self(name.to_owned()))
+        } else {
+            Err(String::from("it is no such name"))
         }
     }
 

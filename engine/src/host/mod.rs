@@ -10,6 +10,7 @@ mod journal;
 mod keeper;
 mod load;
 mod lookup;
+mod new_log;
 mod observer;
 mod old_peers;
 mod open;
@@ -17,6 +18,7 @@ mod quota;
 pub mod reload;
 mod repair;
 mod repeats;
+pub(crate) mod reshard;
 pub mod restore;
 mod service;
 mod signals;
@@ -347,10 +349,11 @@ impl NodeContext {
         let introductions =
             Introductions::new(kept_instances, identity.is_newcomer().then(others)).of_joined(identity.joined());
         let initial = if identity.joined() { Vec::new() } else { founded.memberships() };
-        let topology = kept.unwrap_or(founded);
-        if (topology.groups(), topology.shards()) != (config.groups, config.shards) {
+        let topology =
+            kept.unwrap_or(founded).with_shards(config.shards).map_err(|error| unusable(error.to_string()))?;
+        if topology.groups() != config.groups {
             return Err(unusable(String::from(
-                "the numbers of groups and shards in the topology differ from those of the configuration",
+                "the number of groups in the topology differs from that of the configuration",
             )));
         }
         for (node, configured, kept) in not_taken(config, &topology) {
@@ -366,6 +369,7 @@ impl NodeContext {
         let board = NodeBoard::new(Arc::new(topology)).with_services(config.services());
         let mut board = board.with_introductions(introductions);
         board.supply_mut().memory_budget_bytes = config.memory_budget_bytes();
+        board.zone.clone_from(&config.added().zone.0);
         board.is_drained = data_directory.join(keeper::DRAINED).exists();
         board.is_drain_saved = board.is_drained;
         let kept = users::kept(config)?;

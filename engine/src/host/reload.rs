@@ -101,6 +101,7 @@ impl Reloader {
         let live = outcome.is_ok().then(|| self.current.live());
         let mut board = node.board();
         board.tuning = Some(self.current.tuning());
+        board.zone.clone_from(&self.current.added().zone.0);
         board.reloaded(asked.unwrap_or(0), live, outcome);
     }
 

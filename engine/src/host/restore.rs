@@ -15,16 +15,16 @@
 use std::fs::{self, File};
 use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 use ringraft_access::Access;
 use ringraft_net::slots;
 use ringraft_net::tls::Mode;
 use ringraft_raft::{EntryId, GroupId, NodeId};
-use ringraft_wal::glommio::{DiskCompletions, FlushMethod, GlommioDisk};
-use ringraft_wal::{SnapshotMark, SnapshotName, Wal, WalError};
+use ringraft_wal::internal::Carried;
+use ringraft_wal::{SnapshotMark, SnapshotName};
 
-use super::{environment, users};
+use super::new_log::{NewLog, on_executor};
+use super::users;
 pub use crate::compat::restore;
 use crate::config::ValidNodeConfig;
 use crate::durable;
@@ -42,8 +42,6 @@ const READ_BYTES: usize = 1 << 20;
 const CHUNKS_BYTES_MAX: u32 = 64 << 20;
 /// Entries that the old cluster may have written after the backup: some days' worth at the highest rate.
 const INDEX_GAP: u64 = 1 << 30;
-/// Polling interval for disk completions.
-const PAUSE: Duration = Duration::from_millis(1);
 
 /// What was restored.
 #[derive(Clone, Debug)]
@@ -529,43 +527,13 @@ fn append(path: &Path, bytes: &[u8]) -> Result<(), RestoreError> {
 
 /// Creates the log of a shard, which starts after these snapshots.
 fn write_log(shard: u16, config: &ValidNodeConfig, marks: Vec<(u32, SnapshotMark)>) -> Result<(), RestoreError> {
-    let failed = |reason: String| RestoreError::Log { shard, reason };
     let (directory, wal) = (config.wal_directory().join(format!("shard-{shard}")), config.wal(shard));
-    environment::raise_limit(rustix::process::Resource::Memlock);
-    let thread = environment::sized_builder("restore", None, config).spawn(move || async move {
-        let completions = DiskCompletions::new(|| {});
-        let opened =
-            ringraft_wal::glommio::open(&directory, &wal, FlushMethod::Fdatasync, completions.clone(), &|_| {}).await;
-        let opened = opened.map_err(|error| error.to_string())?;
-        let mut disk = opened.disk;
-        let mut wal = Wal::new(wal, opened.recovered, &mut disk);
+    let written = on_executor(config, async move || {
+        let mut log = NewLog::create(&directory, wal).await?;
         for (group, mark) in marks {
-            while let Err(error) = wal.append_snapshot_mark(group, mark, &mut disk) {
-                if !error.is_retryable() || wal.stats().disk_full {
-                    return Err(error.to_string());
-                }
-                settle(&mut wal, &mut disk, &completions).await.map_err(|error| error.to_string())?;
-            }
+            log.append(Carried::Mark(group, mark), &[]).await?;
         }
-        while wal.durable_sequence() < wal.accepted_sequence() || wal.is_making_segment() {
-            settle(&mut wal, &mut disk, &completions).await.map_err(|error| error.to_string())?;
-        }
-        Ok(())
+        log.finish(std::iter::empty()).await
     });
-    let ended = thread.and_then(glommio::ExecutorJoinHandle::join);
-    ended.map_err(|error| failed(environment::not_built(shard, config, &error).to_string()))?.map_err(failed)
-}
-
-/// Submits pending writes, waits briefly, and handles the completions.
-async fn settle(
-    wal: &mut Wal<GlommioDisk>,
-    disk: &mut GlommioDisk,
-    completions: &DiskCompletions,
-) -> Result<(), WalError> {
-    wal.submit(disk)?;
-    glommio::timer::sleep(PAUSE).await;
-    while let Some(done) = completions.pop() {
-        wal.complete(done, &mut Vec::new(), disk)?;
-    }
-    Ok(())
+    written.map_err(|reason| RestoreError::Log { shard, reason })
 }

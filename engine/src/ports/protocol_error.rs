@@ -67,7 +67,6 @@ pub(crate) enum PeerError {
 pub(crate) enum UnusableTopology {
     #[error(transparent)]
     Text(#[from] TopologyError),
-    /// Both are (groups, shards).
-    #[error("it has {} groups and {} shards, this cluster has {} and {}", found.0, found.1, own.0, own.1)]
-    Size { found: (u32, u16), own: (u32, u16) },
+    #[error("it has {found} groups, this cluster has {own}")]
+    Size { found: u32, own: u32 },
 }

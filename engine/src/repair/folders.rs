@@ -18,7 +18,7 @@ use std::time::Duration;
 
 use crate::durable;
 
-const MARKER: &str = "REPAIRING";
+pub(crate) const MARKER: &str = "REPAIRING";
 /// Bytes freed per step, and the pause between steps. To free a gigabyte at once can stall all flushes of a disk.
 const FREE_BYTES: u64 = 4 << 20;
 const FREE_PAUSE: Duration = Duration::from_millis(4);
@@ -54,7 +54,7 @@ impl ShardFolders {
         durable::replace(&self.log, MARKER, &[])
     }
 
-    fn check_movable(&self) -> io::Result<()> {
+    pub(crate) fn check_movable(&self) -> io::Result<()> {
         let device = |path: &Path| fs::metadata(path).map(|found| found.dev()).ok();
         if device(&self.log).is_some() && device(&self.log) != device(&self.log.join("..")) {
             return Err(io::Error::other(

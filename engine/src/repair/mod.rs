@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 use ringraft_wal::inspect::{InspectError, Log};
 use ringraft_wal::{RecoveryError, WalIdentity};
 
-pub(crate) use self::folders::ShardFolders;
+pub(crate) use self::folders::{MARKER as GIVEN_UP, ShardFolders};
 pub(crate) use self::snapshots::{Unloaded, is_bad_block, load_folder, read_file};
 use crate::config::NodeConfig;
 use crate::identity::{IdentityError, NodeIdentity, is_of_one_node};

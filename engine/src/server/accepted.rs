@@ -19,6 +19,7 @@ use ringraft_access::{AuditEvent, Caller, Refusal, identity};
 use ringraft_net::buffer::ReceiveBuffer;
 use ringraft_net::frame::MAGIC;
 use ringraft_net::handshake::{Acceptor, HandshakeError};
+use ringraft_net::internal::FOLLOWS_SHARDS;
 use ringraft_net::redis;
 use ringraft_net::tls::{Proven, TokenError};
 use ringraft_net::wire::{Introduction, RefusalCode, Refused, Role as Who};
@@ -251,6 +252,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
             if greeting != Greeting::Stays {
                 return greeting;
             }
+            self.shard.old_clients += u64::from(accepted.hello.config_digest != FOLLOWS_SHARDS);
         } else {
             self.open_link(connection, NodeId(accepted.hello.node), now_us);
         }

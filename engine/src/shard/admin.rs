@@ -1,7 +1,7 @@
 //! Checks and audits an operator's request, and gives it to the part that handles it.
 
 use ringraft_access::{ClusterRight, change};
-use ringraft_net::internal::ALL_GROUPS;
+use ringraft_net::internal::{ALL_GROUPS, requested_shards};
 use ringraft_net::slots;
 use ringraft_net::wire::{AdminRefusal, AdminReply, AdminRequest};
 use ringraft_raft::{GroupId, NodeId};
@@ -60,6 +60,8 @@ pub(super) fn take<D: Disk>(
                 entries: shard.io.metrics.timeline.entries(),
             });
         }
+        _ if requested_shards(&request) == Some(0) => TopologyChange::EndResharding,
+        _ if let Some(shards) = requested_shards(&request) => TopologyChange::BeginResharding { shards },
         AdminRequest::AddNode { node, addresses, instance } => {
             TopologyChange::Add { node: NodeId(node), addresses, instance }
         }

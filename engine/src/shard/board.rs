@@ -162,6 +162,9 @@ pub struct NodeBoard {
     reloading: Reloading,
     /// Replaces that of every shard, once the configuration was reloaded.
     pub(crate) tuning: Option<Tuning>,
+    /// The setting `zone`.
+    #[doc(hidden)]
+    pub zone: String,
     /// Whether an operator has told the node to lead no group, and whether its data directory says so.
     pub(crate) is_drained: bool,
     pub(crate) is_drain_saved: bool,
@@ -199,6 +202,7 @@ impl NodeBoard {
             transitions: VecDeque::new(),
             reloading: Reloading::default(),
             tuning: None,
+            zone: String::new(),
             is_drained: false,
             is_drain_saved: false,
             is_stopping: false,

@@ -122,6 +122,8 @@ pub struct Shard<D: Disk> {
     changes: Changes,
     /// Reads the CPU time of the process, only for the status. A simulated host gives none.
     pub(crate) cpu_clock: Option<fn() -> u64>,
+    /// Only for the status: the connections whose clients do not follow a change of the number of shards.
+    pub(crate) old_clients: u64,
 }
 
 impl<D: Disk> Shard<D> {
@@ -176,6 +178,7 @@ impl<D: Disk> Shard<D> {
             read_progress_tick: 0,
             stalled: false,
             cpu_clock: None,
+            old_clients: 0,
             stopping: false,
             is_closed: false,
             founding,

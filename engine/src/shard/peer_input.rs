@@ -58,6 +58,7 @@ impl<D: Disk> Shard<D> {
         let shard = &mut port!(self);
         match message {
             Tagged::Report(report) => self.control.gossip.on_report(from, report, shard)?,
+            Tagged::Zone(zone) => self.control.gossip.on_zone(from, zone, shard),
             Tagged::Condition(condition) => {
                 self.health.on_report(from, convert::from_condition(&condition, shard.settings.shards), shard);
             }

@@ -81,11 +81,13 @@ impl ShardSettings {
         ticks.is_multiple_of(self.reports(1))
     }
 
-    /// Decodes a topology, and checks that its numbers of groups and shards match this cluster.
-    pub(super) fn decode(&self, text: &[u8]) -> Result<Topology, UnusableTopology> {
+    /// Decodes a topology of this cluster, as this node sees it. `None` if the node knows a newer one.
+    pub(super) fn decode(&self, text: &[u8]) -> Result<Option<Topology>, UnusableTopology> {
         let topology = Topology::decode(text)?;
-        let (found, own) = ((topology.groups(), topology.shards()), (self.groups, self.shards));
-        if found == own { Ok(topology) } else { Err(UnusableTopology::Size { found, own }) }
+        if topology.groups() != self.groups {
+            return Err(UnusableTopology::Size { found: topology.groups(), own: self.groups });
+        }
+        Ok((topology.epoch() >= self.topology.epoch()).then(|| topology.with_shards(self.shards)).transpose()?)
     }
 
     /// The settings of a founder with this topology. All other values are the defaults of the node configuration.

@@ -106,6 +106,16 @@ struct HostedStatus {
     joining_nodes: Vec<u64>,
     /// The voters that every group has at least, once it is where it should be.
     voters_wanted: usize,
+    /// The addresses of this node's shards.
+    shard_addresses: Vec<String>,
+    /// The number of shards that the cluster is changing to, if it is.
+    next_shards: Option<u16>,
+    /// The connections since the start whose clients would not follow such a change.
+    old_clients: u64,
+    /// The zone of this node in the topology.
+    zone: Option<String>,
+    /// On shard 0: the groups that have no majority without a zone, by zone.
+    stopped_by_zones: BTreeMap<String, Vec<u32>>,
 }
 
 impl<D: Disk> Shard<D> {
@@ -272,6 +282,11 @@ impl<D: Disk> Shard<D> {
             needs_operator: self.needs_operator(),
             joining_nodes: nodes.filter(|node| node.state == NodeState::Joining).map(|node| node.id.0).collect(),
             voters_wanted: staying.min(topology.replication_factor() as usize).min(CONTROL_VOTERS_MAX),
+            shard_addresses: topology.node(self.settings.node).map(|node| node.addresses.clone()).unwrap_or_default(),
+            next_shards: topology.next_shards(),
+            old_clients: self.old_clients,
+            zone: topology.zone(self.settings.node).map(str::to_owned),
+            stopped_by_zones: if self.settings.shard == 0 { topology.stopped_by_zones() } else { BTreeMap::new() },
         };
         serde_json::to_string(&status).unwrap_or_else(|error| error_json(&error.to_string()))
     }

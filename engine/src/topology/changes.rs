@@ -10,7 +10,8 @@
 //!                       └──────────────────────── remove, replace ───────────────────────^
 //! ```
 //!
-//! Groups are moved by the controller, with one exception: a replaced node's groups are given to the new one at once.
+//! Groups are moved by the controller, with one exception: a replaced node's groups are given to the new one at once,
+//! unless the cluster has zones, because the zone of the new one is not known yet.
 //! Removing the new one while it is joining takes the replacement back: the old one is active again, with its groups.
 
 use ringraft_raft::NodeId;
@@ -173,7 +174,9 @@ impl Topology {
         let seat = former.seat;
         let seat = if self.placeable().any(|node| node.seat == seat && node.id != old) { id.0 } else { seat };
         next.insert(id, seat, addresses, instance)?;
-        next.hand_over(old, id);
+        if self.zones.is_empty() {
+            next.hand_over(old, id);
+        }
         self.changed(next)
     }
 
@@ -219,9 +222,15 @@ impl Topology {
     }
 
     /// Validates `next` and gives it the next epoch; `None` if it equals this topology.
-    fn changed(&self, mut next: Self) -> Result<Option<Self>, ChangeError> {
+    pub(super) fn changed(&self, mut next: Self) -> Result<Option<Self>, ChangeError> {
         if next == *self {
             return Ok(None);
+        }
+        if let Some(shards) = self.next_shards.filter(|_| next.next_shards.is_some()) {
+            return Err(ChangeError::Invalid(TopologyError::Contradiction(format!(
+                "the cluster is changing to {shards} shard(s), and allows no other change until all nodes have restarted. If \
+                 one never will, run `ringraft node shards --end`"
+            ))));
         }
         next.epoch = self.epoch + 1;
         next.validate()?;

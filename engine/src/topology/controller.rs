@@ -1,4 +1,5 @@
-//! The controller plans the next step toward the ring's placement, based on the groups' reports.
+//! The controller plans the next step toward the wanted placement, based on the groups' reports. That is the ring's,
+//! or in a cluster with zones the one of `zones.rs`.
 //!
 //! The leader of group 0 calls it periodically, proposes the next topology, and requests the leadership transfers.
 //!
@@ -10,7 +11,7 @@
 //! Invariants:
 //! - A report counts only if the group's log records the current epoch, so that its current and future leaders act on
 //!   this topology. A group without such a report counts as moving.
-//! - A settled group moves only if its target differs from the ring's.
+//! - A settled group moves only if its target differs from the wanted one.
 //! - A moving group gets a new target only to release a leaving node.
 //! - No new replica is placed on a dead node, and a majority of every new target is alive.
 //! - No target has fewer replicas than `min(factor, nodes that stay)`.
@@ -60,15 +61,31 @@ pub(crate) fn plan_around(
 ) -> ControllerPlan {
     let view = ControllerView::new(topology, reports, alive, unfit);
     let mut next = topology.clone();
-    view.activate(&mut next);
-    view.let_go(&mut next);
-    view.place(&mut next, bounds.moves_max);
+    if topology.next_shards.is_none() {
+        view.activate(&mut next);
+        view.let_go(&mut next);
+        view.place(&mut next, bounds.moves_max);
+    } else if topology.next_shards == Some(topology.shards) && topology.nodes.iter().all(|node| view.is_alive(node.id))
+    {
+        next.next_shards = None; // only nodes with the same number of shards report to this one
+    }
     let changed = next != *topology;
     if changed {
         next.epoch += 1;
         debug_assert_eq!(next.validate(), Ok(()), "a plan leads to a valid topology");
     }
     ControllerPlan { next: changed.then_some(next), transfers: transfers(&view, balance, bounds.transfers_max) }
+}
+
+/// Why the cluster is not at rest with all its copies; `None` if it is.
+pub(crate) fn unrest(topology: &Topology, reports: &[GroupReport], alive: &[LiveNode]) -> Option<String> {
+    let view = ControllerView::new(topology, reports, alive, &[]);
+    if let Some(silent) = topology.nodes.iter().find(|node| !view.is_alive(node.id)) {
+        return Some(format!("node {} does not answer", silent.id.0));
+    }
+    let is_whole = |group| view.is_settled(group) && view.report(group).is_some_and(|report| report.behind.is_empty());
+    let group = view.groups().find(|group| !is_whole(*group))?;
+    Some(format!("group {} has no leader, is moving, or has a replica that lags", group.0))
 }
 
 impl ControllerView<'_> {
@@ -84,7 +101,11 @@ impl ControllerView<'_> {
     fn has_joined(&self, node: NodeId) -> bool {
         let has_caught_up = |group| self.report(group).is_some_and(|report| report.has_caught_up(node));
         let mut own = self.groups().filter(|group| self.topology.replicas(*group).contains(&node));
+        // The ring gives a node its groups when it is added. Zones do so later.
+        let is_due = |(wanted, now): (&Vec<NodeId>, &Vec<NodeId>)| wanted.contains(&node) && !now.contains(&node);
+        let awaits_groups = || self.topology.placements_in_zones().iter().zip(&self.topology.placements).any(is_due);
         self.is_alive(node)
+            && (self.topology.zones.is_empty() || !awaits_groups())
             && has_caught_up(CONTROL_GROUP)
             && own.all(|group| self.is_settled(group) && has_caught_up(group))
     }
@@ -94,6 +115,7 @@ impl ControllerView<'_> {
         let gone: Vec<u64> =
             self.topology.nodes.iter().filter(|node| self.holds_nothing(node)).map(|node| node.id.0).collect();
         next.nodes.retain(|node| !gone.contains(&node.id.0));
+        next.zones.retain(|node, _| !gone.contains(&node.0));
         next.removed.extend(gone);
         next.removed.sort_unstable();
     }
@@ -111,9 +133,12 @@ impl ControllerView<'_> {
         !node.is_placeable() && self.groups().all(is_free_of_it)
     }
 
-    /// Moves targets toward the ring's, with at most `moves_max` groups moving at once. Group 0 does not count.
+    /// Moves targets toward the wanted ones, with at most `moves_max` groups moving at once. Group 0 does not count.
     fn place(&self, next: &mut Topology, moves_max: usize) {
-        let wanted = self.topology.placements_of_ring(self.topology.groups());
+        let wanted = match self.topology.zones.is_empty() {
+            true => self.topology.placements_of_ring(self.topology.groups()),
+            false => self.topology.placements_in_zones(),
+        };
         let (draining, others): (Vec<GroupId>, Vec<GroupId>) =
             self.groups().partition(|group| self.is_draining(*group));
         let moving = || self.groups().filter(|group| *group != CONTROL_GROUP && !self.is_settled(*group));

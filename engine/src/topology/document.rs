@@ -1,4 +1,4 @@
-//! The encoding of a topology: one JSON document, format 1.
+//! The encoding of a topology: one JSON document.
 //!
 //! ```text
 //! {"format":1,"epoch":1,"shards":1,"replication_factor":3,
@@ -7,15 +7,20 @@
 //!  "placements":[[1],[1]]}                              the replicas of group 0, of group 1, ...; in one line
 //! ```
 //!
+//! That is format 1. A topology with `"next_shards":2` or `"zones":{"1":"rack-a"}` at its end has format 2, which only
+//! nodes of protocol 8 read.
+//!
 //! Invariants: the encoding is canonical, as compare-and-set requires. A decoded topology is valid. Unknown fields are
 //! refused rather than ignored, because the next change would lose them.
+
+use std::collections::BTreeMap;
 
 use ringraft_raft::NodeId;
 use serde::{Deserialize, Serialize};
 
 use super::{BYTES_MAX, NodeRecord, NodeState, Topology, TopologyError};
 
-const FORMAT: u32 = 1;
+const FORMAT_MAX: u32 = 2;
 
 /// The format version, which is parsed before the rest.
 #[derive(Deserialize)]
@@ -39,6 +44,10 @@ struct Document {
     nodes: Vec<NodeDocument>,
     removed: Vec<u64>,
     placements: Vec<Vec<u64>>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    next_shards: Option<u16>,
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    zones: BTreeMap<u64, String>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -73,6 +82,11 @@ impl Topology {
         serde_json::from_slice(text).map_or(u64::MAX, |EpochOnly { epoch }| epoch)
     }
 
+    /// The lowest format that can hold this topology.
+    pub(crate) fn format(&self) -> u32 {
+        if self.next_shards.is_none() && self.zones.is_empty() { 1 } else { 2 }
+    }
+
     /// Encodes the topology.
     ///
     /// # Panics
@@ -81,13 +95,15 @@ impl Topology {
     pub fn encode(&self) -> Vec<u8> {
         let placements = self.placements.iter().map(|replicas| replicas.iter().map(|id| id.0).collect());
         let document = Document {
-            format: FORMAT,
+            format: self.format(),
             epoch: self.epoch,
             shards: self.shards,
             replication_factor: self.replication_factor,
             nodes: self.nodes.iter().map(NodeDocument::of).collect(),
             removed: self.removed.clone(),
             placements: placements.collect(),
+            next_shards: self.next_shards,
+            zones: self.zones.iter().map(|(node, zone)| (node.0, zone.clone())).collect(),
         };
         serde_json::to_vec(&document).expect("numbers, lists and strings are always JSON")
     }
@@ -102,8 +118,8 @@ impl Topology {
         }
         let syntax = |error: serde_json::Error| TopologyError::Syntax { problem: error.to_string() };
         let head: Head = serde_json::from_slice(bytes).map_err(syntax)?;
-        if head.format != FORMAT {
-            return Err(TopologyError::Format { found: head.format, known: FORMAT });
+        if !(1..=FORMAT_MAX).contains(&head.format) {
+            return Err(TopologyError::Format { found: head.format, known: FORMAT_MAX });
         }
         let document: Document = serde_json::from_slice(bytes).map_err(syntax)?;
         let placements = document.placements.into_iter().map(|replicas| replicas.into_iter().map(NodeId).collect());
@@ -114,8 +130,15 @@ impl Topology {
             nodes: document.nodes.into_iter().map(NodeDocument::into_record).collect(),
             removed: document.removed,
             placements: placements.collect(),
+            next_shards: document.next_shards,
+            zones: document.zones.into_iter().map(|(node, zone)| (NodeId(node), zone)).collect(),
         };
         topology.validate()?;
+        if topology.format() != head.format {
+            return Err(TopologyError::Syntax {
+                problem: format!("its fields are not those of format {}", head.format),
+            });
+        }
         Ok(topology)
     }
 }

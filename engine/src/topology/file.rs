@@ -17,6 +17,9 @@ pub const NAME: &str = "topology.json";
 /// The file while it is written.
 pub const TEMPORARY_NAME: &str = "topology.json.new";
 
+/// This file exists once the node has learned of a change of the number of shards, even if that was taken back.
+pub(crate) const RESHARDED: &str = "RESHARDED";
+
 /// Why the file cannot be read.
 #[derive(Debug, thiserror::Error)]
 pub enum FileError {
@@ -56,6 +59,9 @@ impl Topology {
     /// # Errors
     /// An I/O error. The file is never left partly written.
     pub fn write_file(&self, directory: &Path) -> io::Result<()> {
+        if self.next_shards.is_some() {
+            durable::replace(directory, RESHARDED, &[])?;
+        }
         durable::replace(directory, NAME, &self.encode())
     }
 }

@@ -11,7 +11,7 @@
 //! ```
 //!
 //! Invariants:
-//! - A `Topology` is valid (`valid.rs`), because only `initial`, `decode`, `changes.rs` and `controller.rs` create one.
+//! - A `Topology` is valid (`valid.rs`), because only this module creates one.
 //! - It has exactly one encoding, and every change raises the epoch by one.
 //! - The same input gives the same output on every node and in every release. There is no clock, no randomness and no
 //!   map with random order here.
@@ -26,14 +26,16 @@ mod document;
 pub mod file;
 mod leaders;
 mod reports;
+mod resharding;
 mod ring;
 mod transfers;
 mod valid;
+mod zones;
 
 pub use crate::compat::REPLICATION_FACTOR_DEFAULT;
 pub use changes::ChangeError;
-pub(crate) use controller::plan_around;
 pub use controller::{ControllerPlan, PlanBounds, plan};
+pub(crate) use controller::{plan_around, unrest};
 pub use reports::{GroupReport, LiveNode};
 use ring::Ring;
 pub(crate) use transfers::Balance;
@@ -41,6 +43,8 @@ pub use transfers::PlannedTransfer;
 pub use valid::{
     ADDRESS_BYTES_MAX, BYTES_MAX, GROUPS_MAX, NODE_ID_MAX, NODES_MAX, REMOVED_MAX, SHARDS_MAX, TopologyError,
 };
+
+use std::collections::BTreeMap;
 
 use ringraft_raft::{GroupId, Membership, NodeId};
 
@@ -99,6 +103,10 @@ pub struct Topology {
     removed: Vec<u64>,
     /// The sorted replicas of each group. For group 0, only the voters.
     placements: Vec<Vec<NodeId>>,
+    /// The number of shards that the nodes are changing to; see `resharding.rs`.
+    next_shards: Option<u16>,
+    /// The zones of the nodes that have one; see `zones.rs`.
+    zones: BTreeMap<NodeId, String>,
 }
 
 impl Topology {
@@ -125,8 +133,16 @@ impl Topology {
         };
         let mut nodes: Vec<NodeRecord> = nodes.into_iter().map(record).collect();
         nodes.sort_by_key(|node| node.id);
-        let mut topology =
-            Self { epoch: FIRST_EPOCH, shards, replication_factor, nodes, removed: Vec::new(), placements: Vec::new() };
+        let mut topology = Self {
+            epoch: FIRST_EPOCH,
+            shards,
+            replication_factor,
+            nodes,
+            removed: Vec::new(),
+            placements: Vec::new(),
+            next_shards: None,
+            zones: BTreeMap::new(),
+        };
         topology.validate_settings(groups as usize)?;
         topology.validate_nodes()?;
         topology.placements = topology.placements_of_ring(groups);

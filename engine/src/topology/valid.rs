@@ -5,6 +5,7 @@
 
 use std::collections::BTreeSet;
 
+use ringraft_net::internal::{ZONE_BYTES_MAX, is_zone};
 use ringraft_net::slots::SLOTS;
 use ringraft_raft::{GroupId, NodeId};
 
@@ -101,7 +102,7 @@ fn bound(what: impl Into<String>, found: u64, min: u64, max: u64) -> Result<(), 
     Err(TopologyError::Bound { what: what.into(), found, min, max })
 }
 
-fn demand(holds: bool, message: impl FnOnce() -> String) -> Result<(), TopologyError> {
+pub(super) fn demand(holds: bool, message: impl FnOnce() -> String) -> Result<(), TopologyError> {
     if holds { Ok(()) } else { Err(TopologyError::Contradiction(message())) }
 }
 
@@ -115,6 +116,10 @@ impl Topology {
         self.validate_settings(self.placements.len())?;
         self.validate_nodes()?;
         self.validate_removed()?;
+        self.next_shards.map_or(Ok(()), |shards| bound("shards", shards.into(), 1, SHARDS_MAX.into()))?;
+        demand(self.zones.iter().all(|(node, zone)| self.node(*node).is_some() && is_zone(zone)), || {
+            String::from("a zone has no valid name, or belongs to no node")
+        })?;
         for (group, replicas) in (0..).map(GroupId).zip(&self.placements) {
             self.validate_placement(group, replicas)?;
         }
@@ -213,6 +218,7 @@ impl Topology {
         // Placements use only current ids. A formatted id starts with `n`, which accounts for the comma.
         let last = self.nodes.last().map_or(NUMBER_BYTES, |node| node.id.to_string().len());
         let replicas = self.nodes.len().min(self.replicas_max(GroupId(1)).max(CONTROL_VOTERS_MAX));
-        HEAD_BYTES + nodes + self.removed.len() * NUMBER_BYTES + self.placements.len() * (3 + replicas * last)
+        let zones = self.zones.len() * (NUMBER_BYTES + ZONE_BYTES_MAX + 5);
+        HEAD_BYTES + nodes + zones + self.removed.len() * NUMBER_BYTES + self.placements.len() * (3 + replicas * last)
     }
 }

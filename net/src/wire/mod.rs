@@ -44,10 +44,12 @@ mod repair;
 mod reply;
 mod report;
 mod request;
+pub(crate) mod resharding;
 mod session;
 pub(crate) mod standing;
 pub(crate) mod tagged;
 mod watch;
+pub(crate) mod zone;
 
 pub use admin::{AdminRefusal, AdminReply, AdminRequest, EntryTimes, view_admin_reply, view_admin_request};
 pub use archive::WireError;

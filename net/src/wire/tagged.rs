@@ -12,6 +12,7 @@ use super::repair::{
 };
 use super::report::{Report, view_report};
 use super::standing::{LOG_TIME, LogTimeReading, STANDING, Standing, view_log_time, view_standing};
+use super::zone::{ZONE, view_zone};
 use crate::frame::Frame;
 
 const REPORT: u32 = 0;
@@ -35,6 +36,8 @@ pub enum Tagged {
     Health(HealthReport),
     /// The states of its replicas.
     StateSizes(StateSizes),
+    /// The zone of a node; empty if it has none.
+    Zone(String),
 }
 
 impl Tagged {
@@ -52,6 +55,7 @@ impl Tagged {
             LOG_TIME => view_log_time(frame.head).map(Self::LogTime),
             HEALTH => view_health(frame.head).map(Self::Health),
             STATE_SIZES => view_state_sizes(frame.head).map(Self::StateSizes),
+            ZONE => view_zone(frame.head).map(Self::Zone),
             _ => Err(WireError { type_name: "report of a known kind", bytes: frame.head.len() }),
         }
     }

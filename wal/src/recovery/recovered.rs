@@ -59,6 +59,13 @@ impl RecoveredGroup {
         self.committed_index
     }
 
+    /// The first entry that neither `wal.reach` nor a snapshot proves to be committed.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn first_uncommitted_index(&self) -> u64 {
+        self.committed_index.max(self.marks.last().map_or(0, |mark| mark.index)) + 1
+    }
+
     /// The marks whose snapshots the log continues without a hole, newest first.
     pub fn continued_marks(&self) -> impl Iterator<Item = &SnapshotMark> {
         let first = self.first_index();

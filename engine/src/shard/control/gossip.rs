@@ -12,6 +12,7 @@
 
 use std::collections::BTreeMap;
 
+use ringraft_net::internal::{STANDING_SINCE, append_zone};
 use ringraft_net::wire::{self, REPORT_GROUPS_MAX, Report, ReportedGroup, TransferWish};
 use ringraft_raft::{EntryId, GroupId, Membership, NodeId};
 use ringraft_wal::Disk;
@@ -41,6 +42,8 @@ const TRANSFER_REQUESTS_MAX: usize = 64;
 pub(in crate::shard) struct Gossip {
     reports: BTreeMap<NodeId, PeerReport>,
     groups: BTreeMap<u32, (u64, LedGroup)>,
+    /// The zone that each node has told, and the tick of that.
+    zones: BTreeMap<NodeId, (u64, String)>,
     transfer_requests: Vec<(GroupId, NodeId)>,
     /// Topologies that other nodes reported.
     pub(super) topologies: PeerTopologies,
@@ -118,6 +121,7 @@ impl Gossip {
     fn forget(&mut self, before: u64) {
         self.reports.retain(|_, peer| peer.tick >= before);
         self.groups.retain(|_, (tick, _)| *tick >= before);
+        self.zones.retain(|_, (tick, _)| *tick >= before);
         self.topologies.forget(before);
     }
 
@@ -167,6 +171,11 @@ impl Gossip {
         let reports = &self.reports;
         let knows = |node: &NodeId| reports.get(node).is_some_and(|peer| peer.epoch >= epoch);
         let (knowing, behind): (Vec<NodeId>, Vec<NodeId>) = peers.nodes().partition(knows);
+        if !board.zone.is_empty() || settings.topology.zone(settings.node).is_some() {
+            for node in knowing.iter().chain(&behind) {
+                peers.send_since(STANDING_SINCE, *node, |out| append_zone(out, &board.zone));
+            }
+        }
         for groups in pages {
             let mut report = Report {
                 node: settings.node.0,
@@ -202,9 +211,22 @@ impl Gossip {
         }
         if report.epoch > shard.settings.topology.epoch() && !report.topology.is_empty() {
             let announced = shard.settings.decode(report.topology.as_bytes());
-            self.topologies.record(from, shard.ticks, announced.map_err(|error| PeerError::Topology { from, error })?);
+            let announced = announced.map_err(|error| PeerError::Topology { from, error })?;
+            announced.into_iter().for_each(|topology| self.topologies.record(from, shard.ticks, topology));
         }
         self.record(shard.ticks, report)
+    }
+
+    /// Handles the zone that another node tells.
+    pub(in crate::shard) fn on_zone<D: Disk>(&mut self, from: NodeId, zone: String, shard: &ShardPort<'_, D>) {
+        if shard.settings.shard == 0 && shard.settings.topology.node(from).is_some() {
+            self.zones.insert(from, (shard.ticks, zone));
+        }
+    }
+
+    /// The zones that other nodes have told recently.
+    pub(super) fn zones(&self) -> impl Iterator<Item = (NodeId, &str)> {
+        self.zones.iter().map(|(node, (_, zone))| (*node, zone.as_str()))
     }
 
     /// Handles another node's request to transfer the leadership of a group that this node leads.

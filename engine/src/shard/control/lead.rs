@@ -16,6 +16,7 @@
 
 use std::collections::VecDeque;
 
+use ringraft_net::internal::STANDING_SINCE;
 use ringraft_net::wire::{AdminRefusal, AdminReply, OperationRef, TransferWish};
 use ringraft_raft::{NodeId, ReadContext};
 use ringraft_wal::Disk;
@@ -31,7 +32,7 @@ use crate::shard::introductions::Introductions;
 use crate::shard::port::ShardPort;
 use crate::shard::settings::ShardSettings;
 use crate::state_machine::TOPOLOGY_KEY;
-use crate::topology::{Balance, CONTROL_GROUP, ChangeError, GroupReport, PlanBounds, Topology, plan_around};
+use crate::topology::{Balance, CONTROL_GROUP, ChangeError, GroupReport, PlanBounds, Topology, plan_around, unrest};
 
 /// Limits on concurrent group moves, and on leadership transfers per plan.
 const BOUNDS: PlanBounds = PlanBounds { moves_max: 4, transfers_max: 4 };
@@ -51,6 +52,8 @@ pub(in crate::shard) enum TopologyChange {
     Add { node: NodeId, addresses: Vec<String>, instance: u64 },
     Remove { node: NodeId },
     Replace { old: NodeId, node: NodeId, addresses: Vec<String>, instance: u64 },
+    BeginResharding { shards: u16 },
+    EndResharding,
 }
 
 impl TopologyChange {
@@ -70,6 +73,8 @@ impl TopologyChange {
             Self::Add { node, addresses, instance } => topology.add(*node, addresses, *instance),
             Self::Remove { node } => topology.remove(*node),
             Self::Replace { old, node, addresses, instance } => topology.replace(*old, *node, addresses, *instance),
+            Self::BeginResharding { shards } => topology.begin_resharding(*shards),
+            Self::EndResharding => topology.end_resharding(),
         }
     }
 }
@@ -94,6 +99,8 @@ pub(in crate::shard) struct Lead {
     read_at: u64,
     changes: VecDeque<PendingChange>,
     write: Option<TopologyWrite>,
+    /// At its last plan, this leader found the cluster fit for a change of the number of shards, or else why not.
+    fitness: Option<Result<(), String>>,
 }
 
 /// A topology write in flight.
@@ -117,9 +124,7 @@ impl Lead {
         }
         self.stored = text.map(<[u8]>::to_vec);
         let decoded = shard.settings.decode(text?);
-        let topology = decoded.map_err(|error| shard.io.storage.fail(Fatal::Topology(error.to_string()))).ok()?;
-        // This node may have stored a newer topology before it restarted.
-        (topology.epoch() >= shard.settings.topology.epoch()).then_some(topology)
+        decoded.map_err(|error| shard.io.storage.fail(Fatal::Topology(error.to_string()))).ok()?
     }
 
     /// Takes an operator's request to change the nodes. The error is the reply.
@@ -132,6 +137,13 @@ impl Lead {
     ) -> Result<(), AdminReply> {
         if let Some(message) = change.contradiction(introductions) {
             return Err(AdminReply::Refused { code: AdminRefusal::NotAllowed, message });
+        }
+        if matches!(change, TopologyChange::BeginResharding { .. })
+            && matches!(change.apply(&settings.topology), Ok(Some(_)))
+            && let Err(cause) = self.fitness.clone().unwrap_or_else(|| Err(String::from("group 0 has a new leader")))
+        {
+            let message = format!("the number of shards changes only while all nodes are healthy, but {cause}");
+            return Err(AdminReply::Refused { code: AdminRefusal::Pending, message });
         }
         if self.changes.len() >= CHANGES_MAX {
             let message = format!("{CHANGES_MAX} node changes are already in progress; try again later");
@@ -152,7 +164,7 @@ impl Lead {
     ) {
         let leads = shard.groups.get(CONTROL_GROUP).is_some_and(Group::has_taken_over);
         if !leads || shard.stopping {
-            self.write = None;
+            (self.write, self.fitness) = (None, None);
             let is_leader = shard.groups.get(CONTROL_GROUP).is_some_and(|replica| replica.is_leader());
             if !is_leader || shard.stopping {
                 self.give_changes_up(leaders.hint(CONTROL_GROUP, shard.settings, shard.groups), shard);
@@ -213,7 +225,7 @@ impl Lead {
                         "the change was not committed in time; ask what became of it, and again if it did not";
                     AdminReply::Refused { code: AdminRefusal::TimedOut, message: String::from(message) }
                 }
-                Ok(Some(next)) if is_known && next.encode().len() > shard.settings.limits.value_bytes_max as usize => {
+                Ok(Some(next)) if is_known && longest_bytes(&next) > shard.settings.limits.value_bytes_max as usize => {
                     let message = "the topology would be longer than value_bytes_max: remove nodes first";
                     AdminReply::Refused { code: AdminRefusal::NotAllowed, message: String::from(message) }
                 }
@@ -239,7 +251,7 @@ impl Lead {
         }
     }
 
-    /// Plans and starts the next step toward the placement given by the ring.
+    /// Plans and starts the next step toward the wanted placement. New zones are recorded before any group moves.
     fn plan_step<D: Disk>(&mut self, board: &mut NodeBoard, gossip: &Gossip, shard: &mut ShardPort<'_, D>) {
         let elsewhere = board.known().values().filter(|led| led.leader != shard.settings.node);
         let reports: Vec<GroupReport> = board.led().chain(elsewhere).filter_map(LedGroup::report).collect();
@@ -258,7 +270,15 @@ impl Lead {
                 shard.io.peers.send_transfer_request(transfer.from, request);
             }
         }
-        if let Some(next) = planned.next {
+        let (topology, peers) = (&shard.settings.topology, &shard.io.peers);
+        let older = shard.settings.others().find(|node| !peers.understands(*node, STANDING_SINCE));
+        let told = gossip.zones().chain([(shard.settings.node, board.zone.as_str())]);
+        // The first zones count together: a part of them would move groups to nodes whose zone is only not known yet.
+        let is_whole = |next: &Topology| next.nodes().iter().all(|node| next.zone(node.id).is_some());
+        let zoned = topology.with_zones(told).ok().flatten().filter(|next| topology.format() > 1 || is_whole(next));
+        let older = older.map(|node| format!("node {} runs an older release", node.0));
+        self.fitness = Some(unrest(topology, &reports, &alive).or(older).map_or(Ok(()), Err));
+        if let Some(next) = zoned.or(planned.next) {
             self.write_topology(&next, shard);
         }
     }
@@ -270,12 +290,19 @@ impl Lead {
         if value.len() > shard.settings.limits.value_bytes_max as usize {
             return; // oversized changes are refused earlier; a plan adds only a few digits
         }
+        self.fitness = Some(Err(String::from("nodes or groups are being moved")));
         let before = self.stored.clone();
         let write = OperationRef::CompareAndSet { key: TOPOLOGY_KEY, expected: before.as_deref(), value: &value };
         write_control_key(write, Requester::NOBODY, shard);
         let ticks_left = shard.settings.reports(WRITE_REPORTS);
         self.write = Some(TopologyWrite { before, ticks_left });
     }
+}
+
+/// The length of a topology's text, now or after its change of the number of shards.
+fn longest_bytes(topology: &Topology) -> usize {
+    let later = topology.next_shards().and_then(|shards| topology.clone().with_shards(shards).ok());
+    later.iter().chain([topology]).map(|topology| topology.encode().len()).max().unwrap_or(0)
 }
 
 /// Proposes a write of a reserved key. The reply is discarded.

@@ -39,9 +39,21 @@ fn the_text_is_golden() {
 }
 
 #[test]
+fn zones_and_a_change_of_shards_need_format_2() {
+    let first = GOLDEN.replace("]]}", r#"]],"next_shards":3,"zones":{"1":"rack-a","4":"rack-b"}}"#);
+    assert!(problem(&first).contains("not those of format 1"));
+    let second = first.replace(r#""format":1"#, r#""format":2"#);
+    let topology = Topology::decode(second.as_bytes()).expect("valid");
+    assert_eq!((topology.encode(), topology.zone(NodeId(4))), (second.clone().into_bytes(), Some("rack-b")));
+    for (from, to) in [("rack-a", "rack a"), (r#""4":"#, r#""2":"#), (r#""next_shards":3"#, r#""next_shards":0"#)] {
+        assert!(Topology::decode(second.replace(from, to).as_bytes()).is_err(), "{to}");
+    }
+}
+
+#[test]
 fn another_format_is_named_before_its_fields() {
-    let text = r#"{"format":2,"colour":"blue"}"#;
-    assert_eq!(problem(text), "the topology has format 2, this release reads format 1: run a release that knows both");
+    let text = r#"{"format":3,"colour":"blue"}"#;
+    assert_eq!(problem(text), "the topology has format 3, this release reads format 2: run a release that knows both");
 }
 
 #[test]

@@ -5,8 +5,10 @@ mod controller;
 mod convergence;
 mod document;
 mod leaders;
+mod resharding;
 mod ring;
 mod transfers;
+mod zones;
 
 use super::*;
 

@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use crate::slots;
-use crate::wire::Topology;
+use crate::wire::{NodeInfo, Topology};
 
 /// The pause before the next node is asked, if nobody has named a leader.
 const PAUSE: Duration = Duration::from_millis(50);
@@ -31,7 +31,7 @@ pub enum NoCandidate {
 #[derive(Debug)]
 pub struct LeaderSearch {
     topology: Topology,
-    shard: u16,
+    group: u32,
     hint: Option<u64>,
     /// Selects the node to ask when there is no usable hint.
     turn: usize,
@@ -42,7 +42,7 @@ impl LeaderSearch {
     #[must_use]
     pub fn new(topology: Topology, group: u32) -> Self {
         let hint = topology.leaders.get(group as usize).copied().flatten();
-        Self { shard: slots::shard_of_group(group, topology.shards), topology, hint, turn: 0 }
+        Self { group, topology, hint, turn: 0 }
     }
 
     /// Returns the node to ask next, and the address of its shard that hosts the group.
@@ -53,15 +53,20 @@ impl LeaderSearch {
         let nodes = &self.topology.nodes;
         let hinted = nodes.iter().find(|info| Some(info.node) == self.hint);
         let info = hinted.or(nodes.get(self.turn % nodes.len().max(1))).ok_or(NoCandidate::NoNodes)?;
-        let missing = NoCandidate::NoShard { node: info.node, shard: self.shard };
-        Ok((info.node, info.addresses.get(usize::from(self.shard)).ok_or(missing)?.clone()))
+        // While the cluster changes its number of shards, the nodes differ in it.
+        let shard = slots::shard_of_group(self.group, info.addresses.len().clamp(1, u16::MAX.into()) as u16);
+        let missing = NoCandidate::NoShard { node: info.node, shard };
+        Ok((info.node, info.addresses.get(usize::from(shard)).ok_or(missing)?.clone()))
     }
 
     /// Records that node `asked` does not lead, and returns the pause before the next attempt.
     /// `shown` is that node's topology, which may contain a leader that joined recently.
     pub fn redirected(&mut self, asked: u64, leader: Option<u64>, shown: Topology) -> Duration {
-        if shown.epoch > self.topology.epoch && shown.shards == self.topology.shards && !shown.nodes.is_empty() {
+        if shown.epoch > self.topology.epoch && !shown.nodes.is_empty() {
             self.topology = shown;
+        } else if let Some(own) = shown.nodes.into_iter().find(|info| info.node == asked) {
+            let differs = |info: &&mut NodeInfo| info.node == asked && info.addresses.len() != own.addresses.len();
+            self.topology.nodes.iter_mut().find(differs).into_iter().for_each(|info| info.clone_from(&own));
         }
         let is_known = |node: u64| self.topology.nodes.iter().any(|info| info.node == node);
         self.hint = leader.filter(|leader| *leader != asked && is_known(*leader));

@@ -233,12 +233,11 @@ impl Core {
             }
             RequestKind::StaleRead | RequestKind::ReplicaRead => {
                 self.stale_turn += 1;
-                let shard = self.routing.groups[slot.group as usize].shard;
                 // Prefer the near node only on the first attempt.
                 let near = self.options.near.filter(|_| slot.sent_us == 0);
                 let near = near.and_then(|node| self.routing.place_of(node));
                 let turn = near.unwrap_or(self.stale_turn % self.routing.nodes.len());
-                let any = self.routing.endpoint_of(turn, shard);
+                let any = self.routing.endpoint_of(turn, slot.group);
                 if let Some(place) = self.ready_connection(any, now_us) {
                     return Some(place);
                 }
@@ -407,7 +406,7 @@ impl Core {
 
     /// False for the endpoint that was just asked, and for one that was recently unreachable.
     fn is_worth_asking(&self, place: usize, group: u32, asked: u32) -> bool {
-        let endpoint = self.routing.endpoint_of(place, self.routing.groups[group as usize].shard);
+        let endpoint = self.routing.endpoint_of(place, group);
         let state = &self.routing.endpoints[endpoint as usize];
         let reachable = state.attempts == 0
             || state.connections.iter().any(|&place| self.connections[place as usize].state == ConnectionState::Ready);
@@ -515,6 +514,11 @@ impl Core {
         self.note_timer(retry_at_us);
         if attempts % ATTEMPTS_UNTIL_LOOK == 0 {
             self.look_again(now_us);
+        }
+        let shard = self.routing.endpoints[endpoint as usize].shard;
+        if shard > 0 && !was_ready {
+            // The node may have fewer shards now. Its first shard says so in its `Welcome`.
+            self.ready_connection(endpoint - u32::from(shard), now_us);
         }
         let others = &self.routing.endpoints[endpoint as usize].connections;
         if !others.iter().any(|&other| self.connections[other as usize].state == ConnectionState::Ready) {

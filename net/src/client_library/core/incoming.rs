@@ -134,7 +134,7 @@ impl Core {
         if slot.frame.len() > LONG_REQUEST_BYTES && now_us - slot.sent_us < self.times.stall_us {
             self.long_stalls = 0;
         }
-        let asked = self.connections[place as usize].endpoint as usize / usize::from(self.routing.shards);
+        let asked = self.routing.endpoints[self.connections[place as usize].endpoint as usize].node_place;
         let state = &mut self.routing.groups[group as usize];
         state.attempts = 0;
         if state.leader.is_none() && !matches!(kind, RequestKind::StaleRead | RequestKind::ReplicaRead) {

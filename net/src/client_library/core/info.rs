@@ -15,7 +15,7 @@ pub struct ClusterInfo {
     pub epoch: u64,
     /// Number of groups.
     pub groups: u32,
-    /// Number of shards per node.
+    /// Number of shards per node. While the cluster changes it, the higher one; `addresses` has those of each node.
     pub shards: u16,
     /// Its nodes.
     pub nodes: Vec<u64>,

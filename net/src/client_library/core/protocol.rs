@@ -107,7 +107,10 @@ pub(super) struct ClientProtocol {
 
 impl ClientProtocol {
     pub(super) fn new(to: Destination) -> Self {
-        Self { dialer: Dialer::client(to.cluster.unwrap_or(ANY_CLUSTER), to.node, to.shard), is_welcomed: false }
+        Self {
+            dialer: Dialer::client(to.cluster.unwrap_or(ANY_CLUSTER), to.node, to.shard).following_shards(),
+            is_welcomed: false,
+        }
     }
 
     /// Appends the first frame of the connection.

@@ -1,7 +1,9 @@
 //! Routing: the client's view of the cluster's nodes, shards, groups and leaders.
 //!
-//! Invariants: the endpoint index is `node index * shards + shard`; a group's leader is either one that a node reported
-//! or unknown, in which case the nodes are tried in turn.
+//! Invariants:
+//! - The endpoints of a node are consecutive, in the order of its shards.
+//! - While a cluster changes its number of shards, its nodes have different numbers. Each node's own word counts.
+//! - A group's leader is either one that a node reported or unknown, in which case the nodes are tried in turn.
 //!
 //! Connections appear here only as indexes into the connection table.
 
@@ -10,13 +12,17 @@ use super::{
     slab::{NONE, SlotList},
 };
 use crate::client_library::Address;
-use crate::{limits::NODES_MAX, slots, wire::Topology};
+use crate::wire::{Topology, Welcome};
+use crate::{limits::NODES_MAX, slots};
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 /// One shard of one node.
 #[derive(Debug)]
 pub(super) struct Endpoint {
     pub(super) node: u64,
+    /// Index of that node.
+    pub(super) node_place: usize,
     pub(super) shard: u16,
     /// `None` if the topology has no valid address for this shard.
     pub(super) address: Option<Address>,
@@ -32,6 +38,7 @@ pub(super) struct Endpoint {
 /// One group.
 #[derive(Debug)]
 pub(super) struct GroupRoute {
+    /// Its shard on the nodes that have [`Routing::shards`].
     pub(super) shard: u16,
     /// Index of the leader's node, if known.
     pub(super) leader: Option<usize>,
@@ -65,8 +72,11 @@ pub(super) struct Routing {
     pub(super) cluster: Option<[u8; 16]>,
     /// The topology's epoch; never decreases.
     pub(super) epoch: u64,
+    /// The most shards that a node has.
     pub(super) shards: u16,
     pub(super) nodes: Vec<u64>,
+    /// The endpoints of each node.
+    spans: Vec<Range<u32>>,
     pub(super) endpoints: Vec<Endpoint>,
     pub(super) groups: Vec<GroupRoute>,
 }
@@ -85,8 +95,8 @@ impl Routing {
             return false;
         }
         self.cluster = Some(cluster);
-        self.shards = *shards;
-        self.learn_nodes(topology);
+        self.epoch = topology.epoch;
+        self.set_nodes(addresses_of(topology));
         self.groups = (0..*groups)
             .map(|group| {
                 let reported = leaders.get(group as usize).copied().flatten();
@@ -97,25 +107,64 @@ impl Routing {
         true
     }
 
-    fn learn_nodes(&mut self, topology: &Topology) {
-        self.epoch = topology.epoch;
-        self.nodes = topology.nodes.iter().map(|node| node.node).collect();
-        let endpoints = topology.nodes.iter().flat_map(|node| {
-            node.addresses.iter().zip(0..).map(|(address, shard)| Endpoint::new(node.node, shard, address))
-        });
-        self.endpoints = endpoints.collect();
+    fn set_nodes(&mut self, nodes: NodeAddresses) {
+        (self.nodes, self.spans, self.endpoints) = Default::default();
+        for (node_place, (node, addresses)) in nodes.into_iter().enumerate() {
+            let first = self.endpoints.len() as u32;
+            let endpoints = addresses.into_iter().zip(0..);
+            self.endpoints.extend(endpoints.map(|(address, shard)| Endpoint::new(node, node_place, shard, address)));
+            self.nodes.push(node);
+            self.spans.push(first..self.endpoints.len() as u32);
+        }
+        let shards = self.spans.iter().map(Range::len).max().unwrap_or(0) as u16;
+        if std::mem::replace(&mut self.shards, shards) != shards {
+            (0..).zip(&mut self.groups).for_each(|(group, state)| state.shard = slots::shard_of_group(group, shards));
+        }
     }
 
     /// Whether `topology` could be a later version of this cluster's topology.
     pub(super) fn can_follow(&self, topology: &Topology) -> bool {
-        is_sensible(topology) && topology.shards == self.shards && topology.groups as usize == self.groups.len()
+        is_sensible(topology) && topology.groups as usize == self.groups.len()
     }
 
-    /// Adopts the nodes of a newer topology ([`Routing::can_follow`]). Returns the new index of each old endpoint whose
-    /// shard still has the same address. Afterwards no endpoint lists any connection.
-    pub(super) fn follow(&mut self, topology: &Topology) -> Vec<Option<u32>> {
+    /// Whether a node shows a newer topology, or another number of shards than it was known to have.
+    pub(super) fn is_news(&self, welcome: &Welcome) -> bool {
+        let differs = |place: usize| self.spans[place].len() != usize::from(welcome.topology.shards);
+        welcome.topology.epoch > self.epoch || self.place_of(welcome.node).is_some_and(differs)
+    }
+
+    fn endpoints_of(&self, node_place: usize) -> &[Endpoint] {
+        let span = &self.spans[node_place];
+        &self.endpoints[span.start as usize..span.end as usize]
+    }
+
+    /// The nodes and their addresses after a `Welcome`. A node shows all others with its own number of shards, so one
+    /// that is connected keeps the number that it has told itself.
+    fn nodes_after(&self, welcome: &Welcome, is_ready: impl Fn(u32) -> bool) -> NodeAddresses {
+        let known = |place| self.endpoints_of(place).iter().map(|endpoint| endpoint.address.clone()).collect();
+        let mut shown = addresses_of(&welcome.topology);
+        if welcome.topology.epoch <= self.epoch {
+            let mut own = shown.into_iter().find(|(node, _)| *node == welcome.node);
+            let mut pick = |(place, &node)| own.take_if(|own| own.0 == node).unwrap_or_else(|| (node, known(place)));
+            return self.nodes.iter().enumerate().map(&mut pick).collect();
+        }
+        for (node, addresses) in shown.iter_mut().filter(|(node, _)| *node != welcome.node) {
+            let Some(place) = self.place_of(*node) else { continue };
+            let mut connections = self.endpoints_of(place).iter().flat_map(|endpoint| &endpoint.connections);
+            if self.spans[place].len() != addresses.len() && connections.any(|connection| is_ready(*connection)) {
+                *addresses = known(place);
+            }
+        }
+        shown
+    }
+
+    /// Adopts the news of a `Welcome` ([`Routing::can_follow`]). Returns the new index of each old endpoint whose shard
+    /// still has the same address. Afterwards no endpoint lists any connection.
+    pub(super) fn follow(&mut self, welcome: &Welcome, is_ready: impl Fn(u32) -> bool) -> Vec<Option<u32>> {
+        let (topology, nodes) = (&welcome.topology, self.nodes_after(welcome, is_ready));
         let (old_nodes, old_endpoints) = (std::mem::take(&mut self.nodes), std::mem::take(&mut self.endpoints));
-        self.learn_nodes(topology);
+        self.epoch = self.epoch.max(topology.epoch);
+        self.set_nodes(nodes);
         let new: BTreeMap<_, _> = self.endpoints.iter().zip(0_u32..).map(|(state, at)| (state.place(), at)).collect();
         let moves: Vec<_> = old_endpoints.iter().map(|old| new.get(&old.place()).copied()).collect();
         for (old, now) in old_endpoints.iter().zip(&moves) {
@@ -147,28 +196,35 @@ impl Routing {
         self.nodes.iter().position(|&known| known == node)
     }
 
+    /// The endpoint of a node that hosts a group.
     #[inline]
-    pub(super) fn endpoint_of(&self, node_place: usize, shard: u16) -> u32 {
-        (node_place * usize::from(self.shards) + usize::from(shard)) as u32
+    pub(super) fn endpoint_of(&self, node_place: usize, group: u32) -> u32 {
+        let span = &self.spans[node_place];
+        let shards = span.len() as u16;
+        let shard = if shards == self.shards {
+            self.groups[group as usize].shard
+        } else {
+            slots::shard_of_group(group, shards)
+        };
+        span.start + u32::from(shard)
     }
 
     /// The endpoint of a node's shard.
     pub(super) fn find(&self, node: u64, shard: u16) -> Option<u32> {
-        let place = self.place_of(node)?;
-        (shard < self.shards).then(|| self.endpoint_of(place, shard))
+        self.spans[self.place_of(node)?].clone().nth(usize::from(shard))
     }
 
     /// The endpoint to send a group's requests to.
     #[inline]
     pub(super) fn target(&self, group: u32) -> u32 {
         let state = &self.groups[group as usize];
-        self.endpoint_of(state.leader.unwrap_or(state.guess), state.shard)
+        self.endpoint_of(state.leader.unwrap_or(state.guess), group)
     }
 
     /// Records that endpoint `asked` does not lead the group. Moves on to the next node unless another leader is known.
     pub(super) fn forget_leader(&mut self, group: u32, asked: u32) {
         let nodes = self.nodes.len();
-        let asked = asked as usize / usize::from(self.shards);
+        let asked = self.endpoints[asked as usize].node_place;
         let state = &mut self.groups[group as usize];
         if state.leader == Some(asked) {
             state.leader = None;
@@ -177,6 +233,14 @@ impl Routing {
             state.guess = (asked + 1) % nodes;
         }
     }
+}
+
+/// Each node, with the address of each of its shards.
+type NodeAddresses = Vec<(u64, Vec<Option<Address>>)>;
+
+fn addresses_of(topology: &Topology) -> NodeAddresses {
+    let parsed = |addresses: &[String]| addresses.iter().map(|address| Address::parse(address)).collect();
+    topology.nodes.iter().map(|node| (node.node, parsed(&node.addresses))).collect()
 }
 
 fn is_sensible(topology: &Topology) -> bool {
@@ -194,16 +258,8 @@ impl Endpoint {
         (self.node, self.shard, self.address.as_ref())
     }
 
-    fn new(node: u64, shard: u16, address: &str) -> Self {
-        Self {
-            node,
-            shard,
-            address: Address::parse(address),
-            connections: Vec::new(),
-            turn: 0,
-            attempts: 0,
-            retry_at_us: 0,
-        }
+    fn new(node: u64, node_place: usize, shard: u16, address: Option<Address>) -> Self {
+        Self { node, node_place, shard, address, connections: Vec::new(), turn: 0, attempts: 0, retry_at_us: 0 }
     }
 }
 

@@ -257,11 +257,12 @@ impl Watcher {
 
     /// Finds or opens the link to the replica whose turn it is. Returns `None` if that replica has no usable address.
     fn link_for(&mut self, group: u32) -> Option<WatchLinkId> {
-        let ClusterInfo { cluster, shards, nodes, addresses, leaders, .. } = &self.info;
+        let ClusterInfo { cluster, nodes, addresses, leaders, .. } = &self.info;
         let leader = leaders.get(group as usize).copied().flatten();
         let first = nodes.iter().position(|node| Some(*node) == leader).unwrap_or(group as usize);
         let node = *nodes.get((first + self.groups[group as usize].skip) % nodes.len().max(1))?;
-        let shard = slots::shard_of_group(group, *shards);
+        let ((_, last_shard), _) = addresses.range((node, 0)..(node, u16::MAX)).next_back()?;
+        let shard = slots::shard_of_group(group, last_shard + 1);
         if let Some(link) = self.links.get(&(node, shard)) {
             return Some(link.id);
         }

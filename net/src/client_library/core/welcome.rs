@@ -1,7 +1,7 @@
 //! Welcome: how the client discovers its cluster and tracks nodes that join and leave.
 //!
 //! Every `Welcome` carries the node's topology. The client adopts a topology with a higher epoch: it starts to use new
-//! nodes and closes connections to removed ones. These events trigger a refresh, over a dedicated connection to any
+//! nodes and closes connections to removed ones. It also adopts a node's own number of shards. These events trigger a refresh, over a dedicated connection to any
 //! node:
 //!
 //! ```text
@@ -12,7 +12,7 @@
 //!   a watching caller requests a refresh ──────┘       └── no answer: the next node
 //! ```
 //!
-//! Invariants: the epoch never decreases; groups and shards never change; a request in flight to a removed node is
+//! Invariants: the epoch never decreases; the number of groups never changes; a request in flight to a removed node is
 //! treated as if its connection broke; only one refresh runs at a time, with increasing backoff.
 //!
 //! The core never refreshes without one of these triggers.
@@ -28,7 +28,7 @@ use crate::client_library::{Address, ClientError};
 use crate::{
     frame,
     link::{ceiling_us, jittered_us},
-    wire::{self, RefusalCode, Topology, Welcome},
+    wire::{self, RefusalCode, Welcome},
 };
 
 impl Core {
@@ -136,7 +136,7 @@ impl Core {
     /// Adopts new information from a `Welcome`. Returns whether it had a new topology.
     fn learn(&mut self, welcome: &Welcome, place: u32) -> Result<bool, String> {
         let topology = &welcome.topology;
-        if self.routing.is_known() && topology.epoch <= self.routing.epoch {
+        if self.routing.is_known() && !self.routing.is_news(welcome) {
             self.routing.learn_leaders(&topology.leaders);
             return Ok(false);
         }
@@ -147,7 +147,7 @@ impl Core {
         if !self.routing.can_follow(topology) {
             return Err(String::from("the topology it shows does not follow from the one of before"));
         }
-        self.follow(topology, place);
+        self.follow(welcome, place);
         if self.routing.find(welcome.node, welcome.shard).is_none() {
             return Err(String::from("it is not part of the topology it shows"));
         }
@@ -155,9 +155,10 @@ impl Core {
     }
 
     /// Switches to a newer topology and closes connections to removed nodes, except `kept`, which the caller handles.
-    fn follow(&mut self, topology: &Topology, kept: u32) {
+    fn follow(&mut self, welcome: &Welcome, kept: u32) {
         self.statistics.topologies += 1;
-        let moves = self.routing.follow(topology);
+        let is_ready = |place: u32| self.connections[place as usize].state == ConnectionState::Ready;
+        let moves = self.routing.follow(welcome, is_ready);
         for place in 0..self.connections.len() as u32 {
             let connection = &mut self.connections[place as usize];
             if connection.state == ConnectionState::Free || connection.endpoint == NO_ENDPOINT {

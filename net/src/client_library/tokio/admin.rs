@@ -65,6 +65,10 @@ impl Connector {
                     Ok(Ok(AdminReply::NotLeader { leader, .. })) => {
                         (search.redirected(node, leader, welcome.topology), format!("node {node} does not lead it"))
                     }
+                    Ok(Ok(AdminReply::Moved { .. })) => (
+                        search.redirected(node, None, welcome.topology),
+                        format!("node {node} has it on another shard"),
+                    ),
                     Ok(Ok(reply)) => return Ok(reply),
                     Ok(Err(error)) => return Err(AdminError::AnswerLost(error.to_string())),
                     Err(_) => return Err(AdminError::AnswerLost(String::from("no answer in time"))),

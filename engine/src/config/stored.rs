@@ -1,0 +1,71 @@
+//! The numbers of groups and shards that a data directory decides.
+//!
+//! Invariants: an existing node keeps its number of groups, even if the default has changed since. A node whose cluster
+//! changes or has changed its number of shards starts with the number of its logs, whatever its configuration says.
+
+use std::path::Path;
+use std::{fs, io};
+
+use serde_json::Value;
+
+use super::NodeConfigError;
+use super::resolved::Resolved;
+use crate::topology::Topology;
+use crate::topology::file::RESHARDED;
+
+/// The file in a data directory that has the shared settings of its cluster.
+pub(crate) const IDENTITY_FILE: &str = "identity.json";
+
+/// This file holds the new number of shards while the new logs take the place of the old ones.
+pub(crate) const RESHARDING: &str = "RESHARDING";
+
+/// Replaces `shards`, and fits `cpus` to it.
+pub(super) fn complete_shards(resolved: &mut Resolved) -> Result<(), NodeConfigError> {
+    let directory = resolved.config.data_dir.clone();
+    let Some(Ok(Some(shards))) = resolved.is_set("data_dir").then(|| stored(&directory.join(IDENTITY_FILE), "shards"))
+    else {
+        return Ok(());
+    };
+    let topology = Topology::read_file(&directory).ok().flatten();
+    let (given, wanted) = (resolved.config.shards, topology.map_or(shards, |known| known.wanted_shards().into()));
+    if wanted == shards && ![RESHARDING, RESHARDED].iter().any(|name| directory.join(name).exists()) {
+        return Ok(());
+    }
+    if resolved.is_set("shards") && u32::from(given) != wanted {
+        resolved
+            .warn(format!("shards = {given} has no effect, because the cluster has changed it: set it to {wanted}"));
+    }
+    resolved.set("shards", &shards.to_string(), IDENTITY_FILE)?;
+    let cores = resolved.config.cpus.0.len();
+    resolved.config.cpus.0.truncate(if cores < shards as usize { 0 } else { shards as usize });
+    if (1..shards as usize).contains(&cores) {
+        resolved
+            .warn(format!("cpus names {cores} core(s) for {shards} shards, so no shard is pinned: name one for each"));
+    }
+    Ok(())
+}
+
+/// Fills in `groups`.
+pub(super) fn complete_groups(resolved: &mut Resolved) -> Result<(), NodeConfigError> {
+    if resolved.is_set("groups") {
+        return Ok(());
+    }
+    let path = resolved.config.data_dir.join(IDENTITY_FILE);
+    match resolved.is_set("data_dir").then(|| stored(&path, "groups")) {
+        Some(Ok(Some(groups))) => return resolved.set("groups", &groups.to_string(), IDENTITY_FILE),
+        Some(Err(error)) if error.kind() == io::ErrorKind::PermissionDenied => {
+            resolved.warn(format!("cannot read {}, which may have another number of groups: {error}", path.display()));
+        }
+        _ => {} // a damaged file is reported when the node starts
+    }
+    // The configurations of other Raft programs describe clusters with one leader.
+    let per_shard = if resolved.has_foreign_peers() { 1 } else { resolved.config.groups };
+    resolved.config.groups = per_shard * u32::from(resolved.config.shards);
+    Ok(())
+}
+
+/// A number among the shared settings of a node.
+fn stored(path: &Path, key: &str) -> io::Result<Option<u32>> {
+    let identity: Value = serde_json::from_slice(&fs::read(path)?)?;
+    Ok(identity["shared"][key].as_str().and_then(|number| number.parse().ok()))
+}

@@ -1,0 +1,82 @@
+//! Carries the groups of a recovered log into a new one. A node does that when it changes its number of shards.
+//!
+//! ```text
+//!   per group     beginning, hard state, the oldest mark that the log continues (as one that replaces the log)
+//!   all groups    the entries after that mark, in the order of the old log
+//!   per group     the newer marks
+//! ```
+//! Invariant: a replica starts from the new log as it would from the old one, with the same term, vote, floor, snapshots
+//! and entries after them.
+
+use crate::disk::Disk;
+use crate::error::WalError;
+use crate::record::{Beginning, HardState, SnapshotMark};
+use crate::recovery::{Recovered, RecoveredGroup};
+use crate::rules;
+use crate::wal::{RecordPlace, Wal};
+
+/// One record for the new log. All but an entry name their group.
+#[derive(Clone, Copy, Debug)]
+pub enum Carried {
+    /// Whether the replica is held, and its floor.
+    Beginning(u32, Beginning),
+    /// Term and vote.
+    HardState(u32, HardState),
+    /// A snapshot, whose file the new folder needs too.
+    Mark(u32, SnapshotMark),
+    /// An entry, which is at this place of the old log.
+    Entry(RecordPlace),
+}
+
+/// The mark at which the new log begins; `None` if it begins with the first entry.
+fn base(found: &RecoveredGroup) -> Option<&SnapshotMark> {
+    found.continued_marks().last().filter(|_| found.first_index() > 1)
+}
+
+impl Recovered {
+    /// The records of the `wanted` groups, in the order in which a new log takes them.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn carried(&self, wanted: impl Fn(u32) -> bool) -> Vec<Carried> {
+        let (mut records, mut locations, mut newer_marks) = (Vec::new(), Vec::new(), Vec::new());
+        for (&group, found) in self.groups.iter().filter(|(group, _)| wanted(**group)) {
+            records.extend(
+                found.beginning.map(|beginning| Carried::Beginning(group, rules::carried_beginning(beginning))),
+            );
+            records.extend(found.hard_state.map(|state| Carried::HardState(group, rules::carried_hard_state(state))));
+            records.extend(base(found).map(|mark| Carried::Mark(group, SnapshotMark { replaces_log: true, ..*mark })));
+            let covered = base(found).map_or(0, |mark| mark.index);
+            let is_carried = |index| index > covered && rules::is_entry_carried(index, found.first_uncommitted_index());
+            locations.extend(found.entries.iter().filter(|entry| is_carried(entry.index)).map(|entry| entry.location));
+            let newer = found.marks.iter().filter(|mark| mark.index > covered);
+            newer_marks.extend(newer.map(|mark| Carried::Mark(group, SnapshotMark { replaces_log: false, ..*mark })));
+        }
+        let newest = self.segments.last().map_or(0, |segment| segment.id);
+        locations.sort_unstable_by_key(|location| (location.segment_id(newest), location.offset()));
+        records.extend(locations.iter().map(|location| {
+            let segment = &self.segments[self.segments.partition_point(|older| older.id < location.segment_id(newest))];
+            Carried::Entry(RecordPlace { file: segment.file, offset: location.offset(), bytes: location.padded() })
+        }));
+        records.append(&mut newer_marks);
+        records
+    }
+}
+
+impl<D: Disk> Wal<D> {
+    /// Appends a record of another log. `bytes` are those at the place of an entry.
+    ///
+    /// # Errors
+    /// As the other appends. After a retryable one, the caller lets the disk work and tries again.
+    #[doc(hidden)]
+    pub fn append_carried(&mut self, record: Carried, bytes: &[u8], disk: &mut D) -> Result<(), WalError> {
+        let appended = match record {
+            Carried::Beginning(group, beginning) => self.append_beginning(group, beginning, disk),
+            Carried::HardState(group, state) => {
+                self.append_hard_state(group, state.current_term, state.voted_for, disk)
+            }
+            Carried::Mark(group, mark) => self.append_snapshot_mark(group, mark, disk),
+            Carried::Entry(_) => self.append_record(bytes, disk),
+        };
+        appended.map(drop)
+    }
+}

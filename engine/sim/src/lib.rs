@@ -13,7 +13,7 @@
 //! | clock | ticks up to 10% too long or too short; none while paused; any wall clocks set wrongly and back, by up to a day |
 //! | memory | budgets that the clients exceed, smaller followers, other parts of the process that take it |
 //! | clients | reads, writes, compare-and-set, several at once, retries, overload, restarts |
-//! | operator | adds, removes and replaces running or destroyed nodes in a third of the seeds; transfers and drains |
+//! | operator | adds, removes and replaces running or destroyed nodes in a third of the seeds; transfers and drains; changes the number of shards |
 //!
 //! Not simulated:
 //! - the kernel's scheduling within one executor (a turn is one event);

@@ -192,6 +192,17 @@ impl SimNode {
         }
     }
 
+    /// The number of its shards (`identity.json`).
+    pub(crate) fn shards(&self) -> u16 {
+        self.media.len() as u16
+    }
+
+    /// Gives it other logs, which may be for another number of shards.
+    pub(crate) fn set_media(&mut self, media: Vec<Medium>) {
+        (self.repairs, self.damaged_log_fills) = (vec![RepairFolders::None; media.len()], vec![false; media.len()]);
+        self.media = media;
+    }
+
     /// The node's clock at a given true time. It drifts, keeps running during pauses, and resets on reboot.
     pub(crate) fn clock_us(&self, now_us: u64) -> u64 {
         self.first_us + (now_us - self.booted_us) * self.nominal_tick_us / self.tick_us
@@ -212,13 +223,13 @@ impl SimNode {
         if self.incarnation != incarnation {
             return None;
         }
-        self.process.as_mut()?.hosts[shard].as_mut()
+        self.process.as_mut()?.hosts.get_mut(shard)?.as_mut()
     }
 
     /// A shard of the running process, and what the shards share.
     pub(crate) fn host_and_board(&mut self, shard: usize) -> Option<(&mut SimHost, &mut NodeBoard)> {
         let process = self.process.as_mut()?;
-        Some((process.hosts[shard].as_mut()?, &mut process.board))
+        Some((process.hosts.get_mut(shard)?.as_mut()?, &mut process.board))
     }
 
     /// Reports an event that may trigger the trap.
@@ -272,7 +283,12 @@ impl Process {
 
     /// One running shard.
     pub(crate) fn shard(&self, shard: usize) -> Option<&Shard<SimDisk>> {
-        Some(self.hosts[shard].as_ref()?.server.shard())
+        Some(self.hosts.get(shard)?.as_ref()?.server.shard())
+    }
+
+    /// The shard of a group, if it runs.
+    pub(crate) fn shard_of(&self, group: u32) -> Option<&Shard<SimDisk>> {
+        self.shard(group as usize % self.hosts.len())
     }
 }
 

@@ -21,6 +21,7 @@ use crate::random::Random;
 
 mod calendar;
 mod fault;
+mod growth;
 mod handicap;
 mod members;
 mod shortage;
@@ -28,6 +29,7 @@ mod tenants;
 
 pub(crate) use calendar::Calendar;
 pub use fault::Fault;
+pub(crate) use growth::SHARDS_MAX;
 pub(crate) use handicap::{FarNode, Handicap, Handicapped};
 pub(crate) use members::MembershipChurn;
 pub(crate) use shortage::{Resources, Shortage};
@@ -36,6 +38,11 @@ pub(crate) use tenants::Tenancy;
 /// The address clients and peers know a shard by.
 pub(crate) fn address(node: usize, shard: usize) -> String {
     format!("10.0.0.{}:{}", node + 1, 7_000 + shard)
+}
+
+/// The same for all shards of a node.
+pub(crate) fn addresses(node: usize, shards: u16) -> Vec<String> {
+    (0..usize::from(shards)).map(|shard| address(node, shard)).collect()
 }
 
 /// The node index and shard index of an address.
@@ -87,7 +94,12 @@ pub(crate) struct RunPlan {
     pub(crate) members: Option<MembershipChurn>,
     /// Time between two reports of nodes to each other.
     pub(crate) report_us: u64,
+    /// The shards of every node at first.
     pub(crate) shards: u16,
+    /// The mean pause between two changes of the number of shards; `None` if it stays.
+    pub(crate) resharding_pause_us: Option<u64>,
+    /// The nodes are in this many zones; 0: in none.
+    pub(crate) zones: usize,
     pub(crate) groups: u32,
     pub(crate) tick_us: u64,
     /// Length of each node's tick.
@@ -211,6 +223,7 @@ impl RunPlan {
         if plan.calendar.jumps() && plan.resources.shortage.is_none() && Random::stream(seed, "locks").chance(600_000) {
             plan.commands_per_million = 300_000;
         }
+        growth::draw(&mut plan);
         plan
     }
 
@@ -225,6 +238,8 @@ impl RunPlan {
             members: None,
             report_us: SECOND_US,
             shards,
+            resharding_pause_us: None,
+            zones: 0,
             groups,
             tick_us,
             node_tick_us: vec![tick_us; nodes],
@@ -289,14 +304,9 @@ impl RunPlan {
     /// # Panics
     /// When the plan makes no valid topology.
     pub(crate) fn initial_topology(&self) -> Topology {
-        let nodes = (0..self.founders).map(|node| (NodeId(node as u64 + 1), self.addresses(node)));
+        let nodes = (0..self.founders).map(|node| (NodeId(node as u64 + 1), addresses(node, self.shards)));
         Topology::initial(nodes, self.groups, self.shards, self.replication_factor)
             .unwrap_or_else(|error| panic!("a plan makes a valid topology: {error}"))
-    }
-
-    /// The addresses clients and peers know the shards of a node by.
-    pub(crate) fn addresses(&self, node: usize) -> Vec<String> {
-        (0..usize::from(self.shards)).map(|shard| address(node, shard)).collect()
     }
 
     /// The cluster id that all nodes and clients use.
@@ -337,7 +347,8 @@ impl RunPlan {
     fn segments_suffice(&self) -> bool {
         let config = self.wal.clone().validate(WalIdentity::default()).expect("the bounds of the log");
         let bytes = self.wal.record_bytes_max.max(self.consensus.append_bytes_max as usize);
-        config.segment_takes(bytes, self.groups.div_ceil(u32::from(self.shards)) as usize)
+        let fewest_shards = if self.resharding_pause_us.is_some() { 1 } else { self.shards };
+        config.segment_takes(bytes, self.groups.div_ceil(u32::from(fewest_shards)) as usize)
     }
 
     /// A node's leader priority. Nodes have different priorities in every fourth run.

@@ -1,8 +1,9 @@
 //! One run: the phases, from an empty cluster to the last comparison.
 //!
 //! ```text
-//!   start --> faults and load --> heal --> load with the handicap alone --> load until all have caught up
-//!         --> calls end --> members settle (settle.rs) --> converge --> read everything --> watches end --> compare
+//!   start --> faults and load --> heal --> all nodes get one number of shards --> load with the handicap alone
+//!         --> load until all have caught up --> calls end --> members settle (settle.rs) --> converge
+//!         --> read everything --> watches end --> compare
 //! ```
 //!
 //! Invariant: each phase ends within a bounded simulated time, or the run has found a violation of liveness.
@@ -81,6 +82,7 @@ fn phases(world: &mut World, script: &[(u64, FaultAction)]) -> Checked {
     let faults_until_us = world.plan.faults_until_us;
     world.run_until(faults_until_us)?;
     world.heal()?;
+    world.finish_resharding()?;
     judge_leaders(world)?;
     world.run_until(world.now_us() + CALM_US)?;
     catch_up(world)?;
@@ -120,7 +122,7 @@ fn begin(world: &mut World, script: &[(u64, FaultAction)]) {
     if resources.volume_bytes.is_some() || lacks_memory {
         world.checkers.chronicle.hinder(0, world.plan.faults_until_us);
     }
-    if world.plan.members.is_some() {
+    if world.plan.members.is_some() || world.plan.resharding_pause_us.is_some() {
         world.events.at(world.plan.faults_from_us, Event::Operator);
     }
     if world.plan.users {

@@ -12,6 +12,7 @@
 
 use ringraft_engine::ports::views::GroupView;
 use ringraft_raft::{EntryId, HardState, Index, Term};
+use ringraft_wal::RecoveredGroup;
 
 use super::archive::Archive;
 use super::{Checked, ReplicaKey, Violation};
@@ -156,6 +157,15 @@ impl Durability {
         let seen = format!("{replica} had {before:?} on disk and has {now:?} after its restart");
         Err(Violation::new("durable votes survive", seen))
     }
+}
+
+/// A replica's floor is in no view of it, and matters only in rare elections. So it is compared on the disks.
+pub(crate) fn check_floor(replica: ReplicaKey, old: Option<&RecoveredGroup>, new: Option<&RecoveredGroup>) -> Checked {
+    let [before, now] = [old, new].map(|found| found.and_then(|found| found.beginning));
+    if before == now {
+        return Ok(());
+    }
+    Err(Violation::new("floors survive", format!("{replica} had {before:?}, and its new log has {now:?}")))
 }
 
 #[cfg(test)]

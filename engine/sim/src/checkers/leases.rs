@@ -10,10 +10,10 @@ use super::{Checked, ReplicaKey, Violation};
 use crate::node::SimNode;
 
 /// Checks that no other replica of a new leader's group holds a lease in an earlier term.
-pub(crate) fn check(elected: ReplicaKey, term: Term, shard: usize, nodes: &[SimNode], now_us: u64) -> Checked {
+pub(crate) fn check(elected: ReplicaKey, term: Term, nodes: &[SimNode], now_us: u64) -> Checked {
     for (place, node) in nodes.iter().enumerate().filter(|(place, _)| *place != elected.node) {
         let process = node.process.as_ref();
-        let Some(machine) = process.and_then(|process| process.shard(shard)) else { continue };
+        let Some(machine) = process.and_then(|process| process.shard_of(elected.group)) else { continue };
         let clock_us = node.clock_us(now_us);
         let is_earlier = machine.membership(elected.group).is_some_and(|view| view.term < term);
         if is_earlier && machine.holds_lease(elected.group, clock_us) {

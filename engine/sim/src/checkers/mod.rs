@@ -18,6 +18,7 @@
 //! | equal state hash at equal index; a restored state matches the log | `state_hash` | every turn, every start, end |
 //! | durable data survives a crash | `durability` | every start |
 //! | a repaired shard keeps the promises of its old log | `repairs` | every repair |
+//! | a floor survives a change of the number of shards | `durability` | every change |
 //! | queues and tables stay within their bounds | `bounds` | every turn |
 //! | only real losses are reported | `losses` | every turn |
 //! | a ready replica has applied the earlier commits | `readiness` | every turn |
@@ -50,7 +51,7 @@ mod commit_rule;
 mod committed;
 mod cursors;
 pub(crate) mod disk_logs;
-mod durability;
+pub(crate) mod durability;
 mod election_safety;
 mod leader_completeness;
 pub(crate) mod leaders;
@@ -87,7 +88,7 @@ use self::archive::Archive;
 use self::log_replay::Replayed;
 use crate::disk::{Medium, SimDisk};
 use crate::node::{Lost, Process, SimNode};
-use crate::plan::RunPlan;
+use crate::plan::{RunPlan, SHARDS_MAX};
 
 /// The result of a check.
 pub(crate) type Checked = Result<(), Violation>;
@@ -165,7 +166,8 @@ pub(crate) struct Checkers {
     service: service::Service,
     pub(crate) memory: memory::DataSize,
     groups: u32,
-    shards: u16,
+    /// The number of shards of each node.
+    shards: Vec<u16>,
 }
 
 impl Checkers {
@@ -176,7 +178,7 @@ impl Checkers {
             elections: election_safety::ElectionSafety::default(),
             committed: committed::Committed::new(nodes, groups),
             hashes: state_hash::StateHashes::new(nodes, groups, plan.limits),
-            cursors: cursors::Cursors::new(nodes, groups, usize::from(plan.shards)),
+            cursors: cursors::Cursors::new(nodes, groups, usize::from(SHARDS_MAX)),
             durability: durability::Durability::new(nodes, groups),
             bounds: bounds::ShardBounds::new(plan),
             stalled: stalled_leader::StalledLeader::new(plan),
@@ -189,8 +191,12 @@ impl Checkers {
             service: service::Service::default(),
             memory: memory::DataSize::new(plan.groups, plan.limits),
             groups: plan.groups,
-            shards: plan.shards,
+            shards: vec![plan.shards; nodes],
         }
+    }
+
+    fn groups_of(&self, node: usize, shard: usize) -> impl Iterator<Item = u32> + use<> {
+        (shard as u32..self.groups).step_by(usize::from(self.shards[node]))
     }
 
     /// Checks a shard after an event.
@@ -227,7 +233,7 @@ impl Checkers {
             let found = machine.memberships(view.group).filter(|_| news);
             seen.changing |= found.is_some_and(|found| self.members.proposes(replica, &view, found));
             if elected {
-                leases::check(replica, view.hard_state.current_term, shard, nodes, now_us)?;
+                leases::check(replica, view.hard_state.current_term, nodes, now_us)?;
                 let members = machine.membership(view.group).into_iter().flat_map(|view| view.members.members());
                 self.chronicle.elected(view.group, members.map(|member| member.0 as usize - 1), now_us);
                 seen.elected = true;
@@ -240,7 +246,7 @@ impl Checkers {
 
     /// Treats replicas that have disappeared since the last check as dropped.
     fn look_for_missing(&mut self, node: usize, shard: usize, machine: &Shard<SimDisk>) -> Checked {
-        for group in (shard as u32..self.groups).step_by(usize::from(self.shards)) {
+        for group in self.groups_of(node, shard) {
             let replica = ReplicaKey { node, group };
             let Some(last) = self.cursors.last(replica).filter(|_| machine.replicas().all(|held| held != group)) else {
                 continue;
@@ -292,12 +298,12 @@ impl Checkers {
             let topologies = nodes.iter().filter_map(|node| node.process.as_ref()).flat_map(Process::shards);
             let newest = topologies.map(Shard::topology).max_by_key(|topology| topology.epoch());
             self.members.keeps_out(replica.group, entry.index, newest.map_or(&[], |newest| newest.removed()))?;
-            let holds = |place| self.holds(place, replica.group, shard, entry, nodes);
+            let holds = |place| self.holds(place, replica.group, entry, nodes);
             self.on_quorum(replica, entry, &[self.members.at(replica.group, entry.index)], holds)?;
         }
         if let Some(entry) = committed {
             // A configuration after this entry may or may not count already.
-            let holds = |place| self.holds(place, replica.group, shard, entry, nodes);
+            let holds = |place| self.holds(place, replica.group, entry, nodes);
             let either = [found.current(), self.members.at(replica.group, entry.index)];
             self.on_quorum(replica, entry, &either, holds)?;
         }
@@ -317,9 +323,9 @@ impl Checkers {
 
     /// Whether a node has an entry on its disk. A node that lost its data counts as still having it. A destroyed
     /// machine counts with its last durable state.
-    fn holds(&self, place: usize, group: u32, shard: usize, entry: EntryId, nodes: &[SimNode]) -> bool {
+    fn holds(&self, place: usize, group: u32, entry: EntryId, nodes: &[SimNode]) -> bool {
         let node = &nodes[place];
-        match node.process.as_ref().and_then(|process| process.shard(shard)) {
+        match node.process.as_ref().and_then(|process| process.shard_of(group)) {
             _ if self.losses.had(ReplicaKey { node: place, group }, entry) => true,
             _ if node.lost.is_some() && !node.is_burnt() => true,
             None => self.durability.holds(ReplicaKey { node: place, group }, entry),
@@ -367,7 +373,8 @@ impl Checkers {
     }
 
     /// A process begins, and none of its shards has recovered yet.
-    pub(crate) fn process_starts(&mut self, node: usize) {
+    pub(crate) fn process_starts(&mut self, node: usize, shards: u16) {
+        self.shards[node] = shards;
         self.cursors.restart(node);
         self.committed.restart(node);
         self.stalled.restart(node);
@@ -393,7 +400,7 @@ impl Checkers {
             self.durability.check(replica, &view, &self.archive, |index| machine.term_at(view.group, index))?;
             self.hashes.observe(replica, &view, &self.archive)?;
         }
-        let groups = (shard as u32..self.groups).step_by(usize::from(self.shards));
+        let groups = self.groups_of(node, shard);
         let missing = groups.filter(|group| !held.contains(group)).map(|group| ReplicaKey { node, group });
         missing.into_iter().try_for_each(|replica| self.durability.check_absent(replica))
     }
@@ -401,7 +408,7 @@ impl Checkers {
     /// A shard has given up its damaged log. Its node knows this topology.
     pub(crate) fn log_is_given_up(&mut self, node: usize, shard: usize, topology: &Topology) {
         let nodes: Vec<NodeId> = topology.nodes().iter().map(|node| node.id).collect();
-        for group in (shard as u32..self.groups).step_by(usize::from(self.shards)) {
+        for group in self.groups_of(node, shard) {
             let (replica, index) = (ReplicaKey { node, group }, self.archive.last_index(group));
             let committed = EntryId { term: self.archive.term_at(group, index).unwrap_or(0), index };
             self.repairs.begin(replica, self.durability.take_hard_state(replica), committed, &nodes);
@@ -421,7 +428,7 @@ impl Checkers {
         self.repairs.check_answers(node, shard, u64::from(incarnation), nodes)?;
         let recovered =
             medium.recover().map_err(|error| Violation::new("the log can be read back", error.to_string()))?;
-        for group in (shard as u32..self.groups).step_by(usize::from(self.shards)) {
+        for group in self.groups_of(node, shard) {
             let replica = ReplicaKey { node, group };
             self.members.forgets(replica, self.repairs.check(replica, recovered.groups.get(&group))?);
         }

@@ -8,7 +8,7 @@ use ringraft_raft::Role;
 
 use super::{Checked, Violation};
 use crate::disk::SimDisk;
-use crate::plan::RunPlan;
+use crate::plan::{RunPlan, SHARDS_MAX};
 
 /// Ticks granted beyond the setting.
 const MARGIN_TICKS: u32 = 3;
@@ -22,7 +22,7 @@ pub(crate) struct StalledLeader {
 
 impl StalledLeader {
     pub(crate) fn new(plan: &RunPlan) -> Self {
-        let shards = usize::from(plan.shards);
+        let shards = usize::from(SHARDS_MAX);
         Self { waited: vec![vec![(0, 0); shards]; plan.nodes], ticks_max: plan.disk_stall_ticks() + MARGIN_TICKS }
     }
 

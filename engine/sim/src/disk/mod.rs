@@ -190,6 +190,17 @@ impl Medium {
         }
     }
 
+    /// Lets the ids of its operations begin after `first`.
+    pub(crate) fn numbered_from(self, first: u64) -> Self {
+        Self { next_operation: first + 1, ..self }
+    }
+
+    /// Gets a snapshot of another folder, if that has it.
+    pub(crate) fn link(&mut self, other: &Self, name: SnapshotName) {
+        self.snapshots.extend(other.snapshots.get(&name).map(|bytes| (name, bytes.clone())));
+        self.damaged_snapshots.extend(other.damaged_snapshots.get(&name));
+    }
+
     /// The configuration of the log in it.
     pub(crate) fn config(&self) -> &ValidConfig {
         &self.config

@@ -151,7 +151,7 @@ impl World {
     /// An operator connects to the group's leader, asks it to hand over, and does not wait for the answer.
     fn ask_for_transfer(&mut self, group: u32, to: u64) {
         let node = self.aim(FaultTarget::Leader(group));
-        let shard = slots::shard_of_group(group, self.plan.shards).into();
+        let shard = slots::shard_of_group(group, self.nodes[node].shards()).into();
         self.ask_as_operator(node, shard, &AdminRequest::Transfer { group, to });
     }
 
@@ -411,7 +411,7 @@ impl World {
                 place.trouble.failing_snapshot_writes = u32::MAX;
             }
             FaultAction::Damage { damage, .. } => {
-                let shard = self.streams.crash.below(u64::from(self.plan.shards)) as usize;
+                let shard = self.streams.crash.below(u64::from(self.nodes[node].shards())) as usize;
                 if self.plan.repairs && !self.may_damage(node, shard) {
                     return Ok(());
                 }

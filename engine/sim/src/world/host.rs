@@ -176,7 +176,8 @@ impl World {
     /// Completes a disk operation, whether or not the process is still alive.
     pub(crate) fn disk_done(&mut self, node: usize, shard: usize, operation: u64) -> Checked {
         let now_us = self.now_us();
-        if self.nodes[node].media[shard].land(operation) {
+        let Some(medium) = self.nodes[node].media.get_mut(shard) else { return Ok(()) }; // it has fewer shards by now
+        if medium.land(operation) {
             self.statistics.late_writes += 1;
             self.note(format_args!("n{} shard {shard}: a write of a process that was killed lands", node + 1));
             return Ok(());

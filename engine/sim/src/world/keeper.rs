@@ -108,6 +108,7 @@ impl World {
         }
         let topology = Arc::new(self.plan.initial_topology());
         let instance = self.streams.crash.number() | 1;
+        self.make_media(node, self.plan.shards);
         let place = &mut self.nodes[node];
         (place.instance, place.newcomer, place.kept) = (instance, true, topology);
         (place.has_identity, place.being_made) = (false, true);

@@ -55,7 +55,7 @@ impl World {
         }
         self.end_process(node, ProcessEnding::PowerLost, Some(down_us))?;
         let random = &mut self.streams.crash;
-        let shard = random.below(u64::from(self.plan.shards)) as usize;
+        let shard = random.below(u64::from(self.nodes[node].shards())) as usize;
         let batches = self.nodes[node].media[shard].lose_tail(random);
         if batches > 0 {
             self.statistics.lies += 1;

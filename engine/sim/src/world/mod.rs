@@ -22,6 +22,7 @@ mod operator;
 mod peers;
 mod process;
 mod repair;
+mod resharding;
 mod settle;
 mod sockets;
 mod tenant;
@@ -184,6 +185,7 @@ impl World {
                 self.disk_done(node, shard, operation)
             }
             Event::Opened { node, incarnation, shard } => self.opened(node, incarnation, shard),
+            Event::Reshard { node, incarnation } => self.reshard(node, incarnation),
             Event::Start { node, attempt } => self.start(node, attempt),
             Event::Resume { node, incarnation } => self.resume(node, incarnation),
             Event::Arrive { link, side } => {

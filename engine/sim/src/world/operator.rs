@@ -1,4 +1,4 @@
-//! The operator: adds, removes and replaces nodes during load and faults.
+//! The operator: adds, removes and replaces nodes during load and faults, and changes the number of shards.
 //!
 //! It sends the frames of `ringraft join` and `ringraft remove` to the apparent leader of group 0. It retries until it
 //! succeeds, because replies get lost, leaders change and nodes die.
@@ -20,6 +20,7 @@ use ringraft_engine::shard::Shard;
 use ringraft_engine::topology::Topology;
 use ringraft_net::buffer::ReceiveBuffer;
 use ringraft_net::frame::{self, FrameKind};
+use ringraft_net::internal::shards_request;
 use ringraft_net::limits::Limits;
 use ringraft_net::wire::{self, AdminRefusal, AdminReply, AdminRequest};
 use ringraft_raft::Role;
@@ -31,15 +32,26 @@ use crate::disk::{Medium, ProcessEnding};
 use crate::events::Event;
 use crate::nemesis::{FaultAction, OperatorTask};
 use crate::node::{Lost, Process, SimNodeState};
-use crate::plan::RunPlan;
+use crate::plan::{self, RunPlan};
 use crate::random::Random;
 
 /// The operator's current task, with node indexes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Job {
-    Add { new: usize },
-    Remove { old: usize },
-    Replace { old: usize, new: usize },
+    Add {
+        new: usize,
+    },
+    Remove {
+        old: usize,
+    },
+    Replace {
+        old: usize,
+        new: usize,
+    },
+    /// Asks for another number of shards; with 0, for the end of such a change.
+    Reshard {
+        shards: u16,
+    },
 }
 
 /// An admin request in flight.
@@ -55,7 +67,7 @@ struct PendingRequest {
 /// The operator.
 #[derive(Debug)]
 pub(crate) struct Operator {
-    random: Random,
+    pub(super) random: Random,
     /// Indexes of the nodes that are meant to stay.
     members: Vec<usize>,
     tasks: VecDeque<OperatorTask>,
@@ -63,6 +75,8 @@ pub(crate) struct Operator {
     job: Option<Job>,
     pending: Option<PendingRequest>,
     correlation: u32,
+    /// When it next asks for another number of shards, or restarts a node for that.
+    pub(super) next_resharding_us: u64,
 }
 
 /// Group 0 lives in this shard.
@@ -84,6 +98,7 @@ impl Operator {
             job: None,
             pending: None,
             correlation: 0,
+            next_resharding_us: plan.faults_from_us,
         }
     }
 
@@ -95,6 +110,11 @@ impl Operator {
     /// Whether no task is in progress or queued.
     pub(crate) fn is_idle(&self) -> bool {
         self.job.is_none() && self.tasks.is_empty()
+    }
+
+    /// Whether it waits for the answer to a request about the number of shards.
+    pub(super) fn asks_for_shards(&self) -> bool {
+        matches!(self.job, Some(Job::Reshard { .. }))
     }
 
     /// Draws something to do, now and then.
@@ -130,7 +150,11 @@ impl World {
             }
             self.hang_up();
         }
+        let is_resharding = self.restart_for_shards()?;
         if self.operator.job.is_none() {
+            self.operator.job = self.shards_to_ask_for(is_resharding).map(|shards| Job::Reshard { shards });
+        }
+        if self.operator.job.is_none() && !is_resharding {
             if !self.active_faults.over {
                 self.operator.think(&self.plan, now_us);
             }
@@ -197,6 +221,7 @@ impl World {
     /// The data folder of a node that is to join.
     fn make_folder(&mut self, new: usize, topology: Arc<Topology>) {
         let instance = self.operator.random.number() | 1;
+        self.make_media(new, topology.shards());
         let place = &mut self.nodes[new];
         (place.born, place.instance, place.kept) = (true, instance, topology);
         if self.operator.random.chance(150_000) {
@@ -226,13 +251,15 @@ impl World {
         let asks_leader = self.operator.random.chance(800_000);
         let leader = self.control_leader().filter(|leader| asks_leader && running.contains(leader));
         let node = leader.unwrap_or(any);
-        let (number, addresses) = (|place: usize| place as u64 + 1, |place| self.plan.addresses(place));
+        let (number, addresses) =
+            (|place: usize| place as u64 + 1, |place| plan::addresses(place, self.nodes[place].shards()));
         let request = match job {
             Job::Add { new } => AdminRequest::AddNode {
                 node: number(new),
                 addresses: addresses(new),
                 instance: self.nodes[new].instance,
             },
+            Job::Reshard { shards } => shards_request(shards),
             Job::Remove { old } => AdminRequest::RemoveNode { node: number(old) },
             Job::Replace { old, new } => AdminRequest::ReplaceNode {
                 old: number(old),
@@ -299,6 +326,13 @@ impl World {
                 Ok(())
             }
             AdminReply::NotLeader { .. } | AdminReply::Moved { .. } => Ok(()),
+            // The cluster is not healthy. An earlier attempt may have been granted all the same.
+            AdminReply::Refused { code: AdminRefusal::Pending | AdminRefusal::NotAllowed, .. }
+                if matches!(job, Job::Reshard { .. }) =>
+            {
+                self.operator.job = None;
+                Ok(())
+            }
             AdminReply::Refused { code: AdminRefusal::TimedOut | AdminRefusal::Pending, .. } => Ok(()),
             other => Err(Violation::new("operators may do what is allowed", format!("{job:?}: {other:?}"))),
         }
@@ -308,6 +342,7 @@ impl World {
         self.note(format_args!("operator: granted, {job:?}"));
         self.operator.job = None;
         let (new, old) = match job {
+            Job::Reshard { .. } => (None, None),
             Job::Add { new } => (Some(new), None),
             Job::Remove { old } => (None, Some(old)),
             Job::Replace { old, new } => (Some(new), Some(old)),

@@ -17,6 +17,7 @@ use ringraft_engine::shard::board::NodeBoard;
 use ringraft_engine::shard::shutdown::End;
 use ringraft_engine::shard::{Shard, ShardSettings, WatchSettings};
 use ringraft_engine::snapshot::{FileLoader, load_within};
+use ringraft_engine::topology::Topology;
 use ringraft_raft::{Config, NodeId};
 
 use super::World;
@@ -28,9 +29,9 @@ use crate::network::{Delivery, LinkId, Side};
 use crate::node::{Deferred, Keeper, Lost, Process, RepairFolders, SimHost, SimNodeState};
 
 /// Segments a disk has room for while it is not full.
-const SPACE_SEGMENTS: u32 = 1 << 16;
+pub(super) const SPACE_SEGMENTS: u32 = 1 << 16;
 /// Pause between two tries to lock the files of a log (as in the production disk).
-const LOCK_PAUSE_US: u64 = 10_000;
+pub(super) const LOCK_PAUSE_US: u64 = 10_000;
 /// How long a graceful stop may take (as in the production host).
 const STOP_PATIENCE_US: u64 = 3_000_000;
 /// The delay before a start that hit a full disk is retried.
@@ -68,8 +69,13 @@ impl World {
         if stalled_until_us == u64::MAX {
             return Ok(()); // the start hangs on the stalled disk
         }
-        let mut delay_us = 0;
-        for shard in 0..usize::from(self.plan.shards) {
+        let (mut delay_us, shards) = (0, place.media.len());
+        if self.wants_other_shards(node) {
+            let wanted_us = self.now_us() + self.streams.host.magnitude(2_000, self.plan.open_us);
+            self.events.at(wanted_us.max(stalled_until_us), Event::Reshard { node, incarnation });
+            return Ok(());
+        }
+        for shard in 0..shards {
             if shard == 0 || !begins_together {
                 delay_us = self.streams.host.magnitude(2_000, self.plan.open_us);
             }
@@ -154,13 +160,16 @@ impl World {
             }
             return self.spring(node);
         }
+        let (shards, kept) = (place.shards(), Topology::clone(&place.kept));
+        place.kept = Arc::new(kept.with_shards(shards).expect("every node has a host of its own"));
         let mut board = NodeBoard::new(Arc::clone(&place.kept)).with_introductions(self.introductions(node));
         if self.plan.users {
             let kept = self.nodes[node].access.as_ref().map(|(_, text)| Access::read(text, self.plan.cluster()));
             board = board.with_users(self.plan.cluster(), kept);
         }
-        self.checkers.process_starts(node);
-        let hosts = (0..self.plan.shards).map(|_| None).collect();
+        board.zone = self.plan.zone(node);
+        self.checkers.process_starts(node, shards);
+        let hosts = (0..shards).map(|_| None).collect();
         self.nodes[node].process = Some(Process { hosts, board, restart_us: None, keeper: Keeper::default() });
         self.wake_keeper(node);
         Ok(())
@@ -190,7 +199,7 @@ impl World {
 
     fn open_shard(&mut self, node: usize, shard: usize) -> Result<Result<SimHost, OpenError>, Violation> {
         let settings = self.settings(node, shard);
-        let share_bytes = self.allowance(node).unwrap_or_default().budget_bytes / u64::from(self.plan.shards);
+        let share_bytes = self.allowance(node).unwrap_or_default().budget_bytes / u64::from(self.nodes[node].shards());
         let place = &mut self.nodes[node];
         let is_full = place.trouble.full || place.damaged_log_fills[shard];
         let space = if is_full { place.media[shard].file_count() } else { SPACE_SEGMENTS };
@@ -224,7 +233,7 @@ impl World {
             cluster: self.plan.cluster(),
             node: node as u64 + 1,
             shard: shard as u16,
-            config_digest: self.plan.seed,
+            config_digest: self.plan.seed ^ u64::from(self.nodes[node].shards()),
             instance: self.nodes[node].instance,
             connections_per_address_max: CONNECTIONS_PER_ADDRESS_MAX,
             stop_ticks_max: self.plan.ticks(STOP_PATIENCE_US),
@@ -272,11 +281,12 @@ impl World {
     pub(crate) fn exchange(&mut self, node: usize, shard: usize) -> Checked {
         let (volume_bytes, resident_bytes) = (self.volume_bytes(), self.plan.resident_bytes(node, self.now_us()));
         let allowance = self.allowance(node).unwrap_or_default();
+        let shards = self.nodes[node].media.len();
         let Some((host, board)) = self.nodes[node].host_and_board(shard) else { return Ok(()) };
         let supply = board.supply_mut();
         (supply.memory_budget_bytes, supply.resident_bytes) = (allowance.budget_bytes, resident_bytes);
         supply.memory_limit_bytes = allowance.limit_bytes;
-        supply.volume_bytes = volume_bytes.map_or_else(Vec::new, |bytes| vec![bytes; usize::from(self.plan.shards)]);
+        supply.volume_bytes = volume_bytes.map_or_else(Vec::new, |bytes| vec![bytes; shards]);
         host.server.exchange(board);
         self.statistics.topologies = self.statistics.topologies.max(board.topology().epoch());
         self.obey(node, shard)
@@ -322,7 +332,7 @@ impl World {
         let deferred = std::mem::take(&mut place.deferred);
         self.note(format_args!("n{} goes on; {} things waited", node + 1, deferred.len()));
         let ticks_first = self.streams.host.chance(500_000);
-        let shards = usize::from(self.plan.shards);
+        let shards = self.nodes[node].media.len();
         for shard in 0..shards {
             let delay_us = if ticks_first { 0 } else { self.streams.host.below(2_000) };
             let host = self.nodes[node].host(incarnation, shard);
@@ -363,7 +373,7 @@ impl World {
             for (side, part) in parts {
                 self.deliver(link, side, part)?;
             }
-            let shard = self.streams.host.below(u64::from(self.plan.shards)) as usize;
+            let shard = self.streams.host.below(u64::from(self.nodes[node].shards())) as usize;
             if self.streams.host.chance(300_000) {
                 self.turn(node, incarnation, shard)?;
             }

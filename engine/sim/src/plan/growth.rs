@@ -1,0 +1,31 @@
+//! The part of a plan in which the number of shards changes, and in which nodes have zones.
+//!
+//! It draws from a stream of its own, so it does not affect the other seeds.
+
+use super::{RunPlan, SECOND_US};
+use crate::random::Random;
+
+/// The most shards that a node gets.
+pub(crate) const SHARDS_MAX: u16 = 3;
+
+pub(super) fn draw(plan: &mut RunPlan) {
+    let random = &mut Random::stream(plan.seed, "growth");
+    if plan.members.is_some() && random.chance(300_000) {
+        plan.zones = random.between(2, 4) as usize;
+    }
+    // The plans of a shortage size their load for one shard.
+    if plan.groups > 1 && plan.resources.shortage.is_none() && random.chance(250_000) {
+        plan.resharding_pause_us = Some(random.magnitude(SECOND_US / 2, 8 * SECOND_US));
+        plan.faults_until_us += 10 * SECOND_US;
+        while !plan.segments_suffice() {
+            plan.wal.segment_bytes *= 2;
+        }
+    }
+}
+
+impl RunPlan {
+    /// The setting `zone` of a node.
+    pub(crate) fn zone(&self, node: usize) -> String {
+        node.checked_rem(self.zones).map_or_else(String::new, |zone| format!("zone-{zone}"))
+    }
+}

@@ -52,6 +52,18 @@ pub fn welcome(endpoints: &[String]) -> Result<wire::Topology> {
     bail!("none of the given nodes answers: {}", errors.join("; "))
 }
 
+/// The addresses of the shards of a node. During a change of the number of shards, only the
+/// node itself knows them.
+///
+/// # Errors
+/// When the node does not answer.
+#[doc(hidden)]
+pub fn own_addresses(node: &wire::NodeInfo) -> Result<Vec<String>> {
+    let (_, welcome) = connect(address_of(node, 0)?)?;
+    let own = welcome.topology.nodes.into_iter().find(|own| own.node == node.node && !own.addresses.is_empty());
+    Ok(own.map_or_else(|| node.addresses.clone(), |own| own.addresses))
+}
+
 /// Tries the nodes in turn until one leads the group. Returns `None` if the connection broke before the leader replied.
 ///
 /// # Errors

@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 use ringraft_net::wire::Topology;
 use serde_json::Value;
 
+use crate::resharding::Resharding;
 use crate::status::{ClusterStatus, GroupStatus};
 
 /// The maximum number of groups named in one problem.
@@ -35,12 +36,17 @@ pub fn problems(
     without: Option<u64>,
 ) -> Vec<String> {
     let mut problems = of_nodes(topology, status, without);
+    // In a change of the number of shards, only the restart that takes it further is allowed.
+    let change = Resharding::of(status);
+    let is_next =
+        |change: &Resharding| change.unaware.is_empty() && without.is_some_and(|node| change.unchanged.contains(&node));
+    problems.extend(change.iter().filter(|change| !is_next(change)).map(Resharding::to_string));
     let mut groups: BTreeMap<String, Vec<u32>> = BTreeMap::new();
     for (group, (voters, wanted)) in status.groups_short_of_voters() {
         groups.entry(format!("it has {voters} of {wanted} voters")).or_default().push(group);
     }
     for group in 0..topology.groups {
-        for problem in of_group(group, before.get(&group).copied(), status, without) {
+        for problem in of_group(group, before.get(&group).copied(), status, without, change.as_ref()) {
             groups.entry(problem).or_default().push(group);
         }
     }
@@ -81,7 +87,23 @@ fn of_nodes(topology: &Topology, status: &ClusterStatus, without: Option<u64>) -
     problems
 }
 
-fn of_group(group: u32, committed: Option<u64>, status: &ClusterStatus, without: Option<u64>) -> Vec<String> {
+fn of_group(
+    group: u32,
+    committed: Option<u64>,
+    status: &ClusterStatus,
+    without: Option<u64>,
+    resharding: Option<&Resharding>,
+) -> Vec<String> {
+    let are_alike = |one, other| resharding.is_none_or(|change| change.are_alike(one, other));
+    let is_halved = |(node, replica): (u64, &GroupStatus)| {
+        let voters = nodes(replica, "voters");
+        resharding.is_some()
+            && !voters.is_empty()
+            && 2 * voters.iter().filter(|voter| are_alike(node, **voter)).count() == voters.len()
+    };
+    if status.replicas(group).any(is_halved) {
+        return Vec::new(); // it has no majority until the next node has restarted
+    }
     let leader = status.leaders().get(&group).map(|(node, _)| *node);
     let leader = leader.and_then(|leader| status.replicas(group).find(|(node, _)| *node == leader));
     let Some((leading, leader)) = leader else { return vec!["no leader serves requests".to_owned()] };
@@ -92,12 +114,14 @@ fn of_group(group: u32, committed: Option<u64>, status: &ClusterStatus, without:
         return vec!["its members are being changed".to_owned()];
     }
     let mut problems = Vec::new();
-    if let Some(node) = without.filter(|node| voters.contains(node))
+    if let Some(node) = without.filter(|node| voters.contains(node) && resharding.is_none())
         && (voters.len() - 1) * 2 <= voters.len()
     {
         problems.push(format!("without node {node} it has no majority, since {} of its members vote", voters.len()));
     }
-    for member in voters.iter().chain(&learners).filter(|member| Some(**member) != without) {
+    for member in
+        voters.iter().chain(&learners).filter(|member| Some(**member) != without && are_alike(leading, **member))
+    {
         let replica = status.replicas(group).find(|(node, _)| node == member);
         let follows = |replica: &GroupStatus| (replica.term, replica.leader) == (leader.term, Some(leading));
         match replica {

@@ -20,4 +20,6 @@ pub mod perf;
 pub mod ports;
 mod process;
 pub mod protection;
+#[doc(hidden)]
+pub mod resharding;
 pub mod status;

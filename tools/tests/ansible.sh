@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs the playbooks over SSH against containers with systemd: deploy, upgrade, add, replace, and restore.
+# Runs the playbooks over SSH against containers with systemd: deploy, upgrade, add, replace, change the shards, and restore.
 #   tools/tests/ansible.sh PACKAGE
 # The containers and their network exist only in namespaces of this script. Needs root, and ansible-playbook in PATH.
 set -euo pipefail
@@ -126,6 +126,12 @@ sed -i '/^    node-2:/d' prod/inventory.yml
 ringraft cluster prepare --dir prod --add 10.0.0.2=1 >/dev/null
 play prod deploy.yml -e ringraft_replaces=2
 
+sed -i 's/^shards = 1/shards = 2/' prod/node-*/node.toml
+play prod shards.yml -e ringraft_shards=2
+[ "$(ringraft status --json | grep -c '"shard": 1')" = 4 ] || fail 'not every node has a second shard'
+play prod shards.yml -e ringraft_shards=2
+! grep 'changed=[1-9]' play.log || fail 'the second run has changed something'
+
 ringraft backup --to today.backup
 for machine in 1 2 3 4; do on $machine 'systemctl stop ringraft'; done
 for machine in 1 2 3; do on $machine 'rm -r /var/lib/ringraft-disk/data'; done
@@ -137,4 +143,4 @@ eventually 'the old node is refused' on 4 'journalctl -u ringraft | grep -q "ano
 for credentials in prod/operator/admin.json token/admin.json; do
     [ "$(ringraft get kept --credentials $credentials)" = yes ] || fail "$credentials does not work on the restored cluster"
 done
-echo 'the playbooks have deployed, upgraded, added, replaced and restored, and no operation has failed'
+echo 'the playbooks have deployed, upgraded, added, replaced, resharded and restored, and no operation has failed'

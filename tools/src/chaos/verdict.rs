@@ -11,7 +11,7 @@ use ringraft_sim::history::History;
 
 use super::history::{self, Checked, HistoryCounts};
 use super::stage::{ChaosStage, PATIENCE};
-use crate::status::ClusterStatus;
+use crate::status::{ClusterStatus, GroupStatus};
 
 /// Writes that must be acknowledged after all faults are healed.
 const WRITES_AFTER: u64 = 100;
@@ -91,7 +91,7 @@ fn wait_for_equal_replicas(stage: &mut ChaosStage<'_>) -> Result<()> {
     stage.wait("equal replicas", PATIENCE, |stage| {
         let status = stage.ask(&ids);
         (0..groups).try_for_each(|group| differing(&status, group))?;
-        Ok((0..groups).all(|group| are_equal(&status, group, ids.len())).then_some(()))
+        Ok((status.unreachable.is_empty() && (0..groups).all(|group| are_equal(&status, group))).then_some(()))
     })
 }
 
@@ -112,10 +112,18 @@ fn differing(status: &ClusterStatus, group: u32) -> Result<()> {
     Ok(())
 }
 
-fn are_equal(status: &ClusterStatus, group: u32, nodes: usize) -> bool {
+fn are_equal(status: &ClusterStatus, group: u32) -> bool {
     let states: Vec<_> =
         status.replicas(group).map(|(_, replica)| (replica.last_applied, replica.last_index)).collect();
-    states.len() == nodes && states.iter().all(|state| *state == states[0] && state.0 == state.1)
+    let members = |replica: &GroupStatus| {
+        ["voters", "learners"]
+            .iter()
+            .filter_map(|name| replica.rest.get(*name)?.as_array())
+            .map(Vec::len)
+            .sum::<usize>()
+    };
+    status.replicas(group).map(|(_, replica)| members(replica)).max() == Some(states.len())
+        && states.iter().all(|state| *state == states[0] && state.0 == state.1)
 }
 
 fn check_log(path: &Path) -> Result<()> {

@@ -44,6 +44,7 @@ mod recover;
 mod redis_pipeline;
 mod released_data;
 mod repair;
+mod resharding;
 mod room;
 mod scripts;
 mod secured;

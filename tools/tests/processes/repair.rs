@@ -50,18 +50,18 @@ fn a_lone_node_that_was_given_up_stops_once_and_has_lost_nothing() {
 }
 
 /// Runs a command against these nodes.
-fn run(cluster: &TestCluster, nodes: &[u64], words: &[&str]) -> (Option<i32>, String) {
+pub(crate) fn run(cluster: &TestCluster, nodes: &[u64], words: &[&str]) -> (Option<i32>, String) {
     let endpoints: Vec<String> = nodes.iter().map(|node| cluster.address(*node)).collect();
     ringraft_within(4 * START_PATIENCE, &[words, &["--endpoints", &endpoints.join(",")]].concat())
 }
 
-fn stop(cluster: &mut TestCluster, node: u64) {
+pub(crate) fn stop(cluster: &mut TestCluster, node: u64) {
     cluster.signal(node, Signal::TERM).unwrap();
     assert!(cluster.wait_gone(node, START_PATIENCE));
 }
 
 /// Overwrites the start of every segment of a node's log with zeros.
-fn erase(data: &Path) {
+pub(crate) fn erase(data: &Path) {
     let files = fs::read_dir(data.join("wal/shard-0")).unwrap().map(|entry| entry.unwrap().path());
     for path in files.filter(|path| path.extension().is_some_and(|extension| extension == "segment")) {
         fs::OpenOptions::new().write(true).open(path).unwrap().write_all_at(&vec![0; 4 << 20], 0).unwrap();

@@ -1,6 +1,4 @@
 //! Scenarios in which nodes join and leave.
-//!
-//! The final check compares replicas on all nodes, so a scenario must end with as many nodes as a group has replicas.
 
 use std::fs;
 use std::time::Duration;

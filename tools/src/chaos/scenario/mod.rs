@@ -107,6 +107,9 @@ const DISK: &[Need] = &[Need::Disk];
 /// Nodes whose timers run 12 percent fast, on time, and 12 percent slow.
 const SKEWED: &[&[&str]] = &[&["--tick-ms=22"], &["--tick-ms=25"], &["--tick-ms=28"]];
 
+/// Three zones of two nodes.
+const ZONES: &[&[&str]] = &[&["--zone=a"], &["--zone=a"], &["--zone=b"], &["--zone=b"], &["--zone=c"], &["--zone=c"]];
+
 /// The nodes serve HTTP and gRPC.
 const GATEWAY: &[&str] = &["--http-proxy=on"];
 /// Separates the flush from the write, so that the flush alone can fail.
@@ -166,6 +169,11 @@ pub const SCENARIOS: &[ChaosScenario] = &[
     scenario("bridge", "two halves of five see each other only through one node", partition::bridge)
         .nodes(5)
         .needs(NETWORK),
+    scenario("zones", "each of the three zones of six nodes is cut off in turn: every group serves", partition::zones)
+        .nodes(6)
+        .groups(12)
+        .needs(NETWORK)
+        .node_arguments(ZONES),
     scenario("client-partition", "clients cannot reach the leader, which goes on to lead", partition::clients)
         .needs(NETWORK),
     scenario("flapping-partition", "links between random nodes fail and recover for a while", partition::flapping)

@@ -5,15 +5,19 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
+use serde_json::json;
 
 use crate::chaos::network::NetworkMember;
 use crate::chaos::stage::{ChaosStage, ELECTION_PATIENCE};
+use crate::status::{GroupStatus, ShardStatus};
 
 const WRITES: u64 = 100;
 /// Several times the longest election timeout.
 const LONG: Duration = Duration::from_secs(5);
 /// An isolated leader has stepped down by this time, whatever its random timeout.
 const STEP_DOWN: Duration = Duration::from_secs(4);
+/// Longest time for all groups to move.
+const MOVES: Duration = Duration::from_secs(120);
 
 pub(super) fn minority(stage: &mut ChaosStage<'_>) -> Result<()> {
     let (leader, term) = stage.leader_and_term()?;
@@ -126,6 +130,34 @@ pub(super) fn bridge(stage: &mut ChaosStage<'_>) -> Result<()> {
     }
     stage.network()?.heal()?;
     stage.progress(WRITES)
+}
+
+/// Nodes 1 and 2 are one zone, 3 and 4 the next, and so on.
+pub(super) fn zones(stage: &mut ChaosStage<'_>) -> Result<()> {
+    let (ids, groups) = (stage.ids(), stage.cluster.file().groups);
+    stage.wait("the groups to move into the zones", MOVES, |stage| {
+        let status = stage.ask(&ids);
+        let is_safe =
+            |shard: &ShardStatus| shard.rest["zone"].is_string() && shard.rest["stopped_by_zones"] == json!({});
+        let is_settled = |replica: &GroupStatus| replica.role != "leader" || replica.rest["change"] == "settled";
+        let has_moved = status.shards.iter().all(|shard| is_safe(shard) && shard.groups.iter().all(is_settled));
+        Ok((has_moved && status.groups_without_leader(groups).is_empty()).then_some(()))
+    })?;
+    stage.note("no zone holds a majority of a group");
+    for zone in ids.chunks(2) {
+        let others = stage.others(zone);
+        stage.split(zone, &others)?;
+        stage.sleep(STEP_DOWN)?;
+        // A leader that is left has heard a majority since the cut.
+        stage.wait("a leader of every group", ELECTION_PATIENCE, |stage| {
+            Ok(stage.ask(&others).groups_without_leader(groups).is_empty().then_some(()))
+        })?;
+        stage.progress(WRITES)?;
+        stage.note(format!("nodes {zone:?} are cut off; all {groups} groups serve"));
+        stage.network()?.heal()?;
+        stage.progress(WRITES)?;
+    }
+    Ok(())
 }
 
 pub(super) fn clients(stage: &mut ChaosStage<'_>) -> Result<()> {

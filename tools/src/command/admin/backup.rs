@@ -206,13 +206,14 @@ async fn copy_group(
     let needed =
         client.explained(answer).await.with_context(|| format!("group {group} does not answer"))?.position.index;
     let leader = topology.leaders.get(group as usize).copied().flatten();
-    let shard = usize::from(slots::shard_of_group(group, topology.shards));
     let mut nodes: Vec<_> = topology.nodes.iter().collect();
     nodes.sort_by_key(|node| (failed.contains(&node.node), Some(node.node) == leader)); // followers have more time
     let (bytes_before, reader_before) = (out.bytes, out.reader.clone());
     let (mut problems, deadline) = (Vec::new(), Instant::now() + SNAPSHOT_PATIENCE);
     for node in nodes.iter().cycle().take(ATTEMPTS.max(nodes.len())) {
-        let Some(address) = node.addresses.get(shard) else { continue };
+        let addresses = admin::own_addresses(node).unwrap_or_else(|_| node.addresses.clone());
+        let Ok(shards @ 1..) = u16::try_from(addresses.len()) else { continue };
+        let address = &addresses[usize::from(slots::shard_of_group(group, shards))];
         let taken = await_snapshot(address, group, needed, deadline);
         let problem = match taken.and_then(|(connection, index)| copy_from(connection, group, index, out)) {
             Ok(()) => return Ok(()),

@@ -45,7 +45,8 @@ pub(crate) struct Drain {
 pub(super) fn run(&Drain { node, undo, ref target }: &Drain) -> Result<CommandOutcome> {
     let deadline = Instant::now() + target.timeout();
     let known = target.topology()?.nodes.into_iter().find(|known| known.node == node);
-    let addresses = known.ok_or_else(|| Usage::of(format!("the cluster has no node {node}")))?.addresses;
+    let known = known.ok_or_else(|| Usage::of(format!("the cluster has no node {node}")))?;
+    let addresses = admin::own_addresses(&known).with_context(|| format!("node {node} does not answer"))?;
     let request = AdminRequest::Transfer { group: ALL_GROUPS, to: if undo { node } else { 0 } };
     let first = addresses.first().with_context(|| format!("node {node} has no address"))?;
     match admin::ask_node(first, &request, target.timeout()).with_context(|| format!("node {node} does not answer"))? {

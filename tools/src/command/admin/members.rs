@@ -1,4 +1,4 @@
-//! `ringraft node list|add|remove|replace|move|drain`: lists and changes the nodes of a cluster.
+//! `ringraft node list|add|remove|replace|move|drain|shards`: lists and changes the nodes of a cluster.
 //!
 //! Invariants: exit code 0 means that a change is complete or, with `--no-wait`, accepted. Changes are idempotent, so a
 //! retry is safe.
@@ -16,6 +16,7 @@ use serde_json::{Value, json};
 use super::change::{WaitArgs, refused, shard_addresses};
 use super::drain::{self, Drain};
 use super::relocate::{self, Move};
+use super::shards::{self, Shards};
 use crate::command::shared::client::ClusterArgs;
 use crate::command::shared::outcome::{CommandOutcome, FAILURE, SUCCESS};
 use crate::command::shared::table;
@@ -67,6 +68,7 @@ pub(crate) enum MembersCommand {
     Replace(Replace),
     Move(Move),
     Drain(Drain),
+    Shards(Shards),
 }
 
 impl MembersCommand {
@@ -158,6 +160,7 @@ pub(crate) fn run(arguments: &MembersCommand) -> Result<CommandOutcome> {
         }
         MembersCommand::Move(arguments) => relocate::run(arguments),
         MembersCommand::Drain(arguments) => drain::run(arguments),
+        MembersCommand::Shards(arguments) => shards::run(arguments),
     }
 }
 
@@ -180,13 +183,14 @@ fn list(target: &ClusterArgs) -> Result<CommandOutcome> {
         println!("{}", serde_json::to_string_pretty(&object)?);
         return Ok(outcome);
     }
-    let mut table = table::headed(["node", "state", "addresses", "groups", "votes in group 0"]);
+    let mut table = table::headed(["node", "state", "addresses", "groups", "votes in group 0", "zone"]);
     for node in topology.nodes() {
         let (id, state) = (node.id.0, state_name(node.state));
         let state = if down.contains(&id) { format!("{state}, down") } else { state.to_owned() };
         let groups = admin::groups_of(topology, id).to_string();
         let votes = if topology.replicas(CONTROL_GROUP).contains(&node.id) { "yes" } else { "no" };
-        table.add_row([id.to_string(), state, node.addresses.join(","), groups, votes.to_owned()]);
+        let zone = topology.zone(node.id).unwrap_or("-");
+        table.add_row([id.to_string(), state, node.addresses.join(","), groups, votes.to_owned(), zone.to_owned()]);
     }
     println!("{table}");
     println!("epoch {}, {} group(s)", topology.epoch(), topology.groups());
@@ -195,7 +199,11 @@ fn list(target: &ClusterArgs) -> Result<CommandOutcome> {
 
 /// The nodes with at least one shard that does not answer.
 fn down(topology: &Topology) -> Vec<u64> {
-    let answers = |node: &NodeRecord| node.addresses.iter().all(|address| admin::connect(address).is_ok());
+    let answers = |node: &NodeRecord| {
+        // Only the first port is known of a node that may have another number of shards.
+        let known = if topology.next_shards().is_some() { 1 } else { node.addresses.len() };
+        node.addresses[..known].iter().all(|address| admin::connect(address).is_ok())
+    };
     thread::scope(|scope| {
         let asked: Vec<_> =
             topology.nodes().iter().map(|node| (node.id.0, scope.spawn(move || answers(node)))).collect();
@@ -215,7 +223,8 @@ fn document(topology: &Topology) -> Value {
     let nodes = topology.nodes().iter().map(|node| {
         let (id, state, groups) = (node.id.0, state_name(node.state), admin::groups_of(topology, node.id.0));
         let votes = topology.replicas(CONTROL_GROUP).contains(&node.id);
-        json!({ "id": id, "state": state, "addresses": node.addresses, "groups": groups, "control_voter": votes })
+        let (addresses, zone) = (&node.addresses, topology.zone(node.id));
+        json!({ "id": id, "state": state, "addresses": addresses, "groups": groups, "control_voter": votes, "zone": zone })
     });
     let (nodes, removed) = (nodes.collect::<Vec<_>>(), topology.removed());
     json!({ "epoch": topology.epoch(), "groups": topology.groups(), "nodes": nodes, "removed": removed })

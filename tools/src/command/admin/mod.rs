@@ -8,6 +8,7 @@ pub(super) mod dashboard;
 mod drain;
 pub(super) mod members;
 mod relocate;
+mod shards;
 pub(super) mod snapshot;
 pub(super) mod status;
 pub(super) mod tls;

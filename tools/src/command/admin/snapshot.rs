@@ -9,7 +9,6 @@ use std::time::Duration;
 
 use anyhow::{Result, anyhow, bail, ensure};
 use clap::Args;
-use ringraft_net::slots;
 use ringraft_net::wire::{AdminReply, AdminRequest};
 use ringraft_raft::{GroupId, NodeId};
 use ringraft_tools::admin::{self, TopologyPoller, TopologyView};
@@ -104,12 +103,11 @@ fn snapshots_of(
 ) -> Vec<(u64, Result<AdminReply>)> {
     let topology = &view.topology;
     let replicas = topology.replicas(GroupId(group)).iter().copied().chain(topology.learners(GroupId(group)));
-    let shard = usize::from(slots::shard_of_group(group, topology.shards()));
     let take = |id: NodeId| {
         if let Some(earlier) = silent.get(&id.0) {
             bail!("not asked, because it did not answer for group {earlier}: check the node, or raise --timeout-ms");
         }
-        let address = topology.node(id).and_then(|node| node.addresses.get(shard));
+        let address = topology.node(id).and_then(|node| node.addresses.first()); // it names the group's shard
         let address = address.ok_or_else(|| anyhow!("the node has no address"))?;
         let (_asking, answered) = mpsc::channel::<()>();
         thread::spawn(move || {

@@ -5,9 +5,12 @@ use std::collections::BTreeSet;
 use anyhow::Result;
 use clap::Args;
 use comfy_table::Table;
+use ringraft_net::wire::Topology;
 use ringraft_tools::admin;
 use ringraft_tools::greeting::SeveralClusters;
+use ringraft_tools::resharding::{self, Resharding};
 use ringraft_tools::status::{self, ClusterStatus, ShardStatus};
+use serde_json::Value;
 
 use super::tls;
 use crate::command::shared::client::ClusterArgs;
@@ -20,6 +23,9 @@ Examples:
   ringraft status --endpoints 10.0.0.1:7100,10.0.0.2:7100 --json | jq '.shards[].groups[]'
 
 Exit code 1: a group has no leader that serves requests, a shard does not answer, a disk is full, the nodes belong to different clusters, a group has fewer copies than it should, or a replica cannot get back until you act. The lines below the table say what to do.";
+
+/// The most groups that one line names; `--json` has all.
+const GROUPS_NAMED_MAX: usize = 24;
 
 /// Shows every replica: role, term, progress, state hash. Then the room of each node, and its warnings.
 #[derive(Debug, Args)]
@@ -38,14 +44,21 @@ fn look(target: &ClusterArgs) -> Result<ClusterStatus> {
     if target.dir.is_some() {
         return Ok(status::cluster(&target.all_addresses()?));
     }
-    let nodes = match target.topology() {
-        Err(error) if error.is::<SeveralClusters>() => admin::welcome(&target.given_endpoints()?)?.nodes, // it shows both
-        topology => topology?.nodes,
+    let given = target.given_endpoints()?;
+    let mut topology = match target.topology() {
+        Err(error) if error.is::<SeveralClusters>() => admin::welcome(&given)?, // it shows both
+        topology => topology?,
     };
-    let mut addresses: Vec<String> = nodes.iter().flat_map(|node| node.addresses.clone()).collect();
-    let others = target.given_endpoints()?.into_iter().filter(|given| !addresses.contains(given)).collect::<Vec<_>>();
-    addresses.extend(others);
-    let mut status = status::cluster(&addresses);
+    let ask = |topology: &Topology| {
+        let known: Vec<String> = topology.nodes.iter().flat_map(|node| node.addresses.clone()).collect();
+        let others: Vec<String> = given.iter().filter(|address| !known.contains(address)).cloned().collect();
+        status::cluster(&[known, others].concat())
+    };
+    let mut status = ask(&topology);
+    if resharding::correct(&mut topology, &status) {
+        status = ask(&topology);
+    }
+    let nodes = topology.nodes;
     status.shards.dedup_by_key(|shard| (shard.node, shard.shard, shard.rest.get("cluster_id").cloned())); // two names of one address
     if status.clusters().len() > 1 {
         return Ok(status); // the same id is another node there
@@ -112,6 +125,8 @@ pub(crate) fn print(status: &ClusterStatus, as_json: bool) -> Result<CommandOutc
         for node in status.joining_nodes() {
             println!("node {node} is still joining");
         }
+        Resharding::of(status).iter().for_each(|change| println!("{change}"));
+        zone_risks(status).for_each(|line| println!("{line}"));
         let short = status.groups_short_of_voters();
         if let Some((voters, wanted)) = short.values().min() {
             println!(
@@ -138,6 +153,22 @@ fn rooms(status: &ClusterStatus) -> impl Iterator<Item = String> {
         let disk = disk.map(|bytes| format!(", and by {} MiB on the disk", bytes >> 20)).unwrap_or_default();
         let node = shards[0].node;
         Some(format!("node {node} uses {used} of {budget} MiB of memory; data can grow by {room} MiB there{disk}"))
+    })
+}
+
+/// A line for each zone whose loss would stop groups, by the newest topology.
+fn zone_risks(status: &ClusterStatus) -> impl Iterator<Item = String> {
+    let firsts = status.shards.iter().filter(|shard| shard.shard == 0);
+    let newest = firsts.max_by_key(|shard| shard.rest.get("topology_epoch").and_then(Value::as_u64));
+    let zones = newest.and_then(|shard| shard.rest.get("stopped_by_zones")?.as_object());
+    zones.into_iter().flatten().map(|(zone, groups)| {
+        let groups: Vec<String> = groups.as_array().into_iter().flatten().map(Value::to_string).collect();
+        let more = groups.len().saturating_sub(GROUPS_NAMED_MAX);
+        let named = groups[..groups.len() - more].join(", ");
+        let more = if more == 0 { String::new() } else { format!(" and {more} more") };
+        format!(
+            "if zone {zone} fails, group {named}{more} would stop: a group is safe only with replicas in three zones"
+        )
     })
 }
 

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::Result;
 use clap::Args;
-use ringraft_tools::{health, status};
+use ringraft_tools::{health, resharding};
 use serde_json::json;
 
 use crate::command::shared::client::ClusterArgs;
@@ -20,7 +20,8 @@ Examples:
   ringraft wait --healthy --node 2 --timeout-ms 600000 --endpoints 10.0.0.1:7100
 
 In a script, stop the node only if the command succeeds: `ringraft wait ... && ssh node-2 reboot`.
-A cluster of one or two nodes never stays healthy without one of them.
+A cluster of one or two nodes never stays healthy without one of them. While a cluster changes its number of \
+shards, --node allows the restart of a node that has the old number, although its groups may pause.
 
 Exit code 1: it was not so within --timeout-ms; the message says why. The command looks at least twice, and a look takes up \
 to 4 seconds while a node does not answer.";
@@ -49,12 +50,11 @@ pub(crate) fn run(arguments: &Wait) -> Result<CommandOutcome> {
     let problems = loop {
         looks += 1;
         let problems = match target.topology() {
-            Ok(topology) => {
+            Ok(mut topology) => {
                 if let Some(node) = node.filter(|node| topology.nodes.iter().all(|known| known.node != *node)) {
                     return Err(Usage::of(format!("the cluster has no node {node}")).into());
                 }
-                let addresses: Vec<String> = topology.nodes.iter().flat_map(|node| node.addresses.clone()).collect();
-                let status = status::cluster(&addresses);
+                let status = resharding::status(&mut topology);
                 let problems = health::problems(&topology, &before, &status, *node);
                 before = health::commits(&status);
                 problems

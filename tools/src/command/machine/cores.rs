@@ -24,9 +24,8 @@ pub(crate) fn unused(shards: u16, cores: usize) -> Option<String> {
     let better = shards_for(cores);
     (shards < better).then(|| {
         format!(
-            "with shards = {shards}, cores stay unused: this machine has {cores}, enough for shards = {better}. The number \
-             cannot be changed later, except by a backup and a restore to a new cluster; `ringraft cluster prepare` chooses \
-             it for your machines"
+            "with shards = {shards}, cores stay unused: this machine has {cores}, enough for shards = {better}. `ringraft \
+             cluster prepare` chooses the number for your machines, and `ringraft node shards` changes it later"
         )
     })
 }
@@ -39,7 +38,7 @@ mod tests {
     fn what_is_chosen_for_a_machine_leaves_nothing_unused_there() {
         assert_eq!([1, 2, 3, 4, 8, 32, 1_024].map(shards_for), [1, 2, 3, 3, 7, 28, 256]);
         assert!((1..=1_024).all(|cores| unused(shards_for(cores), cores).is_none()));
-        assert!(unused(1, 32).is_some_and(|text| text.contains("shards = 28") && text.contains("backup")));
+        assert!(unused(1, 32).is_some_and(|text| text.contains("shards = 28") && text.contains("node shards")));
         assert_eq!([pinned(8, 3), pinned(3, 2), pinned(4, 4)], [Some(String::from("5,6,7")), None, None]);
     }
 }

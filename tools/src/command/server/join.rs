@@ -72,6 +72,9 @@ pub(crate) struct Join {
     /// Address to listen on, if it differs from --address.
     #[arg(long)]
     listen: Option<String>,
+    /// Zone of the new node, such as its rack.
+    #[arg(long)]
+    zone: Option<String>,
     /// Addresses of one or more nodes of the cluster.
     #[arg(long, value_name = "ADDRESSES", value_delimiter = ',', required = true, aliases = ["join-addr", "join_addr"])]
     seed: Vec<String>,
@@ -86,7 +89,7 @@ pub(crate) struct Join {
     prepare: Option<PathBuf>,
     /// The complete configuration of the new node, as `cluster prepare --add` writes it. The command shows the node's own
     /// certificate, does not run the node, and exits when the cluster has accepted it.
-    #[arg(long, value_name = "FILE", conflicts_with_all = ["data_dir", "address", "listen", "id", "prepare", "node_arguments"])]
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["data_dir", "address", "listen", "zone", "id", "prepare", "node_arguments"])]
     config: Option<String>,
     /// How long to try until the cluster accepts the node, in seconds.
     #[arg(long, value_name = "SECONDS", alias = "timeout", default_value_t = 30)]
@@ -301,6 +304,7 @@ fn node_flags(arguments: &Join, newcomer: &Newcomer, id: u64, view: &TopologyVie
         [flag("--id", id.to_string()), flag("--data-dir", data), flag("--peers", peers)].concat();
     flags.extend(shared_flags(&view.shared));
     flags.extend(arguments.listen.iter().flat_map(|listen| flag("--listen", listen.clone())));
+    flags.extend(arguments.zone.iter().map(|zone| format!("--zone={zone}")));
     flags.extend(arguments.node_arguments.iter().cloned());
     Ok(flags)
 }

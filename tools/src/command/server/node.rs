@@ -12,6 +12,7 @@ use ringraft_engine::config::{NodeArgs, NodeConfigError, Resolved, ValidNodeConf
 use ringraft_engine::exit;
 use ringraft_engine::host::reload::Reload;
 use ringraft_engine::host::{self, HostError, Observer, standard_error};
+use ringraft_engine::internal::change_shards;
 use ringraft_net::tls::Tls;
 use rustix::process::{Resource, Signal, getpid, kill_process};
 use tracing_subscriber::filter::LevelFilter;
@@ -80,6 +81,13 @@ pub(crate) fn run(arguments: &NodeCommand) -> ExitCode {
     if let Err(error) = standard_error::begin() {
         eprintln!("ringraft: cannot start a thread: {error}");
         return exit_code(exit::CANNOT_START);
+    }
+    // A configuration that is refused is reported below, where it is read again with the new number.
+    if let Ok((config, _)) = arguments.node.load_within(open_files())
+        && let Err(error) = change_shards(&config, |line| eprintln!("ringraft: {line}"))
+    {
+        eprintln!("ringraft: {error}");
+        return exit_code(error.exit_code());
     }
     match configured(arguments) {
         Ok(node) => {

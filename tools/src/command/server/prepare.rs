@@ -37,12 +37,15 @@ Examples:
   ringraft cluster prepare --dir ./prod --cores 32 10.0.0.1 10.0.0.2 10.0.0.3
   ringraft cluster prepare --dir ./prod db1.example=32 db2.example=32 db3.example=16
   ringraft cluster prepare --dir ./prod --cores 8 10.0.0.1 10.0.0.2 10.0.0.3 -- --wal-dir /mnt/nvme/ringraft
+  ringraft cluster prepare --dir ./prod --cores 8 a1@rack-a a2@rack-a b1@rack-b b2@rack-b c1@rack-c c2@rack-c
   ringraft cluster prepare --dir ./prod --add --cores 32 10.0.0.4
   ringraft cluster prepare --dir ./next --restore today.backup --authority ./prod/operator --cores 32 10.0.0.1 10.0.0.2 10.0.0.3
 
 Every node gets as many shards as the smallest machine can run. With four cores or more, each shard is pinned to a core, \
-and one core in eight stays free for the kernel and HTTP. The number of shards cannot be changed later, except by a \
-backup and a restore.";
+and one core in eight stays free for the kernel and HTTP. `ringraft node shards` changes the number later; give the \
+new one to --add.
+
+HOST@ZONE puts a machine into a zone, such as a rack. With three zones or more, every group survives the loss of one.";
 
 /// Where the package's service looks for its configuration.
 const CONFIG_DIR: &str = "/etc/ringraft";
@@ -60,7 +63,7 @@ pub(crate) struct Prepare {
     #[arg(long, value_name = "FOLDER")]
     dir: PathBuf,
     /// The machines, by the names or addresses at which nodes and clients reach them.
-    #[arg(required = true, value_name = "HOST[=CORES]", value_delimiter = ',')]
+    #[arg(required = true, value_name = "HOST[=CORES][@ZONE]", value_delimiter = ',')]
     hosts: Vec<String>,
     /// Cores of each machine that names none itself, as `nproc` counts them there.
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..=1_024))]
@@ -85,7 +88,7 @@ pub(crate) struct Prepare {
     open: bool,
     /// Write the files of further nodes for the cluster in --dir. They get the next ids, and the ports, folders and
     /// settings of the first nodes. Settings behind `--`, such as `--data-dir`, replace those.
-    #[arg(long, conflicts_with_all = ["shards", "port", "http_port", "data_dir", "config_dir", "open", "restore"])]
+    #[arg(long, conflicts_with_all = ["port", "http_port", "data_dir", "config_dir", "open", "restore"])]
     add: bool,
     /// The new cluster begins with this backup: the first machine restores it, and the others join. Repeat the flag for
     /// the backups of `ringraft recover backup`.
@@ -178,6 +181,7 @@ fn add(arguments: &Prepare, hosts: Vec<Host>) -> Result<String> {
         let remedy = "to replace that node, delete its line there first";
         return Err(Usage::of(format_args!("{INVENTORY} has a node at {at} already: {remedy}")).into());
     }
+    plan.shards = arguments.shards.unwrap_or(plan.shards);
     plan.node_arguments.extend_from_slice(&arguments.node_arguments);
     let first_id = highest_id(dir)?.max(plan.endpoints.len() as u64) + 1;
     let nodes = plan.nodes(hosts, first_id).map_err(Usage::of)?;
@@ -282,7 +286,7 @@ mod tests {
 
     #[test]
     fn the_smallest_machine_decides_the_shards_and_each_has_its_own_cores() {
-        let given = arguments("--cores 32 10.0.0.1,FD00:0::2 DB3.example.=8 -- --log-level debug --groups 9");
+        let given = arguments("--cores 32 10.0.0.1,FD00:0::2@a DB3.example.=8@Rack-b -- --log-level debug --groups 9");
         let (plan, nodes) = configure(&given).unwrap();
         let of = |place: usize| &nodes[place].config;
         assert!(nodes.iter().all(|node| node.config.cluster_digest() == of(0).cluster_digest()));
@@ -292,6 +296,7 @@ mod tests {
             [0, 1, 2].map(|place| of(place).listen_address(6)),
             ["10.0.0.1:7106", "[fd00::2]:7106", "0.0.0.0:7106"]
         );
+        assert_eq!([0, 1, 2].map(|place| of(place).added().zone.0.as_str()), ["", "a", "Rack-b"]);
         assert_eq!(of(2).services().http, "db3.example:8080");
         let steps = steps(&given.dir, &plan, &nodes);
         assert!(
@@ -339,6 +344,8 @@ mod tests {
         for (line, cause) in [
             ("a b c", "nproc"),
             ("a=0", "nproc"),
+            ("a=4@", "names no zone"),
+            ("a@rack=4", "names no zone"),
             ("a:7100=4", "--port"),
             ("0.0.0.0=4", "names no machine"),
             ("a;reboot=4", "names no machine"),

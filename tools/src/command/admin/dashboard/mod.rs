@@ -96,11 +96,14 @@ fn look(endpoints: Vec<String>, mut addresses: Vec<String>, interval: Duration) 
     thread::spawn(move || {
         let (started, mut members) = (Instant::now(), Vec::new());
         loop {
-            if let Ok(topology) = admin::welcome(&endpoints) {
+            let status = if let Ok(mut topology) = admin::welcome(&endpoints) {
+                let status = ringraft_tools::resharding::status(&mut topology);
                 members = topology.nodes.iter().map(|node| node.node).collect();
                 addresses = topology.nodes.into_iter().flat_map(|node| node.addresses).collect();
-            }
-            let status = status::cluster(&addresses);
+                status
+            } else {
+                status::cluster(&addresses)
+            };
             if sender.send(StatusSample { at: started.elapsed(), status, members: members.clone() }).is_err() {
                 return;
             }

@@ -3,6 +3,7 @@
 use std::net::IpAddr;
 
 use ringraft_engine::config::ValidNodeConfig;
+use ringraft_net::internal::is_zone;
 use ringraft_net::tls;
 
 use crate::command::shared::own_addresses;
@@ -12,6 +13,7 @@ pub(super) struct Host {
     /// A name in lower case, or an address without brackets.
     pub(super) name: String,
     pub(super) cores: u16,
+    pub(super) zone: Option<String>,
 }
 
 impl Host {
@@ -36,9 +38,14 @@ impl Host {
     }
 
     fn read(text: &str, cores: Option<u16>) -> Result<Self, String> {
-        let (name, cores) = match text.split_once('=') {
+        let (machine, zone) = text.split_once('@').map_or((text, None), |(machine, zone)| (machine, Some(zone.trim())));
+        if zone.is_some_and(|zone| !is_zone(zone)) {
+            let rule = "write HOST@ZONE or HOST=CORES@ZONE, with up to 63 letters, digits, and the signs - _ .";
+            return Err(format!("{text:?} names no zone: {rule}"));
+        }
+        let (name, cores) = match machine.split_once('=') {
             Some((name, cores)) => (name, cores.trim().parse().ok().filter(|cores| (1..=1_024).contains(cores))),
-            None => (text, cores),
+            None => (machine, cores),
         };
         let name = name.trim().trim_start_matches('[').trim_end_matches([']', '.']).to_ascii_lowercase();
         let address = name.parse::<IpAddr>().ok();
@@ -48,7 +55,7 @@ impl Host {
         let cores = cores.ok_or_else(|| {
             format!("{text:?}: how many cores has it (1 to 1024)? Run `nproc` there, and give --cores or HOST=CORES")
         })?;
-        Ok(Self { name: address.map_or(name, |address| address.to_string()), cores })
+        Ok(Self { name: address.map_or(name, |address| address.to_string()), cores, zone: zone.map(str::to_owned) })
     }
 
     pub(super) fn at(&self, port: u16) -> String {

@@ -16,7 +16,7 @@ pub(super) struct Plan {
     pub(super) cluster_id: String,
     /// The first shard of each of the first machines.
     pub(super) endpoints: Vec<String>,
-    shards: u16,
+    pub(super) shards: u16,
     groups: u32,
     pub(super) port: u16,
     http_port: u16,
@@ -105,6 +105,7 @@ impl Plan {
             format!("--peers={peers}"),
             format!("--shards={shards}"),
         ];
+        fixed.extend(host.zone.iter().map(|zone| format!("--zone={zone}")));
         if self.open {
             fixed.extend(["--tls=off", "--open-network=on"].map(String::from));
         } else {

@@ -1,0 +1,117 @@
+//! `ringraft node shards`: records another number of shards, which each node takes at its next start.
+//!
+//! Invariants: exit code 0 means that every node knows the new number. A retry is safe.
+
+use std::thread;
+use std::time::{Duration, Instant};
+
+use anyhow::{Result, bail, ensure};
+use clap::Args;
+use ringraft_net::internal::shards_request;
+use ringraft_net::wire::{AdminRefusal, AdminReply};
+use ringraft_tools::admin::{self, Changed};
+use ringraft_tools::resharding::{self, Resharding};
+use ringraft_tools::status::ClusterStatus;
+use serde_json::json;
+
+use super::change::refused;
+use crate::command::shared::client::ClusterArgs;
+use crate::command::shared::outcome::{CommandOutcome, SUCCESS, Usage};
+
+const EXAMPLES: &str = "\
+Examples:
+  ringraft node shards 4 --endpoints 10.0.0.1:7100
+  ringraft node shards --end --endpoints 10.0.0.1:7100
+
+Then restart the nodes one after the other, each when `ringraft wait --healthy --node ID` allows it. The cluster keeps its \
+data, users and certificates, but each group pauses once (tools/docs/operate.md, Change the number of shards). A node cannot \
+go back to an older release until the change has ended.
+
+Exit code 1: the cluster refused the change, or not every node knows of it yet.";
+
+const PAUSE: Duration = Duration::from_millis(100);
+
+/// Changes the number of shards (CPU cores) of every node. Each node follows at its next start.
+#[derive(Debug, Args)]
+#[command(after_help = EXAMPLES)]
+pub(crate) struct Shards {
+    /// The new number; at most the number of groups.
+    #[arg(required_unless_present = "end", value_parser = clap::value_parser!(u16).range(1..=256))]
+    shards: Option<u16>,
+    /// End a change without the nodes that are down. The cluster keeps the number that its running nodes have.
+    #[arg(long, conflicts_with = "shards")]
+    end: bool,
+    #[command(flatten)]
+    target: ClusterArgs,
+}
+
+pub(super) fn run(&Shards { shards, ref target, .. }: &Shards) -> Result<CommandOutcome> {
+    if shards.is_some() && target.dir.is_some() {
+        let remedy = "start another one with `ringraft cluster start --shards`";
+        return Err(Usage::of(format_args!("the ports of a local cluster are fixed: {remedy}")).into());
+    }
+    let look = || anyhow::Ok(resharding::status(&mut target.topology()?));
+    let before = look()?;
+    if let Some(change) = Resharding::of(&before).filter(|_| shards.is_none()) {
+        let is_split = !change.changed.is_empty() && !change.unchanged.is_empty();
+        ensure!(!is_split, "not done: the running nodes must have the same number first. {change}");
+    }
+    let (request, deadline) = (shards_request(shards.unwrap_or(0)), Instant::now() + target.timeout());
+    // Halfway, group 0 may have no leader to ask.
+    let is_recorded = Resharding::of(&before).is_some_and(|change| Some(change.shards) == shards);
+    match if is_recorded { Changed::Accepted } else { admin::change_nodes(&target.endpoints()?, &request, deadline)? } {
+        Changed::Accepted => {}
+        Changed::Refused(AdminReply::Refused { code: AdminRefusal::NotAllowed, .. }) if has_old_node(&before) => {
+            bail!("not done: a node runs a release that cannot change its number of shards: upgrade all nodes first")
+        }
+        Changed::Refused(reply) => return Ok(refused(&reply, target.json)),
+    }
+    let deadline = Instant::now() + target.timeout();
+    let change = loop {
+        let status = look()?;
+        let change = Resharding::of(&status);
+        let is_known = match (&change, shards) {
+            (Some(change), Some(_)) => change.unaware.is_empty() && status.unreachable.is_empty(),
+            (None, Some(shards)) => target.topology()?.shards == shards,
+            (change, None) => change.is_none(),
+        };
+        if is_known {
+            break change;
+        }
+        ensure!(Instant::now() < deadline, "it is recorded, but not every node knows of it yet: run the command again");
+        thread::sleep(PAUSE);
+    };
+    let topology = target.topology()?;
+    let shards = change.as_ref().map_or(topology.shards, |change| change.shards);
+    let warnings = if change.is_some() { warnings(&before, topology.groups, shards) } else { Vec::new() };
+    if target.json {
+        let restart = change.map(|change| change.unchanged).unwrap_or_default();
+        println!("{}", json!({ "shards": shards, "restart": restart, "warnings": warnings }));
+    } else {
+        warnings.iter().for_each(|warning| eprintln!("ringraft: warning: {warning}"));
+        println!(
+            "{}",
+            change.map_or_else(|| format!("the cluster has {shards} shard(s)"), |change| change.to_string())
+        );
+    }
+    Ok(SUCCESS)
+}
+
+fn has_old_node(status: &ClusterStatus) -> bool {
+    status.shards.iter().any(|shard| !shard.rest.contains_key("next_shards"))
+}
+
+fn warnings(status: &ClusterStatus, groups: u32, shards: u16) -> Vec<String> {
+    let old_clients: u64 = status.shards.iter().filter_map(|shard| shard.rest.get("old_clients")?.as_u64()).sum();
+    let of_clients = (old_clients > 0).then(|| {
+        format!(
+            "native clients of an older release have connected {old_clients} time(s) since the nodes started. They do not \
+             follow the change: upgrade them first, or restart them after the last node"
+        )
+    });
+    let (fewest, most) = (groups / u32::from(shards), groups.div_ceil(shards.into()));
+    let of_groups = (fewest < most && fewest < 3).then(|| {
+        format!("with {groups} groups, some shards get {most} and others {fewest}, so the cores are loaded unevenly")
+    });
+    of_clients.into_iter().chain(of_groups).collect()
+}

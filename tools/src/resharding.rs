@@ -1,0 +1,104 @@
+//! Where a change of the number of shards stands, by the status of the nodes.
+
+use std::collections::BTreeSet;
+use std::fmt;
+
+use ringraft_net::wire::Topology;
+use serde_json::Value;
+
+use crate::status::{self, ClusterStatus, ShardStatus};
+
+/// A change that is under way. The lists have only nodes that answer.
+#[derive(Debug)]
+pub struct Resharding {
+    /// The new number.
+    pub shards: u16,
+    /// The nodes that have it.
+    pub changed: BTreeSet<u64>,
+    /// The nodes that have yet to restart.
+    pub unchanged: BTreeSet<u64>,
+    /// Those of them that do not know of the change, so that a restart would not change them.
+    pub unaware: BTreeSet<u64>,
+}
+
+impl Resharding {
+    /// `None` if no change is under way.
+    #[must_use]
+    pub fn of(status: &ClusterStatus) -> Option<Self> {
+        let number = |shard: &ShardStatus, key: &str| shard.rest.get(key).and_then(Value::as_u64);
+        let firsts = || status.shards.iter().filter(|shard| shard.shard == 0);
+        let newest = firsts().max_by_key(|shard| number(shard, "topology_epoch"))?;
+        let shards = number(newest, "next_shards").or_else(|| Some(addresses(newest)?.len() as u64))?;
+        let has_them = |shard: &&ShardStatus| addresses(shard).is_none_or(|own| own.len() as u64 == shards);
+        let unchanged = || firsts().filter(|shard| !has_them(shard));
+        let change = Self {
+            shards: u16::try_from(shards).ok()?,
+            changed: firsts().filter(has_them).map(|shard| shard.node).collect(),
+            unchanged: unchanged().map(|shard| shard.node).collect(),
+            unaware: unchanged()
+                .filter(|shard| number(shard, "next_shards") != Some(shards))
+                .map(|shard| shard.node)
+                .collect(),
+        };
+        let is_under_way = number(newest, "next_shards").is_some() || !change.unchanged.is_empty();
+        Some(change).filter(|_| is_under_way && status.clusters().len() <= 1)
+    }
+
+    /// Whether two nodes have the same number, so that they can replicate to each other.
+    #[must_use]
+    pub fn are_alike(&self, one: u64, other: u64) -> bool {
+        self.changed.contains(&one) == self.changed.contains(&other)
+    }
+}
+
+impl fmt::Display for Resharding {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { shards, changed, unchanged, unaware } = self;
+        let all = changed.len() + unchanged.len();
+        write!(
+            formatter,
+            "the cluster is changing to {shards} shard(s), and {} of {all} running nodes have them: ",
+            changed.len()
+        )?;
+        match (unaware.first(), unchanged.first()) {
+            (Some(node), _) => write!(
+                formatter,
+                "node {node} does not know of that. If this lasts, stop it, copy topology.json from the data directory of \
+                 another node into its own, and start it"
+            ),
+            (None, Some(node)) => {
+                write!(formatter, "restart node {node} next, after `ringraft wait --healthy --node {node}`")
+            }
+            (None, None) => formatter
+                .write_str("the change ends when all nodes run. If one never will, run `ringraft node shards --end`"),
+        }
+    }
+}
+
+/// The addresses of the shards of a node, if it tells them. One that is not a member yet does not.
+fn addresses(shard: &ShardStatus) -> Option<Vec<String>> {
+    serde_json::from_value(shard.rest.get("shard_addresses")?.clone()).ok().filter(|own: &Vec<String>| !own.is_empty())
+}
+
+/// Gives each node of `topology` the shards that it says it has: the node that showed it knew only its own number.
+/// Returns whether anything has changed.
+pub fn correct(topology: &mut Topology, status: &ClusterStatus) -> bool {
+    let mut has_changed = false;
+    for node in &mut topology.nodes {
+        let told = status.shards.iter().find(|shard| shard.node == node.node).and_then(addresses);
+        if let Some(own) = told.filter(|own| own.len() != node.addresses.len() && own.first() == node.addresses.first())
+        {
+            (node.addresses, has_changed) = (own, true);
+        }
+    }
+    has_changed
+}
+
+/// Asks every shard of every node, and [`correct`]s the topology.
+pub fn status(topology: &mut Topology) -> ClusterStatus {
+    let ask = |topology: &Topology| {
+        status::cluster(&topology.nodes.iter().flat_map(|node| node.addresses.clone()).collect::<Vec<_>>())
+    };
+    let first = ask(topology);
+    if correct(topology, &first) { ask(topology) } else { first }
+}

@@ -93,6 +93,7 @@ def measure(lab: Lab) -> dict[str, str]:
         blocks["variants"] = variants(lab, rivals)
     blocks["shards"] = scaling.shards(lab)
     blocks |= {"groups": groups(lab), "wal": wal(lab), "restart": restart(lab), "backup": backup(lab)}
+    blocks |= {"resharding": resharding(lab)}
     blocks["machine"] = machine(lab, main, [runs[HEADLINE][name].reports[0] for name in rivals])
     blocks["headline"] = headline(main, runs, rivals)
     lab.say("done")
@@ -271,6 +272,16 @@ def restart(lab: Lab) -> str:
         rows.append((f"{count:,}", f"{one[0]} s", f"{everyone[0]} s", f"{max(int(one[1]), int(everyone[1]))} MiB"))
     head = ("groups", f"one node returns after {puts:,} puts", "all nodes restart", "memory of a node")
     return f"`bench/restart.sh target/release/ringraft GROUPS`, until the cluster is healthy:\n\n{table(head, rows)}"
+
+
+def resharding(lab: Lab) -> str:
+    lab.say("another number of shards")
+    keys = lab.size(100_000, 1_000)
+    said = lab.run([CHECKOUT / "bench/shards.sh", lab.binary, str(keys)])
+    ways = re.findall(r"to (\d) shard\(s\): (\d+) s in all, the longest request took (\S+) s", said)
+    rows = [(f"{3 - int(shards)} to {shards}", f"{took} s", f"{longest} s") for shards, took, longest in ways]
+    method = f"`bench/shards.sh target/release/ringraft`: three nodes with {keys:,} keys, under `bench --verify --rate 1000`."
+    return f"{method} No request fails.\n\n{table(('shards', 'the whole change', 'the longest request'), rows)}"
 
 
 def backup(lab: Lab) -> str:

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::time::SystemTime;
 
-use ringraft_net::internal::ALL_GROUPS;
+use ringraft_net::internal::{ALL_GROUPS, requested_shards};
 use ringraft_net::tls::token_of_name;
 use ringraft_net::wire::AdminRequest;
 use serde::Serialize;
@@ -102,6 +102,8 @@ pub fn change(request: &AdminRequest) -> Option<String> {
         AdminRequest::Transfer { group, to: 0 } => format!("move the leadership of group {group}"),
         AdminRequest::Transfer { group, to } => format!("move the leadership of group {group} to node {to}"),
         AdminRequest::Snapshot { group } => format!("take a snapshot of group {group}"),
+        _ if requested_shards(request) == Some(0) => String::from("end the change of the number of shards"),
+        _ if let Some(shards) = requested_shards(request) => format!("change the number of shards to {shards}"),
         AdminRequest::AddNode { node, addresses, .. } => format!("add node {node} at {}", addresses.join(",")),
         AdminRequest::RemoveNode { node } => format!("remove node {node}"),
         AdminRequest::ReplaceNode { old, node, .. } => format!("replace node {old} by node {node}"),

@@ -5,8 +5,7 @@ ringraft_folders: "{{ [ringraft_data_dir] + ringraft_other_dirs }}"
 ringraft_endpoints: "{{ groups['ringraft'] | map('extract', hostvars, 'ringraft_address') | join(',') }}"
 ringraft_as_service: [setpriv, --reuid, ringraft, --regid, ringraft, --init-groups]
 # A node asks the cluster with its own certificate, so no other key comes onto it.
-ringraft_wait: >-
-  {{ ['ringraft', 'wait', '--healthy', '--endpoints', ringraft_endpoints, '--timeout-ms', ringraft_wait_ms | default(600000) | string]
-     + (['--credentials', ringraft_config] if ringraft_secured else []) }}
+ringraft_cluster: "{{ ['--endpoints', ringraft_endpoints] + (['--credentials', ringraft_config] if ringraft_secured else []) }}"
+ringraft_wait: "{{ ['ringraft', 'wait', '--healthy', '--timeout-ms', ringraft_wait_ms | default(600000) | string] + ringraft_cluster }}"
 # This file on the control machine says that the node was created. It outlives the node's disk.
 ringraft_note: "{{ inventory_dir }}/operator/node-{{ ringraft_id }}.created"

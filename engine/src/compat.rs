@@ -1,10 +1,11 @@
 //! Paths, aliases and entry points that releases export and the product does not use. They only forward.
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use ringraft_net::wire::PROTOCOL_VERSION;
 use ringraft_raft::NodeId;
-use ringraft_wal::Disk;
+use ringraft_wal::{Disk, Recovered, ValidConfig};
 
 pub use crate::config::ForeignFlags as DocumentFlags;
 use crate::config::{NodeConfig, ValidNodeConfig};
@@ -17,14 +18,18 @@ use crate::ports::peers::Peers;
 /// Another name of [`server`](crate::server).
 pub use crate::server as node;
 use crate::server::{AcceptedConnection, OutgoingBuffer, ShardServer};
-use crate::shard::Shard;
+use crate::shard::board::{NodeBoard, Resources};
+use crate::shard::{Shard, ShardSettings, startup};
 pub use crate::shard::{reload as live, shutdown as life};
+use crate::snapshot::Loaded;
 use crate::state_machine::{DryRun, StateMachine};
 
 /// Another name of [`AcceptedConnection`].
 pub type Guest<L> = AcceptedConnection<L>;
 /// Another name of [`OutgoingBuffer`].
 pub type Parcel<L> = OutgoingBuffer<L>;
+/// Another name of [`Resources`].
+pub type Supply = Resources;
 /// Another name of [`DryRun`].
 pub type Trial<'a> = DryRun<'a>;
 
@@ -69,6 +74,33 @@ impl<D: Disk> Shard<D> {
     #[must_use]
     pub fn flush_held_until_us(&self) -> Option<u64> {
         None
+    }
+
+    /// Another name of [`Shard::next_poll_us`].
+    #[must_use]
+    pub fn next_look_us(&self) -> Option<u64> {
+        self.next_poll_us()
+    }
+
+    /// Another name of [`Shard::from_log`].
+    ///
+    /// # Errors
+    /// As there.
+    pub fn restore(
+        settings: ShardSettings,
+        wal_config: ValidConfig,
+        recovered: Recovered,
+        loaded: BTreeMap<u32, Loaded>,
+        disk: D,
+    ) -> Result<Self, startup::RestoreError> {
+        Self::from_log(settings, wal_config, recovered, loaded, disk)
+    }
+}
+
+impl NodeBoard {
+    /// Another name of [`NodeBoard::resources_mut`].
+    pub fn supply_mut(&mut self) -> &mut Resources {
+        self.resources_mut()
     }
 }
 

@@ -27,7 +27,7 @@ pub struct Limits {
     pub sessions_bytes_max: u64,
 }
 
-/// Room in a reply for the frame, the archive and the keys, in addition to the values.
+/// Space in a reply for the frame, the archive and the keys, in addition to the values.
 const REPLY_OVERHEAD_BYTES: u32 = 1 << 18;
 
 impl Default for Limits {

@@ -34,7 +34,7 @@ impl ReceiveBuffer {
         &self.bytes[self.start..self.end]
     }
 
-    /// Room for the next read, at least `bytes_min` of it.
+    /// Space for the next read, at least `bytes_min` of it.
     #[inline]
     pub fn spare(&mut self, bytes_min: usize) -> &mut [u8] {
         if self.start == self.end {
@@ -58,7 +58,7 @@ impl ReceiveBuffer {
     /// If the spare part is shorter.
     #[inline]
     pub fn fill(&mut self, count: usize) {
-        assert!(count <= self.bytes.len() - self.end, "filled more than there is room");
+        assert!(count <= self.bytes.len() - self.end, "filled more than there is space");
         self.end += count;
     }
 

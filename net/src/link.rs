@@ -127,7 +127,7 @@ impl Outgoing {
         self.overflow = false;
     }
 
-    /// Whether a frame was dropped for want of room since the last call.
+    /// Whether a frame was dropped for want of space since the last call.
     pub fn take_overflow(&mut self) -> bool {
         std::mem::take(&mut self.overflow)
     }

@@ -1,4 +1,4 @@
-//! Accepted connections that have not finished their handshake, and which of them makes room when a listener is full.
+//! Accepted connections that have not finished their handshake, and which of them makes space when a listener is full.
 //!
 //! A client that wants something sends its first bytes at once. So connections that have sent nothing go first, the
 //! oldest of them first. One that has begun its handshake goes only if there is no silent one.
@@ -65,7 +65,7 @@ impl<L> PendingConnections<L> {
         self.silent.is_empty() && self.begun.is_empty()
     }
 
-    /// Takes the connection that makes room for a new one, if it has had its time.
+    /// Takes the connection that makes space for a new one, if it has had its time.
     pub fn take_overdue(&mut self, now_us: u64) -> Option<PendingConnection<L>> {
         let (connections, time_us) =
             if self.silent.is_empty() { (&mut self.begun, BEGUN_US) } else { (&mut self.silent, SILENT_US) };
@@ -73,7 +73,7 @@ impl<L> PendingConnections<L> {
         Some(oldest.remove())
     }
 
-    /// Takes the connection that makes room for a new one from the same address. A silent one gets no time, so that
+    /// Takes the connection that makes space for a new one from the same address. A silent one gets no time, so that
     /// one address cannot make the listener wait.
     pub fn take_of(&mut self, from: IpAddr, now_us: u64) -> Option<PendingConnection<L>> {
         let is_same = |connection: &PendingConnection<L>| source(connection.from) == source(from);
@@ -105,7 +105,7 @@ mod tests {
     }
 
     #[test]
-    fn an_address_makes_room_with_its_own_connections() {
+    fn an_address_makes_space_with_its_own_connections() {
         let mut pending = PendingConnections::default();
         let [_, begun, _] =
             [("other", 2), ("begun", 1), ("silent", 1)].map(|own| pending.add(own.0, address(own.1), 0));

@@ -12,7 +12,6 @@ mod command;
 
 use std::process::ExitCode;
 
-use clap::Parser;
 use ringraft_engine::host::standard_error;
 use ringraft_heap::Allocator;
 use ringraft_tools::output;
@@ -25,7 +24,7 @@ fn main() -> ExitCode {
     // touches fresh memory while the state grows. Ignore the error of a kernel that lacks the call.
     rustix::thread::disable_transparent_huge_pages(true).ok();
     command::check_variables();
-    let code = output::ending(|| command::run(command::Cli::parse_from(command::ordered(std::env::args_os()))));
+    let code = output::ending(|| command::run(command::parse(std::env::args_os())));
     standard_error::finish();
     code
 }

@@ -52,7 +52,7 @@ const BEGINNINGS: [&str; 9] = [
 ];
 const UNKNOWN: &str = "[unknown]";
 /// The interval for polling whether a recording should end.
-const LOOK: Duration = Duration::from_millis(20);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// How long `perf` may need to start.
 const START_TIME_MAX: Duration = Duration::from_secs(60);
 /// The number of error lines to keep from `perf`; its usage text follows them.
@@ -175,12 +175,12 @@ fn wait(perf: &mut Child, duration: Duration, stop: &AtomicBool) -> Result<Strin
             perf.wait()?;
             bail!("stopped after {:.0?}, before `perf` had begun to record", began.elapsed());
         }
-        thread::sleep(LOOK);
+        thread::sleep(POLL_INTERVAL);
     }
     let end = Instant::now() + duration;
     let mut stopped = false;
     while !stopped && Instant::now() < end && perf.try_wait()?.is_none() {
-        thread::sleep(LOOK);
+        thread::sleep(POLL_INTERVAL);
         stopped = stop.load(Ordering::Relaxed);
     }
     drop(handle);

@@ -69,8 +69,9 @@ impl fmt::Display for Resharding {
             (None, Some(node)) => {
                 write!(formatter, "restart node {node} next, after `ringraft wait --healthy --node {node}`")
             }
-            (None, None) => formatter
-                .write_str("the change ends when all nodes run. If one never will, run `ringraft node shards --end`"),
+            (None, None) => formatter.write_str(
+                "the change ends when all nodes are linked. If one is lost, run `ringraft node shards --end`",
+            ),
         }
     }
 }

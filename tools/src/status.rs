@@ -143,7 +143,7 @@ impl ClusterStatus {
         self.shards.iter().filter_map(missing).collect()
     }
 
-    /// Nodes whose disk has no room for more data.
+    /// Nodes whose disk has no space for more data.
     #[must_use]
     pub fn full_nodes(&self) -> BTreeSet<u64> {
         let is_full = |shard: &&ShardStatus| shard.rest.get("wal").is_some_and(|wal| wal["full"] == true);

@@ -181,7 +181,7 @@ impl Contender {
 
     fn append(&mut self) {
         self.index += 1;
-        self.wal.begin_entry(1, 1, self.index, self.payload.len(), &mut self.disk).expect("room");
+        self.wal.begin_entry(1, 1, self.index, self.payload.len(), &mut self.disk).expect("space");
         self.wal.put(&self.payload);
         self.wal.finish_entry(1);
     }
@@ -205,7 +205,7 @@ impl Contender {
             if self.index.is_multiple_of(256) {
                 let index = self.index.saturating_sub(65);
                 let mark = SnapshotMark { term: 1, index, file_bytes: 0, state_hash: 0, replaces_log: false };
-                self.wal.append_snapshot_mark(1, mark, &mut self.disk).expect("room");
+                self.wal.append_snapshot_mark(1, mark, &mut self.disk).expect("space");
                 self.wal.reclaim(1, index + 1).expect("covered");
             }
         }

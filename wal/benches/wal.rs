@@ -73,7 +73,7 @@ impl Log {
         }
         if self.index > 0 && self.index.is_multiple_of(1 << 12) {
             let mark = SnapshotMark { term: 1, index: self.index, file_bytes: 0, state_hash: 0, replaces_log: false };
-            self.wal.append_snapshot_mark(1, mark, &mut self.disk).expect("room");
+            self.wal.append_snapshot_mark(1, mark, &mut self.disk).expect("space");
             self.wal.reclaim(1, self.index).expect("covered");
         }
     }
@@ -81,7 +81,7 @@ impl Log {
     /// One entry of `requests` requests of `bytes` each.
     fn entry(&mut self, requests: usize, request: &[u8]) {
         self.index += 1;
-        self.wal.begin_entry(1, 1, self.index, requests * request.len(), &mut self.disk).expect("room");
+        self.wal.begin_entry(1, 1, self.index, requests * request.len(), &mut self.disk).expect("space");
         for _ in 0..requests {
             self.wal.put(request);
         }
@@ -116,7 +116,7 @@ fn take_over(criterion: &mut Criterion) {
         // Always the same index: it replaces itself.
         group.bench_function(format!("{bytes}B, one batch"), |bencher| {
             bencher.iter(|| {
-                log.wal.append_record(&record, &mut log.disk).expect("room");
+                log.wal.append_record(&record, &mut log.disk).expect("space");
                 log.flush();
             });
         });
@@ -134,7 +134,7 @@ fn recover(criterion: &mut Criterion) {
         let payload = vec![7; bytes];
         let mut written = 0;
         for index in 1.. {
-            wal.begin_entry(1, 1, index, bytes, &mut disk).expect("room");
+            wal.begin_entry(1, 1, index, bytes, &mut disk).expect("space");
             wal.put(&payload);
             wal.finish_entry(1);
             written += bytes;

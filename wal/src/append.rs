@@ -45,8 +45,8 @@ impl<D: Disk> Wal<D> {
 
     fn begin(&mut self, header: RecordHeader, payload_bytes: usize, disk: &mut D) -> Result<(), WalError> {
         self.check_order(header.group, header.index)?;
-        self.make_room_for_entry(record::HEADER_BYTES + payload_bytes, disk)?;
-        self.open.as_mut().expect("room was made").begin_entry(payload_bytes, header);
+        self.make_space_for_entry(record::HEADER_BYTES + payload_bytes, disk)?;
+        self.open.as_mut().expect("space was made").begin_entry(payload_bytes, header);
         Ok(())
     }
 
@@ -99,8 +99,8 @@ impl<D: Disk> Wal<D> {
         }
         let (group, term, index) = (view.group, view.term, view.index);
         self.check_order(group, index)?;
-        self.make_room_for_entry(record::HEADER_BYTES + view.payload.len(), disk)?;
-        let location = self.open.as_mut().expect("room was made").push_record(bytes);
+        self.make_space_for_entry(record::HEADER_BYTES + view.payload.len(), disk)?;
+        let location = self.open.as_mut().expect("space was made").push_record(bytes);
         Ok(self.install(group, term, index, location))
     }
 
@@ -118,8 +118,8 @@ impl<D: Disk> Wal<D> {
     ) -> Result<Appended, WalError> {
         self.check_poison()?;
         let state = HardState { current_term, voted_for };
-        self.make_room(SpaceNeeded { bytes: 0, hard_states: 1, purpose: Purpose::HardState }, disk)?;
-        let open = self.open.as_mut().expect("room was made");
+        self.make_space(SpaceNeeded { bytes: 0, hard_states: 1, purpose: Purpose::HardState }, disk)?;
+        let open = self.open.as_mut().expect("space was made");
         open.push_hard_state(group, state);
         let sequence = open.place.sequence;
         self.groups.entry(group).or_default().hard_state = Some(state);
@@ -136,8 +136,8 @@ impl<D: Disk> Wal<D> {
     pub fn append_mark(&mut self, disk: &mut D) -> Result<Appended, WalError> {
         self.check_poison()?;
         let bytes = record::HEADER_BYTES;
-        self.make_room(SpaceNeeded { bytes, hard_states: 0, purpose: Purpose::HardState }, disk)?;
-        let open = self.open.as_mut().expect("room was made");
+        self.make_space(SpaceNeeded { bytes, hard_states: 0, purpose: Purpose::HardState }, disk)?;
+        let open = self.open.as_mut().expect("space was made");
         open.push_mark();
         Ok(Appended { sequence: open.place.sequence, length: record::HEADER_BYTES as u32 })
     }
@@ -198,7 +198,7 @@ impl<D: Disk> Wal<D> {
         Ok(())
     }
 
-    fn make_room_for_entry(&mut self, length: usize, disk: &mut D) -> Result<(), WalError> {
+    fn make_space_for_entry(&mut self, length: usize, disk: &mut D) -> Result<(), WalError> {
         self.check_poison()?;
         if length > self.config.record_bytes_max {
             return Err(WalError::RecordTooLarge { bytes: length, bytes_max: self.config.record_bytes_max });
@@ -207,11 +207,11 @@ impl<D: Disk> Wal<D> {
         if self.backlog_bytes() + bytes > self.config.backlog_bytes_max + self.config.batch_bytes_max {
             return Err(WalError::Backlog { bytes_max: self.config.backlog_bytes_max });
         }
-        self.make_room(SpaceNeeded { bytes, hard_states: 0, purpose: Purpose::Entry }, disk)
+        self.make_space(SpaceNeeded { bytes, hard_states: 0, purpose: Purpose::Entry }, disk)
     }
 
-    /// Ensures that the open batch has room for `wanted` and can still be closed.
-    pub(crate) fn make_room(&mut self, space: SpaceNeeded, disk: &mut D) -> Result<(), WalError> {
+    /// Ensures that the open batch has space for `wanted` and can still be closed.
+    pub(crate) fn make_space(&mut self, space: SpaceNeeded, disk: &mut D) -> Result<(), WalError> {
         if let Some(open) = &mut self.open {
             let bytes = open.closing_bytes(space.bytes, space.hard_states);
             let blocks_max = open.place.blocks_max_for(space.purpose);
@@ -230,7 +230,7 @@ impl<D: Disk> Wal<D> {
         self.append_mark(disk)
     }
 
-    /// Opens the next batch. If the active segment has no room, or it `rolls`, seals it and starts a new one.
+    /// Opens the next batch. If the active segment has no space, or it `rolls`, seals it and starts a new one.
     fn open_batch(&mut self, space: SpaceNeeded, rolls: bool, disk: &mut D) -> Result<(), WalError> {
         let block = self.config.block_bytes;
         let needed = |states: usize, others_bytes: usize| {

@@ -121,7 +121,7 @@ mod tests {
     }
 
     #[test]
-    fn a_buffer_has_room_for_what_recent_batches_took_but_not_for_more_than_may_be() {
+    fn a_buffer_has_space_for_what_recent_batches_took_but_not_for_more_than_may_be() {
         let mut disk = MemDisk::default();
         let mut buffers = pool(&mut disk, &[]);
         buffers.note_length(16 * BLOCK);

@@ -256,8 +256,8 @@ impl<D: Disk> Wal<D> {
         let ticket = self.tickets.take();
         let file = FileNumber(self.segments.file_count());
         self.segments.creating = Some((ticket, file));
-        let room = self.segments.room(&self.config);
-        disk.submit(DiskOperation::CreateSegment { ticket, file, bytes: self.config.segment_bytes, room });
+        let space = self.segments.space(&self.config);
+        disk.submit(DiskOperation::CreateSegment { ticket, file, bytes: self.config.segment_bytes, room: space });
     }
 
     /// Handles one tick: retries what has found the disk full, removes a file that is not
@@ -271,7 +271,7 @@ impl<D: Disk> Wal<D> {
         self.mark_when_idle(disk);
     }
 
-    /// Whether an idle mark is useful: everything is durable, too few marks say so, and there is room to spare.
+    /// Whether an idle mark is useful: everything is durable, too few marks say so, and there is space to spare.
     #[must_use]
     pub fn wants_mark(&self) -> bool {
         let durable = self.durable_sequence;

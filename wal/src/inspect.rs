@@ -142,12 +142,12 @@ fn read_meta(directory: &Path) -> Result<(Meta, ValidConfig), InspectError> {
     };
     let defaults = WalConfig::default();
     let block_bytes = meta.block_bytes as usize;
-    let room = usize::try_from(meta.segment_bytes).unwrap_or(usize::MAX);
+    let space = usize::try_from(meta.segment_bytes).unwrap_or(usize::MAX);
     let config = WalConfig {
         block_bytes,
         segment_bytes: meta.segment_bytes,
-        batch_bytes_max: defaults.batch_bytes_max.min(room / 2),
-        record_bytes_max: defaults.record_bytes_max.min(room.saturating_sub(5 * block_bytes)),
+        batch_bytes_max: defaults.batch_bytes_max.min(space / 2),
+        record_bytes_max: defaults.record_bytes_max.min(space.saturating_sub(5 * block_bytes)),
         ..defaults
     };
     let config = config.validate(meta.identity).map_err(|_| RecoveryError::Meta)?.with_salt(meta.salt);

@@ -113,8 +113,8 @@ impl Locations {
         debug_assert!(last.is_none_or(|last| location.segment.wrapping_sub(last.segment) < 1 << 31));
         if self.count.is_multiple_of(CHUNK) {
             // The first chunk grows on demand: when there are many groups, most have few entries.
-            let room = if self.chunks.is_empty() { 0 } else { CHUNK };
-            self.chunks.push_back(Vec::with_capacity(room));
+            let space = if self.chunks.is_empty() { 0 } else { CHUNK };
+            self.chunks.push_back(Vec::with_capacity(space));
         }
         if let Some(chunk) = self.chunks.back_mut() {
             assert!(chunk.len() == self.count % CHUNK, "the last chunk does not end at the count");

@@ -128,7 +128,7 @@ impl Segments {
 
     /// Bytes left for batches in the active segment and in files that are reusable now. A quarter of a segment is
     /// subtracted, because the log keeps a reserve and refuses entries before it reaches its last block.
-    pub(crate) fn room(&self, config: &ValidConfig) -> u64 {
+    pub(crate) fn space(&self, config: &ValidConfig) -> u64 {
         let free = self.free.iter().filter(|(_, reusable)| *reusable == Reusable::Now).count() as u64;
         (self.blocks_left() * config.block_bytes as u64 + free * config.segment_bytes)
             .saturating_sub(config.segment_bytes / 4)

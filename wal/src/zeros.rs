@@ -1,7 +1,7 @@
 //! How fast the zeros of a new segment are written: slowly enough that flushes do not wait for them.
 //!
 //! Writing a 64 MiB segment in one go stalls every flush on that disk, for half a second if three nodes share it.
-//! Invariant: zeroing keeps ahead of the log, so the file is ready when the log has used half of its remaining room.
+//! Invariant: zeroing keeps ahead of the log, so the file is ready when the log has used half of its remaining space.
 
 /// The minimum rate of zeroing: a segment of 64 MiB takes four seconds.
 const BYTES_PER_SECOND: u64 = 16 << 20;
@@ -12,15 +12,15 @@ pub(crate) struct ZeroingPace {
     /// The size of the segment.
     pub(crate) bytes: u64,
     /// Bytes that the log could still accept when the segment was requested.
-    pub(crate) room: u64,
+    pub(crate) space: u64,
 }
 
 impl ZeroingPace {
     /// Bytes of zeros that are due `elapsed_us` after the request, if the log has written `logged` bytes since then.
     pub(crate) fn due(&self, elapsed_us: u64, logged: u64) -> u64 {
         let by_time = elapsed_us.saturating_mul(BYTES_PER_SECOND) / 1_000_000;
-        let by_need = u128::from(self.bytes) * 2 * u128::from(logged) / u128::from(self.room.max(1));
-        let by_need = if self.room == 0 { self.bytes } else { u64::try_from(by_need).unwrap_or(u64::MAX) };
+        let by_need = u128::from(self.bytes) * 2 * u128::from(logged) / u128::from(self.space.max(1));
+        let by_need = if self.space == 0 { self.bytes } else { u64::try_from(by_need).unwrap_or(u64::MAX) };
         by_time.saturating_add(by_need).min(self.bytes)
     }
 }
@@ -31,8 +31,8 @@ mod tests {
 
     const MIB: u64 = 1 << 20;
 
-    fn pace(room: u64) -> ZeroingPace {
-        ZeroingPace { bytes: 64 * MIB, room }
+    fn pace(space: u64) -> ZeroingPace {
+        ZeroingPace { bytes: 64 * MIB, space }
     }
 
     #[test]
@@ -41,13 +41,13 @@ mod tests {
         assert_eq!(pace.due(0, 0), 0);
         assert_eq!(pace.due(1_000_000, 0), 16 * MIB);
         assert_eq!(pace.due(4_000_000, 0), 64 * MIB);
-        assert_eq!(pace.due(0, 24 * MIB), 32 * MIB, "a quarter of the room is written, half of the zeros are due");
+        assert_eq!(pace.due(0, 24 * MIB), 32 * MIB, "a quarter of the space is written, half of the zeros are due");
         assert_eq!(pace.due(0, 48 * MIB), 64 * MIB);
         assert_eq!(pace.due(u64::MAX, u64::MAX), 64 * MIB);
     }
 
     #[test]
-    fn a_log_without_room_does_not_wait() {
+    fn a_log_without_space_does_not_wait() {
         assert_eq!(pace(0).due(0, 0), 64 * MIB);
     }
 }

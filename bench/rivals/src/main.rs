@@ -192,7 +192,7 @@ impl RingraftWal {
         for _ in 0..entries {
             let index = self.next[group as usize];
             self.next[group as usize] += 1;
-            self.wal.begin_entry(group, 1, index, self.payload.len(), &mut self.disk).expect("room");
+            self.wal.begin_entry(group, 1, index, self.payload.len(), &mut self.disk).expect("space");
             self.wal.put(&index.to_le_bytes());
             self.wal.put(&self.payload[8..]);
             self.wal.finish_entry(1);
@@ -232,7 +232,7 @@ impl RingraftWal {
             let index = self.next[group as usize].saturating_sub(65);
             if index > 0 {
                 let mark = SnapshotMark { term: 1, index, file_bytes: 0, state_hash: 0, replaces_log: false };
-                self.wal.append_snapshot_mark(group, mark, &mut self.disk).expect("room");
+                self.wal.append_snapshot_mark(group, mark, &mut self.disk).expect("space");
                 self.wal.reclaim(group, index + 1).expect("covered");
             }
         }

@@ -68,7 +68,7 @@ pub(crate) fn measure_asking(
     // A sleep of 100 us must not become 150: the default slack is 50 us. A refusal costs only precision.
     let _ = rustix::thread::set_current_timer_slack(std::num::NonZeroU64::new(1_000));
     let started_unix_s = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |elapsed| elapsed.as_secs());
-    let disk = cluster.folder.as_deref().map(look_at_disk).transpose().map_err(BenchError::Disk)?;
+    let disk = cluster.folder.as_deref().map(measure_disk).transpose().map_err(BenchError::Disk)?;
     let mut systems = Vec::new();
     for name in args.systems() {
         let mut system = SystemRounds::new(name, args, cluster, asking)?;
@@ -111,7 +111,7 @@ pub(crate) fn measure_asking(
 }
 
 /// Probes a folder's disk while the cluster is idle.
-fn look_at_disk(folder: &Path) -> std::io::Result<(Scratch, BareReport)> {
+fn measure_disk(folder: &Path) -> std::io::Result<(Scratch, BareReport)> {
     let scratch = machine::scratch(folder)?;
     let bare = machine::bare(&scratch)?;
     Ok((scratch, bare))

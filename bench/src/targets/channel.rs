@@ -44,8 +44,8 @@ impl Channel {
     /// Connects to `http://HOST:PORT`, and reconnects as needed while the runtime runs.
     pub(super) async fn connect(origin: Uri) -> io::Result<Self> {
         let (sender, connection) = dial(&origin).await?;
-        let (keeper, kept) = watch::channel(Some(sender));
-        tokio::spawn(keep(origin.clone(), connection, keeper));
+        let (current, kept) = watch::channel(Some(sender));
+        tokio::spawn(keep(origin.clone(), connection, current));
         Ok(Self { origin, sender: kept })
     }
 
@@ -54,16 +54,16 @@ impl Channel {
     }
 }
 
-async fn keep(origin: Uri, mut connection: Connection<TcpStream, Bytes>, keeper: watch::Sender<Option<Sender>>) {
+async fn keep(origin: Uri, mut connection: Connection<TcpStream, Bytes>, current: watch::Sender<Option<Sender>>) {
     loop {
         // The calls on this connection receive its error.
         let _ = (&mut connection).await;
-        keeper.send_replace(None);
+        current.send_replace(None);
         loop {
             sleep(RECONNECT_PAUSE).await;
             if let Ok((sender, made)) = dial(&origin).await {
                 connection = made;
-                keeper.send_replace(Some(sender));
+                current.send_replace(Some(sender));
                 break;
             }
         }

@@ -143,7 +143,7 @@ impl<W: Wire> PipelinedTarget<W> {
         }
     }
 
-    /// Lets `encode` append a request to the link of this tag, if that has room.
+    /// Lets `encode` append a request to the link of this tag, if that has space.
     fn queue(
         &mut self,
         tag: u64,

@@ -138,14 +138,14 @@ pub fn watch(
     loop {
         match edges.recv_timeout(STEP) {
             Ok(()) => seen.log_flushes.extend(count.map(|count| count())),
-            Err(RecvTimeoutError::Timeout) => seen.look(clock, scratch),
+            Err(RecvTimeoutError::Timeout) => seen.observe(clock, scratch),
             Err(RecvTimeoutError::Disconnected) => return seen,
         }
     }
 }
 
 impl Watched {
-    fn look(&mut self, clock: &MonotonicClock, scratch: Option<&Scratch>) {
+    fn observe(&mut self, clock: &MonotonicClock, scratch: Option<&Scratch>) {
         let at_ns = clock.now();
         self.steal.extend(steal_us().map(|total_us| StealReading { at_ns, total_us }));
         // Ignore errors: a failing disk also stops the nodes, which report the cause.
@@ -194,7 +194,7 @@ impl Watched {
 
     /// Steal between consecutive samples.
     fn steps(&self) -> impl Iterator<Item = Stretch> {
-        self.steal.windows(2).map(|looks| Stretch::between(looks[0], looks[1]))
+        self.steal.windows(2).map(|checks| Stretch::between(checks[0], checks[1]))
     }
 }
 
@@ -313,9 +313,9 @@ mod tests {
 
     #[test]
     fn only_the_window_counts() {
-        let looks = vec![(1, 10), (5, 20), (9, 30)];
-        let steal = looks.iter().map(|&(at_ns, total_us)| StealReading { at_ns, total_us }).collect();
-        let seen = Watched { steal, flushes: looks, ..Watched::default() }.within(2, 7);
+        let checks = vec![(1, 10), (5, 20), (9, 30)];
+        let steal = checks.iter().map(|&(at_ns, total_us)| StealReading { at_ns, total_us }).collect();
+        let seen = Watched { steal, flushes: checks, ..Watched::default() }.within(2, 7);
         assert_eq!((seen.steal, seen.flushes), (vec![StealReading { at_ns: 5, total_us: 20 }], vec![(5, 20)]));
     }
 

@@ -26,7 +26,7 @@ use crate::clock::Clock;
 pub const WRITES_MAX: usize = 1 << 17;
 
 /// Number of attempts to measure the clock offset; the fastest one is used.
-const CLOCK_LOOKS: usize = 16;
+const CLOCK_READINGS: usize = 16;
 
 /// Fetches the timestamps of every shard's latest entries, each list paired with its node id.
 pub type AskTimes<'a> = dyn Fn() -> Vec<(u64, Vec<EntryTimes>)> + Sync + 'a;
@@ -47,7 +47,7 @@ pub fn clock_began_ns(clock: &impl Clock) -> i64 {
         (took, now.tv_sec * 1_000_000_000 + now.tv_nsec - before - took / 2)
     };
     // Preemption between the two clock reads skews the offset, so use the fastest attempt.
-    (0..CLOCK_LOOKS).map(look).min().map_or(0, |(_, began_ns)| began_ns)
+    (0..CLOCK_READINGS).map(look).min().map_or(0, |(_, began_ns)| began_ns)
 }
 
 /// Joins writes with the entry timestamps of nodes on this machine. Writes that no node remembers are left out.

@@ -71,7 +71,7 @@ fn server() -> ShardServer<MemDisk, usize> {
     settings.security = SecuritySettings { cluster: CLUSTER, tls: Mode::Require, random: Some(|| 0x5eed) };
     let disk = MemDisk::new(&wal_config(), 2);
     let recovered = disk.recover(&wal_config()).expect("an empty log");
-    let shard = Shard::restore(settings, wal_config(), recovered, BTreeMap::new(), disk).expect("settings");
+    let shard = Shard::from_log(settings, wal_config(), recovered, BTreeMap::new(), disk).expect("settings");
     let local = Local {
         cluster: CLUSTER,
         node: 1,

@@ -59,7 +59,7 @@ fn shard() -> Shard<MemDisk> {
     (settings.live.reply_bytes_max, settings.live.commit_delay_max_us) = (4 << 10, 0);
     let disk = MemDisk::new(&wal_config(), 2);
     let recovered = disk.recover(&wal_config()).expect("an empty log");
-    Shard::restore(settings, wal_config(), recovered, BTreeMap::new(), disk).expect("settings")
+    Shard::from_log(settings, wal_config(), recovered, BTreeMap::new(), disk).expect("settings")
 }
 
 fn request(input: &mut Unstructured<'_>) -> Result<Request> {
@@ -276,14 +276,14 @@ impl World {
 
     fn reconnect(&mut self) {
         self.shard.clients().close(self.client);
-        self.client = self.shard.clients().open().expect("there is room for one");
+        self.client = self.shard.clients().open().expect("there is space for one");
         self.buffer = ReceiveBuffer::new();
     }
 }
 
 fuzz_target!(|data: &[u8]| {
     let mut shard = shard();
-    let client = shard.clients().open().expect("room");
+    let client = shard.clients().open().expect("space");
     let mut world = World { shard, client, buffer: ReceiveBuffer::new() };
     let mut input = Unstructured::new(data);
     for _ in 0..STEPS_MAX {

@@ -1,19 +1,19 @@
 //! Back-pressure for responses: limits how many bytes may wait for clients, and for how long.
 //!
 //! ```text
-//!   request ─▶ one of requests_max ─▶ a turn of its connection ─▶ routes ─▶ answer ─▶ room for its bytes ─▶ pieces ─▶ socket
-//!                     │                    └───────── until there is room ──────────────────┘                       │
-//!                     └────────────────────── permit and room are held until the last piece is written ─────────────┘
+//!   request ─▶ one of requests_max ─▶ a turn of its connection ─▶ routes ─▶ answer ─▶ space for its bytes ─▶ pieces ─▶ socket
+//!                     │                    └───────── until there is space ──────────────────┘                       │
+//!                     └────────────────────── permit and space are held until the last piece is written ─────────────┘
 //! ```
-//! "Room" is the byte budget for unsent responses. Invariants:
+//! "Space" is the byte budget for unsent responses. Invariants:
 //! - Client responses use at most `answers_bytes_max` in total, and an eighth of that per connection. Operators have an
 //!   additional eighth.
-//! - Short responses need no room; the number of requests bounds them.
-//! - A response without room is dropped at once. If it was a read, it is repeated when there is room.
+//! - Short responses need no space; the number of requests bounds them.
+//! - A response without space is dropped at once. If it was a read, it is repeated when there is space.
 //! - A connection that makes no progress on a response for `write_timeout` is closed.
 //!
 //! All connections share one cluster client, so one connection's reads delay the others. A connection may therefore
-//! have only as many reads in flight or waiting for room as would fit its room, assuming each is as large as its last
+//! have only as many reads in flight or waiting for space as would fit its space, assuming each is as large as its last
 //! one. Further reads wait for a turn. A read whose client has left keeps its turn until the cluster replies.
 //!
 //! Responses are opaque here. Streams are exempt: watches have their own limit.
@@ -54,18 +54,18 @@ const CONNECTIONS_FULL: usize = 8;
 const FIRST_BYTES: usize = 1 << 20;
 /// Minimum assumed size of a read.
 const READ_BYTES_MIN: usize = 128 << 10;
-/// Room is counted in KiB.
+/// Space is counted in KiB.
 const UNIT_BYTES: usize = 1 << 10;
 
 /// The response budget and the unsent responses of one connection.
 #[derive(Debug)]
 pub(crate) struct ClientOutbox {
-    /// A budget as large as `room`, for reads that have no response yet.
+    /// A budget as large as `space`, for reads that have no response yet.
     turns: Arc<Semaphore>,
     /// The units of `turns` that the next read takes.
     turn: AtomicU32,
-    room: Arc<Semaphore>,
-    room_max: u32,
+    space: Arc<Semaphore>,
+    space_max: u32,
     leaving: Mutex<Leaving>,
     begun: Notify,
 }
@@ -81,10 +81,10 @@ struct Leaving {
 
 impl ClientOutbox {
     pub(crate) fn new(settings: &Settings) -> Self {
-        let room_max = units(settings.answers_bytes_max / CONNECTIONS_FULL);
-        let [turns, room] = [(); 2].map(|()| Arc::new(Semaphore::new(room_max as usize)));
-        let turn = AtomicU32::new(units(FIRST_BYTES).min(room_max));
-        Self { turns, turn, room, room_max, leaving: Mutex::default(), begun: Notify::new() }
+        let space_max = units(settings.answers_bytes_max / CONNECTIONS_FULL);
+        let [turns, space] = [(); 2].map(|()| Arc::new(Semaphore::new(space_max as usize)));
+        let turn = AtomicU32::new(units(FIRST_BYTES).min(space_max));
+        Self { turns, turn, space, space_max, leaving: Mutex::default(), begun: Notify::new() }
     }
 
     /// Waits until the connection may start another read.
@@ -95,7 +95,7 @@ impl ClientOutbox {
 
     /// Uses the size of a read's response as the estimate for the next read.
     fn has_read(&self, bytes: usize) {
-        self.turn.store(units(bytes.max(READ_BYTES_MIN)).min(self.room_max), Ordering::Relaxed);
+        self.turn.store(units(bytes.max(READ_BYTES_MIN)).min(self.space_max), Ordering::Relaxed);
     }
 
     fn leaving(&self) -> MutexGuard<'_, Leaving> {
@@ -126,15 +126,15 @@ fn units(bytes: usize) -> u32 {
 }
 
 /// A response's permits from the connection's budget and from the global budget.
-type Room = Option<(OwnedSemaphorePermit, OwnedSemaphorePermit)>;
+type Space = Option<(OwnedSemaphorePermit, OwnedSemaphorePermit)>;
 
 /// The limits for one class of requests.
 #[derive(Clone, Debug)]
 pub(crate) struct Lane {
     /// Limits concurrent requests; `None` means unlimited.
     places: Option<Arc<Semaphore>>,
-    room: Arc<Semaphore>,
-    room_max: u32,
+    space: Arc<Semaphore>,
+    space_max: u32,
     bodies: Arc<Bodies>,
     settings: Arc<Settings>,
 }
@@ -151,9 +151,9 @@ impl Lane {
     }
 
     fn new(settings: &Settings, bytes_max: usize) -> Self {
-        let room_max = units(bytes_max);
-        let room = Arc::new(Semaphore::new(room_max as usize));
-        Self { places: None, room, room_max, bodies: Bodies::new(settings), settings: Arc::new(settings.clone()) }
+        let space_max = units(bytes_max);
+        let space = Arc::new(Semaphore::new(space_max as usize));
+        Self { places: None, space, space_max, bodies: Bodies::new(settings), settings: Arc::new(settings.clone()) }
     }
 
     /// A lane that shares this byte budget but has its own concurrency limit.
@@ -165,31 +165,31 @@ impl Lane {
     fn admit_write(&self, request: &Request) -> Option<(Arc<ClientOutbox>, OwnedSemaphorePermit)> {
         let is_write = is_grpc(request.headers()) && !may_be_long(request) && !is_stream(request.uri().path());
         let connection = request.extensions().get::<Arc<ClientOutbox>>()?;
-        if !is_write || connection.room.available_permits() == 0 {
+        if !is_write || connection.space.available_permits() == 0 {
             return None;
         }
         Some((Arc::clone(connection), self.places.clone()?.try_acquire_owned().ok()?))
     }
 
     fn units_of(&self, connection: &ClientOutbox, bytes: usize) -> u32 {
-        units(bytes).min(connection.room_max).min(self.room_max)
+        units(bytes).min(connection.space_max).min(self.space_max)
     }
 
     /// Reserves budget for a response, if that is possible without waiting.
-    fn room_now(&self, connection: &ClientOutbox, bytes: usize) -> Option<Room> {
+    fn space_now(&self, connection: &ClientOutbox, bytes: usize) -> Option<Space> {
         if bytes <= SHORT_BYTES {
             return Some(None);
         }
         let units = self.units_of(connection, bytes);
-        let own = Arc::clone(&connection.room).try_acquire_many_owned(units).ok()?;
-        Some(Some((own, Arc::clone(&self.room).try_acquire_many_owned(units).ok()?)))
+        let own = Arc::clone(&connection.space).try_acquire_many_owned(units).ok()?;
+        Some(Some((own, Arc::clone(&self.space).try_acquire_many_owned(units).ok()?)))
     }
 
-    /// Waits for room.
-    async fn room(&self, connection: &ClientOutbox, bytes: usize) -> Room {
+    /// Waits for space.
+    async fn space(&self, connection: &ClientOutbox, bytes: usize) -> Space {
         let units = self.units_of(connection, bytes);
-        let own = Arc::clone(&connection.room).acquire_many_owned(units).await.ok()?;
-        Some((own, Arc::clone(&self.room).acquire_many_owned(units).await.ok()?))
+        let own = Arc::clone(&connection.space).acquire_many_owned(units).await.ok()?;
+        Some((own, Arc::clone(&self.space).acquire_many_owned(units).await.ok()?))
     }
 }
 
@@ -264,8 +264,8 @@ impl<S: Routes> Service<Request> for Bounded<S> {
             let (head, body) = answer.await.into_response().into_parts();
             let body = whole(body).await.and_then(|(bytes, trailers)| {
                 BodyShare::check(share.as_deref())?;
-                let room = lane.room_now(&connection, bytes.len()).ok_or_else(lost)?;
-                Ok(Body::new(Outgoing { bytes, trailers, hold: Hold::new(connection, Some(place), room) }))
+                let space = lane.space_now(&connection, bytes.len()).ok_or_else(lost)?;
+                Ok(Body::new(Outgoing { bytes, trailers, hold: Hold::new(connection, Some(place), space) }))
             });
             Ok(body.map_or_else(|failure| status::of(failure).into_http(), |body| Response::from_parts(head, body)))
         })
@@ -313,7 +313,7 @@ async fn deliver(
     let until = Instant::now() + settings.request_timeout;
     let (mut request, mut again) = repeatable(request, settings).await?;
     // HTTP/2 keeps an unread body in memory, where nothing counts it. So it is read before its request waits.
-    let may_wait = may_be_long(&request) || connection.room.available_permits() == 0;
+    let may_wait = may_be_long(&request) || connection.space.available_permits() == 0;
     if may_wait
         && request.version() == Version::HTTP_2
         && !request.body().is_end_stream()
@@ -323,11 +323,11 @@ async fn deliver(
     }
     let turn =
         if may_be_long(&request) { timeout_at(until, connection.turn()).await.map_err(|_| full())? } else { None };
-    if connection.room.available_permits() == 0 {
+    if connection.space.available_permits() == 0 {
         // Wait for budget first: the response would have to wait anyway.
-        drop(timeout_at(until, connection.room.acquire()).await.map_err(|_| full())?);
+        drop(timeout_at(until, connection.space.acquire()).await.map_err(|_| full())?);
     }
-    let (mut room, mut covered) = (None, SHORT_BYTES);
+    let (mut space, mut covered) = (None, SHORT_BYTES);
     loop {
         let (mut head, body) = ask(routes.clone(), request, turn.clone()).await?.into_parts();
         let reported = head.extensions.remove::<Again>();
@@ -337,9 +337,9 @@ async fn deliver(
             connection.has_read(bytes.len());
         }
         if bytes.len() > covered {
-            drop(room.take());
-            room = match lane.room_now(&connection, bytes.len()) {
-                Some(room) => room,
+            drop(space.take());
+            space = match lane.space_now(&connection, bytes.len()) {
+                Some(space) => space,
                 None => {
                     // Do not hold the response while waiting for budget. Drop it and repeat the request.
                     covered = bytes.len();
@@ -347,13 +347,13 @@ async fn deliver(
                     let Some(again) = &again else {
                         return Err(if head.status.is_client_error() { full() } else { lost() });
                     };
-                    room = timeout_at(until, lane.room(&connection, covered)).await.map_err(|_| full())?;
+                    space = timeout_at(until, lane.space(&connection, covered)).await.map_err(|_| full())?;
                     request = again.request();
                     continue;
                 }
             };
         }
-        let hold = Hold::new(connection, place, room);
+        let hold = Hold::new(connection, place, space);
         return Ok(Response::from_parts(head, Body::new(Outgoing { bytes, trailers, hold })));
     }
 }
@@ -411,11 +411,11 @@ fn lost() -> Failure {
 struct Hold {
     connection: Arc<ClientOutbox>,
     number: u64,
-    _held: (Option<OwnedSemaphorePermit>, Room),
+    _held: (Option<OwnedSemaphorePermit>, Space),
 }
 
 impl Hold {
-    fn new(connection: Arc<ClientOutbox>, place: Option<OwnedSemaphorePermit>, room: Room) -> Arc<Self> {
+    fn new(connection: Arc<ClientOutbox>, place: Option<OwnedSemaphorePermit>, space: Space) -> Arc<Self> {
         let number = {
             let mut leaving = connection.leaving();
             leaving.next += 1;
@@ -426,7 +426,7 @@ impl Hold {
             }
             number
         };
-        Arc::new(Self { connection, number, _held: (place, room) })
+        Arc::new(Self { connection, number, _held: (place, space) })
     }
 }
 

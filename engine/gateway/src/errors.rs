@@ -33,7 +33,7 @@ pub enum Code {
     NotLeader,
     /// A bound of the node is reached.
     Overloaded,
-    /// The request could not be served in time: there is no leader, no majority, or no room for a write.
+    /// The request could not be served in time: there is no leader, no majority, or no space for a write.
     Unavailable,
     /// The request may have taken effect, or may yet.
     OutcomeUnknown,

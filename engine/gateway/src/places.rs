@@ -18,7 +18,7 @@ use tokio::task::yield_now;
 use tokio::time::timeout;
 use tracing::warn;
 
-/// The interval at which a waiting connection looks for one that must make room.
+/// The interval at which a waiting connection looks for one that must make space.
 const FULL_PAUSE: Duration = Duration::from_millis(5);
 const LINE_PAUSE_US: u64 = 10_000_000;
 
@@ -46,7 +46,7 @@ struct PlaceHolders {
 /// Why a connection gets no place at once.
 enum NoPlace {
     AllTaken,
-    /// Its address has half of all places. With the connection of that address that must make room, if there is one.
+    /// Its address has half of all places. With the connection of that address that must make space, if there is one.
     ShareUsed(Option<PendingConnection<mpsc::Sender<()>>>),
 }
 
@@ -84,7 +84,7 @@ impl ConnectionPlaces {
         loop {
             match self.try_take(from) {
                 Ok(place) => return Some(place),
-                Err(NoPlace::AllTaken) => self.make_room(from).await,
+                Err(NoPlace::AllTaken) => self.make_space(from).await,
                 Err(NoPlace::ShareUsed(Some(own))) => self.displace(own).await,
                 Err(NoPlace::ShareUsed(None)) => {
                     self.log(OF_ONE_ADDRESS, from);
@@ -109,7 +109,7 @@ impl ConnectionPlaces {
     }
 
     /// Closes an overdue connection, or waits a moment for a free place.
-    async fn make_room(&self, from: IpAddr) {
+    async fn make_space(&self, from: IpAddr) {
         let overdue = self.holders().pending.take_overdue(self.now_us());
         if let Some(overdue) = overdue {
             return self.displace(overdue).await;
@@ -188,7 +188,7 @@ mod tests {
         run(async {
             let (places, from) = (Arc::new(ConnectionPlaces::new(2)), IpAddr::from([10, 0, 0, 1]));
             let mut place = places.take(from).await.unwrap();
-            let Err(NoPlace::ShareUsed(Some(chosen))) = places.try_take(from) else { panic!("it must make room") };
+            let Err(NoPlace::ShareUsed(Some(chosen))) = places.try_take(from) else { panic!("it must make space") };
             place.ticket().settle();
             tokio::select! {
                 () = place.is_displaced() => panic!("its request would get no answer"),

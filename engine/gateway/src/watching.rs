@@ -19,8 +19,8 @@ use crate::state::GatewayState;
 
 /// The permission of an idle watch is checked once a second. With more watches than this it is checked less often, so that
 /// idle ones cost little. Every event is checked in any case.
-const LOOKS_PER_SECOND: usize = 1_000;
-const LOOK_SECONDS_MAX: usize = 10;
+const CHECKS_PER_SECOND: usize = 1_000;
+const CHECK_SECONDS_MAX: usize = 10;
 
 /// How a watch begins.
 pub(crate) enum WatchStart {
@@ -68,7 +68,7 @@ struct RunningWatch<F> {
     state: GatewayState,
     prefix: Vec<u8>,
     shape: F,
-    looked_at: Instant,
+    checked_at: Instant,
     /// The present keys are being told.
     is_listing: bool,
     _permit: OwnedSemaphorePermit,
@@ -86,8 +86,8 @@ pub(crate) async fn begin<T: Send + 'static, F: FnMut(WatchUpdate<'_>) -> Option
         WatchStart::From(from) => WatchSource::Changes(state.watch(prefix.clone(), from).await?),
         WatchStart::List => WatchSource::Listed(Box::new(state.list_and_watch(prefix.clone()).await?)),
     });
-    let (state, looked_at) = (state.clone(), Instant::now());
-    let watch = RunningWatch { source, state, prefix, shape, looked_at, is_listing: false, _permit: permit };
+    let (state, checked_at) = (state.clone(), Instant::now());
+    let watch = RunningWatch { source, state, prefix, shape, checked_at, is_listing: false, _permit: permit };
     Ok(stream::unfold(watch, |mut watch| async move { Some((watch.next().await?, watch)) }))
 }
 
@@ -95,11 +95,11 @@ impl<T, F: FnMut(WatchUpdate<'_>) -> Option<T>> RunningWatch<F> {
     async fn next(&mut self) -> Option<T> {
         loop {
             let source = self.source.as_mut()?;
-            let seconds = (self.state.watch_count() / LOOKS_PER_SECOND).clamp(1, LOOK_SECONDS_MAX) as u32;
-            // A look would cancel the request for a page, which may take longer than a second.
+            let seconds = (self.state.watch_count() / CHECKS_PER_SECOND).clamp(1, CHECK_SECONDS_MAX) as u32;
+            // A check would cancel the request for a page, which may take longer than a second.
             let update = tokio::select! {
                 update = source.next() => Some(update?),
-                () = sleep_until(self.looked_at + Duration::from_secs(seconds.into())), if !self.is_listing => None,
+                () = sleep_until(self.checked_at + Duration::from_secs(seconds.into())), if !self.is_listing => None,
                 () = self.state.watches_end() => return None,
             };
             if let Err(denied) = self.state.check_watch(&self.prefix, matches!(source, WatchSource::Listed(_))) {
@@ -107,7 +107,7 @@ impl<T, F: FnMut(WatchUpdate<'_>) -> Option<T>> RunningWatch<F> {
                 return (self.shape)(WatchUpdate::Message(Err(denied.into())));
             }
             match &update {
-                None => self.looked_at = Instant::now(),
+                None => self.checked_at = Instant::now(),
                 Some(WatchUpdate::Reset) => self.is_listing = true,
                 Some(WatchUpdate::Complete) => self.is_listing = false,
                 Some(WatchUpdate::Message(Ok(WatchMessage::Change(pair)))) if self.is_listing => {

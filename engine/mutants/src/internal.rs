@@ -103,7 +103,7 @@ mutants! {
     QueueUnbounded, "queue-unbounded", "a shard takes requests beyond its bound";
     NoBudget, "no-budget", "writes are taken until the kernel kills the nodes";
     OnlyLeaderHasBudget, "only-leader-has-budget", "a leader takes writes that a smaller voter has no memory for";
-    DeletesNeedRoom, "deletes-need-room", "a node without room refuses deletes too, so nobody can make room";
+    DeletesNeedRoom, "deletes-need-room", "a node without space refuses deletes too, so nobody can make space";
     FollowerTakesAnything, "follower-takes-anything", "a follower that returns catches up until it is killed";
     SnapshotBesideState, "snapshot-beside-state", "a leader's snapshot is always loaded beside the old state";
     MovedWithoutRoom, "moved-without-room", "a group is moved to a node that cannot hold it";

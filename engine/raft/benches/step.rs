@@ -43,7 +43,7 @@ fn leader_write(criterion: &mut Criterion) {
     let (mut core, mut ready) = leader();
     criterion.bench_function("leader: propose, send, flush, two answers, commit", |bencher| {
         bencher.iter(|| {
-            let entry = core.propose(4096).expect("room");
+            let entry = core.propose(4096).expect("space");
             black_box(core.ready(&mut ready));
             core.durable(entry);
             core.step(PEERS[0], accepted(entry.index));

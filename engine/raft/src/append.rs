@@ -77,7 +77,7 @@ impl RaftCore {
     }
 
     /// Truncates the local log from `index` on. Returns `index` if any entries were dropped.
-    pub(crate) fn make_room(&mut self, index: Index) -> Option<Index> {
+    pub(crate) fn make_space(&mut self, index: Index) -> Option<Index> {
         if index > self.log.last().index {
             return None;
         }

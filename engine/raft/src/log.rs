@@ -360,10 +360,10 @@ mod tests {
                 let after = model.len() / 3;
                 let bytes: u64 = model[after..].iter().map(|meta| u64::from(meta.length)).sum();
                 prop_assert_eq!(log.bytes_between(base + after as u64, log.last().index), bytes);
-                let mut room = bytes / 2;
+                let mut space = bytes / 2;
                 let fitting = model[after..].iter().take_while(|meta| {
-                    let fits = u64::from(meta.length) <= room;
-                    room = room.saturating_sub(u64::from(meta.length));
+                    let fits = u64::from(meta.length) <= space;
+                    space = space.saturating_sub(u64::from(meta.length));
                     fits
                 });
                 prop_assert_eq!(log.count_within(base + after as u64, bytes / 2), fitting.count() as u64);

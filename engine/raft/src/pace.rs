@@ -18,7 +18,7 @@ use crate::{ids::Index, log::LogTerms};
 /// The window, in ticks, over which the rate of new entries is measured.
 const WINDOW_TICKS: u64 = 8;
 /// After this many idle ticks, further ticks change nothing.
-pub(crate) const TICKS_TO_REST: u64 = 2 * WINDOW_TICKS;
+pub(crate) const TICKS_TO_SETTLE: u64 = 2 * WINDOW_TICKS;
 /// A lagging member receives this multiple of the rate of new entries.
 const TIMES: u64 = 3;
 

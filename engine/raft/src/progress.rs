@@ -177,15 +177,15 @@ impl Progress {
         // Probe even if there is nothing to send. A restarted member may have lost acknowledged entries, which would
         // otherwise go unnoticed until the next write.
         let has_all = self.next_index > log.last().index;
-        let rests = has_all || self.waits_since.is_some();
-        if self.state == ProgressState::Snapshot || (rests && self.state == ProgressState::Replicate) {
+        let is_idle = has_all || self.waits_since.is_some();
+        if self.state == ProgressState::Snapshot || (is_idle && self.state == ProgressState::Replicate) {
             return None;
         }
         let after = self.next_index - 1;
         let lags = context.paced && self.lags(context);
-        let room = self.room(context, lags)?;
+        let space = self.space(context, lags)?;
         let prev = crate::EntryId { term: log.term_at(after)?, index: after };
-        let count = log.count_within(after, room).clamp(u64::from(!has_all), u64::from(u32::MAX));
+        let count = log.count_within(after, space).clamp(u64::from(!has_all), u64::from(u32::MAX));
         self.sent(count, context);
         if lags {
             self.allowance = self.allowance.saturating_sub_unsigned(log.bytes_between(after, after + count));
@@ -212,7 +212,7 @@ impl Progress {
     }
 
     /// The byte budget of the next message, or `None` if it must wait. A single entry may exceed the budget.
-    fn room(&self, context: &SendContext<'_>, lags: bool) -> Option<u64> {
+    fn space(&self, context: &SendContext<'_>, lags: bool) -> Option<u64> {
         let mut append_bytes_max = u64::from(context.config.append_bytes_max);
         if lags {
             let allowed = u64::try_from(self.allowance).ok().filter(|allowed| *allowed > 0)?;
@@ -226,8 +226,8 @@ impl Progress {
             return Some(append_bytes_max);
         }
         let in_flight = context.log.bytes_between(self.match_index, after);
-        let room = append_bytes_max.min(context.config.inflight_bytes_max.saturating_sub(in_flight));
-        (context.log.count_within(after, room) > 0).then_some(room)
+        let space = append_bytes_max.min(context.config.inflight_bytes_max.saturating_sub(in_flight));
+        (context.log.count_within(after, space) > 0).then_some(space)
     }
 
     fn sent(&mut self, count: u64, context: &SendContext<'_>) {

@@ -154,7 +154,7 @@ impl RaftCore {
             (QuiescedRole::Leader(leading), RoleState::Leader(leader)) => {
                 self.observed_us = self.observed_us.max(leading.observed_us);
                 leader.heartbeat_elapsed = phase;
-                for tick in 1..=ticks.min(pace::TICKS_TO_REST) {
+                for tick in 1..=ticks.min(pace::TICKS_TO_SETTLE) {
                     leader.tick_pace(quiesced_tick + tick, &self.log, self.commit_index, &self.config);
                 }
                 for (peer, slept) in leader.peers.iter_mut().zip(leading.peers) {

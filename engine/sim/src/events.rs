@@ -43,9 +43,9 @@ pub(crate) enum Event {
     Patience { node: usize, incarnation: u32, shard: usize, link: LinkId },
     /// The time for sending a client connection's last replies expires.
     Close { node: usize, incarnation: u32, shard: usize, link: LinkId },
-    /// A node's keeper checks whether it has something to write.
-    Keeper { node: usize, incarnation: u32, round: u32 },
-    /// The keeper's write completes.
+    /// A node's housekeeping thread checks whether it has something to write.
+    Housekeeping { node: usize, incarnation: u32, round: u32 },
+    /// The housekeeping thread's write completes.
     Kept { node: usize, incarnation: u32 },
     /// A client's timer.
     ClientTick { client: usize, generation: u32 },

@@ -40,13 +40,13 @@ impl TestShard {
         let identity = settings.live.snapshots.identity;
         let loaded = load_newest(&recovered, identity, settings.limits, read, |_, _| {});
         let loaded = loaded.map_err(|error| error.to_string())?;
-        let restored = Shard::restore(settings, config.clone(), recovered, loaded, disk);
-        Self::of(restored.map_err(|error| error.to_string())?)
+        let started = Shard::from_log(settings, config.clone(), recovered, loaded, disk);
+        Self::of(started.map_err(|error| error.to_string())?)
     }
 
     /// Connects the client to a shard.
     pub(crate) fn of(mut shard: Shard<MemDisk>) -> Result<Self, String> {
-        let client = shard.clients().open().ok_or_else(|| String::from("there is no room for one client"))?;
+        let client = shard.clients().open().ok_or_else(|| String::from("there is no space for one client"))?;
         Ok(Self { shard, client, flushing: true })
     }
 

@@ -272,7 +272,7 @@ pub(crate) struct Process {
     pub(crate) board: NodeBoard,
     /// The delay between the end of the process and its restart.
     pub(crate) restart_us: Option<u64>,
-    pub(crate) keeper: Keeper,
+    pub(crate) housekeeping: Housekeeping,
 }
 
 impl Process {
@@ -297,12 +297,12 @@ pub(crate) type Remembered = (Option<Kept>, Arc<Topology>, Option<Arc<Access>>);
 
 /// The thread that persists the node's introductions, topology and access rights.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Keeper {
+pub(crate) struct Housekeeping {
     /// Numbers the current sleep. An early wake-up raises it, which cancels the old timer.
     pub(crate) round: u32,
     /// The write in flight.
     pub(crate) writes: Option<Remembered>,
-    /// The keeper was woken during a write, so the next round starts at once.
+    /// The housekeeping thread was woken during a write, so the next round starts at once.
     pub(crate) woken: bool,
 }
 
@@ -314,7 +314,7 @@ pub(crate) struct SimHost {
     pub(crate) tick_missed: bool,
     /// When the shard wants its next turn, on the node's clock.
     pub(crate) alarm_us: Option<u64>,
-    /// The server has deferred a client. Until it returns them, no client that [rests](InboundLink::rests) is read.
+    /// The server has deferred a client. Until it returns them, no client that [waits](InboundLink::is_deferred) is read.
     pub(crate) is_deferring: bool,
     pub(crate) completions: Vec<DiskCompletion<Buffer>>,
     pub(crate) accepted: BTreeMap<LinkId, InboundLink>,
@@ -377,7 +377,7 @@ pub(crate) struct InboundLink {
     pub(crate) unread: usize,
     pub(crate) reading: Reading,
     /// It was told to rest after its last read, and had sent nothing when the clients were polled.
-    pub(crate) rests: bool,
+    pub(crate) is_deferred: bool,
 }
 
 /// The state of a connection's reader.
@@ -388,7 +388,7 @@ pub(crate) enum Reading {
     /// It passes incoming bytes to the server.
     On,
     /// It waits until the clients are polled again.
-    Resting,
+    Deferred,
     /// It waits until queued replies drain (back-pressure).
     Full,
     /// It waits for the last replies to go out.

@@ -343,7 +343,7 @@ impl RunPlan {
         (100 * slowest).div_ceil(self.tick_us) + 1
     }
 
-    /// Whether every append finds room in an empty segment, as the production configuration demands.
+    /// Whether every append finds space in an empty segment, as the production configuration demands.
     fn segments_suffice(&self) -> bool {
         let config = self.wal.clone().validate(WalIdentity::default()).expect("the bounds of the log");
         let bytes = self.wal.record_bytes_max.max(self.consensus.append_bytes_max as usize);

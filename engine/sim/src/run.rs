@@ -157,7 +157,7 @@ fn judge_leaders(world: &mut World) -> Checked {
     }
     while world.now_us() < from_us + WATCH_US {
         world.run_until(world.now_us() + STEP_US)?;
-        leaders.look(handicapped, &world.nodes, world.now_us());
+        leaders.observe(handicapped, &world.nodes, world.now_us());
     }
     leaders.check(handicapped).inspect_err(|_| world.describe_leaders())?;
     world.end_handicap();

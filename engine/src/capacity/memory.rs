@@ -20,7 +20,7 @@
 
 use super::rules;
 
-/// The limits above the budget, in 32nds of it. Each step leaves room for what arrives before the next measurement.
+/// The limits above the budget, in 32nds of it. Each step leaves space for what arrives before the next measurement.
 const REFUSING_32NDS: u64 = 33;
 const WAITING_32NDS: u64 = 34;
 const CEILING_32NDS: u64 = 35;

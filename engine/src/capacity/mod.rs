@@ -196,7 +196,7 @@ impl Capacity {
                 || voter.free_space_bytes <= -DISK_OVERDRAFT_BYTES
         };
         let growth = if growth == Growth::Shifts && known.clone().any(is_overdrawn) { Growth::Adds } else { growth };
-        if !rules::needs_room(growth) {
+        if !rules::needs_space(growth) {
             return Ok(());
         }
         if let Some((node, full)) = known.clone().find(|(node, voter)| rules::lacks_memory(voter, *node == me)) {

@@ -8,8 +8,8 @@ use ringraft_net::internal::HealthReport;
 
 use crate::state_machine::Growth;
 
-pub(crate) fn needs_room(growth: Growth) -> bool {
-    is_active(Mutant::DeletesNeedRoom) || (!is_active(Mutant::NoBudget) && sound::needs_room(growth))
+pub(crate) fn needs_space(growth: Growth) -> bool {
+    is_active(Mutant::DeletesNeedRoom) || (!is_active(Mutant::NoBudget) && sound::needs_space(growth))
 }
 
 pub(crate) fn log_takes(growth: Growth, free_bytes: i64, reserve_bytes: i64) -> bool {

@@ -6,7 +6,7 @@ use crate::state_machine::Growth;
 
 /// Only a write that adds bytes is refused for want of memory or space. The others are the way out (Redis: `denyoom`).
 #[inline]
-pub(crate) fn needs_room(growth: Growth) -> bool {
+pub(crate) fn needs_space(growth: Growth) -> bool {
     growth == Growth::Adds
 }
 

@@ -24,7 +24,7 @@ settings! {
         /// the leader of group 0 counts.
         spread_leaders: Switch = "off", "off or on", "RINGRAFT_SPREAD_LEADERS", own + reload;
         /// The rack, room or site of this node. No zone gets a majority of the replicas of a group, if the nodes allow that.
-        /// Empty: the node is a zone of its own.
+        /// Zones begin to count when every node has one.
         zone: Zone = "", "up to 63 letters, digits, and the signs - _ . or empty", "RINGRAFT_ZONE", own + reload;
     }
 }

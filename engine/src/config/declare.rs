@@ -54,6 +54,7 @@ impl SettingInfo {
             ("tracing_service_name", ..) => "NAME",
             ("tracing_sample_ratio", ..) => "SHARE",
             ("data_dir" | "wal_dir", ..) => "FOLDER",
+            ("zone", ..) => "ZONE",
             (_, "text", "a path or empty") => "FILE",
             (_, "text", "host:port" | "host:port or empty") => "HOST:PORT",
             (_, "text", choices) => return choices.replace(", ", "|").replace(" or ", "|"),

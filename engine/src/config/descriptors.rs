@@ -21,24 +21,24 @@ impl NodeConfig {
     /// Lowers the connection limits to fit into `open_files`. Returns a warning if it lowered one.
     pub(super) fn keep_within(&mut self, open_files: u64) -> Option<String> {
         let aside = self.descriptors_set_aside();
-        let room = open_files.saturating_sub(aside);
+        let space = open_files.saturating_sub(aside);
         let addresses = [&self.http_address, &self.grpc_address, &self.metrics_address, &self.pprof_address];
         let serves_http = addresses.into_iter().any(Option::is_some);
-        let share = if serves_http { room / 2 } else { room };
+        let share = if serves_http { space / 2 } else { space };
         let lower = |bound: &mut u32, share: u64| {
             let before = *bound;
             *bound = before.min(u32::try_from(share).unwrap_or(u32::MAX)).max(1);
             *bound < before
         };
         let fewer_clients = lower(&mut self.connections_max, share / u64::from(self.shards.max(1)));
-        let rest = room.saturating_sub(u64::from(self.connections_max) * u64::from(self.shards));
+        let rest = space.saturating_sub(u64::from(self.connections_max) * u64::from(self.shards));
         let fewer_http = serves_http && lower(&mut self.http_connections_max, rest);
         (fewer_clients || fewer_http).then(|| {
             let clients = fewer_clients.then(|| format!("{} client connections per shard", self.connections_max));
             let http = fewer_http.then(|| format!("{} HTTP connections", self.http_connections_max));
             let lowered = [clients, http].into_iter().flatten().collect::<Vec<_>>().join(" and ");
             format!(
-                "the limit of {open_files} open files leaves room for only {lowered}, because the node itself needs {aside} \
+                "the limit of {open_files} open files allows only {lowered}, because the node itself needs {aside} \
                  files: raise the limit for more (ulimit -n, systemd: LimitNOFILE=)"
             )
         })

@@ -123,7 +123,7 @@ fn relations_are_checked() {
     is_usable(&loaded(&with_required(&["--inflight-bytes-max=8192", "--append-bytes-max=8192"])));
     assert!(error(&["--cpus=0,1"]).contains("cpus names 2 cores for 1 shards"));
     assert!(error(&["--moved=a:1=b:1,b:1=c:1"]).contains("as an old and as a new one"));
-    assert!(error(&["--listen=[::]:65535", "--shards=2", "--groups=2"]).contains("no room for the ports"));
+    assert!(error(&["--listen=[::]:65535", "--shards=2", "--groups=2"]).contains("is too high for"));
     assert!(error(&["--request-bytes-max=64KiB"]).contains("make it at least"));
     assert!(error(&["--election-ticks-min=3"]).contains("twice heartbeat_ticks"));
     assert!(error(&["--election-ticks-max=29"]).contains("1.5 times election_ticks_min"));
@@ -227,7 +227,7 @@ fn connections_leave_descriptors_to_the_log() {
     assert!(warnings[0].contains("limit of 500 open files") && warnings[0].contains("LimitNOFILE"), "{warnings:?}");
     assert!(within(20_000, &http).2[0].contains("only 11524 HTTP connections,"), "it names only what it lowered");
     assert_eq!(within(256, &[]).0, 98, "without HTTP clients have it all");
-    assert_eq!(within(0, &http).0, 1, "a node without room says so and tries");
+    assert_eq!(within(0, &http).0, 1, "a node without space says so and tries");
 }
 
 /// Runs the conversions that a node applies to a valid configuration at startup.

@@ -143,10 +143,7 @@ impl NodeConfig {
         let mut taken = HashSet::new();
         for (id, address) in peers {
             relation(address.port.checked_add(last_shard).is_some(), || {
-                format!(
-                    "node {id}: port {} leaves no room for the ports of {} shards: choose a lower one",
-                    address.port, self.shards
-                )
+                format!("node {id}: port {} is too high for {} shards: choose a lower one", address.port, self.shards)
             })?;
             for shard in 0..self.shards {
                 relation(taken.insert(address.of_shard(shard)), || {
@@ -162,7 +159,7 @@ impl NodeConfig {
         self.check_services()?;
         let listen = self.listen.as_ref();
         relation(listen.is_none_or(|address| address.port.checked_add(last_shard).is_some()), || {
-            format!("listen: the port leaves no room for the ports of {} shards: choose a lower one", self.shards)
+            format!("listen: the port is too high for {} shards: choose a lower one", self.shards)
         })
     }
 
@@ -190,11 +187,11 @@ impl NodeConfig {
     }
 
     fn check_relations(&self) -> Result<(), NodeConfigError> {
-        let room = self.key_bytes_max + self.value_bytes_max + REQUEST_OVERHEAD_BYTES;
-        relation(self.request_bytes_max >= room, || {
+        let space = self.key_bytes_max + self.value_bytes_max + REQUEST_OVERHEAD_BYTES;
+        relation(self.request_bytes_max >= space, || {
             format!(
                 "request_bytes_max = {} cannot hold a key of key_bytes_max = {} and a value of value_bytes_max = {}: \
-                 make it at least {room}",
+                 make it at least {space}",
                 self.request_bytes_max, self.key_bytes_max, self.value_bytes_max
             )
         })?;

@@ -361,7 +361,7 @@ impl SettingText for Zone {
         if name.is_empty() || is_zone(name) {
             Ok(Self(name.to_owned()))
         } else {
-            Err(String::from("it is no such name"))
+            Err(String::from("it is too long, or has other characters"))
         }
     }
 

@@ -89,7 +89,7 @@ pub(crate) struct Group {
 }
 
 impl Group {
-    /// Builds a replica from a core and a state machine that were restored from the same log. `files` holds the indexes of
+    /// Builds a replica from a core and a state machine that were loaded from the same log. `files` holds the indexes of
     /// its finished snapshot files.
     pub(crate) fn new(
         id: GroupId,

@@ -329,7 +329,7 @@ impl Group {
         self.snapshots.tick_timeouts(&mut self.replication.core, &mut io.snapshot_port());
         if let Some(installed) = self.snapshots.install(&mut self.replication, &mut self.state, &mut io.snapshot_port())
         {
-            self.finish_install(installed, io); // it had to wait for room in the log
+            self.finish_install(installed, io); // it had to wait for space in the log
         }
         let durable = io.storage.durable_snapshot_index(self.id());
         self.snapshots.tick_operators(durable, &mut io.replies(&mut self.stats.tally));
@@ -346,10 +346,10 @@ impl Group {
             Some(MembershipAction::LogEpoch(_))
                 if self.id() == CONTROL_GROUP || self.writes.contains(Requester::EPOCH) => {}
             Some(MembershipAction::LogEpoch(epoch)) => self.writes.push(epoch_write(epoch, &self.state, io.now_us)),
-            Some(MembershipAction::AwaitRoom(node)) => {
+            Some(MembershipAction::AwaitSpace(node)) => {
                 let (group, node, mib) = (self.id().0, node.0, self.state.machine().data_bytes() >> 20);
                 let text = format!(
-                    "group {group} waits to move to node {node}, whose memory or disk has no room for its {mib} MiB: give that \
+                    "group {group} waits to move to node {node}, whose memory or disk has no space for its {mib} MiB: give that \
                      node more, delete keys, or remove the node"
                 );
                 io.warnings.state("moving groups", text);

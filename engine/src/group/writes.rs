@@ -38,10 +38,10 @@ pub(crate) const COSTLY_BYTES: u64 = 8 << 20;
 /// The least cost of a command, in addition to its own bytes.
 const COMMAND_BYTES: usize = 512;
 
-/// The reason why the log has no room for an entry.
+/// The reason why the log has no space for an entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum LogFull {
-    /// A flush or a new segment is in progress and will make room.
+    /// A flush or a new segment is in progress and will make space.
     Briefly,
     DiskFull,
 }
@@ -196,7 +196,7 @@ impl Writes {
     /// Turns the queued writes into entries, as many as the core's bound on uncommitted bytes allows.
     ///
     /// # Errors
-    /// The log has no room for the next entry. Its writes are still queued.
+    /// The log has no space for the next entry. Its writes are still queued.
     pub(super) fn propose<D: Disk>(
         &mut self,
         replication: &mut Replication,
@@ -239,7 +239,7 @@ impl Writes {
         });
     }
 
-    /// Refuses the queued writes, because the log has no room.
+    /// Refuses the queued writes, because the log has no space.
     pub(super) fn refuse_full(&mut self, full: LogFull, position: Position, replies: &mut Replies<'_>) {
         let (why, outcome) = match full {
             LogFull::Briefly => (Rejection::Overloaded, OutcomeRef::Overloaded { retry_after_us: RETRY_AFTER_US }),

@@ -1,6 +1,6 @@
 //! The audit log: a file of JSON lines in the format of `engine/access/src/audit.rs`.
 //!
-//! Shards and the gateway queue lines here, and the keeper thread writes them.
+//! Shards and the gateway queue lines here, and the housekeeping thread writes them.
 //! Invariants: queuing never waits for the file. The queue is bounded, and the log reports how many lines were dropped.
 //! The file is reopened for each write, so it can be rotated at any time.
 
@@ -20,7 +20,7 @@ use crate::config::ValidNodeConfig;
 
 const LINES_MAX: usize = 16_384;
 
-/// The queue of lines for the keeper thread.
+/// The queue of lines for the housekeeping thread.
 pub(super) struct AuditLog {
     file: Option<PathBuf>,
     node: u64,
@@ -74,7 +74,7 @@ impl AuditLog {
         }
     }
 
-    /// Writes the queued lines. Runs on the keeper thread.
+    /// Writes the queued lines. Runs on the housekeeping thread.
     pub(super) fn write(&self) {
         let Some(file) = &self.file else { return };
         let lines = std::mem::take(&mut self.waiting().lines);

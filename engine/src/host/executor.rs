@@ -23,7 +23,7 @@ use tracing::{error, info, warn};
 pub(super) use self::accept::accept_forever;
 use super::clock::{now, now_us};
 use super::repair::HostRepair;
-use super::supply::ResidentMemory;
+use super::resources::ResidentMemory;
 use super::waiting::{Signal, SocketSet, sleep, spawn};
 use super::{HostError, NodeContext};
 use crate::ports::io::Now;
@@ -81,13 +81,13 @@ pub(super) struct ShardHost {
     pub(super) server: RefCell<ShardServer<GlommioDisk, ConnectionHandle>>,
     pub(super) work: Signal,
     completions: DiskCompletions,
-    /// The clients that are read at once, and those that were last told to [rest](crate::server::AfterReceive::Rest).
+    /// The clients that are read at once, and those that were last [deferred](crate::server::AfterReceive::Rest).
     prompt: SocketSet,
-    resting: SocketSet,
-    /// Whether the server has deferred a client. Until it returns them, none of `resting` is read.
+    deferred: SocketSet,
+    /// Whether the server has deferred a client. Until it returns them, none of `deferred` is read.
     is_deferring: Cell<bool>,
     /// Raised when that has ended.
-    has_looked: Signal,
+    has_polled: Signal,
     repair: HostRepair,
     pub(super) failed: RefCell<Option<HostError>>,
     pub(super) finished: Signal,
@@ -118,9 +118,9 @@ impl ShardHost {
             work,
             completions,
             prompt: SocketSet::new()?,
-            resting: SocketSet::new()?,
+            deferred: SocketSet::new()?,
             is_deferring: Cell::new(false),
-            has_looked: Signal::default(),
+            has_polled: Signal::default(),
             repair,
             failed: RefCell::new(None),
             finished: Signal::default(),
@@ -137,7 +137,7 @@ impl ShardHost {
         let is_ending = {
             let mut board = self.node.board();
             if let Some(bytes) = resident_bytes {
-                board.supply_mut().resident_bytes = bytes;
+                board.resources_mut().resident_bytes = bytes;
             }
             board.is_stopping = self.node.stopping.load(Ordering::Relaxed);
             if self.node.stop.load(Ordering::Relaxed) {
@@ -184,14 +184,14 @@ impl ShardHost {
                 None => self.work.wait().await,
             }
             self.counter.fetch_add(1, Ordering::Relaxed);
-            let now = self.look_at_clients().await;
+            let now = self.poll_clients().await;
             let done = std::iter::from_fn(|| self.completions.pop());
             let turned = self.server.borrow_mut().turn(now, done);
             match turned {
                 Ok(until_us) => due_us = until_us,
                 Err(fatal) => return self.fail(HostError::Fatal { shard: self.repair.shard, fatal }),
             }
-            self.wake_resting(now.clock_us);
+            self.wake_deferred(now.clock_us);
             self.send_all();
             self.obey();
             if self.server.borrow().wants_turn() {
@@ -207,9 +207,9 @@ impl ShardHost {
     }
 
     /// If a poll of the clients is due, runs their deferred reads before the turn. Returns the time for that turn.
-    async fn look_at_clients(&self) -> Now {
+    async fn poll_clients(&self) -> Now {
         let before = now();
-        if !self.wake_resting(before.clock_us) {
+        if !self.wake_deferred(before.clock_us) {
             return before;
         }
         futures_lite::future::yield_now().await; // the readers have their turn first
@@ -218,13 +218,13 @@ impl ShardHost {
     }
 
     /// Wakes the deferred readers if a poll is due. Returns whether it woke any.
-    fn wake_resting(&self, now_us: u64) -> bool {
+    fn wake_deferred(&self, now_us: u64) -> bool {
         if self.server.borrow_mut().clients_to_read(now_us).is_empty() {
             return false;
         }
         self.is_deferring.set(false);
-        let has_woken = self.resting.wake_readers();
-        self.has_looked.raise();
+        let has_woken = self.deferred.wake_readers();
+        self.has_polled.raise();
         has_woken
     }
 
@@ -236,15 +236,15 @@ impl ShardHost {
         }
     }
 
-    /// The same for resting clients, while the server defers none.
-    pub(super) async fn watch_resting_forever(self: Rc<Self>) {
+    /// The same for deferred clients, while the server defers none.
+    pub(super) async fn watch_deferred_forever(self: Rc<Self>) {
         loop {
-            self.resting.readable().await;
-            if !self.is_deferring.get() && self.resting.wake_readers() {
+            self.deferred.readable().await;
+            if !self.is_deferring.get() && self.deferred.wake_readers() {
                 futures_lite::future::yield_now().await; // they may be deferred
             }
             while self.is_deferring.get() {
-                self.has_looked.wait().await;
+                self.has_polled.wait().await;
             }
         }
     }
@@ -330,10 +330,10 @@ impl ShardHost {
         }
         match (was_full, is_full) {
             (false, true) => warn!(
-                "the disk, or the quota, has no room for the log: free some space. Until then this node takes no new writes \
+                "the disk, or the quota, has no space for the log: free some space. Until then this node takes no new writes \
                  when the files it has are full, and cannot become a leader"
             ),
-            (true, false) => info!("the disk has room for the log again"),
+            (true, false) => info!("the disk has space for the log again"),
             _ => {}
         }
     }

@@ -42,7 +42,7 @@ pub(super) fn load_snapshots(
     for (group, loaded) in &loaded {
         let (index, keys) = (loaded.head.state.last.index, loaded.machine.key_count());
         if loaded.machine.is_hollow() {
-            info!(shard, group, index, "a snapshot is verified, and is loaded when the memory has room for it");
+            info!(shard, group, index, "a snapshot is verified, and is loaded when the memory has space for it");
         } else {
             info!(shard, group, index, keys, "a snapshot is loaded");
         }

@@ -6,8 +6,8 @@ mod audit;
 mod clock;
 mod environment;
 mod executor;
+mod housekeeping;
 mod journal;
-mod keeper;
 mod load;
 mod lookup;
 mod new_log;
@@ -19,12 +19,12 @@ pub mod reload;
 mod repair;
 mod repeats;
 pub(crate) mod reshard;
+mod resources;
 pub mod restore;
 mod service;
 mod signals;
 pub mod standard_error;
 mod start;
-mod supply;
 mod users;
 mod waiting;
 pub mod watchdog;
@@ -262,9 +262,9 @@ pub fn run_as(
     let on_round = move || service.round(&watched);
     watchdog::start(counters, Duration::from_millis(config.watchdog_ms), Arc::clone(&done), hang, on_round)
         .map_err(|error| HostError::Setup { what: "the watchdog", reason: error.to_string() })?;
-    keeper::start(Arc::clone(&node), Arc::clone(&done), reloader)
-        .map_err(|error| HostError::Setup { what: "the keeper of the topology", reason: error.to_string() })?;
-    supply::start(Arc::clone(&node), Arc::clone(&config), Arc::clone(&done))
+    housekeeping::start(Arc::clone(&node), Arc::clone(&done), reloader)
+        .map_err(|error| HostError::Setup { what: "the housekeeping thread", reason: error.to_string() })?;
+    resources::start(Arc::clone(&node), Arc::clone(&config), Arc::clone(&done))
         .map_err(|error| HostError::Setup { what: "the watch over memory and disk", reason: error.to_string() })?;
     let result = join_all(executors);
     done.store(true, Ordering::Relaxed);
@@ -302,8 +302,8 @@ struct NodeContext {
     /// The access rights, as shard 0 knows them.
     access: RwLock<Arc<Access>>,
     audit: AuditLog,
-    /// The keeper thread. It is woken when a shard waits for one of its writes.
-    keeper: OnceLock<Thread>,
+    /// The housekeeping thread. It is woken when a shard waits for one of its writes.
+    housekeeping: OnceLock<Thread>,
     /// Locked by each shard once a tick, never across an await.
     board: Mutex<NodeBoard>,
     /// Set when the node should stop, for example by a signal.
@@ -368,9 +368,9 @@ impl NodeContext {
         }
         let board = NodeBoard::new(Arc::new(topology)).with_services(config.services());
         let mut board = board.with_introductions(introductions);
-        board.supply_mut().memory_budget_bytes = config.memory_budget_bytes();
+        board.resources_mut().memory_budget_bytes = config.memory_budget_bytes();
         board.zone.clone_from(&config.added().zone.0);
-        board.is_drained = data_directory.join(keeper::DRAINED).exists();
+        board.is_drained = data_directory.join(housekeeping::DRAINED).exists();
         board.is_drain_saved = board.is_drained;
         let kept = users::kept(config)?;
         if config.tls != Mode::Off {
@@ -389,7 +389,7 @@ impl NodeContext {
             tls,
             access: RwLock::new(Arc::clone(board.access())),
             audit: AuditLog::new(config)?,
-            keeper: OnceLock::new(),
+            housekeeping: OnceLock::new(),
             board: Mutex::new(board),
             stop,
             stopping,
@@ -414,10 +414,10 @@ impl NodeContext {
         self.board.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Wakes the keeper thread because a shard waits for one of its writes.
-    fn wake_keeper(&self) {
-        if let Some(keeper) = self.keeper.get() {
-            keeper.unpark();
+    /// Wakes the housekeeping thread because a shard waits for one of its writes.
+    fn wake_housekeeping(&self) {
+        if let Some(housekeeping) = self.housekeeping.get() {
+            housekeeping.unpark();
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Builds a shard from its folder: recovers the WAL and restores the groups, or begins a repair.
+//! Builds a shard from its folder: recovers the WAL and loads the groups, or begins a repair.
 //!
 //! Invariants:
 //! - A log is created only while the node is being created, or for a repair: a node that lost its log must not come back
@@ -59,11 +59,11 @@ impl Opening<'_> {
         if folders.is_given_up() {
             info!(shard = self.shard, "the log was given up: the shard gets its data from the other nodes");
         } else {
-            match self.restore(&folders.log).await {
-                Ok(mut restored) => {
+            match self.load(&folders.log).await {
+                Ok(mut opened) => {
                     folders.abandon();
-                    restored.iter_mut().filter(|_| folders.damaged.exists()).for_each(Shard::resume_repair);
-                    return Ok(restored);
+                    opened.iter_mut().filter(|_| folders.damaged.exists()).for_each(Shard::resume_repair);
+                    return Ok(opened);
                 }
                 Err(Refusal::Damage(damage, exit_code)) => repair.allow(&damage, exit_code, self.config)?,
                 Err(Refusal::Other(error)) => return Err(error),
@@ -79,7 +79,7 @@ impl Opening<'_> {
         Ok(all_logs_are_made(self.node, self.counter).await?.then_some(machine))
     }
 
-    async fn restore(&self, directory: &Path) -> Result<Option<Shard<GlommioDisk>>, Refusal> {
+    async fn load(&self, directory: &Path) -> Result<Option<Shard<GlommioDisk>>, Refusal> {
         let Self { shard, config, node, counter, .. } = *self;
         if node.logs_to_make.load(Ordering::Relaxed) == 0 && !has_log(directory) {
             return Err(Refusal::Other(log_is_gone(shard, directory)));
@@ -107,7 +107,7 @@ impl Opening<'_> {
                 return Err(Refusal::Other(HostError::Start { shard, reason, exit_code: exit::DATA_CORRUPT }));
             }
         };
-        Shard::restore(self.settings(), config.wal(shard), recovered, loaded, disk).map(Some).map_err(|error| {
+        Shard::from_log(self.settings(), config.wal(shard), recovered, loaded, disk).map(Some).map_err(|error| {
             Refusal::Other(HostError::Start { shard, reason: error.to_string(), exit_code: exit::CANNOT_START })
         })
     }

@@ -1,6 +1,6 @@
 //! Reloads the configuration at SIGHUP and on an operator's request.
 //!
-//! The keeper thread reads the file and puts the new settings on the board. Each shard picks them up after its next
+//! The housekeeping thread reads the file and puts the new settings on the board. Each shard picks them up after its next
 //! tick.
 //! Invariants: an invalid configuration changes nothing. A setting that needs a restart keeps its value and is
 //! reported. A setting that is reported as changed is already on the board.
@@ -109,7 +109,7 @@ impl Reloader {
     pub(super) fn follow_budget(&mut self, node: &NodeContext) {
         if self.budget_at.is_none_or(|at| at.elapsed() > BUDGET_PERIOD) {
             let budget_bytes = self.current.memory_budget_bytes();
-            if std::mem::replace(&mut node.board().supply_mut().memory_budget_bytes, budget_bytes) != budget_bytes {
+            if std::mem::replace(&mut node.board().resources_mut().memory_budget_bytes, budget_bytes) != budget_bytes {
                 info!(budget_bytes, "the memory budget has changed");
             }
             self.budget_at = Some(Instant::now());

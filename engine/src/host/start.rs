@@ -110,7 +110,7 @@ async fn run_shard(
     spawn(Rc::clone(&host).tick_forever(Duration::from_millis(config.tick_ms)));
     spawn(Rc::clone(&host).turn_forever());
     spawn(Rc::clone(&host).watch_prompt_forever());
-    spawn(Rc::clone(&host).watch_resting_forever());
+    spawn(Rc::clone(&host).watch_deferred_forever());
     host.node.shards_to_listen.fetch_sub(1, Ordering::Relaxed);
     info!(node = config.id, shard, "serving");
     futures_lite::future::or(host.finished.wait(), accept_forever(Rc::clone(&host), listener)).await;

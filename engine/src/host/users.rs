@@ -38,12 +38,12 @@ pub(super) fn kept(config: &ValidNodeConfig) -> Result<Option<Access>, HostError
 
 /// Keeps the file up to date.
 #[derive(Default)]
-pub(super) struct UsersKeeper {
+pub(super) struct UsersWriter {
     written: Option<Arc<Access>>,
     failed: bool,
 }
 
-impl UsersKeeper {
+impl UsersWriter {
     pub(super) fn round(&mut self, node: &NodeContext) {
         let (access, is_confirmed) = {
             let board = node.board();

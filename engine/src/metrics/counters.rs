@@ -106,13 +106,13 @@ pub struct WalStatus {
     pub segments: u64,
     /// Segments ready for use.
     pub pool_free: u64,
-    /// Whether the disk has no room for more data, or had none for the last segment.
+    /// Whether the disk has no space for more data, or had none for the last segment.
     pub full: bool,
     /// Times a segment was needed and none was ready.
     pub pool_empty: u64,
 }
 
-/// The room of a shard and its node, and their clocks.
+/// The memory and disk space of a shard and its node, and their clocks.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize)]
 #[non_exhaustive]
 pub struct RoomStatus {

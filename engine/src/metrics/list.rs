@@ -209,7 +209,7 @@ pub const METRICS: &[Metric] = &[
     metric("ringraft_wal_cache_bytes", Node(|node| node.sum(|shard| shard.wal_cache_bytes)),
         "Memory used for recent log records."),
     metric("ringraft_wal_disk_full", Node(|node| node.largest(|shard| u64::from(shard.wal.full))),
-        "1 if the disk has no room for more data, or had none when the node last tried to create a log file."),
+        "1 if the disk has no space for more data, or had none when the node last tried to create a log file."),
     metric("ringraft_disk_room_bytes", Node(|node| node.sum(|shard| shard.room.disk_room_bytes.unwrap_or(0))),
         "How much the data may grow before the disk is too small for it, its snapshots and its log."),
     metric("ringraft_disk_slow", Node(|node| node.largest(|shard| u64::from(shard.disk_slow))),

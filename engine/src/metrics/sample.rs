@@ -150,7 +150,7 @@ pub struct ShardSample {
     pub disk_stalled: bool,
     /// Whether its flushes are far slower than those of the other nodes.
     pub disk_slow: bool,
-    /// The room of the shard and its node.
+    /// The space of the shard and its node.
     pub room: RoomStatus,
     /// Its damaged files that are not replaced yet.
     pub damaged_files: u64,

@@ -85,7 +85,7 @@ impl Requester {
     pub(crate) const AHEAD: Self = Self { correlation: 4, ..Self::NOBODY };
 }
 
-/// A read that is ready to be answered, but is held until its connection has room.
+/// A read that is ready to be answered, but is held until its connection has space.
 #[derive(Debug)]
 pub(crate) struct HeldRead {
     pub(crate) group: GroupId,
@@ -365,7 +365,7 @@ impl Clients {
         self.note_bytes(id, bytes, now_us);
     }
 
-    /// Holds a read until the next turn in which its connection has room. Returns `false` if too many are held already.
+    /// Holds a read until the next turn in which its connection has space. Returns `false` if too many are held already.
     pub(crate) fn hold(&mut self, group: GroupId, applied: u64, requester: Requester, request: &[u8]) -> bool {
         let bytes_max = self.outgoing_bytes_max;
         let Some(client) = self.find(requester.connection) else { return true };
@@ -389,7 +389,7 @@ impl Clients {
         }
     }
 
-    /// The next held read whose connection has room for the reply; `None` once the turn's budget is used up.
+    /// The next held read whose connection has space for the reply; `None` once the turn's budget is used up.
     pub(crate) fn next_held(&mut self) -> Option<HeldRead> {
         while !self.ended_slice() {
             let id = self.relieved.pop_front()?;
@@ -451,7 +451,7 @@ impl Clients {
 
     /// The buffer for a connection's replies. Bytes for a closed or overflowed connection are discarded.
     pub fn outgoing(&mut self, id: ConnectionId) -> &mut Vec<u8> {
-        // One reply of any length may cross the bound, and the replies after it still need room.
+        // One reply of any length may cross the bound, and the replies after it still need space.
         let bytes_max = self.outgoing_bytes_max.saturating_mul(2).saturating_add(CLIENT_FRAME_BYTES_MAX);
         let usable = match self.find(id) {
             Some(client) if client.outgoing.len() > bytes_max => {

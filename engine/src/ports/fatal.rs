@@ -26,7 +26,7 @@ pub enum Fatal {
     #[error(
         "leader {leader} of group {group} sent entries from index {index} that contradict what is committed here: \
          the others have lost acknowledged writes, and this node may hold the only copy. It stops, and keeps its log as it is. \
-         See \"A node holds entries that the others have lost\" in troubleshoot.md"
+         See \"A node holds entries that the others have lost\" in recovery.md"
     )]
     Conflict {
         /// The group.

@@ -4,7 +4,7 @@
 //!   group ──> Io ──> storage            the WAL and the snapshot files
 //!              ├───> peers              frames of all groups to one node, with their heartbeats batched
 //!              ├───> clients            replies, in the order and within the bounds of each connection
-//!              ├───> rounds, room       when the next batch begins; how much the data may grow
+//!              ├───> rounds, space       when the next batch begins; how much the data may grow
 //!              └───> losses, warnings   what the operator must know
 //! ```
 //! Invariant: nothing in here knows a group or a shard. Both import this module.

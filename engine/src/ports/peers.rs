@@ -146,7 +146,7 @@ impl Peers {
         }
     }
 
-    /// Queues the one frame that `encode` appends, if the link to `node` is up and has room.
+    /// Queues the one frame that `encode` appends, if the link to `node` is up and has space.
     fn push(&mut self, node: NodeId, encode: impl FnOnce(&mut Vec<u8>)) {
         if let Some(peer) = self.peers.iter_mut().find(|peer| peer.node == node && peer.connected)
             && peer.outgoing.push(encode)
@@ -293,10 +293,10 @@ impl Peers {
         Some(peer.node)
     }
 
-    /// The next peer that missed a message because its queue was full, now that there is room again.
+    /// The next peer that missed a message because its queue was full, now that there is space again.
     pub fn next_lost(&mut self) -> Option<NodeId> {
-        let mut with_room = self.peers.iter_mut().filter(|peer| peer.outgoing.is_empty());
-        with_room.find_map(|peer| peer.outgoing.take_overflow().then_some(peer.node))
+        let mut with_space = self.peers.iter_mut().filter(|peer| peer.outgoing.is_empty());
+        with_space.find_map(|peer| peer.outgoing.take_overflow().then_some(peer.node))
     }
 
     /// Takes a peer's queued bytes; `None` while an earlier buffer is in flight. Return it with [`Peers::give_back`].

@@ -23,7 +23,7 @@ const FRESH_US: u64 = 3_000_000;
 const ABSENT_PROBATION_US: u64 = 4_000_000;
 const SLOW_PROBATION_US: u64 = 30_000_000;
 const PROBATION_MAX_US: u64 = 960_000_000;
-/// Troubles that are less far apart than this are one, and so are those of two looks in a row.
+/// Troubles that are less far apart than this are one, and so are those of two checks in a row.
 const EPISODE_US: u64 = 1_000_000;
 /// The next probation is half as long for each such time without trouble.
 const FORGIVEN_US: u64 = 600_000_000;
@@ -79,7 +79,7 @@ pub(crate) struct Standings {
     own_probation: Probation,
     /// Until when this shard tells the others that it has lost a group.
     lost_group_until_us: u64,
-    /// A peer that is silent for this long is absent. It is longer than the time between two looks.
+    /// A peer that is silent for this long is absent. It is longer than the time between two checks.
     silence_us: u64,
     now_us: u64,
 }
@@ -111,7 +111,7 @@ impl Standings {
     }
 
     /// Notes the troubles of this shard, and the peers that have been silent for `silence_us` or are not linked.
-    pub(crate) fn look(&mut self, own: &Standing, is_linked: impl Fn(NodeId) -> bool, silence_us: u64, now_us: u64) {
+    pub(crate) fn observe(&mut self, own: &Standing, is_linked: impl Fn(NodeId) -> bool, silence_us: u64, now_us: u64) {
         (self.silence_us, self.now_us) = (silence_us, now_us);
         self.own_probation.note(own, silence_us, now_us);
         let is_absent = |node: NodeId, peer: &PeerStanding| !is_linked(node) || peer.heard_us + silence_us < now_us;

@@ -73,7 +73,7 @@ impl<D: Disk> Storage<D> {
     }
 
     /// Whether the first entry of a leader's term would fit in the log.
-    pub(crate) fn has_room_to_lead(&self) -> bool {
+    pub(crate) fn has_space_to_lead(&self) -> bool {
         self.wal.has_room(NOOP_LENGTH as usize)
     }
 

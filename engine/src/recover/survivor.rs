@@ -18,7 +18,7 @@ use crate::config::NodeConfig;
 use crate::group::membership::encode::{self, membership_of};
 use crate::identity::{NodeIdentity, give_away, is_of_one_node};
 use crate::repair::read_file;
-use crate::shard::restore::{first_members, floor, is_held};
+use crate::shard::startup::{first_members, floor, is_held};
 use crate::snapshot::{
     BackupHead, BackupPart, ChunkBytes, ChunkWriter, FileHead, FileLoader, SnapshotMembers, load_group,
 };

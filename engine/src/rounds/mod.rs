@@ -151,7 +151,7 @@ pub(crate) struct Rounds {
     timely: u32,
     /// The time of the last read request. For [`FORGET_US`] after it, requests are not left in the sockets.
     read_us: u64,
-    next_look_us: Option<u64>,
+    next_poll_us: Option<u64>,
     /// When a follower last requested a read index. For [`FORGET_US`] after that, rounds go to all replicas.
     asked_us: u64,
     /// The deadline of the current round, if its entries went to only a quorum.
@@ -189,8 +189,8 @@ impl Rounds {
 
     /// When the next turn is due. `unread` says whether the host has left requests in the sockets.
     pub(crate) fn alarm_us(&self, unread: bool) -> Option<u64> {
-        let next_look_us = self.next_look_us.filter(|_| unread);
-        [self.held_until_us, self.late_us, next_look_us].into_iter().flatten().min()
+        let next_poll_us = self.next_poll_us.filter(|_| unread);
+        [self.held_until_us, self.late_us, next_poll_us].into_iter().flatten().min()
     }
 
     /// Applies a reloaded setting.
@@ -226,13 +226,13 @@ impl Rounds {
     }
 
     /// The time until which the host may leave requests in the sockets; `None` if it must read them at once.
-    pub(crate) fn next_look_us(&self) -> Option<u64> {
-        self.next_look_us
+    pub(crate) fn next_poll_us(&self) -> Option<u64> {
+        self.next_poll_us
     }
 
     /// The earliest time at which a request that is read now can have arrived.
     pub(crate) fn unread_since_us(&self, now_us: u64) -> u64 {
-        if self.next_look_us.is_some_and(|look_us| look_us <= now_us) { self.began_us } else { now_us }
+        if self.next_poll_us.is_some_and(|poll_us| poll_us <= now_us) { self.began_us } else { now_us }
     }
 
     /// Records the time from an entry's proposal until it was applied.
@@ -256,7 +256,7 @@ impl Rounds {
             self.timely = 0; // the stream has ended
         }
         let reads = self.read_us + FORGET_US > now_us;
-        self.next_look_us = (self.is_steady() && !reads && now_us < next_us).then_some(next_us);
+        self.next_poll_us = (self.is_steady() && !reads && now_us < next_us).then_some(next_us);
         begins
     }
 

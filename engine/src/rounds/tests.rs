@@ -108,17 +108,17 @@ fn stalls_hardly_widen_the_gap_but_a_slower_disk_does() {
 fn what_a_stream_sends_is_looked_at_when_a_round_is_due() {
     let mut model = Model::new();
     (0..2_000).for_each(|step| _ = model.step(usize::from(step % 2 == 0)));
-    let look_us = model.rounds.next_look_us().expect("nothing makes the next round begin sooner");
-    assert_eq!(look_us, model.rounds.began_us + ROUND_GAP * TAKES_US);
-    assert_eq!(model.rounds.unread_since_us(look_us - 1), look_us - 1, "who was not left unread");
-    assert_eq!(model.rounds.unread_since_us(look_us), model.rounds.began_us);
+    let poll_us = model.rounds.next_poll_us().expect("nothing makes the next round begin sooner");
+    assert_eq!(poll_us, model.rounds.began_us + ROUND_GAP * TAKES_US);
+    assert_eq!(model.rounds.unread_since_us(poll_us - 1), poll_us - 1, "who was not left unread");
+    assert_eq!(model.rounds.unread_since_us(poll_us), model.rounds.began_us);
     model.rounds.note(RoundEvent::Read, model.now_us);
     model.step(0);
-    assert_eq!(model.rounds.next_look_us(), None, "who reads does not wait for a round");
+    assert_eq!(model.rounds.next_poll_us(), None, "who reads does not wait for a round");
     (0..FORGET_US / STEP_US + 1).for_each(|step| _ = model.step(usize::from(step % 2 == 0)));
-    assert!(model.rounds.next_look_us().is_some(), "that was long ago");
+    assert!(model.rounds.next_poll_us().is_some(), "that was long ago");
     (0..2 * ROUND_GAP * TAKES_US / STEP_US + 1).for_each(|_| _ = model.step(0)); // the last requests have their round
-    assert_eq!(model.rounds.next_look_us(), None, "the stream has ended");
+    assert_eq!(model.rounds.next_poll_us(), None, "the stream has ended");
 }
 
 #[test]
@@ -195,7 +195,7 @@ fn clients_that_come_back_together_are_read_at_once() {
     (model.queued, model.under_way) = (0, Vec::new());
     // All 64 requests are waiting at every poll, so each poll starts a whole round.
     model.closed_loop(64, 2 * ROUNDS * (ROUND_GAP * TAKES_US / STEP_US) as usize);
-    assert_eq!(model.rounds.next_look_us(), None);
+    assert_eq!(model.rounds.next_poll_us(), None);
 }
 
 #[test]

@@ -43,7 +43,7 @@ const USERS_TICKS: u64 = 50;
 /// Extra connections per address that may handshake, so that peers are not refused because of clients on their machine.
 const HANDSHAKES_PER_ADDRESS_MAX: usize = 64;
 
-/// The most unfinished handshakes that are closed at a time to make room.
+/// The most unfinished handshakes that are closed at a time to make space.
 const DISPLACED_MAX: usize = HANDSHAKES_MAX / 2;
 
 /// An incoming connection.
@@ -136,7 +136,7 @@ pub enum AfterReceive {
     /// Read more bytes.
     Read,
     /// Leave new bytes in the socket until [`ShardServer::clients_to_read`] returns this connection. If it has
-    /// sent nothing by then, the host may go on leaving its bytes there whenever another client rests.
+    /// sent nothing by then, the host may go on leaving its bytes there whenever another client is deferred.
     Rest,
     /// Back-pressure: read nothing until some replies were sent, then call again.
     Full,
@@ -151,7 +151,7 @@ fn is_text(bytes: &[u8]) -> bool {
 }
 
 impl<D: Disk, L: Clone> ShardServer<D, L> {
-    /// Whether there is room for another connection. If not, it waits in the kernel's backlog. The limit covers
+    /// Whether there is space for another connection. If not, it waits in the kernel's backlog. The limit covers
     /// clients, peers and unfinished handshakes.
     pub fn has_place(&mut self) -> bool {
         let places = self.shard.topology().nodes().len() + self.shard.clients().connections_max() + HANDSHAKES_MAX;
@@ -417,7 +417,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         // Who has written will probably write again, and then waits for a round anyway. A large request must not wait
         // a round for each of its parts.
         let may_defer = self.shard.write_buffer_bytes() > write_bytes && waiting == 0 && count < READ_BYTES_MIN;
-        if may_defer && self.shard.next_look_us().is_some() {
+        if may_defer && self.shard.next_poll_us().is_some() {
             self.deferred.push(connection.link.clone());
             return AfterReceive::Rest;
         }
@@ -469,7 +469,9 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
     }
 
     fn tell_refused(&mut self, from: IpAddr, reason: String) {
-        if self.limits.refused.allows() {
+        // During a change of the number of shards, peers are expected to differ. The side that dials says how.
+        let is_expected = self.shard.topology().next_shards().is_some() && reason.contains("must share differ");
+        if !is_expected && self.limits.refused.allows() {
             self.tell(Notice::Refused { from, reason });
         }
     }

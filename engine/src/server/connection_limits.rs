@@ -345,7 +345,7 @@ mod tests {
         links.note_activity(2, newer, 50);
         assert_eq!(gone(&mut links, 2, "stranger 4").1, Some("own"), "it broke, and nobody has noticed");
         links.end(2, newer);
-        assert_eq!(gone(&mut links, 2, "again").1, None, "there is room for one more");
+        assert_eq!(gone(&mut links, 2, "again").1, None, "there is space for one more");
     }
 
     #[test]

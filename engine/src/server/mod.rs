@@ -307,7 +307,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
 
     /// The deferred clients that must be read before the turn at `now_us`.
     pub fn clients_to_read(&mut self, now_us: u64) -> Vec<L> {
-        let is_due = self.shard.next_look_us().is_none_or(|look_us| look_us <= now_us);
+        let is_due = self.shard.next_poll_us().is_none_or(|poll_us| poll_us <= now_us);
         if is_due { std::mem::take(&mut self.deferred) } else { Vec::new() }
     }
 

@@ -227,7 +227,7 @@ impl<'a, D: Disk> Admission<'a, D> {
         })
     }
 
-    /// Answers held reads whose connections have room again.
+    /// Answers held reads whose connections have space again.
     pub(super) fn answer_held(&mut self) {
         while let Some(HeldRead { group, requester, request, applied }) = self.io.clients.next_held() {
             match self.groups.get_mut(group) {

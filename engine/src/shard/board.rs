@@ -24,6 +24,7 @@ use ringraft_raft::{GroupId, NodeId};
 use super::introductions::Introductions;
 use super::shutdown::NodeLife;
 use crate::capacity::memory::{MemoryUse, loadable_bytes};
+pub use crate::compat::Supply;
 use crate::metrics::ShardSample;
 use crate::metrics::added::AddedSample;
 use crate::metrics::record::Transition;
@@ -112,7 +113,7 @@ struct ShardPost {
 /// What the machine gives a node, as its host last saw it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
-pub struct Supply {
+pub struct Resources {
     /// The memory budget; 0 if there is none.
     pub memory_budget_bytes: u64,
     /// The memory of the machine, or the limit of the cgroup; 0 if it is not known.
@@ -154,7 +155,7 @@ pub struct NodeBoard {
     places: Vec<ShardPost>,
     services: Arc<Services>,
     protection: Protection,
-    supply: Supply,
+    resources: Resources,
     introductions: Introductions,
     users: NodeAccess,
     life: NodeLife,
@@ -195,7 +196,7 @@ impl NodeBoard {
             places,
             services: Arc::default(),
             protection: Protection::default(),
-            supply: Supply::default(),
+            resources: Resources::default(),
             introductions: Introductions::default(),
             users: NodeAccess::default(),
             life: NodeLife::default(),
@@ -296,19 +297,19 @@ impl NodeBoard {
         self.protection = protection;
     }
 
-    pub(crate) fn supply(&self) -> &Supply {
-        &self.supply
+    pub(crate) fn resources(&self) -> &Resources {
+        &self.resources
     }
 
     /// Lets the host say what the machine gives.
-    pub fn supply_mut(&mut self) -> &mut Supply {
-        &mut self.supply
+    pub fn resources_mut(&mut self) -> &mut Resources {
+        &mut self.resources
     }
 
     /// Publishes the memory of a shard, and returns that of all shards.
     pub(super) fn share_memory(&mut self, shard: u16, memory: MemoryUse) -> MemoryUse {
         self.places.get_mut(usize::from(shard)).into_iter().for_each(|place| place.memory = Some(memory));
-        let promised_bytes = loadable_bytes(self.supply().memory_budget_bytes / self.places.len().max(1) as u64);
+        let promised_bytes = loadable_bytes(self.resources().memory_budget_bytes / self.places.len().max(1) as u64);
         let starting = MemoryUse { promised_bytes, is_freeing: true, ..MemoryUse::default() };
         self.places.iter().fold(MemoryUse::default(), |sum, place| sum + place.memory.unwrap_or(starting))
     }

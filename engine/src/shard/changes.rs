@@ -15,7 +15,7 @@ use crate::ports::io::Io;
 /// Limit on changes reported per second.
 const REPORTED_MAX: usize = 16;
 /// Consecutive checks needed before a member is reported as lagging or caught up.
-const LOOKS: u8 = 3;
+const CHECKS: u8 = 3;
 
 /// A change in a group, as its replica on this node sees it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -79,7 +79,7 @@ struct ReportedState {
     /// Other members that lag.
     behind: Vec<NodeId>,
     /// Consecutive checks in which the lagging members differed from `behind`.
-    looks: u8,
+    checks: u8,
 }
 
 /// The last reported states, indexed by the group's position in the shard.
@@ -100,7 +100,7 @@ impl Changes {
         reported.resize(shard.groups.ids().count(), None);
         for (group, reported) in shard.groups.ids().zip(reported).skip(ticks % period).step_by(period) {
             match shard.groups.get(group) {
-                Some(replica) => look(replica, reported, &mut changes, shard.io),
+                Some(replica) => observe(replica, reported, &mut changes, shard.io),
                 None => *reported = None,
             }
         }
@@ -115,13 +115,13 @@ impl Changes {
     }
 }
 
-fn look<D: Disk>(replica: &Group, reported: &mut Option<ReportedState>, changes: &mut Vec<GroupChange>, io: &Io<D>) {
+fn observe<D: Disk>(replica: &Group, reported: &mut Option<ReportedState>, changes: &mut Vec<GroupChange>, io: &Io<D>) {
     let (group, term) = (replica.id().0, replica.core().term());
     let (members, snapshot_index) =
         (replica.core().memberships().at(replica.core().commit_index()), io.storage.snapshot_index(replica.id()));
     let reported = reported.get_or_insert_with(|| {
         let (members, behind) = (members.clone(), Vec::new());
-        ReportedState { led: None, members, snapshot_index, behind, looks: 0 }
+        ReportedState { led: None, members, snapshot_index, behind, checks: 0 }
     });
     let led = replica.core().leader().map(|leader| (term, leader));
     if led != reported.led {
@@ -142,17 +142,17 @@ fn look<D: Disk>(replica: &Group, reported: &mut Option<ReportedState>, changes:
         reported.snapshot_index = snapshot_index;
     }
     if !replica.is_leader() {
-        (reported.behind, reported.looks) = (Vec::new(), 0);
+        (reported.behind, reported.checks) = (Vec::new(), 0);
         return;
     }
     let behind = replica.members.lagging(replica.core());
-    reported.looks = if behind == reported.behind { 0 } else { reported.looks + 1 };
-    if reported.looks == LOOKS {
+    reported.checks = if behind == reported.behind { 0 } else { reported.checks + 1 };
+    if reported.checks == CHECKS {
         let new = behind.iter().filter(|node| !reported.behind.contains(node));
         changes.extend(new.map(|node| GroupChange::Lags { group, node: node.0 }));
         // Do not report a removed member as caught up.
         let over = reported.behind.iter().filter(|node| !behind.contains(node) && members.contains(**node));
         changes.extend(over.map(|node| GroupChange::CaughtUp { group, node: node.0 }));
-        (reported.behind, reported.looks) = (behind, 0);
+        (reported.behind, reported.checks) = (behind, 0);
     }
 }

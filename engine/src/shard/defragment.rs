@@ -10,7 +10,7 @@
 use ringraft_raft::GroupId;
 use ringraft_wal::Disk;
 
-use super::board::Supply;
+use super::board::Resources;
 use super::port::ShardPort;
 use crate::capacity::memory::{MemoryUse, working_bytes};
 use crate::state_machine::DefragmentCursor;
@@ -60,11 +60,11 @@ impl Defragmenter {
     pub(super) fn lasting_waste_bytes<D: Disk>(
         &mut self,
         node: &MemoryUse,
-        supply: &Supply,
+        resources: &Resources,
         shard: &ShardPort<'_, D>,
     ) -> u64 {
-        let waste_bytes = node.waste_bytes(supply.resident_bytes + supply.kernel_bytes);
-        let deleted_bytes_max = working_bytes(supply.memory_budget_bytes) / 16;
+        let waste_bytes = node.waste_bytes(resources.resident_bytes + resources.kernel_bytes);
+        let deleted_bytes_max = working_bytes(resources.memory_budget_bytes) / 16;
         self.still_bytes.take_if(|bytes| node.held_bytes + deleted_bytes_max < *bytes);
         match self.stage {
             Stage::Settling(_) if node.is_defragmenting => self.stage = Stage::Settling(shard.ticks),
@@ -75,7 +75,7 @@ impl Defragmenter {
             _ => {}
         }
         // A start leaves waste too, but no more of it lasts than the working memory is meant for.
-        let before_bytes = self.lasting_bytes.unwrap_or(working_bytes(supply.memory_budget_bytes));
+        let before_bytes = self.lasting_bytes.unwrap_or(working_bytes(resources.memory_budget_bytes));
         *self.lasting_bytes.insert(before_bytes.min(waste_bytes))
     }
 

@@ -104,7 +104,7 @@ impl Fitness {
         let (own, peers) = (self.standing(has_log, shard), &mut shard.io.peers);
         let linked: Vec<NodeId> = peers.nodes().filter(|node| peers.is_connected(*node)).collect();
         let silence_us = (period + u64::from(consensus.election_ticks_min)) * consensus.tick_us;
-        peers.standings.look(&own, |node| linked.contains(&node), silence_us, own.asked_us);
+        peers.standings.observe(&own, |node| linked.contains(&node), silence_us, own.asked_us);
         linked.into_iter().for_each(|node| peers.send_since(STANDING_SINCE, node, |out| own.append_frame(out)));
     }
 

@@ -8,7 +8,7 @@ use ringraft_net::internal::HealthReport;
 use ringraft_raft::NodeId;
 use ringraft_wal::Disk;
 
-use super::board::{NodeBoard, Supply};
+use super::board::{NodeBoard, Resources};
 use super::defragment::Defragmenter;
 use super::fitness::Fitness;
 use super::port::ShardPort;
@@ -89,15 +89,15 @@ impl HealthMonitor {
         self.measure_groups(shard);
         let own = MemoryUse { is_defragmenting: defragmenter.is_moving(), ..self.measure_memory(request_bytes, shard) };
         self.node = board.share_memory(shard.settings.shard, own);
-        let supply = board.supply();
+        let resources = board.resources();
         let memory = MemoryLimits::of(&MemoryMeasurement {
-            budget_bytes: supply.memory_budget_bytes,
-            limit_bytes: supply.memory_limit_bytes,
-            resident_bytes: supply.resident_bytes + supply.kernel_bytes,
-            lasting_waste_bytes: defragmenter.lasting_waste_bytes(&self.node, supply, shard),
+            budget_bytes: resources.memory_budget_bytes,
+            limit_bytes: resources.memory_limit_bytes,
+            resident_bytes: resources.resident_bytes + resources.kernel_bytes,
+            lasting_waste_bytes: defragmenter.lasting_waste_bytes(&self.node, resources, shard),
             node: self.node,
         });
-        let mut limits = self.limit_disk(memory, supply, shard);
+        let mut limits = self.limit_disk(memory, resources, shard);
         limits.lent_bytes = board.take_share(shard.settings.shard, memory.catch_up_bytes);
         if memory.spare_bytes > 0 || memory.free_bytes <= 0 {
             self.memory_fitted_at = shard.ticks;
@@ -153,8 +153,14 @@ impl HealthMonitor {
     }
 
     /// Measures the disk, and returns the limits without their credits.
-    fn limit_disk<D: Disk>(&mut self, memory: MemoryLimits, supply: &Supply, shard: &ShardPort<'_, D>) -> TickLimits {
-        self.volume = (supply.volume_bytes.get(usize::from(shard.settings.shard)).copied(), supply.is_under_quota);
+    fn limit_disk<D: Disk>(
+        &mut self,
+        memory: MemoryLimits,
+        resources: &Resources,
+        shard: &ShardPort<'_, D>,
+    ) -> TickLimits {
+        self.volume =
+            (resources.volume_bytes.get(usize::from(shard.settings.shard)).copied(), resources.is_under_quota);
         let (storage, log) = (&shard.io.storage, shard.io.storage.wal.stats());
         let config = storage.wal.config();
         let disk = DiskLimits::of(&DiskMeasurement {
@@ -182,7 +188,7 @@ impl HealthMonitor {
         };
         let health = HealthReport {
             memory_bytes: memory.used_bytes,
-            memory_budget_bytes: supply.memory_budget_bytes,
+            memory_budget_bytes: resources.memory_budget_bytes,
             free_memory_bytes: memory.free_bytes,
             free_space_bytes,
             largest_snapshot_bytes: self.sizes.largest_bytes,

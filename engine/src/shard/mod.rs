@@ -33,19 +33,19 @@ pub mod reload;
 mod repair;
 mod replica_start;
 pub mod replicas;
-pub mod restore;
+pub mod startup;
 
 #[cfg_attr(feature = "mutants", path = "planted.rs")]
 mod rules;
 mod scrub;
 mod settings;
+pub(crate) mod shrinking;
 pub mod shutdown;
 mod sizes;
 mod starved;
 pub mod status;
 mod stop;
 mod stragglers;
-pub(crate) mod unpin;
 mod watches;
 
 use ringraft_net::internal::StateSizes;
@@ -67,8 +67,8 @@ use self::reload::Reloads;
 use self::repair::Repair;
 use self::replicas::Replicas;
 use self::scrub::Scrub;
+use self::shrinking::Shrinking;
 use self::stragglers::Stragglers;
-use self::unpin::Shrinking;
 use crate::capacity::Capacity;
 use crate::group::leadership::LeaderChange;
 use crate::metrics::added::AllCounters;
@@ -88,6 +88,8 @@ pub use crate::group::membership::encode::ConfigurationError;
 pub use crate::group::membership::plan::{TARGET_NODES_MAX, Target, TargetError};
 pub use repair::{RepairStatus, RepairStep};
 pub use settings::{FIRST_ELECTION_TICKS, SecuritySettings, ShardSettings, WatchSettings};
+/// Another name of [`startup`].
+pub use startup as restore;
 
 /// One shard of a node.
 pub struct Shard<D: Disk> {
@@ -127,7 +129,7 @@ pub struct Shard<D: Disk> {
 }
 
 impl<D: Disk> Shard<D> {
-    /// A shard over a recovered WAL and its restored groups.
+    /// A shard over a recovered WAL and its loaded groups.
     #[must_use]
     pub(crate) fn new(settings: ShardSettings, groups: Groups, mut wal: Wal<D>, disk: D) -> Self {
         wal.repeat_refused_writes();
@@ -276,7 +278,7 @@ impl<D: Disk> Shard<D> {
             self.clocks.warn(self.health.clock_off_ms, &mut port!(self));
             self.health.tell_all(&self.fitness, &mut port!(self));
             starved::tell_changes(&mut self.told_sizes, &mut port!(self));
-            self.stragglers.look(&mut port!(self));
+            self.stragglers.observe(&mut port!(self));
             watches::check_progress(self.stalled, &mut port!(self));
             self.groups.iter().for_each(|group| group.repeat_log_time(&mut self.io.peers, self.io.now_us));
         }
@@ -293,7 +295,7 @@ impl<D: Disk> Shard<D> {
         self.shrinking.tick(&self.health, &mut port!(self));
         self.replicas.tick(&mut self.io.storage);
         self.groups.tick(&mut self.io);
-        unpin::note_crowding(&self.health.sizes, &mut port!(self)); // a snapshot may have begun
+        shrinking::note_crowding(&self.health.sizes, &mut port!(self)); // a snapshot may have begun
         self.founding.first_elections(&mut port!(self));
         self.hand_over_to_stop();
         let digest_ticks = u64::from(self.settings.live.digest_ticks.max(1));
@@ -310,7 +312,7 @@ impl<D: Disk> Shard<D> {
     /// reports no error (etcd #15247).
     fn watch_disk(&mut self) {
         // A full log that waits for a new segment also counts as waiting for the disk.
-        let full = || self.io.storage.wal.is_making_segment() && !self.io.storage.has_room_to_lead();
+        let full = || self.io.storage.wal.is_making_segment() && !self.io.storage.has_space_to_lead();
         if (self.io.storage.wal.in_flight() == 0 && !full()) || self.io.storage.wal.waits_for_space() {
             self.flush_progress_tick = self.ticks;
         }
@@ -461,12 +463,12 @@ impl<D: Disk> Shard<D> {
     /// The time until which the host may leave client input in the sockets. It must then read that input and run a
     /// turn. `None` if it must read at once.
     #[must_use]
-    pub fn next_look_us(&self) -> Option<u64> {
-        self.io.rounds.next_look_us()
+    pub fn next_poll_us(&self) -> Option<u64> {
+        self.io.rounds.next_poll_us()
     }
 
     /// Whether the host should run another turn soon even without an event. The host must also check this after taking
-    /// outgoing bytes, because held replies may now have room.
+    /// outgoing bytes, because held replies may now have space.
     #[must_use]
     pub fn wants_turn(&self) -> bool {
         self.io.more_work || self.io.clients.has_relieved()

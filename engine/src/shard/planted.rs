@@ -25,14 +25,14 @@ pub(crate) fn reauthorize_clients(clients: &mut Clients, access: &Access) -> Vec
     if is_active(Mutant::RightsOfTheBeginning) { Vec::new() } else { sound::reauthorize_clients(clients, access) }
 }
 
-pub(crate) fn restore_hard_state(stored: ringraft_wal::HardState) -> HardState {
-    let state = sound::restore_hard_state(stored);
+pub(crate) fn load_hard_state(stored: ringraft_wal::HardState) -> HardState {
+    let state = sound::load_hard_state(stored);
     if is_active(Mutant::VoteNotKept) { HardState { voted_for: None, ..state } } else { state }
 }
 
-pub(crate) fn restore_vote_floor(core: &mut RaftCore, floor: EntryId) {
+pub(crate) fn load_vote_floor(core: &mut RaftCore, floor: EntryId) {
     if !is_active(Mutant::ForgetfulVotes) {
-        sound::restore_vote_floor(core, floor);
+        sound::load_vote_floor(core, floor);
     }
 }
 

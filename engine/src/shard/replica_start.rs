@@ -68,7 +68,7 @@ pub(super) fn make_group(
     }
     let hard_state = hard_state(found, log.last().term);
     let mut core = RaftCore::new(settings.core(group).validate()?, memberships, hard_state, log);
-    rules::restore_vote_floor(&mut core, floor(found.beginning));
+    rules::load_vote_floor(&mut core, floor(found.beginning));
     if hard_state.current_term > 0 {
         core.restarted();
     }
@@ -98,7 +98,7 @@ pub(crate) fn first_members(initial: Option<&Membership>, found: &RecoveredGroup
 /// The recovered hard state. The log can have a newer term if the crash came between two records of one turn. That term
 /// then applies, and no vote was granted in it.
 fn hard_state(found: &RecoveredGroup, last_term: Term) -> HardState {
-    let stored = found.hard_state.map_or_else(HardState::default, rules::restore_hard_state);
+    let stored = found.hard_state.map_or_else(HardState::default, rules::load_hard_state);
     if last_term > stored.current_term {
         return HardState { current_term: last_term, voted_for: None };
     }

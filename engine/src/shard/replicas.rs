@@ -40,7 +40,7 @@ pub enum ReplicaError {
     /// The previous replica's files are not deleted yet.
     #[error("the replica of group {0} that this node gave up is still being deleted; try again later")]
     Busy(u32),
-    /// The log has no room.
+    /// The log has no space.
     #[error("the log is full: {0}; try again later")]
     Full(String),
     /// The replica leads or is in contact with a leader, so it is still a member.

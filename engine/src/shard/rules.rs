@@ -28,14 +28,14 @@ pub(crate) fn reauthorize_clients(clients: &mut Clients, access: &Access) -> Vec
 
 /// The vote survives a restart together with its term (Raft figure 2).
 #[inline]
-pub(crate) fn restore_hard_state(stored: ringraft_wal::HardState) -> HardState {
+pub(crate) fn load_hard_state(stored: ringraft_wal::HardState) -> HardState {
     HardState { current_term: stored.current_term, voted_for: stored.voted_for.map(NodeId) }
 }
 
 /// A replica that gave up an earlier log votes only for logs that reach `floor`, also after a restart (item 19 of the
 /// contract of `ringraft_raft`).
 #[inline]
-pub(crate) fn restore_vote_floor(core: &mut RaftCore, floor: EntryId) {
+pub(crate) fn load_vote_floor(core: &mut RaftCore, floor: EntryId) {
     core.withhold_votes_until(floor);
 }
 

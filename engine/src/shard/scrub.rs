@@ -4,7 +4,7 @@
 //! |---|---|
 //! | the newest snapshot of a group | a new one, under the same index if the group is idle |
 //! | the older snapshot | cutting the log up to the newest, which removes the older |
-//! | a segment | snapshots of the groups in it and before it (`unpin.rs`), so that it leaves the log |
+//! | a segment | snapshots of the groups in it and before it (`shrinking.rs`), so that it leaves the log |
 //!
 //! Invariant: at most one read of [`READ_BYTES`] begins per tick, and reads are in flight for a twentieth of the time at
 //! most, unless the disk stalls.

@@ -31,7 +31,7 @@ const FREEING_FACTOR: u64 = 8;
 const HANDOVER_REPORTS: u64 = 30;
 /// Sizes that have not changed are told again after this many report intervals, because a full link drops frames.
 const REPEAT_REPORTS: u64 = 10;
-/// A node whose replicas have grown by more than this part of its budget is no longer restoring what it had.
+/// A node whose replicas have grown by more than this part of its budget is no longer reloading what it had.
 const NEW_PARTS: u64 = 32;
 
 const TOPIC: &str = "catching up";
@@ -40,7 +40,7 @@ const TOPIC: &str = "catching up";
 pub(super) fn tick<D: Disk>(health: &HealthMonitor, is_defragmenting: bool, shard: &mut ShardPort<'_, D>) {
     let patience_ticks = shard.settings.reports(PATIENCE_REPORTS);
     let own = *shard.io.capacity.health();
-    let is_restoring = own.free_memory_bytes <= 0 && health.node.new_bytes <= own.memory_budget_bytes / NEW_PARTS;
+    let is_reloading = own.free_memory_bytes <= 0 && health.node.new_bytes <= own.memory_budget_bytes / NEW_PARTS;
     let tick_counts = !(health.node.is_freeing || is_defragmenting) || shard.ticks.is_multiple_of(FREEING_FACTOR);
     for id in &health.sizes.starved {
         let Some(group) = shard.groups.get_mut(*id) else { continue };
@@ -60,7 +60,7 @@ pub(super) fn tick<D: Disk>(health: &HealthMonitor, is_defragmenting: bool, shar
             .is_some_and(|spoken| spoken < STANDING_SINCE)
         {
             group.state.memory.before_start().logged
-        } else if is_restoring {
+        } else if is_reloading {
             group.state.memory.before_start().held
         } else {
             0

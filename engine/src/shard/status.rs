@@ -70,7 +70,7 @@ pub struct ShardStatus {
     pub disk_stalled: bool,
     /// Whether its flushes are far slower than those of the other nodes.
     pub disk_slow: bool,
-    /// The room of this shard and its node.
+    /// The space of this shard and its node.
     pub room: RoomStatus,
     /// The files that were found damaged while the shard ran, and are not replaced yet.
     pub damaged_files: Vec<String>,

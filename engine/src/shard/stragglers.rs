@@ -45,7 +45,7 @@ pub(super) struct Stragglers(BTreeMap<(GroupId, NodeId), Straggler>);
 
 impl Stragglers {
     /// Once a second: warns of the member that is worst off.
-    pub(super) fn look<D: Disk>(&mut self, shard: &mut ShardPort<'_, D>) {
+    pub(super) fn observe<D: Disk>(&mut self, shard: &mut ShardPort<'_, D>) {
         let (before, mut worst) = (std::mem::take(&mut self.0), None);
         for group in shard.groups.iter().filter(|group| group.is_leader()) {
             let commit_index = group.core().commit_index();

@@ -261,7 +261,7 @@ pub enum ChunkProblem {
         computed: u32,
     },
     /// The padding is not zero.
-    #[error("the room behind its payload is not zero")]
+    #[error("the space behind its payload is not zero")]
     Padding,
     /// The chunk is intact but has another format version.
     #[error("it is of format version {0}; this program knows version {VERSION}")]

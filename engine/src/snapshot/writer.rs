@@ -22,7 +22,7 @@ pub struct Written {
 #[derive(Debug)]
 pub struct ChunkWriter {
     next: Header,
-    /// Room for a header, then payload.
+    /// Space for a header, then payload.
     chunk: Vec<u8>,
     full_bytes: usize,
     chain_crc: u32,

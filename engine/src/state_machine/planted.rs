@@ -27,7 +27,7 @@ pub(super) fn begin_snapshot(machine: &mut StateMachine) -> SnapshotHead {
     head
 }
 
-pub(super) fn restore_state(
+pub(super) fn load_state(
     empty: StateMachine,
     head: &SnapshotHead,
     store: Store,
@@ -40,7 +40,7 @@ pub(super) fn restore_state(
     if is_active(Mutant::SnapshotWithoutPreImages) {
         return Ok(StateMachine { last_applied: head.last, store, sessions, ..empty });
     }
-    sound::restore_state(empty, head, store, sessions)
+    sound::load_state(empty, head, store, sessions)
 }
 
 impl StateMachine {

@@ -28,10 +28,10 @@ pub(super) fn begin_snapshot(machine: &mut StateMachine) -> SnapshotHead {
     machine.snapshot_head()
 }
 
-/// A snapshot restores the sessions as well as the keys (thesis 6.3). The state must then have the counts and the hash
+/// A snapshot brings back the sessions as well as the keys (thesis 6.3). The state must then have the counts and the hash
 /// that the head names.
 #[inline]
-pub(super) fn restore_state(
+pub(super) fn load_state(
     empty: StateMachine,
     head: &SnapshotHead,
     store: Store,

@@ -229,7 +229,7 @@ impl Topology {
         if let Some(shards) = self.next_shards.filter(|_| next.next_shards.is_some()) {
             return Err(ChangeError::Invalid(TopologyError::Contradiction(format!(
                 "the cluster is changing to {shards} shard(s), and allows no other change until all nodes have restarted. If \
-                 one never will, run `ringraft node shards --end`"
+                 one never will, or to take the change back, run `ringraft node shards --end`"
             ))));
         }
         next.epoch = self.epoch + 1;

@@ -142,9 +142,9 @@ impl ControllerView<'_> {
         let (draining, others): (Vec<GroupId>, Vec<GroupId>) =
             self.groups().partition(|group| self.is_draining(*group));
         let moving = || self.groups().filter(|group| *group != CONTROL_GROUP && !self.is_settled(*group));
-        let mut room = moves_max.saturating_sub(moving().count());
+        let mut moves_left = moves_max.saturating_sub(moving().count());
         // Other moves may wait for a repair, and a repair waits until the leaving nodes that do not answer are removed.
-        let mut room_to_release =
+        let mut releases_left =
             moves_max.saturating_sub(moving().filter(|group| self.holds_absent_leaver(*group)).count());
         for group in draining.into_iter().chain(others) {
             let target = &wanted[group.0 as usize];
@@ -153,11 +153,11 @@ impl ControllerView<'_> {
             }
             if self.is_settled(group) && group != CONTROL_GROUP {
                 let releases = self.holds_absent_leaver(group);
-                if room == 0 && !(releases && room_to_release > 0) {
+                if moves_left == 0 && !(releases && releases_left > 0) {
                     continue;
                 }
-                room = room.saturating_sub(1);
-                room_to_release = room_to_release.saturating_sub(usize::from(releases));
+                moves_left = moves_left.saturating_sub(1);
+                releases_left = releases_left.saturating_sub(usize::from(releases));
             }
             next.placements[group.0 as usize].clone_from(target);
         }

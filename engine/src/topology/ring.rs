@@ -65,8 +65,8 @@ impl Ring {
     pub(super) fn place(&self, groups: u32, factor: usize) -> Vec<Vec<usize>> {
         let factor = factor.min(self.seats);
         let data_groups = (groups as usize).saturating_sub(1);
-        let mut room = vec![Self::capacity(data_groups, factor, self.seats); self.seats];
-        let place = |(before, group)| self.place_one(GroupId(group), factor, data_groups - before, &mut room);
+        let mut space = vec![Self::capacity(data_groups, factor, self.seats); self.seats];
+        let place = |(before, group)| self.place_one(GroupId(group), factor, data_groups - before, &mut space);
         (1..groups).enumerate().map(place).collect()
     }
 
@@ -78,20 +78,20 @@ impl Ring {
 
     /// Places one group. `left` is the number of unplaced groups, including this one.
     ///
-    /// The remaining groups fit as long as `sum over seats of min(room, left) >= factor * left`. Skipping a seat with
-    /// `room >= left` wastes one unit of that sum, so at most `slack` such seats are skipped. That always leaves enough
+    /// The remaining groups fit as long as `sum over seats of min(space, left) >= factor * left`. Skipping a seat with
+    /// `space >= left` wastes one unit of that sum, so at most `slack` such seats are skipped. That always leaves enough
     /// seats to choose from.
-    fn place_one(&self, group: GroupId, factor: usize, left: usize, room: &mut [usize]) -> Vec<usize> {
-        let usable: usize = room.iter().map(|&room| room.min(left)).sum();
+    fn place_one(&self, group: GroupId, factor: usize, left: usize, space: &mut [usize]) -> Vec<usize> {
+        let usable: usize = space.iter().map(|&space| space.min(left)).sum();
         let slack = usable - factor * left;
-        let roomy = room.iter().filter(|&&room| room >= left).count();
+        let roomy = space.iter().filter(|&&space| space >= left).count();
         let mut owed = roomy.saturating_sub(slack);
         let mut chosen = Vec::with_capacity(factor);
-        for seat in self.walk(group).filter(|&seat| room[seat] > 0) {
+        for seat in self.walk(group).filter(|&seat| space[seat] > 0) {
             if chosen.len() == factor {
                 break;
             }
-            if room[seat] >= left {
+            if space[seat] >= left {
                 owed = owed.saturating_sub(1);
             } else if chosen.len() + owed >= factor {
                 continue;
@@ -100,7 +100,7 @@ impl Ring {
         }
         debug_assert_eq!(chosen.len(), factor, "{group} finds its seats");
         for &seat in &chosen {
-            room[seat] -= 1;
+            space[seat] -= 1;
         }
         chosen
     }

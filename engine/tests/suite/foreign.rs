@@ -45,7 +45,7 @@ fn shard(peers: &[u64]) -> Shard<MemDisk> {
     (settings.live.reply_bytes_max, settings.live.commit_delay_max_us) = (64 << 10, 0);
     let disk = MemDisk::new(&wal_config(), 2);
     let recovered = disk.recover(&wal_config()).unwrap();
-    let mut shard = Shard::restore(settings, wal_config(), recovered, BTreeMap::new(), disk).unwrap();
+    let mut shard = Shard::from_log(settings, wal_config(), recovered, BTreeMap::new(), disk).unwrap();
     (0..12).for_each(|_| turn(&mut shard, true));
     shard
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use crate::cluster::{Cluster, get, group_of, put, value};
 use ringraft_engine::ports::settings::SnapshotSettings;
 use ringraft_engine::shard::replicas::ReplicaError;
-use ringraft_engine::shard::restore::RestoreError;
+use ringraft_engine::shard::startup::RestoreError;
 use ringraft_engine::shard::{ConfigurationError, Shard};
 use ringraft_engine::snapshot::ChunkBytes;
 use ringraft_net::wire::{self, AdminRequest, OperationResult, Outcome, PROTOCOL_VERSION, PeerBody, PeerMessage};
@@ -501,11 +501,12 @@ fn a_log_with_a_configuration_of_another_program_is_not_guessed_at() {
     let config = crate::cluster::wal_config(1);
     let mut disk = MemDisk::new(&config, 3);
     let mut wal = Wal::new(config.clone(), disk.recover(&config).expect("an empty log"), &mut disk);
-    wal.append_membership(1, 1, 1, &[9, 0, 0, 0], &mut disk).expect("room");
+    wal.append_membership(1, 1, 1, &[9, 0, 0, 0], &mut disk).expect("space");
     wal.submit(&mut disk).expect("submitted");
     disk.run(&mut wal, &mut Vec::new()).expect("flushed");
     let recovered = disk.recover(&config).expect("a sound log");
-    let restored = Shard::restore(crate::cluster::settings(1, 3), config, recovered, BTreeMap::new(), disk).map(|_| ());
+    let restored =
+        Shard::from_log(crate::cluster::settings(1, 3), config, recovered, BTreeMap::new(), disk).map(|_| ());
     assert_eq!(restored, Err(RestoreError::Configuration { group: 1, index: 1, error: ConfigurationError::Version }),);
 }
 

@@ -41,7 +41,7 @@ fn reads_wait_until_their_client_takes_replies_and_nobody_else_does() {
     let client = node.client;
     node.shard.client_bytes(client, &mut buffer).expect("a good frame");
     assert_eq!(buffer.filled().len(), length, "it is left where it is");
-    let other = node.shard.clients().open().expect("room");
+    let other = node.shard.clients().open().expect("space");
     node.shard.client_bytes(other, &mut buffer).expect("a good frame");
     assert!(buffer.filled().is_empty());
     cluster.settle();

@@ -210,7 +210,7 @@ fn replies_tell_the_term_of_their_entry() {
 }
 
 #[test]
-fn a_full_disk_stops_no_node_and_elections_wait_for_room() {
+fn a_full_disk_stops_no_node_and_elections_wait_for_space() {
     let mut cluster = Cluster::new(3);
     for node in &mut cluster.nodes {
         node.shard.disk().files_max = Some(3);
@@ -234,12 +234,12 @@ fn a_full_disk_stops_no_node_and_elections_wait_for_room() {
     }
     cluster.tick(100);
     let leader = cluster.leader(group_of("a"));
-    assert!(matches!(cluster.ask(leader, &put("a", "room again")), Some(Outcome::Done(_))));
-    assert_eq!(cluster.ask(leader, &get("a")), value("room again"));
+    assert!(matches!(cluster.ask(leader, &put("a", "space again")), Some(Outcome::Done(_))));
+    assert_eq!(cluster.ask(leader, &get("a")), value("space again"));
 }
 
 #[test]
-fn a_sole_voter_with_a_learner_waits_for_room_too() {
+fn a_sole_voter_with_a_learner_waits_for_space_too() {
     let mut cluster = Cluster::founded(2, 1, ringraft_engine::ports::settings::SnapshotSettings::default());
     for group in [0, 1] {
         cluster.leader(group);
@@ -262,7 +262,7 @@ fn a_sole_voter_with_a_learner_waits_for_room_too() {
     cluster.nodes[0].shard.disk().files_max = None;
     cluster.tick(100);
     assert_eq!(cluster.leader(group_of("a")), 1);
-    assert!(matches!(cluster.ask(1, &put("a", "room again")), Some(Outcome::Done(_))));
+    assert!(matches!(cluster.ask(1, &put("a", "space again")), Some(Outcome::Done(_))));
 }
 
 #[test]

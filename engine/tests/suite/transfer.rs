@@ -218,7 +218,7 @@ fn a_write_gets_through_between_two_failed_handovers_to_a_preferred_node() {
 }
 
 #[test]
-fn a_leader_whose_disk_is_full_hands_over_to_one_with_room() {
+fn a_leader_whose_disk_is_full_hands_over_to_one_with_space() {
     let (mut cluster, group, leader) = written();
     cluster.tick(25); // all have told that they are fit
     cluster.nodes[leader as usize - 1].shard.disk().files_max = Some(3);
@@ -231,8 +231,8 @@ fn a_leader_whose_disk_is_full_hands_over_to_one_with_room() {
     cluster.tick(2);
     assert_eq!(cluster.status(leader, group).role, "follower");
     let next = cluster.leader(group);
-    assert!(matches!(cluster.ask(next, &put("a", "room")), Some(Outcome::Done(_))));
-    assert_eq!(cluster.ask(next, &get("a")), value("room"));
+    assert!(matches!(cluster.ask(next, &put("a", "space")), Some(Outcome::Done(_))));
+    assert_eq!(cluster.ask(next, &get("a")), value("space"));
 }
 
 #[test]
@@ -251,7 +251,7 @@ fn full_leaders_do_not_hand_over_to_full_followers() {
         assert!(matches!(cluster.ask(leader, &get("a")), Some(Outcome::Done(_))), "reads go on");
         terms.push(cluster.status(leader, group).term);
     }
-    assert_eq!(terms[20], terms[59], "when no room is left leadership stays where it is: {terms:?}");
+    assert_eq!(terms[20], terms[59], "when no space is left leadership stays where it is: {terms:?}");
 }
 
 #[test]

@@ -143,7 +143,7 @@ fn who_does_not_take_what_it_is_told_is_cut_off_and_nobody_waits_for_it() {
 }
 
 #[test]
-fn a_full_connection_is_told_the_rest_when_it_has_room() {
+fn a_full_connection_is_told_the_rest_when_it_has_space() {
     let (mut cluster, group, leader) = started();
     let watch = cluster.watch(leader, &request(group, 0, ""));
     cluster.deaf = true;
@@ -241,7 +241,7 @@ fn a_watch_that_is_ended_or_whose_client_is_gone_is_forgotten() {
     let node = &mut cluster.nodes[leader as usize - 1];
     let client = node.client;
     node.shard.clients().close(client);
-    node.client = node.shard.clients().open().expect("room");
+    node.client = node.shard.clients().open().expect("space");
     assert_eq!(node.shard.clients().watches(), 0);
     write(&mut cluster, 1..2, 1);
     assert_eq!(changes(&cluster, second).0.len(), 1);

@@ -69,7 +69,7 @@ pub struct Options {
     /// A connection with requests in flight is closed after it has received nothing for this long. A request of more than
     /// 64 KiB gets twice as long after each such failure, because it may still be on its way over a slow link.
     pub stall_timeout: Duration,
-    /// How long to retry a write that is refused for want of disk space. A node with room may take over meanwhile.
+    /// How long to retry a write that is refused for want of disk space. A node with space may take over meanwhile.
     pub disk_full_patience: Duration,
     /// Initial backoff after a failure.
     pub backoff_min: Duration,
@@ -175,7 +175,7 @@ pub enum ClientError {
         /// Whether the request may have been applied, or may yet be.
         outcome_unknown: bool,
     },
-    /// Not applied: the leader has no room for it on its disk.
+    /// Not applied: the leader has no space for it on its disk.
     #[error("not applied: {}", crate::wire::DISK_FULL)]
     DiskFull,
     /// Not sent: this client has too much in flight.

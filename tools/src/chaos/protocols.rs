@@ -1,4 +1,4 @@
-//! A blocking client for each protocol of a node. It puts, gets and deletes, and tells a refusal for want of room from
+//! A blocking client for each protocol of a node. It puts, gets and deletes, and tells a refusal for want of space from
 //! other errors as a program of that protocol would.
 
 use std::io::{BufRead, BufReader, Read, Write};
@@ -39,7 +39,7 @@ pub(super) enum KeyAction<'a> {
 pub(super) enum KeyAnswer {
     Done,
     /// The node's message.
-    NoRoom(String),
+    NoSpace(String),
     /// The node is busy, and has done nothing.
     Later,
 }
@@ -105,7 +105,7 @@ fn native(client: &BlockingClient, key: &str, action: KeyAction<'_>) -> Result<K
     };
     match answer {
         Ok(()) => Ok(KeyAnswer::Done),
-        Err(error) if error.is_out_of_room() => Ok(KeyAnswer::NoRoom(client.explain(error).message)),
+        Err(error) if error.is_out_of_room() => Ok(KeyAnswer::NoSpace(client.explain(error).message)),
         Err(error) => bail!("{}", client.explain(error).message),
     }
 }
@@ -119,7 +119,7 @@ fn redis(stream: &mut BufReader<TcpStream>, key: &str, action: KeyAction<'_>) ->
     let answer = line(stream)?;
     match answer.split_once(' ') {
         _ if !answer.starts_with('-') => Ok(KeyAnswer::Done),
-        Some(("-OOM" | "-MISCONF", message)) => Ok(KeyAnswer::NoRoom(message.to_owned())),
+        Some(("-OOM" | "-MISCONF", message)) => Ok(KeyAnswer::NoSpace(message.to_owned())),
         Some(("-TRYAGAIN", _)) => Ok(KeyAnswer::Later),
         Some(("-MOVED", whither)) => {
             *stream = connect(whither.rsplit(' ').next().unwrap_or_default())?;
@@ -150,8 +150,8 @@ fn http(stream: &mut BufReader<TcpStream>, key: &str, action: KeyAction<'_>) -> 
     stream.take(length).read_to_string(&mut text)?;
     match status.split(' ').nth(1) {
         Some("200" | "404") => Ok(KeyAnswer::Done),
-        Some("507") => Ok(KeyAnswer::NoRoom(text)),
-        Some("503") if text.contains(DISK_FULL) => Ok(KeyAnswer::NoRoom(text)),
+        Some("507") => Ok(KeyAnswer::NoSpace(text)),
+        Some("503") if text.contains(DISK_FULL) => Ok(KeyAnswer::NoSpace(text)),
         Some("429") => {
             *stream = connect(&address)?;
             Ok(KeyAnswer::Later)
@@ -170,8 +170,8 @@ async fn call(client: &mut KvServiceClient<Channel>, key: &str, action: KeyActio
     match answer {
         Ok(()) => Ok(KeyAnswer::Done),
         Err(status) => match (status.code(), status.message()) {
-            (Code::ResourceExhausted, text) if text.starts_with(OUT_OF_MEMORY) => Ok(KeyAnswer::NoRoom(text.into())),
-            (Code::Unavailable, text) if text.starts_with(DISK_FULL) => Ok(KeyAnswer::NoRoom(text.into())),
+            (Code::ResourceExhausted, text) if text.starts_with(OUT_OF_MEMORY) => Ok(KeyAnswer::NoSpace(text.into())),
+            (Code::Unavailable, text) if text.starts_with(DISK_FULL) => Ok(KeyAnswer::NoSpace(text.into())),
             (Code::ResourceExhausted, _) => Ok(KeyAnswer::Later),
             _ => bail!("{status}"),
         },

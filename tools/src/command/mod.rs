@@ -26,14 +26,14 @@ use std::process::ExitCode;
 use std::sync::LazyLock;
 
 use anyhow::Result;
-use clap::{CommandFactory, Parser, Subcommand};
+use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use ringraft_net::wire::{CLIENT_PROTOCOL_VERSION, PROTOCOL_VERSION, PROTOCOL_VERSION_BEFORE};
 use ringraft_tools::{credentials, output};
 
 use self::admin::{access, backup, config, dashboard, members, snapshot, status, tls, transfer, wait};
 use self::client::{batch, cas, delete, get, list, lock, put, shell, watch};
 use self::experiment::{bench, chaos, matrix, profile, sim};
-use self::help::{completions, man};
+use self::help::{completions, man, overview};
 use self::machine::{doctor, tune};
 use self::server::{cluster, format, join, node, recover, repair, restore, wal};
 use self::shared::outcome::exit_code;
@@ -140,10 +140,17 @@ enum CliCommand {
     Man(man::Man),
 }
 
+/// Reads the command line. Ends the process after a help text or a wrong usage.
+pub(crate) fn parse(arguments: impl IntoIterator<Item = OsString>) -> Cli {
+    let arguments = ordered(arguments);
+    let mut matches = overview::for_arguments(Cli::command(), &arguments).get_matches_from(arguments);
+    Cli::from_arg_matches_mut(&mut matches).unwrap_or_else(|error| error.format(&mut Cli::command()).exit())
+}
+
 /// Reorders the arguments, so that addresses may also come before the subcommand.
 ///
 /// `ringraft --addr a,b put key value` is `ringraft put key value --addr a,b`.
-pub(crate) fn ordered(arguments: impl IntoIterator<Item = OsString>) -> Vec<OsString> {
+fn ordered(arguments: impl IntoIterator<Item = OsString>) -> Vec<OsString> {
     let mut arguments: Vec<OsString> = arguments.into_iter().collect();
     let is_flag = |argument: &OsString| ["--addr", "--endpoints"].iter().any(|flag| argument == flag);
     let is_joined = |argument: &OsString| {

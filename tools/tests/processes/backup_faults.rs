@@ -91,14 +91,14 @@ fn a_backup_ends_with_the_reason_of_a_node_that_keeps_refusing() {
         let address = listener.local_addr().expect("its address").to_string();
         thread::spawn(move || {
             for stream in listener.incoming().flatten() {
-                thread::spawn(move || refuse(stream, &AdminReply::Refused { code, message: String::from("no room") }));
+                thread::spawn(move || refuse(stream, &AdminReply::Refused { code, message: String::from("no space") }));
             }
         });
         let target = folder();
         let (exit, said) = fails(&["backup", "--addr", &address, "--to", &format!("{}/b", target.path().display())]);
         let lines = [
-            format!("group 0: trying again after a failure of {address}: no room"),
-            format!("group 0: {address}: no room"),
+            format!("group 0: trying again after a failure of {address}: no space"),
+            format!("group 0: {address}: no space"),
         ];
         assert!(exit == 1 && lines.iter().all(|line| said.contains(line)), "{code:?}: {said}");
     }

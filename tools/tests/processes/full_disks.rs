@@ -88,7 +88,7 @@ fn a_node_that_may_open_no_more_files_refuses_writes_and_resumes() {
     let mut cluster = TestCluster::start(&shape(1));
     let (mut connection, _) = RawConnection::open(&cluster.address(1)).expect("a connection");
     connection.set_patience(PATIENCE).expect("a socket");
-    put_one(&mut connection, 0).expect("there is room");
+    put_one(&mut connection, 0).expect("there is space");
     let pid = cluster.running_pid(1).expect("it runs");
     let open = fs::read_dir(format!("/proc/{pid}/fd")).expect("its files").count() as u64;
     let process = Pid::from_raw(pid as i32);
@@ -112,7 +112,7 @@ fn a_node_starts_again_on_a_full_disk() {
         let (_one, folder) = (place(), folder());
         let mounted = Mounted::image_of(file_system, folder.path(), IMAGE_BYTES, "");
         let (mut cluster, mut connection, address) = start_on(&mounted);
-        (0..5).for_each(|number| put_one(&mut connection, number).expect("there is room"));
+        (0..5).for_each(|number| put_one(&mut connection, number).expect("there is space"));
         fill(&mounted.at, 0);
         restart(&mut cluster);
         assert_written(&address, 5);
@@ -125,7 +125,7 @@ fn a_log_that_shares_its_blocks_with_a_copy_waits_for_space() {
     let (_one, folder) = (place(), folder());
     let mounted = Mounted::image_of("xfs", folder.path(), IMAGE_BYTES, "");
     let (mut cluster, mut connection, address) = start_on(&mounted);
-    put_one(&mut connection, 0).expect("there is room");
+    put_one(&mut connection, 0).expect("there is space");
     let mut copy = Command::new("cp");
     copy.args(["-r", "--reflink=always"]).arg(mounted.at.join("data")).arg(mounted.at.join("copy"));
     assert!(copy.status().expect("cp runs").success());

@@ -34,6 +34,6 @@ fn threads_share_the_gateway_and_every_shard_takes_snapshots() {
             });
         }
     });
-    // glommio's helper thread renames these files, and must wake the shards.
+    // Snapshots make each shard wait for glommio as well as for its own ring.
     does(&["snapshot", "--all", "--endpoints", &cluster.address(1)]);
 }

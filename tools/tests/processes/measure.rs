@@ -87,7 +87,7 @@ fn a_running_node_gives_profiles() {
     let mut load = Command::new(binary()).args(load).stdout(Stdio::null()).spawn().expect("a load");
     assert_eq!(get(&address, "/debug/pprof/profile?seconds=61").status, 400);
     let reply = get(&address, "/debug/pprof/profile?seconds=1");
-    if may_look() {
+    if may_poll() {
         assert_eq!(reply.status, 200);
         let text = String::from_utf8_lossy(&reply.body);
         assert!(text.contains("shard-0") && text.contains("nanoseconds"), "threads and units have names");
@@ -103,7 +103,7 @@ fn a_running_node_gives_profiles() {
 }
 
 /// Whether `perf` is installed and may profile the kernel.
-fn may_look() -> bool {
+fn may_poll() -> bool {
     let look = ["record", "-q", "-e", "cs:k", "-o", "/dev/null", "--", "true"];
     Command::new("perf").args(look).output().is_ok_and(|perf| perf.status.success())
 }

@@ -120,7 +120,7 @@ fn a_node_that_is_damaged_halfway_is_repaired_when_all_have_followed() {
 }
 
 #[test]
-fn a_node_keeps_its_number_while_a_port_is_taken_and_finishes_after_a_crash() {
+fn a_node_keeps_its_number_while_its_log_cannot_move_and_finishes_after_a_crash() {
     let mut cluster = cluster_with_keys(1, &[]);
     let (before, data) = (listed(&cluster.address(1)), cluster.data_directory(1));
     let identity = fs::read(data.join("identity.json")).unwrap();
@@ -139,10 +139,14 @@ fn a_node_keeps_its_number_while_a_port_is_taken_and_finishes_after_a_crash() {
 
     says(&cluster, 0, &["node", "shards", "2"], "");
     says(&cluster, 0, &["wait", "--healthy", "--node", "1"], "");
-    let taken = ringraft_net::internal::listener(cluster.file().nodes[0].addresses[1].parse().unwrap()).unwrap();
-    assert_eq!(restart(&mut cluster, 1), 1);
-    assert!(fs::read_to_string(cluster.log_path(1)).unwrap().contains("keeps its 1 shard(s), because another process"));
-    drop(taken);
-    assert_eq!(restart(&mut cluster, 1), 2);
+    stop(&mut cluster, 1);
+    let [own, elsewhere] = ["wal/shard-0", "elsewhere"].map(|name| data.join(name));
+    fs::rename(&own, &elsewhere).and_then(|()| std::os::unix::fs::symlink(&elsewhere, &own)).unwrap();
+    assert_eq!(start(&mut cluster, 1), 1);
+    let log = fs::read_to_string(cluster.log_path(1)).unwrap();
+    assert!(log.contains("keeps its 1 shard(s), because") && log.contains("is a link"), "{log}");
+    stop(&mut cluster, 1);
+    fs::remove_file(&own).and_then(|()| fs::rename(&elsewhere, &own)).unwrap();
+    assert_eq!(start(&mut cluster, 1), 2);
     assert_eq!(listed(&cluster.address(1)), before);
 }

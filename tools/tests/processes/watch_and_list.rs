@@ -226,7 +226,7 @@ async fn a_watch_counts_once_however_many_groups_it_covers_and_a_refusal_is_told
     }
     watches.pop();
     let mut another = client.list_and_watch("key", PATIENCE).await.unwrap();
-    assert_eq!(another.next().await.unwrap().unwrap(), ListWatchMessage::Reset, "a dropped watch makes room");
+    assert_eq!(another.next().await.unwrap().unwrap(), ListWatchMessage::Reset, "a dropped watch makes space");
 }
 
 #[tokio::test]

@@ -53,7 +53,7 @@ fn append(wal: &mut Wal<MemDisk>, disk: &mut MemDisk, group: u32, term: u64, ind
 
 fn mark(wal: &mut Wal<MemDisk>, disk: &mut MemDisk, group: u32, index: u64, replaces_log: bool) {
     let mark = SnapshotMark { term: 1, index, file_bytes: BLOCK as u64, state_hash: index, replaces_log };
-    wal.append_snapshot_mark(group, mark, disk).expect("room");
+    wal.append_snapshot_mark(group, mark, disk).expect("space");
     disk.snapshots_mut().insert(SnapshotName { group, index }, vec![1; BLOCK]);
 }
 
@@ -80,8 +80,8 @@ fn written() -> &'static (Files, Snapshots) {
                 assert!(append(&mut wal, &mut disk, 2, term, index / 3, 30));
             }
             if index % 20 == 0 {
-                wal.append_hard_state(1, term + 1, Some(2), &mut disk).expect("room");
-                wal.append_hard_state(2, term + 1, None, &mut disk).expect("room");
+                wal.append_hard_state(1, term + 1, Some(2), &mut disk).expect("space");
+                wal.append_hard_state(2, term + 1, None, &mut disk).expect("space");
             }
             flush(&mut wal, &mut disk);
             snapshot(&mut wal, &mut disk, 1, index.saturating_sub(60));
@@ -90,10 +90,10 @@ fn written() -> &'static (Files, Snapshots) {
                 mark(&mut wal, &mut disk, 3, 7, true);
                 assert!(append(&mut wal, &mut disk, 3, 2, 8, 60));
                 wal.append_beginning(4, Beginning { held: true, term: 2, index: 9, is_first: false }, &mut disk)
-                    .expect("room");
-                wal.append_membership(4, 3, 1, b"members", &mut disk).expect("room");
+                    .expect("space");
+                wal.append_membership(4, 3, 1, b"members", &mut disk).expect("space");
                 wal.append_beginning(5, Beginning { held: false, term: 2, index: 9, is_first: false }, &mut disk)
-                    .expect("room");
+                    .expect("space");
             }
         }
         (disk.files().clone(), disk.snapshots().clone())

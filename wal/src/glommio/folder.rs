@@ -160,9 +160,9 @@ impl Folder {
         Ok(())
     }
 
-    /// Starts the pacing for a new segment. Without that segment the log has room for `room` bytes.
-    pub(crate) fn zeroing(&self, room: u64) -> Zeroing {
-        Zeroing::begin(ZeroingPace { bytes: self.config.segment_bytes, room }, self.logged.get(), self.ring)
+    /// Starts the pacing for a new segment. Without that segment the log has space for `space` bytes.
+    pub(crate) fn zeroing(&self, space: u64) -> Zeroing {
+        Zeroing::begin(ZeroingPace { bytes: self.config.segment_bytes, space }, self.logged.get(), self.ring)
     }
 
     /// Reads a segment file in pieces. So other flushes on this disk wait for one piece at most, and other threads on

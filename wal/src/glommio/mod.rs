@@ -249,7 +249,8 @@ impl Disk for GlommioDisk {
             return self.completions.spawn(ticket, uses_glommio, write);
         }
         // Pacing counts the log's writes from now on, not from when the task starts.
-        let zeroing = folder.zeroing(if let DiskOperation::CreateSegment { room, .. } = operation { room } else { 0 });
+        let zeroing =
+            folder.zeroing(if let DiskOperation::CreateSegment { room: space, .. } = operation { space } else { 0 });
         self.completions.spawn(operation.ticket(), true, async move {
             match operation {
                 DiskOperation::Write { .. } => unreachable!("it has a task of its own, which is smaller"),

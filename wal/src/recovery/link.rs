@@ -15,7 +15,7 @@ use crate::disk::FileNumber;
 use crate::rules;
 
 /// The maximum distance between the segment ids of a log. A [`Location`](crate::locations::Location) distinguishes ids
-/// less than 2^31 apart, and the log needs room to grow.
+/// less than 2^31 apart, and the log needs space to grow.
 const SEGMENTS_APART_MAX: u64 = 1 << 30;
 
 /// One segment of the log, with its last batch that belongs to the chain.

@@ -63,8 +63,8 @@ impl SnapshotFiles {
         let mut own = self.pending.iter().filter(|pending| pending.snapshot == snapshot);
         let alone = own.all(|pending| (pending.kind, kind) == (FileOperation::Read, FileOperation::Read));
         let is_new = kind == FileOperation::Write && !self.parts.contains_key(&snapshot);
-        let room = self.pending.len() < OPERATIONS_MAX && !(is_new && self.parts.len() >= PARTS_MAX);
-        if alone && room { Ok(()) } else { Err(SnapshotError::Busy { snapshot }) }
+        let space = self.pending.len() < OPERATIONS_MAX && !(is_new && self.parts.len() >= PARTS_MAX);
+        if alone && space { Ok(()) } else { Err(SnapshotError::Busy { snapshot }) }
     }
 
     pub(crate) fn reads(&self) -> usize {

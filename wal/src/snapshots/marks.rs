@@ -26,8 +26,8 @@ impl<D: Disk> Wal<D> {
         self.check_poison()?;
         self.check_mark(group, &mark)?;
         let bytes = SNAPSHOT_MARK_BYTES;
-        self.make_room(SpaceNeeded { bytes, hard_states: 0, purpose: Purpose::SnapshotMark }, disk)?;
-        let open = self.open.as_mut().expect("room was made");
+        self.make_space(SpaceNeeded { bytes, hard_states: 0, purpose: Purpose::SnapshotMark }, disk)?;
+        let open = self.open.as_mut().expect("space was made");
         open.push_snapshot_mark(group, &mark, false);
         let sequence = open.place.sequence;
         let durable = self.summary(group);
@@ -84,8 +84,8 @@ impl<D: Disk> Wal<D> {
     ) -> Result<Appended, WalError> {
         self.check_poison()?;
         let bytes = BEGINNING_BYTES;
-        self.make_room(SpaceNeeded { bytes, hard_states: 0, purpose: Purpose::SnapshotMark }, disk)?;
-        let open = self.open.as_mut().expect("room was made");
+        self.make_space(SpaceNeeded { bytes, hard_states: 0, purpose: Purpose::SnapshotMark }, disk)?;
+        let open = self.open.as_mut().expect("space was made");
         open.push_beginning(group, &beginning, carried);
         let sequence = open.place.sequence;
         let known = self.groups.entry(group).or_default();

@@ -126,7 +126,7 @@ fn the_copies_of_hard_states_count_toward_the_limit_of_a_batch() {
 }
 
 #[test]
-fn many_hard_states_of_one_group_take_the_room_of_one() {
+fn many_hard_states_of_one_group_take_the_space_of_one() {
     let mut log = Log::new(config());
     for term in 1..=500 {
         assert_eq!(log.hard_state(1, term, (term % 2 == 1).then_some(u64::MAX)), 1);
@@ -156,12 +156,12 @@ fn with_backlog(batches: u64) -> Log {
 }
 
 #[test]
-fn room_is_promised_up_to_exactly_the_limit_of_the_backlog() {
+fn space_is_promised_up_to_exactly_the_limit_of_the_backlog() {
     let log = with_backlog(2);
     assert_eq!([4 * BLOCK, 4 * BLOCK + 1].map(|bytes| log.wal.has_room(bytes)), [true, false]);
 }
 
-/// The extra batch holds the headers and padding of entries for which room was promised.
+/// The extra batch holds the headers and padding of entries for which space was promised.
 #[test]
 fn entries_are_refused_one_batch_beyond_the_limit_of_the_backlog() {
     let mut log = with_backlog(3);

@@ -90,7 +90,7 @@ impl Run {
         self.journal.push((self.log.wal.accepted_sequence(), event));
     }
 
-    /// A valid append may fail only for lack of room, and only if the WAL did not promise room.
+    /// A valid append may fail only for lack of space, and only if the WAL did not promise space.
     fn appended(&mut self, result: Result<Appended, WalError>, record: Record, has_room: bool) {
         match result {
             Ok(appended) => {

@@ -204,7 +204,7 @@ fn errors_are_of_the_snapshot_alone() {
 }
 
 #[test]
-fn the_room_of_a_large_file_that_goes_is_taken_by_the_next_one() {
+fn the_space_of_a_large_file_that_goes_is_taken_by_the_next_one() {
     let folder = folder();
     let directory = folder.path().to_owned();
     run(async move {

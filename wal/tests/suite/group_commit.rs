@@ -114,7 +114,7 @@ fn everything_that_arrives_during_a_flush_shares_the_next_one() {
 }
 
 #[test]
-fn a_completion_out_of_order_does_not_make_room_for_another_flush() {
+fn a_completion_out_of_order_does_not_make_space_for_another_flush() {
     let mut log = in_flight(2);
     log.entry(1, 1, 3, 10);
     log.finish(1);

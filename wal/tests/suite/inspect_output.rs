@@ -98,9 +98,9 @@ fn a_dump_fails_wherever_its_output_fails() {
     let folder = folder_of(Writer::new().entries(1, [1]).batch(&[Record::hard_state(1, 1, None)]).seal(1));
     let (options, mut text) = (DumpOptions { records: true, ..DumpOptions::default() }, Vec::new());
     inspect::dump(folder.path(), &options, &mut text).unwrap();
-    for room in (0..text.len()).rev().step_by(30) {
-        let result = inspect::dump(folder.path(), &options, &mut &mut text[..room]);
-        assert!(matches!(result, Err(InspectError::Io { what, .. }) if what == "the output"), "after {room} bytes");
+    for space in (0..text.len()).rev().step_by(30) {
+        let result = inspect::dump(folder.path(), &options, &mut &mut text[..space]);
+        assert!(matches!(result, Err(InspectError::Io { what, .. }) if what == "the output"), "after {space} bytes");
     }
 }
 

@@ -55,13 +55,13 @@ fn a_file_is_not_used_before_its_creation_completes() {
 
 #[test]
 fn the_disk_learns_how_much_the_log_can_take_without_the_new_file() {
-    let room = |log: &Log| match log.disk.pending() {
-        [DiskOperation::CreateSegment { bytes: 16_384, room, .. }] => *room as usize,
+    let space = |log: &Log| match log.disk.pending() {
+        [DiskOperation::CreateSegment { bytes: 16_384, room: space, .. }] => *space as usize,
         other => panic!("{other:?}"),
     };
-    assert_eq!(room(&without_files(small())), 0);
+    assert_eq!(space(&without_files(small())), 0);
     let (active, ready, margin) = (30, 32, 8);
-    assert_eq!(room(&creating_a_file()), (active + ready - margin) * BLOCK);
+    assert_eq!(space(&creating_a_file()), (active + ready - margin) * BLOCK);
 }
 
 #[test]

@@ -118,11 +118,11 @@ fn the_backlog_is_bounded() {
     let mut log = Log::new(config());
     let mut refused = None;
     for index in 1..200 {
-        let room = log.wal.has_room(record::padded_length(400));
+        let space = log.wal.has_room(record::padded_length(400));
         match log.try_entry(1, 1, index, 400) {
             Ok(_) => {}
             Err(error) => {
-                assert!(!room, "has_room said yes");
+                assert!(!space, "has_room said yes");
                 refused = Some(error);
                 break;
             }
@@ -174,7 +174,7 @@ fn batches_of_few_records_are_cached_without_their_padding() {
         assert!(log.wal.stats().cache_bytes <= 16 * 4_096);
     }
     let cached = (1..=400).filter(|index| matches!(log.wal.entry_bytes(1, *index), EntryBytes::Cached(_))).count();
-    assert!(cached > 2 * 16, "{cached} entries in the room of 16 blocks");
+    assert!(cached > 2 * 16, "{cached} entries in the space of 16 blocks");
     check_bytes(&mut log, &model);
 }
 

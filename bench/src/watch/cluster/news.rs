@@ -1,6 +1,6 @@
 //! Turns the answers of shards into news: what each node has used, and events.
 //!
-//! Invariants: it reads no clock and does no I/O. What was so at the first look is no event. A fact is told once, however
+//! Invariants: it reads no clock and does no I/O. What was so at the first check is no event. A fact is told once, however
 //! many replicas report it. Facts of one kind about one node that follow each other closely are one event.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -132,21 +132,21 @@ impl News {
     /// Takes the status of a shard.
     pub(super) fn status(&mut self, at_ns: u64, status: &ShardView) {
         let Some(node) = self.nodes.get_mut(&status.node) else { return };
-        let looked_ns = node.shards.insert(status.shard, (at_ns, status.wal.flushes)).map(|(looked_ns, _)| looked_ns);
+        let polled_ns = node.shards.insert(status.shard, (at_ns, status.wal.flushes)).map(|(polled_ns, _)| polled_ns);
         node.used = node.used.max(Some((at_ns, status.process_cpu_us)));
         node.fresh.insert(status.shard);
         let mut facts = Vec::new();
         for replica in &status.groups {
             let snapshot_index = node.snapshots.insert(replica.group, replica.snapshot_index).unwrap_or(0);
-            // A snapshot shows when it is finished, so it began before the last look or soon after.
-            if let Some(looked_ns) = looked_ns.filter(|_| replica.snapshot_index > snapshot_index) {
-                facts.push((Fact::Snapshot, status.node, replica.group, looked_ns));
+            // A snapshot shows when it is finished, so it began before the last check or soon after.
+            if let Some(polled_ns) = polled_ns.filter(|_| replica.snapshot_index > snapshot_index) {
+                facts.push((Fact::Snapshot, status.node, replica.group, polled_ns));
             }
             let group = self.groups.entry(replica.group).or_default();
             if let Some(leader) = replica.leader.filter(|_| replica.term > group.term) {
                 group.term = replica.term;
                 let age_us = replica.leader_since_us.map_or(0, |since_us| status.now_us.saturating_sub(since_us));
-                let since_ns = at_ns.saturating_sub(age_us.saturating_mul(1_000)).max(looked_ns.unwrap_or(0));
+                let since_ns = at_ns.saturating_sub(age_us.saturating_mul(1_000)).max(polled_ns.unwrap_or(0));
                 if since_ns > self.started_ns {
                     facts.push((Fact::Leads, leader, replica.group, since_ns));
                 }

@@ -136,9 +136,9 @@ fn answers_that_nobody_takes_are_bounded_on_a_connection_and_in_all() {
             assert!(memory.held() <= (number * 2).min(16) * LONG, "{number}: {} bytes", memory.held());
             deaf.push(stream);
         }
-        assert_eq!(memory.held(), 16 * LONG, "all room is taken");
+        assert_eq!(memory.held(), 16 * LONG, "all space is taken");
         assert!(memory.highest.load(Ordering::Relaxed) <= 18 * LONG, "{memory:?}");
-        assert!(get_one(&address, "/100").await.starts_with("HTTP/1.1 200"), "short answers need no room");
+        assert!(get_one(&address, "/100").await.starts_with("HTTP/1.1 200"), "short answers need no space");
         drop(deaf);
         until(|| memory.held() == 0).await;
         assert!(get_one(&address, &format!("/{LONG}")).await.ends_with("xxx"));
@@ -167,7 +167,7 @@ fn answers_of_http1_that_nobody_takes_are_bounded() {
 }
 
 #[test]
-fn whoever_reads_gets_all_however_little_room_there_is() {
+fn whoever_reads_gets_all_however_little_space_there_is() {
     run(async {
         let (settings, memory) = (settings(), Memory::default());
         let (address, _stop) = serve(&settings, routes(&settings, &memory)).await;
@@ -229,7 +229,7 @@ fn the_answer_to_a_write_is_not_asked_for_twice() {
             (Settings { request_timeout: Duration::from_millis(50), ..settings() }, Memory::default());
         let lane = Lane::of_clients(&settings);
         let connection = Arc::new(ClientOutbox::new(&settings));
-        let all = lane.room_now(&connection, LONG).expect("room");
+        let all = lane.space_now(&connection, LONG).expect("space");
         let made = memory.clone();
         let answer = async move || made.answer(2 * LONG);
         let routes =
@@ -252,8 +252,8 @@ fn the_answer_to_a_write_is_not_asked_for_twice() {
 fn a_connection_has_its_turns_and_no_more_whoever_waits() {
     run(async {
         let settings = Settings { request_timeout: Duration::from_secs(40), ..Settings::default() };
-        let room = settings.answers_bytes_max / CONNECTIONS_FULL;
-        let turns = room / FIRST_BYTES;
+        let space = settings.answers_bytes_max / CONNECTIONS_FULL;
+        let turns = space / FIRST_BYTES;
         let (asked, answers) = (Arc::new(AtomicUsize::new(0)), Arc::new(Semaphore::new(0)));
         let (count, gate) = (Arc::clone(&asked), Arc::clone(&answers));
         let answer = async move || {
@@ -278,8 +278,8 @@ fn a_connection_has_its_turns_and_no_more_whoever_waits() {
         until(|| asked.load(Ordering::Relaxed) == 401).await;
         // The responses were short, so the connection now gets more turns.
         ask_behind(&mut greedy, 400, 400, "/").await;
-        until(|| asked.load(Ordering::Relaxed) == 401 + room / READ_BYTES_MIN).await;
+        until(|| asked.load(Ordering::Relaxed) == 401 + space / READ_BYTES_MIN).await;
         sleep(Duration::from_millis(50)).await;
-        assert_eq!(asked.load(Ordering::Relaxed), 401 + room / READ_BYTES_MIN);
+        assert_eq!(asked.load(Ordering::Relaxed), 401 + space / READ_BYTES_MIN);
     });
 }

@@ -74,10 +74,10 @@ fn fitting(mut items: Vec<get_batch_response::Item>) -> Vec<get_batch_response::
     let error = Problem::from(Failure::new(Code::TooLarge, message));
     let error = Item { result: Some(Answer::Error(item_error(&error))) };
     // Reserve space for every item to become an error.
-    let mut room = ANSWER_BYTES_MAX - items.len() * field_bytes(error.encoded_len());
+    let mut space = ANSWER_BYTES_MAX - items.len() * field_bytes(error.encoded_len());
     for item in &mut items {
-        match room.checked_sub(item.encoded_len()) {
-            Some(left) => room = left,
+        match space.checked_sub(item.encoded_len()) {
+            Some(left) => space = left,
             None => *item = error.clone(),
         }
     }

@@ -19,7 +19,7 @@ use super::generated::{admin, kv};
 use crate::state::GatewayState;
 
 /// Polling interval for health watches.
-const LOOK_INTERVAL: Duration = Duration::from_secs(1);
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The service.
 #[derive(Clone, Debug)]
@@ -74,7 +74,7 @@ impl Health for HealthService {
                 }
                 reported = Some(status);
                 tokio::select! {
-                    () = sleep(LOOK_INTERVAL) => {}
+                    () = sleep(CHECK_INTERVAL) => {}
                     () = sender.closed() => return,
                 }
             }

@@ -41,10 +41,10 @@ pub(super) async fn read(call: &CallContext, message: RangeRequest) -> Result<Ra
 
 /// Truncates a page to the maximum response size.
 fn fitting(mut page: RangeResponse) -> RangeResponse {
-    let mut room = ANSWER_BYTES_MAX - REST_BYTES;
+    let mut space = ANSWER_BYTES_MAX - REST_BYTES;
     let fits = |item: &&Item| {
-        let left = room.checked_sub(field_bytes(item.encoded_len()));
-        room = left.unwrap_or(0);
+        let left = space.checked_sub(field_bytes(item.encoded_len()));
+        space = left.unwrap_or(0);
         left.is_some()
     };
     let count = page.items.iter().take_while(fits).count();

@@ -107,7 +107,7 @@ pub(super) async fn batch(CallerState(state): CallerState, request: Request<Body
     }
     let mut results = vec![Value::Null; operations.len()];
     let mut failures = Vec::new();
-    let mut room = state.settings().body_bytes_max;
+    let mut space = state.settings().body_bytes_max;
     while let Some(answered) = asked.join_next().await {
         let (group, places, answered) = answered.map_err(|error| Failure::new(Code::Internal, error.to_string()))?;
         let reported: GroupResult = answered.map(|answer| {
@@ -115,7 +115,7 @@ pub(super) async fn batch(CallerState(state): CallerState, request: Request<Body
             (Stand { position: answer.position, term: answer.term }, answer.value)
         });
         failures.extend(reported.as_ref().err().cloned());
-        failures.extend(fill(&mut results, &operations, &places, &reported, &mut room));
+        failures.extend(fill(&mut results, &operations, &places, &reported, &mut space));
     }
     let none_done = results.iter().all(|result| result.get("error").is_some());
     let body = json!({ "results": results });
@@ -131,13 +131,13 @@ pub(super) async fn batch(CallerState(state): CallerState, request: Request<Body
 
 type GroupResult = Result<(Stand, Vec<OperationResult>), Failure>;
 
-/// Stores one group's results at their indexes in the batch. Returns a failure if their values exceed `room`.
+/// Stores one group's results at their indexes in the batch. Returns a failure if their values exceed `space`.
 fn fill(
     results: &mut [Value],
     operations: &[Operation],
     places: &[usize],
     reported: &GroupResult,
-    room: &mut usize,
+    space: &mut usize,
 ) -> Option<Failure> {
     let mut failed = None;
     for (at, place) in places.iter().enumerate() {
@@ -148,11 +148,11 @@ fn fill(
             Ok((stand, done)) => {
                 stand.insert(&mut body);
                 let bytes = done.get(at).map_or(0, value_bytes);
-                if bytes <= *room {
-                    *room -= bytes;
+                if bytes <= *space {
+                    *space -= bytes;
                     insert_result(&mut body, done.get(at));
                 } else {
-                    let failure = failed.get_or_insert_with(no_room);
+                    let failure = failed.get_or_insert_with(no_space);
                     body.insert("error".into(), failure.body());
                 }
             }
@@ -167,7 +167,7 @@ fn value_bytes(result: &OperationResult) -> usize {
     if let OperationResult::Value(Some(value)) = result { value.len() } else { 0 }
 }
 
-fn no_room() -> Failure {
+fn no_space() -> Failure {
     let message = "the values that the batch reads are longer than a body may be: read fewer keys at once";
     Failure::new(Code::TooLarge, message)
 }
@@ -263,10 +263,10 @@ mod tests {
         let value = |bytes| OperationResult::Value(Some(vec![b'v'; bytes]));
         let stand = Stand { position: ringraft_net::wire::Position { group: 0, index: 1, position: 0 }, term: 1 };
         let operations = vec![Operation::Get { key: b"k".to_vec() }; 3];
-        let (mut results, mut room) = (vec![Value::Null; 3], 100);
+        let (mut results, mut space) = (vec![Value::Null; 3], 100);
         let reported = Ok((stand, vec![value(60), value(60), value(40)]));
-        let failure = fill(&mut results, &operations, &[0, 1, 2], &reported, &mut room).unwrap();
-        assert_eq!((failure.code, room), (Code::TooLarge, 0));
+        let failure = fill(&mut results, &operations, &[0, 1, 2], &reported, &mut space).unwrap();
+        assert_eq!((failure.code, space), (Code::TooLarge, 0));
         let has = |member: &str| results.iter().map(|result| result.get(member).is_some()).collect::<Vec<_>>();
         assert_eq!((has("value"), has("error")), (vec![true, false, true], vec![false, true, false]));
         assert_eq!(status_of(&[failure], false), StatusCode::MULTI_STATUS);

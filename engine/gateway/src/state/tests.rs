@@ -106,7 +106,7 @@ fn a_write_is_sent_to_another_node_only_by_what_is_known_now() {
 }
 
 #[test]
-fn a_write_without_room_is_refused_with_the_nodes_message() {
+fn a_write_without_space_is_refused_with_the_nodes_message() {
     use axum::response::IntoResponse;
     use ringraft_net::wire::{DISK_FULL, OUT_OF_MEMORY};
 

@@ -32,7 +32,7 @@ use self::exporter::Exporter;
 use crate::settings::{ReplicaChange, Sources, Telemetry};
 
 /// Polling interval for replica state changes.
-const LOOK_INTERVAL: Duration = Duration::from_millis(500);
+const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 /// Spans that wait to be sent; more are dropped.
 const QUEUE_MAX: usize = 4_096;
 /// Maximum spans per batch.
@@ -83,7 +83,7 @@ impl Spans {
     /// Creates a span for each replica state change, until the future is dropped.
     pub(crate) async fn watch(&self, sources: &Sources) {
         loop {
-            sleep(LOOK_INTERVAL).await;
+            sleep(CHECK_INTERVAL).await;
             self.report_changes(sources);
         }
     }

@@ -411,7 +411,7 @@ fn rounds_on_the_way_are_bounded_and_the_open_one_gathers() {
     answer(&mut solo, 2, 1);
     let ready = solo.ready();
     assert_eq!(ready.reads.len(), 1);
-    assert_eq!(to(3, &ready.messages), [heartbeat(5, 1, 5)], "room again: the fifth goes");
+    assert_eq!(to(3, &ready.messages), [heartbeat(5, 1, 5)], "space again: the fifth goes");
     answer(&mut solo, 2, 5);
     assert_eq!(solo.ready().reads.len(), 4);
 }

@@ -70,7 +70,7 @@ impl Chronicle {
     }
 
     /// Notes which replicas run.
-    pub(super) fn look(&mut self, nodes: &[SimNode], now_us: u64) {
+    pub(super) fn observe(&mut self, nodes: &[SimNode], now_us: u64) {
         let before = std::mem::take(&mut self.held_since_us);
         for (place, node) in nodes.iter().enumerate().filter(|(_, node)| node.lost.is_none()) {
             let views = node.process.iter().flat_map(Process::shards).flat_map(Shard::group_views);

@@ -17,7 +17,7 @@ pub(crate) const HAND_OVER_US: u64 = 12_000_000;
 /// Counts how often a handicap was seen to be treated wrongly.
 #[derive(Debug, Default)]
 pub(crate) struct Leaders {
-    looks: u32,
+    checks: u32,
     wrong: Vec<String>,
     /// When the node last led each group in which the others were no majority. Every commit then needs it, whoever leads.
     needed_us: BTreeMap<u32, u64>,
@@ -40,8 +40,8 @@ impl Leaders {
         kept
     }
 
-    pub(crate) fn look(&mut self, handicapped: Handicapped, nodes: &[SimNode], now_us: u64) {
-        self.looks += 1;
+    pub(crate) fn observe(&mut self, handicapped: Handicapped, nodes: &[SimNode], now_us: u64) {
+        self.checks += 1;
         let shards = |node: usize| nodes[node].process.iter().flat_map(Process::shards);
         let wrong = match handicapped.node {
             Some(node) => {
@@ -55,7 +55,7 @@ impl Leaders {
     }
 
     pub(crate) fn check(&self, handicapped: Handicapped) -> Checked {
-        if 4 * self.wrong.len() <= self.looks as usize {
+        if 4 * self.wrong.len() <= self.checks as usize {
             return Ok(());
         }
         let property = if handicapped.node.is_some() {
@@ -63,7 +63,7 @@ impl Leaders {
         } else {
             "an evenly slow cluster keeps its leaders"
         };
-        let seen = format!("{handicapped:?}: {} in {} of {} looks", self.wrong[0], self.wrong.len(), self.looks);
+        let seen = format!("{handicapped:?}: {} in {} of {} checks", self.wrong[0], self.wrong.len(), self.checks);
         Err(Violation::new(property, seen))
     }
 }

@@ -15,7 +15,7 @@
 //! | the same entry (all bytes) at a committed index, never rewritten | `committed` | every turn, every start |
 //! | logs that share an entry share all earlier entries | `log_matching` | every second, end |
 //! | terms, commits, applied and durable cursors only grow | `cursors` | every turn |
-//! | equal state hash at equal index; a restored state matches the log | `state_hash` | every turn, every start, end |
+//! | equal state hash at equal index; a loaded state matches the log | `state_hash` | every turn, every start, end |
 //! | durable data survives a crash | `durability` | every start |
 //! | a repaired shard keeps the promises of its old log | `repairs` | every repair |
 //! | a floor survives a change of the number of shards | `durability` | every change |
@@ -23,7 +23,7 @@
 //! | only real losses are reported | `losses` | every turn |
 //! | a ready replica has applied the earlier commits | `readiness` | every turn |
 //! | a leader with a stalled disk steps down | `stalled_leader` | every tick |
-//! | a cluster without room refuses and stays up | `shortage` | every tick, every refusal |
+//! | a cluster without space refuses and stays up | `shortage` | every tick, every refusal |
 //! | a node stays within 9/8 of its budget; data that fits is not refused | `memory` | every turn, every start, every refusal |
 //! | a majority serves; stale reads go on without one | `service` | every second |
 //! | a slow, distant, flapping or drained node does not lead | `leaders` | after the faults |
@@ -240,12 +240,12 @@ impl Checkers {
                 seen.text = format!("group {} in term {}", view.group, view.hard_state.current_term);
             }
         }
-        self.look_for_missing(node, shard, machine)?;
+        self.check_for_missing(node, shard, machine)?;
         Ok(seen)
     }
 
     /// Treats replicas that have disappeared since the last check as dropped.
-    fn look_for_missing(&mut self, node: usize, shard: usize, machine: &Shard<SimDisk>) -> Checked {
+    fn check_for_missing(&mut self, node: usize, shard: usize, machine: &Shard<SimDisk>) -> Checked {
         for group in self.groups_of(node, shard) {
             let replica = ReplicaKey { node, group };
             let Some(last) = self.cursors.last(replica).filter(|_| machine.replicas().all(|held| held != group)) else {
@@ -442,7 +442,7 @@ impl Checkers {
 
     /// Notes which replicas run, and checks that their groups serve.
     pub(crate) fn each_second(&mut self, plan: &RunPlan, nodes: &[SimNode], now_us: u64) -> Checked {
-        self.chronicle.look(nodes, now_us);
+        self.chronicle.observe(nodes, now_us);
         self.service.check(plan, nodes, (&self.chronicle, &self.losses), now_us)
     }
 

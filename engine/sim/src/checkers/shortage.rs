@@ -3,7 +3,7 @@
 //! | shortage | property |
 //! |---|---|
 //! | memory | a group holds no more than its smallest voter; no group moves to a node too small for it |
-//! | any room | no read and no delete is refused for want of room |
+//! | any space | no read and no delete is refused for want of space |
 //! | a small volume | no write is refused; the node itself never fills the volume |
 
 use ringraft_engine::shard::Shard;
@@ -32,11 +32,11 @@ pub(crate) fn tick(plan: &RunPlan, node: usize, shard: &Shard<SimDisk>) -> Check
     let has_spare =
         |group: &u32| *group > 0 && shard.membership(*group).is_some_and(|view| view.members.contains(spare));
     led.find(has_spare).map_or(Ok(()), |group| {
-        broken("no group moves to a node without room", format!("has added node {spare} to group {group}"))
+        broken("no group moves to a node without space", format!("has added node {spare} to group {group}"))
     })
 }
 
-/// Checks a call that was refused for want of room, with this message.
+/// Checks a call that was refused for want of space, with this message.
 pub(crate) fn refused(plan: &RunPlan, operations: &[Operation], message: &str) -> Checked {
     let frees =
         operations.iter().all(|operation| matches!(operation, Operation::Get { .. } | Operation::Delete { .. }));
@@ -57,5 +57,5 @@ pub(crate) fn filled(plan: &RunPlan, shard: &Shard<SimDisk>, files: &str) -> Che
         return Ok(());
     }
     let seen = format!("node {} has filled its volume: {files}", status.node);
-    Err(Violation::new("a node keeps the room that it needs", seen))
+    Err(Violation::new("a node keeps the space that it needs", seen))
 }

@@ -3,10 +3,10 @@
 //!
 //! ```text
 //!   applied entry by entry: compared with the first replica seen at that index, and at the end with the replay
-//!   restored from a snapshot: compared at once with a replay of the archive
+//!   loaded from a snapshot: compared at once with a replay of the archive
 //! ```
 //!
-//! A state counts as restored if the process starts with an applied index above 0, or if the base of its log jumps past
+//! A state counts as loaded if the process starts with an applied index above 0, or if the base of its log jumps past
 //! its applied index.
 
 use ringraft_engine::limits::Limits;
@@ -49,9 +49,9 @@ impl StateHashes {
 
     pub(crate) fn observe(&mut self, replica: ReplicaKey, view: &GroupView, archive: &Archive) -> Checked {
         let before = self.applied[replica.node][replica.group as usize].replace(view.last_applied);
-        let restored = before.map_or(view.last_applied > 0, |before| view.base.index > before);
-        if restored {
-            self.restored(replica, view, archive)?;
+        let loaded = before.map_or(view.last_applied > 0, |before| view.base.index > before);
+        if loaded {
+            self.loaded(replica, view, archive)?;
         }
         let seen = &mut self.seen[replica.group as usize];
         let index = view.last_applied as usize;
@@ -71,8 +71,8 @@ impl StateHashes {
         Ok(())
     }
 
-    /// Checks that a restored state equals the state that applying the entries gives.
-    fn restored(&mut self, replica: ReplicaKey, view: &GroupView, archive: &Archive) -> Checked {
+    /// Checks that a loaded state equals the state that applying the entries gives.
+    fn loaded(&mut self, replica: ReplicaKey, view: &GroupView, archive: &Archive) -> Checked {
         let (index, here) = (view.last_applied, view.state_hash);
         let reference = &mut self.references[replica.group as usize];
         let expected = reference.hash_at(index, archive)?;
@@ -80,8 +80,8 @@ impl StateHashes {
             return Ok(());
         }
         let text = match expected {
-            Some(hash) => format!("{replica} was restored to {here:016x} at index {index}, its log gives {hash:016x}"),
-            None => format!("{replica} was restored to index {index}, which is not committed"),
+            Some(hash) => format!("{replica} was loaded as {here:016x} at index {index}, its log gives {hash:016x}"),
+            None => format!("{replica} was loaded at index {index}, which is not committed"),
         };
         Err(Violation::new(PROPERTY, text))
     }
@@ -152,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn a_restored_state_is_the_one_of_the_log_at_once() {
+    fn a_loaded_state_is_the_one_of_the_log_at_once() {
         let archive = archive(&[1, 1, 1]);
         assert_eq!(hashes().observe(REPLICA, &at(2, 2, expected(2)), &archive), Ok(()));
         assert!(hashes().observe(REPLICA, &at(2, 2, expected(2) ^ 1), &archive).is_err());

@@ -186,7 +186,7 @@ mod tests {
                 2 => wal.finish_snapshot(NAME, &mut disk).map(|_| ()).expect("both pieces are there"),
                 _ => {
                     let mark = SnapshotMark { term: 1, index: 9, file_bytes: 1024, state_hash: 5, replaces_log: true };
-                    wal.append_snapshot_mark(4, mark, &mut disk).expect("room");
+                    wal.append_snapshot_mark(4, mark, &mut disk).expect("space");
                     wal.submit(&mut disk).expect("sound");
                 }
             }

@@ -56,7 +56,7 @@ pub(super) fn draw(plan: &mut RunPlan) {
     plan.groups = random.between(u64::from(plan.shards).max(2), 5) as u32;
     plan.report_us = *random.pick(&[SECOND_US / 4, SECOND_US / 2, SECOND_US]);
     let spares = random.between(2, 4) as usize;
-    plan.make_room(spares, random);
+    plan.make_space(spares, random);
     for fault in LOSING {
         plan.set_weight(fault, 0);
     }
@@ -67,7 +67,7 @@ pub(super) fn draw(plan: &mut RunPlan) {
 
 impl RunPlan {
     /// Adds spare nodes that may join.
-    fn make_room(&mut self, spares: usize, random: &mut Random) {
+    fn make_space(&mut self, spares: usize, random: &mut Random) {
         self.nodes += spares;
         self.replication_factor = REPLICATION_FACTOR;
         // A spare copies a founder's clock and disk speed, so the drift that leases allow for does not change.
@@ -116,7 +116,7 @@ impl RunPlan {
     /// The same plan with spare nodes, for a script that lets them join.
     pub(crate) fn with_spares(mut self, spares: usize) -> Self {
         let random = &mut Random::stream(self.seed, "members");
-        self.make_room(spares, random);
+        self.make_space(spares, random);
         self.members = Some(MembershipChurn::scripted());
         self.report_us = SECOND_US / 2;
         self

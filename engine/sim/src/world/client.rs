@@ -143,7 +143,7 @@ impl World {
             Delivery::Opened => place.core.connected(connection, now_us),
             Delivery::Bytes(bytes) => {
                 place.core.receive(connection, &bytes, now_us);
-                self.room_again(link, Side::Acceptor)?;
+                self.space_again(link, Side::Acceptor)?;
             }
             Delivery::End => {
                 place.links.remove(&connection);
@@ -230,7 +230,7 @@ impl World {
         while let Some(completion) = place.core.next_completion() {
             let (tag, position) = (completion.tag, completion.position);
             let error = completion.result.as_ref().err().map(ToString::to_string).unwrap_or_default();
-            let lacks_room = error.contains(wire::OUT_OF_MEMORY) || error.contains(wire::DISK_FULL);
+            let lacks_space = error.contains(wire::OUT_OF_MEMORY) || error.contains(wire::DISK_FULL);
             let outcome = match completion.result {
                 Ok(results) => CallOutcome::Done { position, results: results.into_owned() },
                 Err(error) if error.is_outcome_unknown() => CallOutcome::Unknown,
@@ -247,7 +247,7 @@ impl World {
             let is_command = tag & COMMAND != 0;
             let calls = if is_command { &mut self.commands.calls } else { &mut self.history.calls };
             let call = &mut calls[call];
-            if lacks_room {
+            if lacks_space {
                 self.statistics.refused_for_room += 1;
                 shortage::refused(&self.plan, &call.operations, &error)?;
                 self.checkers.memory.refused(&self.plan, &error, call.invoked)?;

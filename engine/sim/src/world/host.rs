@@ -79,7 +79,7 @@ impl World {
     pub(crate) fn turn(&mut self, node: usize, incarnation: u32, shard: usize) -> Checked {
         let paused = self.nodes[node].state == SimNodeState::Paused;
         if !paused {
-            self.look_at_clients(node, shard)?;
+            self.poll_clients(node, shard)?;
         }
         let now = self.clocks(node);
         let Some(host) = self.nodes[node].host(incarnation, shard) else { return Ok(()) };
@@ -104,7 +104,7 @@ impl World {
         if self.nodes[node].trap.is_some_and(|set| set.trap == Trap::BeforeSend) {
             return self.spring(node);
         }
-        self.look_at_clients(node, shard)?;
+        self.poll_clients(node, shard)?;
         self.send_all(node, shard)?;
         self.obey(node, shard)?;
         if self.nodes[node].is_tripped() {

@@ -15,7 +15,7 @@ mod commands;
 mod faults;
 mod handicap;
 mod host;
-mod keeper;
+mod housekeeping;
 mod lies;
 pub(crate) mod load;
 mod operator;
@@ -200,7 +200,7 @@ impl World {
             | Event::Greet { .. }
             | Event::Patience { .. }
             | Event::Close { .. }
-            | Event::Keeper { .. }
+            | Event::Housekeeping { .. }
             | Event::Kept { .. } => self.timer(event),
             Event::ClientTick { client, generation } => {
                 self.trace.event(now_us, 6, client as u64, u64::from(generation));

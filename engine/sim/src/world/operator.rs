@@ -73,6 +73,8 @@ pub(crate) struct Operator {
     tasks: VecDeque<OperatorTask>,
     next_task_us: u64,
     job: Option<Job>,
+    /// A job that waits for the end of a change of the number of shards, of which the operator did not know.
+    postponed: Option<Job>,
     pending: Option<PendingRequest>,
     correlation: u32,
     /// When it next asks for another number of shards, or restarts a node for that.
@@ -96,6 +98,7 @@ impl Operator {
             tasks: VecDeque::new(),
             next_task_us: plan.faults_from_us,
             job: None,
+            postponed: None,
             pending: None,
             correlation: 0,
             next_resharding_us: plan.faults_from_us,
@@ -109,7 +112,7 @@ impl Operator {
 
     /// Whether no task is in progress or queued.
     pub(crate) fn is_idle(&self) -> bool {
-        self.job.is_none() && self.tasks.is_empty()
+        self.job.is_none() && self.postponed.is_none() && self.tasks.is_empty()
     }
 
     /// Whether it waits for the answer to a request about the number of shards.
@@ -155,6 +158,9 @@ impl World {
             self.operator.job = self.shards_to_ask_for(is_resharding).map(|shards| Job::Reshard { shards });
         }
         if self.operator.job.is_none() && !is_resharding {
+            self.resume_job()?;
+        }
+        if self.operator.job.is_none() && self.operator.postponed.is_none() && !is_resharding {
             if !self.active_faults.over {
                 self.operator.think(&self.plan, now_us);
             }
@@ -164,6 +170,19 @@ impl World {
         }
         if let Some(job) = self.operator.job {
             self.ask(job);
+        }
+        Ok(())
+    }
+
+    /// Takes up the postponed job, with a new folder for the node that is to join.
+    fn resume_job(&mut self) -> Checked {
+        let Some(newest) = self.newest_topology().map(Arc::clone) else { return Ok(()) };
+        self.operator.job = self.operator.postponed.take();
+        if let Some(Job::Add { new } | Job::Replace { new, .. }) = self.operator.job
+            && self.nodes[new].shards() != newest.shards()
+        {
+            self.end_process(new, ProcessEnding::PowerLost, None)?;
+            self.make_folder(new, newest);
         }
         Ok(())
     }
@@ -334,6 +353,10 @@ impl World {
                 Ok(())
             }
             AdminReply::Refused { code: AdminRefusal::TimedOut | AdminRefusal::Pending, .. } => Ok(()),
+            AdminReply::Refused { message, .. } if message.contains("allows no other change") => {
+                self.operator.postponed = self.operator.job.take();
+                Ok(())
+            }
             other => Err(Violation::new("operators may do what is allowed", format!("{job:?}: {other:?}"))),
         }
     }

@@ -84,7 +84,7 @@ impl World {
                     AfterGreeting::Up => {
                         dialed.stands = true;
                         self.statistics.links += 1;
-                        self.wake_keeper(node);
+                        self.wake_housekeeping(node);
                         self.raise(node, shard);
                     }
                     AfterGreeting::Over => return self.end_dialed(node, shard, link, "refused"),

@@ -26,9 +26,9 @@ use crate::disk::{OpenError, SimDisk};
 use crate::events::Event;
 use crate::nemesis::Trap;
 use crate::network::{Delivery, LinkId, Side};
-use crate::node::{Deferred, Keeper, Lost, Process, RepairFolders, SimHost, SimNodeState};
+use crate::node::{Deferred, Housekeeping, Lost, Process, RepairFolders, SimHost, SimNodeState};
 
-/// Segments a disk has room for while it is not full.
+/// Segments a disk has space for while it is not full.
 pub(super) const SPACE_SEGMENTS: u32 = 1 << 16;
 /// Pause between two tries to lock the files of a log (as in the production disk).
 pub(super) const LOCK_PAUSE_US: u64 = 10_000;
@@ -170,8 +170,9 @@ impl World {
         board.zone = self.plan.zone(node);
         self.checkers.process_starts(node, shards);
         let hosts = (0..shards).map(|_| None).collect();
-        self.nodes[node].process = Some(Process { hosts, board, restart_us: None, keeper: Keeper::default() });
-        self.wake_keeper(node);
+        self.nodes[node].process =
+            Some(Process { hosts, board, restart_us: None, housekeeping: Housekeeping::default() });
+        self.wake_housekeeping(node);
         Ok(())
     }
 
@@ -218,11 +219,11 @@ impl World {
                 Ok(loaded) => loaded,
                 Err(error) => return Ok(Err(OpenError::NoBeginning(error))),
             };
-        let restored = match place.repairs[shard] {
+        let started = match place.repairs[shard] {
             RepairFolders::GivenUp => Ok(Shard::repairing(settings, config, recovered, SimDisk::default())),
-            _ => Shard::restore(settings, config, recovered, loaded, SimDisk::default()),
+            _ => Shard::from_log(settings, config, recovered, loaded, SimDisk::default()),
         };
-        let mut machine = restored.map_err(|error| {
+        let mut machine = started.map_err(|error| {
             Violation::new("the plan", format!("the consensus settings are out of bounds: {error}"))
         })?;
         if place.repairs[shard] == RepairFolders::Replaced {
@@ -283,10 +284,10 @@ impl World {
         let allowance = self.allowance(node).unwrap_or_default();
         let shards = self.nodes[node].media.len();
         let Some((host, board)) = self.nodes[node].host_and_board(shard) else { return Ok(()) };
-        let supply = board.supply_mut();
-        (supply.memory_budget_bytes, supply.resident_bytes) = (allowance.budget_bytes, resident_bytes);
-        supply.memory_limit_bytes = allowance.limit_bytes;
-        supply.volume_bytes = volume_bytes.map_or_else(Vec::new, |bytes| vec![bytes; shards]);
+        let resources = board.resources_mut();
+        (resources.memory_budget_bytes, resources.resident_bytes) = (allowance.budget_bytes, resident_bytes);
+        resources.memory_limit_bytes = allowance.limit_bytes;
+        resources.volume_bytes = volume_bytes.map_or_else(Vec::new, |bytes| vec![bytes; shards]);
         host.server.exchange(board);
         self.statistics.topologies = self.statistics.topologies.max(board.topology().epoch());
         self.obey(node, shard)
@@ -354,7 +355,7 @@ impl World {
     fn write_what_waited(&mut self, node: usize, incarnation: u32, shard: usize) -> Checked {
         let host = self.nodes[node].host(incarnation, shard);
         let written: Vec<(LinkId, Side)> = host.into_iter().flat_map(|host| host.written()).collect();
-        written.into_iter().try_for_each(|(link, side)| self.room_again(link, side))
+        written.into_iter().try_for_each(|(link, side)| self.space_again(link, side))
     }
 
     /// Readers wake in any order, connection by connection, and turns run in between.

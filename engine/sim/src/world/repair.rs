@@ -78,7 +78,7 @@ impl World {
     /// After a tick: does the step that the shard waits for.
     pub(super) fn follow_repair(&mut self, node: usize, incarnation: u32, shard: usize) -> Checked {
         if self.nodes[node].repairs[shard] == RepairFolders::None {
-            return self.look_whether_healed(node, shard);
+            return self.check_whether_healed(node, shard);
         }
         let Some(host) = self.nodes[node].host(incarnation, shard) else { return Ok(()) };
         let step = host.server.shard_mut().repair_step();
@@ -128,7 +128,7 @@ impl World {
 
     /// A damaged node is sound again when a start would find nothing. After the faults, it restarts for the damage that
     /// only a start finds.
-    fn look_whether_healed(&mut self, node: usize, shard: usize) -> Checked {
+    fn check_whether_healed(&mut self, node: usize, shard: usize) -> Checked {
         let place = &mut self.nodes[node];
         let is_due =
             place.process.as_ref().and_then(|process| process.shard(0)).is_some_and(|first| first.ticks() % 16 == 0);

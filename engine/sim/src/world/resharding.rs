@@ -165,7 +165,10 @@ impl World {
     pub(super) fn restart_for_shards(&mut self) -> Result<bool, Violation> {
         let (now_us, unchanged) = (self.now_us(), self.unchanged_nodes());
         let Some(newest) = self.newest_topology().map(Arc::clone).filter(|_| !unchanged.is_empty()) else {
-            return Ok(self.newest_topology().is_some_and(|newest| newest.next_shards().is_some()));
+            // After a crash, a node that is still down may be the only one that knows.
+            let kept = self.nodes.iter().filter(|node| node.lost.is_none()).map(|node| &node.kept);
+            let known = kept.chain(self.newest_topology()).max_by_key(|topology| topology.epoch());
+            return Ok(known.is_some_and(|known| known.next_shards().is_some()));
         };
         if newest.nodes().iter().any(|node| self.nodes[node.id.0 as usize - 1].shards() == newest.wanted_shards()) {
             self.checkers.chronicle.hinder(now_us, STEP_US); // a partition

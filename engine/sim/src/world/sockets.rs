@@ -23,7 +23,7 @@ use crate::trace::Trace;
 /// As in the production host.
 pub(crate) const HANDSHAKE_PATIENCE_US: u64 = 3_000_000;
 /// The interval for polling whether an introduction is durable (as in the production host).
-const KEEPER_PAUSE_US: u64 = 5_000;
+const HOUSEKEEPING_PAUSE_US: u64 = 5_000;
 /// The maximum delay before a new peer is dialed.
 const LINK_US: u64 = 1_000;
 
@@ -43,7 +43,7 @@ impl World {
         | Event::Greet { node, incarnation, .. }
         | Event::Patience { node, incarnation, .. }
         | Event::Close { node, incarnation, .. }
-        | Event::Keeper { node, incarnation, .. }
+        | Event::Housekeeping { node, incarnation, .. }
         | Event::Kept { node, incarnation }) = event
         else {
             return Ok(());
@@ -63,7 +63,7 @@ impl World {
             Event::Greet { shard, link, .. } => return self.read(node, shard, link),
             Event::Patience { shard, link, .. } => return self.handshake_took_too_long(node, shard, link),
             Event::Close { shard, link, .. } => self.forget_accepted(node, shard, link),
-            Event::Keeper { round, .. } => self.keep(node, round),
+            Event::Housekeeping { round, .. } => self.keep(node, round),
             Event::Kept { .. } => self.kept(node),
             _ => {}
         }
@@ -118,7 +118,8 @@ impl World {
                 let mut connection = host.server.accepted(link, machine(dialer), machine(here));
                 connection.prove(self.plan.proof(dialer));
                 let (received, reading) = (ReceiveBuffer::new(), Reading::First);
-                host.accepted.insert(link, InboundLink { connection, received, unread: 0, reading, rests: false });
+                host.accepted
+                    .insert(link, InboundLink { connection, received, unread: 0, reading, is_deferred: false });
                 let due = self.network.accept(link, here, now_us);
                 self.due(due);
                 self.events.after(HANDSHAKE_PATIENCE_US, Event::Patience { node, incarnation, shard, link });
@@ -151,8 +152,8 @@ impl World {
         self.due(due);
         match greeting {
             Greeting::Wait => {
-                self.wake_keeper(node);
-                self.events.after(KEEPER_PAUSE_US, Event::Greet { node, incarnation, shard, link });
+                self.wake_housekeeping(node);
+                self.events.after(HOUSEKEEPING_PAUSE_US, Event::Greet { node, incarnation, shard, link });
             }
             Greeting::Refused => self.forget_accepted(node, shard, link),
             Greeting::Read | Greeting::Stays => {}
@@ -165,16 +166,16 @@ impl World {
         let (now, incarnation) = (self.clocks(node), self.nodes[node].incarnation);
         if let Some(host) = self.nodes[node].host(incarnation, shard)
             && let Some(accepted) = host.accepted.get_mut(&link).filter(|accepted| accepted.reading == Reading::On)
-            && std::mem::take(&mut accepted.rests)
+            && std::mem::take(&mut accepted.is_deferred)
             && host.is_deferring
         {
-            accepted.reading = Reading::Resting;
+            accepted.reading = Reading::Deferred;
         }
         let accepted =
             |world: &mut Self| Some(world.nodes[node].host(incarnation, shard)?.accepted.get(&link)?.reading);
         if matches!(accepted(self), Some(Reading::First | Reading::On)) {
             self.network.read(link, Side::Acceptor);
-            self.room_again(link, Side::Dialer)?;
+            self.space_again(link, Side::Dialer)?;
         }
         if accepted(self) == Some(Reading::First) {
             self.greet(node, shard, link)?;
@@ -187,7 +188,7 @@ impl World {
         let count = std::mem::take(&mut accepted.unread);
         match host.server.received(&mut accepted.connection, &mut accepted.received, count, now) {
             AfterReceive::Read => {}
-            AfterReceive::Rest => (accepted.reading, host.is_deferring) = (Reading::Resting, true),
+            AfterReceive::Rest => (accepted.reading, host.is_deferring) = (Reading::Deferred, true),
             AfterReceive::Full => {
                 accepted.reading = Reading::Full;
                 self.statistics.full_connections += 1;
@@ -202,8 +203,8 @@ impl World {
         self.obey(node, shard)
     }
 
-    /// If a poll is due, reads the input of resting clients before the turn.
-    pub(crate) fn look_at_clients(&mut self, node: usize, shard: usize) -> Checked {
+    /// If a poll is due, reads the input of deferred clients before the turn.
+    pub(crate) fn poll_clients(&mut self, node: usize, shard: usize) -> Checked {
         let (incarnation, now_us) = (self.nodes[node].incarnation, self.now_us());
         let clock_us = self.nodes[node].clock_us(now_us);
         let Some(host) = self.nodes[node].host(incarnation, shard) else { return Ok(()) };
@@ -211,14 +212,14 @@ impl World {
             return Ok(());
         }
         host.is_deferring = false;
-        let resting = host.accepted.iter().filter(|(_, accepted)| accepted.reading == Reading::Resting);
-        let resting: Vec<LinkId> = resting.map(|(link, _)| *link).collect();
+        let deferred = host.accepted.iter().filter(|(_, accepted)| accepted.reading == Reading::Deferred);
+        let deferred: Vec<LinkId> = deferred.map(|(link, _)| *link).collect();
         self.statistics.looks += 1;
-        for link in resting {
+        for link in deferred {
             let Some(host) = self.nodes[node].host(incarnation, shard) else { return Ok(()) };
             let Some(accepted) = host.accepted.get_mut(&link) else { continue };
-            if accepted.reading == Reading::Resting {
-                (accepted.reading, accepted.rests) = (Reading::On, accepted.unread == 0);
+            if accepted.reading == Reading::Deferred {
+                (accepted.reading, accepted.is_deferred) = (Reading::On, accepted.unread == 0);
                 if accepted.unread > 0 {
                     self.read(node, shard, link)?;
                 }
@@ -231,7 +232,7 @@ impl World {
     fn end_accepted(&mut self, node: usize, shard: usize, link: LinkId) -> Checked {
         let Some((host, _)) = self.nodes[node].host_and_board(shard) else { return Ok(()) };
         let Some(accepted) = host.accepted.get_mut(&link) else { return Ok(()) };
-        if accepted.reading == Reading::Resting {
+        if accepted.reading == Reading::Deferred {
             accepted.reading = Reading::On;
             self.read(node, shard, link)?; // process the input from before the close
         }
@@ -357,8 +358,8 @@ impl World {
         }
     }
 
-    /// Resumes the blocked writer, if any, of a socket that has room again.
-    pub(crate) fn room_again(&mut self, link: LinkId, side: Side) -> Checked {
+    /// Resumes the blocked writer, if any, of a socket that has space again.
+    pub(crate) fn space_again(&mut self, link: LinkId, side: Side) -> Checked {
         let Some(Party::Shard { node, incarnation, shard }) = self.network.link(link).map(|link| link.party(side))
         else {
             return Ok(());

@@ -174,7 +174,7 @@ impl World {
             }
             Delivery::Bytes(bytes) => {
                 open.conversation.incoming().extend(&bytes);
-                self.room_again(link, Side::Acceptor)?;
+                self.space_again(link, Side::Acceptor)?;
                 self.read_watch_link(client, link)?
             }
             Delivery::End => false,

@@ -41,8 +41,8 @@ enum ChangeStage {
     Outdated,
     /// A configuration is not committed yet, or an earlier entry is not applied yet.
     Committing,
-    /// A new voter has no room for the group.
-    NoRoom,
+    /// A new voter has no space for the group.
+    NoSpace,
     CatchingUp,
     HandingOver,
     Joint,
@@ -52,8 +52,8 @@ enum ChangeStage {
 pub(in crate::group) enum MembershipAction {
     /// Record in the log that the group acts on the topology of this epoch.
     LogEpoch(u64),
-    /// Tell the operator that this node has no room for the group.
-    AwaitRoom(NodeId),
+    /// Tell the operator that this node has no space for the group.
+    AwaitSpace(NodeId),
     /// Send the messages of the handover that the core has started.
     HandOver,
     Propose(Membership),
@@ -101,7 +101,7 @@ impl MembershipDriver {
             ChangeStage::Settled => "settled",
             ChangeStage::Outdated => "outdated",
             ChangeStage::Committing => "committing",
-            ChangeStage::NoRoom => "no_room",
+            ChangeStage::NoSpace => "no_room",
             ChangeStage::CatchingUp => "catching_up",
             ChangeStage::HandingOver => "handing_over",
             ChangeStage::Joint => "joint",
@@ -140,8 +140,8 @@ impl MembershipDriver {
                 Some(logged) if logged < target.epoch() => {
                     (ChangeStage::Committing, Some(MembershipAction::LogEpoch(target.epoch())))
                 }
-                Some(_) if let Some(node) = without_room(target, core.membership(), state, peers) => {
-                    (ChangeStage::NoRoom, Some(MembershipAction::AwaitRoom(node)))
+                Some(_) if let Some(node) = without_space(target, core.membership(), state, peers) => {
+                    (ChangeStage::NoSpace, Some(MembershipAction::AwaitSpace(node)))
                 }
                 Some(_) => {
                     let has_caught_up = |node| core.has_caught_up(node, self.catch_up_bytes);
@@ -202,8 +202,8 @@ fn around_repair(
     without_absent(core.membership(), target, is_absent, is_current)
 }
 
-/// A future voter that has no room for the group. A learner may hold it already.
-fn without_room(target: &Target, members: &Membership, state: &AppliedState, peers: &Peers) -> Option<NodeId> {
+/// A future voter that has no space for the group. A learner may hold it already.
+fn without_space(target: &Target, members: &Membership, state: &AppliedState, peers: &Peers) -> Option<NodeId> {
     let mut new = target.voters().iter().copied().filter(|node| !members.is_voter(*node));
     new.find(|node| {
         let sizes = (state.machine().data_bytes(), state.machine().snapshot_bytes());

@@ -155,7 +155,7 @@ impl ReadServer<'_> {
         false
     }
 
-    /// Answers a read whose connection has room. If the read would show a due key, it first waits for the key to expire.
+    /// Answers a read whose connection has space. If the read would show a due key, it first waits for the key to expire.
     pub(crate) fn resume(&mut self, request: &[u8], requester: Requester) {
         let machine = self.state.machine();
         if machine.next_due_ms().is_some()

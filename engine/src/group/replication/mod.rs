@@ -43,7 +43,7 @@ struct AfterFlush {
 /// The progress of the note that records this node's latest loss of entries.
 #[derive(Clone, Copy, Debug, Default)]
 struct LossNote {
-    /// The entry that the log must reach before this node votes again. It is here while the disk has no room for the note.
+    /// The entry that the log must reach before this node votes again. It is here while the disk has no space for the note.
     unwritten: Option<EntryId>,
     /// The WAL batch that holds the note.
     sequence: u64,
@@ -157,16 +157,16 @@ impl Replication {
         self.core.role() != Role::Leader && membership.voters() == [self.core.config().id] && !membership.is_joint()
     }
 
-    /// Ticks the core. The only voter of a group is not ticked while it has no room to lead, because it would win at once.
+    /// Ticks the core. The only voter of a group is not ticked while it has no space to lead, because it would win at once.
     pub(super) fn tick<D: Disk>(&mut self, storage: &Storage<D>) {
-        if !self.would_elect_itself() || storage.has_room_to_lead() {
+        if !self.would_elect_itself() || storage.has_space_to_lead() {
             self.core.tick();
         }
     }
 
     /// Ends a candidacy if the first entry of the term would not fit in the log. A full disk must not stop the node.
     pub(super) fn withdraw_if_full<D: Disk>(&mut self, storage: &Storage<D>) {
-        if matches!(self.core.role(), Role::PreCandidate | Role::Candidate) && !storage.has_room_to_lead() {
+        if matches!(self.core.role(), Role::PreCandidate | Role::Candidate) && !storage.has_space_to_lead() {
             self.core.step_down();
         }
     }
@@ -309,7 +309,7 @@ impl Replication {
         port.counters.requests_proposed += size.requests as u64;
     }
 
-    /// Proposes a configuration and appends its entry. Returns `None` if the core refuses it or the log has no room; a
+    /// Proposes a configuration and appends its entry. Returns `None` if the core refuses it or the log has no space; a
     /// later tick then tries again.
     pub(super) fn append_membership<D: Disk>(
         &mut self,

@@ -313,7 +313,12 @@ impl Snapshots {
     ///
     /// Entries that were kept for lagging members go first. Otherwise a new snapshot is requested. If the newest one
     /// already covers everything, the log is compacted up to it.
-    pub(crate) fn unpin<D: Disk>(&mut self, replication: &mut Replication, applied: Index, storage: &mut Storage<D>) {
+    pub(crate) fn release_log<D: Disk>(
+        &mut self,
+        replication: &mut Replication,
+        applied: Index,
+        storage: &mut Storage<D>,
+    ) {
         if let Some(index) = self.compaction.take_deferred() {
             return compact::cut_log(index, replication, applied, storage);
         }
@@ -448,7 +453,7 @@ impl Snapshots {
         is_complete
     }
 
-    /// Replaces the state, and the log if need be, with the received snapshot, if one is complete and the WAL has room for its mark.
+    /// Replaces the state, and the log if need be, with the received snapshot, if one is complete and the WAL has space for its mark.
     pub(super) fn install<D: Disk>(
         &mut self,
         replication: &mut Replication,

@@ -2,7 +2,7 @@
 //!
 //! If the memory cannot hold that beside the old one, the keys are only verified and measured. Then a hollow state is
 //! installed, which frees the old one.
-//! `load.rs` fills it from the file when the memory has room for it.
+//! `load.rs` fills it from the file when the memory has space for it.
 //!
 //! Invariants:
 //! - Nothing of the new state is served before it is complete and its hash is right.
@@ -100,7 +100,7 @@ enum ReceiveStage {
     /// A chunk of this length is being written.
     Writing(Ticket, usize),
     Finishing(Ticket),
-    /// The snapshot waits for room in the log.
+    /// The snapshot waits for space in the log.
     Complete(Box<ReceivedSnapshot>),
 }
 
@@ -326,7 +326,7 @@ impl SnapshotReceiver {
         matches!(receiving.stage, ReceiveStage::Complete(_))
     }
 
-    /// Takes the snapshot out if it is complete and the log has room for its mark.
+    /// Takes the snapshot out if it is complete and the log has space for its mark.
     pub(super) fn take_complete<D: Disk>(
         &mut self,
         port: &mut SnapshotPort<'_, D>,

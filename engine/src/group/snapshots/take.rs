@@ -48,7 +48,7 @@ enum TakeStage {
     Copying,
     Writing(Ticket),
     Finishing(Ticket),
-    /// The file is durable, and the mark waits for room in the log.
+    /// The file is durable, and the mark waits for space in the log.
     Finished,
     /// The mark waits for its flush.
     Marked,
@@ -160,7 +160,7 @@ impl SnapshotTaker {
         let bytes_max = port.capacity.old_value_bytes_max();
         if !machine.bound_pre_images(bytes_max) {
             catalog.wanted = true;
-            let why = "keys change faster than it is written, and the memory has no room for their old values";
+            let why = "keys change faster than it is written, and the memory has no space for their old values";
             return self.fail(why, catalog, machine, port);
         }
         let memory = &port.capacity.limits().memory;

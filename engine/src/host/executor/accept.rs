@@ -23,8 +23,8 @@ use crate::host::waiting::{Member, sleep, socket_ready, spawn};
 use crate::server::{AcceptedConnection, AfterReceive, Greeting, Proof, READ_BYTES_MIN, To};
 
 /// Polling interval while waiting for an introduction to become durable.
-const KEEPER_PAUSE: Duration = Duration::from_millis(5);
-/// Polling interval while waiting for room for another connection.
+const HOUSEKEEPING_PAUSE: Duration = Duration::from_millis(5);
+/// Polling interval while waiting for space for another connection.
 const FULL_PAUSE: Duration = Duration::from_millis(10);
 /// Time for connections that were closed to give up their places.
 const CLOSING_PAUSE: Duration = Duration::from_millis(1);
@@ -44,7 +44,7 @@ const UNSENT_BYTES_MAX: u32 = 128 << 10;
 pub(super) const HANDSHAKE_READ_BYTES: usize = 4 << 10;
 
 /// Accepts connections while the node runs. Connections beyond the limit wait in the kernel's backlog, until silent
-/// ones have made room.
+/// ones have made space.
 pub(in crate::host) async fn accept_forever(host: Rc<ShardHost>, listener: TcpListener) {
     loop {
         if !host.server.borrow_mut().has_place() {
@@ -130,8 +130,8 @@ async fn greet(
                 }
             }
             Greeting::Wait => {
-                host.node.wake_keeper();
-                sleep(KEEPER_PAUSE).await;
+                host.node.wake_housekeeping();
+                sleep(HOUSEKEEPING_PAUSE).await;
             }
             // Send no refusal: a client that is about to start TLS could not read it.
             Greeting::Refused if !is_begun && host.node.tls.mode() != Mode::Off => return Ok(false),
@@ -240,9 +240,9 @@ impl ShardHost {
                 }
                 AfterReceive::Read | AfterReceive::Rest => match connection.client() {
                     Some(To::Client(id)) => {
-                        let rests = taken == AfterReceive::Rest;
-                        self.is_deferring.set(self.is_deferring.get() || rests);
-                        let set = if rests { &self.resting } else { &self.prompt };
+                        let is_deferred = taken == AfterReceive::Rest;
+                        self.is_deferring.set(self.is_deferring.get() || is_deferred);
+                        let set = if is_deferred { &self.deferred } else { &self.prompt };
                         if !member.as_ref().is_some_and(|member| member.is_of(set)) {
                             match set.add(link.stream(), id.slot, &link.0.readable) {
                                 Ok(added) => member = Some(added),
@@ -251,7 +251,7 @@ impl ShardHost {
                                 }
                             }
                         }
-                        read_client(link, &mut received, !rests && count >= READ_BYTES_MIN / 2).await
+                        read_client(link, &mut received, !is_deferred && count >= READ_BYTES_MIN / 2).await
                     }
                     _ => link.stream().read_some(&mut received, READ_BYTES_MIN).await,
                 },

@@ -89,7 +89,7 @@ async fn greet(host: &ShardHost, sender: SenderId, link: &ConnectionHandle) -> R
         match answered {
             AfterGreeting::Read => {}
             AfterGreeting::Up => {
-                host.node.wake_keeper(); // a founder may participate once its peers have admitted it
+                host.node.wake_housekeeping(); // a founder may participate once its peers have admitted it
                 return Ok(true);
             }
             AfterGreeting::Over => return Ok(false),

@@ -355,7 +355,7 @@ mod tests {
     #[test]
     fn replies_leave_in_the_order_of_their_commands() {
         let mut clients = Clients::new(1, 1 << 20, 1);
-        let id = clients.open().expect("room");
+        let id = clients.open().expect("space");
         clients.speak_redis(id);
         let redis = clients.queue(id).expect("it does");
         let numbers: Vec<_> = (0..3).filter_map(|group| begin(redis, group, Class::Write)).collect();

@@ -21,7 +21,7 @@ fn strangers_leave_places_for_the_machines_of_the_cluster() {
 #[test]
 fn long_answers_are_spread_over_turns() {
     let mut clients = Clients::new(2, 64 << 20, 1);
-    let (greedy, other) = (clients.open().expect("room"), clients.open().expect("room"));
+    let (greedy, other) = (clients.open().expect("space"), clients.open().expect("space"));
     answer(&mut clients, greedy, SLICE_BYTES);
     assert!(clients.ended_slice() && clients.has_enough(greedy) && !clients.is_full(greedy));
     for connection in [greedy, other] {
@@ -38,7 +38,7 @@ fn long_answers_are_spread_over_turns() {
 #[test]
 fn connections_take_turns_at_long_answers() {
     let mut clients = Clients::new(3, 64 << 20, 1);
-    let many: Vec<_> = (0..3).map(|_| clients.open().expect("room")).collect();
+    let many: Vec<_> = (0..3).map(|_| clients.open().expect("space")).collect();
     answer(&mut clients, many[0], SLICE_BYTES);
     for correlation in 0..2 {
         many.iter().for_each(|id| _ = clients.hold(GroupId(0), 1, Requester { connection: *id, correlation }, b"read"));
@@ -60,7 +60,7 @@ fn connections_take_turns_at_long_answers() {
 #[test]
 fn a_reply_never_reaches_the_next_user_of_a_slot() {
     let mut clients = Clients::new(1, 100, 1);
-    let first = clients.open().expect("room for one");
+    let first = clients.open().expect("space for one");
     assert!(clients.open().is_none(), "the bound holds");
     clients.close(first);
     let second = clients.open().expect("the place is free again");
@@ -91,7 +91,7 @@ fn new_bounds_hold_for_those_who_come() {
 #[test]
 fn watches_are_counted_until_they_or_their_connections_end() {
     let mut clients = Clients::new(2, 100, 2);
-    let (first, second) = (clients.open().expect("room"), clients.open().expect("room"));
+    let (first, second) = (clients.open().expect("space"), clients.open().expect("space"));
     assert!(clients.begin_watch(first) && clients.begin_watch(second));
     assert!(!clients.begin_watch(first), "two are allowed");
     clients.end_watch(first);
@@ -109,7 +109,7 @@ fn watches_are_counted_until_they_or_their_connections_end() {
 #[test]
 fn a_connection_that_does_not_read_is_closed() {
     let mut clients = Clients::new(4, 10, 1);
-    let id = clients.open().expect("room");
+    let id = clients.open().expect("space");
     for _ in 0..3 {
         clients.outgoing(id).extend_from_slice(b"0123456789");
         assert!(clients.is_full(id), "it gets nothing more to do long before");
@@ -124,9 +124,9 @@ fn a_connection_that_does_not_read_is_closed() {
 }
 
 #[test]
-fn reads_wait_for_room_within_a_bound_and_end_with_their_connection() {
+fn reads_wait_for_space_within_a_bound_and_end_with_their_connection() {
     let mut clients = Clients::new(4, 200, 1);
-    let (id, other) = (clients.open().expect("room"), clients.open().expect("room"));
+    let (id, other) = (clients.open().expect("space"), clients.open().expect("space"));
     let requester = |connection, correlation| Requester { connection, correlation };
     clients.outgoing(id).extend_from_slice(&[0; 200]);
     assert!(clients.is_full(id) && !clients.is_full(other));
@@ -135,19 +135,19 @@ fn reads_wait_for_room_within_a_bound_and_end_with_their_connection() {
     assert!(clients.next_held().is_none() && !clients.has_relieved(), "nothing was taken yet");
     let mut bytes = Vec::new();
     assert!(clients.take_outgoing(id, &mut bytes) && clients.has_relieved());
-    let held = clients.next_held().expect("there is room");
+    let held = clients.next_held().expect("there is space");
     assert_eq!((held.group, held.requester.correlation, held.request), (GroupId(1), 1, b"a".to_vec()));
     clients.outgoing(id).extend_from_slice(&[0; 200]);
     assert!(clients.next_held().is_none(), "it is full again");
     clients.close(id);
-    let next = clients.open().expect("room");
+    let next = clients.open().expect("space");
     assert!(clients.take_outgoing(next, &mut Vec::new()) && clients.next_held().is_none(), "it is another's read");
 }
 
 #[test]
 fn a_long_answer_to_a_write_beyond_the_bound_is_asked_for_again() {
     let mut clients = Clients::new(4, 3_000, 1);
-    let connection = clients.open().expect("room");
+    let connection = clients.open().expect("space");
     let position = ringraft_net::wire::Position { group: 1, index: 2, position: 3 };
     let mut told = |bytes: usize| {
         let value = vec![7; bytes];

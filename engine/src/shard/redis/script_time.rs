@@ -11,7 +11,7 @@ const TICK_US: u64 = 4_000;
 const ALONE_FACTOR: u64 = 3;
 const ALONE_US: u64 = 2_000_000;
 /// Scripts wait this much longer than they must, so that one wake-up serves many.
-const REST_US: u64 = 500;
+const PAUSE_US: u64 = 500;
 
 /// The account of all scripts of a shard.
 #[derive(Debug, Default)]
@@ -44,7 +44,7 @@ impl ScriptTime {
     /// When to go on, if no time is left.
     pub(super) fn alarm_us(&self) -> Option<u64> {
         let over_ns = self.owed_ns.checked_sub(1_000 * TICK_US + 1)?;
-        Some(self.paid_at_us + over_ns * 1_000 / self.rate.max(1) + REST_US)
+        Some(self.paid_at_us + over_ns * 1_000 / self.rate.max(1) + PAUSE_US)
     }
 }
 
@@ -64,7 +64,7 @@ mod tests {
                 ran_us += 10;
             }
             let alarm_us = time.alarm_us().expect("no time is left");
-            assert!(alarm_us - now_us < 2 * REST_US && ran_us - before_us <= TICK_US + 10);
+            assert!(alarm_us - now_us < 2 * PAUSE_US && ran_us - before_us <= TICK_US + 10);
             now_us = alarm_us;
         }
         (ran_us - TICK_US + 500) / 1_000

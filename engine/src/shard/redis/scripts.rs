@@ -19,7 +19,7 @@ const KNOWN_MAX: usize = 1_024;
 /// Limit on their total bytes.
 const KNOWN_BYTES_MAX: usize = 4 << 20;
 
-/// Scripts of one kind. The one that was not used for longest makes room.
+/// Scripts of one kind. The one that was not used for longest makes space.
 #[derive(Debug, Default)]
 struct KnownScripts {
     /// By name: the source, and the number of its last use.

@@ -65,7 +65,7 @@ pub(super) struct Transaction {
 }
 
 impl Transaction {
-    /// Queues a command; `false` if there is no room. Half of a request's operations are reserved for watched keys.
+    /// Queues a command; `false` if there is no space. Half of a request's operations are reserved for watched keys.
     pub(super) fn push(&mut self, text: &[u8], limits: &Limits) -> bool {
         let has_room =
             self.ends.len() < limits.operations_max / 2 && self.text.len() + text.len() < limits.frame_bytes_max / 2;

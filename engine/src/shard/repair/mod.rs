@@ -141,7 +141,7 @@ impl Repair {
                 }
             }
             Some(Stage::Writing(bounds)) => {
-                // A full log has room at a later tick, and a poisoned one stops the shard.
+                // A full log has space at a later tick, and a poisoned one stops the shard.
                 while bounds.last().is_some_and(|bound| write(bound, shard).is_ok()) {
                     bounds.pop();
                 }
@@ -205,13 +205,13 @@ impl Repair {
                     (
                         "repair: links",
                         format!(
-                            "{nodes}. Every node must answer: start one that is down, or remove it if it is lost. {TROUBLESHOOT}"
+                            "{nodes}. Every node must answer: start one that is down, or remove it if it is lost. {MANUAL}"
                         ),
                     )
                 } else if let Some(nodes) = those(&|node| inquiry.repairing.contains(&node)) {
-                    ("repair: other damage", format!("{nodes}, whose log is damaged too. {TROUBLESHOOT}"))
+                    ("repair: other damage", format!("{nodes}, whose log is damaged too. {MANUAL}"))
                 } else if let Some(GroupId(group)) = uncovered {
-                    ("repair: entries", format!("entries of group {group} that no other node has. {TROUBLESHOOT}"))
+                    ("repair: entries", format!("entries of group {group} that no other node has. {MANUAL}"))
                 } else {
                     ("repair: answers", those(&|_| true).unwrap_or_else(|| String::from("the newest list of nodes")))
                 }
@@ -233,7 +233,7 @@ impl Repair {
     }
 }
 
-const TROUBLESHOOT: &str = "See \"The log is damaged\" in troubleshoot.md";
+const MANUAL: &str = "See \"The log is damaged\" in recovery.md";
 
 fn named(nodes: impl Iterator<Item = NodeId>) -> Option<String> {
     nodes.map(|NodeId(node)| format!("node {node}")).reduce(|earlier, node| format!("{earlier} and {node}"))

@@ -64,7 +64,7 @@ impl KeyRange {
     }
 
     /// Forgets what is kept, unless `bytes` more fit. Returns whether they fit now.
-    fn make_room(&mut self, bytes: usize, bytes_max: usize) -> bool {
+    fn make_space(&mut self, bytes: usize, bytes_max: usize) -> bool {
         if self.kept.len() + bytes > bytes_max {
             self.lost = self.newest;
             self.kept.clear();
@@ -83,7 +83,7 @@ impl KeyRange {
             self.kept.append(&mut next.kept);
             self.numbers.append(&mut next.numbers);
         } else {
-            self.make_room(usize::MAX / 2, bytes_max);
+            self.make_space(usize::MAX / 2, bytes_max);
         }
     }
 }
@@ -110,7 +110,7 @@ impl Older {
         for change in changes(generation) {
             let at = self.range_for(shortened(change.key));
             let range = &mut self.ranges[at];
-            if range.make_room(change.bytes.len(), bytes_max) {
+            if range.make_space(change.bytes.len(), bytes_max) {
                 range.kept.extend_from_slice(change.bytes);
                 range.numbers.push(self.absorbed);
             } else {

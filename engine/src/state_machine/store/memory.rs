@@ -2,7 +2,7 @@
 //!
 //! Data path: additions, a few shifts per write.
 //! Invariant: no result and no hash depends on the estimate. It includes the sorted index even if that is not built yet,
-//! because the first range builds it, and a read must find room.
+//! because the first range builds it, and a read must find space.
 
 use super::{Content, Due, Item, Store, Table, allocated};
 use crate::state_machine::LASTING_KEYS;

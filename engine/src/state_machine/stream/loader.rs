@@ -124,6 +124,6 @@ impl StateLoader {
             return Err(error(LoadProblem::MissingAnswers { left: sessions.answers_left() }));
         }
         let sessions = sessions.finish().map_err(error)?;
-        rules::restore_state(StateMachine::new(group, limits), &head, store, sessions).map_err(error)
+        rules::load_state(StateMachine::new(group, limits), &head, store, sessions).map_err(error)
     }
 }

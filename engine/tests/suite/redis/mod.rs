@@ -30,7 +30,7 @@ impl Client {
     fn new(cluster: &mut Cluster, node: u64) -> Self {
         cluster.deaf = true; // the replies are for this client
         let clients = cluster.nodes[node as usize - 1].shard.clients();
-        let id = clients.open().expect("room");
+        let id = clients.open().expect("space");
         clients.speak_redis(id);
         Self { node, id, received: ReceiveBuffer::new(), replies: Vec::new() }
     }
@@ -554,7 +554,7 @@ fn info_counts_the_keys_only_for_a_client_that_may_read_them() {
     let mut client = Client::new(&mut cluster, 1);
     assert!(client.ask(&mut cluster, "INFO keyspace").contains("keys=0"));
     let clients = cluster.nodes[0].shard.clients();
-    client.id = clients.open_for([].into(), ringraft_access::Caller::nobody()).expect("room");
+    client.id = clients.open_for([].into(), ringraft_access::Caller::nobody()).expect("space");
     clients.speak_redis(client.id);
     let told = client.ask(&mut cluster, "INFO keyspace");
     assert!(told.contains("# Keyspace") && !told.contains("keys="), "{told}");

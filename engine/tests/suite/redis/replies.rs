@@ -124,7 +124,7 @@ fn only_operators_flush_scripts_and_reset_statistics() {
     let (mut cluster, mut operator) = cluster_and_client(1);
     let mut user = Client::new(&mut cluster, 1);
     let clients = cluster.nodes[0].shard.clients();
-    user.id = clients.open_for([].into(), ringraft_access::Caller::nobody()).expect("room");
+    user.id = clients.open_for([].into(), ringraft_access::Caller::nobody()).expect("space");
     clients.speak_redis(user.id);
     let exists = format!("SCRIPT EXISTS {}", ringraft_scripts::name_of(b"return(1)"));
     script(&mut cluster, &mut operator, "", "EVAL return(1) 0 -> :1");

@@ -96,7 +96,7 @@ fn scripts_that_share_a_request_have_the_rights_and_limits_of_their_own_users() 
         let names = [format!("{user}.example")];
         let caller = Access::read(document, [7; 16]).caller(&names).expect("a user");
         let connections = cluster.nodes[client.node as usize - 1].shard.clients();
-        client.id = connections.open_for(names.into(), caller).expect("room");
+        client.id = connections.open_for(names.into(), caller).expect("space");
         connections.speak_redis(client.id);
         client.queue(&mut cluster, &["EVAL", LIMITER, "1", &key]);
     }

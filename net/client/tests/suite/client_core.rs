@@ -274,7 +274,7 @@ fn nobody_answers_and_every_request_still_ends() {
 }
 
 #[test]
-fn a_write_for_which_no_disk_has_room_ends_and_says_so() {
+fn a_write_for_which_no_disk_has_space_ends_and_says_so() {
     let full = || Verdict::Answer(Outcome::Unavailable { message: String::from(ringraft_net::wire::DISK_FULL) });
     let patient = options();
     let impatient = Options { disk_full_patience: Duration::from_millis(200), ..options() };

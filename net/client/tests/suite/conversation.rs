@@ -126,8 +126,8 @@ fn a_search_pauses_and_moves_on_after_a_useless_hint() {
 #[test]
 fn a_search_reports_a_topology_without_the_address() {
     let mut broken = topology(1, 1);
-    broken.nodes[0].addresses.pop();
-    assert_eq!(LeaderSearch::new(broken.clone(), 1).candidate(), Err(NoCandidate::NoShard { node: 1, shard: 1 }));
+    broken.nodes[0].addresses.clear();
+    assert_eq!(LeaderSearch::new(broken.clone(), 1).candidate(), Err(NoCandidate::NoShard { node: 1, shard: 0 }));
     broken.nodes.clear();
     assert_eq!(LeaderSearch::new(broken, 1).candidate(), Err(NoCandidate::NoNodes));
 }

@@ -28,7 +28,7 @@ const OPENING_MAX: usize = 8;
 /// Number of consecutive redirects that are followed without backoff.
 pub(super) const REDIRECTS_AT_ONCE: u32 = 4;
 /// After this many failed attempts to reach a node, the client checks that it is still a member.
-const ATTEMPTS_UNTIL_LOOK: u32 = 8;
+const ATTEMPTS_UNTIL_REFRESH: u32 = 8;
 /// Maximum number of connections: a table index must fit in 16 bits.
 const CONNECTIONS_MAX: usize = 1 << 16;
 
@@ -377,7 +377,7 @@ impl Core {
     pub(super) fn redirect(&mut self, group: u32, asked: u32, leader: Option<u64>, now_us: u64) {
         self.statistics.redirects += 1;
         if leader.is_some_and(|node| self.routing.place_of(node).is_none()) {
-            self.look_again(now_us);
+            self.refresh_topology(now_us);
         }
         let hint = leader
             .and_then(|node| self.routing.place_of(node))
@@ -512,8 +512,8 @@ impl Core {
         state.retry_at_us = now_us + jittered_us(ceiling, &mut self.random);
         let (retry_at_us, attempts) = (state.retry_at_us, state.attempts);
         self.note_timer(retry_at_us);
-        if attempts % ATTEMPTS_UNTIL_LOOK == 0 {
-            self.look_again(now_us);
+        if attempts % ATTEMPTS_UNTIL_REFRESH == 0 {
+            self.refresh_topology(now_us);
         }
         let shard = self.routing.endpoints[endpoint as usize].shard;
         if shard > 0 && !was_ready {

@@ -10,7 +10,7 @@ use super::{
     connection::ConnectionState,
     dispatch::REDIRECTS_AT_ONCE,
     protocol::{Decoded, NodeMessage},
-    slab::{NoRoom, RequestKind, SlotLocation},
+    slab::{NoSpace, RequestKind, SlotLocation},
     timers::LONG_REQUEST_BYTES,
 };
 use crate::client_library::{Address, ClientError};
@@ -218,7 +218,7 @@ impl Core {
                 let address = &self.connections[place as usize].address;
                 let message =
                     if message == wire::DISK_FULL { format!("{message} (the node at {address})") } else { message };
-                self.out_of_room(index, message, now_us);
+                self.out_of_space(index, message, now_us);
             }
             Outcome::Unavailable { message } => {
                 self.note_problem(message, now_us);
@@ -265,7 +265,7 @@ impl Core {
 
     /// Handles a write, or the opening of a session, that was refused for want of disk space or memory. The node still
     /// leads and serves reads, so only writes back off.
-    fn out_of_room(&mut self, index: u32, message: String, now_us: u64) {
+    fn out_of_space(&mut self, index: u32, message: String, now_us: u64) {
         let slot = self.slab.get(index);
         let (kind, group) = (slot.kind, slot.group as usize);
         if slot.maybe_applied || kind != RequestKind::Write || message.starts_with(wire::DISK_FULL) {
@@ -280,23 +280,23 @@ impl Core {
         };
         self.again(index);
         if kind == RequestKind::Write {
-            return self.note_no_room(index, error, now_us);
+            return self.note_no_space(index, error, now_us);
         }
         // The refusal of a session holds for all writes that wait for it.
         let mut next = self.routing.groups[group].writes.front();
         while let Some(write) = next {
             next = self.slab.after(write);
-            self.note_no_room(write, error.clone(), now_us);
+            self.note_no_space(write, error.clone(), now_us);
         }
     }
 
     /// Records the refusal of a waiting write. Fails it if it was certainly not applied and has been retried long enough.
-    fn note_no_room(&mut self, index: u32, error: ClientError, now_us: u64) {
+    fn note_no_space(&mut self, index: u32, error: ClientError, now_us: u64) {
         let slot = self.slab.get_mut(index);
-        let since_us = slot.no_room.as_ref().map_or(now_us, |no_room| no_room.since_us);
-        // Another leader may have a disk with room. It would not take what the memory of a voter cannot hold.
+        let since_us = slot.no_space.as_ref().map_or(now_us, |no_space| no_space.since_us);
+        // Another leader may have a disk with space. It would not take what the memory of a voter cannot hold.
         if slot.maybe_applied || error == ClientError::DiskFull && now_us - since_us < self.times.disk_full_us {
-            slot.no_room = Some(Box::new(NoRoom { since_us, error }));
+            slot.no_space = Some(Box::new(NoSpace { since_us, error }));
         } else {
             self.unlist(index);
             self.fail(index, error);
@@ -338,7 +338,7 @@ impl Core {
     fn moved(&mut self, group: u32, node: u64, shard: u16, address: &str, now_us: u64) {
         self.statistics.redirects += 1;
         if self.routing.place_of(node).is_none() {
-            self.look_again(now_us);
+            self.refresh_topology(now_us);
         }
         if shard >= self.routing.shards || self.routing.groups[group as usize].shard == shard {
             // The reply names no usable new shard. Back off until client and node agree again.

@@ -182,7 +182,7 @@ pub struct Core {
     statistics: CoreStatistics,
 }
 
-/// Slab size: room for all submissions plus one open-session request per group.
+/// Slab size: space for all submissions plus one open-session request per group.
 const SLAB_CAPACITY: usize = 1 << 16;
 const _: () = assert!(IN_FLIGHT_MAX + slots::SLOTS as usize <= SLAB_CAPACITY);
 
@@ -367,7 +367,7 @@ impl Core {
     pub fn submit_status(&mut self, tag: u64, node: u64, shard: u16, now_us: u64) -> Result<(), ClientError> {
         if self.routing.is_known() && self.routing.find(node, shard).is_none() {
             // The node may have joined since the last topology refresh.
-            self.look_again(now_us);
+            self.refresh_topology(now_us);
             return Err(ClientError::no_such_shard(node, shard));
         }
         let deadline_us = now_us.saturating_add(self.times.request_us);

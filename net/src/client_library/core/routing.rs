@@ -47,7 +47,7 @@ pub(super) struct GroupRoute {
     pub(super) attempts: u32,
     /// Nothing is sent to the group before this time.
     pub(super) paused_until_us: u64,
-    /// No waiting write is sent before this time, because the group has no room. Reads go on.
+    /// No waiting write is sent before this time, because the group has no space. Reads go on.
     pub(super) writes_paused_until_us: u64,
     pub(super) session: ClientSession,
     /// The request that opens the session, while it waits.

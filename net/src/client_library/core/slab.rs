@@ -50,7 +50,7 @@ pub(super) enum SlotLocation {
 
 /// The refusals of a write for want of disk space or memory.
 #[derive(Debug)]
-pub(super) struct NoRoom {
+pub(super) struct NoSpace {
     /// When the first one came.
     pub(super) since_us: u64,
     /// The latest one.
@@ -82,7 +82,7 @@ pub(super) struct Slot {
     pub(super) maybe_applied: bool,
     /// The number of replicas that could not answer it.
     pub(super) refusals: u32,
-    pub(super) no_room: Option<Box<NoRoom>>,
+    pub(super) no_space: Option<Box<NoSpace>>,
     previous: u32,
     next: u32,
 }
@@ -159,7 +159,7 @@ impl Slab {
         slot.sent_us = 0;
         slot.maybe_applied = false;
         slot.refusals = 0;
-        slot.no_room = None;
+        slot.no_space = None;
         Some(index)
     }
 
@@ -267,7 +267,7 @@ impl Slot {
             place: SlotLocation::Free,
             maybe_applied: false,
             refusals: 0,
-            no_room: None,
+            no_space: None,
             previous: NONE,
             next: NONE,
         }

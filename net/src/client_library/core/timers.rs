@@ -79,7 +79,7 @@ impl Core {
             }
             let sent = matches!(place, SlotLocation::Sent { .. });
             let outcome_unknown = slot.kind == RequestKind::Write && (slot.maybe_applied || sent);
-            let no_room = slot.no_room.as_ref().filter(|_| !outcome_unknown).map(|no_room| no_room.error.clone());
+            let no_space = slot.no_space.as_ref().filter(|_| !outcome_unknown).map(|no_space| no_space.error.clone());
             if let SlotLocation::Sent { connection } = place {
                 // Keep the slot until the reply arrives or the connection closes, so that no other request gets the
                 // reply.
@@ -87,13 +87,13 @@ impl Core {
             } else {
                 self.unlist(index);
             }
-            self.fail(index, no_room.unwrap_or(ClientError::DeadlineExceeded { outcome_unknown }));
+            self.fail(index, no_space.unwrap_or(ClientError::DeadlineExceeded { outcome_unknown }));
         }
     }
 
     fn tick_cluster(&mut self, now_us: u64) {
         if self.bootstrap.wanted {
-            self.look_again(now_us);
+            self.refresh_topology(now_us);
         }
         for endpoint in &self.routing.endpoints {
             if endpoint.attempts > 0 && endpoint.retry_at_us > now_us {

@@ -35,7 +35,7 @@ impl Core {
     /// Starts discovery, unless the cluster is known or discovery is already running.
     pub(super) fn bootstrap(&mut self, now_us: u64) {
         if !self.routing.is_known() {
-            self.look_again(now_us);
+            self.refresh_topology(now_us);
         }
     }
 
@@ -43,12 +43,12 @@ impl Core {
     /// and so would not otherwise learn of new nodes.
     pub fn look(&mut self, fresh_us: u64, now_us: u64) {
         if !self.routing.is_known() || now_us.saturating_sub(self.bootstrap.refreshed_at_us) >= fresh_us {
-            self.look_again(now_us);
+            self.refresh_topology(now_us);
         }
     }
 
     /// Asks some node for the topology, now or when the pause is over.
-    pub(super) fn look_again(&mut self, now_us: u64) {
+    pub(super) fn refresh_topology(&mut self, now_us: u64) {
         self.bootstrap.wanted = true;
         if self.bootstrap.connection.is_some() {
             return;
@@ -99,7 +99,7 @@ impl Core {
             let is_stranger = matches!(refusal, ClientError::Refused { code: RefusalCode::Cluster, .. });
             if is_stranger && self.bootstrap.next_endpoint < self.options.endpoints.len() {
                 self.bootstrap.connection = None;
-                return self.look_again(now_us);
+                return self.refresh_topology(now_us);
             }
             self.fail_unrouted(&refusal);
             self.refusal = Some(refusal);

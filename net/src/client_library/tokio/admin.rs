@@ -92,7 +92,7 @@ impl Client {
     /// [`AdminError`]. A refusal is not an error but an [`AdminReply::Refused`].
     pub async fn administrate(&self, group: u32, request: &AdminRequest) -> Result<AdminReply, AdminError> {
         let deadline = Instant::now() + self.request_timeout;
-        self.look(TOPOLOGY_AGE_MAX).await?; // a client that sends no requests learns of new nodes only here
+        self.refresh(TOPOLOGY_AGE_MAX).await?; // a client that sends no requests learns of new nodes only here
         let info = self.known_info().await?;
         let connector = Connector { cluster: Some(info.cluster), tls: self.tls.clone(), timeout: self.connect_timeout };
         connector.ask_leader(info.topology(), group, request, deadline).await

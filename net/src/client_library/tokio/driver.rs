@@ -109,7 +109,7 @@ impl Driver {
             DriverCommand::Status { node, shard, reply } => (self.core.submit_status(tag, node, shard, now_us), reply),
             DriverCommand::Ready { reply } => return self.wait_until_ready(reply),
             DriverCommand::Seeds(seeds) => return self.core.add_seeds(&seeds),
-            DriverCommand::Look { fresh } => return self.core.look(micros(fresh), now_us),
+            DriverCommand::Refresh { fresh } => return self.core.look(micros(fresh), now_us),
             DriverCommand::Explain { error, reply } => {
                 let _ = reply.send(self.core.explain(error, now_us));
                 return;

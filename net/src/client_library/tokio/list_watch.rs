@@ -47,7 +47,7 @@ pub struct ListWatch {
     phase: ListPhase,
     /// The keys of the latest page that are not told yet, and their memory.
     unread: VecDeque<Change>,
-    room: Option<OwnedSemaphorePermit>,
+    space: Option<OwnedSemaphorePermit>,
     /// By group: the first key of each page, and the index at which it was read.
     pages: Vec<Vec<(Vec<u8>, u64)>>,
 }
@@ -74,7 +74,7 @@ impl Client {
             patience,
             phase: ListPhase::Starting((0..groups).collect()),
             unread: VecDeque::new(),
-            room: None,
+            space: None,
             pages: vec![Vec::new(); groups as usize],
         })
     }
@@ -102,7 +102,7 @@ impl ListWatch {
         if let Some(pair) = self.unread.pop_front() {
             return Ok(Some(ListWatchMessage::Change(pair)));
         }
-        (self.unread, self.room) = (VecDeque::new(), None);
+        (self.unread, self.space) = (VecDeque::new(), None);
         if let ListPhase::Listing(group, start) = &self.phase {
             if *group as usize == self.pages.len() {
                 self.phase = ListPhase::Watching;
@@ -136,7 +136,7 @@ impl ListWatch {
 
     async fn read_page(&mut self, group: u32, start: Vec<u8>) -> Result<(), ClientError> {
         let began = Instant::now();
-        let (Answer { value: (bytes, more), position, .. }, mut room) = loop {
+        let (Answer { value: (bytes, more), position, .. }, mut space) = loop {
             match self.ask_for_page(group, &start).await {
                 Err(error) if error.is_retryable() && began.elapsed() < self.patience => sleep(RETRY_PAUSE).await,
                 answer => break answer?,
@@ -150,7 +150,7 @@ impl ListWatch {
             version,
         };
         self.unread = items::all_items(&bytes).map_err(malformed)?.into_iter().map(pair).collect();
-        self.room = room.split(bytes.len().saturating_sub(FREE_BYTES).min(RANGE_BYTES_MAX));
+        self.space = space.split(bytes.len().saturating_sub(FREE_BYTES).min(RANGE_BYTES_MAX));
         self.pages[group as usize].push((start, position.index));
         self.phase = match self.unread.back().filter(|_| more) {
             Some(last) => ListPhase::Listing(group, key_behind(&last.key)),
@@ -159,17 +159,17 @@ impl ListWatch {
         Ok(())
     }
 
-    /// Reads a page once there is room for it, so that many watches that begin together take little memory.
+    /// Reads a page once there is space for it, so that many watches that begin together take little memory.
     async fn ask_for_page(
         &self,
         group: u32,
         start: &[u8],
     ) -> Result<(Answer<(Vec<u8>, bool)>, OwnedSemaphorePermit), ClientError> {
-        let room = Arc::clone(&self.client.watch_links.page_room).acquire_many_owned(RANGE_BYTES_MAX as u32);
-        let room = timeout(self.client.request_timeout, room).await.ok().and_then(Result::ok);
-        let room = room.ok_or(ClientError::Overloaded { what: "keys that its watches have not read" })?;
+        let space = Arc::clone(&self.client.watch_links.page_space).acquire_many_owned(RANGE_BYTES_MAX as u32);
+        let space = timeout(self.client.request_timeout, space).await.ok().and_then(Result::ok);
+        let space = space.ok_or(ClientError::Overloaded { what: "keys that its watches have not read" })?;
         let (start, end) = (start.to_vec(), prefix_end(&self.prefix));
         let range = Operation::Range { group, start, end, limit: 0, keys_only: false };
-        Ok((listed(self.client.request(vec![range], Consistency::Linearizable).await?)?, room))
+        Ok((listed(self.client.request(vec![range], Consistency::Linearizable).await?)?, space))
     }
 }

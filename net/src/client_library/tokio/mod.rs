@@ -120,7 +120,7 @@ enum DriverCommand {
         reply: oneshot::Sender<ExplainedError>,
     },
     Seeds(Vec<SocketAddr>),
-    Look {
+    Refresh {
         fresh: Duration,
     },
 }
@@ -315,8 +315,8 @@ impl Client {
 
     /// Starts a topology refresh, unless a topology was received within the last `fresh`. The result appears later in
     /// [`Client::info`].
-    async fn look(&self, fresh: Duration) -> Result<(), ClientError> {
-        self.send(DriverCommand::Look { fresh }).await
+    async fn refresh(&self, fresh: Duration) -> Result<(), ClientError> {
+        self.send(DriverCommand::Refresh { fresh }).await
     }
 
     async fn send(&self, command: DriverCommand) -> Result<(), ClientError> {

@@ -5,7 +5,7 @@
 //! ```
 //!
 //! Invariants: the channel bounds the memory, in messages and in bytes. If nobody reads the stream, the watch task stops, and
-//! its links give it up once its inbox has no room. Dropping the stream ends the task.
+//! its links give it up once its inbox has no space. Dropping the stream ends the task.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -16,7 +16,7 @@ use ::tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use ::tokio::time::{Instant, sleep_until};
 
 use super::Client;
-use super::watch_links::{EventRoom, Inbox, LinkEvent, Subscription};
+use super::watch_links::{EventSpace, Inbox, LinkEvent, Subscription};
 use crate::client_library::ClientError;
 use crate::client_library::core::{WatchAction, WatchLinkId, Watcher, micros};
 use crate::client_library::watch::{Change, WatchFrom, WatchMessage};
@@ -34,7 +34,7 @@ enum StreamItem {
         message: WatchMessage,
         resume_at: u64,
         _permit: Option<OwnedSemaphorePermit>,
-        room: Option<Arc<EventRoom>>,
+        space: Option<Arc<EventSpace>>,
     },
     Advanced {
         group: u32,
@@ -49,7 +49,7 @@ pub struct WatchStream {
     items: mpsc::Receiver<StreamItem>,
     positions: BTreeMap<u32, u64>,
     /// The last message counts as unread until the reader asks for the next one.
-    room: Option<Arc<EventRoom>>,
+    space: Option<Arc<EventSpace>>,
 }
 
 impl WatchStream {
@@ -59,11 +59,11 @@ impl WatchStream {
     /// The client was closed, the cluster refuses the watch or has too many, a node sent malformed changes, or the patience of
     /// [`Client::watch_within`] is used up.
     pub async fn next(&mut self) -> Option<Result<WatchMessage, ClientError>> {
-        self.room = None;
+        self.space = None;
         loop {
             match self.items.recv().await? {
-                StreamItem::Message { message, resume_at, room, .. } => {
-                    self.room = room;
+                StreamItem::Message { message, resume_at, space, .. } => {
+                    self.space = space;
                     let (WatchMessage::Change(Change { group, .. })
                     | WatchMessage::Compacted { group, .. }
                     | WatchMessage::Started { group, .. }) = message;
@@ -135,7 +135,7 @@ impl Client {
             inbox,
             events,
             stream,
-            room: Arc::new(Semaphore::new(MESSAGES_BYTES_MAX)),
+            space: Arc::new(Semaphore::new(MESSAGES_BYTES_MAX)),
         };
         ::tokio::spawn(async move {
             if let Err(error) = task.run().await {
@@ -143,7 +143,7 @@ impl Client {
                 let _ = task.stream.send(StreamItem::Failed(error)).await;
             }
         });
-        Ok(WatchStream { items, positions, room: None })
+        Ok(WatchStream { items, positions, space: None })
     }
 }
 
@@ -154,7 +154,7 @@ struct WatchTask {
     inbox: Inbox,
     events: mpsc::UnboundedReceiver<LinkEvent>,
     stream: mpsc::Sender<StreamItem>,
-    room: Arc<Semaphore>,
+    space: Arc<Semaphore>,
 }
 
 impl WatchTask {
@@ -162,22 +162,22 @@ impl WatchTask {
     async fn run(&mut self) -> Result<(), ClientError> {
         let start = Instant::now();
         let now_us = || micros(start.elapsed());
-        let mut event_room = None;
+        let mut event_space = None;
         loop {
             if self.watcher.needs_cluster_info(now_us()) {
                 self.watcher.set_cluster_info(self.client.info().await?);
             }
             self.watcher.tick(now_us());
             while let Some(action) = self.watcher.poll_action() {
-                self.perform(action, event_room.as_ref()).await?;
+                self.perform(action, event_space.as_ref()).await?;
             }
-            event_room = None;
+            event_space = None;
             ::tokio::select! {
                 () = self.stream.closed() => return Ok(()),
                 () = sleep_until(start + Duration::from_micros(self.watcher.next_deadline_us())) => {}
                 Some(event) = self.events.recv() => match event {
-                    LinkEvent::Received(link, event, room) => {
-                        event_room = Some(Arc::new(room));
+                    LinkEvent::Received(link, event, space) => {
+                        event_space = Some(Arc::new(space));
                         self.watcher.receive(link, event, now_us())?;
                     }
                     LinkEvent::Closed(link, refusal) => {
@@ -189,8 +189,8 @@ impl WatchTask {
         }
     }
 
-    /// `room` is that of the event which has caused the action.
-    async fn perform(&mut self, action: WatchAction, room: Option<&Arc<EventRoom>>) -> Result<(), ClientError> {
+    /// `space` is that of the event which has caused the action.
+    async fn perform(&mut self, action: WatchAction, space: Option<&Arc<EventSpace>>) -> Result<(), ClientError> {
         match action {
             WatchAction::Connect(id, address, to) => {
                 self.links.insert(id, self.client.watch_links.subscribe(id, address, to, self.inbox.clone()));
@@ -201,14 +201,14 @@ impl WatchTask {
                 }
             }
             WatchAction::Close(id) => _ = self.links.remove(&id),
-            WatchAction::RefreshTopology { fresh_us } => self.client.look(Duration::from_micros(fresh_us)).await?,
+            WatchAction::RefreshTopology { fresh_us } => self.client.refresh(Duration::from_micros(fresh_us)).await?,
             WatchAction::Deliver(message, resume_at) => {
                 let bytes = match &message {
                     WatchMessage::Change(change) => change.key.len() + change.value.as_ref().map_or(0, Vec::len),
                     _ => 0,
                 };
-                let permit = Arc::clone(&self.room).acquire_many_owned(bytes.min(MESSAGES_BYTES_MAX) as u32).await;
-                self.deliver(StreamItem::Message { message, resume_at, _permit: permit.ok(), room: room.cloned() })
+                let permit = Arc::clone(&self.space).acquire_many_owned(bytes.min(MESSAGES_BYTES_MAX) as u32).await;
+                self.deliver(StreamItem::Message { message, resume_at, _permit: permit.ok(), space: space.cloned() })
                     .await?;
             }
             WatchAction::Advance { group, index } => self.deliver(StreamItem::Advanced { group, index }).await?,

@@ -6,7 +6,7 @@
 //!
 //! Invariants:
 //! - Every subscription ends with exactly one [`LinkEvent::Closed`], after all its other events.
-//! - Unread events take at most [`ROOM_BYTES`], plus [`FREE_BYTES`] for each watch. A watch that gets no room loses its
+//! - Unread events take at most [`SPACE_BYTES`], plus [`FREE_BYTES`] for each watch. A watch that gets no space loses its
 //!   subscription, and asks again when its reader has caught up. So a slow reader does not hold up the others.
 //! - A link to a node that has stopped answering ends after [`SILENCE`] and [`ANSWER_TIMEOUT`], even if its socket stays open.
 
@@ -40,37 +40,37 @@ const COMMANDS_MAX: usize = 256;
 
 /// The memory for the unread events of all watches. A watch that has some of it gets more only while a quarter is free, and
 /// one that is behind only while half is.
-const ROOM_BYTES: usize = 64 << 20;
+const SPACE_BYTES: usize = 64 << 20;
 /// The memory for the unread pages of all listings. It is apart, because a watch keeps its events while it waits for a page.
 const PAGES_BYTES: usize = 32 << 20;
-/// This much of a watch's unread events needs no room.
+/// This much of a watch's unread events needs no space.
 pub(super) const FREE_BYTES: usize = 16 << 10;
 /// What an event takes beside its changes.
 const EVENT_BYTES: usize = 256;
-/// A link waits this long for room, because the readers may just be busy. If that is in vain, it does not wait again for
+/// A link waits this long for space, because the readers may just be busy. If that is in vain, it does not wait again for
 /// ten times as long.
-const ROOM_PATIENCE: Duration = Duration::from_millis(200);
-const ROOM_PAUSE: Duration = Duration::from_millis(2);
+const SPACE_PATIENCE: Duration = Duration::from_millis(200);
+const SPACE_PAUSE: Duration = Duration::from_millis(2);
 /// A watch with this many unread bytes is behind. No link waits for it.
 const BEHIND_BYTES: usize = 2 << 20;
 
 /// What a watch hears of a link.
 #[derive(Debug)]
 pub(super) enum LinkEvent {
-    Received(WatchLinkId, WatchEvent, EventRoom),
+    Received(WatchLinkId, WatchEvent, EventSpace),
     /// The error is set if the node refused this client.
     Closed(WatchLinkId, Option<ClientError>),
 }
 
 /// The memory of an event. Drop it when its changes are read.
 #[derive(Debug)]
-pub(super) struct EventRoom {
+pub(super) struct EventSpace {
     bytes: usize,
     unread_bytes: Arc<AtomicUsize>,
     _permit: Option<OwnedSemaphorePermit>,
 }
 
-impl Drop for EventRoom {
+impl Drop for EventSpace {
     fn drop(&mut self) {
         self.unread_bytes.fetch_sub(self.bytes, Ordering::Relaxed);
     }
@@ -137,8 +137,8 @@ impl Drop for Subscription {
 #[derive(Debug)]
 pub(super) struct WatchLinks {
     links: Mutex<Vec<(Address, Destination, WeakUnboundedSender<LinkCommand>)>>,
-    room: Arc<Semaphore>,
-    pub(super) page_room: Arc<Semaphore>,
+    space: Arc<Semaphore>,
+    pub(super) page_space: Arc<Semaphore>,
     subscriptions: AtomicU64,
     /// That of the client, because a link may outlive the runtime of the watch that has opened it.
     runtime: Handle,
@@ -147,15 +147,15 @@ pub(super) struct WatchLinks {
 
 // A client and its watches are unwind safe. With tokio's feature `parking_lot`, its semaphores do not say that they are.
 impl RefUnwindSafe for WatchLinks {}
-impl RefUnwindSafe for EventRoom {}
+impl RefUnwindSafe for EventSpace {}
 
 impl WatchLinks {
     pub(super) fn new(tls: Tls) -> Self {
-        let [room, page_room] = [ROOM_BYTES, PAGES_BYTES].map(|bytes| Arc::new(Semaphore::new(bytes)));
+        let [space, page_space] = [SPACE_BYTES, PAGES_BYTES].map(|bytes| Arc::new(Semaphore::new(bytes)));
         Self {
             links: Mutex::default(),
-            room,
-            page_room,
+            space,
+            page_space,
             subscriptions: AtomicU64::new(0),
             runtime: Handle::current(),
             tls,
@@ -170,7 +170,7 @@ impl WatchLinks {
         let commands = open.and_then(|(.., commands)| commands.upgrade()).unwrap_or_else(|| {
             let (commands, queue) = mpsc::unbounded_channel();
             links.push((address.clone(), to, commands.downgrade()));
-            self.runtime.spawn(LinkTask::new(queue, Arc::clone(&self.room)).run(address, to, self.tls.clone()));
+            self.runtime.spawn(LinkTask::new(queue, Arc::clone(&self.space)).run(address, to, self.tls.clone()));
             commands
         });
         let number = self.subscriptions.fetch_add(1, Ordering::Relaxed);
@@ -191,13 +191,13 @@ struct LinkTask {
     probe_at: Instant,
     /// The bytes that the connection had received when the last request or probe was sent.
     probed_at_bytes: Option<u64>,
-    room: Arc<Semaphore>,
-    /// It waits for no room before this time.
+    space: Arc<Semaphore>,
+    /// It waits for no space before this time.
     patient_from: Instant,
 }
 
 impl LinkTask {
-    fn new(commands: UnboundedReceiver<LinkCommand>, room: Arc<Semaphore>) -> Self {
+    fn new(commands: UnboundedReceiver<LinkCommand>, space: Arc<Semaphore>) -> Self {
         Self {
             commands,
             subscribers: BTreeMap::new(),
@@ -206,7 +206,7 @@ impl LinkTask {
             probe: WatchRequest { group: PROBED_GROUP, from: 0, prefix: Vec::new() },
             probe_at: Instant::now() + SILENCE,
             probed_at_bytes: None,
-            room,
+            space,
             patient_from: Instant::now(),
         }
     }
@@ -303,13 +303,13 @@ impl LinkTask {
             }
         };
         let (link, Inbox { events, unread_bytes }) = (subscriber.link, subscriber.inbox.clone());
-        let Ok(permit) = self.room_for(bytes, &unread_bytes).await else { return self.dismiss(number, connection) };
+        let Ok(permit) = self.space_for(bytes, &unread_bytes).await else { return self.dismiss(number, connection) };
         unread_bytes.fetch_add(bytes, Ordering::Relaxed);
-        _ = events.send(LinkEvent::Received(link, event, EventRoom { bytes, unread_bytes, _permit: permit }));
+        _ = events.send(LinkEvent::Received(link, event, EventSpace { bytes, unread_bytes, _permit: permit }));
     }
 
-    /// Takes room for an event, unless it needs none. While it waits, the watch may read and others may make room.
-    async fn room_for(
+    /// Takes space for an event, unless it needs none. While it waits, the watch may read and others may make space.
+    async fn space_for(
         &mut self,
         bytes: usize,
         unread_bytes: &AtomicUsize,
@@ -319,17 +319,17 @@ impl LinkTask {
             let unread = unread_bytes.load(Ordering::Relaxed);
             let spare_bytes = match unread {
                 _ if unread + bytes <= FREE_BYTES => return Ok(None),
-                BEHIND_BYTES.. => ROOM_BYTES / 2,
-                FREE_BYTES.. => ROOM_BYTES / 4,
+                BEHIND_BYTES.. => SPACE_BYTES / 2,
+                FREE_BYTES.. => SPACE_BYTES / 4,
                 _ => 0,
             };
-            let permit = Arc::clone(&self.room).try_acquire_many_owned((bytes + spare_bytes) as u32);
+            let permit = Arc::clone(&self.space).try_acquire_many_owned((bytes + spare_bytes) as u32);
             if permit.is_ok() || unread >= BEHIND_BYTES || Instant::now() < self.patient_from {
                 return permit.map(|mut permit| permit.split(bytes));
             }
-            sleep(ROOM_PAUSE).await;
-            if since.get_or_insert_with(Instant::now).elapsed() > ROOM_PATIENCE {
-                self.patient_from = Instant::now() + 10 * ROOM_PATIENCE;
+            sleep(SPACE_PAUSE).await;
+            if since.get_or_insert_with(Instant::now).elapsed() > SPACE_PATIENCE {
+                self.patient_from = Instant::now() + 10 * SPACE_PATIENCE;
             }
         }
     }

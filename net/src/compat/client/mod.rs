@@ -81,7 +81,7 @@ fields_of! {
     }
 }
 
-/// Why a request has no result. A write for which no disk has room ends as `DeadlineExceeded`.
+/// Why a request has no result. A write for which no disk has space ends as `DeadlineExceeded`.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{}", self.in_library())]
 #[allow(missing_docs, reason = "the variants are those of `client_library::ClientError`")]
@@ -159,7 +159,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_lack_of_room_may_be_retried_and_only_a_lasting_refusal_is_fatal() {
+    fn a_lack_of_space_may_be_retried_and_only_a_lasting_refusal_is_fatal() {
         let refused = |code| library::ClientError::Refused { code, message: String::new() };
         for (error, is_fatal) in [
             (library::ClientError::DiskFull, false),

@@ -13,7 +13,7 @@ mod members;
 mod nemesis;
 mod partition;
 mod pause;
-mod room;
+mod space;
 
 use anyhow::Result;
 
@@ -229,17 +229,17 @@ pub const SCENARIOS: &[ChaosScenario] = &[
         .short(),
     scenario("full-disk", "the leader's disk fills up and is emptied", full_disk::leader).images(512 << 20),
     scenario("full-disk-follower", "a follower's disk fills up and is emptied", full_disk::follower).images(512 << 20),
-    scenario("full-disks", "clients write ten times what the disks hold, through each protocol, and delete it", room::disks)
+    scenario("full-disks", "clients write ten times what the disks hold, through each protocol, and delete it", space::disks)
         .images(192 << 20)
         .arguments(GATEWAY),
-    scenario("full-memory", "the same with what the memory holds", room::memory).memory(&[200 << 20; 3]).arguments(GATEWAY).short(),
-    scenario("full-memory-follower", "the same with a follower that has half the memory", room::smaller_follower)
+    scenario("full-memory", "the same with what the memory holds", space::memory).memory(&[200 << 20; 3]).arguments(GATEWAY).short(),
+    scenario("full-memory-follower", "the same with a follower that has half the memory", space::smaller_follower)
         .memory(&[400 << 20, 400 << 20, 200 << 20])
         .arguments(GATEWAY),
-    scenario("full-memory-snapshot", "a follower that uses 80% of its memory budget returns by a snapshot", room::snapshot)
+    scenario("full-memory-snapshot", "a follower that uses 80% of its memory budget returns by a snapshot", space::snapshot)
         .memory(&[400 << 20; 3])
         .short(),
-    scenario("small-volume", "clients overwrite 2.4 MB until twenty times a volume of 1 GiB is written", room::overwrite)
+    scenario("small-volume", "clients overwrite 2.4 MB until twenty times a volume of 1 GiB is written", space::overwrite)
         .nodes(1)
         .groups(6)
         .images(1 << 30)

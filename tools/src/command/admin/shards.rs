@@ -50,8 +50,8 @@ pub(super) fn run(&Shards { shards, ref target, .. }: &Shards) -> Result<Command
         let remedy = "start another one with `ringraft cluster start --shards`";
         return Err(Usage::of(format_args!("the ports of a local cluster are fixed: {remedy}")).into());
     }
-    let look = || anyhow::Ok(resharding::status(&mut target.topology()?));
-    let before = look()?;
+    let observe = || anyhow::Ok(resharding::status(&mut target.topology()?));
+    let before = observe()?;
     if let Some(change) = Resharding::of(&before).filter(|_| shards.is_none()) {
         let is_split = !change.changed.is_empty() && !change.unchanged.is_empty();
         ensure!(!is_split, "not done: the running nodes must have the same number first. {change}");
@@ -68,7 +68,7 @@ pub(super) fn run(&Shards { shards, ref target, .. }: &Shards) -> Result<Command
     }
     let deadline = Instant::now() + target.timeout();
     let change = loop {
-        let status = look()?;
+        let status = observe()?;
         let change = Resharding::of(&status);
         let is_known = match (&change, shards) {
             (Some(change), Some(_)) => change.unaware.is_empty() && status.unreachable.is_empty(),

@@ -27,7 +27,7 @@ Exit code 1: a group has no leader that serves requests, a shard does not answer
 /// The most groups that one line names; `--json` has all.
 const GROUPS_NAMED_MAX: usize = 24;
 
-/// Shows every replica: role, term, progress, state hash. Then the room of each node, and its warnings.
+/// Shows every replica: role, term, progress, state hash. Then the memory and disk space of each node, and its warnings.
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Status {
@@ -36,11 +36,11 @@ pub(crate) struct Status {
 }
 
 pub(crate) fn run(arguments: &Status) -> Result<CommandOutcome> {
-    print(&look(&arguments.target)?, arguments.target.json)
+    print(&observe(&arguments.target)?, arguments.target.json)
 }
 
 /// Asks every shard that the cluster knows, and the given addresses too: a node may have moved, or belong to another cluster.
-fn look(target: &ClusterArgs) -> Result<ClusterStatus> {
+fn observe(target: &ClusterArgs) -> Result<ClusterStatus> {
     if target.dir.is_some() {
         return Ok(status::cluster(&target.all_addresses()?));
     }
@@ -91,7 +91,7 @@ pub(crate) fn print(status: &ClusterStatus, as_json: bool) -> Result<CommandOutc
         println!("{}", serde_json::to_string_pretty(status)?);
     } else {
         println!("{}", table(status));
-        rooms(status).for_each(|line| println!("{line}"));
+        spaces(status).for_each(|line| println!("{line}"));
         for silent in &status.unreachable {
             println!("{}: {}", silent.address, silent.error);
         }
@@ -144,15 +144,15 @@ pub(crate) fn print(status: &ClusterStatus, as_json: bool) -> Result<CommandOutc
 }
 
 /// A line for each node that reports its memory: how much it uses, and how much the data may still grow.
-fn rooms(status: &ClusterStatus) -> impl Iterator<Item = String> {
+fn spaces(status: &ClusterStatus) -> impl Iterator<Item = String> {
     status.shards.chunk_by(|one, other| one.node == other.node).filter_map(|shards| {
         let bytes = |shard: &ShardStatus, name: &str| shard.rest.get("room")?[name].as_u64();
         let mib = |name| bytes(&shards[0], name).map(|bytes| bytes >> 20);
-        let (used, budget, room) = (mib("memory_bytes")?, mib("memory_budget_bytes")?, mib("memory_room_bytes")?);
+        let (used, budget, space) = (mib("memory_bytes")?, mib("memory_budget_bytes")?, mib("memory_room_bytes")?);
         let disk = shards.iter().map(|shard| bytes(shard, "disk_room_bytes")).sum::<Option<u64>>();
         let disk = disk.map(|bytes| format!(", and by {} MiB on the disk", bytes >> 20)).unwrap_or_default();
         let node = shards[0].node;
-        Some(format!("node {node} uses {used} of {budget} MiB of memory; data can grow by {room} MiB there{disk}"))
+        Some(format!("node {node} uses {used} of {budget} MiB of memory; data can grow by {space} MiB there{disk}"))
     })
 }
 

@@ -23,7 +23,7 @@ In a script, stop the node only if the command succeeds: `ringraft wait ... && s
 A cluster of one or two nodes never stays healthy without one of them. While a cluster changes its number of \
 shards, --node allows the restart of a node that has the old number, although its groups may pause.
 
-Exit code 1: it was not so within --timeout-ms; the message says why. The command looks at least twice, and a look takes up \
+Exit code 1: it was not so within --timeout-ms; the message says why. The command checks at least twice, and a check takes up \
 to 4 seconds while a node does not answer.";
 
 /// The polling interval. A replica that keeps up has applied the previous poll's commits by the next poll.
@@ -46,9 +46,9 @@ pub(crate) struct Wait {
 pub(crate) fn run(arguments: &Wait) -> Result<CommandOutcome> {
     let Wait { node, target, .. } = arguments;
     let deadline = Instant::now() + target.timeout();
-    let (mut before, mut reported, mut looks) = (BTreeMap::new(), Vec::new(), 0);
+    let (mut before, mut reported, mut checks) = (BTreeMap::new(), Vec::new(), 0);
     let problems = loop {
-        looks += 1;
+        checks += 1;
         let problems = match target.topology() {
             Ok(mut topology) => {
                 if let Some(node) = node.filter(|node| topology.nodes.iter().all(|known| known.node != *node)) {
@@ -61,10 +61,10 @@ pub(crate) fn run(arguments: &Wait) -> Result<CommandOutcome> {
             }
             Err(error) => vec![format!("{error:#}")],
         };
-        if problems.is_empty() || looks > 1 && Instant::now() + PAUSE >= deadline {
+        if problems.is_empty() || checks > 1 && Instant::now() + PAUSE >= deadline {
             break problems;
         }
-        if looks > 1 && problems != reported {
+        if checks > 1 && problems != reported {
             eprintln!("ringraft: waiting: {}", problems.join("; "));
             reported = problems;
         }

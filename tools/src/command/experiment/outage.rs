@@ -50,7 +50,7 @@ impl Outage {
     }
 
     /// Notes the lag of the follower while it is away.
-    pub(super) fn look(&mut self, testbed: &Testbed<'_>) {
+    pub(super) fn observe(&mut self, testbed: &Testbed<'_>) {
         let lag = lag(&status::cluster(&testbed.addresses_without(self.node)), &self.applied);
         self.lags.push((testbed.now(), lag));
     }

@@ -207,6 +207,11 @@ fn join(arguments: &Join, newcomer: &Newcomer, seeds: &[String]) -> Result<Resul
         let flags = node_flags(arguments, newcomer, id, &view)?;
         let node = node::configuration(&flags)?;
         check_tls(&node.config, seeds)?;
+        if node.config.added().zone.0.is_empty()
+            && view.topology.nodes().iter().any(|other| view.topology.zone(other.id).is_some())
+        {
+            eprintln!("ringraft: warning: the other nodes have zones, and this one counts as its own: give it --zone");
+        }
         let identity = NodeIdentity::join(&node.config, &view.shared, &view.topology)?;
         until(Instant::now() + PORT_PATIENCE, || check_addresses(&node.config, arguments.makes_a_change()))?;
         let instance = identity.instance();

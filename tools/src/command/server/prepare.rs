@@ -353,7 +353,7 @@ mod tests {
             ("a=4 b=4 A=4", "named twice"),
             ("--shards 5 a=8 b=4", "b has only 4 core(s)"),
             ("--port 8078 a=8", "used by a shard"),
-            ("--port 65535 a=8", "leaves no room"),
+            ("--port 65535 a=8", "is too high for"),
             ("localhost=4 b=4", "cannot reach localhost"),
             ("a=4 -- --wal-dir wal", "must begin with /"),
             ("a=2 -- --cpus 1,2", "cores 0 to 1"),

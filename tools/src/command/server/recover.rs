@@ -26,7 +26,7 @@ Examples:
   ringraft recover backup /var/lib/ringraft/data --plan recovery.plan --to node-1.backup
   ringraft restore node-1.backup node-3.backup --config /etc/ringraft/node.toml
 
-Here a cluster of five nodes has lost nodes 2, 4 and 5. First try to start one of them: as soon as a majority runs, nothing is lost. tools/docs/troubleshoot.md describes each step.";
+Here a cluster of five nodes has lost nodes 2, 4 and 5. First try to start one of them: as soon as a majority runs, nothing is lost. tools/docs/recovery.md describes each step.";
 
 const INSPECT_EXAMPLES: &str = "\
 Examples:

@@ -84,7 +84,12 @@ impl ClusterArgs {
         if let Some(directory) = &self.dir {
             return Ok(ClusterFile::read(directory)?.addresses());
         }
-        Ok(self.topology()?.nodes.into_iter().flat_map(|node| node.addresses).collect())
+        let mut topology = self.topology()?;
+        let first = self.endpoints()?.first().and_then(|address| ringraft_tools::status::shard(address).ok());
+        if first.is_some_and(|shard| shard.rest.get("next_shards").is_some_and(serde_json::Value::is_u64)) {
+            ringraft_tools::resharding::status(&mut topology);
+        }
+        Ok(topology.nodes.into_iter().flat_map(|node| node.addresses).collect())
     }
 
     /// The topology according to one of the nodes.

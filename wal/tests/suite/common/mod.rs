@@ -391,7 +391,7 @@ impl Tracked {
         self.took(result, |model| model.entry(group, term, index, bytes))
     }
 
-    /// Appends an entry. If the log has no room, the disk first finishes its work, such as the next segment.
+    /// Appends an entry. If the log has no space, the disk first finishes its work, such as the next segment.
     pub(crate) fn surely_entry(&mut self, group: u32, term: u64, index: u64, bytes: usize) {
         if !self.entry(group, term, index, bytes) {
             self.log.flush();

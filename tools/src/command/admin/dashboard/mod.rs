@@ -59,7 +59,7 @@ pub(crate) fn run(arguments: &Dashboard) -> Result<CommandOutcome> {
     if arguments.once || arguments.target.json {
         return once(arguments, &addresses);
     }
-    let samples = look(arguments.target.endpoints()?, addresses, Duration::from_millis(arguments.interval_ms));
+    let samples = observe(arguments.target.endpoints()?, addresses, Duration::from_millis(arguments.interval_ms));
     let mut terminal = ratatui::try_init().context("cannot use the terminal; `--once` prints a frame as text")?;
     let ended = show(&mut terminal, &samples);
     ratatui::restore();
@@ -91,7 +91,7 @@ fn text(model: &Model) -> Result<String> {
 }
 
 /// Starts a thread that polls the cluster, including nodes that join. It ends when the receiver is dropped.
-fn look(endpoints: Vec<String>, mut addresses: Vec<String>, interval: Duration) -> Receiver<StatusSample> {
+fn observe(endpoints: Vec<String>, mut addresses: Vec<String>, interval: Duration) -> Receiver<StatusSample> {
     let (sender, samples) = mpsc::sync_channel(1);
     thread::spawn(move || {
         let (started, mut members) = (Instant::now(), Vec::new());

@@ -251,7 +251,7 @@ mod tests {
         );
         assert_eq!((model.nodes[0].reads, model.reads), (Some(10.0), Some(30.0)));
         assert_eq!((model.nodes[2].flushes, model.nodes[2].bytes), (Some(100.0), Some(1_048_576.0)));
-        assert_eq!(Model::new(None, &now).writes, None, "one look gives no rate");
+        assert_eq!(Model::new(None, &now).writes, None, "one check gives no rate");
         assert_eq!(Model::new(Some(&now), &sample(13, 5)).nodes[0].writes, None, "the node was started again");
     }
 

@@ -43,7 +43,7 @@ The exit code is that of the command, or 128 plus the signal that ended it. Else
 after --wait-ms, 6 if the lock was lost, 126 or 127 if the command cannot be run or is not found, and 1 for other failures.";
 
 /// How often the processes of the command are looked at.
-const LOOK_INTERVAL: Duration = Duration::from_millis(10);
+const CHECK_INTERVAL: Duration = Duration::from_millis(10);
 const FORWARDED: [Signal; 3] = [Signal::TERM, Signal::INT, Signal::HUP];
 
 /// Waits for a lock, runs a command while it holds it, and gives it back.
@@ -129,7 +129,7 @@ async fn run_command(arguments: &RunLocked, lock: &Lock) -> Result<CommandOutcom
         }
     };
     let mut is_stopping = false;
-    while timeout(LOOK_INTERVAL, lock.lost()).await.is_err() {
+    while timeout(CHECK_INTERVAL, lock.lost()).await.is_err() {
         if let Some(forwarded) = signal.swap(0, Ordering::Relaxed).checked_sub(1).map(|place| FORWARDED[place]) {
             is_stopping = true;
             // A terminal sends its ^C to the command too.
@@ -145,7 +145,7 @@ async fn run_command(arguments: &RunLocked, lock: &Lock) -> Result<CommandOutcom
     job.signal(Signal::TERM);
     let deadline = Instant::now() + Duration::from_millis(arguments.ttl_ms / 10);
     while job.reap() && Instant::now() < deadline {
-        sleep(LOOK_INTERVAL).await;
+        sleep(CHECK_INTERVAL).await;
     }
     job.kill();
     eprintln!("ringraft: the lock {:?} was lost, so the command was ended", arguments.name);

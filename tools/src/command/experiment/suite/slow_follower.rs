@@ -22,7 +22,7 @@ use crate::command::experiment::testbed::Testbed;
 
 const CALM: Duration = Duration::from_secs(2);
 /// The polling interval while a node is away.
-const SLOW_LOOK: Duration = Duration::from_millis(100);
+const SLOW_POLL: Duration = Duration::from_millis(100);
 /// A follower has caught up if it lags by at most this much write time: some entries are always in flight.
 const LAG_TIME: Duration = Duration::from_millis(50);
 /// The tolerated lag is at least this many entries.
@@ -40,8 +40,8 @@ pub(super) fn run(suite: &Suite, testbed: &mut Testbed<'_>) -> Result<Section> {
         for way in [OutageKind::Sleep, OutageKind::Kill] {
             let mut outage = Outage::begin(testbed, way)?;
             while testbed.now() < outage.left_ns + away.as_nanos() as u64 {
-                outage.look(testbed);
-                testbed.sleep(SLOW_LOOK)?;
+                outage.observe(testbed);
+                testbed.sleep(SLOW_POLL)?;
             }
             absences.push(outage.end(testbed, lag_max)?);
             testbed.sleep(CALM)?;

@@ -79,10 +79,10 @@ impl Tune {
 
 /// The advice for running a node on this machine.
 pub(crate) fn advise(node: &TunedNode) -> Vec<Advice> {
-    look(&Tree::new(Path::new("/")), node)
+    observe(&Tree::new(Path::new("/")), node)
 }
 
-fn look(tree: &Tree, node: &TunedNode) -> Vec<Advice> {
+fn observe(tree: &Tree, node: &TunedNode) -> Vec<Advice> {
     advice::advise(&Machine::read(tree, &node.folders), node)
 }
 
@@ -93,13 +93,13 @@ pub(crate) fn run(arguments: &Tune) -> Result<CommandOutcome> {
     }
     let node = TunedNode::of(&arguments.place, arguments.place.read()?.as_ref());
     let tree = Tree::new(&arguments.root);
-    let mut advice = look(&tree, &node);
+    let mut advice = observe(&tree, &node);
     let mut applied = Vec::new();
     if arguments.apply {
         let may_write = rustix::process::geteuid().is_root() || arguments.root != Path::new("/");
         ensure!(may_write, "only root can change the settings of a machine: run this command with sudo");
         applied = apply::apply(&tree, &advice);
-        advice = look(&tree, &node);
+        advice = observe(&tree, &node);
     }
     if let Some(path) = &arguments.boot_unit {
         let program = std::env::current_exe().context("cannot find the own binary")?;

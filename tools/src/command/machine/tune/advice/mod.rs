@@ -190,7 +190,7 @@ fn clock(machine: &Machine) -> Advice {
     if !SLOW_CLOCKS.contains(&clock.now.as_str()) {
         return Advice::good(CHECK, &clock.now);
     }
-    let why = "each look at the clock is a slow system call, and a shard looks at it all the time";
+    let why = "each reading of the clock is a slow system call, and a shard reads it all the time";
     let remedy = match FAST_CLOCKS.iter().find_map(|fast| clock.to(fast)) {
         Some(change) => {
             let command = format!("echo {} | tee {}", change.value, change.path);

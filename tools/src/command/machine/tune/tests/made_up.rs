@@ -131,7 +131,7 @@ impl MadeUp {
 
     /// The advice for a node on this machine.
     pub(super) fn advise(&self, node: &TunedNode) -> Vec<Advice> {
-        super::super::look(&self.tree(), node)
+        super::super::observe(&self.tree(), node)
     }
 
     /// The folder that stands for `/`.

@@ -21,7 +21,7 @@ fn error_of(world: &World, tag: u64) -> ClientError {
 }
 
 #[test]
-fn a_write_without_room_ends_before_its_deadline_with_the_nodes_message() {
+fn a_write_without_space_ends_before_its_deadline_with_the_nodes_message() {
     for message in messages() {
         for is_session_refused in [false, true] {
             let mut world = World::new(1, 1, Options { disk_full_patience: Duration::from_secs(1), ..options() });
@@ -46,7 +46,7 @@ fn a_write_without_room_ends_before_its_deadline_with_the_nodes_message() {
 }
 
 #[test]
-fn reads_do_not_wait_for_a_write_without_room() {
+fn reads_do_not_wait_for_a_write_without_space() {
     let mut world = World::new(1, 1, options());
     world.cluster.script = [refusal(&messages()[0])].into();
     world.put(1, "a");

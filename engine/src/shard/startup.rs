@@ -24,7 +24,7 @@ impl<D: Disk> Shard<D> {
     ///
     /// # Errors
     /// The consensus settings are out of bounds, or an entry's configuration cannot be decoded.
-    pub fn restore(
+    pub fn from_log(
         settings: ShardSettings,
         wal_config: ValidWalConfig,
         recovered: Recovered,
@@ -61,7 +61,7 @@ impl<D: Disk> Shard<D> {
         Self { repair, ..Self::new(settings, groups, wal, disk) }
     }
 
-    /// Tells a restored shard that the host still keeps a damaged log of it.
+    /// Tells a shard that has just started that the host still keeps a damaged log of it.
     pub fn resume_repair(&mut self) {
         self.repair = Repair::resume();
     }

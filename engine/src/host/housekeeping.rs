@@ -1,4 +1,4 @@
-//! The keeper thread does a node's blocking housekeeping. It persists the newest topology, the introductions of other
+//! The housekeeping thread does a node's blocking file work. It persists the newest topology, the introductions of other
 //! nodes, this node's own admission and drain, the access rights and the audit log. It also reloads the configuration on request
 //! and warns before the certificate expires.
 //!
@@ -15,7 +15,7 @@ use tracing::{error, info, warn};
 
 use super::NodeContext;
 use super::reload::{Reloader, renewal};
-use super::users::UsersKeeper;
+use super::users::UsersWriter;
 use crate::durable;
 use crate::identity::{finish_introduction, instances};
 use crate::shard::board::Protection;
@@ -23,17 +23,17 @@ use crate::topology::Topology;
 
 const ROUND: Duration = Duration::from_millis(200);
 
-/// Starts the keeper.
+/// Starts the housekeeping thread.
 ///
 /// # Errors
 /// The thread could not be started.
 pub(super) fn start(node: Arc<NodeContext>, done: Arc<AtomicBool>, mut reloader: Reloader) -> std::io::Result<()> {
-    std::thread::Builder::new().name(String::from("keeper")).spawn(move || {
-        let _ = node.keeper.set(std::thread::current());
+    std::thread::Builder::new().name(String::from("housekeeping")).spawn(move || {
+        let _ = node.housekeeping.set(std::thread::current());
         let mut written: Option<Arc<Topology>> = None;
-        let (mut failed, mut introductions) = (false, IntroductionsKeeper::default());
-        let mut drain = DrainKeeper::default();
-        let (mut certificate, mut users) = (CertificateKeeper::default(), UsersKeeper::default());
+        let (mut failed, mut introductions) = (false, IntroductionsWriter::default());
+        let mut drain = DrainWriter::default();
+        let (mut certificate, mut users) = (CertificateWriter::default(), UsersWriter::default());
         while !done.load(Ordering::Relaxed) {
             std::thread::park_timeout(ROUND);
             introductions.round(&node);
@@ -70,11 +70,11 @@ pub(super) const DRAINED: &str = "DRAINED";
 
 /// Keeps a drain over restarts.
 #[derive(Default)]
-struct DrainKeeper {
+struct DrainWriter {
     failed: bool,
 }
 
-impl DrainKeeper {
+impl DrainWriter {
     fn round(&mut self, node: &NodeContext) {
         let is_drained = node.board().is_drained;
         if is_drained == node.board().is_drain_saved {
@@ -112,7 +112,7 @@ const DAY: Duration = Duration::from_secs(86_400);
 
 /// Warns when the node's certificate is about to expire.
 #[derive(Default)]
-struct CertificateKeeper {
+struct CertificateWriter {
     warned_at: Option<Instant>,
 }
 
@@ -122,7 +122,7 @@ fn protection(node: &NodeContext) -> Protection {
     Protection { certificate_ends_s, plain_connections, plain_connections_ever }
 }
 
-impl CertificateKeeper {
+impl CertificateWriter {
     fn round(&mut self, node: &NodeContext, id: u64) {
         if self.warned_at.is_some_and(|warned_at| warned_at.elapsed() < DAY) {
             return;
@@ -158,7 +158,7 @@ const ALONE_PATIENCE: Duration = Duration::from_millis(1_500);
 
 /// Persists the introductions of other nodes, and the fact that this node is no longer a newcomer.
 #[derive(Default)]
-struct IntroductionsKeeper {
+struct IntroductionsWriter {
     failed: bool,
     /// When to log the missing founders next.
     next_line: Option<Instant>,
@@ -166,7 +166,7 @@ struct IntroductionsKeeper {
     alone_since: Option<Instant>,
 }
 
-impl IntroductionsKeeper {
+impl IntroductionsWriter {
     fn round(&mut self, node: &NodeContext) {
         let to_keep = {
             let mut board = node.board();

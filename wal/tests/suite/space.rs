@@ -24,7 +24,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 40, ..ProptestConfig::default() })]
 
     #[test]
-    fn entries_for_which_there_is_room_are_taken(
+    fn entries_for_which_there_is_space_are_taken(
         steps in steps(),
         blocks in 16..200_u64,
         files in 3..7_u32,
@@ -44,7 +44,7 @@ proptest! {
     }
 
     #[test]
-    fn a_hard_state_for_which_there_is_room_is_taken(
+    fn a_hard_state_for_which_there_is_space_is_taken(
         steps in steps(), blocks in 16..48_u64, files in 3..7_u32, group in 0..6_u32,
     ) {
         let mut tracked = after(&steps, blocks, files);

@@ -20,9 +20,9 @@ use crate::repair::ShardFolders;
 const ROUND: Duration = Duration::from_millis(250);
 /// The limit of a cgroup is looked up once in this many rounds.
 const LIMIT_ROUNDS: u32 = 8;
-/// The thread rests at least this many times as long as it works.
-const REST_FACTOR: u32 = 200;
-const REST_MAX: Duration = Duration::from_secs(5);
+/// The thread pauses at least this many times as long as it works.
+const PAUSE_FACTOR: u32 = 200;
+const PAUSE_MAX: Duration = Duration::from_secs(5);
 
 /// Starts the thread.
 ///
@@ -33,7 +33,7 @@ pub(super) fn start(
     config: Arc<ValidNodeConfig>,
     done: Arc<AtomicBool>,
 ) -> std::io::Result<()> {
-    std::thread::Builder::new().name(String::from("supply")).spawn(move || {
+    std::thread::Builder::new().name(String::from("resources")).spawn(move || {
         let (mut volume_at, mut limit) = (Instant::now(), None);
         for round in (0..LIMIT_ROUNDS).cycle().take_while(|_| !done.load(Ordering::Relaxed)) {
             if round == 0 {
@@ -45,8 +45,9 @@ pub(super) fn start(
                 let (volume_bytes, is_under_quota) =
                     volume_bytes(&config.wal_directory(), config.shards).unwrap_or_default();
                 let mut board = node.board();
-                (board.supply_mut().volume_bytes, board.supply_mut().is_under_quota) = (volume_bytes, is_under_quota);
-                volume_at = began + (began.elapsed() * REST_FACTOR).min(REST_MAX);
+                (board.resources_mut().volume_bytes, board.resources_mut().is_under_quota) =
+                    (volume_bytes, is_under_quota);
+                volume_at = began + (began.elapsed() * PAUSE_FACTOR).min(PAUSE_MAX);
             }
             std::thread::sleep(ROUND);
         }
@@ -56,11 +57,11 @@ pub(super) fn start(
 
 /// A cgroup whose limit is far above the budget is shared with other programs, and its sockets are theirs.
 fn follow_cgroup(node: &NodeContext, limit: Option<&MemoryLimit>) {
-    let budget_bytes = node.board().supply().memory_budget_bytes;
+    let budget_bytes = node.board().resources().memory_budget_bytes;
     let kernel_bytes = limit.filter(|limit| limit.bytes / 2 <= budget_bytes).map_or(0, MemoryLimit::kernel_bytes);
     let mut board = node.board();
-    board.supply_mut().memory_limit_bytes = limit.map_or(0, |limit| limit.bytes);
-    board.supply_mut().kernel_bytes = kernel_bytes;
+    board.resources_mut().memory_limit_bytes = limit.map_or(0, |limit| limit.bytes);
+    board.resources_mut().kernel_bytes = kernel_bytes;
 }
 
 /// The kernel's count of the process's pages. Reading it takes a few microseconds, and waits for nothing.

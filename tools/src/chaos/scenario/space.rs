@@ -43,12 +43,12 @@ pub(super) fn smaller_follower(stage: &mut ChaosStage<'_>) -> Result<()> {
 }
 
 /// Through each protocol in turn: writes ten times what fits, reads meanwhile, deletes, and writes again.
-fn flood(stage: &mut ChaosStage<'_>, flood: Flood, room: &str) -> Result<()> {
-    let room_bytes = stage.ids().into_iter().map(|node| figure(stage, node, room)).min().unwrap_or(0);
-    let (count, value) = (10 * room_bytes / flood.value_bytes as u64, vec![b'v'; flood.value_bytes]);
+fn flood(stage: &mut ChaosStage<'_>, flood: Flood, space: &str) -> Result<()> {
+    let space_bytes = stage.ids().into_iter().map(|node| figure(stage, node, space)).min().unwrap_or(0);
+    let (count, value) = (10 * space_bytes / flood.value_bytes as u64, vec![b'v'; flood.value_bytes]);
     for protocol in [Protocol::Native, Protocol::Redis, Protocol::Http, Protocol::Grpc] {
         let written = each_key(stage, protocol, flood.clients, &Vec::from_iter(0..count), |client, key| {
-            if let KeyAnswer::NoRoom(message) = ask(client, key, KeyAction::Put(&value))? {
+            if let KeyAnswer::NoSpace(message) = ask(client, key, KeyAction::Put(&value))? {
                 ensure!(message.contains(flood.cause), "a refusal does not name its cause: {message}");
                 let read = ask(client, "absent", KeyAction::Get)?;
                 ensure!(matches!(read, KeyAnswer::Done), "a read was refused: {read:?}");
@@ -58,8 +58,8 @@ fn flood(stage: &mut ChaosStage<'_>, flood: Flood, room: &str) -> Result<()> {
         })?;
         let bytes = (written.len() * flood.value_bytes) as u64;
         ensure!(
-            (room_bytes / 2..room_bytes * 2).contains(&bytes),
-            "{bytes} bytes were taken, with room for {room_bytes}"
+            (space_bytes / 2..space_bytes * 2).contains(&bytes),
+            "{bytes} bytes were taken, with space for {space_bytes}"
         );
         let warnings = stage.ask(&stage.ids()).warnings().len();
         ensure!(warnings > 0, "no node warns");
@@ -79,8 +79,8 @@ fn flood(stage: &mut ChaosStage<'_>, flood: Flood, room: &str) -> Result<()> {
         stage
             .note(format!("{protocol:?}: {written} of {count} values fit; writes resume {took:.2?} after the deletes"));
         let has_room =
-            |stage: &ChaosStage<'_>| stage.ids().iter().all(|node| figure(stage, *node, room) > room_bytes / 4 * 3);
-        stage.wait("the room to come back", PATIENCE, |stage| Ok(has_room(stage).then_some(())))?;
+            |stage: &ChaosStage<'_>| stage.ids().iter().all(|node| figure(stage, *node, space) > space_bytes / 4 * 3);
+        stage.wait("the space to come back", PATIENCE, |stage| Ok(has_room(stage).then_some(())))?;
     }
     Ok(())
 }
@@ -129,7 +129,7 @@ pub(super) fn overwrite(stage: &mut ChaosStage<'_>) -> Result<()> {
     Ok(())
 }
 
-/// A figure of a node's room; 0 if it does not answer.
+/// A figure of a node's space; 0 if it does not answer.
 fn figure(stage: &ChaosStage<'_>, node: u64, name: &str) -> u64 {
     let status = stage.ask(&[node]);
     status.shards.first().and_then(|shard| shard.rest.get("room")?.get(name)).and_then(Value::as_u64).unwrap_or(0)

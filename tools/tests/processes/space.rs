@@ -101,7 +101,7 @@ fn a_node_whose_pages_are_mostly_empty_takes_writes_again() {
 }
 
 #[test]
-fn the_buffers_of_a_burst_leave_the_data_its_room() {
+fn the_buffers_of_a_burst_leave_the_data_its_space() {
     let mut shape = Shape { groups: 4, ..shape(3) };
     shape.node_arguments.push(String::from("--memory-bytes-max=96MiB")); // 72 of them are for data
     let (cluster, folder) = (TestCluster::start(&shape), folder());

@@ -1,6 +1,6 @@
-//! Simulates the keeper, which persists a node's metadata files, and founders that come back with an empty disk.
+//! Simulates the housekeeping thread, which persists a node's metadata files, and founders that come back with an empty disk.
 //!
-//! It is the counterpart of `engine/src/host/keeper.rs` and uses the production rules in
+//! It is the counterpart of `engine/src/host/housekeeping.rs` and uses the production rules in
 //! `engine/src/shard/introductions.rs`.
 //! Invariant: a file changes when its write completes, not when the write is requested.
 
@@ -15,7 +15,7 @@ use crate::events::Event;
 use crate::nemesis::Trap;
 use crate::node::SetTrap;
 
-/// The interval at which the keeper checks for changes (as in production).
+/// The interval at which the housekeeping thread checks for changes (as in production).
 const ROUND_US: u64 = 200_000;
 /// The maximum time to write a small file on a busy disk.
 const WRITE_US_MAX: u64 = 20_000;
@@ -28,38 +28,38 @@ impl World {
         Introductions::new(place.others.clone(), place.newcomer.then(others)).of_joined(!place.founder)
     }
 
-    /// Wakes the keeper early, because a connection waits for its write.
-    pub(crate) fn wake_keeper(&mut self, node: usize) {
+    /// Wakes the housekeeping thread early, because a connection waits for its write.
+    pub(crate) fn wake_housekeeping(&mut self, node: usize) {
         let incarnation = self.nodes[node].incarnation;
         let Some(process) = &mut self.nodes[node].process else { return };
-        let keeper = &mut process.keeper;
-        if keeper.writes.is_some() {
-            keeper.woken = true;
+        let housekeeping = &mut process.housekeeping;
+        if housekeeping.writes.is_some() {
+            housekeeping.woken = true;
         } else {
-            keeper.round += 1;
-            self.events.after(10, Event::Keeper { node, incarnation, round: keeper.round });
+            housekeeping.round += 1;
+            self.events.after(10, Event::Housekeeping { node, incarnation, round: housekeeping.round });
         }
     }
 
-    /// The keeper collects the state to persist and starts the write.
+    /// The housekeeping thread collects the state to persist and starts the write.
     pub(crate) fn keep(&mut self, node: usize, round: u32) {
         let incarnation = self.nodes[node].incarnation;
         let Some(process) = &mut self.nodes[node].process else { return };
-        if process.keeper.round != round {
+        if process.housekeeping.round != round {
             return;
         }
         let topology = Arc::clone(process.board.topology());
         let access = process.board.is_access_confirmed().then(|| Arc::clone(process.board.access()));
-        process.keeper.writes = Some((process.board.introductions_mut().to_keep(&topology), topology, access));
+        process.housekeeping.writes = Some((process.board.introductions_mut().to_keep(&topology), topology, access));
         let delay_us = self.streams.host.magnitude(100, WRITE_US_MAX);
         self.events.after(delay_us, Event::Kept { node, incarnation });
     }
 
-    /// Completes the keeper's write. A founder starts to take part once enough other founders have admitted it.
+    /// Completes the housekeeping thread's write. A founder starts to take part once enough other founders have admitted it.
     pub(crate) fn kept(&mut self, node: usize) {
         let place = &mut self.nodes[node];
         let Some(process) = &mut place.process else { return };
-        let Some((introduced, topology, access)) = process.keeper.writes.take() else { return };
+        let Some((introduced, topology, access)) = process.housekeeping.writes.take() else { return };
         let is_ending = process.board.life().end().is_some();
         let introductions = process.board.introductions_mut();
         if let Some(introduced) = introduced {
@@ -75,10 +75,10 @@ impl World {
             introductions.take_part();
             place.newcomer = false;
         }
-        process.keeper.round += 1;
-        let pause_us = if std::mem::take(&mut process.keeper.woken) { 1 } else { ROUND_US };
-        let (incarnation, round) = (place.incarnation, process.keeper.round);
-        self.events.after(pause_us, Event::Keeper { node, incarnation, round });
+        process.housekeeping.round += 1;
+        let pause_us = if std::mem::take(&mut process.housekeeping.woken) { 1 } else { ROUND_US };
+        let (incarnation, round) = (place.incarnation, process.housekeeping.round);
+        self.events.after(pause_us, Event::Housekeeping { node, incarnation, round });
         if takes_part {
             self.note(format_args!("n{} has met enough founders", node + 1));
         }

@@ -76,11 +76,11 @@ impl Shrinking {
 
     /// On each tick: tells the groups what they must release.
     pub(super) fn tick<D: Disk>(&mut self, health: &HealthMonitor, shard: &mut ShardPort<'_, D>) {
-        self.unpin_log(&health.sizes, shard);
+        self.shrink_log(&health.sizes, shard);
         free_memory(health, shard);
     }
 
-    fn unpin_log<D: Disk>(&mut self, sizes: &GroupSizes, shard: &mut ShardPort<'_, D>) {
+    fn shrink_log<D: Disk>(&mut self, sizes: &GroupSizes, shard: &mut ShardPort<'_, D>) {
         let (log, files_kept) = (shard.io.storage.wal.stats(), self.files_kept(sizes, shard));
         let is_urgent = log.disk_full
             || log.files > files_kept
@@ -100,7 +100,7 @@ impl Shrinking {
                 if is_urgent {
                     group.snapshots.release(applied.min(end - 1));
                 } else if !(spares_recovery && group.snapshots.keep_log_for_recovery()) {
-                    group.snapshots.unpin(&mut group.replication, applied, &mut shard.io.storage);
+                    group.snapshots.release_log(&mut group.replication, applied, &mut shard.io.storage);
                 }
             }
         }
@@ -209,7 +209,7 @@ mod tests {
     }
 
     #[test]
-    fn room_on_the_disk_comes_before_the_cost_of_snapshots() {
+    fn space_on_the_disk_comes_before_the_cost_of_snapshots() {
         assert!(!is_too_long(50, 1_000, 100) && is_too_long(51, 1_000, 100), "half of what it may have");
     }
 }

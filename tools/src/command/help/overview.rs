@@ -1,0 +1,101 @@
+//! The two help texts that a newcomer reads first: the commands in groups, and the main flags of `bench`.
+//!
+//! clap has no groups of subcommands, and one layout for `-h` and `--help`. So the command line decides which is prepared.
+
+use std::ffi::OsString;
+
+use clap::Command;
+
+/// Every command that is not hidden is in one group.
+const GROUPS: [(&str, &str); 6] = [
+    ("Keys", "put get delete cas list watch lock put-batch get-batch delete-batch shell"),
+    ("Cluster", "cluster status dashboard wait node join format config tls access transfer snapshot"),
+    ("Backups and recovery", "backup restore repair recover wal"),
+    ("Measure", "bench profile doctor tune"),
+    ("Test", "sim sim-matrix chaos"),
+    ("Other", "completions"),
+];
+
+const BENCH: &str = "\
+Loads a cluster, by default a temporary one of three nodes, and reports throughput and latency
+
+Usage: ringraft bench [OPTIONS]
+
+      --rate <N>                Operations per second [default: 10000]
+      --closed                  As fast as the clients get answers, in place of --rate
+      --clients <N>             Clients of --closed [default: 256]
+      --duration <TIME>         How long to measure [default: 30s]
+      --read-percent <PERCENT>  Share of gets; the others are puts [default: 0]
+      --workload <NAME|FILE>    A workload of YCSB, from a to f
+      --endpoints <ADDRESSES>   Measure this running cluster
+      --etcd, --redis, --valkey <ADDRESSES>  Measure that system too
+      --verify                  Check that the answers are linearizable
+      --output <DIR>            Write report.html and other files to this folder
+      --json                    Print the report as JSON
+
+Examples:
+  ringraft bench --duration 10s --output results
+  ringraft bench --closed --valkey 127.0.0.1:6379
+
+`ringraft bench --help` has all flags, and the commands compare, merge, suite, sweep and turns.
+";
+
+/// Prepares the help that these arguments ask for, if any.
+pub(crate) fn for_arguments(command: Command, arguments: &[OsString]) -> Command {
+    let words: Vec<_> = arguments.iter().skip(1).take(3).map(|word| word.to_str().unwrap_or_default()).collect();
+    match words[..] {
+        [] | ["-h" | "--help" | "help"] => {
+            let groups: String = GROUPS.iter().map(|(title, names)| group(&command, title, names)).collect();
+            command.help_template(format!(
+                "{{about}}\n\n{{usage-heading}} {{usage}}\n\n{groups}Options:\n{{options}}{{after-help}}"
+            ))
+        }
+        ["bench", "-h"] => command.mut_subcommand("bench", |bench| bench.override_help(BENCH)),
+        _ => command,
+    }
+}
+
+fn group(all: &Command, title: &str, names: &str) -> String {
+    let members = names.split(' ').filter_map(|name| all.find_subcommand(name).cloned());
+    let members = members.enumerate().map(|(place, member)| member.display_order(place));
+    let mut list =
+        Command::new("ringraft").subcommands(members).disable_help_subcommand(true).help_template("{subcommands}");
+    format!("{title}:\n{}\n", list.render_help())
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::CommandFactory;
+
+    use super::*;
+    use crate::command::Cli;
+
+    #[test]
+    fn every_command_is_in_one_group() {
+        let command = Cli::command();
+        let mut shown: Vec<&str> =
+            command.get_subcommands().filter(|inner| !inner.is_hide_set()).map(Command::get_name).collect();
+        let mut grouped: Vec<&str> = GROUPS.iter().flat_map(|(_, names)| names.split(' ')).collect();
+        shown.sort_unstable();
+        grouped.sort_unstable();
+        assert_eq!(grouped, shown);
+    }
+
+    #[test]
+    fn the_short_help_of_bench_fits_on_a_screen_and_agrees_with_the_long_one() {
+        let command = Cli::command();
+        let bench = command.find_subcommand("bench").unwrap();
+        assert!(BENCH.lines().count() <= 24 && bench.get_subcommands().all(|inner| BENCH.contains(inner.get_name())));
+        for line in BENCH.lines().filter(|line| line.starts_with("      --")) {
+            let name = line.trim_start_matches([' ', '-']).split([' ', ',']).next();
+            let flag = bench.get_arguments().find(|flag| flag.get_long() == name).expect(line);
+            if let Some((_, default)) = line.split_once("[default: ") {
+                let defaults = flag.get_default_values().iter().map(|value| format!("{}]", value.display()));
+                assert!(
+                    defaults.chain(flag.get_help().map(ToString::to_string)).any(|text| text.ends_with(default)),
+                    "{line}"
+                );
+            }
+        }
+    }
+}

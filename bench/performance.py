@@ -2,7 +2,7 @@
 """Measures every figure of the manual with the current build, and rewrites the tables and plots that show them.
 
 It compares with the rivals that are installed (bench/rivals.sh): etcd, and Valkey or else Redis. Apart from the builds it
-takes at most 45 minutes; run nothing else meanwhile. If a measurement fails, no page is changed.
+takes at most 50 minutes; run nothing else meanwhile. If a measurement fails, no page is changed.
 """
 
 import argparse
@@ -28,10 +28,10 @@ def interrupt(*_: object) -> None:
     raise KeyboardInterrupt
 
 
-def build() -> Path:
+def build(benchmarks: list[list[str]]) -> Path:
     """Builds what is measured, and returns the binary."""
     subprocess.run(["cargo", "build", "--release", "--locked"], cwd=CHECKOUT, check=True)
-    for program in (WAL_BENCH, WAL_RIVAL):  # a short run compiles each
+    for program in benchmarks:  # a short run compiles each
         subprocess.run([*program, "--test"], cwd=CHECKOUT, check=True, stdout=subprocess.DEVNULL)
     return CHECKOUT / os.environ.get("CARGO_TARGET_DIR", "target") / "release/ringraft"
 
@@ -40,23 +40,25 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--dir", type=Path, default=Path("/var/tmp"), help="a folder on the disk to measure (/var/tmp)")
     parser.add_argument("--check", action="store_true", help="one short round of each; print the tables, and change no page")
+    parser.add_argument("--comparison", action="store_true", help="only the comparison that the README shows, in 5 minutes")
     arguments = parser.parse_args()
     if not arguments.dir.is_dir():
         parser.error(f"{arguments.dir} is not a folder")
     for stop in STOPS:
         signal.signal(stop, interrupt)
 
-    binary = build()
+    binary = build([] if arguments.comparison else [WAL_BENCH, WAL_RIVAL])
     with tempfile.TemporaryDirectory(prefix="ringraft-", dir=arguments.dir.resolve()) as name:
         folder = Path(name)
-        blocks = tables.measure(Lab(binary, folder, arguments.check))
-        texts = pages.filled(blocks)
+        measure = tables.measure_comparison if arguments.comparison else tables.measure
+        blocks = measure(Lab(binary, folder, arguments.check))
+        texts = pages.filled(blocks, are_all=not arguments.comparison)
         if arguments.check:
             print("\n\n".join(blocks.values()))
             return
         for page, text in texts.items():
             page.write_text(text, encoding="utf-8")
-        for plot in PLOTS:
+        for plot in () if arguments.comparison else PLOTS:
             shutil.copyfile(folder / plot, pages.DOCS / Path(plot).name)
         print("rewritten:", *(page.relative_to(CHECKOUT) for page in texts))
 

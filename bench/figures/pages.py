@@ -7,7 +7,7 @@ from pathlib import Path
 from .lab import CHECKOUT, Failure
 
 DOCS = CHECKOUT / "tools/docs"
-PAGES = (CHECKOUT / "README.md", DOCS / "performance.md", DOCS / "operate.md")
+PAGES = (CHECKOUT / "README.md", DOCS / "performance.md", DOCS / "operate.md", DOCS / "recovery.md")
 BLOCK = re.compile(r"(<!-- figures: ([a-z-]+) -->\n).*?(<!-- end -->)", re.DOTALL)
 
 
@@ -32,10 +32,10 @@ def table(head: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
     return "\n".join([lines[0], "|---" * len(head) + "|", *lines[1:]])
 
 
-def filled(blocks: dict[str, str]) -> dict[Path, str]:
-    """The new text of each page. Every block must have exactly one place."""
+def filled(blocks: dict[str, str], are_all: bool) -> dict[Path, str]:
+    """The new text of each page. Every block must have exactly one place, and with `are_all` every place a block."""
     texts = {page: page.read_text(encoding="utf-8") for page in PAGES}
-    places = sorted(found[2] for text in texts.values() for found in BLOCK.finditer(text))
+    places = sorted(found[2] for text in texts.values() for found in BLOCK.finditer(text) if are_all or found[2] in blocks)
     if places != sorted(blocks):
         raise Failure(f"the pages have markers for {places}, but the figures are {sorted(blocks)}")
-    return {page: BLOCK.sub(lambda at: f"{at[1]}{blocks[at[2]]}\n{at[3]}", text) for page, text in texts.items()}
+    return {page: BLOCK.sub(lambda at: f"{at[1]}{blocks[at[2]]}\n{at[3]}" if at[2] in blocks else at[0], text) for page, text in texts.items()}

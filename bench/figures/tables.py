@@ -31,7 +31,6 @@ SHAPES = {"one node": (1, 1), "three nodes, 1 group": (3, 1), "three nodes, 6 gr
 LOADS = {
     "puts, 1 client": "--clients 1",
     "puts, 64 clients": "--clients 64",
-    "puts, 256 clients": "--clients 256",
     "puts, 1,024 clients": "--clients 1024",
     "puts, 256 clients with a connection each": "--clients 256 --connections 256",
     "linearizable gets, 256 clients": "--clients 256 --read-percent 100 --keys 2000",
@@ -41,7 +40,7 @@ REDIS_LOADS = {
     "Redis protocol: puts, 256 clients": "--clients 256",
     "Redis protocol: the same with a connection each": "--clients 256 --connections 256",
 }
-HEADLINE = "puts, 256 clients"
+HEADLINE_ROUNDS = 15
 CLOSE = "puts, 256 clients with a connection each"
 SCALED = ("puts, 1,024 clients", CLOSE, "linearizable gets, 256 clients")
 WARM_SECONDS = 5
@@ -82,6 +81,7 @@ def measure(lab: Lab) -> dict[str, str]:
             for name in rivals:
                 lab.warm(target(name, rivals), WARM_SECONDS)
             runs = throughput(lab, clusters, rivals)
+            blocks |= comparison(lab, clusters, rivals)
             blocks["throughput"] = throughput_tables(lab, runs, rivals)
             name = "valkey" if "valkey" in rivals else "redis"
             blocks["redis-benchmark"] = scaling.redis_benchmark(lab, clusters["one node"], NAMES[name], rivals.get(name))
@@ -94,8 +94,9 @@ def measure(lab: Lab) -> dict[str, str]:
     blocks["shards"] = scaling.shards(lab)
     blocks |= {"groups": groups(lab), "wal": wal(lab), "restart": restart(lab), "backup": backup(lab)}
     blocks |= {"resharding": resharding(lab)}
-    blocks["machine"] = machine(lab, main, [runs[HEADLINE][name].reports[0] for name in rivals])
-    blocks["headline"] = headline(main, runs, rivals)
+    blocks["machine"] = machine(lab, main, [runs[CLOSE][name].reports[0] for name in rivals])
+    p50, p99, *_ = latencies(main)
+    blocks["headline-latency"] = f"At 10,000 puts/s, three nodes answer in {p50} ms (median), and 99% within {p99} ms."
     lab.say("done")
     return blocks
 
@@ -133,14 +134,11 @@ def throughput(lab: Lab, clusters: dict[str, Cluster], rivals: dict[str, str]) -
 def throughput_tables(lab: Lab, runs: dict[str, dict[str, Runs]], rivals: dict[str, str]) -> str:
     systems = [*SHAPES, *rivals]
     rates = [(load, *(number(of[name].rate) if name in of else "" for name in systems)) for load, of in runs.items()]
-    tails = (number(runs[HEADLINE][name].median("latency_us.p99") / 1000) for name in systems)
-    costs = (number(runs[HEADLINE][name].median("server_cpu_us_per_op")) for name in systems)
-    details = [(f"{HEADLINE}: p99, ms", *tails), (f"{HEADLINE}: CPU per put, us", *costs)]
     parts = [
         f"`ringraft bench --endpoints NODES --keep-keys {closed(lab)} --clients N`, 5 rounds, after {WARM_SECONDS} s of "
         "full load for each system. A rival has `--target NAME --NAME ADDRESSES` in place of `--endpoints`. As they say, "
         "rows add `--connections 256`, `--read-percent 100 --keys 2000` or `--protocol redis`. Operations per second:",
-        table(("load", *(NAMES.get(name, name) for name in systems)), rates + details),
+        table(("load", *(NAMES.get(name, name) for name in systems)), rates),
     ]
     # A single node does not promise what three nodes of etcd do.
     pairs = [(shape, name) for name in rivals for shape in SHAPES if (shape, name) != ("one node", "etcd")]
@@ -337,17 +335,34 @@ def machine(lab: Lab, main: Runs, rivals: list[Report]) -> str:
     return table(("the machine", ""), rows)
 
 
-def headline(main: Runs, runs: dict[str, dict[str, Runs]], rivals: dict[str, str]) -> str:
-    p50, p99, *_, steal = latencies(main)
-    shared, each = runs[HEADLINE], runs["Redis protocol: the same with a connection each"]
-    rows = [("three nodes, 10,000 puts/s offered", f"p50 {p50} ms, p99 {p99} ms, while the host took {steal} of the CPU")]
-    for label, shape, of in (
-        ("one node, 256 clients", "one node", shared),
-        ("three nodes, 256 clients", "three nodes, 1 group", shared),
-        ("the same with 6 groups, the default of `node --init`", "three nodes, 6 groups", shared),
-        ("three nodes, 256 Redis clients with a connection each", "three nodes, 1 group", each),
-    ):
-        others = [name for name in rivals if name in of and (shape, name) != ("one node", "etcd")]
-        times = [f"{ratio(of[shape].over(of[name]))} times {NAMES[name]}" for name in others]
-        rows.append((label, ", ".join([f"{number(of[shape].rate)} puts/s", *times])))
-    return table(("128-byte values, every write flushed", "result"), rows)
+def measure_comparison(lab: Lab) -> dict[str, str]:
+    """Only the blocks of `comparison`."""
+    with lab.rivals() as rivals, ExitStack() as running:
+        clusters = {name: running.enter_context(lab.cluster(*shape, WARM_SECONDS)) for name, shape in SHAPES.items()}
+        for name in rivals:
+            lab.warm(target(name, rivals), WARM_SECONDS)
+        return comparison(lab, clusters, rivals)
+
+
+def comparison(lab: Lab, clusters: dict[str, Cluster], rivals: dict[str, str]) -> dict[str, str]:
+    """The table of the README, and the same with its method. Its runs are long, so that rates and ratios agree."""
+    lab.say("the comparison of the README")
+    load = f"--closed --clients 256 --warmup 500ms --duration {lab.size(3000, 200)}ms"
+    others = [name for name in ("valkey" if "valkey" in rivals else "redis", "etcd") if name in rivals]
+    systems = {name: cluster.flags for name, cluster in clusters.items()} | {name: target(name, rivals) for name in others}
+    runs = lab.in_turns({name: f"{system} {load}" for name, system in systems.items()}, HEADLINE_ROUNDS)
+    base = others[0] if others else "one node"
+
+    def over(name: str) -> str:
+        return "1" if name == base else f"{runs[name].over(runs[base]):.2f} ({interval(*runs[name].interval_over(runs[base]))})"
+
+    head = ("256 clients", "puts/s", f"times {NAMES.get(base, base)} (95% interval)", "p99, ms", "CPU per put, us")
+    rows = [
+        (NAMES.get(name, f"ringraft, {name}"), number(of.rate), over(name), number(of.median("latency_us.p99") / 1000),
+         number(of.median("server_cpu_us_per_op")))
+        for name, of in runs.items()
+    ]
+    method = f"`ringraft bench --endpoints NODES --keep-keys {load}`, {HEADLINE_ROUNDS} rounds in turns."
+    local = lab.in_turns({"local": "--warmup 0s --duration 1s"}, 1)["local"]  # only a temporary cluster tells of the disk
+    measured_on = machine(lab, local, [runs[name].reports[0] for name in others])
+    return {"headline": table(head[:3], [row[:3] for row in rows]), "comparison": f"{method}\n\n{table(head, rows)}\n\n{measured_on}"}

@@ -21,7 +21,7 @@ install -D -t usr/lib/ringraft "$tools/scripts/backup.sh"
 install -D -t DEBIAN "$tools"/deploy/debian/{postinst,postrm}
 install -D -m 644 -t etc/ringraft "$tools/deploy/node.toml"
 install -D -m 644 -t usr/lib/systemd/system "$tools"/deploy/*.{service,timer}
-install -D -m 644 -t usr/share/doc/ringraft "$tools"/docs/*.{md,svg}
+install -D -m 644 -t usr/share/doc/ringraft "$tools"/docs/*.{md,png,svg}
 install -D -m 644 -t usr/share/doc/ringraft/examples "$tools/deploy/profiling.conf"
 install -D -m 644 -t usr/share/ringraft "$tools"/deploy/{alerts.yml,seccomp.json}
 install -D -m 644 -t usr/share/ringraft/dashboards "$tools"/deploy/grafana/dashboards/*

@@ -20,7 +20,7 @@ import time
 from pathlib import Path
 
 CHECKOUT = Path(__file__).resolve().parents[2]
-RUNBOOK = [CHECKOUT / f"tools/docs/{page}.md" for page in ("deploy", "operate", "upgrade", "troubleshoot")]
+RUNBOOK = [CHECKOUT / f"tools/docs/{page}.md" for page in ("deploy", "operate", "recovery", "upgrade", "troubleshoot")]
 SERVICE, UPGRADE = "Run a node as a service", "Upgrade node by node"
 SEVERAL, NODES = "A cluster on several machines", "Add, remove and replace nodes"
 BACKUP, MAJORITY = "Back up and restore", "A majority is lost for good"

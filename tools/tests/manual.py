@@ -1,11 +1,13 @@
 """Runs the examples of the manual as they stand, but on six groups and on free ports: manual.py BINARY FOLDER
 
 Every command of a shell block must succeed, and so must every request of curl and redis-cli.
+In a console block, every command must also print what follows it, apart from numbers, roles and lines left out as `...`.
 A Python block must print what the comments behind its calls of `print` say.
 The pages for operators are the job of life.py.
 """
 
 import contextlib
+import json
 import os
 import re
 import shutil
@@ -16,7 +18,7 @@ from pathlib import Path
 
 CHECKOUT = Path(__file__).resolve().parents[2]
 BINARY, FOLDER = (Path(argument).resolve() for argument in sys.argv[1:])
-PAGES = ["README.md", *(f"tools/docs/{page}.md" for page in ("guide", "http", "redis", "recipes"))]
+PAGES = ["README.md", *(f"tools/docs/{page}.md" for page in ("tutorial", "guide", "http", "redis", "recipes"))]
 PATIENCE_S = 300
 
 # These replace the programs of the examples, also in the commands that `ringraft lock` runs.
@@ -95,9 +97,9 @@ def blocks(page):
     """(language, text) of each example. Those that build the project have steps of their own."""
     first = free_ports()
     text = (CHECKOUT / page).read_text().replace(" --groups 6", "")
-    text = re.sub(r"\b7000\b", str(first), text)
+    text = re.sub(r"\b700([0-2])\b", lambda port: str(first + int(port[1])), text)
     text = re.sub(r"\b808(\d)\b", lambda port: str(first + 190 + int(port[1])), text)
-    found = re.findall(r"^```(sh|python)\n(.*?)^```$", text, re.MULTILINE | re.DOTALL)
+    found = re.findall(r"^```(sh|python|console)\n(.*?)^```$", text, re.MULTILINE | re.DOTALL)
     return [(language, text) for language, text in found if "cargo " not in text], first
 
 
@@ -112,6 +114,33 @@ def run(folder, *command):
 def run_python(folder, text):
     printed = run(folder, sys.executable, "-c", text).splitlines()
     assert printed == re.findall(r"print\(.*\) +# (.*)", text), f"{text}\nprinted {printed}"
+
+
+def check_output(command, shown, printed):
+    def plain(text):
+        text = re.sub(r"\b[0-9a-f]{16}\b|\d[\d,]*", "0", text.replace("follower", "leader"))
+        return "".join(" ".join(line.split()) + "\n" for line in text.splitlines())
+
+    pattern = re.escape(plain(shown)).replace(re.escape("...\n"), r"(.*\n)*")
+    assert re.fullmatch(pattern, plain(printed)), f"{command}\nprinted:\n{printed}\nbut the page shows:\n{shown}"
+
+
+def run_session(folder, text):
+    """A watch runs beside the later commands, as in a second terminal. `kill` gets the pid of the leader."""
+    watches = []
+    for command, shown in re.findall(r"^\$ (.*)\n((?:[^$].*\n)*)", text, re.MULTILINE):
+        if command.startswith("ringraft watch"):
+            watch = subprocess.Popen([BINARY, *command.split()[1:]], cwd=folder, stdout=subprocess.PIPE, text=True)
+            listed = "".join(watch.stdout.readline() for _ in range(shown.splitlines().index("complete") + 1))
+            watches.append((command, shown, watch, listed))
+            continue
+        if command.startswith("kill"):
+            leader = json.loads(run(folder, BINARY, "cluster", "leader", "--dir", "cluster", "--json"))[0]["node"]
+            nodes = json.loads((folder / "cluster/cluster.json").read_text())["nodes"]
+            command = f"kill -9 {nodes[leader - 1]['pid']}"
+        check_output(command, shown, run(folder, "bash", "-c", command.replace("ringraft", str(BINARY), 1)))
+    for command, shown, watch, listed in watches:
+        check_output(command, shown, listed + watch.communicate(timeout=PATIENCE_S)[0])
 
 
 def run_recipes(folder, programs):
@@ -140,6 +169,7 @@ def run_page(page, folder):
             # The fragments of a page share its client. The cluster stands in for the one whose data is moved.
             client = f'from redis.cluster import RedisCluster\nclient = RedisCluster("127.0.0.1", {port})\n'
             run_python(folder, client + text.replace('"old-redis", 6379', f'"127.0.0.1", {port}'))
+    run_session(folder, "".join(text for language, text in examples if language == "console"))
     assert examples, f"{page} has no examples"
     print(f"{page}: {len(examples)} examples")
 

@@ -233,6 +233,15 @@ fn put_in_place(wal_directory: &Path, shards: u16) -> io::Result<()> {
         fs::rename(new.join(name), wal_directory.join(name))?;
         flush(&new).and_then(|()| flush(wal_directory))?;
     }
+    // A repair that is still being filled goes on in all new shards. Each takes that from the folder of a damaged log.
+    if fs::read_dir(&old)
+        .into_iter()
+        .flatten()
+        .flatten()
+        .any(|entry| entry.path().extension() == Some("damaged".as_ref()))
+    {
+        (0..shards).try_for_each(|shard| fs::create_dir_all(ShardFolders::of(wal_directory, shard).damaged))?;
+    }
     if !is_repairing(wal_directory, shards) {
         remove(&old)?;
     }
@@ -255,6 +264,18 @@ fn flush(folder: &Path) -> io::Result<()> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_repair_goes_on_in_the_new_shards_and_keeps_its_damaged_log() {
+        let wal = tempfile::tempdir().unwrap();
+        for name in ["shard-0", "shard-0.damaged/1", "shards.new/shard-0", "shards.new/shard-1"] {
+            fs::create_dir_all(wal.path().join(name)).unwrap();
+        }
+        put_in_place(wal.path(), 2).unwrap();
+        for name in ["shard-0.damaged", "shard-1.damaged", "shards.old/shard-0.damaged/1"] {
+            assert!(wal.path().join(name).exists(), "{name}");
+        }
+    }
 
     #[test]
     fn the_folders_get_to_their_places_wherever_a_crash_has_left_them() {

@@ -100,7 +100,9 @@ impl World {
         }
         self.note(format_args!("n{} has {shards} shards now, and gives up {given_up:?}", node + 1));
         let place = &mut self.nodes[node];
+        let is_filling = place.repairs.contains(&RepairFolders::Replaced);
         place.set_media(media);
+        place.repairs.fill(if is_filling { RepairFolders::Replaced } else { RepairFolders::None });
         for shard in given_up {
             place.repairs[shard] = RepairFolders::GivenUp;
         }

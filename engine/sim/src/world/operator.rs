@@ -182,6 +182,7 @@ impl World {
             && self.nodes[new].shards() != newest.shards()
         {
             self.end_process(new, ProcessEnding::PowerLost, None)?;
+            self.nodes[new].has_identity = false;
             self.make_folder(new, newest);
         }
         Ok(())

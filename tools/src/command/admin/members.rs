@@ -183,14 +183,17 @@ fn list(target: &ClusterArgs) -> Result<CommandOutcome> {
         println!("{}", serde_json::to_string_pretty(&object)?);
         return Ok(outcome);
     }
-    let mut table = table::headed(["node", "state", "addresses", "groups", "votes in group 0", "zone"]);
+    let has_zones = topology.nodes().iter().any(|node| topology.zone(node.id).is_some());
+    let head = ["node", "state", "addresses", "groups", "votes in group 0"];
+    let mut table = table::headed(head.into_iter().chain(has_zones.then_some("zone")));
     for node in topology.nodes() {
         let (id, state) = (node.id.0, state_name(node.state));
         let state = if down.contains(&id) { format!("{state}, down") } else { state.to_owned() };
         let groups = admin::groups_of(topology, id).to_string();
         let votes = if topology.replicas(CONTROL_GROUP).contains(&node.id) { "yes" } else { "no" };
-        let zone = topology.zone(node.id).unwrap_or("-");
-        table.add_row([id.to_string(), state, node.addresses.join(","), groups, votes.to_owned(), zone.to_owned()]);
+        let zone = has_zones.then(|| topology.zone(node.id).unwrap_or("-").to_owned());
+        let row = [id.to_string(), state, node.addresses.join(","), groups, votes.to_owned()];
+        table.add_row(row.into_iter().chain(zone).collect::<Vec<_>>());
     }
     println!("{table}");
     println!("epoch {}, {} group(s)", topology.epoch(), topology.groups());

@@ -154,9 +154,7 @@ impl Page {
             }
             add(&mut body, block);
         }
-        // The library's text is two scripts. The second one sets formulas, which no plot has.
-        let scripts = plotly::Plot::offline_js_sources();
-        let library = scripts.split_inclusive("</script>").next().unwrap_or_default();
+        let library = include_str!(concat!(env!("OUT_DIR"), "/plotly.html"));
         let _ = writeln!(body, "{library}\n<script>\n{}</script>", include_str!("page.js"));
         html::document(self.title, &body)
     }

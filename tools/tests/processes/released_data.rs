@@ -24,7 +24,7 @@ use ringraft_tools::{admin, credentials, ports};
 use serde_json::Value;
 use tempfile::TempDir;
 
-use crate::backup::does;
+use crate::backup::{does, fails};
 use crate::client::done;
 use crate::harness::{Places, START_PATIENCE, binary, eventually, folder, place};
 use crate::local_cluster::ClusterIn;
@@ -33,6 +33,7 @@ use crate::raw::{RawConnection, client_hello};
 pub(crate) const FIRST: usize = 0;
 const SECOND: usize = 1;
 const THIRD: usize = 2;
+const FOURTH: usize = 3;
 
 /// The folder of a release's cluster, unpacked and moved to free ports.
 pub(crate) struct Released {
@@ -275,49 +276,111 @@ fn a_killed_cluster_of_the_third_release_opens_whole() {
 }
 
 #[test]
+fn a_stopped_cluster_of_the_fourth_release_opens_whole() {
+    Released::unpack(FOURTH, "stopped").opens_whole();
+}
+
+#[test]
+fn a_killed_cluster_of_the_fourth_release_opens_whole() {
+    Released::unpack(FOURTH, "killed").opens_whole();
+}
+
+#[test]
+fn zones_a_drain_and_a_held_lock_stay() {
+    let mut released = Released::unpack(FOURTH, "operated");
+    released.cluster.start_node(3).unwrap(); // alone, so that its zone can only come from its files
+    released.shows(2, |status| status["zone"] == "rack-3" && status["drained"] == true);
+    released.cluster.stop(START_PATIENCE).unwrap();
+    released.opens_whole();
+    // The command line follows the addresses in the data, so it gets a restored cluster.
+    let directory = released.path("restored");
+    let cluster = ClusterIn(Path::new(&directory));
+    cluster.start(&format!("--nodes=1 --secure --restore={}", released.path("backup")));
+    assert_eq!(fails(&["lock", "--dir", &directory, "held", "--wait-ms=0", "--", "true"]).0, 4);
+    let token = released.reported["lock"]["token"].to_string();
+    does(&["put", "--dir", &directory, "{held}work", "done", "--lock=held", "--token", &token]);
+}
+
+#[test]
+fn a_prepared_folder_gets_another_node() {
+    let released = Released::unpack(FOURTH, "operated");
+    let cluster_id = json_of(released.path("prepared/operator/plan.json"))["cluster_id"].take();
+    let authority = Authority::create(Path::new(&released.path("authority")), cluster_id.as_str().unwrap()).unwrap();
+    (1..=3).for_each(|node| _ = authority.node(node, &[], 1).unwrap());
+    for file in fs::read_dir(released.path("authority")).unwrap().map(Result::unwrap) {
+        fs::copy(file.path(), Path::new(&released.path("prepared/operator")).join(file.file_name())).unwrap();
+    }
+    does(&["cluster", "prepare", "--dir", &released.path("prepared"), "--add", "192.0.2.4=4@d"]);
+    let added = fs::read_to_string(released.path("prepared/node-4/node.toml")).unwrap();
+    assert!(added.contains(cluster_id.as_str().unwrap()) && added.contains("segment_pool = 3"), "{added}");
+}
+
+#[test]
+fn a_change_of_shards_that_is_halfway_is_finished() {
+    let mut released = Released::unpack(FOURTH, "halfway");
+    let has_two = [2, 3, 4].map(|node| released.cluster.data_directory(node).join("wal/shard-1").exists());
+    assert_eq!(has_two, [false, true, true]);
+    released.replays_to_the_hashes();
+    released.cluster.start().unwrap();
+    for node in 1..=3 {
+        released.shows(node, |status| status["next_shards"].is_null() && status["groups"][2]["serving"] == true);
+    }
+    released.has_the_keys_and_users(released.folder.path());
+    released.gives_the_replies(released.cluster.file(), |_| true);
+}
+
+#[test]
 fn the_backup_of_each_release_is_restored_whole() {
-    for release in [SECOND, THIRD] {
+    for release in [SECOND, THIRD, FOURTH] {
         Released::unpack(release, "stopped").restores("backup");
     }
 }
 
 #[test]
 fn the_recovery_that_each_release_has_planned_is_finished() {
-    for release in [SECOND, THIRD] {
+    for release in [SECOND, THIRD, FOURTH] {
         finishes_the_recovery(&Released::unpack(release, "killed"));
     }
 }
 
 #[test]
 fn a_cluster_whose_clocks_were_corrected_opens_whole() {
-    let mut released = Released::unpack(THIRD, "corrected");
-    released.opens_whole();
-    released.start();
-    released.shows(1, |status| status["room"]["log_time_ahead_ms"].as_u64() > Some(0));
+    for release in [THIRD, FOURTH] {
+        let mut released = Released::unpack(release, "corrected");
+        released.opens_whole();
+        released.start();
+        released.shows(1, |status| status["room"]["log_time_ahead_ms"].as_u64() > Some(0));
+    }
 }
 
 #[test]
 fn a_repaired_cluster_opens_whole_and_finishes_the_next_repair() {
-    let mut released = Released::unpack(THIRD, "repaired");
-    released.replays_to_the_hashes();
-    released.start();
-    released.shows(3, |status| status["counters"]["repairs"] == 1);
-    released.has_the_keys_and_users(released.folder.path());
-    released.gives_the_replies(released.cluster.file(), |_| true);
+    for release in [THIRD, FOURTH] {
+        let mut released = Released::unpack(release, "repaired");
+        released.replays_to_the_hashes();
+        released.start();
+        released.shows(3, |status| status["counters"]["repairs"] == 1);
+        released.has_the_keys_and_users(released.folder.path());
+        released.gives_the_replies(released.cluster.file(), |_| true);
+    }
 }
 
 #[test]
 fn a_full_cluster_opens_whole_and_takes_writes_after_deletes() {
-    let mut released = Released::unpack(THIRD, "full");
-    released.replays_to_the_hashes();
-    released.start();
-    released.has_the_keys_and_users(released.folder.path());
-    let file = released.cluster.file();
-    released.gives_the_replies(file, |exchange| exchange["is_write"] == false);
-    let keys = released.reported["list"].as_array().unwrap().iter().map(|item| bytes(item, "key"));
-    for key in keys.filter(|key| key.starts_with(b"full/")) {
-        assert!(done(&ask(file, None, &frame_of(Operation::Delete { key }))).is_ok());
+    for release in [THIRD, FOURTH] {
+        let mut released = Released::unpack(release, "full");
+        released.replays_to_the_hashes();
+        released.start();
+        released.has_the_keys_and_users(released.folder.path());
+        let file = released.cluster.file();
+        released.gives_the_replies(file, |exchange| exchange["is_write"] == false);
+        let keys = released.reported["list"].as_array().unwrap().iter().map(|item| bytes(item, "key"));
+        for key in keys.filter(|key| key.starts_with(b"full/")) {
+            assert!(done(&ask(file, None, &frame_of(Operation::Delete { key }))).is_ok());
+        }
+        assert!(
+            done(&ask(file, None, &frame_of(Operation::Put { key: b"new".into(), value: vec![0; 200_000] }))).is_ok()
+        );
+        released.gives_the_replies(file, |exchange| exchange["is_write"] == true);
     }
-    assert!(done(&ask(file, None, &frame_of(Operation::Put { key: b"new".into(), value: vec![0; 200_000] }))).is_ok());
-    released.gives_the_replies(file, |exchange| exchange["is_write"] == true);
 }

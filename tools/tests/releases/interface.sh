@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Checks with cargo-semver-checks that every library crate still exports all that the newest release exports.
+# Checks with cargo-semver-checks that every library crate still exports all that the newest release exports,
+# and with new_items.py that it exports no more.
 #   tools/tests/releases/interface.sh
 # It installs that tool below target/, and leaves rustdoc's JSON of both sides in target/releases/interface.
 set -euo pipefail
@@ -35,9 +36,10 @@ describe() { # describe SOURCE_FOLDER NAME
 release=$(tools/tests/releases/source.sh)
 describe "$release" release
 describe . tree
-tools/tests/releases/moved.py "$work/release"
 
 failed=0
+python3 -B tools/tests/releases/new_items.py "$work/release" "$work/tree" || failed=1
+tools/tests/releases/moved.py "$work/release"
 for before in "$work"/release/*.json; do
     name=$(basename "$before" .json)
     echo "$name:"

@@ -3,17 +3,19 @@
 
     tools/tests/releases/make_data.py BINARY FOLDER
 
-It writes these archives into FOLDER. Each is the folder of a local cluster, with `reported.json`: what the release
-itself said about its data.
+It writes these archives into FOLDER, unless they are there. Each is the folder of a local cluster, with `reported.json`:
+what the release itself said about its data.
 
     stopped.tar.gz     stopped in order; it has a backup
     killed.tar.gz      killed; it has a recovery report and plan
     corrected.tar.gz   its clocks were 50 years ahead, and were corrected. This needs Debian's package libfaketime
     repaired.tar.gz    one node has repaired a damaged log, and another one is about to
     full.tar.gz        it refuses writes, because its memory budget is used up
+    operated.tar.gz    it has zones, a drained node, a held lock, a backup, and a folder of `cluster prepare`
+    halfway.tar.gz     one of its nodes has changed from two shards to one
 
-The last three need a release of peer protocol 7 or later. No key in them ends before the year 2100. Certificates are
-left out, and the test makes its own.
+`corrected` and those after it need a release of peer protocol 7, and the last two one of 8. No key in them ends before the
+year 2100. Certificates are left out, and the test makes its own.
 """
 
 import binascii
@@ -264,10 +266,10 @@ class Cluster:
         Path("reported.json").write_text(json.dumps(self.reported))
         for segment in Path().glob("node-*/data/wal/*/*.segment"):
             subprocess.run(["fallocate", "--dig-holes", segment], check=True)
-        names = [name for name in ["cluster.json", "reported.json", "backup", "report", "plan"] if Path(name).exists()]
+        names = [name for name in ["cluster.json", "reported.json", "backup", "report", "plan", "prepared"] if Path(name).exists()]
         names += [f"node-{node['id']}/data" for node in described["nodes"]]
         plain = ["--sort=name", "--owner=0", "--group=0", "--numeric-owner", "--mtime=2026-01-01Z"]
-        subprocess.run(["tar", "-czf", archive, "--sparse", *plain, *names], check=True)
+        subprocess.run(["tar", "-czf", archive, "--sparse", "--exclude=*.pem", "--exclude=*.key", *plain, *names], check=True)
 
 
 def stopped(cluster: Cluster) -> None:
@@ -290,7 +292,8 @@ def corrected(cluster: Cluster) -> None:
     cluster.is_secure = False  # no certificate is valid at both times
     cluster.environment |= {"LD_PRELOAD": str(library), "FAKETIME": "+50y", "FAKETIME_DONT_FAKE_MONOTONIC": "1"}
     cluster.start(1)
-    cluster.redis("SET while-ahead v PX 1".split())
+    for part in ["snapshot", "log"]:  # a group records its offset only with its next command
+        cluster.redis(f"SET {{{part}}}while-ahead v PX 1".split())
     cluster.ask("cluster stop")
     cluster.environment = dict(os.environ)
     cluster.ask("cluster start")
@@ -340,10 +343,53 @@ def full(cluster: Cluster) -> None:
     cluster.ask("cluster stop")
 
 
+def operated(cluster: Cluster) -> None:
+    cluster.start(1)
+    cluster.fill()
+    cluster.ask("cluster stop")
+    described = json.loads(Path("cluster.json").read_text())
+    for node in described["nodes"]:
+        node["arguments"] = [f"--zone=rack-{node['id']}"]
+    Path("cluster.json").write_text(json.dumps(described))
+    cluster.ask("cluster start")
+    eventually("zones", lambda: all(shard["zone"] for shard in cluster.shards()) or None)
+    cluster.ask("node drain 3 --timeout-ms 60000")
+    words = "lock --dir . held --value holder --ttl-ms 86400000 --json -- sleep 60".split()
+    with subprocess.Popen([cluster.binary, *words], stdout=subprocess.PIPE) as holder:
+        assert holder.stdout
+        cluster.reported["lock"] = json.loads(holder.stdout.readline())
+        holder.kill()
+    cluster.redis(["PEXPIREAT", "held", YEAR_2200_MS])
+    cluster.report()
+    cluster.stop()
+    cluster.run(*"cluster prepare --dir prepared 192.0.2.1=4@a 192.0.2.2=4@b 192.0.2.3=4@c -- --segment-pool=3".split())
+
+
+def halfway(cluster: Cluster) -> None:
+    cluster.start(2)
+    cluster.fill()
+    cluster.report()
+    first, second, _ = cluster.nodes()
+    named = ["--endpoints", second["addresses"][0], "--credentials", "tls/admin.json", "--timeout-ms", "60000"]
+    cluster.run("node", "shards", "1", *named)
+    cluster.run("wait", "--healthy", "--node", str(first["id"]), *named)
+    cluster.reported["hashes"] = cluster.settle()
+    words = Path(f"/proc/{first['pid']}/cmdline").read_text().split("\0")[:-1]
+    cluster.ask("cluster stop")
+    with subprocess.Popen([word for word in words if word != "--init"], stderr=subprocess.PIPE, text=True) as node:
+        assert node.stderr
+        next(line for line in node.stderr if " serving " in line)
+        node.terminate()
+        node.communicate()
+
+
 def main() -> None:
     binary, folder = (Path(argument).resolve() for argument in sys.argv[1:3])
     protocol = re.search(r"between nodes: (\d+)", Cluster(binary).run("--version"))
-    for make in [stopped, killed, *([corrected, repaired, full] if protocol and int(protocol[1]) >= 7 else [])]:
+    since = {stopped: 0, killed: 0, corrected: 7, repaired: 7, full: 7, operated: 8, halfway: 8}
+    for make in [make for make, first in since.items() if first <= (int(protocol[1]) if protocol else 0)]:
+        if (folder / f"{make.__name__}.tar.gz").exists():
+            continue
         # The system's temporary folder may be in memory, which has no direct I/O.
         with tempfile.TemporaryDirectory(dir=folder) as work:
             os.chdir(work)

@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
 """Writes Rust code that compiles only while the functions, fields and constants of a release keep their types.
 
-    tools/tests/releases/make_signatures.py JSON_FOLDER > signatures.rs
+    tools/tests/releases/make_signatures.py JSON_FOLDER EARLIER_SIGNATURES... > signatures.rs
 
 JSON_FOLDER has rustdoc's JSON of the release, as `interface.sh` leaves it. cargo-semver-checks sees that an item is gone,
 but not that a type has changed. So the code calls each function with values of its parameters' types, and names the type
-of each result, field and constant. It is never run. An item is left out if no concrete type is known for a generic one.
+of each result, field and constant. It is never run. An item is left out if no concrete type is known for a generic one,
+or if the file of an earlier release has the same statement.
 """
 
 import json
@@ -33,7 +34,7 @@ MARKERS = {"Clone", "Copy", "Debug", "Send", "Sized", "Sync"}
 FOREIGN = {"anyhow", "axum"}
 
 HEAD = """\
-//! The types of all that the release exports. `make_signatures.py` wrote this file, and it never changes.
+//! The types of what the release adds to the exports. `make_signatures.py` wrote this file, and it never changes.
 
 #![allow(warnings)]
 
@@ -65,7 +66,8 @@ class Crate:
         self.defined: dict[int, tuple[str, ...]] = {int(id): tuple(it["path"]) for id, it in described["paths"].items()}
         # The shortest public path of each item.
         self.exported: dict[int, str] = {}
-        modules = deque([(self.items[described["root"]], self.name)])
+        self.root: Json = self.items[described["root"]]
+        modules = deque([(self.root, self.name)])
         while modules:
             module, prefix = modules.popleft()
             for item in filter(is_public, (self.items[id] for id in module["inner"]["module"]["items"])):
@@ -221,11 +223,12 @@ class Writer:
 def main() -> None:
     crates = [Crate(path) for path in sorted(Path(sys.argv[1]).glob("*.json"))]
     public = {crate.defined[id]: path for crate in crates for id, path in crate.exported.items() if id in crate.defined}
+    earlier = {line.strip() for path in sys.argv[2:] for line in Path(path).read_text().splitlines()}
     print(HEAD, end="")
     written = left_out = 0
     for crate in crates:
         for number, (id, path) in enumerate(sorted(crate.exported.items(), key=lambda pair: pair[1])):
-            every = list(Writer(crate, public).statements(id, path))
+            every = [line for line in Writer(crate, public).statements(id, path) if line not in earlier]
             lines = [line for line in every if not line.startswith("//")]
             written, left_out = written + len(lines), left_out + len(every) - len(lines)
             if lines:

@@ -9,11 +9,9 @@ import json
 import sys
 from pathlib import Path
 
-# The old crate, the new one, and the items that both export at their root.
-MOVED = [
-    ("ringraft_sim", "ringraft_checker", {"history", "linearizability"}),
-    ("ringraft_gateway", "ringraft_net", {"ElsewhereView", "FollowerView", "NodeView", "ReplicaView"}),
-]
+# The old crate, the new one, and the items that both export at their root, such as
+# ("ringraft_sim", "ringraft_checker", {"history"}). Empty it with each release.
+MOVED: list[tuple[str, str, set[str]]] = []
 
 
 def keep(text, names, are_kept, path):

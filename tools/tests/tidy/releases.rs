@@ -14,10 +14,9 @@ pub(crate) fn compat_is_only_exported(files: &[SourceFile]) -> Vec<String> {
     product.filter(|file| file.text.lines().any(uses)).map(|file| format!("{}: uses compat", file.path)).collect()
 }
 
-/// `list` has one release per line, a commit or a number. Only `upgrade.md` and the fixtures name the commits.
+/// `list` has the commit of one release per line. Only `upgrade.md` and the fixtures name the commits.
 pub(crate) fn hashes_stay_in_their_place(files: &[SourceFile], list: &str) -> Vec<String> {
-    let names_one =
-        |file: &&SourceFile| list.lines().any(|release| !release.contains('.') && file.text.contains(release));
+    let names_one = |file: &&SourceFile| list.lines().any(|release| file.text.contains(release));
     let others = files.iter().filter(|file| file.path != "tools/docs/upgrade.md").filter(names_one);
     others.map(|file| format!("{}: name a release by its number or its protocol", file.path)).collect()
 }
@@ -33,5 +32,5 @@ fn a_use_of_compat_and_a_stray_hash_are_found() {
     }
     let files = ["README.md", "tools/docs/upgrade.md"].map(|path| SourceFile::new(path, "abc1234 and 0.1.1"));
     assert_eq!(hashes_stay_in_their_place(&files, "abc1234\n").len(), 1);
-    assert_eq!(hashes_stay_in_their_place(&files, "0.1.1\n").len(), 0);
+    assert_eq!(hashes_stay_in_their_place(&files, "def5678\n").len(), 0);
 }

@@ -6,7 +6,7 @@
 # `--init` is given whenever a volume has no node yet. If a volume is lost, the other nodes refuse the empty node that takes
 # its place, and it ends with exit code 66: see "Replace a node" in tools/docs/operate.md.
 #
-# io_uring: Docker's default seccomp profile refuses its system calls, hence seccomp.json.
+# io_uring: Docker's default seccomp profile refuses its system calls, hence seccomp.json. Without it the nodes run on epoll.
 # Its buffers count as locked memory, and since Linux 6.14 its rings too, for all containers of a user together: hence `memlock`.
 
 x-node: &node
@@ -17,6 +17,8 @@ x-node: &node
     - seccomp=./seccomp.json
     - no-new-privileges
   cap_drop: [ALL]
+  depends_on:
+    owner: { condition: service_completed_successfully }
   stop_grace_period: 60s
   ulimits:
     memlock: 8388608 # enough for 20 shards; not every Docker may grant more
@@ -38,10 +40,23 @@ x-environment: &environment
   RINGRAFT_TRACING_ENDPOINT: jaeger:4317
 
 services:
+  # Gives the volumes to the user of the nodes, and ends. An image that ran as root may have written them.
+  owner:
+    image: ringraft
+    pull_policy: never
+    # For all services: several that build one tag collide.
+    build: { context: ../.., dockerfile: tools/deploy/Dockerfile }
+    user: "0"
+    network_mode: none
+    security_opt: [no-new-privileges]
+    cap_drop: [ALL]
+    cap_add: [CHOWN, DAC_READ_SEARCH]
+    healthcheck: { disable: true }
+    entrypoint: ["find", "/volumes", "-ignore_readdir_race", "-uid", "0"]
+    command: ["-execdir", "chown", "--no-dereference", "7100:7100", "{}", "+"]
+    volumes: ["node1:/volumes/1", "node2:/volumes/2", "node3:/volumes/3", "node4:/volumes/4", "node5:/volumes/5"]
   node1:
     <<: *node
-    # For all nodes: several services that build one tag collide.
-    build: { context: ../.., dockerfile: tools/deploy/Dockerfile }
     environment: { <<: *environment, RINGRAFT_ID: "1" }
     ports: ["127.0.0.1:8081:8080"]
     volumes: ["node1:/data"]

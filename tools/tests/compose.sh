@@ -112,11 +112,27 @@ process=$(docker exec "$(container 1)" cat /proc/1/status)
 [[ $process == *$'Uid:\t7100\t'* && $process == *$'Seccomp:\t2'* ]] || fail "the node runs as root or unconfined: $process"
 ! docker exec "$(container 1)" unshare --user true 2>/dev/null || fail 'the profile allows new namespaces'
 ! docker exec --env RINGRAFT_HTTP_ADDRESS=:8 "$(container 1)" bash /usr/local/bin/health.sh 2>/dev/null || fail 'the health check cannot fail'
+inside() { docker exec "$(container 1)" "$@"; }
+for family in 38 40; do # AF_ALG, AF_VSOCK
+    [ "$(inside perl -e "socket(S, $family, 5, 0); print \$! + 0")" = 1 ] || fail "the profile allows sockets of family $family"
+done
+[ -z "$(inside timeout 5 true 2>&1)" ] || fail 'the profile refuses timers'
+inside grep -q 'Mozilla Public License' /usr/share/doc/ringraft/THIRD-PARTY.txt || fail 'the image has no notices'
+bench=(bench --rate 200 --duration 1s --warmup 0s)
+said=$(inside ringraft "${bench[@]}") || fail 'bench does not run beside a node'
+[[ $said != *fallback* ]] || fail "the profile refuses io_uring: $said"
+sed 's/"io_uring_setup"/"io_uring_enter"/' seccomp.json >"$work/refusing.json"
+said=$(docker run --rm --network none --security-opt "seccomp=$work/refusing.json" ringraft "${bench[@]}") || fail 'bench needs io_uring'
+[[ $said == *fallback* ]] || fail "bench does not name the fallback: $said"
 
 leader=$(ask 127.0.0.1:8081/cluster/status | sed 's/.*"leader": *\([0-9]\).*/\1/')
 docker kill "$(container "$leader")" >/dev/null
 eventually 'the others serve' put $((leader % 5 + 1)) killed "$leader"
 compose down >/dev/null 2>&1
+volume=(--rm --network none --volume "${COMPOSE_PROJECT_NAME}_node1:/data")
+docker run "${volume[@]}" --user 0 --entrypoint chown ringraft -R 0:0 /data # as an image that ran as root leaves it
+said=$(compose run --rm --no-deps -T node1 2>&1) && fail 'a node has opened the files of root'
+[[ $said == *'chown -R 7100:7100'* ]] || fail "the error names no remedy: $said"
 up
 for node in {1..5}; do
     expect "$node" "key$node" "$node"

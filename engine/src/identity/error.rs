@@ -1,7 +1,8 @@
 //! Errors about a data directory. Each message names the remedy.
 
 use std::io;
-use std::path::PathBuf;
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
 
 use crate::exit;
 use crate::topology::NODE_ID_MAX;
@@ -123,7 +124,7 @@ pub enum IdentityError {
         path: PathBuf,
     },
     /// An I/O error.
-    #[error("cannot {action} {path}: {error}")]
+    #[error("cannot {action} {path}: {error}{}", owner_remedy(path, error))]
     Io {
         /// The operation that failed.
         action: &'static str,
@@ -132,6 +133,21 @@ pub enum IdentityError {
         /// The cause.
         error: io::Error,
     },
+}
+
+/// What to do if a file is denied because it belongs to another user; otherwise nothing.
+fn owner_remedy(path: &Path, error: &io::Error) -> String {
+    let user = rustix::process::geteuid().as_raw();
+    let group = rustix::process::getegid().as_raw();
+    let owner = path.ancestors().find_map(|path| path.metadata().ok()).map_or(user, |found| found.uid());
+    if error.kind() != io::ErrorKind::PermissionDenied || owner == user {
+        return String::new();
+    }
+    format!(
+        ". It belongs to user {owner}, and this process runs as user {user}: run it as the owner (Docker: --user {owner}), or \
+         let root run `chown -R {user}:{group}` on the data directory (Docker: docker run --rm --user 0 --entrypoint chown \
+         -v VOLUME:/data IMAGE -R {user}:{group} /data)"
+    )
 }
 
 impl IdentityError {

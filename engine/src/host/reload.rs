@@ -152,7 +152,6 @@ impl Reloader {
             ));
         }
         if let Err(error) = NodeIdentity::check(&read) {
-            reloaded.restart.clear();
             let warning = format!("do not restart this node, it would not start: {error}");
             warn!("{warning}");
             reloaded.changed.push((String::from(RELOAD_WARNING), warning));

@@ -50,6 +50,7 @@ VARIANTS = (
     "--groups 6",
     "--groups 6 -- --spread-leaders on",
     "--secure",
+    "-- --io-backend epoll",
     "-- --commit-delay-max-us 0",
     "--rate 2000",
     "--rate 2000 -- --commit-delay-max-us 0",

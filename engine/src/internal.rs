@@ -1,5 +1,5 @@
 //! What only the other crates of this repository use. It is no part of the promise.
 
-pub use crate::config::added::AddedSettings;
+pub use crate::config::added::{AddedSettings, IoBackend};
 pub use crate::host::reshard::change_shards;
 pub use crate::ports::settings::Tuning;

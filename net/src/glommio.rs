@@ -104,12 +104,13 @@ impl Connection {
 }
 
 #[cfg(test)]
-mod tests {
+mod io_uring_tests {
     use super::*;
     use crate::tls::{Session, tests::Authority};
     use glommio::{LocalExecutorBuilder, Placement};
 
     #[test]
+    #[ignore = "needs io_uring"]
     fn bytes_go_both_ways_and_a_half_close_is_seen() {
         let executor = LocalExecutorBuilder::new(Placement::Unbound).preempt_timer(Duration::from_secs(3600)).make();
         executor.unwrap().run(async {
@@ -138,6 +139,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "needs io_uring"]
     fn what_a_socket_took_in_part_arrives_once_and_in_order_in_tls_too() {
         let authority = Authority::new("glommio");
         let (dialer, acceptor) = (authority.node(1), authority.node(2));
@@ -178,6 +180,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "needs io_uring"]
     fn a_reader_takes_what_is_there_or_waits_once() {
         let executor = LocalExecutorBuilder::new(Placement::Unbound).preempt_timer(Duration::from_secs(3600)).make();
         executor.unwrap().run(async {
@@ -204,6 +207,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "needs io_uring"]
     fn an_address_is_listened_on_once() {
         let executor = LocalExecutorBuilder::new(Placement::Unbound).preempt_timer(Duration::from_secs(3600)).make();
         executor.unwrap().run(async {
@@ -219,6 +223,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "needs io_uring"]
     fn a_refused_connection_is_an_error() {
         let executor = LocalExecutorBuilder::new(Placement::Unbound).preempt_timer(Duration::from_secs(3600)).make();
         executor.unwrap().run(async {

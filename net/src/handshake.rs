@@ -328,7 +328,7 @@ pub struct Dialer {
 }
 
 impl Dialer {
-    /// A dialer for the same shard of another node. `protocol` is [`PROTOCOL_VERSION`], or [`PROTOCOL_VERSION_BEFORE`]
+    /// A dialer for the same shard of another node. `protocol` is [`PROTOCOL_VERSION`], or an older one
     /// if that node refused the current version ([`HandshakeError::is_of_version`]).
     #[must_use]
     pub fn peer(identity: &Identity, to_node: u64, protocol: u16) -> Self {

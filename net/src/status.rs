@@ -1,5 +1,7 @@
 //! A shard's status as programs read it from its JSON. Keys without a field here are skipped without being stored.
 
+use std::collections::BTreeMap;
+
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 
@@ -105,6 +107,9 @@ pub struct ShardView {
     /// Its log.
     #[serde(default)]
     pub wal: LogView,
+    /// What its machine withholds, such as io_uring.
+    #[serde(default)]
+    pub caveats: Vec<String>,
     /// Whether its disk stands still.
     pub disk_stalled: bool,
     /// Whether its disk is slow.
@@ -119,6 +124,16 @@ pub struct ShardView {
     /// The node's gRPC address; empty if it has none.
     #[serde(default)]
     pub grpc_address: String,
+}
+
+/// One line for each caveat, with the nodes that have it.
+pub fn caveat_lines<'a>(caveats: impl IntoIterator<Item = (u64, &'a str)>) -> Vec<String> {
+    let mut by_text: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+    for (node, text) in caveats {
+        by_text.entry(text).or_default().push(node.to_string());
+    }
+    let name = |nodes: &[String]| if nodes.len() == 1 { "node" } else { "nodes" };
+    by_text.iter().map(|(text, nodes)| format!("{} {}: {text}", name(nodes), nodes.join(", "))).collect()
 }
 
 /// The log of a shard.

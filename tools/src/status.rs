@@ -178,7 +178,18 @@ impl ClusterStatus {
     /// What the nodes warn of, each text once per node.
     #[must_use]
     pub fn warnings(&self) -> BTreeSet<(u64, &str)> {
-        let listed = self.shards.iter().filter_map(|shard| Some((shard.node, shard.rest.get("warnings")?.as_array()?)));
+        self.texts("warnings")
+    }
+
+    /// What the machines withhold from the nodes, one line each.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn caveats(&self) -> Vec<String> {
+        ringraft_net::internal::caveat_lines(self.texts("caveats"))
+    }
+
+    fn texts(&self, key: &str) -> BTreeSet<(u64, &str)> {
+        let listed = self.shards.iter().filter_map(|shard| Some((shard.node, shard.rest.get(key)?.as_array()?)));
         listed.flat_map(|(node, texts)| texts.iter().filter_map(move |text| Some((node, text.as_str()?)))).collect()
     }
 

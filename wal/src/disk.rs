@@ -3,8 +3,8 @@
 //! Data path 6a/9.
 //! The WAL submits operations and never waits; the host gives every completion back to
 //! [`Wal::complete`](crate::Wal::complete), in any order. Invariant for implementors: a write is reported done only
-//! when its bytes are durable (written and flushed, or one `O_DSYNC` write), a short write is an error, and nothing is
-//! retried. Implementations: `glommio` (production), `mem` (tests and the simulator).
+//! when its bytes are durable (written and flushed, or one `O_DSYNC` write), a write that stays short is an error, and no
+//! flush is retried. Implementations: `glommio` (production), `mem` (tests and the simulator).
 
 use std::fmt;
 use std::rc::Rc;

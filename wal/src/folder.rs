@@ -8,14 +8,21 @@ use std::io::{self, Read};
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
+use rustix::fs::OFlags;
+
 use crate::batch;
 use crate::disk::FileNumber;
 use crate::meta;
+use crate::mounts::file_system_of;
 use crate::reach;
 use crate::recovery::{Recovery, RecoveryError};
 use crate::snapshots::{PART_SUFFIX, SnapshotFile, SnapshotName};
 
+/// `O_DSYNC`. In rustix 1.1, `OFlags::DSYNC` is `O_SYNC`, which also flushes the times of the file.
+pub const DSYNC: OFlags = OFlags::from_bits_retain(libc::O_DSYNC.cast_unsigned());
+
 const LOCK_NAME: &str = "wal.lock";
+const IN_MEMORY: [&str; 3] = ["tmpfs", "ramfs", "devtmpfs"];
 const PROBE_NAME: &str = "wal.probe";
 /// `wal.meta` and snapshots are written in units of this size, whatever `block_bytes` is.
 const SECTOR_BYTES_MAX: u64 = 4_096;
@@ -126,7 +133,7 @@ pub(crate) fn lock(directory: &Path) -> Result<File, OpenError> {
 pub fn check_direct_io(directory: &Path, block_bytes: usize) -> Result<(), OpenError> {
     let file_system = file_system_of(directory);
     let refused = || OpenError::DirectIo { directory: directory.to_owned(), file_system: file_system.clone() };
-    if ["tmpfs", "ramfs", "devtmpfs"].contains(&file_system.as_str()) {
+    if IN_MEMORY.contains(&file_system.as_str()) {
         return Err(refused());
     }
     // A full XFS cannot even create an empty file, so an existing log is checked by its own.
@@ -147,6 +154,13 @@ pub fn check_direct_io(directory: &Path, block_bytes: usize) -> Result<(), OpenE
     }
 }
 
+/// Whether an existing folder is on a disk whose file system has no direct I/O.
+#[must_use]
+pub fn lacks_direct_io(directory: &Path) -> bool {
+    let checked = check_direct_io(directory, SECTOR_BYTES_MAX as usize);
+    matches!(checked, Err(OpenError::DirectIo { file_system, .. }) if !IN_MEMORY.contains(&file_system.as_str()))
+}
+
 /// Whether the disk of a folder has poll queues. glommio then spins while it reads or writes there.
 #[must_use]
 pub fn is_polled(directory: &Path) -> bool {
@@ -159,23 +173,6 @@ fn queue_setting(directory: &Path, name: &str) -> Option<u64> {
     let device = format!("/sys/dev/block/{}:{}", rustix::fs::major(device), rustix::fs::minor(device));
     let read = |queue: &str| fs::read_to_string(format!("{device}/{queue}/{name}")).ok();
     read("queue").or_else(|| read("../queue"))?.trim().parse().ok()
-}
-
-/// The type of the file system a folder is on, from the kernel's list of mounts.
-#[must_use]
-pub fn file_system_of(directory: &Path) -> String {
-    let directory = directory.canonicalize().unwrap_or_else(|_| directory.to_owned());
-    let mounts = fs::read_to_string("/proc/self/mountinfo").unwrap_or_default();
-    let mut best = (0, String::from("unknown"));
-    for line in mounts.lines() {
-        let Some((mount, types)) = line.split_once(" - ") else { continue };
-        let (Some(point), Some(kind)) = (mount.split(' ').nth(4), types.split(' ').next()) else { continue };
-        let point = point.replace("\\040", " ");
-        if directory.starts_with(&point) && point.len() >= best.0 {
-            best = (point.len(), kind.to_owned());
-        }
-    }
-    best.1
 }
 
 /// Whether any segment file exists, even if the first is missing.

@@ -43,6 +43,7 @@ mod locations;
 mod lock;
 pub mod mem;
 pub mod meta;
+mod mounts;
 mod note_reach;
 mod open_batch;
 pub mod opening;

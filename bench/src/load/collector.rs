@@ -3,7 +3,7 @@
 //! It keeps that work away from the load threads, whose delays would count as latency.
 //! Invariant: its memory does not grow with the length of the round.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::mpsc::Receiver;
 
 use ringraft_checker::linearizability::stream::KeyCall;
@@ -30,6 +30,8 @@ pub(crate) struct Collected {
     pub(crate) events: Vec<RunEvent>,
     /// What each node says that it used during the window.
     pub(crate) used: BTreeMap<u64, NodeUse>,
+    /// What their machines withhold from the nodes.
+    pub(crate) caveats: BTreeSet<(u64, String)>,
     pub(crate) verification: Option<Verification>,
     /// The writes that may still take effect.
     pub(crate) failed_writes: Vec<KeyCall>,
@@ -54,6 +56,7 @@ pub(crate) struct Collector {
 struct RoundTally {
     events: Vec<RunEvent>,
     used: BTreeMap<u64, NodeUse>,
+    caveats: BTreeSet<(u64, String)>,
     /// The latest counters of each node, and their time.
     readings: BTreeMap<u64, (u64, [Option<u64>; 2])>,
     /// What has ended since the last line of progress, and the time of that line.
@@ -94,6 +97,7 @@ impl Collector {
             steps: self.tracer.map(Tracer::finish).unwrap_or_default(),
             events: tally.events,
             used: tally.used,
+            caveats: tally.caveats,
             verification,
             failed_writes: failed_writes.unwrap_or_default(),
             busiest: GeneratorReport::default(),
@@ -150,6 +154,7 @@ impl Collector {
                 let event = self.event(at_ns, length_ns, kind, text);
                 tally.add_event(event.map(|event| RunEvent { node: Some(node), ..event }));
             }
+            NodeNews::Caveat { node, text } => _ = tally.caveats.insert((node, text)),
             NodeNews::Used { at_ns, node, cpu_us, log_flushes } => {
                 let now = [cpu_us, log_flushes];
                 let Some((from_ns, before)) = tally.readings.insert(node, (at_ns, now)) else { return };

@@ -1,6 +1,6 @@
 //! The rounds of one system: each connects, preloads, measures and verifies, and all of them give its figures.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::IsTerminal as _;
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -70,6 +70,7 @@ pub(super) struct SystemRounds<'a> {
     uncounted: Option<String>,
     facts: TargetFacts,
     warnings: Vec<String>,
+    caveats: BTreeSet<(u64, String)>,
     pub(super) rounds: Vec<MeasuredRound>,
     used: BTreeMap<u64, NodeUse>,
     /// The number of the first key that no round has written.
@@ -125,6 +126,7 @@ impl<'a> SystemRounds<'a> {
             uncounted: None,
             facts: TargetFacts::default(),
             warnings: Vec::new(),
+            caveats: BTreeSet::new(),
             rounds: Vec::new(),
             used: BTreeMap::new(),
             first_new_key: args.keys,
@@ -338,6 +340,7 @@ impl<'a> SystemRounds<'a> {
         let events = collected.events.into_iter().chain(of_machine);
         findings.events.extend(events.map(|event| RunEvent { at_s: rounded(earlier_s + event.at_s), ..event }));
         keep_important(&mut findings.events);
+        self.caveats.extend(collected.caveats);
         for (node, more) in collected.used {
             let sums = self.used.entry(node).or_insert([Some(0.0); 2]);
             *sums = std::array::from_fn(|place| Some(sums[place]? + more[place]?));
@@ -362,6 +365,9 @@ impl<'a> SystemRounds<'a> {
             .warnings
             .extend(self.uncounted.iter().map(|why| format!("{what} of the servers are not counted: {why}")));
         report.warnings.extend(self.warnings.iter().cloned());
+        report.warnings.extend(ringraft_net::internal::caveat_lines(
+            self.caveats.iter().map(|(node, text)| (*node, text.as_str())),
+        ));
         if report.protocol == "http" && report.errors_by_kind.contains_key("not_leader") {
             report
                 .warnings

@@ -109,7 +109,10 @@ fn take(received: Received, news: &mut News, tell: &dyn Fn(NodeNews)) -> Option<
     match received {
         Received::Topology { at_ns, topology } => return news.topology(at_ns, &topology).then_some(topology),
         Received::Answer { node, asked_ns, at_ns } => news.answer(node, asked_ns, at_ns),
-        Received::Status { at_ns, status } => news.status(at_ns, &status),
+        Received::Status { at_ns, status } => {
+            news.status(at_ns, &status);
+            status.caveats.into_iter().for_each(|text| tell(NodeNews::Caveat { node: status.node, text }));
+        }
         Received::Times { node, entries } => tell(NodeNews::Times { node, entries }),
     }
     None

@@ -46,6 +46,9 @@ pub enum NodeNews {
     /// An event of one node.
     #[doc(hidden)]
     OfNode { at_ns: u64, length_ns: u64, node: u64, kind: EventKind, text: String },
+    /// What its machine withholds from a node.
+    #[doc(hidden)]
+    Caveat { node: u64, text: String },
 }
 
 /// The most events of a system that are kept.

@@ -25,7 +25,8 @@ pub struct Scratch {
 }
 
 impl Scratch {
-    /// Creates the file, named after this process and `name`, and opens it with `flags`.
+    /// Creates the file, named after this process and `name`, and opens it with `flags`. Like a node, it does without
+    /// direct I/O if the file system has none.
     ///
     /// # Errors
     /// The folder is not writable, or does not support these flags.
@@ -39,7 +40,13 @@ impl Scratch {
             plain.write_all(&zeros).map_err(|error| said("cannot write to the folder", &error))?;
         }
         plain.sync_all()?;
-        let opened = OpenOptions::new().read(true).write(true).custom_flags(flags.bits() as i32).open(&scratch.path);
+        let open = |flags: OFlags| {
+            OpenOptions::new().read(true).write(true).custom_flags(flags.bits() as i32).open(&scratch.path)
+        };
+        let opened = match open(flags) {
+            Err(error) if error.kind() == io::ErrorKind::InvalidInput => open(flags - OFlags::DIRECT),
+            opened => opened,
+        };
         let cannot = |error| said(&format!("cannot open {} for direct I/O", scratch.path.display()), &error);
         scratch.file = opened.map_err(cannot)?;
         if blocks > 0 {

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::time::SystemTime;
 
-use ringraft_net::internal::{ALL_GROUPS, requested_shards};
+use ringraft_net::internal::{ALL_GROUPS, UNPIN, requested_shards};
 use ringraft_net::tls::token_of_name;
 use ringraft_net::wire::AdminRequest;
 use serde::Serialize;
@@ -99,6 +99,7 @@ pub fn change(request: &AdminRequest) -> Option<String> {
         AdminRequest::ReadSnapshot { group, .. } => format!("make a backup of group {group}"),
         AdminRequest::Transfer { group: ALL_GROUPS, to: 0 } => String::from("drain this node"),
         AdminRequest::Transfer { group: ALL_GROUPS, .. } => String::from("let this node lead again"),
+        AdminRequest::Transfer { group, to: UNPIN } => format!("let the cluster choose the leader of group {group}"),
         AdminRequest::Transfer { group, to: 0 } => format!("move the leadership of group {group}"),
         AdminRequest::Transfer { group, to } => format!("move the leadership of group {group} to node {to}"),
         AdminRequest::Snapshot { group } => format!("take a snapshot of group {group}"),

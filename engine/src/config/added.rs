@@ -26,6 +26,35 @@ settings! {
         /// The rack, room or site of this node. No zone gets a majority of the replicas of a group, if the nodes allow that.
         /// Zones begin to count when every node has one.
         zone: Zone = "", "up to 63 letters, digits, and the signs - _ . or empty", "RINGRAFT_ZONE", own + reload;
+        /// How the shards reach sockets and files. io_uring: the node does not start without it. epoll: a slower fallback
+        /// with the same guarantees and files. auto: io_uring, or epoll if the machine refuses that or has no direct I/O.
+        io_backend: IoBackend = "auto", "auto, io_uring or epoll", "RINGRAFT_IO_BACKEND", own;
+    }
+}
+
+/// How the shards reach sockets and files.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum IoBackend {
+    /// io_uring if the machine allows it, else epoll.
+    Auto,
+    /// io_uring, or no start.
+    IoUring,
+    /// epoll, and threads for the files.
+    Epoll,
+}
+
+impl SettingText for IoBackend {
+    fn read(text: &str) -> Result<Self, String> {
+        let found = [Self::Auto, Self::IoUring, Self::Epoll].into_iter().find(|backend| backend.show() == text);
+        found.ok_or_else(|| String::from("there is no such backend"))
+    }
+
+    fn show(&self) -> String {
+        String::from(match self {
+            Self::Auto => "auto",
+            Self::IoUring => "io_uring",
+            Self::Epoll => "epoll",
+        })
     }
 }
 

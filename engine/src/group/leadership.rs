@@ -2,6 +2,7 @@
 //!
 //! It may look at the links to the peers. It sends nothing itself, and cannot make a node lead: the successor still needs
 //! the votes of a quorum.
+//! A leader that an operator has chosen is *pinned*: it follows no preference of the cluster until it is deposed or unfit.
 //! Invariant: at most one operator waits here, and gets one reply within two election timeouts. The time does not
 //! run while the disk is stalled, because the shard then does not tick its groups.
 
@@ -17,6 +18,9 @@ const UNFIT_PAUSE_ELECTIONS: u32 = 5;
 /// A leader begins at most one handover to a preferred node in this many election timeouts. One that fails holds up
 /// writes for the first of them.
 const PREFER_PAUSE_ELECTIONS: u32 = 3;
+
+/// An operator's transfer may take this many election timeouts.
+const TRANSFER_ELECTIONS: u32 = 2;
 
 /// A change of the leader that the node wants.
 #[derive(Clone, Copy, Debug)]
@@ -58,6 +62,9 @@ pub(crate) struct Leadership {
     unfit_pause_ticks: u32,
     /// The ticks until this leader follows a preference again.
     prefer_pause_ticks: u32,
+    is_pinned: bool,
+    /// An election that this replica wins within so many ticks is the choice of an operator.
+    chosen_ticks: u32,
 }
 
 impl Leadership {
@@ -70,12 +77,36 @@ impl Leadership {
             is_unfit: false,
             unfit_pause_ticks: 0,
             prefer_pause_ticks: 0,
+            is_pinned: false,
+            chosen_ticks: 0,
         }
     }
 
     pub(super) fn on_elected(&mut self) {
         (self.asked, self.unfit_pause_ticks, self.prefer_pause_ticks) = (Vec::new(), 0, 0);
         self.leads = true;
+        self.is_pinned = std::mem::take(&mut self.chosen_ticks) > 0;
+    }
+
+    pub(crate) fn is_pinned(&self) -> bool {
+        self.leads && self.is_pinned
+    }
+
+    pub(super) fn expect_pin(&mut self, core: &RaftCore) {
+        self.chosen_ticks = TRANSFER_ELECTIONS * core.config().election_ticks_max;
+    }
+
+    /// Pins this leader or lifts its pin, and returns the reply for the operator.
+    pub(super) fn set_pinned(&mut self, is_pinned: bool, core: &RaftCore) -> AdminReply {
+        let group = self.group.0;
+        if core.role() != Role::Leader {
+            return AdminReply::NotLeader { group, leader: core.leader().map(|node| node.0) };
+        }
+        if is_pinned && core.transfer_target().is_some() {
+            return under_way(group);
+        }
+        self.is_pinned = is_pinned;
+        AdminReply::Transferred { group, leader: core.config().id.0, term: core.term() }
     }
 
     /// This replica does not lead. Returns whether it has just lost the group, other than to a node that the cluster or
@@ -87,6 +118,7 @@ impl Leadership {
     /// Notes that the shard is slow or drained, or that a write was refused because its disk is full.
     pub(crate) fn on_unfit(&mut self) {
         self.is_unfit = true;
+        self.is_pinned = false;
     }
 
     /// Lets a node that begins to stop ask every voter once more.
@@ -97,7 +129,11 @@ impl Leadership {
     /// Whether no transfer is in progress or planned.
     pub(super) fn is_idle(&self, core: &RaftCore) -> bool {
         let pauses = self.unfit_pause_ticks > 0 || (self.prefer_pause_ticks > 0 && core.role() == Role::Leader);
-        !self.is_unfit && !pauses && self.pending.is_none() && core.transfer_target().is_none()
+        !self.is_unfit
+            && !pauses
+            && self.chosen_ticks == 0
+            && self.pending.is_none()
+            && core.transfer_target().is_none()
     }
 
     /// Counts one tick. Returns whether to hand over because the shard is unfit. Writes wait during a handover,
@@ -108,6 +144,7 @@ impl Leadership {
         }
         self.unfit_pause_ticks = self.unfit_pause_ticks.saturating_sub(1);
         self.prefer_pause_ticks = self.prefer_pause_ticks.saturating_sub(1);
+        self.chosen_ticks = self.chosen_ticks.saturating_sub(1);
         std::mem::take(&mut self.is_unfit) && self.unfit_pause_ticks == 0
     }
 
@@ -147,7 +184,7 @@ impl Leadership {
                     && core
                         .progress()
                         .any(|(node, _, _, state)| node == to && state == ProgressState::Replicate && is_fit);
-                let is_possible = is_able && core.transfer_target().is_none();
+                let is_possible = is_able && !self.is_pinned && core.transfer_target().is_none();
                 if !is_possible || self.prefer_pause_ticks > 0 || core.transfer_leadership(to).is_err() {
                     return false;
                 }
@@ -157,7 +194,7 @@ impl Leadership {
         true
     }
 
-    /// Starts a transfer for an operator. If `to` is 0, the voter with the longest log is chosen.
+    /// Starts a transfer for an operator, and returns the successor. If `to` is 0, the voter with the longest log is chosen.
     ///
     /// # Errors
     /// No transfer was started. The operator gets this reply at once.
@@ -167,13 +204,13 @@ impl Leadership {
         requester: Requester,
         core: &mut RaftCore,
         peers: &Peers,
-    ) -> Result<(), AdminReply> {
+    ) -> Result<NodeId, AdminReply> {
         let (group, me) = (self.group.0, core.config().id);
         if core.role() != Role::Leader {
             return Err(AdminReply::NotLeader { group, leader: core.leader().map(|node| node.0) });
         }
         if to == me.0 {
-            return Err(AdminReply::Transferred { group, leader: to, term: core.term() });
+            return Err(self.set_pinned(true, core));
         }
         let targets = successors(core, peers);
         let target = if to == 0 { targets.first().copied() } else { Some(NodeId(to)) };
@@ -198,14 +235,11 @@ impl Leadership {
                 let message = format!("node {target} has no vote in group {group}");
                 return Err(AdminReply::Refused { code: AdminRefusal::NotAVoter, message });
             }
-            Err(TransferError::Pending) => {
-                let message = format!("leadership of group {group} is already being transferred; try again later");
-                return Err(AdminReply::Refused { code: AdminRefusal::Pending, message });
-            }
+            Err(TransferError::Pending) => return Err(under_way(group)),
         }
-        let ticks_left = 2 * core.config().election_ticks_max;
+        let ticks_left = TRANSFER_ELECTIONS * core.config().election_ticks_max;
         self.pending = Some(PendingTransfer { requester, to: target, ticks_left });
-        Ok(())
+        Ok(target)
     }
 
     /// The reply for the waiting operator, as soon as the result of the transfer is known.
@@ -234,6 +268,11 @@ impl Leadership {
     pub(super) fn close(&mut self) -> Option<(Requester, AdminReply)> {
         Some((self.pending.take()?.requester, AdminReply::NotLeader { group: self.group.0, leader: None }))
     }
+}
+
+fn under_way(group: u32) -> AdminReply {
+    let message = format!("leadership of group {group} is already being transferred; try again later");
+    AdminReply::Refused { code: AdminRefusal::Pending, message }
 }
 
 /// The other voters that have a link: fit ones first, then those not on probation, then by the length of their logs.

@@ -27,7 +27,7 @@ pub(crate) mod status;
 pub(crate) mod watches;
 pub(crate) mod writes;
 
-use ringraft_net::internal::{LogTimeReading, STANDING_SINCE};
+use ringraft_net::internal::{LogTimeReading, PINS_SINCE, Pins, STANDING_SINCE};
 use ringraft_net::wire::{AdminReply, SnapshotAnswer, SnapshotPiece};
 use ringraft_raft::{EntryId, GroupId, Index, Message, NodeId, Quiesced, RaftCore, ReadContext, Ready, Role};
 use ringraft_wal::{Disk, Durable, ReadTicket, SnapshotDone};
@@ -449,9 +449,22 @@ impl Group {
         requester: Requester,
         io: &mut Io<D>,
     ) -> Result<(), AdminReply> {
-        self.leadership.start_transfer(to, requester, &mut self.replication.core, &io.peers)?;
+        let successor = self.leadership.start_transfer(to, requester, &mut self.replication.core, &io.peers)?;
+        // The pin arrives before the group does, so the cluster has no moment in which to undo the transfer.
+        let pin = Pins { node: successor.0, groups: vec![self.id().0] };
+        io.peers.send_since(PINS_SINCE, successor, |out| pin.append_frame(out));
         self.advance(Input::Nothing, io);
         Ok(())
+    }
+
+    /// The leader is about to hand over to this replica, because an operator has chosen it.
+    pub(crate) fn expect_pin(&mut self) {
+        self.leadership.expect_pin(&self.replication.core);
+    }
+
+    /// Lets the cluster place the leader again, and returns the reply for the operator.
+    pub(crate) fn unpin(&mut self) -> AdminReply {
+        self.leadership.set_pinned(false, &self.replication.core)
     }
 
     /// A linearizable read for the shard itself. Returns whether a quorum has confirmed `round`, and the state at the index

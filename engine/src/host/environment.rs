@@ -1,17 +1,21 @@
-//! What the machine lets this process have: cores, io_uring and locked memory. The start and `ringraft doctor` both ask
-//! here.
+//! What the machine lets this process have: cores, io_uring, locked memory, direct I/O and flushes. The start and
+//! `ringraft doctor` both ask here.
 //!
 //! A missing permission is not a bug, and must not look like one.
 
+use std::path::PathBuf;
 use std::time::Duration;
 use std::{fs, io, thread};
 
 use glommio::GlommioError;
+use ringraft_wal::glommio::file_system_of;
+use ringraft_wal::internal::{ignored_flushes, lacks_direct_io};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use rustix::thread::{CpuSet, sched_getaffinity, sched_setaffinity};
 
 use super::{HostError, executor_builder, waiting};
 use crate::config::NodeConfig;
+use crate::repair::ShardFolders;
 
 /// glommio builds no executor below this limit of locked memory, not even for root.
 const LOCKED_BYTES_MIN: u64 = 512 << 10;
@@ -38,7 +42,7 @@ pub fn raise_limit(resource: Resource) -> Option<u64> {
 pub(super) fn check_cores(config: &NodeConfig) -> Result<(), HostError> {
     on_all_cores(|| {
         let allowed = sched_getaffinity(None).unwrap_or_default();
-        config.cpus.0.iter().try_for_each(|cpu| pin(usize::from(*cpu), &allowed))
+        config.cpus.0.iter().try_for_each(|cpu| check_core(usize::from(*cpu), &allowed))
     })
 }
 
@@ -59,7 +63,7 @@ pub fn usable_cores() -> usize {
     on_all_cores(|| thread::available_parallelism().map_or(1, std::num::NonZero::get))
 }
 
-fn pin(core: usize, allowed: &CpuSet) -> Result<(), HostError> {
+fn check_core(core: usize, allowed: &CpuSet) -> Result<(), HostError> {
     let refused = |reason: String| {
         let allowed: Vec<String> =
             (0..CpuSet::MAX_CPU).filter(|core| allowed.is_set(*core)).map(|core| core.to_string()).collect();
@@ -68,9 +72,44 @@ fn pin(core: usize, allowed: &CpuSet) -> Result<(), HostError> {
     if core >= CpuSet::MAX_CPU {
         return Err(refused(format!("cores are numbered up to {}", CpuSet::MAX_CPU - 1)));
     }
+    pin(core).map_err(|error| refused(error.to_string()))
+}
+
+/// Binds this thread to a core.
+pub(super) fn pin(core: usize) -> io::Result<()> {
     let mut wanted = CpuSet::new();
     wanted.set(core);
-    sched_setaffinity(None, &wanted).map_err(|error| refused(error.to_string()))
+    Ok(sched_setaffinity(None, &wanted)?)
+}
+
+/// The folder of a shard's log, or the nearest one above it that exists.
+fn log_folder(config: &NodeConfig, shard: u16) -> Option<PathBuf> {
+    let logs = config.wal_dir.clone().unwrap_or_else(|| config.data_dir.join("wal"));
+    let log = std::path::absolute(ShardFolders::of(&logs, shard).log).ok()?;
+    log.ancestors().find(|folder| folder.is_dir()).map(PathBuf::from)
+}
+
+/// Says so if a log is on a disk without direct I/O, which glommio needs.
+pub(super) fn lack_of_direct_io(config: &NodeConfig) -> Option<String> {
+    let folder = (0..config.shards).filter_map(|shard| log_folder(config, shard)).find(|log| lacks_direct_io(log))?;
+    let file_system = file_system_of(&folder);
+    Some(format!(
+        "the file system of the log ({file_system}) has no direct I/O, so the node writes through the page cache and \
+         flushes: put the data on ext4 or XFS to allow io_uring"
+    ))
+}
+
+/// What an operator, and the reader of a report, must know of the machine that a shard runs on.
+pub(super) fn caveats(config: &NodeConfig, shard: u16, fallback: Option<&str>) -> Vec<String> {
+    let fallback =
+        fallback.map(|cause| format!("the slower fallback on epoll runs in place of io_uring. Cause: {cause}"));
+    let flushes = log_folder(config, shard).and_then(|log| ignored_flushes(&log)).map(|file_system| {
+        format!(
+            "the log is on {file_system}, which ignores flushes: a crash of the machine loses acknowledged writes, and \
+             latencies look too good. Put the data on a volume of a disk"
+        )
+    });
+    fallback.into_iter().chain(flushes).collect()
 }
 
 /// The builder of an executor with the rings and buffers of a shard.

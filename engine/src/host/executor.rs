@@ -24,7 +24,7 @@ pub(super) use self::accept::accept_forever;
 use super::clock::{now, now_us};
 use super::repair::HostRepair;
 use super::resources::ResidentMemory;
-use super::waiting::{Signal, SocketSet, sleep, spawn};
+use super::waiting::{Signal, SocketSet, sleep, spawn, take_retry};
 use super::{HostError, NodeContext};
 use crate::ports::io::Now;
 use crate::ports::warnings::WarningLine;
@@ -302,6 +302,7 @@ impl ShardHost {
                 let mut server = self.server.borrow_mut();
                 server.tick(now());
                 let shard = server.shard_mut();
+                take_retry().inspect(|cause| shard.on_disk_retry(cause));
                 shard.take_losses().for_each(|loss| error!("{loss}"));
                 for WarningLine { topic, text } in shard.take_warnings() {
                     text.map_or_else(|| info!(topic, "the warning has ended"), |text| warn!(topic, "{text}"));

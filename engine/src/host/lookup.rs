@@ -51,10 +51,10 @@ fn resolve(name: &str) -> LookupResult {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::host::waiting::tests::on_ring;
+    use crate::host::waiting::tests::on_epoll;
 
     fn answer(name: &'static str) -> LookupResult {
-        on_ring(move || async move { Lookup::begin(name).answer(Duration::from_secs(60)).await.expect("an answer") })
+        on_epoll(move || async move { Lookup::begin(name).answer(Duration::from_secs(60)).await.expect("an answer") })
     }
 
     #[test]

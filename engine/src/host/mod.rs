@@ -25,6 +25,7 @@ mod service;
 mod signals;
 pub mod standard_error;
 mod start;
+mod threads;
 mod users;
 mod waiting;
 pub mod watchdog;
@@ -42,11 +43,13 @@ use glommio::{LocalExecutorBuilder, Placement};
 use ringraft_access::Access;
 use ringraft_net::tls::{Mode, Tls};
 use ringraft_raft::{Membership, NodeId};
-use tracing::{error, info, warn};
+use tracing::{info, warn};
 
 use self::audit::AuditLog;
 use self::reload::{Reload, Reloader};
 use self::service::Service;
+use self::threads::ShardThreads;
+use crate::config::added::IoBackend;
 use crate::config::{NodeConfig, Switch, ValidNodeConfig};
 use crate::exit;
 use crate::identity::{NodeIdentity, instances};
@@ -193,7 +196,7 @@ pub fn executor_builder(name: &str, cpu: Option<usize>, spin_before_park: Durati
         .io_memory(64 << 10)
 }
 
-/// Builds the executors of a node as its start does, runs `trial` on the first, and ends them.
+/// Builds the io_uring executors of a node as its start does, runs `trial` on the first, and ends them.
 ///
 /// # Errors
 /// The error with which the node would not start, or that of `trial`.
@@ -201,10 +204,11 @@ pub fn try_executors(
     config: &NodeConfig,
     trial: impl AsyncFnOnce() -> Result<(), String> + Clone + Send + 'static,
 ) -> Result<(), HostError> {
-    join_all(start::spawn_all(config, |shard| async move {
+    let threads = ShardThreads::start(config, IoBackend::IoUring, |shard, _| async move {
         let tried = if shard == 0 { waiting::in_glommio(trial()).await } else { Ok(()) };
         tried.map_err(|reason| HostError::Start { shard, reason, exit_code: exit::CANNOT_START })
-    })?)
+    })?;
+    threads.join()
 }
 
 /// Runs a node until SIGTERM or SIGINT. `tls` holds its certificates. `reload` is called at SIGHUP and on an operator's
@@ -254,9 +258,9 @@ pub fn run_as(
     let counters: Vec<watchdog::TurnCounter> = (0..config.shards).map(|_| Arc::new(AtomicU64::new(0))).collect();
     let run = {
         let (config, counters, node) = (Arc::clone(&config), counters.clone(), Arc::clone(&node));
-        move |shard: u16| start::run(shard, config, Arc::clone(&counters[usize::from(shard)]), node)
+        move |shard: u16, fallback| start::run(shard, fallback, config, Arc::clone(&counters[usize::from(shard)]), node)
     };
-    let executors = start::spawn_all(&config, run)?;
+    let executors = ShardThreads::start(&config, config.added().io_backend, run)?;
     let done = Arc::new(AtomicBool::new(false));
     let (mut service, watched) = (Service::of_environment(), Arc::clone(&node));
     let on_round = move || service.round(&watched);
@@ -266,7 +270,7 @@ pub fn run_as(
         .map_err(|error| HostError::Setup { what: "the housekeeping thread", reason: error.to_string() })?;
     resources::start(Arc::clone(&node), Arc::clone(&config), Arc::clone(&done))
         .map_err(|error| HostError::Setup { what: "the watch over memory and disk", reason: error.to_string() })?;
-    let result = join_all(executors);
+    let result = executors.join();
     done.store(true, Ordering::Relaxed);
     drop(identity);
     info!(node = config.id, "stopped");
@@ -458,22 +462,6 @@ impl fmt::Display for PanicReport {
             "ringraft: the node stops after a panic (exit code 101), which is a bug: restart it, and report this with the log",
         )
     }
-}
-
-fn join_all(executors: Vec<start::ShardThread>) -> Result<(), HostError> {
-    let mut result = Ok(());
-    for (shard, executor) in executors.into_iter().enumerate() {
-        let shard = shard as u16;
-        let ended = match executor.join() {
-            Ok(ended) => ended,
-            Err(error) => Err(HostError::Executor { shard, reason: error.to_string() }),
-        };
-        if let Err(error) = ended {
-            error!(%error, "a shard stopped");
-            result = result.and(Err(error));
-        }
-    }
-    result
 }
 
 /// Ends the process because a shard is stalled, which only a restart can fix.

@@ -3,27 +3,41 @@
 //! Invariant: a log that is reported as written is durable.
 
 use std::path::Path;
+use std::sync::{Arc, Mutex, mpsc};
 use std::time::Duration;
 
 use ringraft_wal::glommio::{DiskCompletions, FlushMethod, GlommioDisk, Opened};
 use ringraft_wal::internal::Carried;
 use ringraft_wal::{ValidConfig, Wal, WalError};
 
-use super::environment;
-use crate::config::NodeConfig;
+use super::environment::lack_of_direct_io;
+use super::threads::ShardThreads;
+use super::waiting::{ThisThread, in_glommio, sleep};
+use crate::config::added::IoBackend;
+use crate::config::{Cpus, NodeConfig, ValidNodeConfig};
 
 /// Polling interval for disk completions.
 const PAUSE: Duration = Duration::from_millis(1);
 
-/// Runs `work` on an executor of its own, and waits for it.
+/// Runs `work` on a thread like that of a shard, and waits for it.
 pub(super) fn on_executor<T: Send + 'static>(
-    config: &NodeConfig,
+    config: &ValidNodeConfig,
     work: impl AsyncFnOnce() -> Result<T, String> + Send + 'static,
 ) -> Result<T, String> {
-    environment::raise_limit(rustix::process::Resource::Memlock);
-    let thread = environment::sized_builder("new-log", None, config).spawn(move || async move { work().await });
-    let ended = thread.and_then(glommio::ExecutorJoinHandle::join);
-    ended.map_err(|error| environment::not_built(0, config, &error).to_string())?
+    let work = Arc::new(Mutex::new(Some(work)));
+    let (done, result) = mpsc::channel();
+    let backend = match config.added().io_backend {
+        IoBackend::Auto if lack_of_direct_io(config).is_some() => IoBackend::Epoll,
+        backend => backend,
+    };
+    let one_shard = NodeConfig { shards: 1, cpus: Cpus::default(), ..NodeConfig::clone(config) };
+    let threads = ShardThreads::start(&one_shard, backend, move |_, _| async move {
+        let work = work.lock().ok().and_then(|mut work| work.take());
+        _ = done.send(in_glommio(work.expect("there is one thread")()).await);
+        Ok(())
+    });
+    threads.and_then(ShardThreads::join).map_err(|error| error.to_string())?;
+    result.try_recv().expect("it has done the work")
 }
 
 /// A log that is being written.
@@ -34,7 +48,7 @@ pub(super) struct NewLog {
 
 impl NewLog {
     pub(super) async fn create(directory: &Path, config: ValidConfig) -> Result<Self, String> {
-        let completions = DiskCompletions::new(|| {});
+        let completions = DiskCompletions::of_host(|| {}, &ThisThread);
         let opened =
             ringraft_wal::glommio::open(directory, &config, FlushMethod::Fdatasync, completions, &|_| {}).await;
         let Opened { mut disk, recovered } = opened.map_err(|error| error.to_string())?;
@@ -65,7 +79,7 @@ impl NewLog {
     /// Submits pending writes, waits briefly, and handles the completions.
     async fn let_disk_work(&mut self) -> Result<(), WalError> {
         self.wal.submit(&mut self.disk)?;
-        glommio::timer::sleep(PAUSE).await;
+        sleep(PAUSE).await;
         while let Some(done) = self.disk.completions().pop() {
             self.wal.complete(done, &mut Vec::new(), &mut self.disk)?;
         }

@@ -12,12 +12,14 @@ use std::time::{Duration, Instant};
 
 use ringraft_net::tls::Mode;
 use ringraft_wal::RecoveryError;
-use ringraft_wal::glommio::{DiskCompletions, FirstSegments, FlushMethod, GlommioDisk, OpenError, Opened};
+use ringraft_wal::glommio::{
+    DiskCompletions, FirstSegments, FlushMethod, GlommioDisk, OpenError, Opened, measure_with,
+};
 use ringraft_wal::opening::OpenProgress;
 use tracing::{info, warn};
 
 use super::repair::HostRepair;
-use super::waiting::sleep;
+use super::waiting::{ThisThread, sleep};
 use super::watchdog::TurnCounter;
 use super::{HostError, NodeContext, clock, load};
 use crate::config::{FlushMethod as FlushSetting, ValidNodeConfig};
@@ -143,7 +145,7 @@ impl Opening<'_> {
                 let not_made =
                     |error| OpenError::Io { operation: "create the folder", path: directory.to_owned(), error };
                 std::fs::create_dir_all(directory).map_err(not_made)?;
-                match ringraft_wal::glommio::measure(directory, wal.block_bytes, MEASURE_ROUNDS, &on_progress).await {
+                match measure_with(Some(&ThisThread), directory, wal.block_bytes, MEASURE_ROUNDS, &on_progress).await {
                     Ok(measured) => measured.better(),
                     Err(error) if error.is_disk_full() => {
                         warn!(shard, %error, "flushes are not measured because the disk is full: using fdatasync (flush_method)");

@@ -21,7 +21,9 @@ use ringraft_wal::{FileNumber, RecordPlace, Recovered, SnapshotName};
 
 use super::new_log::{NewLog, on_executor};
 use super::repair::HostRepair;
-use super::{HostError, quota, try_executors};
+use super::threads::ShardThreads;
+use super::waiting::ThisThread;
+use super::{HostError, quota};
 use crate::config::memory::BUDGET_BYTES_MIN;
 use crate::config::{Cpus, NodeConfig, RESHARDING, ValidNodeConfig};
 use crate::identity::{self, IdentityError, NodeIdentity};
@@ -104,7 +106,8 @@ fn check_machine(config: &ValidNodeConfig, next: &ValidNodeConfig) -> Result<(),
             return Err(format!("another process listens on {address}"));
         }
     }
-    try_executors(next, async || Ok(())).map_err(|error| error.to_string())
+    let threads = ShardThreads::start(next, next.added().io_backend, |_, _| async { Ok(()) });
+    threads.and_then(ShardThreads::join).map_err(|error| error.to_string())
 }
 
 /// Reads an old log. `None` if it is given up.
@@ -121,7 +124,8 @@ async fn recover(config: &ValidNodeConfig, shard: u16, has_copies: bool) -> Resu
     if !own.join(ringraft_wal::meta::FILE_NAME).exists() {
         return Err(format!("{name} holds no log"));
     }
-    let (wal, completions, first) = (config.wal(shard), DiskCompletions::new(|| {}), FirstSegments::IfThereIsSpace);
+    let (wal, completions, first) =
+        (config.wal(shard), DiskCompletions::of_host(|| {}, &ThisThread), FirstSegments::IfThereIsSpace);
     let error =
         match ringraft_wal::glommio::open_with(first, &own, &wal, FlushMethod::Fdatasync, completions, &|_| {}).await {
             Ok(opened) => {

@@ -1,4 +1,4 @@
-//! Starts the shards: opens each (`open.rs`), listens, and spawns the tasks.
+//! Starts a shard: opens it (`open.rs`), listens, and spawns the tasks.
 //!
 //! Invariants:
 //! - A shard does not listen before its recovery is done.
@@ -6,69 +6,37 @@
 
 use std::net::TcpListener;
 use std::rc::Rc;
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, OnceLock, mpsc};
 use std::time::Duration;
 
 use ringraft_wal::glommio::DiskCompletions;
-use tracing::{error, info};
+use tracing::{error, info, warn};
 
 use super::executor::{ShardHost, accept_forever};
 use super::lookup::Lookup;
 use super::open::Opening;
 use super::repair::HostRepair;
-use super::waiting::{self, LogRing, Signal, in_glommio, sleep, spawn};
+use super::waiting::{Signal, ThisThread, in_glommio, sleep, spawn};
 use super::watchdog::TurnCounter;
 use super::{HostError, NodeContext, environment};
-use crate::config::{NodeConfig, ValidNodeConfig};
+use crate::config::ValidNodeConfig;
 use crate::exit;
 use crate::server::{Local, ShardServer};
 use crate::shard::shutdown::End;
 
-/// One executor's thread.
-pub(super) type ShardThread = glommio::ExecutorJoinHandle<Result<(), HostError>>;
-
 /// Polling interval for the stop flag during startup.
 const STOP_PAUSE: Duration = Duration::from_millis(50);
 
-/// Builds the executors of all shards, and then lets each of them `run`. If one cannot be built, none runs.
-pub(super) fn spawn_all<F: Future<Output = Result<(), HostError>> + 'static>(
-    config: &NodeConfig,
-    run: impl FnOnce(u16) -> F + Clone + Send + 'static,
-) -> Result<Vec<ShardThread>, HostError> {
-    environment::check_cores(config)?;
-    environment::raise_limit(rustix::process::Resource::Memlock);
-    let all_are_built = Arc::new(OnceLock::new());
-    let spawn = |shard: u16| {
-        let (run, all_are_built, (built, is_built)) = (run.clone(), Arc::clone(&all_are_built), mpsc::channel());
-        let cpu = config.cpus.0.get(usize::from(shard)).map(|cpu| usize::from(*cpu));
-        // Like glommio, only a shard that has a core to itself spins.
-        let spin = Duration::from_micros(cpu.map_or(0, |_| config.spin_before_park_us));
-        let thread = environment::sized_builder(&format!("shard-{shard}"), cpu, config).spawn(move || async move {
-            let _ = built.send(waiting::prepare());
-            // This blocks the thread, so it is no wake of an executor from another thread.
-            if *all_are_built.wait() { waiting::run(spin, run(shard)).await } else { Ok(()) }
-        });
-        let not_built = |error| environment::not_built(shard, config, &error);
-        let thread = thread.map_err(not_built)?;
-        match is_built.recv() {
-            Ok(prepared) => prepared.map(|()| thread).map_err(|error| not_built(error.into())),
-            Err(_) => Err(not_built(thread.join().expect_err("glommio has dropped the task without running it"))),
-        }
-    };
-    let threads: Result<Vec<_>, _> = (0..config.shards).map(spawn).collect();
-    all_are_built.get_or_init(|| threads.is_ok());
-    threads
-}
-
-/// Runs one shard to its end, and then stops the node.
+/// Runs one shard to its end, and then stops the node. `fallback` says why it has no io_uring.
 pub(super) async fn run(
     shard: u16,
+    fallback: Option<String>,
     config: Arc<ValidNodeConfig>,
     counter: TurnCounter,
     node: Arc<NodeContext>,
 ) -> Result<(), HostError> {
-    let result = run_shard(shard, &config, counter, Arc::clone(&node)).await;
+    let result = run_shard(shard, fallback, &config, counter, Arc::clone(&node)).await;
     if let Err(error) = &result {
         error!(shard, %error, "the shard failed, so the node stops");
         node.board().life_mut().end_as(End::Failed);
@@ -79,6 +47,7 @@ pub(super) async fn run(
 
 async fn run_shard(
     shard: u16,
+    fallback: Option<String>,
     config: &ValidNodeConfig,
     counter: TurnCounter,
     node: Arc<NodeContext>,
@@ -86,7 +55,7 @@ async fn run_shard(
     let start_error = |reason: String| HostError::Start { shard, reason, exit_code: exit::CANNOT_START };
     let work = Signal::default();
     let notify = work.clone();
-    let completions = DiskCompletions::of_ring(move || notify.raise(), &LogRing);
+    let completions = DiskCompletions::of_host(move || notify.raise(), &ThisThread);
     let repair = HostRepair::new(shard, config);
     let opening = Opening { shard, config, node: &node, completions: &completions, counter: &counter };
     let built = unless_stopped(&node, in_glommio(opening.build(&repair))).await.transpose()?.flatten();
@@ -94,6 +63,9 @@ async fn run_shard(
     machine.scrub_every(config.scrub_interval_ms.div_ceil(config.tick_ms));
     machine.tune(config.tuning());
     machine.cpu_clock = Some(super::clock::cpu_us);
+    machine.io_backend = if fallback.is_some() { "epoll" } else { "io_uring" };
+    machine.caveats = environment::caveats(config, shard, fallback.as_deref());
+    machine.caveats.iter().for_each(|caveat| warn!(shard, "{caveat}"));
     let listener = listen(shard, config).await.map_err(start_error)?;
     let local = Local {
         cluster: config.cluster_id.0,

@@ -311,8 +311,8 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         let Some(sender) = self.sender(id) else { return };
         let DialStage::Trying(attempt) = &mut sender.stage else { return };
         attempt.greeting = None;
-        if why.code == Some(RefusalCode::Protocol) && attempt.protocol == PROTOCOL_VERSION {
-            attempt.protocol = PROTOCOL_VERSION_BEFORE; // the same address again
+        if why.code == Some(RefusalCode::Protocol) && attempt.protocol > PROTOCOL_VERSION_BEFORE {
+            attempt.protocol -= 1; // the same address again
             return;
         }
         attempt.protocol = PROTOCOL_VERSION;

@@ -1,7 +1,7 @@
 //! Checks and audits an operator's request, and gives it to the part that handles it.
 
 use ringraft_access::{ClusterRight, change};
-use ringraft_net::internal::{ALL_GROUPS, requested_shards};
+use ringraft_net::internal::{ALL_GROUPS, UNPIN, requested_shards};
 use ringraft_net::slots;
 use ringraft_net::wire::{AdminRefusal, AdminReply, AdminRequest};
 use ringraft_raft::{GroupId, NodeId};
@@ -31,6 +31,9 @@ pub(super) fn take<D: Disk>(
         AdminRequest::Transfer { group: ALL_GROUPS, to } if to == 0 || to == shard.settings.node.0 => {
             control.drain_request = Some(to == 0);
             return Err(AdminReply::Transferred { group: ALL_GROUPS, leader: to, term: 0 });
+        }
+        AdminRequest::Transfer { group, to: UNPIN } if shard.settings.topology.node(NodeId(UNPIN)).is_none() => {
+            return ask_replica(group, control, shard, |replica, _| Err(replica.unpin()));
         }
         AdminRequest::Transfer { group, to }
             if group < shard.settings.groups && to != 0 && shard.settings.topology.node(NodeId(to)).is_none() =>

@@ -100,6 +100,7 @@ pub type KnownGroups = BTreeMap<u32, LedGroup>;
 #[derive(Clone, Debug, Default)]
 struct ShardPost {
     led: Vec<LedGroup>,
+    pinned: Vec<u32>,
     requests: u64,
     transfer_requests: Vec<(GroupId, NodeId)>,
     sample: Option<Arc<ShardSample>>,
@@ -346,9 +347,10 @@ impl NodeBoard {
     }
 
     /// Publishes the groups that a shard leads, and its request count since the previous call.
-    pub(super) fn publish(&mut self, shard: u16, led: Vec<LedGroup>, requests: u64) {
+    pub(super) fn publish(&mut self, shard: u16, led: Vec<LedGroup>, pinned: Vec<u32>, requests: u64) {
         if let Some(place) = self.places.get_mut(usize::from(shard)) {
             (place.led, place.requests) = (led, requests);
+            place.pinned = pinned;
         }
     }
 
@@ -389,6 +391,11 @@ impl NodeBoard {
     /// The groups that this node leads.
     pub(super) fn led(&self) -> impl Iterator<Item = &LedGroup> {
         self.places.iter().flat_map(|place| &place.led)
+    }
+
+    /// Those of them that an operator has pinned to it.
+    pub(super) fn pinned(&self) -> impl Iterator<Item = u32> {
+        self.places.iter().flat_map(|place| &place.pinned).copied()
     }
 
     /// Requests that this node took in the last second.

@@ -39,8 +39,12 @@ impl<D: Disk> Shard<D> {
             self.meet_contacts();
         }
         self.founding.follow(board.introductions(), self.ticks);
+        let stays = self.settings.topology.node(self.settings.node).is_some_and(|node| node.is_placeable());
         for (group, to) in board.take_transfer_requests(self.settings.shard) {
             if let Some(replica) = self.groups.get_mut(group) {
+                if !stays {
+                    replica.unpin();
+                }
                 replica.change_leader(LeaderChange::Prefer(to), &mut self.io);
             }
         }

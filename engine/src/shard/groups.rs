@@ -68,6 +68,11 @@ pub(crate) struct Groups {
 }
 
 impl Groups {
+    /// The groups that this shard leads by the choice of an operator.
+    pub(super) fn pinned(&self) -> Vec<u32> {
+        self.iter().filter(|group| group.leadership.is_pinned()).map(|group| group.id().0).collect()
+    }
+
     /// An empty table for shard `shard` of `shards`, in a cluster with `groups` groups.
     pub(crate) fn new(shard: u16, shards: u16, groups: u32) -> Self {
         let (shard, shards) = (u32::from(shard), u32::from(shards));

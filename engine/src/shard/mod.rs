@@ -124,6 +124,9 @@ pub struct Shard<D: Disk> {
     changes: Changes,
     /// Reads the CPU time of the process, only for the status. A simulated host gives none.
     pub(crate) cpu_clock: Option<fn() -> u64>,
+    /// Only for the status: how the host does its I/O, and what its machine withholds.
+    pub(crate) io_backend: &'static str,
+    pub(crate) caveats: Vec<String>,
     /// Only for the status: the connections whose clients do not follow a change of the number of shards.
     pub(crate) old_clients: u64,
 }
@@ -180,6 +183,8 @@ impl<D: Disk> Shard<D> {
             read_progress_tick: 0,
             stalled: false,
             cpu_clock: None,
+            io_backend: "simulated",
+            caveats: Vec::new(),
             old_clients: 0,
             stopping: false,
             is_closed: false,

@@ -59,6 +59,12 @@ impl<D: Disk> Shard<D> {
         match message {
             Tagged::Report(report) => self.control.gossip.on_report(from, report, shard)?,
             Tagged::Zone(zone) => self.control.gossip.on_zone(from, zone, shard),
+            Tagged::Pins(pins) if pins.node == shard.settings.node.0 => {
+                for group in pins.groups {
+                    with_replica(group, shard, |replica, _| replica.expect_pin())?;
+                }
+            }
+            Tagged::Pins(pins) => self.control.gossip.on_pins(from, pins.groups, shard),
             Tagged::Condition(condition) => {
                 self.health.on_report(from, convert::from_condition(&condition, shard.settings.shards), shard);
             }

@@ -116,6 +116,12 @@ struct HostedStatus {
     zone: Option<String>,
     /// On shard 0: the groups that have no majority without a zone, by zone.
     stopped_by_zones: BTreeMap<String, Vec<u32>>,
+    /// The groups that this shard leads by the choice of an operator.
+    pinned_groups: Vec<u32>,
+    /// `io_uring` or `epoll`.
+    io_backend: &'static str,
+    /// What the machine withholds from this shard, with the remedies. Unlike warnings, they last until a restart.
+    caveats: Vec<String>,
 }
 
 impl<D: Disk> Shard<D> {
@@ -231,6 +237,13 @@ impl<D: Disk> Shard<D> {
         self.io.warnings.take_lines()
     }
 
+    /// Reports that the host had to submit a read or write again.
+    pub(crate) fn on_disk_retry(&mut self, cause: &str) {
+        self.io
+            .warnings
+            .error("disk retries", format!("{cause}. If this goes on, check the disk and the kernel's log"));
+    }
+
     /// Whether the disk had no space for the last file that the log tried to make.
     #[must_use]
     pub fn is_disk_full(&self) -> bool {
@@ -285,6 +298,9 @@ impl<D: Disk> Shard<D> {
             shard_addresses: topology.node(self.settings.node).map(|node| node.addresses.clone()).unwrap_or_default(),
             next_shards: topology.next_shards(),
             old_clients: self.old_clients,
+            pinned_groups: self.groups.pinned(),
+            io_backend: self.io_backend,
+            caveats: self.caveats.clone(),
             zone: topology.zone(self.settings.node).map(str::to_owned),
             stopped_by_zones: if self.settings.shard == 0 { topology.stopped_by_zones() } else { BTreeMap::new() },
         };

@@ -23,7 +23,7 @@
 
 use ringraft_raft::{GroupId, NodeId};
 
-use super::reports::{ControllerView, GroupReport, LiveNode};
+use super::reports::{ControllerView, GroupReport, LeaderRules, LiveNode};
 use super::transfers::{Balance, PlannedTransfer, transfers};
 use super::{CONTROL_GROUP, NodeRecord, NodeState, Topology};
 
@@ -48,7 +48,7 @@ pub struct ControllerPlan {
 /// Plans the next step, and balances the leaders group by group. The order of reports and of nodes alive does not matter.
 #[must_use]
 pub fn plan(topology: &Topology, reports: &[GroupReport], alive: &[LiveNode], bounds: PlanBounds) -> ControllerPlan {
-    plan_around(topology, reports, alive, (&[], Balance::Groups), bounds)
+    plan_around(topology, reports, alive, (&LeaderRules::default(), Balance::Groups), bounds)
 }
 
 /// Like [`plan`], but the nodes in `unfit` get no groups to lead, and `balance` says what is evened out.
@@ -56,10 +56,10 @@ pub(crate) fn plan_around(
     topology: &Topology,
     reports: &[GroupReport],
     alive: &[LiveNode],
-    (unfit, balance): (&[NodeId], Balance),
+    (rules, balance): (&LeaderRules, Balance),
     bounds: PlanBounds,
 ) -> ControllerPlan {
-    let view = ControllerView::new(topology, reports, alive, unfit);
+    let view = ControllerView::new(topology, reports, alive, rules);
     let mut next = topology.clone();
     if topology.next_shards.is_none() {
         view.activate(&mut next);
@@ -79,7 +79,8 @@ pub(crate) fn plan_around(
 
 /// Why the cluster is not at rest with all its copies; `None` if it is.
 pub(crate) fn unrest(topology: &Topology, reports: &[GroupReport], alive: &[LiveNode]) -> Option<String> {
-    let view = ControllerView::new(topology, reports, alive, &[]);
+    let rules = LeaderRules::default();
+    let view = ControllerView::new(topology, reports, alive, &rules);
     if let Some(silent) = topology.nodes.iter().find(|node| !view.is_alive(node.id)) {
         return Some(format!("node {} does not answer", silent.id.0));
     }

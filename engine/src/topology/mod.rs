@@ -36,6 +36,7 @@ pub use crate::compat::REPLICATION_FACTOR_DEFAULT;
 pub use changes::ChangeError;
 pub use controller::{ControllerPlan, PlanBounds, plan};
 pub(crate) use controller::{plan_around, unrest};
+pub(crate) use reports::LeaderRules;
 pub use reports::{GroupReport, LiveNode};
 use ring::Ring;
 pub(crate) use transfers::Balance;

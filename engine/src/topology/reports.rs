@@ -1,5 +1,7 @@
 //! What the controller knows: the topology, the reports of the groups' leaders, and the nodes that are alive.
 
+use std::collections::BTreeMap;
+
 use ringraft_raft::{GroupId, Membership, NodeId};
 
 use super::{CONTROL_GROUP, Topology};
@@ -36,13 +38,22 @@ pub struct LiveNode {
     pub leader_priority: u32,
 }
 
+/// What limits the choice of leaders.
+#[derive(Debug, Default)]
+pub(crate) struct LeaderRules {
+    /// The nodes that get no groups.
+    pub(crate) unfit: Vec<NodeId>,
+    /// The leaders that operators have chosen.
+    pub(crate) pins: BTreeMap<GroupId, NodeId>,
+}
+
 /// The controller's input, indexed by group.
 pub(super) struct ControllerView<'a> {
     pub(super) topology: &'a Topology,
     /// The report of each group; `None` if there is no current one.
     reports: Vec<Option<&'a GroupReport>>,
     alive: &'a [LiveNode],
-    pub(super) unfit: &'a [NodeId],
+    pub(super) rules: &'a LeaderRules,
 }
 
 impl<'a> ControllerView<'a> {
@@ -50,7 +61,7 @@ impl<'a> ControllerView<'a> {
         topology: &'a Topology,
         reports: &'a [GroupReport],
         alive: &'a [LiveNode],
-        unfit: &'a [NodeId],
+        rules: &'a LeaderRules,
     ) -> Self {
         let mut known: Vec<Option<&GroupReport>> = vec![None; topology.placements.len()];
         for report in reports.iter().filter(|report| report.epoch == topology.epoch) {
@@ -59,7 +70,7 @@ impl<'a> ControllerView<'a> {
                 *place = Some(report);
             }
         }
-        Self { topology, reports: known, alive, unfit }
+        Self { topology, reports: known, alive, rules }
     }
 
     pub(super) fn groups(&self) -> impl Iterator<Item = GroupId> + use<> {
@@ -68,6 +79,10 @@ impl<'a> ControllerView<'a> {
 
     pub(super) fn report(&self, group: GroupId) -> Option<&'a GroupReport> {
         self.reports[group.0 as usize]
+    }
+
+    pub(super) fn is_pinned(&self, report: &GroupReport) -> bool {
+        self.rules.pins.get(&report.group) == Some(&report.leader)
     }
 
     pub(super) fn is_alive(&self, node: NodeId) -> bool {

@@ -9,6 +9,7 @@
 //! Invariants:
 //! - A group goes only to a voter that is alive, fit and up to date, and that has the highest priority among those.
 //! - A group that goes home makes that node lead more of its bundle. So the next plan goes on where this one has stopped.
+//! - A group whose leader an operator has pinned does not move, and a home with such a group stays.
 //! - A shard with a group that moves or has no report is left as it is, but for leaders that must go.
 
 use std::cmp::Reverse;
@@ -72,7 +73,7 @@ pub(super) fn transfers(view: &ControllerView<'_>, balance: Balance, transfers_m
     for bundle in moved.iter().copied().chain(others).map(|place| &bundles[place]) {
         let Some(home) = bundle.home.filter(|_| bundle.is_settled) else { continue };
         // Group 0 goes last, because its leader makes this plan.
-        let away = bundle.reports.iter().rev().filter(|report| report.leader != home);
+        let away = bundle.reports.iter().rev().filter(|report| report.leader != home && !view.is_pinned(report));
         let able = away.filter(|report| !must_go(view, report) && candidates(view, report).contains(&home));
         transfers.extend(able.map(|report| transfer(report, home)));
     }
@@ -135,8 +136,9 @@ fn even_out(view: &ControllerView<'_>, bundles: &mut [Bundle<'_>], moves_max: us
         };
         let Some(home) = bundle.home else { continue };
         leaders.count(home);
+        let is_held = bundle.reports.iter().any(|report| report.leader == home && view.is_pinned(report));
         // Group 0 stays, because its leader runs the controller.
-        if bundle.is_settled && first.group != CONTROL_GROUP {
+        if bundle.is_settled && !is_held && first.group != CONTROL_GROUP {
             leaders.offer(LedGroup { group: place, leader: home, candidates: candidates_of_all(view, bundle) });
         }
     }
@@ -157,7 +159,7 @@ fn even_out(view: &ControllerView<'_>, bundles: &mut [Bundle<'_>], moves_max: us
 fn must_go(view: &ControllerView<'_>, report: &GroupReport) -> bool {
     let best = candidates(view, report).first().and_then(|node| view.priority(*node));
     let is_outranked = view.priority(report.leader).zip(best).is_some_and(|(own, best)| own < best);
-    view.is_leaving(report.leader) || (is_outranked && view.is_settled(report.group))
+    view.is_leaving(report.leader) || (is_outranked && !view.is_pinned(report) && view.is_settled(report.group))
 }
 
 /// The nodes that could take over every group of a bundle now.
@@ -177,7 +179,7 @@ fn best_voters(view: &ControllerView<'_>, report: &GroupReport, behind: &[NodeId
     if report.membership.is_joint() {
         return Vec::new();
     }
-    let is_fit = |node: &NodeId| *node == report.leader || !view.unfit.contains(node);
+    let is_fit = |node: &NodeId| *node == report.leader || !view.rules.unfit.contains(node);
     let voters = report.membership.voters().iter().copied().filter(is_fit);
     let able: Vec<NodeId> = voters.filter(|node| view.is_alive(*node) && !behind.contains(node)).collect();
     let target = view.topology.replicas(report.group);

@@ -40,6 +40,7 @@ pub mod items;
 #[cfg(test)]
 mod mirror_tests;
 mod peer;
+pub(crate) mod pins;
 mod repair;
 mod reply;
 mod report;

@@ -7,6 +7,7 @@
 use super::archive::WireError;
 use super::condition::{CONDITION, Condition, view_condition};
 use super::health::{HEALTH, HealthReport, STATE_SIZES, StateSizes, view_health, view_state_sizes};
+use super::pins::{PINS, Pins, view_pins};
 use super::repair::{
     REPAIR_ANSWER, REPAIR_QUESTION, RepairAnswer, RepairQuestion, view_repair_answer, view_repair_question,
 };
@@ -38,6 +39,8 @@ pub enum Tagged {
     StateSizes(StateSizes),
     /// The zone of a node; empty if it has none.
     Zone(String),
+    /// The groups whose leader an operator has chosen.
+    Pins(Pins),
 }
 
 impl Tagged {
@@ -55,6 +58,7 @@ impl Tagged {
             LOG_TIME => view_log_time(frame.head).map(Self::LogTime),
             HEALTH => view_health(frame.head).map(Self::Health),
             STATE_SIZES => view_state_sizes(frame.head).map(Self::StateSizes),
+            PINS => view_pins(frame.head).map(Self::Pins),
             ZONE => view_zone(frame.head).map(Self::Zone),
             _ => Err(WireError { type_name: "report of a known kind", bytes: frame.head.len() }),
         }

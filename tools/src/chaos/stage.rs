@@ -107,6 +107,7 @@ impl<'a> ChaosStage<'a> {
         let leader = stage.leader()?;
         stage.note(format!("{} nodes serve, node {leader} leads", setup.nodes));
         let endpoints = stage.cluster.file().endpoints();
+        crate::status::cluster(&endpoints).caveats().into_iter().for_each(|caveat| stage.note(caveat));
         stage.load = Some(BackgroundLoad::start(&endpoints, environment.load));
         stage.progress(100)?;
         Ok(stage)

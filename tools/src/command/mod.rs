@@ -73,7 +73,7 @@ The manual is in tools/docs of the repository. The Debian package has it in /usr
 static VERSIONS: LazyLock<String> = LazyLock::new(|| {
     let (log, [snapshot, backup]) = (ringraft_wal::batch::VERSION, ringraft_engine::snapshot::VERSIONS);
     format!(
-        "{}\nprotocol between nodes: {PROTOCOL_VERSION}, also {PROTOCOL_VERSION_BEFORE}; of clients: {CLIENT_PROTOCOL_VERSION}\n\
+        "{}\nprotocol between nodes: {PROTOCOL_VERSION}, also {PROTOCOL_VERSION_BEFORE} and later; of clients: {CLIENT_PROTOCOL_VERSION}\n\
          formats: write-ahead log {log} (also reads {}), snapshot {snapshot}, backup {backup}",
         env!("CARGO_PKG_VERSION"),
         ringraft_wal::batch::UNSALTED_VERSION

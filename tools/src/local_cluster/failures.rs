@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use ringraft_engine::exit;
 
-use super::LocalCluster;
+use super::{Lifetime, LocalCluster};
 use crate::status::ClusterStatus;
 
 /// Longest part of a log shown in an error.
@@ -18,12 +18,16 @@ const LOG_TAIL_BYTES: u64 = 2_000;
 const GROUPS_NAMED: usize = 8;
 
 impl LocalCluster {
-    /// The end of a node's log, with its path, for an error message.
+    /// The end of a node's log, for an error message.
     #[must_use]
     pub fn log_tail(&self, id: u64) -> String {
         let path = self.log_path(id);
         let tail = tail(&path, LOG_TAIL_BYTES).unwrap_or_else(|error| format!("cannot be read: {error}"));
-        format!("\n--- end of {} ---\n{}", path.display(), tail.trim_end())
+        let name = match self.lifetime {
+            Lifetime::Detached => path.display().to_string(),
+            Lifetime::Tied => format!("the log of node {id}"),
+        };
+        format!("\n--- end of {name} ---\n{}", tail.trim_end())
     }
 
     /// Describes an unexpected exit of a node, with its last log line.
@@ -59,14 +63,20 @@ impl LocalCluster {
         for (node, missing) in status.newcomers() {
             lines.push(format!("node {node} takes no part until it has reached the nodes {missing:?}"));
         }
-        let remedy = "Do what the logs say, or give the nodes more time (--patience-seconds)";
+        let remedy = match self.lifetime {
+            Lifetime::Detached => "Do what the logs say, or give the nodes more time (--patience-seconds)",
+            Lifetime::Tied => "Do what the logs say",
+        };
         lines.push(format!("{remedy}: run {}.", self.start_command()));
         let shown = if silent.is_empty() { self.ids() } else { silent };
         lines.join("\n") + &shown.into_iter().map(|id| self.log_tail(id)).collect::<String>()
     }
 
     fn start_command(&self) -> String {
-        format!("`ringraft cluster start --dir {}` again", self.directory.display())
+        match self.lifetime {
+            Lifetime::Detached => format!("`ringraft cluster start --dir {}` again", self.directory.display()),
+            Lifetime::Tied => String::from("this command again"), // the folder is about to be deleted
+        }
     }
 
     fn last_line(&self, id: u64) -> String {

@@ -14,6 +14,7 @@
 mod certificates;
 mod failures;
 mod file;
+mod inherited;
 mod members;
 
 use std::collections::BTreeMap;
@@ -140,6 +141,11 @@ impl LocalCluster {
         format!("{}/node-{id}/data", self.folder_for_nodes().display())
     }
 
+    /// The variables that its nodes do not inherit. A lasting cluster gets all, as its operator has set them.
+    fn withheld(&self) -> Vec<&'static str> {
+        if self.lifetime == Lifetime::Tied { inherited::of_another_node() } else { Vec::new() }
+    }
+
     /// A command that runs `ringraft` for a node of this cluster.
     pub(crate) fn command(&self) -> Command {
         let mut command = Command::new(&self.executable);
@@ -158,8 +164,8 @@ impl LocalCluster {
         }
         let mut command = self.command();
         command.envs(self.variables.get(&id).cloned().unwrap_or_default());
-        let is_set = |name| std::env::var_os(name).is_some();
-        if !is_set(BUDGET) && !is_set("RINGRAFT_CONFIG") && !arguments.iter().any(|flag| flag.starts_with("--config")) {
+        let is_set = |name| std::env::var_os(name).is_some() && !self.withheld().contains(&name);
+        if !is_set(BUDGET) && !is_set(inherited::CONFIG) && !arguments.iter().any(|flag| flag.starts_with("--config")) {
             let share = NodeConfig::default().memory_budget_bytes() / self.file.nodes.len().max(1) as u64;
             command.env(BUDGET, share.max(SHARE_BYTES_MIN).to_string());
         }
@@ -329,6 +335,9 @@ impl LocalCluster {
         let mut command = self.command_within_memory(id, arguments);
         command.args(arguments).stdin(stdin).stdout(log.try_clone()?).stderr(log);
         command.env_remove("RINGRAFT_CREDENTIALS"); // they are for another cluster; a secured one has its own
+        for name in self.withheld() {
+            command.env_remove(name);
+        }
         // With a separate process group, ^C reaches only this process, which then stops its nodes gracefully.
         command.process_group(0);
         let start = || command.spawn().with_context(|| format!("cannot start {}", self.executable.display()));

@@ -9,20 +9,6 @@ use rustix::process::{Pid, Signal, kill_process};
 use crate::client::Session;
 use crate::harness::{START_PATIENCE, binary, eventually, folder, place};
 
-/// Runs a program with one system call set to fail, as under a container's seccomp profile.
-const REFUSING: &str = r#"
-import ctypes, os, struct, sys
-call, errno = int(sys.argv[1]), int(sys.argv[2])
-rule = lambda code, yes, no, value: struct.pack("HBBI", code, yes, no, value)
-rules = rule(0x20, 0, 0, 0) + rule(0x15, 0, 1, call) + rule(0x06, 0, 0, 0x50000 | errno) + rule(0x06, 0, 0, 0x7FFF0000)
-class Filter(ctypes.Structure):
-    _fields_ = [("count", ctypes.c_ushort), ("rules", ctypes.c_char_p)]
-libc = ctypes.CDLL(None)
-assert libc.prctl(38, 1, 0, 0, 0) == 0
-assert libc.prctl(22, 2, ctypes.byref(Filter(4, rules)), 0, 0) == 0
-os.execv(sys.argv[3], sys.argv[3:])
-"#;
-
 fn flags(data: &std::path::Path, address: &str) -> Vec<String> {
     let mut flags =
         ["node", "--init", "--id=1", "--cluster-id=000102030405060708090a0b0c0d0e0f"].map(String::from).to_vec();
@@ -34,7 +20,10 @@ fn flags(data: &std::path::Path, address: &str) -> Vec<String> {
 /// Runs the binary where the kernel refuses this system call.
 fn refusing(call: i64, errno: i32, arguments: &[String]) -> Output {
     let mut command = Command::new("python3");
-    command.args(["-c", REFUSING, &call.to_string(), &errno.to_string()]).arg(binary()).args(arguments);
+    command
+        .args([concat!(env!("CARGO_MANIFEST_DIR"), "/tests/refuse.py"), &call.to_string(), &errno.to_string()])
+        .arg(binary())
+        .args(arguments);
     command.stdin(Stdio::null()).output().expect("python3 runs")
 }
 
@@ -53,21 +42,25 @@ fn cannot_start(call: i64, errno: i32, further: &[&str], reason: &str) {
 
 #[test]
 #[ignore = "needs python3"]
-fn without_io_uring_a_node_says_so() {
+fn without_io_uring_a_node_that_demands_it_says_so_and_all_others_fall_back() {
     let reason = "does not let this process use io_uring";
-    for errno in [libc::EPERM, libc::ENOSYS] {
-        cannot_start(libc::SYS_io_uring_setup, errno, &[], reason);
+    let calls = [libc::SYS_io_uring_setup, libc::SYS_io_uring_enter, libc::SYS_io_uring_register];
+    for (call, errno) in calls.map(|call| (call, libc::EPERM)).into_iter().chain([(calls[0], libc::ENOSYS)]) {
+        cannot_start(call, errno, &["--io-backend=io_uring"], reason);
         let _one = place();
         let folder = folder();
         let doctor =
             ["doctor", "--seconds=1", "--json", "--data-dir", &folder.path().to_string_lossy()].map(String::from);
-        let output = refusing(libc::SYS_io_uring_setup, errno, &doctor);
+        let output = refusing(call, errno, &doctor);
         let reported: serde_json::Value = serde_json::from_slice(&output.stdout).expect("JSON");
         let findings = reported["findings"].as_array().expect("a list");
         let finding = findings.iter().find(|finding| finding["check"] == "io_uring works").expect("it is looked at");
         let said = finding["finding"].as_str().expect("a text");
-        assert_eq!((output.status.code(), &finding["level"]), (Some(1), &"bad".into()), "{said}");
-        assert!(said.contains(reason) && said.contains("seccomp") && !said.contains("panic"), "{said}");
+        assert_eq!((output.status.code(), &finding["level"]), (Some(0), &"warn".into()), "{said}");
+        assert!(said.contains(reason) && said.contains("seccomp") && said.contains("fallback"), "{said}");
+        let bench = ["bench", "--nodes=1", "--rate=50", "--warmup=0s", "--duration=1s"].map(String::from);
+        let output = refusing(call, errno, &bench);
+        assert!(output.status.success() && String::from_utf8_lossy(&output.stdout).contains(reason), "{output:?}");
     }
 }
 

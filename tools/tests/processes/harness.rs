@@ -62,9 +62,12 @@ pub(crate) fn folder() -> TempDir {
     TempDir::with_prefix_in("ringraft-test-", env!("CARGO_TARGET_TMPDIR")).expect("a temporary folder")
 }
 
-/// One group, one shard, the smallest log files: they are written with zeros before a node serves.
+/// The smallest log files: they are written with zeros before a node serves.
+pub(crate) const SMALL_LOG: [&str; 2] = ["--segment-bytes=32MiB", "--segment-pool=1"];
+
+/// One group, one shard, and a small log.
 pub(crate) fn shape(nodes: u64) -> Shape {
-    let node_arguments = ["--segment-bytes=32MiB", "--segment-pool=1"].map(String::from).to_vec();
+    let node_arguments = SMALL_LOG.map(String::from).to_vec();
     Shape {
         nodes,
         groups: 1,

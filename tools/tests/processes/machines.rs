@@ -129,10 +129,11 @@ fn a_node_serves_from_a_partition_once_its_blocks_fit_the_sectors() {
 }
 
 #[test]
-fn too_little_locked_memory_ends_the_start_and_names_the_need() {
+#[ignore = "needs io_uring"]
+fn too_little_locked_memory_for_io_uring_ends_the_start_and_names_the_need() {
     let (_place, folder) = (place(), folder());
     let data = folder.path().join("data");
-    let (config, _) = configure(folder.path(), &data, "shards = 2");
+    let (config, _) = configure(folder.path(), &data, "shards = 2\nio_backend = 'io_uring'");
     does_not_start(&["prlimit", "--memlock=65536"], &config, "need 800 KiB");
     assert!(!data.join("wal/shard-0").exists(), "no shard has begun");
 }
@@ -204,10 +205,11 @@ fn a_prepared_folder_starts_a_secured_node_and_is_never_overwritten() {
     let steps = text(&ringraft(&prepare));
     assert!(steps.contains(&format!("TCP {port}-{}", port + 1)), "{steps}");
     let config = fs::read_to_string(path("prod/node-1/node.toml")).expect("it is there");
+    assert!(config.contains("io_backend = \"io_uring\""), "{config}");
     assert_eq!(ringraft(&prepare).status.code(), Some(2));
     assert_eq!(fs::read_to_string(path("prod/node-1/node.toml")).ok(), Some(config));
     assert!(!Path::new(&path("prod/node-1/authority.key")).exists());
-    let _node = LoneNode::start(&path("prod/node-1/node.toml"), &["--init"]);
+    let _node = LoneNode::start(&path("prod/node-1/node.toml"), &["--init", "--io-backend=auto"]);
     let (endpoints, credentials) = (format!("--endpoints=127.0.0.1:{port}"), path("prod/operator/admin.json"));
     let put = ["put", "key", "value", &endpoints, "--credentials", &credentials];
     assert!(eventually(START_PATIENCE, || ringraft(&put).status.success().then_some(())).is_some());

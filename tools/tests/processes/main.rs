@@ -3,6 +3,7 @@
 //! Invariant: at most two tests run processes at a time (`harness::place`). One that depends on timing runs alone.
 
 mod attacks;
+mod backends;
 mod backup;
 mod backup_faults;
 mod bad_peers;

@@ -25,11 +25,11 @@ const UNSAFE_FILES: [&str; 10] = [
     "engine/heap/src/names.rs",
     "engine/heap/src/purge.rs",
     "engine/src/host/quota.rs",
+    "engine/src/host/waiting/epoll.rs",
     "engine/src/host/waiting/ring.rs",
     "net/src/connection.rs",
     "net/src/glommio.rs",
     "tools/src/command/client/lock/job.rs",
-    "wal/src/lock.rs",
 ];
 /// The layers of the engine, from the top. Each module imports only from lower layers.
 const ENGINE_LAYERS: [&[&str]; 13] = [

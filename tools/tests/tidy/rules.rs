@@ -123,10 +123,10 @@ fn crate_only_where(files: &[SourceFile], name: &str, allowed: impl Fn(&SourceFi
     each(files, &format!("{name} must not be named here"), |file| names_it(file) && !allowed(file))
 }
 
-/// In the engine, only the waiting of a shard uses the timers of glommio, and the writer of new logs, which runs no shard.
+/// In the engine, only the waiting of a shard uses the timers of glommio.
 pub(crate) fn one_door_to_timers(files: &[SourceFile]) -> Vec<String> {
     each(files, "wait with `host::waiting`, not with `glommio::timer`", |file| {
-        let may = file.is_under(&["engine/src/host/waiting/"]) || file.path == "engine/src/host/new_log.rs";
+        let may = file.is_under(&["engine/src/host/waiting/"]);
         file.is_under(&["engine/src/"]) && !may && file.words.contains("timer")
     })
 }

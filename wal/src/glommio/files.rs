@@ -1,22 +1,25 @@
-//! File and buffer helpers shared by all parts of the production disk.
+//! The files of the production disk, through io_uring or through threads. No other part knows the difference.
 //!
 //! Data path 6a/9.
-//! Invariant: a file that this process did not make is written to only when its lock is held. This module knows nothing
-//! of logs or snapshots.
+//! Invariants: a file that this process did not make is written to only when its lock is held. A read or write is whole,
+//! or an error. A flush is never tried again: after its failure, the kernel may have dropped the bytes.
+//! This module knows nothing of logs or snapshots.
 
-use std::fs;
-use std::io;
-use std::os::fd::AsRawFd;
+use std::fs::{self, File};
+use std::io::{self, ErrorKind};
+use std::os::fd::AsFd;
 use std::path::Path;
 use std::rc::Rc;
 use std::time::Duration;
 
-use ::glommio::GlommioError;
-use ::glommio::io::{DmaFile, ReadResult};
-use ::glommio::timer::sleep;
+use ::glommio::allocate_dma_buffer_global;
+use ::glommio::io::{Directory, DmaFile, OpenOptions, ReadResult};
+use rustix::fs::{FallocateFlags, OFlags};
 
-use crate::disk::{DiskError, FileName};
-use crate::folder::OpenError;
+use super::errors::{Short, from_glommio};
+use super::host::{DiskHost, Lane};
+use super::plain::PlainFile;
+use crate::folder::{OpenError, check_direct_io, is_polled, lacks_direct_io};
 use crate::lock::try_lock;
 use crate::opening::{OnProgress, OpenProgress};
 
@@ -25,11 +28,15 @@ pub type DmaBuffer = ::glommio::io::DmaBuffer;
 
 /// Pause between two tries to lock a file.
 const LOCK_PAUSE: Duration = Duration::from_millis(10);
+/// A read or write that gets no further is tried again this often. The pause doubles from 1 ms, so all take 255 ms.
+const RETRIES_MAX: u32 = 8;
+/// A short write goes on at a multiple of this.
+const SECTOR_BYTES: usize = 512;
 
 /// Memory of a [`GlommioDisk`](super::GlommioDisk).
 #[derive(Debug)]
 pub enum Buffer {
-    /// A buffer for writing.
+    /// A buffer for writing. Without io_uring, also the result of a read.
     Write(Rc<DmaBuffer>),
     /// The result of a read.
     Read(ReadResult),
@@ -44,86 +51,247 @@ impl AsRef<[u8]> for Buffer {
     }
 }
 
-pub(crate) fn glommio_error(operation: &'static str, path: &Path) -> impl FnOnce(GlommioError<()>) -> OpenError {
-    move |error| OpenError::Io { operation, path: path.to_owned(), error: error.into() }
+/// `length` bytes that begin with `start`, and go on with zeros.
+pub(crate) fn padded(start: &[u8], length: usize) -> Rc<DmaBuffer> {
+    let mut buffer = allocate_dma_buffer_global(length);
+    let (head, rest) = buffer.as_bytes_mut().split_at_mut(start.len());
+    head.copy_from_slice(start);
+    rest.fill(0);
+    Rc::new(buffer)
 }
 
-pub(crate) fn disk_error(operation: &'static str, file: impl Into<FileName>, error: GlommioError<()>) -> DiskError {
-    match final_error(operation, file, error) {
-        DiskError::Io { errno: libc::ENOSPC | libc::EDQUOT, .. } => DiskError::NoSpace,
-        DiskError::Io { errno: libc::EMFILE | libc::ENFILE, .. } => DiskError::NoDescriptors,
-        error => error,
-    }
+/// The way to the files of one folder.
+#[derive(Clone, Copy)]
+pub(crate) struct Backend {
+    /// `None` on a bare executor of glommio.
+    pub(crate) host: Option<&'static dyn DiskHost>,
+    /// Poll queues need a ring that polls, which only glommio has.
+    is_polled: bool,
 }
 
-/// An error after which nothing is tried again, whatever its number.
-pub(crate) fn final_error(operation: &'static str, file: impl Into<FileName>, error: GlommioError<()>) -> DiskError {
-    // Take the errno first: converting glommio's enhanced error to `io::Error` loses it.
-    let errno = error.raw_os_error();
-    let error: io::Error = error.into();
-    let errno = errno.or(error.raw_os_error()).unwrap_or(0);
-    DiskError::Io { operation, file: file.into(), errno, message: error.to_string() }
-}
-
-pub(crate) fn short(operation: &'static str, file: impl Into<FileName>, done: u64, expected: u64) -> DiskError {
-    DiskError::Short { operation, file: file.into(), done, expected }
-}
-
-/// Creates a new file. An existing one is unlinked first, because a dead process may still have writes in flight to it.
-pub(crate) async fn create_anew(path: &Path) -> Result<DmaFile, GlommioError<()>> {
-    match fs::remove_file(path) {
-        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error.into()),
-        _ => DmaFile::create(path).await,
-    }
-}
-
-/// Waits for the lock of a file, which stays held while an earlier process has writes in flight to it.
-pub(crate) async fn lock_when_written(file: &impl AsRawFd, name: &str, on_progress: OnProgress<'_>) -> io::Result<()> {
-    let mut tries = 0;
-    while !try_lock(file)? {
-        tries += 1;
-        on_progress(OpenProgress::Waiting { file: name, tries });
-        sleep(LOCK_PAUSE).await;
-    }
-    Ok(())
-}
-
-/// Waits for direct writes of a process that held no lock on the file. Preallocating allocated space changes nothing,
-/// but waits for direct writes on ext4 and XFS. The wait comes first, so an error (as on a full XFS) can be ignored.
-pub(crate) async fn wait_for_direct_writes(file: &DmaFile, bytes: u64) {
-    if bytes > 0 {
-        file.pre_allocate(bytes, true).await.ok();
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::disk::FileNumber;
-
-    /// Converts an error number in both forms in which glommio reports it.
-    fn converted(errno: i32) -> [DiskError; 2] {
-        let source = || io::Error::from_raw_os_error(errno);
-        let enhanced = GlommioError::EnhancedIoError { source: source(), op: "Writing", path: None, fd: Some(3) };
-        [GlommioError::IoError(source()), enhanced].map(|error| disk_error("write", FileNumber(4), error))
-    }
-
-    /// A node survives these errors when it creates a segment. Any other error stops it.
-    #[test]
-    fn shortages_of_space_and_descriptors_are_recognised() {
-        for errno in [libc::ENOSPC, libc::EDQUOT] {
-            assert_eq!(converted(errno), [DiskError::NoSpace, DiskError::NoSpace]);
+impl Backend {
+    /// Checks that a log with such blocks can be written in the folder.
+    pub(crate) fn new(
+        host: Option<&'static dyn DiskHost>,
+        folder: &Path,
+        block_bytes: usize,
+    ) -> Result<Self, OpenError> {
+        let backend = Self { host, is_polled: is_polled(folder) };
+        if backend.threads().is_none() || !lacks_direct_io(folder) {
+            check_direct_io(folder, block_bytes)?;
         }
-        for errno in [libc::EMFILE, libc::ENFILE] {
-            assert_eq!(converted(errno), [DiskError::NoDescriptors, DiskError::NoDescriptors]);
+        Ok(backend)
+    }
+
+    fn threads(self) -> Option<&'static dyn DiskHost> {
+        self.host.filter(|host| !host.has_io_uring())
+    }
+
+    /// The host, if it runs this lane in place of glommio.
+    pub(crate) fn host_of(self, lane: Lane) -> Option<&'static dyn DiskHost> {
+        self.host.filter(|_| lane == Lane::Log && !self.is_polled)
+    }
+
+    pub(crate) async fn sleep(self, time: Duration) {
+        match self.host {
+            Some(host) => host.sleep(time).await,
+            None => ::glommio::timer::sleep(time).await,
         }
     }
 
-    #[test]
-    fn any_other_error_keeps_its_number_and_names_the_file() {
-        for error in converted(libc::EROFS) {
-            assert!(matches!(error, DiskError::Io { errno: libc::EROFS, .. }), "{error:?}");
-            assert!(error.to_string().starts_with("write of 0004.segment failed: "), "{error}");
+    pub(crate) async fn open(self, path: &Path, flags: OFlags) -> io::Result<DiskFile> {
+        if let Some(host) = self.threads() {
+            return Ok(DiskFile { handle: Handle::Plain(PlainFile::open(host, path, flags).await?), backend: self });
+        }
+        let mut options = OpenOptions::new();
+        options.read(!flags.contains(OFlags::WRONLY)).write(flags.intersects(OFlags::WRONLY | OFlags::RDWR));
+        let opened = options.custom_flags(flags.bits().cast_signed()).dma_open(path).await;
+        Ok(DiskFile { handle: Handle::Glommio(Rc::new(opened.map_err(from_glommio)?)), backend: self })
+    }
+
+    /// Creates a new file. An existing one is unlinked first, because a dead process may still have writes in flight to it.
+    pub(crate) async fn create_anew(self, path: &Path) -> io::Result<DiskFile> {
+        match fs::remove_file(path) {
+            Err(error) if error.kind() != ErrorKind::NotFound => Err(error),
+            _ => self.open(path, OFlags::WRONLY | OFlags::CREATE | OFlags::TRUNC).await,
+        }
+    }
+
+    pub(crate) async fn open_folder(self, path: &Path) -> io::Result<FolderHandle> {
+        match self.threads() {
+            Some(host) => PlainFile::open(host, path, OFlags::DIRECTORY).await.map(FolderHandle::Plain),
+            None => Directory::open(path).await.map(FolderHandle::Glommio).map_err(from_glommio),
+        }
+    }
+
+    /// Pauses before the next try, or returns the error if there is none. A healthy disk can answer `EAGAIN`, or in part.
+    async fn before_retry(self, what: &str, error: io::Error, retries: &mut u32) -> io::Result<()> {
+        let is_short = error.get_ref().is_some_and(|cause| cause.is::<Short>());
+        let may_pass = is_short || matches!(error.kind(), ErrorKind::WouldBlock | ErrorKind::Interrupted);
+        if !may_pass || *retries == RETRIES_MAX {
+            return Err(error);
+        }
+        self.host.inspect(|host| host.on_retry(format!("a {what} was tried again: {error}")));
+        self.sleep(Duration::from_millis(1 << *retries)).await;
+        *retries += 1;
+        Ok(())
+    }
+}
+
+/// An open folder.
+pub(crate) enum FolderHandle {
+    Glommio(Directory),
+    Plain(PlainFile),
+}
+
+impl FolderHandle {
+    /// Makes the names of its files durable.
+    pub(crate) async fn sync(&self) -> io::Result<()> {
+        match self {
+            Self::Glommio(folder) => folder.sync().await.map_err(from_glommio),
+            Self::Plain(folder) => folder.call(Lane::Background, File::sync_all).await,
+        }
+    }
+}
+
+/// An open file. Its clones share one descriptor, and so its lock.
+#[derive(Clone)]
+pub(crate) struct DiskFile {
+    handle: Handle,
+    backend: Backend,
+}
+
+#[derive(Clone)]
+enum Handle {
+    Glommio(Rc<DmaFile>),
+    Plain(PlainFile),
+}
+
+impl DiskFile {
+    pub(crate) async fn write(&self, lane: Lane, bytes: &Rc<DmaBuffer>, offset: u64) -> io::Result<()> {
+        let mut rest = Rc::clone(bytes);
+        let mut retries = 0;
+        loop {
+            let done = bytes.len() - rest.len();
+            let error = match self.write_once(lane, Rc::clone(&rest), offset + done as u64).await {
+                Ok(count) if count == rest.len() => return Ok(()),
+                // If a short write has a cause, such as a full disk, Linux reports it with the next one.
+                Ok(count) => {
+                    if count >= SECTOR_BYTES {
+                        let unwritten = &rest.as_bytes()[count - count % SECTOR_BYTES..];
+                        rest = padded(unwritten, unwritten.len());
+                        retries = 0;
+                    }
+                    io::Error::new(
+                        ErrorKind::WriteZero,
+                        Short { done: (done + count) as u64, expected: bytes.len() as u64 },
+                    )
+                }
+                Err(error) => error,
+            };
+            self.backend.before_retry("write", error, &mut retries).await?;
+        }
+    }
+
+    async fn write_once(&self, lane: Lane, bytes: Rc<DmaBuffer>, offset: u64) -> io::Result<usize> {
+        match (&self.handle, self.backend.host_of(lane)) {
+            (Handle::Glommio(file), Some(host)) => host.write(Rc::clone(file), bytes, offset).await,
+            (Handle::Glommio(file), None) => file.write_rc_at(bytes, offset).await.map_err(from_glommio),
+            (Handle::Plain(file), _) => file.write(lane, bytes.as_bytes(), offset).await,
+        }
+    }
+
+    /// `fdatasync`.
+    pub(crate) async fn flush(&self, lane: Lane) -> io::Result<()> {
+        match (&self.handle, self.backend.host_of(lane)) {
+            (Handle::Glommio(file), Some(host)) => host.flush(Rc::clone(file)).await.map(drop),
+            (Handle::Glommio(file), None) => file.fdatasync().await.map_err(from_glommio),
+            (Handle::Plain(file), _) => file.call(lane, File::sync_data).await,
+        }
+    }
+
+    pub(crate) async fn read(&self, offset: u64, length: usize) -> io::Result<Buffer> {
+        let mut retries = 0;
+        loop {
+            let read = match &self.handle {
+                Handle::Glommio(file) => {
+                    file.read_at_aligned(offset, length).await.map(Buffer::Read).map_err(from_glommio)
+                }
+                Handle::Plain(file) => file.read(offset, length).await.map(|bytes| Buffer::Write(Rc::new(bytes))),
+            };
+            let error = match read {
+                Ok(bytes) if bytes.as_ref().len() == length => return Ok(bytes),
+                Ok(bytes) => {
+                    let short = Short { done: bytes.as_ref().len() as u64, expected: length as u64 };
+                    let error = io::Error::new(ErrorKind::UnexpectedEof, short);
+                    if self.size().await? < offset + length as u64 {
+                        return Err(error);
+                    }
+                    error
+                }
+                Err(error) => error,
+            };
+            self.backend.before_retry("read", error, &mut retries).await?;
+        }
+    }
+
+    /// Reserves the first `bytes`, if the file system can do that.
+    pub(crate) async fn preallocate(&self, bytes: u64, flags: FallocateFlags) -> io::Result<()> {
+        let reserved = match &self.handle {
+            Handle::Glommio(file) => {
+                file.pre_allocate(bytes, flags.contains(FallocateFlags::KEEP_SIZE)).await.map_err(from_glommio)
+            }
+            Handle::Plain(file) => {
+                file.call(Lane::Background, move |file| Ok(rustix::fs::fallocate(file, flags, 0, bytes)?)).await
+            }
+        };
+        reserved.or_else(|error| if error.raw_os_error() == Some(libc::EOPNOTSUPP) { Ok(()) } else { Err(error) })
+    }
+
+    pub(crate) async fn size(&self) -> io::Result<u64> {
+        match &self.handle {
+            Handle::Glommio(file) => file.file_size().await.map_err(from_glommio),
+            Handle::Plain(file) => file.call(Lane::Background, |file| Ok(file.metadata()?.len())).await,
+        }
+    }
+
+    /// glommio does this on its helper thread. If that wake-up is lost, the next tick wakes the executor.
+    pub(crate) async fn truncate(&self, bytes: u64) -> io::Result<()> {
+        match &self.handle {
+            Handle::Glommio(file) => file.truncate(bytes).await.map_err(from_glommio),
+            Handle::Plain(file) => file.call(Lane::Background, move |file| file.set_len(bytes)).await,
+        }
+    }
+
+    /// Closes the descriptor, unless a clone still has it.
+    pub(crate) async fn close(self) -> io::Result<()> {
+        match self.handle {
+            Handle::Glommio(file) => _ = file.close_rc().await.map_err(from_glommio)?,
+            Handle::Plain(file) => file.close().await,
+        }
+        Ok(())
+    }
+
+    /// Waits for the lock of the file, which stays held while an earlier process has writes in flight to it.
+    pub(crate) async fn lock_when_written(&self, name: &str, on_progress: OnProgress<'_>) -> io::Result<()> {
+        let descriptor = match &self.handle {
+            Handle::Glommio(file) => file.as_fd(),
+            Handle::Plain(plain) => plain.file.as_fd(),
+        };
+        let mut tries = 0;
+        while !try_lock(descriptor)? {
+            tries += 1;
+            on_progress(OpenProgress::Waiting { file: name, tries });
+            self.backend.sleep(LOCK_PAUSE).await;
+        }
+        Ok(())
+    }
+
+    /// Waits for direct writes of a process that held no lock on the file. Preallocating allocated space changes nothing,
+    /// but waits for direct writes on ext4 and XFS. The wait comes first, so an error (as on a full XFS) can be ignored.
+    pub(crate) async fn wait_for_direct_writes(&self, bytes: u64) {
+        if bytes > 0 {
+            self.preallocate(bytes, FallocateFlags::KEEP_SIZE).await.ok();
         }
     }
 }

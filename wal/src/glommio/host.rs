@@ -1,4 +1,4 @@
-//! A host's own io_uring, which the log's writes go through instead of glommio's.
+//! What the disk needs of a host that does its own sleeping: in an io_uring, or in epoll with threads for its files.
 //!
 //! Data path 6a/9.
 
@@ -7,19 +7,36 @@ use std::pin::Pin;
 use std::rc::Rc;
 use std::time::Duration;
 
-use ::glommio::io::DmaFile;
-
-use super::files::DmaBuffer;
+use ::glommio::io::{DmaBuffer, DmaFile};
 
 type Task<T> = Pin<Box<dyn Future<Output = T>>>;
 
-/// What a disk needs of a host that sleeps in a ring of its own.
-pub trait HostRing {
+/// The queue that an operation takes, so that a commit never waits behind a snapshot.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Lane {
+    /// The writes and flushes of the log. On threads they run one after the other: of two concurrent flushes of cached
+    /// pages, Linux reports an error to only one.
+    Log,
+    /// All other work on files.
+    Background,
+}
+
+/// The host of a disk.
+pub trait DiskHost {
     /// Starts a task. If it `uses_glommio`, the host must let glommio run until it ends.
     fn spawn(&self, task: Task<()>, uses_glommio: bool);
 
+    /// Lets any task sleep.
+    fn sleep(&self, time: Duration) -> Task<()>;
+
     /// Lets a task that uses glommio sleep. Meanwhile the host need not let glommio run for it.
     fn pause(&self, time: Duration) -> Task<()>;
+
+    /// Tells that a read or write is tried again, and why.
+    fn on_retry(&self, cause: String);
+
+    /// If so, the disk uses glommio, `write` and `flush`. Otherwise it uses only `on_thread`.
+    fn has_io_uring(&self) -> bool;
 
     /// Writes through this very handle, whose lock must outlast a write that a dead process leaves behind. Returns the
     /// number of bytes written.
@@ -27,4 +44,7 @@ pub trait HostRing {
 
     /// `fdatasync`.
     fn flush(&self, file: Rc<DmaFile>) -> Task<io::Result<usize>>;
+
+    /// Runs a blocking call on another thread, and waits for its end.
+    fn on_thread(&self, lane: Lane, call: Box<dyn FnOnce() + Send>) -> Task<()>;
 }

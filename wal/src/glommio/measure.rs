@@ -4,16 +4,16 @@
 //! faster.
 
 use std::fs;
+use std::io;
 use std::path::Path;
-use std::rc::Rc;
 use std::time::{Duration, Instant};
 
-use ::glommio::allocate_dma_buffer_global;
-use ::glommio::io::OpenOptions;
+use rustix::fs::OFlags;
 
-use super::files::{create_anew, glommio_error};
+use super::files::{Backend, padded};
 use super::folder::FlushMethod;
-use crate::folder::{self, OpenError, io_error};
+use super::host::{DiskHost, Lane};
+use crate::folder::{DSYNC, OpenError, io_error};
 use crate::opening::{OnProgress, OpenProgress};
 
 /// What [`measure`] found: one duration per durable write.
@@ -56,46 +56,56 @@ pub async fn measure(
     rounds: usize,
     on_progress: OnProgress<'_>,
 ) -> Result<Measured, OpenError> {
-    folder::check_direct_io(directory, block_bytes)?;
-    let path = directory.join("wal.measure");
-    let measured = time_writes(&path, block_bytes, rounds, on_progress).await;
-    let removed = fs::remove_file(&path).map_err(io_error("remove", &path)); // free the space even after a failure
-    let measured = measured?;
-    removed.map(|()| measured)
+    measure_with(None, directory, block_bytes, rounds, on_progress).await
 }
 
-async fn time_writes(
-    path: &Path,
+/// Like [`measure`], for a disk with this host.
+///
+/// # Errors
+/// The file system cannot hold a log, or has no space.
+#[doc(hidden)]
+pub async fn measure_with(
+    host: Option<&'static dyn DiskHost>,
+    directory: &Path,
     block_bytes: usize,
     rounds: usize,
     on_progress: OnProgress<'_>,
 ) -> Result<Measured, OpenError> {
+    let backend = Backend::new(host, directory, block_bytes)?;
+    let path = directory.join("wal.measure");
+    let measured = time_writes(backend, &path, block_bytes, rounds, on_progress).await;
+    let removed = fs::remove_file(&path).map_err(io_error("remove", &path)); // free the space even after a failure
+    let measured = measured.map_err(io_error("measure", &path))?;
+    removed.map(|()| measured)
+}
+
+async fn time_writes(
+    backend: Backend,
+    path: &Path,
+    block_bytes: usize,
+    rounds: usize,
+    on_progress: OnProgress<'_>,
+) -> io::Result<Measured> {
     const BLOCKS: usize = 64;
-    let failed = || glommio_error("measure", path);
-    let plain = create_anew(path).await.map_err(failed())?;
-    let mut buffer = allocate_dma_buffer_global(block_bytes * BLOCKS);
-    buffer.as_bytes_mut().fill(0);
-    plain.write_at(buffer, 0).await.map_err(failed())?;
-    plain.fdatasync().await.map_err(failed())?;
-    let mut options = OpenOptions::new();
-    let dsync = options.write(true).custom_flags(libc::O_DSYNC).dma_open(path).await.map_err(failed())?;
-    let mut block = allocate_dma_buffer_global(block_bytes);
-    block.as_bytes_mut().fill(0x5A);
-    let block = Rc::new(block);
+    let plain = backend.create_anew(path).await?;
+    plain.write(Lane::Background, &padded(&[], block_bytes * BLOCKS), 0).await?;
+    plain.flush(Lane::Background).await?;
+    let dsync = backend.open(path, OFlags::WRONLY | DSYNC).await?;
+    let block = padded(&vec![0x5A; block_bytes], block_bytes);
     let mut measured = Measured::default();
     for round in 0..rounds {
         let offset = (round % BLOCKS * block_bytes) as u64;
         let start = Instant::now();
-        plain.write_rc_at(Rc::clone(&block), offset).await.map_err(failed())?;
-        plain.fdatasync().await.map_err(failed())?;
+        plain.write(Lane::Background, &block, offset).await?;
+        plain.flush(Lane::Background).await?;
         measured.fdatasync.push(start.elapsed());
         let start = Instant::now();
-        dsync.write_rc_at(Rc::clone(&block), offset).await.map_err(failed())?;
+        dsync.write(Lane::Background, &block, offset).await?;
         measured.dsync_write.push(start.elapsed());
         on_progress(OpenProgress::Step);
     }
-    plain.close().await.map_err(failed())?;
-    dsync.close().await.map_err(failed())?;
+    plain.close().await?;
+    dsync.close().await?;
     Ok(measured)
 }
 

@@ -1,23 +1,25 @@
-//! The production disk: io_uring and direct I/O through glommio.
+//! The production disk: io_uring and direct I/O through glommio, or the same files through the threads of its host.
 //!
 //! Data path 6a/9.
 //!
 //! ```text
 //!   open --> opening --+
-//!                      +--> folder: segments, wal.meta --> snapshots, zeros --> files: memory, locks, errors
+//!                      +--> folder: segments, wal.meta --> snapshots, zeros --> files --> glommio, host, plain
 //!   GlommioDisk -------+
 //! ```
 //!
 //! Each operation runs as a task on the shard's thread and puts its result into [`DiskCompletions`]. No other thread wakes
-//! the executor. Invariants: a write completes only when its bytes are durable; no operation is retried; the folder stays
-//! locked while the disk exists.
+//! an executor of glommio. Invariants: a write completes only when its bytes are durable; the folder stays locked while the
+//! disk exists.
 //! This module decides nothing: [`Wal`](crate::Wal) says what to write and where.
 
+mod errors;
 mod files;
 mod folder;
+mod host;
 mod measure;
 mod opening;
-mod ring;
+mod plain;
 mod snapshots;
 mod zeros;
 
@@ -30,9 +32,9 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use ::glommio::allocate_dma_buffer_global;
-use ::glommio::io::Directory;
 
-use self::files::{disk_error, glommio_error};
+use self::errors::disk_error;
+use self::files::Backend;
 use self::folder::Folder;
 use self::snapshots::SnapshotFolder;
 use crate::config::ValidConfig;
@@ -43,12 +45,15 @@ use crate::recovery::Recovered;
 
 pub use self::files::{Buffer, DmaBuffer};
 pub use self::folder::FlushMethod;
+#[doc(hidden)]
+pub use self::host::{DiskHost, Lane};
+#[doc(hidden)]
+pub use self::measure::measure_with;
 pub use self::measure::{Measured, measure};
 #[doc(hidden)]
 pub use self::opening::FirstSegments;
-#[doc(hidden)]
-pub use self::ring::HostRing;
-pub use crate::folder::{OpenError, check_direct_io, file_system_of, is_polled};
+pub use crate::folder::{OpenError, check_direct_io, is_polled};
+pub use crate::mounts::file_system_of;
 pub use crate::opening::OnProgress;
 
 /// Completed operations, which the host passes to [`Wal::complete`](crate::Wal::complete).
@@ -58,19 +63,19 @@ pub struct DiskCompletions(Rc<Queue>);
 struct Queue {
     ended: RefCell<VecDeque<DiskCompletion<Buffer>>>,
     notify: Box<dyn Fn()>,
-    ring: Option<&'static dyn HostRing>,
+    host: Option<&'static dyn DiskHost>,
 }
 
 impl DiskCompletions {
     /// A queue that calls `notify` for each completion, on the executor that runs the disk.
     pub fn new(notify: impl Fn() + 'static) -> Self {
-        Self(Rc::new(Queue { ended: RefCell::default(), notify: Box::new(notify), ring: None }))
+        Self(Rc::new(Queue { ended: RefCell::default(), notify: Box::new(notify), host: None }))
     }
 
-    /// The same for a disk whose tasks run beside the host's `ring`, and whose log is written through it.
+    /// The same for a disk whose tasks and writes are run by this host.
     #[doc(hidden)]
-    pub fn of_ring(notify: impl Fn() + 'static, ring: &'static dyn HostRing) -> Self {
-        Self(Rc::new(Queue { ended: RefCell::default(), notify: Box::new(notify), ring: Some(ring) }))
+    pub fn of_host(notify: impl Fn() + 'static, host: &'static dyn DiskHost) -> Self {
+        Self(Rc::new(Queue { ended: RefCell::default(), notify: Box::new(notify), host: Some(host) }))
     }
 
     /// Takes the next completion.
@@ -92,8 +97,8 @@ impl DiskCompletions {
             queue.ended.borrow_mut().push_back(DiskCompletion { ticket, result });
             (queue.notify)();
         };
-        match self.0.ring {
-            Some(ring) => ring.spawn(Box::pin(task), uses_glommio),
+        match self.0.host {
+            Some(host) => host.spawn(Box::pin(task), uses_glommio),
             None => _ = ::glommio::spawn_local(task).detach(),
         }
     }
@@ -148,16 +153,15 @@ pub async fn open_with(
         File::open(parent).and_then(|parent| parent.sync_all()).map_err(io_error("flush the folder", parent))?;
     }
     let lock = lock(directory)?;
-    check_direct_io(directory, config.block_bytes)?;
-    let handle = Rc::new(Directory::open(directory).await.map_err(glommio_error("open the folder", directory))?);
+    let backend = Backend::new(completions.0.host, directory, config.block_bytes)?;
+    let handle = Rc::new(backend.open_folder(directory).await.map_err(io_error("open the folder", directory))?);
     let mut opened = Folder {
         path: directory.clone(),
-        snapshots: SnapshotFolder::new(directory.clone(), Rc::clone(&handle)),
+        snapshots: SnapshotFolder::new(directory.clone(), Rc::clone(&handle), backend),
         handle,
         config: config.clone(),
         flush_method,
-        // Poll queues need a ring that polls, which only glommio has.
-        ring: completions.0.ring.filter(|_| !is_polled(directory)),
+        backend,
         files: RefCell::default(),
         reach: RefCell::default(),
         logged: Cell::new(0),
@@ -197,10 +201,10 @@ impl GlommioDisk {
     /// completions stay in the queue. A disk that is dropped instead may keep its files locked until the process ends.
     pub async fn close(self) {
         while Rc::strong_count(&self.folder) > 1 {
-            ::glommio::timer::sleep(Duration::from_millis(1)).await;
+            self.folder.backend.sleep(Duration::from_millis(1)).await;
         }
         for file in self.folder.files.take().into_iter().chain(self.folder.reach.take()) {
-            file.close_rc().await.ok(); // no I/O is in flight, so an error loses nothing
+            file.close().await.ok(); // no I/O is in flight, so an error loses nothing
         }
     }
 
@@ -212,7 +216,7 @@ impl GlommioDisk {
         let Some(folder) = Rc::get_mut(&mut self.folder) else { return Ok(false) };
         fs::rename(&folder.path, to)?;
         folder.path = to.canonicalize()?;
-        folder.snapshots = SnapshotFolder::new(folder.path.clone(), Rc::clone(&folder.handle));
+        folder.snapshots = SnapshotFolder::new(folder.path.clone(), Rc::clone(&folder.handle), folder.backend);
         folder.path.parent().map_or(Ok(()), |parent| File::open(parent)?.sync_all())?;
         Ok(true)
     }
@@ -244,7 +248,7 @@ impl Disk for GlommioDisk {
     fn submit(&mut self, operation: DiskOperation<Buffer>) {
         let folder = Rc::clone(&self.folder);
         if let DiskOperation::Write { ticket, file, offset, buffer, length } = operation {
-            let uses_glommio = folder.ring.is_none();
+            let uses_glommio = folder.backend.host_of(Lane::Log).is_none();
             let write = async move { folder.write(file, offset, buffer, length).await };
             return self.completions.spawn(ticket, uses_glommio, write);
         }
@@ -268,7 +272,7 @@ impl Disk for GlommioDisk {
                     folder.snapshots.finish(snapshot, bytes).await.map(|()| Done::Finished)
                 }
                 DiskOperation::ReadSnapshot { snapshot, offset, length, .. } => {
-                    folder.snapshots.read(snapshot, offset, length).await.map(|read| Done::Read(Buffer::Read(read)))
+                    folder.snapshots.read(snapshot, offset, length).await.map(Done::Read)
                 }
                 DiskOperation::RemoveSnapshot { snapshot, part, .. } => {
                     folder.snapshots.remove(snapshot, part, &|_| {}).await.map(|()| Done::Removed)

@@ -6,12 +6,11 @@
 
 use std::fs;
 use std::io;
-use std::rc::Rc;
 
 use rustix::rand::{GetRandomFlags, getrandom};
 
-use super::files::{glommio_error, lock_when_written, wait_for_direct_writes};
 use super::folder::Folder;
+use super::host::Lane;
 use crate::disk::{DiskError, FileNumber};
 use crate::folder::{self, OpenError, io_error};
 use crate::meta::{self, Meta};
@@ -60,7 +59,7 @@ impl Folder {
         let drawn = rustix::io::retry_on_intr(|| getrandom(&mut salt, GetRandomFlags::empty()));
         drawn.map_err(io::Error::from).map_err(io_error("get random bytes for", &path))?;
         self.config = self.config.with_salt(Some(u32::from_le_bytes(salt)));
-        self.write_meta(file_count).await.map_err(glommio_error("write", &path))
+        self.write_meta(file_count).await.map_err(io_error("write", &path))
     }
 
     /// Takes over the salt, and returns the number of segment files. Makes `wal.meta` in a new folder.
@@ -99,8 +98,8 @@ impl Folder {
                 }
                 Err(error) => return Err(io_error("open", &path)(error)),
             }
-            let opened = self.open_segment(file).await.map_err(glommio_error("open", &path))?;
-            self.files.borrow_mut().push(Rc::new(opened));
+            let opened = self.open_segment(file).await.map_err(io_error("open", &path))?;
+            self.files.borrow_mut().push(opened);
             on_progress(OpenProgress::Step);
         }
         Ok(())
@@ -112,15 +111,15 @@ impl Folder {
             match step {
                 OpenStep::Lock(file) => {
                     let (path, opened) = (self.segment_path(file), self.segment(file));
-                    let locked = lock_when_written(&*opened, &file.to_string(), on_progress).await;
+                    let locked = opened.lock_when_written(&file.to_string(), on_progress).await;
                     locked.map_err(io_error("lock", &path))?;
-                    wait_for_direct_writes(&opened, self.config.segment_bytes).await;
+                    opened.wait_for_direct_writes(self.config.segment_bytes).await;
                 }
                 OpenStep::Flush(file) => {
-                    let flushed = self.segment(file).fdatasync().await;
-                    flushed.map_err(glommio_error("flush", &self.segment_path(file)))?;
+                    let flushed = self.segment(file).flush(Lane::Background).await;
+                    flushed.map_err(io_error("flush", &self.segment_path(file)))?;
                 }
-                OpenStep::FlushFolder => self.handle.sync().await.map_err(glommio_error("flush", &self.path))?,
+                OpenStep::FlushFolder => self.handle.sync().await.map_err(io_error("flush", &self.path))?,
             }
             on_progress(OpenProgress::Step);
         }

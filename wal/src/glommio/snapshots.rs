@@ -1,9 +1,9 @@
-//! Snapshot files on the production disk: direct I/O through glommio.
+//! Snapshot files on the production disk.
 //!
 //! Every operation opens the file it needs and closes it again, so no descriptor outlives an abandoned snapshot.
 //! Invariants: a part file is written only through a locked handle, so the next process knows when its last write has
 //! ended; a file is renamed only after its bytes are flushed and its size is what was written; a rename or removal
-//! completes only after the folder is flushed; a short read or write is an error; nothing is retried. One large
+//! completes only after the folder is flushed. One large
 //! obsolete file is kept as a spare part file, and the next snapshot overwrites it. Other large files are renamed to
 //! part files and freed in steps: on ext4 with `discard`, freeing a gigabyte at once stalls all flushes for up to half
 //! a second. This module makes no decisions and does not interpret snapshots.
@@ -15,17 +15,15 @@ use std::path::PathBuf;
 use std::rc::Rc;
 use std::time::Duration;
 
-use ::glommio::GlommioError;
-use ::glommio::io::{Directory, DmaFile, OpenOptions, ReadResult};
-use ::glommio::timer::sleep;
+use rustix::fs::OFlags;
 
-use super::files::{Buffer, disk_error, glommio_error, lock_when_written, short, wait_for_direct_writes};
+use super::errors::disk_error;
+use super::files::{Backend, Buffer, DiskFile, FolderHandle};
+use super::host::Lane;
 use crate::disk::{DiskError, FileName};
 use crate::folder::{self, OpenError, io_error};
 use crate::opening::{OnProgress, OpenProgress};
 use crate::snapshots::{SnapshotFile, SnapshotName};
-
-type GlommioResult<T> = Result<T, GlommioError<()>>;
 
 /// Smaller files are cheap to free and are deleted at once.
 const SPARE_BYTES_MIN: u64 = 8 << 20;
@@ -39,7 +37,8 @@ const FREE_PAUSE: Duration = Duration::from_millis(4);
 /// The snapshots of one WAL's folder.
 pub(crate) struct SnapshotFolder {
     path: PathBuf,
-    handle: Rc<Directory>,
+    handle: Rc<FolderHandle>,
+    backend: Backend,
     /// An unused part file whose space the next snapshot reuses.
     spare: Cell<Option<SnapshotName>>,
     /// The size of the latest snapshot. A file of more than twice that size is not worth its space as a spare.
@@ -47,15 +46,15 @@ pub(crate) struct SnapshotFolder {
 }
 
 /// Closes the file whether or not the operation succeeded. Returns the first error.
-async fn close<T>(file: DmaFile, outcome: GlommioResult<T>) -> GlommioResult<T> {
+async fn close<T>(file: DiskFile, outcome: io::Result<T>) -> io::Result<T> {
     let closed = file.close().await;
     let value = outcome?;
     closed.map(|()| value)
 }
 
 impl SnapshotFolder {
-    pub(crate) fn new(path: PathBuf, handle: Rc<Directory>) -> Self {
-        Self { path, handle, spare: Cell::new(None), finished_bytes: Cell::new(u64::MAX) }
+    pub(crate) fn new(path: PathBuf, handle: Rc<FolderHandle>, backend: Backend) -> Self {
+        Self { path, handle, backend, spare: Cell::new(None), finished_bytes: Cell::new(u64::MAX) }
     }
 
     fn path_of(&self, file: FileName) -> PathBuf {
@@ -69,7 +68,7 @@ impl SnapshotFolder {
             let name = FileName::Part(part);
             let path = self.path_of(name);
             let written = self.wait_for_writes(name, on_progress).await;
-            written.map_err(glommio_error("lock", &path))?;
+            written.map_err(io_error("lock", &path))?;
             self.remove(part, true, on_progress)
                 .await
                 .map_err(|error| io_error("remove", &path)(io::Error::other(error)))?;
@@ -79,20 +78,20 @@ impl SnapshotFolder {
     }
 
     /// Waits until no earlier process has a write in flight to a part file, so that its space can be reused.
-    async fn wait_for_writes(&self, name: FileName, on_progress: OnProgress<'_>) -> GlommioResult<()> {
-        let file = OpenOptions::new().write(true).dma_open(self.path_of(name)).await?;
-        let locked = lock_when_written(&file, &name.to_string(), on_progress).await;
-        let size = file.file_size().await.unwrap_or(0);
-        wait_for_direct_writes(&file, size).await;
-        close(file, locked.map_err(GlommioError::from)).await
+    async fn wait_for_writes(&self, name: FileName, on_progress: OnProgress<'_>) -> io::Result<()> {
+        let file = self.backend.open(&self.path_of(name), OFlags::WRONLY).await?;
+        let locked = file.lock_when_written(&name.to_string(), on_progress).await;
+        let size = file.size().await.unwrap_or(0);
+        file.wait_for_direct_writes(size).await;
+        close(file, locked).await
     }
 
     /// Opens a part file to write to it, locked.
-    async fn open_part(&self, part: FileName, options: &mut OpenOptions) -> Result<DmaFile, DiskError> {
-        let file = options.write(true).dma_open(self.path_of(part)).await;
+    async fn open_part(&self, part: FileName, flags: OFlags) -> Result<DiskFile, DiskError> {
+        let file = self.backend.open(&self.path_of(part), OFlags::WRONLY | flags).await;
         let file = file.map_err(|error| disk_error("open", part, error))?;
-        let locked = lock_when_written(&file, &part.to_string(), &|_| {}).await;
-        locked.map_err(|error| disk_error("lock", part, error.into()))?;
+        let locked = file.lock_when_written(&part.to_string(), &|_| {}).await;
+        locked.map_err(|error| disk_error("lock", part, error))?;
         Ok(file)
     }
 
@@ -104,73 +103,65 @@ impl SnapshotFolder {
         {
             match fs::rename(self.path_of(FileName::Part(spare)), self.path_of(part)) {
                 Err(error) if error.kind() != io::ErrorKind::NotFound => {
-                    return Err(disk_error("reuse", FileName::Part(spare), error.into()));
+                    return Err(disk_error("reuse", FileName::Part(spare), error));
                 }
                 _ => {}
             }
         }
-        let mut options = OpenOptions::new();
-        let file = self.open_part(part, options.create(offset == 0)).await?;
-        let written = file.write_rc_at(Rc::clone(bytes), offset).await;
-        let done = close(file, written).await.map_err(|error| disk_error("write", part, error))?;
-        if done == bytes.len() { Ok(()) } else { Err(short("write", part, done as u64, bytes.len() as u64)) }
+        let file = self.open_part(part, if offset == 0 { OFlags::CREATE } else { OFlags::empty() }).await?;
+        let written = file.write(Lane::Background, bytes, offset).await;
+        close(file, written).await.map_err(|error| disk_error("write", part, error))
     }
 
     pub(crate) async fn finish(&self, snapshot: SnapshotName, bytes: u64) -> Result<(), DiskError> {
         let (part, finished) = (FileName::Part(snapshot), FileName::Snapshot(snapshot));
-        let file = self.open_part(part, &mut OpenOptions::new()).await?;
-        let flushed = Self::flush_to(&file, bytes).await;
+        let file = self.open_part(part, OFlags::empty()).await?;
+        let flushed = self.flush_to(&file, bytes).await;
         let size = close(file, flushed).await.map_err(|error| disk_error("flush", part, error))?;
         if size != bytes {
-            return Err(short("finish", part, size, bytes));
+            return Err(DiskError::Short { operation: "finish", file: part, done: size, expected: bytes });
         }
         self.finished_bytes.set(bytes);
         let renamed = fs::rename(self.path_of(part), self.path_of(finished));
-        renamed.map_err(|error| disk_error("rename", part, error.into()))?;
+        renamed.map_err(|error| disk_error("rename", part, error))?;
         self.handle.sync().await.map_err(|error| disk_error("flush the folder of", finished, error))
     }
 
     /// Truncates a reused file to the snapshot's `bytes`, flushes it and returns its size.
-    async fn flush_to(file: &DmaFile, bytes: u64) -> GlommioResult<u64> {
-        Self::shrink_to(file, bytes, &|_| {}).await?;
-        file.fdatasync().await?;
-        file.file_size().await
+    async fn flush_to(&self, file: &DiskFile, bytes: u64) -> io::Result<u64> {
+        self.shrink_to(file, bytes, &|_| {}).await?;
+        file.flush(Lane::Background).await?;
+        file.size().await
     }
 
-    /// Truncates a file to `bytes` in steps. They run on glommio's helper thread; if its wake-up is lost, the next tick
-    /// wakes the executor.
-    async fn shrink_to(file: &DmaFile, bytes: u64, on_progress: OnProgress<'_>) -> GlommioResult<()> {
-        let mut size = file.file_size().await?;
+    /// Truncates a file to `bytes` in steps.
+    async fn shrink_to(&self, file: &DiskFile, bytes: u64, on_progress: OnProgress<'_>) -> io::Result<()> {
+        let mut size = file.size().await?;
         while size > bytes {
             size = bytes.max(size.saturating_sub(FREE_BYTES));
             file.truncate(size).await?;
             on_progress(OpenProgress::Step);
-            sleep(FREE_PAUSE).await;
+            self.backend.sleep(FREE_PAUSE).await;
         }
         Ok(())
     }
 
-    pub(crate) async fn read(
-        &self,
-        snapshot: SnapshotName,
-        offset: u64,
-        length: usize,
-    ) -> Result<ReadResult, DiskError> {
+    pub(crate) async fn read(&self, snapshot: SnapshotName, offset: u64, length: usize) -> Result<Buffer, DiskError> {
         let name = FileName::Snapshot(snapshot);
-        let file = DmaFile::open(self.path_of(name)).await.map_err(|error| disk_error("open", name, error))?;
-        let read = file.read_at_aligned(offset, length).await;
-        let read = close(file, read).await.map_err(|error| disk_error("read", name, error))?;
-        if read.len() == length { Ok(read) } else { Err(short("read", name, read.len() as u64, length as u64)) }
+        let file = self.backend.open(&self.path_of(name), OFlags::RDONLY).await;
+        let file = file.map_err(|error| disk_error("open", name, error))?;
+        let read = file.read(offset, length).await;
+        close(file, read).await.map_err(|error| disk_error("read", name, error))
     }
 
     /// Deletes the file, or keeps it as the spare.
-    async fn free(&self, name: FileName, snapshot: SnapshotName, on_progress: OnProgress<'_>) -> GlommioResult<()> {
+    async fn free(&self, name: FileName, snapshot: SnapshotName, on_progress: OnProgress<'_>) -> io::Result<()> {
         let (path, part) = (self.path_of(name), self.path_of(FileName::Part(snapshot)));
         // The same snapshot may be being written again. The rename below would replace its part file.
         let has_other_part = path != part && part.try_exists()?;
         let bytes = fs::metadata(&path)?.len();
         if bytes < SPARE_BYTES_MIN || has_other_part {
-            return Ok(fs::remove_file(path)?);
+            return fs::remove_file(path);
         }
         fs::rename(path, &part)?;
         if self.spare.get().is_none() && bytes / 2 <= self.finished_bytes.get() {
@@ -178,10 +169,10 @@ impl SnapshotFolder {
             return Ok(());
         }
         self.handle.sync().await?; // make the rename durable before truncating
-        let file = OpenOptions::new().write(true).dma_open(&part).await?;
-        let freed = Self::shrink_to(&file, 0, on_progress).await;
+        let file = self.backend.open(&part, OFlags::WRONLY).await?;
+        let freed = self.shrink_to(&file, 0, on_progress).await;
         close(file, freed).await?;
-        Ok(fs::remove_file(part)?)
+        fs::remove_file(part)
     }
 
     pub(crate) async fn remove(
@@ -192,7 +183,7 @@ impl SnapshotFolder {
     ) -> Result<(), DiskError> {
         let name = if part { FileName::Part(snapshot) } else { FileName::Snapshot(snapshot) };
         match self.free(name, snapshot, on_progress).await {
-            Err(GlommioError::IoError(error)) if error.kind() == io::ErrorKind::NotFound => {}
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {}
             Err(error) => return Err(disk_error("remove", name, error)),
             Ok(()) => {}
         }

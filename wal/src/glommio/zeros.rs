@@ -5,14 +5,13 @@
 
 use std::cell::Cell;
 use std::path::Path;
-use std::rc::Rc;
 use std::time::{Duration, Instant};
 
-use ::glommio::allocate_dma_buffer_global;
-use ::glommio::timer::sleep;
+use rustix::fs::FallocateFlags;
 
-use super::files::{DmaBuffer, create_anew, disk_error, short};
-use super::ring::HostRing;
+use super::errors::disk_error;
+use super::files::{Backend, padded};
+use super::host::Lane;
 use crate::disk::{DiskError, FileNumber};
 use crate::opening::{OnProgress, OpenProgress};
 use crate::zeros::ZeroingPace;
@@ -30,13 +29,13 @@ pub(crate) struct Zeroing {
     began: Instant,
     /// Bytes that the log had written when the segment was requested.
     logged: u64,
-    ring: Option<&'static dyn HostRing>,
+    backend: Backend,
 }
 
 impl Zeroing {
     /// Starts the pacing now. The log has written `logged` bytes since it was opened.
-    pub(crate) fn begin(pace: ZeroingPace, logged: u64, ring: Option<&'static dyn HostRing>) -> Self {
-        Self { pace, began: Instant::now(), logged, ring }
+    pub(crate) fn begin(pace: ZeroingPace, logged: u64, backend: Backend) -> Self {
+        Self { pace, began: Instant::now(), logged, backend }
     }
 
     fn due(&self, logged: u64) -> u64 {
@@ -52,39 +51,30 @@ impl Zeroing {
         on_progress: OnProgress<'_>,
     ) -> Result<(), DiskError> {
         let failed = |operation| move |error| disk_error(operation, file, error);
-        let made = create_anew(path).await.map_err(failed("create"))?;
+        let made = self.backend.create_anew(path).await.map_err(failed("create"))?;
         let bytes = self.pace.bytes;
-        made.pre_allocate(bytes, false).await.map_err(failed("preallocate"))?;
-        let mut zeros = Rc::new(zeros_of(PIECE_BYTES.min(bytes)));
+        made.preallocate(bytes, FallocateFlags::empty()).await.map_err(failed("preallocate"))?;
+        let mut zeros = padded(&[], PIECE_BYTES.min(bytes) as usize);
         let mut offset = 0;
         while offset < bytes {
             let due = self.due(logged.get());
             if due <= offset {
-                match self.ring {
-                    Some(ring) => ring.pause(STEP).await,
-                    None => sleep(STEP).await,
+                match self.backend.host {
+                    Some(host) => host.pause(STEP).await,
+                    None => self.backend.sleep(STEP).await,
                 }
                 continue;
             }
             let piece = if due - offset < URGENT_PIECE_BYTES { PIECE_BYTES } else { URGENT_PIECE_BYTES };
             let length = piece.min(bytes - offset);
             if zeros.len() as u64 != length {
-                zeros = Rc::new(zeros_of(length));
+                zeros = padded(&[], length as usize);
             }
-            let done = made.write_rc_at(Rc::clone(&zeros), offset).await.map_err(failed("write zeros to"))? as u64;
-            if done != length {
-                return Err(short("write zeros", file, done, length));
-            }
+            made.write(Lane::Background, &zeros, offset).await.map_err(failed("write zeros to"))?;
             offset += length;
             on_progress(OpenProgress::Step);
         }
-        made.fdatasync().await.map_err(failed("flush"))?;
+        made.flush(Lane::Background).await.map_err(failed("flush"))?;
         made.close().await.map_err(failed("close"))
     }
-}
-
-pub(crate) fn zeros_of(bytes: u64) -> DmaBuffer {
-    let mut zeros = allocate_dma_buffer_global(bytes as usize);
-    zeros.as_bytes_mut().fill(0);
-    zeros
 }

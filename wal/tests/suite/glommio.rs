@@ -17,6 +17,7 @@ use ringraft_wal::{
 };
 
 use crate::common::files::{folder, run};
+use crate::common::host::{host, queue, run_plain, sleep};
 use crate::common::{identity, payload};
 
 fn config() -> ValidConfig {
@@ -50,7 +51,7 @@ impl Host {
     async fn open(directory: &Path, method: FlushMethod) -> Result<Self, OpenError> {
         let woken = Rc::new(Cell::new(0));
         let counter = Rc::clone(&woken);
-        let completions = DiskCompletions::new(move || counter.set(counter.get() + 1));
+        let completions = queue(move || counter.set(counter.get() + 1));
         let opened = open(directory, &config(), method, completions.clone(), &|_| {}).await?;
         let mut disk = opened.disk;
         let wal = Wal::new(config(), opened.recovered, &mut disk);
@@ -60,7 +61,7 @@ impl Host {
     async fn pump(&mut self) {
         let seen = self.woken.get();
         while self.woken.get() == seen {
-            glommio::timer::sleep(Duration::from_micros(50)).await;
+            sleep(Duration::from_micros(50)).await;
         }
         while let Some(completion) = self.completions.pop() {
             match self.wal.complete(completion, &mut self.durables, &mut self.disk).unwrap() {
@@ -91,7 +92,7 @@ impl Host {
             if self.wal.stats().pool_free >= 1 {
                 return;
             }
-            glommio::timer::sleep(Duration::from_millis(1)).await;
+            sleep(Duration::from_millis(1)).await;
             while let Some(completion) = self.completions.pop() {
                 self.wal.complete(completion, &mut self.durables, &mut self.disk).unwrap();
             }
@@ -155,6 +156,13 @@ fn write_read_restart_with_dsync_writes() {
 }
 
 #[test]
+fn write_read_restart_on_threads() {
+    for method in [FlushMethod::Fdatasync, FlushMethod::DsyncWrite] {
+        run_plain(write_read_restart(folder().path().to_owned(), method));
+    }
+}
+
+#[test]
 fn replay_streams_every_live_entry_in_order() {
     let folder = folder();
     let directory = folder.path().to_owned();
@@ -170,7 +178,7 @@ fn replay_streams_every_live_entry_in_order() {
         host.entry(150, 10); // replaces the rest
         host.flush().await;
         host.disk.close().await;
-        let completions = DiskCompletions::new(|| {});
+        let completions = queue(|| {});
         let opened = open(&directory, &config(), FlushMethod::Fdatasync, completions, &|_| {}).await.unwrap();
         let mut seen = Vec::new();
         let visit = &mut |view: ringraft_wal::record::RecordView<'_>| {
@@ -186,7 +194,7 @@ fn replay_streams_every_live_entry_in_order() {
 fn refused(directory: &Path, config: ValidConfig) -> (OpenError, String) {
     let directory = directory.to_owned();
     run(async move {
-        match open(&directory, &config, FlushMethod::Fdatasync, DiskCompletions::new(|| {}), &|_| {}).await {
+        match open(&directory, &config, FlushMethod::Fdatasync, queue(|| {}), &|_| {}).await {
             Ok(_) => panic!("it must be refused"),
             Err(error) => {
                 let text = error.to_string();
@@ -304,7 +312,7 @@ fn a_log_is_read_after_the_last_write_of_a_dead_process() {
                 file.write_all_at(&after, 0).unwrap();
             }
         };
-        let completions = DiskCompletions::new(|| {});
+        let completions = queue(|| {});
         let opened = open(&directory, &config(), FlushMethod::Fdatasync, completions, &on_progress).await.unwrap();
         assert_eq!(waited.get(), 5, "the lock is tried until it is free");
         assert_eq!(opened.recovered.groups[&1].entries.len(), 25, "what landed late is part of the log");
@@ -406,7 +414,8 @@ fn a_short_read_is_an_error_and_does_not_poison() {
 fn measure_times_both_methods() {
     let folder = folder();
     let directory = folder.path().to_owned();
-    let measured = run(async move { ringraft_wal::glommio::measure(&directory, 4096, 20, &|_| {}).await.unwrap() });
+    let measured =
+        run(async move { ringraft_wal::glommio::measure_with(host(), &directory, 4096, 20, &|_| {}).await.unwrap() });
     assert_eq!((measured.fdatasync.len(), measured.dsync_write.len()), (20, 20));
     let _ = measured.better();
     assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 0);

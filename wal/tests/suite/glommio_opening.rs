@@ -5,11 +5,12 @@ use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
 
-use ringraft_wal::glommio::{DiskCompletions, FlushMethod, OpenError, file_system_of, measure};
+use ringraft_wal::glommio::{FlushMethod, OpenError, file_system_of, measure_with};
 use ringraft_wal::opening::OpenProgress;
 use ringraft_wal::{FileNumber, Recovered, RecoveryError, ValidConfig, inspect};
 
 use crate::common::files::{PAGE, folder, folder_of, names, open, paged, run, salt_of};
+use crate::common::host::{host, queue};
 use crate::reference::bytes::{Record, meta_file};
 use crate::reference::writer::Writer;
 use crate::reference::{content_of, reader};
@@ -32,7 +33,7 @@ fn start_with(
     on_progress: &dyn Fn(OpenProgress<'_>),
 ) -> Result<Recovered, RecoveryError> {
     run(async {
-        let completions = DiskCompletions::new(|| {});
+        let completions = queue(|| {});
         match ringraft_wal::glommio::open(directory, config, FlushMethod::Fdatasync, completions, on_progress).await {
             Ok(opened) => {
                 opened.disk.close().await;
@@ -238,7 +239,7 @@ fn replay_names_a_segment_that_changed_or_shrank_since_the_start() {
 fn a_measurement_does_not_write_to_the_file_of_a_dead_process() {
     let (folder, rounds) = (folder(), Cell::new(0));
     let stale = File::create(folder.path().join("wal.measure")).unwrap();
-    run(measure(folder.path(), PAGE, 3, &|_| rounds.set(rounds.get() + 1))).unwrap();
+    run(async { measure_with(host(), folder.path(), PAGE, 3, &|_| rounds.set(rounds.get() + 1)).await }).unwrap();
     assert_eq!((stale.metadata().unwrap().len(), rounds.get(), names(folder.path(), "").len()), (0, 3, 0));
 }
 

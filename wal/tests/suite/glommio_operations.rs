@@ -6,10 +6,11 @@ use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::rc::Rc;
 
-use ringraft_wal::glommio::{Buffer, DiskCompletions, FlushMethod, GlommioDisk};
+use ringraft_wal::glommio::{Buffer, FlushMethod, GlommioDisk};
 use ringraft_wal::{Disk, DiskError, DiskOperation, Done, FileName, FileNumber, SnapshotName, Ticket, Wal, inspect};
 
 use crate::common::files::{PAGE, folder, names, next_completion, open, paged, run, salt_of};
+use crate::common::host::queue;
 use crate::common::{Log, mark};
 use crate::reference::bytes::Record;
 
@@ -133,7 +134,7 @@ fn segments_are_opened_for_direct_io_and_with_dsync_if_that_is_the_flush_method(
     let dsync = (FlushMethod::DsyncWrite, libc::O_DIRECT | libc::O_DSYNC);
     for (method, expected) in [dsync, (FlushMethod::Fdatasync, libc::O_DIRECT), dsync] {
         run(async {
-            let completions = DiskCompletions::new(|| {});
+            let completions = queue(|| {});
             let opened = ringraft_wal::glommio::open(folder.path(), &paged(|_| {}), method, completions, &|_| {}).await;
             let flags = open_flags(&folder.path().join("0001.segment"));
             assert!(flags.iter().map(|flags| flags & dsync.1).eq([expected]), "{method:?}: {flags:?}");
@@ -146,8 +147,8 @@ fn segments_are_opened_for_direct_io_and_with_dsync_if_that_is_the_flush_method(
 fn close_waits_for_pending_writes_and_each_of_them_notifies_the_host_once() {
     let (folder, notified) = (folder(), Rc::new(Cell::new(0)));
     let counter = Rc::clone(&notified);
-    let completions = DiskCompletions::new(move || counter.set(counter.get() + 1));
-    run(async {
+    let completions = run(async {
+        let completions = queue(move || counter.set(counter.get() + 1));
         let (config, method) = (paged(|_| {}), FlushMethod::Fdatasync);
         let opened = ringraft_wal::glommio::open(folder.path(), &config, method, completions.clone(), &|_| {}).await;
         let mut disk = opened.unwrap().disk;
@@ -157,6 +158,7 @@ fn close_waits_for_pending_writes_and_each_of_them_notifies_the_host_once() {
         }
         assert_eq!(notified.get(), 0, "submit must not call back");
         disk.close().await;
+        completions
     });
     let mut tickets: Vec<u64> =
         std::iter::from_fn(|| completions.pop()).map(|completion| completion.ticket.0).collect();

@@ -12,6 +12,7 @@ use ringraft_wal::{
 };
 
 use crate::common::files::{folder, run};
+use crate::common::host::{queue, sleep};
 use crate::common::identity;
 
 const BLOCK: usize = 4096;
@@ -39,7 +40,7 @@ struct Host {
 
 impl Host {
     async fn open(directory: &Path) -> Result<Self, OpenError> {
-        let completions = DiskCompletions::new(|| {});
+        let completions = queue(|| {});
         let opened = open(directory, &config(), FlushMethod::Fdatasync, completions.clone(), &|_| {}).await?;
         let (mut disk, recovered) = (opened.disk, opened.recovered);
         let wal = Wal::new(config(), recovered.clone(), &mut disk);
@@ -57,7 +58,7 @@ impl Host {
                     return result;
                 }
             }
-            glommio::timer::sleep(Duration::from_micros(50)).await;
+            sleep(Duration::from_micros(50)).await;
         }
     }
 
@@ -87,7 +88,7 @@ impl Host {
     async fn flush(&mut self) {
         while self.wal.durable_sequence() < self.wal.accepted_sequence() {
             self.wal.submit(&mut self.disk).unwrap();
-            glommio::timer::sleep(Duration::from_micros(50)).await;
+            sleep(Duration::from_micros(50)).await;
             while let Some(completion) = self.completions.pop() {
                 self.wal.complete(completion, &mut self.durables, &mut self.disk).unwrap();
             }

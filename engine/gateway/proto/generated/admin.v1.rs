@@ -202,6 +202,9 @@ pub struct TransferLeadershipRequest {
     /// The node that is to lead; 0: the reachable voter that holds most of the log.
     #[prost(uint64, tag = "2")]
     pub to: u64,
+    /// Transfer nothing, and let the cluster choose the leader again. `to` must be 0.
+    #[prost(bool, tag = "3")]
+    pub undo: bool,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct TransferLeadershipResponse {

@@ -3,6 +3,7 @@
 //! Invariant: a change is answered once committed; a refusal becomes an error with the cluster's own message.
 
 use ringraft_access::ClusterRight;
+use ringraft_net::internal::UNPIN;
 use ringraft_net::wire::{AdminReply, AdminRequest};
 use tokio::time::timeout;
 use tonic::{Request, Response, Status};
@@ -133,7 +134,11 @@ impl AdminService for AdminApi {
         &self,
         message: Request<TransferLeadershipRequest>,
     ) -> Result<Response<TransferLeadershipResponse>, Status> {
-        let TransferLeadershipRequest { group, to } = *message.get_ref();
+        let TransferLeadershipRequest { group, to, undo } = *message.get_ref();
+        if undo && to != 0 {
+            return Err(Status::invalid_argument("give either `to` or `undo`"));
+        }
+        let to = if undo { UNPIN } else { to };
         match self.ask(&message, group, ClusterRight::Operate, &AdminRequest::Transfer { group, to }).await? {
             AdminReply::Transferred { group, leader, term } => {
                 Ok(Response::new(TransferLeadershipResponse { group, leader_id: leader, term }))

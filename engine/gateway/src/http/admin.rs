@@ -9,6 +9,7 @@ use axum::body::Body;
 use axum::extract::Path;
 use axum::http::{Request, StatusCode, Uri};
 use ringraft_access::ClusterRight;
+use ringraft_net::internal::UNPIN;
 use ringraft_net::wire::{AdminReply, AdminRequest};
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -132,13 +133,21 @@ struct TransferBody {
     group: Option<u32>,
     #[serde(default, deserialize_with = "body::some")]
     to: Option<NodeName>,
+    #[serde(default)]
+    undo: bool,
 }
 
 /// `POST /admin/transfer`.
 pub(super) async fn transfer(CallerState(state): CallerState, request: Request<Body>) -> HandlerResult {
     Query::of(request.uri(), &[])?;
     let wanted: TransferBody = read(&state, request).await?;
-    let (group, to) = (wanted.group.unwrap_or(CONTROL_GROUP), wanted.to.map_or(Ok(0), |to| to.id())?);
+    let group = wanted.group.unwrap_or(CONTROL_GROUP);
+    let to = match (wanted.to, wanted.undo) {
+        (Some(_), true) => return Err(Failure::bad_request("give either `to` or `undo`")),
+        (Some(to), false) => to.id()?,
+        (None, true) => UNPIN,
+        (None, false) => 0,
+    };
     let patience = state.settings().request_timeout;
     let request = AdminRequest::Transfer { group, to };
     match state.operate(ClusterRight::Operate, &request)?.ask_leader(group, &request, patience).await? {

@@ -8,6 +8,8 @@
 //! glommio keeps the files: it opens, reads and removes them, and writes snapshots and zeros. While such work is under way
 //! ([`in_glommio`]), glommio does the sleeping, and watches this ring too.
 //!
+//! Without io_uring the same loop runs on a plain thread, and sleeps in `epoll.rs`.
+//!
 //! Why the shard avoids glommio-ng 0.12 otherwise:
 //! - It has three rings, and needs about ten system calls for each sleep.
 //! - One of them is `membarrier`, which interrupts all other threads of the process.
@@ -17,8 +19,10 @@
 //!   timer is out of reach (`executor_builder`), and each of its sleeps has a timer that ends it [`OVERSLEEP_MAX`] late.
 //!
 //! Invariants: tasks are not preempted, so long work goes in slices that end in a [`sleep`]. No other thread wakes a task:
-//! there are no channels into a shard, and signals set a flag that its tick reads.
+//! the threads for files ring a descriptor that the shard polls, and signals set a flag that its tick reads.
 
+mod epoll;
+mod file_threads;
 mod ring;
 mod signal;
 mod socket_set;
@@ -36,9 +40,9 @@ use async_task::Runnable;
 use futures_lite::future::{BoxedLocal, or};
 use glommio::io::{DmaBuffer, DmaFile, PollableFd};
 use ringraft_net::internal::Direction;
-use ringraft_wal::glommio::HostRing;
+use ringraft_wal::glommio::{DiskHost, Lane};
 
-pub(super) use self::ring::LOCKED_BYTES;
+pub(super) use self::ring::{LOCKED_BYTES, check_allowed};
 pub(super) use self::signal::Signal;
 pub(super) use self::socket_set::{Member, SocketSet};
 pub(super) use self::timers::sleep;
@@ -55,17 +59,29 @@ thread_local! {
     static IS_PARKED: Cell<bool> = const { Cell::new(false) };
     /// One of those calls has ended since glommio last ran. It may have dropped a file, which glommio has yet to close.
     static OWES_PASS: Cell<bool> = const { Cell::new(false) };
+    /// Why the disk last had to try a read or write again.
+    static RETRIED: Cell<Option<String>> = const { Cell::new(None) };
 }
 
-/// Makes the ring of this thread.
-pub(super) fn prepare() -> io::Result<()> {
+/// Makes the ring of this thread, which runs an executor of glommio.
+pub(super) fn prepare_ring() -> io::Result<()> {
     ring::open()
 }
 
+/// Lets this thread wait without io_uring.
+pub(super) fn prepare_epoll() -> io::Result<()> {
+    epoll::open()
+}
+
+/// Why the disk has tried a read or write again since the last call, if it has.
+pub(super) fn take_retry() -> Option<String> {
+    RETRIED.take()
+}
+
 /// Runs `main` to its end, beside the tasks that it spawns. Before it sleeps, the thread polls for the time `spin`.
-/// Call it on an executor of glommio, after [`prepare`].
+/// Call it after [`prepare_ring`] or [`prepare_epoll`].
 pub(super) async fn run<T: 'static>(spin: Duration, main: impl Future<Output = T> + 'static) -> T {
-    let descriptor = PollableFd::new(ring::descriptor()).expect("glommio only keeps the number");
+    let ring = (!epoll::is_open()).then(|| PollableFd::new(ring::descriptor()).expect("glommio only keeps the number"));
     let (first, main) = async_task::spawn_local(main, schedule);
     first.schedule();
     let mut idle_since = None;
@@ -76,26 +92,34 @@ pub(super) async fn run<T: 'static>(spin: Duration, main: impl Future<Output = T
         }
         if main.is_finished() {
             ring::close();
+            epoll::close();
             return main.await;
         }
         let now = Instant::now();
         let patience = timers::time_to_next(now);
-        let owes_pass = OWES_PASS.take();
-        if owes_pass || GLOMMIO_USERS.get() > 0 {
-            let patience = if owes_pass { Duration::ZERO } else { patience };
-            ring::become_readable_within(patience);
-            IS_PARKED.set(true);
-            // The ring is readable before the timer is due. So the timer is still set if glommio overlooks that.
-            let is_readable = async { _ = descriptor.readable().await }; // an error only ends the sleep early
-            or(is_readable, glommio::timer::sleep(patience + OVERSLEEP_MAX)).await;
-            IS_PARKED.set(false);
-        } else {
-            let spins = now < *idle_since.get_or_insert(now) + spin;
-            ring::submit_and_sleep(if spins { Duration::ZERO } else { patience });
+        let spins = now < *idle_since.get_or_insert(now) + spin;
+        let own_sleep = if spins { Duration::ZERO } else { patience };
+        match &ring {
+            None => epoll::sleep_and_wake(own_sleep),
+            Some(ring) if OWES_PASS.take() => sleep_in_glommio(ring, Duration::ZERO).await,
+            Some(ring) if GLOMMIO_USERS.get() > 0 => sleep_in_glommio(ring, patience).await,
+            Some(_) => {
+                ring::submit_and_sleep(own_sleep);
+                ring::wake_completed();
+            }
         }
-        ring::wake_completed();
         timers::wake_due(Instant::now());
     }
+}
+
+async fn sleep_in_glommio(descriptor: &PollableFd<RawFd>, time: Duration) {
+    ring::become_readable_within(time);
+    IS_PARKED.set(true);
+    // The ring is readable before the timer is due. So the timer is still set if glommio overlooks that.
+    let is_readable = async { _ = descriptor.readable().await }; // an error only ends the sleep early
+    or(is_readable, glommio::timer::sleep(time + OVERSLEEP_MAX)).await;
+    IS_PARKED.set(false);
+    ring::wake_completed();
 }
 
 fn schedule(task: Runnable) {
@@ -128,15 +152,27 @@ pub(super) async fn in_glommio<T>(work: impl Future<Output = T>) -> T {
 
 /// Waits until a socket can be read or written, or has ended.
 pub(super) fn socket_ready(socket: RawFd, direction: Direction) -> BoxedLocal<()> {
-    Box::pin(ring::ready(socket, direction))
+    Box::pin(ready(socket, direction))
 }
 
-/// This thread's ring, for its log.
-pub(super) struct LogRing;
+async fn ready(descriptor: RawFd, direction: Direction) {
+    if epoll::is_open() {
+        epoll::ready(descriptor, direction).await;
+    } else {
+        ring::ready(descriptor, direction).await;
+    }
+}
 
-impl HostRing for LogRing {
+/// This thread, as the host of a disk.
+pub(super) struct ThisThread;
+
+impl DiskHost for ThisThread {
     fn spawn(&self, task: BoxedLocal<()>, uses_glommio: bool) {
         if uses_glommio { spawn(in_glommio(task)) } else { spawn(task) }
+    }
+
+    fn sleep(&self, time: Duration) -> BoxedLocal<()> {
+        Box::pin(sleep(time))
     }
 
     fn pause(&self, time: Duration) -> BoxedLocal<()> {
@@ -151,6 +187,18 @@ impl HostRing for LogRing {
             let _absent = Absent;
             sleep(time).await;
         })
+    }
+
+    fn on_retry(&self, cause: String) {
+        RETRIED.set(Some(cause));
+    }
+
+    fn has_io_uring(&self) -> bool {
+        !epoll::is_open()
+    }
+
+    fn on_thread(&self, lane: Lane, call: file_threads::Call) -> BoxedLocal<()> {
+        Box::pin(epoll::on_thread(lane, call))
     }
 
     fn write(&self, file: Rc<DmaFile>, bytes: Rc<DmaBuffer>, offset: u64) -> BoxedLocal<io::Result<usize>> {

@@ -17,7 +17,7 @@ use std::time::Duration;
 
 use glommio::io::{DmaBuffer, DmaFile};
 use io_uring::types::{Fd, FsyncFlags, SubmitArgs, Timespec};
-use io_uring::{IoUring, opcode, squeue};
+use io_uring::{EnterFlags, IoUring, opcode, squeue};
 use ringraft_net::internal::Direction;
 
 use super::signal::Signal;
@@ -52,6 +52,11 @@ thread_local! {
 
 fn with_ring<T>(act: impl FnOnce(&mut Ring) -> T) -> T {
     RING.with_borrow_mut(|ring| act(ring.as_mut().expect("this thread has a ring")))
+}
+
+/// Makes the calls that a filter may refuse. glommio would panic if it got a ring that it cannot enter.
+pub(in crate::host) fn check_allowed() -> io::Result<()> {
+    IoUring::new(1)?.submit().map(drop)
 }
 
 /// Makes the ring of this thread.
@@ -132,7 +137,14 @@ pub(super) fn submit_and_sleep(time: Duration) {
         if time.is_zero() || ring.has_woken {
             check(ring.uring.submit());
         } else if ring.is_recent {
-            check(ring.uring.submitter().submit_with_args(1, &SubmitArgs::new().timespec(&time.into())));
+            // A poll is always in flight, so the kernel would count every sleep as a wait for a disk. Linux 6.15 has the flag.
+            let mut flags = EnterFlags::empty();
+            flags.set(EnterFlags::NO_IOWAIT, ring.uring.params().is_feature_no_iowait());
+            check(ring.uring.submitter().submit_with_args_and_flags(
+                1,
+                &SubmitArgs::new().timespec(&time.into()),
+                flags,
+            ));
         } else {
             ring.submit_timeout(time);
             check(ring.uring.submit_and_wait(usize::from(!ring.has_woken)));

@@ -15,7 +15,7 @@ use ringraft_net::internal::{Connection, Direction};
 use rustix::event::Timespec;
 use rustix::event::epoll::{self, CreateFlags, Event, EventData, EventFlags};
 
-use super::ring;
+use super::ready;
 use super::signal::Signal;
 
 /// Sockets whose readers are woken together.
@@ -53,7 +53,7 @@ impl SocketSet {
 
     /// Waits until a socket has input, or has ended.
     pub(in crate::host) async fn readable(&self) {
-        ring::ready(self.epoll.as_raw_fd(), Direction::Read).await;
+        ready(self.epoll.as_raw_fd(), Direction::Read).await;
     }
 
     /// Wakes the readers of the sockets that have input. Returns whether there are any.

@@ -1,4 +1,4 @@
-//! Tests of the ring, its timers and its tasks, with and without work in glommio.
+//! Tests of sockets, timers and tasks: on epoll, and on the ring with and without work in glommio.
 
 use std::io::Write;
 use std::os::fd::AsRawFd;
@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread;
 
-use futures_lite::future::{or, pending, poll_once, zip};
+use futures_lite::future::{block_on, or, pending, poll_once, zip};
 use ringraft_net::buffer::ReceiveBuffer;
 use ringraft_net::internal::{Connection, listener};
 use ringraft_net::socket::SocketOptions;
@@ -18,21 +18,33 @@ use crate::host::executor_builder;
 const HOUR: Duration = Duration::from_secs(3_600);
 const SHORT: Duration = Duration::from_millis(2);
 
-/// Runs `main` on a thread with a ring.
-pub(in crate::host) fn on_ring<F: Future<Output: Send + 'static> + 'static>(
+/// Runs `main` on a thread without io_uring.
+pub(in crate::host) fn on_epoll<F: Future<Output: Send + 'static> + 'static>(
     main: impl FnOnce() -> F + Send + 'static,
 ) -> F::Output {
+    let start = || {
+        prepare_epoll().unwrap();
+        block_on(run(Duration::ZERO, main()))
+    };
+    thread::spawn(start).join().unwrap()
+}
+
+/// Runs `main` on a thread with a ring.
+fn on_ring<F: Future<Output: Send + 'static> + 'static>(main: impl FnOnce() -> F + Send + 'static) -> F::Output {
     let start = || async {
-        prepare().unwrap();
+        prepare_ring().unwrap();
         run(Duration::ZERO, main()).await
     };
     executor_builder("waiting", None, Duration::ZERO).spawn(start).unwrap().join().unwrap()
 }
 
-/// Runs a test while the ring does the sleeping, and again while glommio does.
-fn both_ways<F: Future<Output = ()> + 'static>(test: fn() -> F) {
-    on_ring(test);
-    on_ring(move || in_glommio(test()));
+/// Runs a test on epoll. If the machine allows it, it runs again while the ring does the sleeping, and while glommio does.
+fn each_way<F: Future<Output = ()> + 'static>(test: fn() -> F) {
+    on_epoll(test);
+    if crate::host::try_executors(&crate::config::NodeConfig::default(), async || Ok(())).is_ok() {
+        on_ring(test);
+        on_ring(move || in_glommio(test()));
+    }
 }
 
 /// Runs these tasks to their ends.
@@ -53,7 +65,7 @@ async fn all<F: Future<Output = ()> + 'static>(tasks: impl Iterator<Item = F>) {
 
 #[test]
 fn thousands_of_sleepers_wake_and_none_too_early() {
-    both_ways(|| async {
+    each_way(|| async {
         let sleeper = |number: u64| async move {
             let (begin, time) = (Instant::now(), Duration::from_micros(number * 7_919 % 50_000));
             or(sleep(time), sleep(Duration::MAX)).await;
@@ -65,8 +77,8 @@ fn thousands_of_sleepers_wake_and_none_too_early() {
 }
 
 #[test]
-fn long_work_in_slices_keeps_out_neither_sockets_nor_glommio() {
-    on_ring(|| async {
+fn long_work_in_slices_keeps_out_neither_sockets_nor_files() {
+    each_way(|| async {
         let slices = async {
             loop {
                 sleep(Duration::ZERO).await;
@@ -76,7 +88,11 @@ fn long_work_in_slices_keeps_out_neither_sockets_nor_glommio() {
             let (mut near, far) = UnixStream::pair().unwrap();
             near.write_all(b"input").unwrap();
             socket_ready(far.as_raw_fd(), Direction::Read).await;
-            in_glommio(glommio::timer::sleep(SHORT)).await;
+            if ThisThread.has_io_uring() {
+                in_glommio(glommio::timer::sleep(SHORT)).await;
+            } else {
+                ThisThread.on_thread(Lane::Background, Box::new(|| thread::sleep(SHORT))).await;
+            }
         };
         or(slices, others).await;
     });
@@ -84,7 +100,7 @@ fn long_work_in_slices_keeps_out_neither_sockets_nor_glommio() {
 
 #[test]
 fn more_polls_than_the_ring_has_entries_all_end() {
-    both_ways(|| async {
+    each_way(|| async {
         let (mut near, far) = UnixStream::pair().unwrap();
         spawn(async move {
             sleep(SHORT).await;
@@ -100,7 +116,7 @@ fn more_polls_than_the_ring_has_entries_all_end() {
 
 #[test]
 fn a_poll_that_is_dropped_lets_go_of_its_socket() {
-    both_ways(|| async {
+    each_way(|| async {
         let (near, far) = UnixStream::pair().unwrap();
         or(socket_ready(far.as_raw_fd(), Direction::Read), sleep(SHORT)).await;
         drop(far);
@@ -110,7 +126,44 @@ fn a_poll_that_is_dropped_lets_go_of_its_socket() {
 }
 
 #[test]
-fn a_write_keeps_its_buffer_until_it_has_ended_and_tells_its_error() {
+fn a_reader_and_a_writer_wait_for_one_socket() {
+    each_way(|| async {
+        let (mut near, far) = UnixStream::pair().unwrap();
+        let reads = async {
+            while rustix::net::recv(&far, &mut [0; 5], rustix::net::RecvFlags::DONTWAIT).is_err() {
+                socket_ready(far.as_raw_fd(), Direction::Read).await;
+            }
+        };
+        let writes = async {
+            socket_ready(far.as_raw_fd(), Direction::Write).await;
+            sleep(SHORT).await;
+            near.write_all(b"input").unwrap();
+        };
+        zip(reads, writes).await;
+    });
+}
+
+#[test]
+fn the_calls_of_the_log_run_in_order_while_all_other_threads_for_files_hang() {
+    on_epoll(|| async {
+        let hang = |_| {
+            let (release, released) = mpsc::channel::<()>();
+            spawn(ThisThread.on_thread(Lane::Background, Box::new(move || _ = released.recv())));
+            release
+        };
+        let _hanging: Vec<_> = (0..10).map(hang).collect();
+        let (done, order) = mpsc::channel();
+        let call = |(number, done): (u32, mpsc::Sender<u32>)| {
+            ThisThread.on_thread(Lane::Log, Box::new(move || done.send(number).unwrap()))
+        };
+        all((0..5_000).zip(std::iter::repeat(done)).map(call)).await;
+        assert!(order.iter().eq(0..5_000));
+    });
+}
+
+#[test]
+#[ignore = "needs io_uring"]
+fn an_io_uring_write_keeps_its_buffer_until_it_has_ended_and_tells_its_error() {
     on_ring(|| async {
         let folder = tempfile::tempdir_in(env!("CARGO_MANIFEST_DIR")).unwrap();
         let path = folder.path().join("log");
@@ -118,22 +171,22 @@ fn a_write_keeps_its_buffer_until_it_has_ended_and_tells_its_error() {
         let mut bytes = glommio::allocate_dma_buffer_global(4_096);
         bytes.as_bytes_mut().fill(7);
         let bytes = Rc::new(bytes);
-        assert!(poll_once(LogRing.write(Rc::clone(&file), Rc::clone(&bytes), 0)).await.is_none());
+        assert!(poll_once(ThisThread.write(Rc::clone(&file), Rc::clone(&bytes), 0)).await.is_none());
         assert_eq!(Rc::strong_count(&bytes), 2, "its task is gone, but the kernel may read it");
         while Rc::strong_count(&bytes) > 1 {
             sleep(SHORT).await;
         }
-        assert_eq!(LogRing.write(Rc::clone(&file), Rc::clone(&bytes), 0).await.unwrap(), 4_096);
-        LogRing.flush(file).await.unwrap();
+        assert_eq!(ThisThread.write(Rc::clone(&file), Rc::clone(&bytes), 0).await.unwrap(), 4_096);
+        ThisThread.flush(file).await.unwrap();
         assert_eq!(std::fs::read(&path).unwrap(), [7; 4_096]);
         let read_only = Rc::new(in_glommio(DmaFile::open(&path)).await.unwrap());
-        assert_eq!(LogRing.write(read_only, bytes, 0).await.unwrap_err().raw_os_error(), Some(libc::EBADF));
+        assert_eq!(ThisThread.write(read_only, bytes, 0).await.unwrap_err().raw_os_error(), Some(libc::EBADF));
     });
 }
 
 #[test]
 fn a_reader_is_woken_while_its_socket_is_a_member_and_has_input() {
-    both_ways(|| async {
+    each_way(|| async {
         let (set, listener) = (SocketSet::new().unwrap(), listener("127.0.0.1:0".parse().unwrap()).unwrap());
         let connect = async || {
             let client = std::net::TcpStream::connect(listener.local_addr().unwrap()).unwrap();
@@ -180,8 +233,8 @@ async fn mixed_work(step: mpsc::Sender<()>) {
         let file = Rc::new(in_glommio(DmaFile::create(folder.path().join("log"))).await.unwrap());
         let bytes = Rc::new(glommio::allocate_dma_buffer_global(4_096));
         for round in 0..300 {
-            LogRing.write(Rc::clone(&file), Rc::clone(&bytes), 0).await.unwrap();
-            LogRing.flush(Rc::clone(&file)).await.unwrap();
+            ThisThread.write(Rc::clone(&file), Rc::clone(&bytes), 0).await.unwrap();
+            ThisThread.flush(Rc::clone(&file)).await.unwrap();
             in_glommio(file.rename(folder.path().join(round.to_string()))).await.unwrap(); // on another thread
             sleep(SHORT).await;
             step.send(()).unwrap();
@@ -191,7 +244,8 @@ async fn mixed_work(step: mpsc::Sender<()>) {
 }
 
 #[test]
-fn no_wake_is_lost_beside_busy_threads() {
+#[ignore = "needs io_uring"]
+fn no_wake_of_io_uring_is_lost_beside_busy_threads() {
     static HAS_ENDED: AtomicBool = AtomicBool::new(false);
     for _ in 0..2 * thread::available_parallelism().unwrap().get() {
         thread::spawn(|| {

@@ -12,7 +12,7 @@
 
 use std::collections::BTreeMap;
 
-use ringraft_net::internal::{STANDING_SINCE, append_zone};
+use ringraft_net::internal::{PINS_SINCE, Pins, STANDING_SINCE, append_zone};
 use ringraft_net::wire::{self, REPORT_GROUPS_MAX, Report, ReportedGroup, TransferWish};
 use ringraft_raft::{EntryId, GroupId, Membership, NodeId};
 use ringraft_wal::Disk;
@@ -44,6 +44,8 @@ pub(in crate::shard) struct Gossip {
     groups: BTreeMap<u32, (u64, LedGroup)>,
     /// The zone that each node has told, and the tick of that.
     zones: BTreeMap<NodeId, (u64, String)>,
+    /// For each pinned group, the tick at which its leader told that, and that node.
+    pins: BTreeMap<u32, (u64, NodeId)>,
     transfer_requests: Vec<(GroupId, NodeId)>,
     /// Topologies that other nodes reported.
     pub(super) topologies: PeerTopologies,
@@ -122,6 +124,7 @@ impl Gossip {
         self.reports.retain(|_, peer| peer.tick >= before);
         self.groups.retain(|_, (tick, _)| *tick >= before);
         self.zones.retain(|_, (tick, _)| *tick >= before);
+        self.pins.retain(|_, (tick, _)| *tick >= before);
         self.topologies.forget(before);
     }
 
@@ -136,7 +139,7 @@ impl Gossip {
         let led: Vec<LedGroup> = led.collect();
         let requests = shard.io.counters.requests_proposed + shard.io.counters.reads;
         let since = requests - std::mem::replace(&mut self.requests_reported, requests);
-        board.publish(shard.settings.shard, led, since);
+        board.publish(shard.settings.shard, led, shard.groups.pinned(), since);
     }
 
     /// On shard 0: sends this node's report, expires old reports, and puts the received ones on the board.
@@ -175,6 +178,10 @@ impl Gossip {
             for node in knowing.iter().chain(&behind) {
                 peers.send_since(STANDING_SINCE, *node, |out| append_zone(out, &board.zone));
             }
+        }
+        let pins = Pins { node: settings.node.0, groups: board.pinned().collect() };
+        for node in knowing.iter().chain(&behind).filter(|_| !pins.groups.is_empty()) {
+            peers.send_since(PINS_SINCE, *node, |out| pins.append_frame(out));
         }
         for groups in pages {
             let mut report = Report {
@@ -222,6 +229,18 @@ impl Gossip {
         if shard.settings.shard == 0 && shard.settings.topology.node(from).is_some() {
             self.zones.insert(from, (shard.ticks, zone));
         }
+    }
+
+    /// Handles the groups that are pinned to another node.
+    pub(in crate::shard) fn on_pins<D: Disk>(&mut self, from: NodeId, groups: Vec<u32>, shard: &ShardPort<'_, D>) {
+        let known = groups.into_iter().filter(|group| *group < shard.settings.groups);
+        self.pins.extend(known.map(|group| (group, (shard.ticks, from))));
+    }
+
+    /// The pinned groups of all nodes, each with its leader.
+    pub(super) fn pins(&self, board: &NodeBoard, own: NodeId) -> BTreeMap<GroupId, NodeId> {
+        let others = self.pins.iter().map(|(group, (_, node))| (GroupId(*group), *node));
+        others.chain(board.pinned().map(|group| (GroupId(group), own))).collect()
     }
 
     /// The zones that other nodes have told recently.

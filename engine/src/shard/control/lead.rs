@@ -32,7 +32,9 @@ use crate::shard::introductions::Introductions;
 use crate::shard::port::ShardPort;
 use crate::shard::settings::ShardSettings;
 use crate::state_machine::TOPOLOGY_KEY;
-use crate::topology::{Balance, CONTROL_GROUP, ChangeError, GroupReport, PlanBounds, Topology, plan_around, unrest};
+use crate::topology::{
+    Balance, CONTROL_GROUP, ChangeError, GroupReport, LeaderRules, PlanBounds, Topology, plan_around, unrest,
+};
 
 /// Limits on concurrent group moves, and on leadership transfers per plan.
 const BOUNDS: PlanBounds = PlanBounds { moves_max: 4, transfers_max: 4 };
@@ -261,7 +263,8 @@ impl Lead {
         unfit.extend(is_unfit.then_some(shard.settings.node));
         let alive = gossip.alive(shard.ticks, shard.settings);
         let balance = if shard.io.tuning.spreads_leaders { Balance::Groups } else { Balance::Shards };
-        let planned = plan_around(&shard.settings.topology, &reports, &alive, (&unfit, balance), BOUNDS);
+        let rules = LeaderRules { unfit, pins: gossip.pins(board, shard.settings.node) };
+        let planned = plan_around(&shard.settings.topology, &reports, &alive, (&rules, balance), BOUNDS);
         for transfer in planned.transfers {
             if transfer.from == shard.settings.node {
                 board.request_transfer(transfer.group, transfer.to);

@@ -6,7 +6,9 @@ use proptest::prelude::*;
 use ringraft_raft::{GroupId, Membership, NodeId};
 
 use super::{addresses, ids};
-use crate::topology::{Balance, GroupReport, LiveNode, PlanBounds, PlannedTransfer, Topology, plan_around};
+use crate::topology::{
+    Balance, GroupReport, LeaderRules, LiveNode, PlanBounds, PlannedTransfer, Topology, plan_around,
+};
 
 const BOUNDS: PlanBounds = PlanBounds { moves_max: 4, transfers_max: 4 };
 
@@ -35,7 +37,14 @@ impl Model {
     }
 
     fn plan(&self) -> Vec<PlannedTransfer> {
-        plan_around(&self.topology, &self.reports, &self.alive, (&self.unfit, Balance::Shards), BOUNDS).transfers
+        plan_around(
+            &self.topology,
+            &self.reports,
+            &self.alive,
+            (&LeaderRules { unfit: self.unfit.clone(), ..LeaderRules::default() }, Balance::Shards),
+            BOUNDS,
+        )
+        .transfers
     }
 
     /// Makes the planned transfers until there are none, and counts them. Those that `fails` names are not made.

@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 
 use ringraft_engine::internal::Tuning;
-use ringraft_net::wire::AdminRequest;
+use ringraft_net::internal::{ALL_GROUPS, UNPIN};
+use ringraft_net::wire::{AdminReply, AdminRequest};
 use ringraft_raft::{GroupId, NodeId};
 
 use super::cluster::{GROUPS, SHARDS, TestCluster};
@@ -82,4 +83,59 @@ fn a_running_cluster_spreads_its_leaders_and_gathers_them_again() {
     assert!(led.iter().all(|count| count.abs_diff(GROUPS as usize / 3) <= 1), "{led:?}");
     tune(&mut cluster, false);
     gather(&mut cluster);
+}
+
+fn transfer(cluster: &mut TestCluster, group: u32, to: u64) -> u64 {
+    let from = cluster.leader(group);
+    match cluster.administrate(from, group as u16 % SHARDS, &AdminRequest::Transfer { group, to }) {
+        AdminReply::Transferred { leader, .. } => leader,
+        other => panic!("{other:?}"),
+    }
+}
+
+#[test]
+fn the_choice_of_an_operator_holds_and_the_other_groups_come_to_rest() {
+    for (spreads_leaders, to) in [false, true].into_iter().flat_map(|spreads| (0..=3).map(move |to| (spreads, to))) {
+        let mut cluster = cluster(3);
+        let chosen = [2, 3, 5, 0].map(|group| (group, transfer(&mut cluster, group, to)));
+        (1..=3).for_each(|node| cluster.node(node).shard(0).tune(Tuning { spreads_leaders, ..Tuning::default() }));
+        cluster.tick(300);
+        let all = |cluster: &TestCluster| (0..GROUPS).map(|group| cluster.find_leader(group)).collect::<Vec<_>>();
+        let settled = all(&cluster);
+        assert!(chosen.iter().all(|(group, node)| settled[*group as usize] == Some(*node)), "{chosen:?} {settled:?}");
+        for _ in 0..20 {
+            cluster.tick(10);
+            assert_eq!(all(&cluster), settled);
+        }
+    }
+}
+
+#[test]
+fn a_pin_ends_when_it_is_lifted_or_its_node_fails_is_drained_or_leaves() {
+    let endings: [fn(&mut TestCluster, u64); 4] = [
+        |cluster, node| assert_eq!(transfer(cluster, 2, UNPIN), node),
+        |cluster, node| {
+            cluster.crash(node);
+            cluster.start(node);
+        },
+        |cluster, node| {
+            cluster.administrate(node, 0, &AdminRequest::Transfer { group: ALL_GROUPS, to: 0 });
+            cluster.tick(100);
+            assert_ne!(cluster.leader(2), node);
+            cluster.administrate(node, 0, &AdminRequest::Transfer { group: ALL_GROUPS, to: node });
+        },
+        |cluster, node| {
+            grow(cluster, &[4]);
+            cluster.change(&AdminRequest::RemoveNode { node });
+            wait_until_removed(cluster, node);
+        },
+    ];
+    for end in endings {
+        let mut cluster = cluster(3);
+        let node = transfer(&mut cluster, 2, 0);
+        cluster.tick(200);
+        assert!(cluster.leader(2) == node && !is_gathered(&cluster));
+        end(&mut cluster, node);
+        gather(&mut cluster);
+    }
 }

@@ -119,6 +119,7 @@ pub(crate) fn print(status: &ClusterStatus, as_json: bool) -> Result<CommandOutc
         for node in status.nodes_with("drained") {
             println!("node {node} is drained: `ringraft node drain {node} --undo` lets it lead again");
         }
+        pins(status).chain(status.caveats()).for_each(|line| println!("{line}"));
         for node in status.nodes_with("stopping") {
             println!("node {node} is stopping");
         }
@@ -156,19 +157,35 @@ fn spaces(status: &ClusterStatus) -> impl Iterator<Item = String> {
     })
 }
 
+fn named<'a>(groups: impl Iterator<Item = &'a Value>) -> String {
+    let groups: Vec<String> = groups.map(Value::to_string).collect();
+    match groups.len().saturating_sub(GROUPS_NAMED_MAX) {
+        0 => groups.join(", "),
+        more => format!("{} and {more} more", groups[..GROUPS_NAMED_MAX].join(", ")),
+    }
+}
+
+/// A line for each node that an operator has chosen to lead groups.
+fn pins(status: &ClusterStatus) -> impl Iterator<Item = String> {
+    status.shards.chunk_by(|one, other| one.node == other.node).filter_map(|shards| {
+        let groups = named(shards.iter().filter_map(|shard| shard.rest.get("pinned_groups")?.as_array()).flatten());
+        let node = shards[0].node;
+        (!groups.is_empty()).then(|| {
+            format!(
+                "node {node} is pinned as the leader of group {groups}: `ringraft transfer --group N --undo` lifts that"
+            )
+        })
+    })
+}
+
 /// A line for each zone whose loss would stop groups, by the newest topology.
 fn zone_risks(status: &ClusterStatus) -> impl Iterator<Item = String> {
     let firsts = status.shards.iter().filter(|shard| shard.shard == 0);
     let newest = firsts.max_by_key(|shard| shard.rest.get("topology_epoch").and_then(Value::as_u64));
     let zones = newest.and_then(|shard| shard.rest.get("stopped_by_zones")?.as_object());
     zones.into_iter().flatten().map(|(zone, groups)| {
-        let groups: Vec<String> = groups.as_array().into_iter().flatten().map(Value::to_string).collect();
-        let more = groups.len().saturating_sub(GROUPS_NAMED_MAX);
-        let named = groups[..groups.len() - more].join(", ");
-        let more = if more == 0 { String::new() } else { format!(" and {more} more") };
-        format!(
-            "if zone {zone} fails, group {named}{more} would stop: a group is safe only with replicas in three zones"
-        )
+        let named = named(groups.as_array().into_iter().flatten());
+        format!("if zone {zone} fails, group {named} would stop: a group is safe only with replicas in three zones")
     })
 }
 

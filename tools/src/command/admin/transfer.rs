@@ -7,6 +7,7 @@ use std::time::Instant;
 
 use anyhow::Result;
 use clap::Args;
+use ringraft_net::internal::UNPIN;
 use ringraft_net::wire::{AdminRefusal, AdminReply, AdminRequest, Topology};
 use ringraft_tools::admin;
 use serde_json::{Value, json};
@@ -19,9 +20,10 @@ Examples:
   ringraft transfer --dir ./cluster --group 0               to the voter that has most of the log
   ringraft transfer --dir ./cluster --group 0 --to 2
   ringraft transfer --endpoints 10.0.0.1:7100 --group 3 --to 1 --json
+  ringraft transfer --dir ./cluster --group 3 --undo        the cluster chooses the leader again
 
-The cluster places its leaders by itself, and may undo a transfer within seconds. To keep leaders on a node, raise its \
-leader_priority.
+The group is then pinned to its new leader: the cluster leaves it there until that node stops, fails, is slow, has a full \
+disk, or is drained, or until --undo.
 
 Exit code 1: the leadership was not handed over; the message says why. Exit code 5: the connection broke before the \
 answer came.";
@@ -41,6 +43,9 @@ pub(crate) struct TransferLeader {
     /// The new leader [default: the reachable voter that has most of the log].
     #[arg(long, value_name = "NODE", value_parser = clap::value_parser!(u64).range(1..))]
     to: Option<u64>,
+    /// Lift the pin of an earlier transfer, so that the cluster chooses the leader again.
+    #[arg(long, conflicts_with = "to")]
+    undo: bool,
 }
 
 /// The result of a transfer.
@@ -75,14 +80,15 @@ impl TransferReport {
 
 pub(crate) fn run(arguments: &TransferLeader) -> Result<CommandOutcome> {
     let deadline = Instant::now() + arguments.target.timeout();
+    let to = if arguments.undo { UNPIN } else { arguments.to.unwrap_or(0) };
     let ending = match arguments.target.topology() {
-        Ok(topology) => ask(topology, arguments.group, arguments.to.unwrap_or(0), deadline),
+        Ok(topology) => ask(topology, arguments.group, to, deadline),
         Err(error) => TransferReport::not_done(FAILURE, NO_ANSWER, format!("{error:#}"), true),
     };
     if arguments.target.json {
         println!("{}", ending.object);
     } else if ending.outcome == SUCCESS {
-        println!("{}", ending.text);
+        println!("{}{}", ending.text, if arguments.undo { "; the cluster may move it" } else { "" });
     } else {
         eprintln!("ringraft: {}", ending.text);
     }
@@ -95,6 +101,10 @@ fn ask(topology: Topology, group: u32, to: u64, deadline: Instant) -> TransferRe
         return TransferReport::not_done(FAILURE, &format!("{:?}", AdminRefusal::UnknownGroup), message, false);
     }
     match admin::ask_leader(topology, group, &AdminRequest::Transfer { group, to }, deadline) {
+        Ok(Some(AdminReply::Refused { code: code @ AdminRefusal::UnknownNode, .. })) if to == UNPIN => {
+            let message = format!("the leader of group {group} runs a release that pins no groups");
+            TransferReport::of(AdminReply::Refused { code, message })
+        }
         Ok(Some(reply)) => TransferReport::of(reply),
         Ok(None) => {
             let message = "the connection broke before the answer; `ringraft status` shows who leads";

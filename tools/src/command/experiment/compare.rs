@@ -124,6 +124,8 @@ struct Comparison {
     /// Medians over the rounds; absent if the kernel does not report steal.
     steal_percent_before: Option<f64>,
     steal_percent_now: Option<f64>,
+    /// Those of all runs, each with its build.
+    warnings: BTreeSet<String>,
 }
 
 /// Runs the comparison and returns whether `now` is no worse.
@@ -134,7 +136,6 @@ pub(super) fn run(arguments: &Compare, stop: &AtomicBool) -> Result<bool> {
     if let Some(folder) = &arguments.output {
         reports::prepare_folder(folder, REPORT)?;
     }
-    let mut warnings = BTreeSet::new();
     let runs = in_turns(2, arguments.rounds, |round, build| {
         let (binary, round) =
             ([&arguments.before, &arguments.now][build], format!("round {} of {}", round + 1, arguments.rounds));
@@ -149,11 +150,10 @@ pub(super) fn run(arguments: &Compare, stop: &AtomicBool) -> Result<bool> {
             run.achieved_ops_s,
             run.latency_us.p99
         );
-        warnings.extend(report.warnings);
         Ok(run)
     })?;
     let comparison = compare(arguments, &std::iter::zip(runs[0].clone(), runs[1].clone()).collect::<Vec<_>>());
-    let (as_json, page) = (serde_json::to_string_pretty(&comparison)?, page(&comparison, warnings));
+    let (as_json, page) = (serde_json::to_string_pretty(&comparison)?, page(&comparison));
     let written = arguments.output.as_ref().map_or(Ok(()), |folder| {
         reports::write(folder, REPORT, &format!("{as_json}\n"))?;
         reports::write(folder, "compare.html", &page.html())
@@ -169,7 +169,11 @@ fn compare(arguments: &Compare, rounds: &[(System, System)]) -> Comparison {
     });
     let steal =
         |of: fn(&(System, System)) -> Option<f64>| rounds.iter().map(of).collect::<Option<Vec<_>>>().and_then(median);
+    let runs = rounds.iter().flat_map(|(before, now)| [("before", before), ("now", now)]);
     Comparison {
+        warnings: runs
+            .flat_map(|(build, run)| run.warnings.iter().map(move |text| format!("{build}: {text}")))
+            .collect(),
         before: arguments.before.clone(),
         now: arguments.now.clone(),
         bench_arguments: arguments.bench_arguments.clone(),
@@ -206,7 +210,7 @@ fn judge(figure: Figure, rounds: &[(f64, f64)], tolerance_percent: f64) -> Optio
     })
 }
 
-fn page(comparison: &Comparison, warnings: BTreeSet<String>) -> Page {
+fn page(comparison: &Comparison) -> Page {
     let mut grid = Grid::new(["median of the rounds", "before", "now", "now / before", "interval", "now is"]);
     let (mut tiles, mut plots) = (Vec::new(), Vec::new());
     for figure in &comparison.figures {
@@ -241,7 +245,7 @@ fn page(comparison: &Comparison, warnings: BTreeSet<String>) -> Page {
              more than the other figures."
         )));
     }
-    blocks.extend(warnings.into_iter().map(Block::Warning).chain(plots));
+    blocks.extend(comparison.warnings.iter().cloned().map(Block::Warning).chain(plots));
     Page { title: "ringraft bench compare", blocks }
 }
 

@@ -43,7 +43,7 @@ pub(super) fn run(bench: &BenchArgs, testbed: &mut Testbed<'_>, started: Instant
     let started = Instant::now();
     testbed.cluster.start()?;
     let second = counted(bench, testbed, "restart", started)?;
-    print(&[first, second], testbed.cluster.file().groups, testbed.cluster.file().nodes.len(), bench);
+    print(&[first, second], testbed.cluster.file().groups, testbed.cluster.file().nodes.len(), bench, &testbed.caveats);
     Ok(())
 }
 
@@ -79,16 +79,18 @@ fn led(status: &ClusterStatus) -> BTreeMap<u64, usize> {
     led
 }
 
-fn print(phases: &[Phase], groups: u32, nodes: usize, bench: &BenchArgs) {
+fn print(phases: &[Phase], groups: u32, nodes: usize, bench: &BenchArgs, warnings: &[String]) {
     if bench.json {
         let (seconds, version) = (bench.duration.as_secs_f64(), env!("CARGO_PKG_VERSION"));
         let host = ringraft_bench::host::facts(&BTreeSet::new());
         let report = serde_json::json!({
             "idle": phases, "groups": groups, "nodes": nodes, "duration_s": seconds, "version": version, "host": host,
+            "warnings": warnings,
         });
         println!("{report}");
     } else {
         println!("{groups} groups on {nodes} nodes\n{}", table(phases).text());
+        warnings.iter().for_each(|warning| println!("warning: {warning}"));
     }
 }
 

@@ -16,8 +16,6 @@ pub(super) struct ParsedReport {
     pub(super) system: System,
     #[serde(default)]
     pub(super) rivals: Vec<System>,
-    #[serde(default)]
-    pub(super) warnings: Vec<String>,
 }
 
 /// The figures of one system; names and units are those of `ringraft bench --json`.
@@ -29,6 +27,8 @@ pub(super) struct System {
     pub(super) latency_us: ParsedLatency,
     pub(super) server_cpu_us_per_op: Option<f64>,
     pub(super) steal_percent: Option<f64>,
+    #[serde(default)]
+    pub(super) warnings: Vec<String>,
 }
 
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]

@@ -148,7 +148,7 @@ pub(super) fn run(scenario: Scenario, load: &Arguments, testbed: &mut Testbed<'_
             .for_each(|line| eprintln!("  {line}"));
         phases.push(phase);
     }
-    print(&phases, load.json)?;
+    print(&phases, &testbed.caveats, load.json)?;
     Ok(if has_violation { COMPARE_FAILED } else { CommandOutcome::of(phases.len() == steps.len() && is_good) })
 }
 
@@ -226,13 +226,14 @@ fn take(testbed: &mut Testbed<'_>, outage: &mut Option<Outage>, step: Step) -> R
     }
 }
 
-fn print(phases: &[Phase], as_json: bool) -> Result<()> {
+fn print(phases: &[Phase], warnings: &[String], as_json: bool) -> Result<()> {
     ensure!(!phases.is_empty(), "stopped before anything was measured");
     if as_json {
-        println!("{}", serde_json::to_string_pretty(&serde_json::json!({ "phases": phases }))?);
+        println!("{}", serde_json::to_string_pretty(&serde_json::json!({ "phases": phases, "warnings": warnings }))?);
         return Ok(());
     }
     println!("{}", table(phases).text());
+    warnings.iter().for_each(|warning| println!("warning: {warning}"));
     Ok(())
 }
 

@@ -92,13 +92,12 @@ pub(super) fn run(arguments: &Sweep, stop: &AtomicBool) -> Result<()> {
     let mut rates = arguments.rates.clone();
     rates.sort_unstable();
     rates.dedup();
-    let (mut points, mut warnings) = (Vec::new(), BTreeSet::new());
+    let mut points = Vec::new();
     for rate in rates {
         eprintln!("{rate} operations/s ...");
         let load = [[String::from("--rate"), rate.to_string()].as_slice(), &arguments.bench_arguments].concat();
         let report =
             reports::run(&binary, &load).with_context(|| format!("the run with {rate} operations/s failed"))?;
-        warnings.extend(report.warnings);
         let mut systems = vec![report.system];
         if let Some(before) = arguments.before.as_ref().filter(|_| !stop.load(Ordering::Relaxed)) {
             let failed = || format!("the run of {} with {rate} operations/s failed", before.display());
@@ -117,7 +116,7 @@ pub(super) fn run(arguments: &Sweep, stop: &AtomicBool) -> Result<()> {
     let highest_rate = highest(&points, p99_limit_us as f64);
     let curve = Curve { bench_arguments: &arguments.bench_arguments, p99_limit_us, highest_rate, points };
     let as_json = serde_json::to_string_pretty(&curve)?;
-    let page = page(&curve, arguments.limit, warnings);
+    let page = page(&curve, arguments.limit);
     let written = arguments.output.as_ref().map_or(Ok(()), |folder| write(folder, &curve, &as_json, &page));
     println!("{}", if arguments.json { as_json } else { page.text() });
     written
@@ -176,7 +175,7 @@ fn write(folder: &Path, curve: &Curve<'_>, as_json: &str, page: &Page) -> Result
     reports::write(folder, "sweep.html", &page.html())
 }
 
-fn page(curve: &Curve<'_>, limit: Duration, warnings: BTreeSet<String>) -> Page {
+fn page(curve: &Curve<'_>, limit: Duration) -> Page {
     let mut grid = Grid::new(["rate", "system", "answered/s", "errors", "p50", "p99", "server CPU, us/op", "steal"]);
     for point in &curve.points {
         for system in &point.systems {
@@ -207,7 +206,9 @@ fn page(curve: &Curve<'_>, limit: Duration, warnings: BTreeSet<String>) -> Page 
     }
     let mut blocks =
         vec![Block::Note(format!("ringraft bench --rate N {}", curve.bench_arguments.join(" "))), Block::Tiles(tiles)];
-    blocks.extend(warnings.into_iter().map(Block::Warning));
+    let systems = curve.points.iter().flat_map(|point| &point.systems);
+    let warnings = systems.flat_map(|system| system.warnings.iter().map(|text| format!("{}: {text}", system.target)));
+    blocks.extend(BTreeSet::from_iter(warnings).into_iter().map(Block::Warning));
     let mut latency = latency(&curve.points);
     let level = curve.points.iter().map(|point| (point.rate as f64, limit.as_secs_f64() * 1e3));
     latency.lines.push(Line { dash: 2, ..Line::new("limit", LIMIT_COLOUR, level.collect()) });
@@ -228,6 +229,7 @@ mod tests {
             latency_us: ParsedLatency { p50: 1.0, p99 },
             server_cpu_us_per_op: (rate > 10).then_some(5.0),
             steal_percent: None,
+            warnings: Vec::new(),
         };
         Point { rate, systems: vec![system] }
     }

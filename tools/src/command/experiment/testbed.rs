@@ -32,6 +32,8 @@ pub(super) struct Testbed<'a> {
     pub(super) folder: TempDir,
     /// That of all its loads.
     pub(super) clock: MonotonicClock,
+    /// What the machine withholds from the nodes. Every report names it.
+    pub(super) caveats: Vec<String>,
     stop: &'a AtomicBool,
 }
 
@@ -62,8 +64,8 @@ impl<'a> Testbed<'a> {
         };
         let mut cluster = LocalCluster::create(folder.path(), &executable, Lifetime::Tied, shape)?;
         cluster.start()?;
-        cluster.wait_until_serving(START_PATIENCE)?;
-        Ok(Self { cluster, folder, clock: MonotonicClock::start(), stop })
+        let caveats = cluster.wait_until_serving(START_PATIENCE)?.caveats();
+        Ok(Self { cluster, folder, clock: MonotonicClock::start(), caveats, stop })
     }
 
     pub(super) fn stop(mut self) -> Result<()> {

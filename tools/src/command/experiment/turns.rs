@@ -1,5 +1,6 @@
 //! `ringraft bench turns`: compares any commands that print figures, as `compare` does with two builds.
 
+use std::collections::BTreeSet;
 use std::process::{Command, Stdio};
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -89,6 +90,11 @@ pub(super) fn run(turns: &Turns, stop: &AtomicBool) -> Result<()> {
         }
         figures[path] = each.into();
         text.push(grid.text());
+    }
+    for (command, reports) in turns.commands.iter().zip(&reports) {
+        let warnings = reports.iter().filter_map(|report| report["warnings"].as_array()).flatten();
+        let warnings: BTreeSet<&str> = warnings.filter_map(Value::as_str).collect();
+        text.extend(warnings.iter().map(|warning| format!("warning: {command}: {warning}")));
     }
     let all = json!({ "commands": turns.commands, "figures": figures, "reports": reports });
     println!("{}", if turns.json { all.to_string() } else { text.join("\n") });

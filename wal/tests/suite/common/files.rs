@@ -1,24 +1,20 @@
-//! Real folders, and an executor for the production disk.
+//! Real folders for the production disk.
 
 use std::fs;
 use std::path::Path;
 use std::time::Duration;
 
-use glommio::{LocalExecutorBuilder, Placement};
-use ringraft_wal::glommio::{Buffer, DiskCompletions, FlushMethod, GlommioDisk, OpenError, Opened};
+use ringraft_wal::glommio::{Buffer, FlushMethod, GlommioDisk, OpenError, Opened};
 use ringraft_wal::{DiskCompletion, ValidConfig, WalConfig};
 
+pub(crate) use super::host::run;
+use super::host::{queue, sleep};
 use super::identity;
 use crate::reference::bytes::meta_file;
 use crate::reference::writer::Writer;
 
 /// A block size that every device supports.
 pub(crate) const PAGE: usize = 4_096;
-
-pub(crate) fn run<T>(future: impl Future<Output = T>) -> T {
-    let builder = LocalExecutorBuilder::new(Placement::Unbound).preempt_timer(Duration::from_secs(3600));
-    builder.make().expect("io_uring is there").run(future)
-}
 
 pub(crate) fn folder() -> tempfile::TempDir {
     tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap()
@@ -66,7 +62,7 @@ pub(crate) fn paged(edit: impl FnOnce(&mut WalConfig)) -> ValidConfig {
 }
 
 pub(crate) async fn open(directory: &Path, config: &ValidConfig) -> Result<Opened, OpenError> {
-    ringraft_wal::glommio::open(directory, config, FlushMethod::Fdatasync, DiskCompletions::new(|| {}), &|_| {}).await
+    ringraft_wal::glommio::open(directory, config, FlushMethod::Fdatasync, queue(|| {}), &|_| {}).await
 }
 
 pub(crate) async fn next_completion(disk: &GlommioDisk) -> DiskCompletion<Buffer> {
@@ -74,6 +70,6 @@ pub(crate) async fn next_completion(disk: &GlommioDisk) -> DiskCompletion<Buffer
         if let Some(completion) = disk.completions().pop() {
             return completion;
         }
-        glommio::timer::sleep(Duration::from_micros(50)).await;
+        sleep(Duration::from_micros(50)).await;
     }
 }

@@ -1,6 +1,7 @@
 //! Shared test helpers: a small WAL on a disk in memory, and a model of what it must hold.
 
 pub(crate) mod files;
+pub(crate) mod host;
 pub(crate) mod operations;
 pub(crate) mod random;
 pub(crate) mod steps;

@@ -247,8 +247,10 @@ fn under_load(
         testbed.sleep(BEFORE)?;
         record(processes)
     });
+    let caveats = testbed.caveats.clone();
     testbed.stop()?;
-    let (ended, recording) = recorded?;
+    let (mut ended, recording) = recorded?;
+    ended.report.system.warnings.extend(caveats);
     Ok((recording, serde_json::from_value::<reports::ParsedReport>(serde_json::to_value(&ended.report)?)?.system))
 }
 
@@ -359,7 +361,9 @@ fn report(stacks: &Stacks, load: Option<System>, load_arguments: &[String]) -> P
 }
 
 fn tell(report: &ProfileReport, comparison: Option<&Comparison>, is_whole: bool, folder: &Path) {
-    if let Some(System { achieved_ops_s, errors, latency_us: ParsedLatency { p50, p99 }, .. }) = &report.load {
+    if let Some(System { achieved_ops_s, errors, latency_us: ParsedLatency { p50, p99 }, warnings, .. }) = &report.load
+    {
+        warnings.iter().for_each(|warning| println!("warning: {warning}"));
         let (p50, p99) = (p50 / 1e3, p99 / 1e3);
         println!("{achieved_ops_s:.0} operations/s, {errors} errors, p50 {p50:.2} ms, p99 {p99:.2} ms\n");
     }

@@ -192,7 +192,7 @@ pub(super) fn run(suite: &Suite, stop: &AtomicBool) -> Result<bool> {
         if stop.load(Ordering::Relaxed) {
             break;
         }
-        report.sections.push(one(name, suite, stop)?);
+        report.sections.push(one(name, suite, &mut report.warnings, stop)?);
     }
     ensure!(!report.sections.is_empty(), "stopped before anything was measured");
     report.host = report.sections[0].host.clone();
@@ -207,14 +207,17 @@ pub(super) fn run(suite: &Suite, stop: &AtomicBool) -> Result<bool> {
     Ok(report.is_good() && !stop.load(Ordering::Relaxed))
 }
 
-fn one(name: Name, suite: &Suite, stop: &AtomicBool) -> Result<Section> {
+fn one(name: Name, suite: &Suite, warnings: &mut Vec<String>, stop: &AtomicBool) -> Result<Section> {
     let label = name.to_possible_value().map_or_else(String::new, |value| value.get_name().to_owned());
     eprintln!("{label}: a cluster of {} nodes", suite.nodes);
     let mut testbed = Testbed::start(suite.dir.as_deref(), None, &suite.shape(), stop)?;
+    warnings.retain(|warning| !testbed.caveats.contains(warning));
+    warnings.extend_from_slice(&testbed.caveats);
     let section = name.run(suite, &mut testbed).with_context(|| format!("{label} gave no figures"))?;
     ensure!(!testbed.is_stopped(), "{label} was interrupted");
+    let blocks = section.all_blocks().into_iter().chain(testbed.caveats.iter().cloned().map(Block::Warning)).collect();
     testbed.stop()?;
-    write(&suite.out, &format!("{label}.txt"), &(Page { title: "", blocks: section.all_blocks() }.text() + "\n"))?;
+    write(&suite.out, &format!("{label}.txt"), &(Page { title: "", blocks }.text() + "\n"))?;
     Ok(section)
 }
 

@@ -8,11 +8,12 @@ use std::time::{Duration, Instant};
 use anyhow::Result;
 use hdrhistogram::Histogram;
 use ringraft_bench::scratch::Scratch;
+use ringraft_engine::internal::IoBackend;
 use ringraft_wal::glommio::{OpenError, check_direct_io, is_polled};
+use ringraft_wal::internal::{DSYNC, Mount, ignored_flushes, lacks_direct_io, mount_of};
 use rustix::fs::{AtFlags, CWD, OFlags, StatxFlags, statvfs, statx};
 
 use super::{Finding, Level};
-use crate::command::machine::place::{Mount, mount_of};
 
 const FILE_BLOCKS: u64 = 4096;
 const WRITES_MAX: u32 = 5_000;
@@ -20,9 +21,9 @@ const SPACE_BYTES_MIN: u64 = 256 << 20;
 const SPACE_BYTES_GOOD: u64 = 2 << 30;
 const FLUSH_P99_WARN_US: u64 = 20_000;
 
-pub(super) fn examine(folder: &Path, block_bytes: usize, seconds: u64) -> Vec<Finding> {
+pub(super) fn examine(folder: &Path, backend: IoBackend, block_bytes: usize, seconds: u64) -> Vec<Finding> {
     let mut findings = vec![file_system(folder), free_space(folder)];
-    let (direct, usable) = direct_io(folder, block_bytes);
+    let (direct, usable) = direct_io(folder, backend, block_bytes);
     findings.push(direct);
     if is_polled(folder) {
         let text = "the disk has poll queues, so a shard spins during each of its reads and writes";
@@ -45,10 +46,12 @@ fn file_system(folder: &Path) -> Finding {
     };
     let text = format!("{kind} at {at} for {}", folder.display());
     let remedy = "put this folder on ext4 or XFS of a local disk";
+    let ignored =
+        ignored_flushes(folder).map(|name| format!(": {name} ignores flushes, so a crash loses acknowledged writes"));
     let (level, loses) = match kind.as_str() {
         "ext4" | "xfs" => (Level::Ok, ""),
         "tmpfs" | "ramfs" => (Level::Bad, ", which lives in memory: a node does not start there"),
-        _ => (Level::Warn, ""),
+        _ => (Level::Warn, ignored.as_deref().unwrap_or_default()),
     };
     Finding::new(CHECK, level, format!("{text}{loses}"), remedy).with("type", kind)
 }
@@ -71,12 +74,15 @@ fn free_space(folder: &Path) -> Finding {
 }
 
 /// Checks direct I/O in the folder, as the start of a node does and by a test write.
-fn direct_io(folder: &Path, block_bytes: usize) -> (Finding, bool) {
+fn direct_io(folder: &Path, backend: IoBackend, block_bytes: usize) -> (Finding, bool) {
     const CHECK: &str = "direct I/O";
-    let remedy = "use a folder on ext4 or XFS that this user may write to; ringraft does not run without direct I/O";
+    let remedy = "use a folder on ext4 or XFS that this user may write to";
     match check_direct_io(folder, block_bytes) {
         Err(error @ OpenError::Alignment { .. }) => {
             return (Finding::bad(CHECK, error.to_string(), "do what this says"), false);
+        }
+        Err(error) if lacks_direct_io(folder) => {
+            return (Finding::bad(CHECK, error.to_string(), remedy).with_fallback(backend), true);
         }
         Err(error) => return (Finding::bad(CHECK, error.to_string(), remedy), false),
         Ok(()) => {}
@@ -201,7 +207,7 @@ pub(super) fn majority_flush_p50_us(folder: &Path, nodes: u64, patience: Duratio
 fn measure(folder: &Path, method: Method, patience: Duration) -> Result<(Histogram<u64>, f64)> {
     let flags = match method {
         Method::WriteThenSync => OFlags::DIRECT,
-        Method::SyncedWrite => OFlags::DIRECT | OFlags::DSYNC,
+        Method::SyncedWrite => OFlags::DIRECT | DSYNC,
     };
     let scratch = Scratch::create(folder, method.file_name(), flags, FILE_BLOCKS)?;
     let mut histogram = Histogram::new(3)?;

@@ -19,6 +19,7 @@ use anyhow::Result;
 use clap::Args;
 use comfy_table::{ContentArrangement, Table, presets};
 use ringraft_bench::Floor;
+use ringraft_engine::internal::IoBackend;
 use serde::Serialize;
 use serde_json::{Map, Value, json};
 
@@ -113,6 +114,15 @@ impl Finding {
         Self::new(check, Level::Bad, finding, remedy)
     }
 
+    /// What only io_uring needs stops no node that may run without it.
+    fn with_fallback(mut self, backend: IoBackend) -> Self {
+        if self.level == Level::Bad && backend != IoBackend::IoUring {
+            self.level = Level::Warn;
+            self.finding += ". A node runs on the slower fallback, epoll";
+        }
+        self
+    }
+
     fn with(mut self, name: &str, value: impl Into<Value>) -> Self {
         self.values.insert(name.to_owned(), value.into());
         self
@@ -128,9 +138,13 @@ pub(crate) fn run(arguments: &Doctor) -> Result<CommandOutcome> {
         self::glommio::probe(&node, &logs)?;
         return Ok(SUCCESS);
     }
-    let mut findings = vec![system::kernel(), system::io_uring_allowed(), system::executor(&node, &logs)];
+    let backend = config.as_ref().map_or(IoBackend::Auto, |config| config.added().io_backend);
+    let of_io_uring = [system::kernel(), system::io_uring_allowed()];
+    let mut findings = Vec::from(of_io_uring.map(|finding| finding.with_fallback(backend)));
+    findings.push(system::executor(&node, backend, &logs));
     findings.extend([system::memlock(&node), system::open_files(), system::cores(&node, config.is_some())]);
-    findings.extend(logs.iter().flat_map(|log| disk::examine(log, node.block_bytes as usize, arguments.seconds)));
+    findings
+        .extend(logs.iter().flat_map(|log| disk::examine(log, backend, node.block_bytes as usize, arguments.seconds)));
     findings.extend(of_folders);
     findings.push(network::loopback());
     findings.extend(config.iter().flat_map(network::missing_addresses));

@@ -2,10 +2,11 @@
 
 use std::path::{Path, PathBuf};
 
+use ringraft_wal::internal::mount_of;
+
 use super::devices::{Interrupt, interrupts, node_of};
 use super::setting::Setting;
 use super::tree::Tree;
-use crate::command::machine::place::mount_of;
 
 /// The maximum depth of stacked devices. Encryption on volumes on a RAID of partitions has four levels.
 const DEPTH_MAX: u32 = 8;

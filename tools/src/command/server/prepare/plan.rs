@@ -95,6 +95,7 @@ impl Plan {
             format!("--data-dir={}", self.data_dir),
             format!("--http-address={}", host.listens_at(self.http_port)),
             String::from("--repair=auto"),
+            String::from("--io-backend=io_uring"),
         ];
         let listen = Some(host.listens_at(self.port)).filter(|listen| *listen != host.at(self.port));
         chosen.extend(listen.map(|listen| format!("--listen={listen}")));

@@ -1,0 +1,97 @@
+//! The file system that a folder is on, from the kernel's list of mounts (proc_pid_mountinfo(5)).
+
+use std::fs;
+use std::path::Path;
+
+/// The size that tmpfs gives an empty folder: `2 * BOGO_DIRENT_SIZE` in Linux's `mm/shmem.c`.
+const TMPFS_FOLDER_BYTES: u64 = 40;
+
+/// Where a folder is stored.
+#[derive(Debug, PartialEq, Eq)]
+pub struct Mount {
+    /// Type of the file system.
+    pub kind: String,
+    /// Mount point.
+    pub at: String,
+    /// Number of the device, `major:minor`.
+    pub device: String,
+    /// It is an overlay that was told to skip flushes.
+    is_volatile: bool,
+}
+
+/// The innermost mount that holds `folder`, by the text of `/proc/self/mountinfo`.
+#[must_use]
+pub fn mount_of(mountinfo: &str, folder: &Path) -> Option<Mount> {
+    let mounts = mountinfo.lines().filter_map(mount);
+    // Of two mounts at the same point, the later one hides the earlier.
+    mounts.filter(|mount| folder.starts_with(&mount.at)).max_by_key(|mount| mount.at.len())
+}
+
+fn mount(line: &str) -> Option<Mount> {
+    let (before, after) = line.split_once(" - ")?;
+    let mut fields = before.split(' ').skip(2);
+    let device = fields.next()?.to_owned();
+    let at = fields.nth(1)?.replace("\\040", " ");
+    let mut options = after.rsplit(' ').next()?.split(',');
+    let is_volatile = options.any(|option| ["volatile", "fsync=volatile"].contains(&option));
+    Some(Mount { kind: after.split(' ').next()?.to_owned(), at, device, is_volatile })
+}
+
+fn own_mount(directory: &Path) -> Option<Mount> {
+    let directory = directory.canonicalize().unwrap_or_else(|_| directory.to_owned());
+    mount_of(&String::from_utf8_lossy(&fs::read("/proc/self/mountinfo").ok()?), &directory)
+}
+
+/// The type of the file system a folder is on, from the kernel's list of mounts.
+#[must_use]
+pub fn file_system_of(directory: &Path) -> String {
+    own_mount(directory).map_or_else(|| String::from("unknown"), |mount| mount.kind)
+}
+
+/// Names the file system of an existing folder if it takes a log, but ignores its flushes.
+#[must_use]
+pub fn ignored_flushes(directory: &Path) -> Option<&'static str> {
+    if own_mount(directory).filter(|mount| mount.kind == "overlay")?.is_volatile {
+        return Some("a volatile overlay");
+    }
+    // A container cannot see the mount of the upper layer. But the overlay passes its sizes on, and ramfs tells none.
+    let probe = directory.join(".ringraft-probe");
+    fs::create_dir(&probe).ok(); // a crash may have left it
+    let is_tmpfs = fs::metadata(&probe).is_ok_and(|found| found.len() == TMPFS_FOLDER_BYTES);
+    fs::remove_dir(&probe).ok();
+    let is_ramfs = rustix::fs::statvfs(directory).is_ok_and(|found| found.f_blocks == 0);
+    (is_tmpfs || is_ramfs).then_some("an overlay over memory (tmpfs)")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    proptest::proptest! {
+        #[test]
+        fn only_the_option_makes_a_mount_volatile(path in "(/|volatile|[a-zé=])*", option in "(fsync=)?(volatile|auto)") {
+            let line = format!("1 0 0:9 / / rw - overlay volatile rw,upperdir={path},{option},uuid=on");
+            assert_eq!(mount(&line).unwrap().is_volatile, option.ends_with("volatile"));
+            for (end, _) in line.char_indices() {
+                assert_eq!(mount(&line[..end]).is_some(), line[..end].contains(" - "));
+            }
+        }
+    }
+
+    #[test]
+    fn the_innermost_mount_is_found() {
+        let mountinfo = "\
+22 1 254:0 / / rw,relatime - ext4 /dev/vda rw
+no mount
+23 22 0:21 / /var\\040x rw - xfs /dev/vdb rw
+24 22 0:22 / /var rw shared:1 - ext4 /dev/vdc rw
+25 22 0:23 / /var rw shared:1 - tmpfs tmpfs rw";
+        let found = |path: &str| mount_of(mountinfo, Path::new(path)).map(|mount| (mount.kind, mount.device));
+        let expected = |kind: &str, device: &str| Some((kind.to_owned(), device.to_owned()));
+        assert_eq!(found("/home"), expected("ext4", "254:0"));
+        assert_eq!(found("/var/lib"), expected("tmpfs", "0:23"));
+        assert_eq!(found("/var x/lib"), expected("xfs", "0:21"));
+        assert_eq!(found("/various"), expected("ext4", "254:0"));
+        assert_eq!(mount_of("", Path::new("/")), None);
+    }
+}

@@ -11,6 +11,7 @@ FROM debian:12.11-slim
 RUN groupadd --gid 7100 ringraft && useradd --uid 7100 --gid 7100 --home-dir /data --shell /usr/sbin/nologin ringraft \
     && install -d -o ringraft -g ringraft -m 700 /data
 COPY --from=build /ringraft/target/release/ringraft /ringraft/tools/deploy/health.sh /usr/local/bin/
+COPY --from=build /ringraft/LICENSE /ringraft/tools/deploy/notices/THIRD-PARTY.txt /usr/share/doc/ringraft/
 USER 7100:7100
 VOLUME /data
 EXPOSE 7100 8080

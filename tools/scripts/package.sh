@@ -21,7 +21,7 @@ install -D -t usr/lib/ringraft "$tools/scripts/backup.sh"
 install -D -t DEBIAN "$tools"/deploy/debian/{postinst,postrm}
 install -D -m 644 -t etc/ringraft "$tools/deploy/node.toml"
 install -D -m 644 -t usr/lib/systemd/system "$tools"/deploy/*.{service,timer}
-install -D -m 644 -t usr/share/doc/ringraft "$tools"/docs/*.{md,png,svg}
+install -D -m 644 -t usr/share/doc/ringraft "$tools"/docs/*.{md,png,svg} "$tools/deploy/notices/THIRD-PARTY.txt"
 install -D -m 644 -t usr/share/doc/ringraft/examples "$tools/deploy/profiling.conf"
 install -D -m 644 -t usr/share/ringraft "$tools"/deploy/{alerts.yml,seccomp.json}
 install -D -m 644 -t usr/share/ringraft/dashboards "$tools"/deploy/grafana/dashboards/*
@@ -33,6 +33,8 @@ cat >usr/share/doc/ringraft/copyright <<'END'
 Copyright: The ringraft authors
 
 Licensed under the Apache License, Version 2.0. Its text is in /usr/share/common-licenses/Apache-2.0.
+
+The binary contains code of others. THIRD-PARTY.txt in this directory has their notices and licenses.
 END
 install -D -m 644 /dev/stdin usr/share/lintian/overrides/ringraft <<'END'
 # Profiles of a running node need the symbols.

@@ -88,19 +88,19 @@ async fn time_writes(
 ) -> io::Result<Measured> {
     const BLOCKS: usize = 64;
     let plain = backend.create_anew(path).await?;
-    plain.write(Lane::Background, &padded(&[], block_bytes * BLOCKS), 0).await?;
-    plain.flush(Lane::Background).await?;
+    plain.write(Lane::Log, &padded(&[], block_bytes * BLOCKS), 0).await?;
+    plain.flush(Lane::Log).await?;
     let dsync = backend.open(path, OFlags::WRONLY | DSYNC).await?;
     let block = padded(&vec![0x5A; block_bytes], block_bytes);
     let mut measured = Measured::default();
     for round in 0..rounds {
         let offset = (round % BLOCKS * block_bytes) as u64;
         let start = Instant::now();
-        plain.write(Lane::Background, &block, offset).await?;
-        plain.flush(Lane::Background).await?;
+        plain.write(Lane::Log, &block, offset).await?;
+        plain.flush(Lane::Log).await?;
         measured.fdatasync.push(start.elapsed());
         let start = Instant::now();
-        dsync.write(Lane::Background, &block, offset).await?;
+        dsync.write(Lane::Log, &block, offset).await?;
         measured.dsync_write.push(start.elapsed());
         on_progress(OpenProgress::Step);
     }

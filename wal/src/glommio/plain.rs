@@ -69,7 +69,16 @@ impl PlainFile {
         let mut memory = padding_for(bytes.len());
         let start = memory.len();
         memory.extend_from_slice(bytes);
-        self.call(lane, move |file| file.write_at(&memory[start..], offset)).await
+        // The other parts count on a write to go to the disk at once: to see its error, and to keep their pace.
+        let writes_through = !self.is_direct && lane == Lane::Background;
+        let write = move |file: &File| {
+            let count = file.write_at(&memory[start..], offset)?;
+            if writes_through {
+                file.sync_data()?;
+            }
+            Ok(count)
+        };
+        self.call(lane, write).await
     }
 
     pub(crate) async fn read(&self, offset: u64, length: usize) -> io::Result<DmaBuffer> {
@@ -79,6 +88,7 @@ impl PlainFile {
             if !is_direct {
                 // After a failed flush, the cache keeps clean pages that the disk lacks (Rebello et al., ATC 2020).
                 rustix::fs::fadvise(file, 0, None, Advice::DontNeed)?;
+                rustix::fs::fadvise(file, 0, None, Advice::Random)?; // the next read would drop what is read ahead
             }
             memory.resize(start + length, 0);
             let count = file.read_at(&mut memory[start..], offset)?;

@@ -1,5 +1,6 @@
 //! What only the other crates of this repository use. It is no part of the promise.
 
 pub use crate::config::added::{AddedSettings, IoBackend};
+pub use crate::host::environment::check_cores;
 pub use crate::host::reshard::change_shards;
 pub use crate::ports::settings::Tuning;

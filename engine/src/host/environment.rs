@@ -39,7 +39,10 @@ pub fn raise_limit(resource: Resource) -> Option<u64> {
 }
 
 /// Checks that the shards may be pinned to their cores.
-pub(super) fn check_cores(config: &NodeConfig) -> Result<(), HostError> {
+///
+/// # Errors
+/// A core is not allowed.
+pub fn check_cores(config: &NodeConfig) -> Result<(), HostError> {
     on_all_cores(|| {
         let allowed = sched_getaffinity(None).unwrap_or_default();
         config.cpus.0.iter().try_for_each(|cpu| check_core(usize::from(*cpu), &allowed))

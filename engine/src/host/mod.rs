@@ -4,7 +4,7 @@
 
 mod audit;
 mod clock;
-mod environment;
+pub(crate) mod environment;
 mod executor;
 mod housekeeping;
 mod journal;

@@ -17,7 +17,7 @@ struct Model {
     topology: Topology,
     reports: Vec<GroupReport>,
     alive: Vec<LiveNode>,
-    unfit: Vec<NodeId>,
+    rules: LeaderRules,
 }
 
 impl Model {
@@ -33,18 +33,11 @@ impl Model {
         };
         let reports = (0..).zip(leaders).map(report).collect();
         let alive = (1..=nodes).map(|id| LiveNode { node: NodeId(id), leader_priority: 100 }).collect();
-        Self { topology, reports, alive, unfit: Vec::new() }
+        Self { topology, reports, alive, rules: LeaderRules::default() }
     }
 
     fn plan(&self) -> Vec<PlannedTransfer> {
-        plan_around(
-            &self.topology,
-            &self.reports,
-            &self.alive,
-            (&LeaderRules { unfit: self.unfit.clone(), ..LeaderRules::default() }, Balance::Shards),
-            BOUNDS,
-        )
-        .transfers
+        plan_around(&self.topology, &self.reports, &self.alive, (&self.rules, Balance::Shards), BOUNDS).transfers
     }
 
     /// Makes the planned transfers until there are none, and counts them. Those that `fails` names are not made.
@@ -104,16 +97,16 @@ fn any_other_shard_gathers_where_most_of_it_is_led() {
 #[test]
 fn a_node_that_returns_gets_one_whole_shard() {
     let mut model = Model::new(3, 3, &[0, 1, 1].repeat(6));
-    model.unfit = ids(&[3]);
+    model.rules.unfit = ids(&[3]);
     assert_eq!(model.settle(), 0, "it is on probation");
-    model.unfit.clear();
+    model.rules.unfit.clear();
     assert_eq!((model.settle(), model.leaders()), (6, vec![vec![1], vec![3], vec![2]]));
 }
 
 #[test]
 fn an_unfit_node_may_keep_a_whole_shard_but_gets_no_part_back() {
     let mut model = Model::new(3, 1, &[0; 6]);
-    model.unfit = ids(&[1]);
+    model.rules.unfit = ids(&[1]);
     assert_eq!(model.settle(), 0);
     model.reports[3].leader = NodeId(3);
     assert_eq!(model.plan().iter().map(|transfer| transfer.group.0).collect::<Vec<_>>(), [5, 4, 2, 1]);
@@ -158,6 +151,24 @@ fn a_shard_with_a_silent_group_is_left_as_it_is() {
 }
 
 proptest! {
+    #[test]
+    fn plans_end_and_move_no_pinned_group(
+        nodes in 3..=7_u64,
+        shards in 1..=4_u16,
+        groups in prop::collection::vec((0..3_usize, prop::bool::weighted(0.3)), 4..40),
+        priority in 99..=101_u32,
+    ) {
+        let (leaders, are_pinned): (Vec<usize>, Vec<bool>) = groups.into_iter().unzip();
+        let mut model = Model::new(nodes, shards, &leaders);
+        model.alive[0].leader_priority = priority;
+        let pinned = model.reports.iter().filter(|report| are_pinned[report.group.0 as usize]);
+        model.rules.pins = pinned.map(|report| (report.group, report.leader)).collect();
+        model.settle();
+        for (group, node) in &model.rules.pins {
+            prop_assert_eq!(model.reports[group.0 as usize].leader, *node);
+        }
+    }
+
     #[test]
     fn shards_get_the_fewest_leaders_also_if_transfers_fail(
         nodes in 1_u64..=7, shards in 1_u16..=7, leaders in prop::collection::vec(0_usize..5, 42), mut failures: u64,

@@ -273,7 +273,9 @@ fn line(row: &Value) -> String {
     }
     let (changed, restart) = (list("changed"), list("needs_restart"));
     let changed = if changed.is_empty() { "nothing changed".to_owned() } else { format!("in effect: {changed}") };
-    let more = [("needs a restart", restart), ("WARNING", list("warnings"))];
+    let warnings = list("warnings");
+    let more =
+        [(if warnings.is_empty() { "needs a restart" } else { "not in effect" }, restart), ("WARNING", warnings)];
     let more = more.into_iter().filter(|(_, text)| !text.is_empty());
     more.fold(format!("node {node}: {changed}"), |line, (what, text)| format!("{line}; {what}: {text}"))
 }

@@ -22,8 +22,8 @@ Examples:
   ringraft transfer --endpoints 10.0.0.1:7100 --group 3 --to 1 --json
   ringraft transfer --dir ./cluster --group 3 --undo        the cluster chooses the leader again
 
-The group is then pinned to its new leader: the cluster leaves it there until that node stops, fails, is slow, has a full \
-disk, or is drained, or until --undo.
+The group is then pinned to its new leader: the cluster leaves it there until that node stops, fails, is slow, lacks disk \
+space or memory, or is drained, or until --undo. A pin needs 0.1.2 or later on the old and the new leader.
 
 Exit code 1: the leadership was not handed over; the message says why. Exit code 5: the connection broke before the \
 answer came.";

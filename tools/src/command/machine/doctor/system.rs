@@ -6,7 +6,7 @@ use std::thread;
 
 use ringraft_engine::config::NodeConfig;
 use ringraft_engine::host::{HostError, locked_bytes, raise_limit, usable_cores};
-use ringraft_engine::internal::IoBackend;
+use ringraft_engine::internal::{IoBackend, check_cores};
 use ringraft_wal::internal::lacks_direct_io;
 use rustix::process::Resource;
 
@@ -62,11 +62,15 @@ pub(super) fn io_uring_allowed() -> Finding {
 pub(super) fn executor(node: &NodeConfig, backend: IoBackend, logs: &[PathBuf]) -> Finding {
     const CHECK: &str = "io_uring works";
     let remedy = "do what this says, and look at the findings about the kernel and locked memory";
+    if backend == IoBackend::Epoll {
+        return match check_cores(node) {
+            Ok(()) => Finding::bad(CHECK, "not tried, because io_backend is epoll", "set io_backend to auto")
+                .with_fallback(backend),
+            Err(reason) => Finding::bad(CHECK, reason.to_string(), "do what this says"),
+        };
+    }
     let direct: Vec<PathBuf> = logs.iter().filter(|log| !lacks_direct_io(log)).cloned().collect();
     match super::glommio::probe(node, &direct) {
-        Ok(()) if backend == IoBackend::Epoll => {
-            Finding::bad(CHECK, "it does, but io_backend is epoll", "set io_backend to auto").with_fallback(backend)
-        }
         Ok(()) if direct.is_empty() => Finding::ok(CHECK, "the executors started"),
         Ok(()) => Finding::ok(CHECK, "the executors started; one wrote, synced and read a file with direct I/O"),
         Err(reason)

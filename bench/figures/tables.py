@@ -50,7 +50,6 @@ VARIANTS = (
     "--groups 6",
     "--groups 6 -- --spread-leaders on",
     "--secure",
-    "-- --io-backend epoll",
     "-- --commit-delay-max-us 0",
     "--rate 2000",
     "--rate 2000 -- --commit-delay-max-us 0",
@@ -92,6 +91,7 @@ def measure(lab: Lab) -> dict[str, str]:
             blocks["gateway"] = gateway(lab, clusters["three nodes, 1 group"], rivals)
             blocks["sweep"] = sweep(lab, clusters["three nodes, 1 group"], rivals)
         blocks["variants"] = variants(lab, rivals)
+    blocks["fallback"] = fallback(lab)
     blocks["shards"] = scaling.shards(lab)
     blocks |= {"groups": groups(lab), "wal": wal(lab), "restart": restart(lab), "backup": backup(lab)}
     blocks |= {"resharding": resharding(lab)}
@@ -196,6 +196,14 @@ def variants(lab: Lab, rivals: dict[str, str]) -> str:
             loads[f"`{STOLEN[-1]} --target {name}`, with `appendonly no`"] = f"{short} {STOLEN[-1]} {target(name, rivals)}"
     rows = [(name, *latencies(runs)) for name, runs in lab.in_turns(loads, 3).items()]
     return f"`ringraft bench {short} ARGUMENTS`, 3 rounds:\n\n{table(('arguments', *LATENCY_HEAD), rows)}"
+
+
+def fallback(lab: Lab) -> str:
+    lab.say("the main job without io_uring")
+    short = f"--warmup 500ms --duration {lab.size(4000, 300)}ms -- --io-backend"
+    runs = lab.in_turns({backend: f"{short} {backend}" for backend in ("io_uring", "epoll")}, 5)
+    rows = [(f"`{backend}`", *latencies(of)) for backend, of in runs.items()]
+    return f"`ringraft bench {short} BACKEND`, 5 rounds:\n\n{table(('backend', *LATENCY_HEAD), rows)}"
 
 
 def can_steal() -> bool:

@@ -131,10 +131,11 @@ pub(super) fn not_built(shard: u16, config: &NodeConfig, error: &GlommioError<()
     let reason = match (error, getrlimit(Resource::Memlock).current) {
         (_, Some(limit)) if lacks_memory => {
             let (shards, limit, needed) = (config.shards, limit >> 10, locked_bytes(config).div_ceil(1 << 10));
+            let lower = if limit < LOCKED_BYTES_MIN >> 10 { "" } else { ", or lower io_ring_depth or io_memory_bytes" };
             format!(
                 "this user may lock {limit} KiB of memory in all its processes together, and the {shards} shard(s) of this \
                  node need {needed} KiB: raise the limit (`ulimit -l`; systemd: LimitMEMLOCK=infinity; docker: --ulimit \
-                 memlock=-1), or lower io_ring_depth or io_memory_bytes"
+                 memlock=-1){lower}"
             )
         }
         (GlommioError::IoError(error), _) if error.kind() == io::ErrorKind::Unsupported && !lacks_memory => {

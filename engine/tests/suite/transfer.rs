@@ -236,7 +236,8 @@ fn a_leader_whose_disk_is_full_hands_over_to_one_with_space() {
 }
 
 #[test]
-fn full_leaders_do_not_hand_over_to_full_followers() {
+#[ignore = "a long campaign: bash .ci/run campaigns"]
+fn campaign_of_full_leaders_that_do_not_hand_over_to_full_followers() {
     let (mut cluster, group, _) = written();
     for node in &mut cluster.nodes {
         node.shard.disk().files_max = Some(3);

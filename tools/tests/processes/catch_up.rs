@@ -14,12 +14,21 @@ use crate::client::Session;
 use crate::harness::{TestCluster, eventually, shape};
 
 const GROUPS: u32 = 16;
-const MISSED: u64 = 100_000;
 const WRITE_PATIENCE: Duration = Duration::from_secs(240);
 const CATCH_UP_PATIENCE: Duration = Duration::from_secs(120);
 
 #[test]
-fn a_follower_that_missed_100_000_entries_catches_up() {
+fn a_follower_that_missed_10_000_entries_catches_up() {
+    catches_up(10_000);
+}
+
+#[test]
+#[ignore = "a long campaign: bash .ci/run campaigns"]
+fn campaign_of_a_follower_that_missed_100_000_entries() {
+    catches_up(100_000);
+}
+
+fn catches_up(missed: u64) {
     let mut cluster = TestCluster::start(&Shape { groups: GROUPS, ..shape(3) });
     let down = 3;
     let before = last_indexes(&cluster.serve());
@@ -29,13 +38,13 @@ fn a_follower_that_missed_100_000_entries_catches_up() {
     thread::scope(|scope| {
         for group in 0..GROUPS {
             let rest = &rest;
-            scope.spawn(move || fill(group, rest, start));
+            scope.spawn(move || fill(group, missed, rest, start));
         }
     });
     let all_answer = || Some(status::cluster(&rest)).filter(|status| status.replicas(0).count() == rest.len());
     let after = last_indexes(&eventually(WRITE_PATIENCE, all_answer).expect("nodes that answer"));
     println!("{} entries written in {:?}", after - before, start.elapsed());
-    assert!(after - before >= MISSED, "only {} entries were written in {:?}", after - before, start.elapsed());
+    assert!(after - before >= missed, "only {} entries were written in {:?}", after - before, start.elapsed());
     cluster.start_node(down).expect("it starts again");
     let start = Instant::now();
     let status = cluster.wait_for_equal_replicas(CATCH_UP_PATIENCE);
@@ -54,10 +63,10 @@ fn last_indexes_of(status: &ClusterStatus, node: u64) -> u64 {
 }
 
 /// One write after the other: each becomes an entry of its own.
-fn fill(group: u32, endpoints: &[String], start: Instant) {
+fn fill(group: u32, missed: u64, endpoints: &[String], start: Instant) {
     let key = key_of(group);
     let mut session = Session::without(endpoints);
-    for number in 0..=MISSED / u64::from(GROUPS) {
+    for number in 0..=missed / u64::from(GROUPS) {
         session.put(&key, &number.to_string()).expect("a write");
         assert!(start.elapsed() < WRITE_PATIENCE, "group {group} wrote only {number} entries in {WRITE_PATIENCE:?}");
     }

@@ -7,7 +7,7 @@ use crate::harness::{START_PATIENCE, TestCluster, binary, folder, ringraft, shap
 
 #[test]
 fn endpoints_of_two_clusters_are_refused_unless_one_is_named() {
-    let (meant, own) = (TestCluster::start_alone(&shape(1)), folder());
+    let (meant, own) = (TestCluster::start(&shape(1)), folder());
     let mut other = LocalCluster::create(own.path(), binary(), Lifetime::Tied, &shape(1)).unwrap();
     other.start().unwrap();
     other.wait_until_serving(START_PATIENCE).unwrap();

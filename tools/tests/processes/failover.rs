@@ -15,7 +15,7 @@ const WRITERS: usize = 8;
 
 #[test]
 fn a_killed_leader_under_load_costs_no_acknowledged_write() {
-    let mut cluster = TestCluster::start_alone(&shape(3));
+    let mut cluster = TestCluster::start(&shape(3));
     let endpoints = cluster.file().endpoints();
     let load = Load::start(&endpoints, WRITERS, PATIENCE);
     load.wait_for_more(200, PATIENCE);
@@ -58,7 +58,7 @@ fn a_killed_follower_is_not_noticed_by_writers() {
     let mut shape = shape(3);
     // Long election timeouts prevent a leader change, however slow the machine is.
     shape.node_arguments.extend(["--election-ticks-min=800", "--election-ticks-max=1600"].map(String::from));
-    let mut cluster = TestCluster::start_alone(&shape);
+    let mut cluster = TestCluster::start(&shape);
     let endpoints = cluster.file().endpoints();
     let leader = cluster.leader(0);
     let follower = (1..=3).find(|id| *id != leader).expect("a follower");
@@ -76,7 +76,7 @@ fn a_killed_follower_is_not_noticed_by_writers() {
 
 #[test]
 fn all_nodes_killed_at_once_come_back_with_every_acknowledged_write() {
-    let mut cluster = TestCluster::start_alone(&shape(3));
+    let mut cluster = TestCluster::start(&shape(3));
     let endpoints = cluster.file().endpoints();
     // Use a short timeout, because all nodes will be down. Each writer may be left with one unanswered step.
     let load = Load::start(&endpoints, WRITERS, Duration::from_secs(1));
@@ -94,7 +94,7 @@ fn all_nodes_killed_at_once_come_back_with_every_acknowledged_write() {
 
 #[test]
 fn a_single_node_keeps_what_it_acknowledged() {
-    let mut cluster = TestCluster::start_alone(&shape(1));
+    let mut cluster = TestCluster::start(&shape(1));
     let endpoints = cluster.file().endpoints();
     let mut promises = Vec::new();
     let load = Load::start(&endpoints, 4, Duration::from_secs(1));
@@ -120,7 +120,7 @@ fn a_single_node_keeps_what_it_acknowledged() {
 #[test]
 fn several_groups_on_several_shards_serve_after_a_kill() {
     let shape = Shape { groups: 4, shards: 2, ..shape(3) };
-    let mut cluster = TestCluster::start_alone(&shape);
+    let mut cluster = TestCluster::start(&shape);
     let mut session = Session::without(&cluster.file().addresses());
     for number in 0..40 {
         session.put(&format!("key-{number}"), &number.to_string()).expect("a write");

@@ -1,4 +1,4 @@
-//! Test clusters: each has its own folder, at most two run at a time, and all are cleaned up even if the test fails.
+//! Test clusters: each has its own folder, only a few run at a time, and all are cleaned up even if the test fails.
 
 use std::ops::{Deref, DerefMut};
 use std::path::Path;
@@ -14,8 +14,10 @@ use tempfile::TempDir;
 /// Generous: three debug processes and the test share two cores.
 pub(crate) const START_PATIENCE: Duration = Duration::from_secs(30);
 
-/// A cluster mostly waits, so two keep two cores busy. More would not fit the usual limit of locked memory.
-const PLACES: usize = 2;
+/// A cluster waits for about half of its time. With more of them, tests miss their timeouts on a slow machine.
+fn places() -> usize {
+    thread::available_parallelism().map_or(2, |cores| cores.get() + 1)
+}
 
 /// The places that are taken.
 static TAKEN: Mutex<usize> = Mutex::new(0);
@@ -29,7 +31,7 @@ pub(crate) struct Places(usize);
 impl Places {
     fn take(count: usize) -> Self {
         let _next = NEXT.lock().expect("nothing panics with it");
-        let taken = FREED.wait_while(TAKEN.lock().expect("as above"), |taken| *taken + count > PLACES);
+        let taken = FREED.wait_while(TAKEN.lock().expect("as above"), |taken| *taken + count > places());
         *taken.expect("as above") += count;
         Self(count)
     }
@@ -42,14 +44,14 @@ impl Drop for Places {
     }
 }
 
-/// A place beside one other test.
+/// A place beside other tests.
 pub(crate) fn place() -> Places {
     Places::take(1)
 }
 
 /// All places, for a test that another one would disturb.
 pub(crate) fn exclusive() -> Places {
-    Places::take(PLACES)
+    Places::take(places())
 }
 
 /// The binary under test.
@@ -110,7 +112,7 @@ impl TestCluster {
         Self::create(shape, place())
     }
 
-    fn create(shape: &Shape, places: Places) -> Self {
+    pub(crate) fn create(shape: &Shape, places: Places) -> Self {
         let folder = folder();
         let cluster = LocalCluster::create(folder.path(), binary(), Lifetime::Tied, shape).expect("a cluster is made");
         Self { cluster, _folder: folder, _places: places }

@@ -46,7 +46,7 @@ fn events<'a>(report: &'a Value, kind: &str) -> Vec<&'a Value> {
 
 #[test]
 fn the_answers_are_linearizable_over_three_killed_leaders() {
-    let mut cluster = TestCluster::start_alone(&shape(3));
+    let mut cluster = TestCluster::start(&shape(3));
     let mut generator = Generator::start(&cluster, "--verify --workload=f --keys=50 --rate=300 --threads=2");
     for _ in 0..3 {
         generator.await_seconds(2);

@@ -5,7 +5,7 @@ use std::process::{Command, Stdio};
 
 use ringraft_tools::ports;
 
-use crate::harness::{TestCluster, binary, exclusive, shape};
+use crate::harness::{TestCluster, binary, exclusive, place, shape};
 use crate::http::get;
 
 const DOCUMENT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/docs/profiling.md");
@@ -45,7 +45,7 @@ fn the_steps_of_a_put_add_up_to_its_latency() {
 
 #[test]
 fn a_secured_cluster_can_be_loaded() {
-    let _one = exclusive();
+    let _one = place();
     let run = ["bench", "--secure", "--nodes=1", "--rate=200", "--warmup=0s", "--duration=500ms"];
     let output = Command::new(binary()).args(run).output().expect("it runs");
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
@@ -53,7 +53,7 @@ fn a_secured_cluster_can_be_loaded() {
 
 #[test]
 fn a_sweep_shows_an_earlier_build_beside_this_one() {
-    let _one = exclusive();
+    let _one = place();
     let sweep = |load: &[&str]| {
         let mut command = Command::new(binary());
         command.args(["bench", "sweep", "--json", "--rates=200", "--before"]).arg(binary());

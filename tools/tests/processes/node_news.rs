@@ -107,7 +107,7 @@ fn a_pause_a_dead_leader_and_every_entry_are_told() {
 
 #[test]
 fn a_node_that_joins_or_restarts_in_a_secured_cluster_is_followed() {
-    let mut cluster = TestCluster::start_alone(&Shape { secure: true, shards: 2, groups: 2, ..shape(1) });
+    let mut cluster = TestCluster::start(&Shape { secure: true, shards: 2, groups: 2, ..shape(1) });
     Watch::during(cluster.address(1), |watch| {
         watch.wait_for_use(1);
         let reply = admin::ask_node(&cluster.address(1), &AdminRequest::Snapshot { group: 0 }, PATIENCE);

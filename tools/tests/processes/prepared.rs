@@ -22,7 +22,7 @@ impl Prepared {
         let (native, http) = (format!("--port={port}"), format!("--http-port={}", port + 1));
         let (data, files) = (format!("--data-dir={dir}/HERE/data"), format!("--config-dir={dir}/HERE"));
         let prepare = ["cluster", "prepare", "--dir", &dir, "--cores=1", &native, &http, &data, &files];
-        does(&[&prepare[..], more, &["--", "--segment-bytes=32MiB", "--segment-pool=1"]].concat());
+        does(&[&prepare[..], more, &["--", "--segment-bytes=32MiB", "--segment-pool=1", "--io-backend=auto"]].concat());
         Self { dir, port }
     }
 

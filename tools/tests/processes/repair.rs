@@ -121,7 +121,7 @@ fn a_dead_node_is_removed_while_a_repair_waits_for_it() {
     let mut shape = shape(5);
     shape.groups = 6;
     shape.node_arguments.push(String::from("--repair=auto"));
-    let mut cluster = TestCluster::start_alone(&shape);
+    let mut cluster = TestCluster::start(&shape);
     assert_eq!(run(&cluster, &[1], &["wait", "--healthy", "--timeout-ms=60000"]).0, Some(0));
     [4, 5].into_iter().for_each(|node| stop(&mut cluster, node));
     erase(&cluster.data_directory(4));

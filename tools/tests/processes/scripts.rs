@@ -6,7 +6,7 @@ use std::process::{Command, Output, Stdio};
 
 use serde_json::Value;
 
-use crate::harness::{START_PATIENCE, TestCluster, binary, eventually, exclusive, folder, shape, text};
+use crate::harness::{START_PATIENCE, TestCluster, binary, eventually, folder, place, shape, text};
 
 /// The smallest log files.
 const SMALL: [&str; 3] = ["--", "--segment-bytes=32MiB", "--segment-pool=1"];
@@ -33,7 +33,7 @@ fn expect(code: i32, folder: &Path, name: &str, arguments: &[&str]) -> String {
 
 #[test]
 fn the_demo_shows_it_all() {
-    let _one = exclusive();
+    let _one = place();
     let folder = folder();
     let said = expect(0, folder.path(), "demo.sh", &[]);
     for part in
@@ -55,7 +55,7 @@ impl Drop for Stopped<'_> {
 
 #[test]
 fn a_cluster_by_script_from_start_to_stop() {
-    let _one = exclusive();
+    let _one = place();
     let folder = folder();
     let start = [&["start"][..], &SMALL].concat();
     let _stopped = Stopped(folder.path());
@@ -70,7 +70,7 @@ fn a_cluster_by_script_from_start_to_stop() {
 
 #[test]
 fn so_many_writes_and_reads_are_reported() {
-    let _one = exclusive();
+    let _one = place();
     let folder = folder();
     let arguments = [&["20", "30", "--out", "results/latest.md", "--keys", "100"][..], &SMALL].concat();
     let report: Value =
@@ -88,7 +88,7 @@ fn so_many_writes_and_reads_are_reported() {
 
 #[test]
 fn faults_leave_their_results() {
-    let _one = exclusive();
+    let _one = place();
     let folder = folder();
     let place = folder.path().to_string_lossy();
     let said = expect(0, folder.path(), "fault_tolerance.sh", &["leader-kill", "--dir", &place]);
@@ -101,7 +101,7 @@ fn faults_leave_their_results() {
 
 #[test]
 fn the_chaos_test_kills_a_leader() {
-    let _one = exclusive();
+    let _one = place();
     let folder = folder();
     let said = expect(0, folder.path(), "chaos_test.sh", &["--dir", &folder.path().to_string_lossy()]);
     for part in ["100 keys are written", "is killed", "leads", "read back", "more keys are written", "is back"] {
@@ -136,7 +136,7 @@ fn the_last_backups_are_kept_and_none_goes_without_a_newer_one() {
 
 #[test]
 fn damaged_nodes_heal_under_load() {
-    let _one = exclusive();
+    let _one = place();
     let said = expect(0, folder().path(), "damage.sh", &["2", "10", "--rate", "200"]);
     assert!(said.contains("repairs: 1,"), "{said}");
 }

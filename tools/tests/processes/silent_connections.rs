@@ -17,7 +17,7 @@ const SILENT: usize = 900;
 fn start(shards: u16) -> TestCluster {
     let mut shape = Shape { http: Http::Free, shards, groups: shards.into(), ..shape(1) };
     shape.node_arguments.extend(["--connections-max=50", "--http-connections-max=50"].map(String::from));
-    TestCluster::start_alone(&shape)
+    TestCluster::start(&shape)
 }
 
 /// Opens silent connections from so many loopback addresses.

@@ -165,7 +165,7 @@ fn an_emptied_store_gives_its_files_back_and_keeps_the_answers_of_idempotent_req
 fn long_bodies_that_do_not_fit_together_wait_their_turn_over_http_and_grpc() {
     let mut shape = Shape { http: Http::Free, groups: 1, shards: 1, ..shape(1) };
     shape.node_arguments.push(String::from("--memory-bytes-max=400MiB"));
-    let cluster = TestCluster::start(&shape);
+    let cluster = TestCluster::start_alone(&shape);
     let address = http::http(&cluster, 1);
     put(&cluster, 0).ok();
     let (value, start) = (vec![b'v'; 1_000_000], Barrier::new(32));

@@ -83,5 +83,8 @@ fn the_error_of_a_start_names_the_node_the_reason_and_the_remedy() {
         first.starts_with("node 2 ended with exit code") && first.ends_with(log.lines().last().unwrap()),
         "{error}"
     );
-    assert!(second.contains("ringraft cluster start --dir"), "{error}");
+    assert!(second.contains("run this command again"), "a temporary folder will be gone: {error}");
+    let directory = cluster.node_directory(2).join("..").display().to_string();
+    let (_, said) = crate::backup::fails(&["cluster", "start", "--dir", &directory]);
+    assert!(said.contains("then run `ringraft cluster start --dir"), "{said}");
 }

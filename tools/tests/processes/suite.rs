@@ -4,14 +4,14 @@ use std::fs;
 
 use serde_json::Value;
 
-use crate::harness::{exclusive, folder, ringraft, text};
+use crate::harness::{folder, place, ringraft, text};
 
 const NAMES: [&str; 6] =
     ["write_latency", "read_latency", "delete_latency", "failover_time", "stale_reads", "slow_follower_recovery"];
 
 #[test]
 fn every_benchmark_of_the_suite_gives_its_figures() {
-    let _one = exclusive();
+    let _one = place();
     let (work, results) = (folder(), folder());
     let (dir, out) = (work.path().to_string_lossy(), results.path().to_string_lossy());
     let short = ["bench", "suite", "--json", "--rate", "200", "--duration", "1s", "--warmup", "300ms", "--keys", "200"];

@@ -40,6 +40,11 @@ fn leadership_goes_around_under_load_and_no_request_is_lost() {
     let (code, answer) = transfer(&cluster, &[]);
     assert_eq!(code, Some(0), "{answer}");
     assert_ne!(answer["leader"], 1, "somebody else");
+    let pin = format!("node {} is pinned as the leader of group 0", answer["leader"]);
+    let is_pinned = || text(&ringraft(&["status", "--endpoints", &endpoints[0]])).contains(&pin);
+    assert!(is_pinned());
+    assert_eq!(transfer(&cluster, &["--undo"]), (Some(0), answer));
+    assert!(!is_pinned());
     load.wait_for_more(100, PATIENCE);
     let promises = load.stop();
     load::assert_all_went_on(&promises);
@@ -49,7 +54,7 @@ fn leadership_goes_around_under_load_and_no_request_is_lost() {
 
 #[test]
 fn what_cannot_be_done_is_said_and_leadership_stays() {
-    let mut cluster = TestCluster::start_alone(&shape(3));
+    let mut cluster = TestCluster::start(&shape(3));
     let leader = cluster.leader(0);
     let to = leader % 3 + 1;
     let (code, answer) = transfer(&cluster, &["--to", "9"]);
@@ -103,7 +108,7 @@ fn a_leader_that_stops_in_order_leaves_a_leader_behind() {
 fn a_drained_node_leads_nothing_also_after_a_restart_until_that_is_undone() {
     let mut shape = shape(3);
     (shape.groups, shape.shards) = (6, 3);
-    let mut cluster = TestCluster::start_alone(&shape);
+    let mut cluster = TestCluster::start(&shape);
     let endpoints = cluster.file().endpoints();
     let run = |words: &[&str]| {
         let (code, said) = ringraft_within(3 * PATIENCE, &[words, &["--endpoints", &endpoints.join(",")]].concat());

@@ -14,7 +14,7 @@ use ringraft_tools::authority::Authority;
 use ringraft_tools::local_cluster::{Http, Shape};
 use rustix::process::Signal;
 
-use crate::harness::{TestCluster, binary, eventually, ringraft, shape, text};
+use crate::harness::{Places, TestCluster, binary, eventually, exclusive, place, ringraft, shape, text};
 
 const PATIENCE: Duration = Duration::from_secs(30);
 
@@ -26,7 +26,11 @@ pub(crate) struct Secured {
 
 impl Secured {
     pub(crate) fn start() -> Self {
-        let mut cluster = TestCluster::prepare(&Shape { secure: true, http: Http::Free, ..shape(3) });
+        Self::start_in(place())
+    }
+
+    fn start_in(places: Places) -> Self {
+        let mut cluster = TestCluster::create(&Shape { secure: true, http: Http::Free, ..shape(3) }, places);
         for node in 1..=3 {
             let file = audit_file(&cluster, node).display().to_string();
             cluster.add_arguments(node, &["--audit-file", file.as_str()]).expect("it is a node");
@@ -254,7 +258,7 @@ fn check_audit_log(secured: &Secured) {
 
 #[test]
 fn a_node_that_was_away_lets_nobody_in_by_rights_that_are_gone() {
-    let mut secured = Secured::start();
+    let mut secured = Secured::start_in(exclusive()); // its last command races an election timeout
     secured.certificate("temp");
     secured.allows("admin", "access user admin --role admin");
     secured.allows("admin", "access user temp --role admin");

@@ -6,6 +6,7 @@
 
 use std::fs::File;
 use std::io;
+use std::ops::Range;
 use std::os::unix::fs::FileExt;
 use std::path::Path;
 use std::sync::{Arc, mpsc};
@@ -34,11 +35,11 @@ async fn on_thread<T: Send + 'static>(host: &dyn DiskHost, lane: Lane, call: imp
     result.try_recv().expect("the call has ended")
 }
 
-/// Memory with padding in front, so that the next `length` bytes are aligned. glommio's buffers cannot leave their thread.
-fn padding_for(length: usize) -> Vec<u8> {
-    let mut memory = Vec::<u8>::with_capacity(PAGE_BYTES + length);
-    memory.resize(memory.as_ptr().align_offset(PAGE_BYTES), 0);
-    memory
+/// Memory, and an aligned range of `length` bytes in it. glommio's buffers cannot leave their thread.
+fn aligned(length: usize) -> (Vec<u8>, Range<usize>) {
+    let memory = vec![0; PAGE_BYTES + length];
+    let start = memory.as_ptr().align_offset(PAGE_BYTES);
+    (memory, start..start + length)
 }
 
 impl PlainFile {
@@ -66,13 +67,12 @@ impl PlainFile {
     }
 
     pub(crate) async fn write(&self, lane: Lane, bytes: &[u8], offset: u64) -> io::Result<usize> {
-        let mut memory = padding_for(bytes.len());
-        let start = memory.len();
-        memory.extend_from_slice(bytes);
+        let (mut memory, range) = aligned(bytes.len());
+        memory[range.clone()].copy_from_slice(bytes);
         // The other parts count on a write to go to the disk at once: to see its error, and to keep their pace.
         let writes_through = !self.is_direct && lane == Lane::Background;
         let write = move |file: &File| {
-            let count = file.write_at(&memory[start..], offset)?;
+            let count = file.write_at(&memory[range], offset)?;
             if writes_through {
                 file.sync_data()?;
             }
@@ -82,16 +82,15 @@ impl PlainFile {
     }
 
     pub(crate) async fn read(&self, offset: u64, length: usize) -> io::Result<DmaBuffer> {
-        let mut memory = padding_for(length);
-        let (start, is_direct) = (memory.len(), self.is_direct);
+        let (mut memory, range) = aligned(length);
+        let (start, is_direct) = (range.start, self.is_direct);
         let read = move |file: &File| {
             if !is_direct {
                 // After a failed flush, the cache keeps clean pages that the disk lacks (Rebello et al., ATC 2020).
                 rustix::fs::fadvise(file, 0, None, Advice::DontNeed)?;
                 rustix::fs::fadvise(file, 0, None, Advice::Random)?; // the next read would drop what is read ahead
             }
-            memory.resize(start + length, 0);
-            let count = file.read_at(&mut memory[start..], offset)?;
+            let count = file.read_at(&mut memory[range], offset)?;
             memory.truncate(start + count);
             Ok(memory)
         };

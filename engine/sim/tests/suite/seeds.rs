@@ -18,7 +18,14 @@ fn assert_clean(seed: u64) {
 }
 
 #[test]
-fn the_same_seed_is_the_same_run() {
+fn one_seed_passes_and_repeats_itself() {
+    let (first, second) = (run_seed(1, TraceMode::Hash), run_seed(1, TraceMode::Last));
+    assert_eq!((first.violation, first.trace_hash), (None, second.trace_hash));
+}
+
+#[test]
+#[ignore = "a long campaign: bash .ci/run campaigns"]
+fn campaign_of_repeats_gives_the_same_runs() {
     let (mut added, mut removed) = (0, 0);
     for seed in 1..=6 {
         let (first, second) = (run_seed(seed, TraceMode::Hash), run_seed(seed, TraceMode::Last));
@@ -34,7 +41,8 @@ fn the_same_seed_is_the_same_run() {
 }
 
 #[test]
-fn seeds_that_found_something_find_nothing_now() {
+#[ignore = "a long campaign: bash .ci/run campaigns"]
+fn campaign_of_seeds_that_found_something_finds_nothing_now() {
     let text = include_str!("../seeds.txt");
     let lines = text.lines().filter(|line| !line.starts_with('#') && !line.is_empty());
     let seeds: Vec<u64> = lines.map(|line| line.split_whitespace().next().unwrap().parse().unwrap()).collect();
@@ -43,7 +51,8 @@ fn seeds_that_found_something_find_nothing_now() {
 }
 
 #[test]
-fn fifty_more_seeds_find_nothing() {
+#[ignore = "a long campaign: bash .ci/run campaigns"]
+fn campaign_of_fifty_more_seeds_finds_nothing() {
     let first = 1_000_000;
     let fresh = Campaign { first, behind: first + 50, within: None, jobs: JOBS, keep_going: false };
     let summary = campaign(&fresh, |seed| run_seed(seed, TraceMode::Hash), |_, _| {});
@@ -57,7 +66,8 @@ fn fifty_more_seeds_find_nothing() {
 }
 
 #[test]
-fn every_scenario_holds() {
+#[ignore = "a long campaign: bash .ci/run campaigns"]
+fn campaign_of_every_scenario_holds() {
     for scenario in SCENARIOS {
         let run = run_scenario(scenario, SCENARIO_SEED, TraceMode::Last);
         assert_eq!(run.violation, None, "scenario {}:\n{}", scenario.name, run.lines.join("\n"));

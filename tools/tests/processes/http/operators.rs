@@ -89,9 +89,13 @@ fn leaders_hand_over_and_replicas_take_snapshots() {
     assert!(taken["snapshots"][0]["index"].as_u64() > Some(0), "{taken}");
     let other = send(&address, "POST /admin/snapshot", &json!({ "node": 2, "group": 0 })).ok().json();
     assert_eq!(other["node"], 2);
+    assert_eq!(send(&address, "POST /admin/transfer", &json!({ "undo": true })).status, 200);
+    let status = ringraft_tools::status::cluster(&cluster.file().addresses());
+    assert!(status.shards.iter().all(|shard| shard.rest["pinned_groups"] == json!([])));
     for (line, body, status, code) in [
         ("POST /admin/transfer", json!({ "to": 9 }), 404, "not_found"),
         ("POST /admin/transfer", json!({ "group": 9 }), 404, "not_found"),
+        ("POST /admin/transfer", json!({ "to": 1, "undo": true }), 400, "bad_request"),
         ("POST /admin/transfer", json!({ "too": 9 }), 400, "bad_request"),
         ("POST /admin/snapshot", json!({ "node": 9, "group": 0 }), 404, "not_found"),
         ("POST /admin/nodes", json!({ "id": "node" , "address": "h:1" }), 400, "bad_request"),

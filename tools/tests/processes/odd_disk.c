@@ -46,7 +46,7 @@ __attribute__((constructor)) static void refuse_direct_io(void) {
     if (is("cached") && (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) || prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &filter))) abort();
 }
 
-static ssize_t transfer(long call, int file, const void *bytes, size_t count, off64_t offset) {
+static ssize_t transfer(long call, int file, void *bytes, size_t count, off64_t offset) {
     static __thread unsigned calls;
     if (is("flaky") && (is_thread("log:") || is_thread("files:"))) {
         if (++calls % 5 == 1) return errno = EAGAIN, -1;
@@ -59,7 +59,7 @@ ssize_t pread64(int file, void *bytes, size_t count, off64_t offset) { return tr
 
 ssize_t pwrite64(int file, const void *bytes, size_t count, off64_t offset) {
     if (is("stuck") && access(getenv("ARMED"), F_OK) == 0) return errno = EAGAIN, -1;
-    return transfer(SYS_pwrite64, file, bytes, count, offset);
+    return transfer(SYS_pwrite64, file, (void *)bytes, count, offset);
 }
 
 int fdatasync(int file) {

@@ -15,6 +15,9 @@ use crate::recovery::{Recovered, RecoveredGroup};
 use crate::rules;
 use crate::wal::{RecordPlace, Wal};
 
+/// The beginning of a group whose old log was damaged: it may have acknowledged any entry, and voted in any term.
+pub const LOST: Beginning = Beginning { held: false, term: u64::MAX, index: u64::MAX, is_first: false };
+
 /// One record for the new log. All but an entry name their group.
 #[derive(Clone, Copy, Debug)]
 pub enum Carried {
@@ -77,6 +80,10 @@ impl<D: Disk> Wal<D> {
             Carried::Mark(group, mark) => self.append_snapshot_mark(group, mark, disk),
             Carried::Entry(_) => self.append_record(bytes, disk),
         };
+        if appended.is_err() && self.config.is_hurried() && self.backlog_bytes() == 0 {
+            self.limit_files(u32::MAX, self.segments.file_count() + 1);
+            self.make_segments(disk);
+        }
         appended.map(drop)
     }
 }

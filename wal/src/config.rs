@@ -124,6 +124,18 @@ impl ValidConfig {
         Self { salt, ..self.clone() }
     }
 
+    /// The same for a log that is carried over while its groups stand still. It makes only the files that it fills, and
+    /// allocates them without writing zeros. They read as zeros too, but a flush costs more where a block is first written.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn hurried(&self) -> Self {
+        Self { config: WalConfig { segments_ready: 0, ..self.config.clone() }, ..self.clone() }
+    }
+
+    pub(crate) fn is_hurried(&self) -> bool {
+        self.segments_ready == 0
+    }
+
     pub(crate) fn salt(&self) -> Option<u32> {
         self.salt
     }

@@ -94,7 +94,7 @@ impl Segments {
             retry_ticks: 0,
             removing: None,
             files_kept: u32::MAX,
-            files_max: config.segments_max,
+            files_max: if config.is_hurried() { recovered.file_count } else { config.segments_max },
         };
         segments.check();
         segments

@@ -115,7 +115,7 @@ impl Folder {
         on_progress: OnProgress<'_>,
     ) -> Result<(), DiskError> {
         let path = self.segment_path(file);
-        let filled = zeroing.fill(file, &path, &self.logged, on_progress).await;
+        let filled = zeroing.fill(file, &path, &self.logged, self.config.is_hurried(), on_progress).await;
         if filled.is_err() {
             // Gives back the space of a half-made file; it is not counted yet, so nothing is lost.
             File::options().write(true).open(&path).and_then(|made| made.set_len(0)).ok();

@@ -39,9 +39,12 @@ impl Folder {
         }
         self.open_segments(file_count, on_progress).await?;
         self.prepare(file_count, on_progress).await?;
-        match self.make_first_segments(on_progress).await {
-            Err(OpenError::NoSpace { .. }) if first_segments == FirstSegments::IfThereIsSpace => {}
-            made => made?,
+        // A log that has a file makes its spare ones while it runs.
+        if file_count == 0 || first_segments == FirstSegments::Required {
+            match self.make_first_segments(on_progress).await {
+                Err(OpenError::NoSpace { .. }) if first_segments == FirstSegments::IfThereIsSpace => {}
+                made => made?,
+            }
         }
         let snapshots = self.snapshots.clear_parts(on_progress).await?;
         let mut recovered = self.read(snapshots, on_progress).await?;

@@ -43,11 +43,13 @@ impl Zeroing {
     }
 
     /// Creates the file and fills it with zeros. `logged` keeps counting meanwhile. Calls `on_progress` after each piece.
+    /// If it `is_hurried`, it writes only the last piece, which gives the file its size on any file system.
     pub(crate) async fn fill(
         &self,
         file: FileNumber,
         path: &Path,
         logged: &Cell<u64>,
+        is_hurried: bool,
         on_progress: OnProgress<'_>,
     ) -> Result<(), DiskError> {
         let failed = |operation| move |error| disk_error(operation, file, error);
@@ -55,9 +57,9 @@ impl Zeroing {
         let bytes = self.pace.bytes;
         made.preallocate(bytes, FallocateFlags::empty()).await.map_err(failed("preallocate"))?;
         let mut zeros = padded(&[], PIECE_BYTES.min(bytes) as usize);
-        let mut offset = 0;
+        let mut offset = if is_hurried { bytes - zeros.len() as u64 } else { 0 };
         while offset < bytes {
-            let due = self.due(logged.get());
+            let due = if is_hurried { bytes } else { self.due(logged.get()) };
             if due <= offset {
                 match self.backend.host {
                     Some(host) => host.pause(STEP).await,

@@ -10,7 +10,7 @@
 //! sample is removed before its memory
 //! is freed, so two samples never have the same address; a sample whose row is full is dropped.
 //!
-//! `unsafe`: an allocator is an unsafe trait. All calls go to mimalloc unchanged.
+//! `unsafe`: an allocator is an unsafe trait. All memory comes from mimalloc, and goes back to it.
 
 mod names;
 mod purge;
@@ -75,8 +75,8 @@ thread_local! {
 pub struct Allocator;
 
 #[allow(unsafe_code)]
-// SAFETY: each method hands its arguments to the same method of mimalloc, and returns its result. Samples hold addresses
-// only as numbers.
+// SAFETY: each method hands its arguments to the same method of mimalloc, and returns its result. A block that grows may be
+// moved by those methods, as in the default of `realloc`. Samples hold addresses only as numbers.
 unsafe impl GlobalAlloc for Allocator {
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
         allocated(unsafe { MiMalloc.alloc(layout) }, layout.size())
@@ -87,12 +87,23 @@ unsafe impl GlobalAlloc for Allocator {
     }
 
     unsafe fn realloc(&self, memory: *mut u8, layout: Layout, bytes: usize) -> *mut u8 {
+        if purge::is_released(layout.size()) && bytes > layout.size() {
+            let larger = unsafe { self.alloc(Layout::from_size_align_unchecked(bytes, layout.align())) };
+            if !larger.is_null() {
+                unsafe { larger.copy_from_nonoverlapping(memory, layout.size()) };
+                unsafe { self.dealloc(memory, layout) };
+            }
+            return larger;
+        }
         freeing(memory);
         allocated(unsafe { MiMalloc.realloc(memory, layout, bytes) }, bytes)
     }
 
     unsafe fn dealloc(&self, memory: *mut u8, layout: Layout) {
         freeing(memory);
+        if purge::is_released(layout.size()) {
+            unsafe { purge::release(memory, layout.size()) };
+        }
         unsafe { MiMalloc.dealloc(memory, layout) }
     }
 }

@@ -3,6 +3,9 @@
 //! mimalloc keeps freed pages for a second, and purges only while some thread allocates. A page that is reused in that second
 //! stays resident as a whole, however little of it is needed. That is fast, but a node near its budget cannot afford it.
 //!
+//! Its pages for large blocks have up to 4 MiB, one for each size and thread, and keep every free block resident. So such a
+//! node also returns each large block as it frees it.
+//!
 //! `unsafe`: the crate mimalloc has no functions for this.
 
 use std::ffi::{c_int, c_long};
@@ -22,6 +25,9 @@ unsafe extern "C" {
 
 /// `mi_option_purge_delay`, in milliseconds.
 const PURGE_DELAY: c_int = 15;
+
+/// A larger block is worth a system call.
+const KEPT_BYTES_MAX: usize = 32 << 10;
 
 static IS_AT_ONCE: AtomicBool = AtomicBool::new(false);
 static THREAD: OnceLock<Thread> = OnceLock::new();
@@ -56,9 +62,40 @@ pub fn purge_at_once(is_wanted: bool) {
     }
 }
 
+/// Whether a block of this size must be [`release`]d before it is freed.
+#[inline]
+pub(crate) fn is_released(bytes: usize) -> bool {
+    bytes > KEPT_BYTES_MAX && IS_AT_ONCE.load(Relaxed)
+}
+
+/// Returns the whole pages within a block to the system. They read as zeros afterwards.
+///
+/// # Safety
+/// The caller owns the block, and needs none of its content.
+#[cold]
+#[allow(unsafe_code)]
+pub(crate) unsafe fn release(memory: *mut u8, bytes: usize) {
+    // SAFETY: the range lies within the block. If the call fails, as for locked memory, the pages only stay resident.
+    unsafe {
+        let page_bytes = libc::sysconf(libc::_SC_PAGESIZE) as usize;
+        let skipped = memory.align_offset(page_bytes).min(bytes);
+        libc::madvise(memory.add(skipped).cast(), (bytes - skipped) / page_bytes * page_bytes, libc::MADV_DONTNEED);
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    #[allow(unsafe_code)]
+    fn a_release_touches_nothing_beside_its_block() {
+        let mut bytes = vec![1_u8; 400_000];
+        // SAFETY: the range lies within the vector.
+        unsafe { release(bytes.as_mut_ptr().add(100_001), 199_999) };
+        assert!(bytes[..100_001].iter().chain(&bytes[300_000..]).all(|byte| *byte == 1));
+        assert_eq!(bytes[200_000], 0);
+    }
 
     #[test]
     fn the_delay_ends_on_request_and_comes_back() {

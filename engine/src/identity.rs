@@ -7,17 +7,7 @@
 //! - The identity file is durable before the log is written.
 //! - A node is *being made* until its logs are durable. Any start during that time resumes the creation.
 //!
-//! This module does not read the log.
-//!
-//! ```text
-//!  data_dir/identity.json   the identity         made in a temporary file: write, fsync, rename, fsync of the directory
-//!  data_dir/topology.json   the newest topology known here, written by `topology/file.rs`
-//!  data_dir/LOCK            held while running   (an advisory lock, released when the process ends)
-//!  data_dir/DRAINED         an operator has told the node to lead no group
-//!  data_dir/RECOVERED       the data was exported for another cluster: the node never starts again
-//!  data_dir/RESHARDING      new logs for another number of shards are taking the place of the old ones; then RESHARDED
-//!  wal_dir/identity.json    a copy, if the log is elsewhere, so that two directories cannot be mixed up
-//! ```
+//! This module does not read the log. `data_dir/layout.rs` lists the files.
 
 use std::collections::BTreeMap;
 use std::fs::{File, TryLockError};
@@ -28,33 +18,16 @@ use std::path::Path;
 use serde::{Deserialize, Serialize};
 
 pub use self::error::IdentityError;
-use crate::config::{RESHARDING, Switch, ValidNodeConfig, digest_of};
-use crate::durable;
+use crate::config::{Switch, ValidNodeConfig, digest_of};
+use crate::data_dir::Layout;
+use crate::data_dir::disk::{self, OnDisk};
+use crate::data_dir::layout::{self, IDENTITY as FILE, LOCK, RECOVERED, RESTORING};
 pub use crate::rules::creation_steps;
 use crate::shard::introductions::Kept;
-use crate::topology::{NODE_ID_MAX, Topology, file};
+use crate::topology::{NODE_ID_MAX, Topology};
 
-const FILE: &str = crate::config::IDENTITY_FILE;
-const TEMPORARY_FILE: &str = "identity.json.new";
-const LOCK: &str = "LOCK";
-/// This file exists while a backup is being restored. The directory does not hold a usable node yet.
-pub(crate) const RESTORING: &str = "RESTORING";
-
-/// This file exists once the node's data has been exported for another cluster.
-const RECOVERED: &str = "RECOVERED";
-
-/// Files that an interrupted creation may leave behind.
-const OWN_FILES: [&str; 9] = [
-    RESTORING,
-    FILE,
-    TEMPORARY_FILE,
-    LOCK,
-    file::NAME,
-    file::TEMPORARY_NAME,
-    instances::FILE,
-    instances::TEMPORARY_FILE,
-    "lost+found",
-];
+/// Files that an interrupted creation may leave behind, also under their temporary names.
+const OWN_FILES: [&str; 6] = [RESTORING, FILE, LOCK, layout::TOPOLOGY, layout::INSTANCES, "lost+found"];
 
 /// Version of the file and of the directory's layout.
 const FORMAT: u32 = 2;
@@ -168,10 +141,10 @@ impl NodeIdentity {
     /// # Errors
     /// [`IdentityError`]
     pub(crate) fn of_survivor(data_directory: &Path) -> Result<Option<Self>, IdentityError> {
-        if data_directory.join(RESTORING).exists() {
-            return Err(IdentityError::Restoring { path: data_directory.to_owned() });
+        match may_start(data_directory) {
+            Ok(()) | Err(IdentityError::Recovered { .. }) => {}
+            Err(error) => return Err(error),
         }
-        refuse_half_resharded(data_directory)?;
         let Some(stored) = read(data_directory)? else { return Ok(None) };
         let path = [LOCK, FILE].map(|name| data_directory.join(name)).into_iter().find(|path| path.exists());
         let path = path.unwrap_or_else(|| data_directory.to_owned());
@@ -315,7 +288,7 @@ pub(crate) fn is_of_one_node(data_directory: &Path, wal_directory: &Path) -> Res
 /// [`IdentityError`]; nothing has changed then.
 pub(crate) fn give_away(data_directory: &Path) -> Result<(), IdentityError> {
     let text = "The data of this node was recovered for a new cluster (ringraft recover backup).\n";
-    let written = durable::replace(data_directory, RECOVERED, text.as_bytes());
+    let written = disk::write(&data_directory.join(RECOVERED), text.as_bytes());
     written.map_err(io_error("write", &data_directory.join(RECOVERED)))
 }
 
@@ -369,25 +342,18 @@ fn difference(stored: &IdentityFile, expected: &IdentityFile) -> Option<(String,
     None
 }
 
-/// Refuses a directory whose restore is incomplete, or whose data was exported to another cluster.
+/// Refuses a directory whose restore or change of shards is incomplete, or whose data was exported to another cluster.
 fn may_start(data_directory: &Path) -> Result<(), IdentityError> {
-    let path = || data_directory.to_owned();
-    if data_directory.join(RESTORING).exists() {
-        return Err(IdentityError::Restoring { path: path() });
+    let path = data_directory.to_owned();
+    match Layout::new(data_directory, None).obstacle(&OnDisk) {
+        None => Ok(()),
+        Some(RESTORING) => Err(IdentityError::Restoring { path }),
+        Some(RECOVERED) => Err(IdentityError::Recovered { path }),
+        Some(marker) => Err(io_error("use", &path)(io::Error::other(format!(
+            "a change of its number of shards was interrupted; a start with `ringraft node` finishes it, if the file \
+             {marker} holds the new number"
+        )))),
     }
-    if data_directory.join(RECOVERED).exists() {
-        return Err(IdentityError::Recovered { path: path() });
-    }
-    refuse_half_resharded(data_directory)
-}
-
-/// Refuses a node whose folder has old and new logs side by side.
-fn refuse_half_resharded(data_directory: &Path) -> Result<(), IdentityError> {
-    if !data_directory.join(RESHARDING).exists() {
-        return Ok(());
-    }
-    let problem = "a change of its number of shards was interrupted; a start with `ringraft node` finishes it";
-    Err(io_error("use", data_directory)(io::Error::other(problem)))
 }
 
 fn io_error(action: &'static str, path: &Path) -> impl FnOnce(io::Error) -> IdentityError {
@@ -454,10 +420,10 @@ fn check_empty(directory: &Path, interrupted: Option<&IdentityFile>) -> Result<(
     for entry in entries {
         let entry = entry.map_err(io_error("read the directory", directory))?;
         let name = entry.file_name();
-        let own = OWN_FILES.iter().any(|own| name == *own);
+        let own = OWN_FILES.iter().any(|own| name == *own || name == *format!("{own}.new"));
         // The log's directory is made before the identity; only an empty one is ours.
         let empty_directory =
-            name == "wal" && std::fs::read_dir(entry.path()).is_ok_and(|mut list| list.next().is_none());
+            name == layout::WAL && std::fs::read_dir(entry.path()).is_ok_and(|mut list| list.next().is_none());
         if !own && !empty_directory {
             if let Some(stored) = stored {
                 return Err(of_another(stored.node));
@@ -478,7 +444,7 @@ fn create_directory(directory: &Path) -> Result<(), IdentityError> {
 }
 
 fn sync_directory(directory: &Path) -> Result<(), IdentityError> {
-    File::open(directory).and_then(|opened| opened.sync_all()).map_err(io_error("sync the directory", directory))
+    disk::flush(directory).map_err(io_error("sync the directory", directory))
 }
 
 pub(crate) fn lock(directory: &Path) -> Result<File, IdentityError> {
@@ -497,7 +463,7 @@ fn locked(file: File, directory: &Path) -> Result<File, IdentityError> {
 
 fn write(directory: &Path, stored: &IdentityFile) -> Result<(), IdentityError> {
     let text = serde_json::to_string_pretty(stored).expect("plain maps and numbers");
-    durable::replace(directory, FILE, text.as_bytes()).map_err(io_error("write", &directory.join(FILE)))
+    disk::write(&directory.join(FILE), text.as_bytes()).map_err(io_error("write", &directory.join(FILE)))
 }
 
 mod error;

@@ -1,6 +1,9 @@
 //! What only the other crates of this repository use. It is no part of the promise.
 
+pub use crate::capacity::disk::ShardFiles;
 pub use crate::config::added::{AddedSettings, IoBackend};
+pub use crate::data_dir::{Carry, Files, Layout, NewShard, ShardFolders, Step, Task, layout, next_steps};
 pub use crate::host::environment::check_cores;
 pub use crate::host::reshard::change_shards;
 pub use crate::ports::settings::Tuning;
+pub use crate::shard::board::saving::Save;

@@ -6,7 +6,7 @@ pub mod address;
 mod capacity;
 mod compat;
 pub mod config;
-mod durable;
+mod data_dir;
 pub mod exit;
 pub(crate) mod group;
 pub mod host;

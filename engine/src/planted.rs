@@ -11,3 +11,12 @@ use ringraft_mutants::internal::{Mutant, is_active};
 pub fn creation_steps(being_made: bool, shards: u16) -> u16 {
     sound::creation_steps(being_made && !is_active(Mutant::FirstStartOnlyOnce), shards)
 }
+
+pub(crate) fn lost_groups(groups: &[u32], is_damaged: impl Fn(u32) -> bool) -> Vec<u32> {
+    let lost = sound::lost_groups(groups, |group| is_damaged(group) && !is_active(Mutant::LostGroupForgotten));
+    if is_active(Mutant::DamageSpreads) && !lost.is_empty() { groups.to_vec() } else { lost }
+}
+
+pub(crate) fn replicas_per_zone(size: usize) -> usize {
+    sound::replicas_per_zone(size) + usize::from(is_active(Mutant::ZonesIgnored))
+}

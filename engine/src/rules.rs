@@ -1,4 +1,4 @@
-//! The rule of a first start. `planted.rs` breaks it for the simulator.
+//! The rules of a node as a whole. `planted.rs` breaks them for the simulator.
 
 /// The number of steps that a start may take to create missing logs: one for each shard, and one to end the creation. Only
 /// a first start has any, also if it goes on after an interruption: `being_made` is its mark in the data directory.
@@ -7,4 +7,14 @@
 #[must_use]
 pub fn creation_steps(being_made: bool, shards: u16) -> u16 {
     if being_made { shards + 1 } else { 0 }
+}
+
+/// Of the groups of a new shard, only those of a damaged log are lost. The others may be the last copies of their entries.
+pub(crate) fn lost_groups(groups: &[u32], is_damaged: impl Fn(u32) -> bool) -> Vec<u32> {
+    groups.iter().copied().filter(|group| is_damaged(*group)).collect()
+}
+
+/// The replicas of a group of this size that one zone may hold, so that a majority is left without it.
+pub(crate) fn replicas_per_zone(size: usize) -> usize {
+    (size.saturating_sub(1) / 2).max(1)
 }

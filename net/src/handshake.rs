@@ -13,7 +13,7 @@
 //! - No other data on a connection is trusted before the handshake completes.
 //! - A mismatch is a typed error on both sides. Its text names both values and a remedy.
 //! - Peers must agree on everything; a client may leave cluster, node and shard unspecified.
-//! - A node speaks protocol 8, and protocol 7 with a peer that refuses 8.
+//! - A node speaks its newest protocol, and an older one with a peer that refuses that.
 //!
 //! This module has no I/O and no clock; the host enforces the timeout. Without TLS ([`crate::tls`]) the remote side is
 //! not authenticated.
@@ -176,6 +176,16 @@ impl<'a> Acceptor<'a> {
                 Err(error)
             }
         }
+    }
+
+    /// The protocol version of a peer that knows this very data directory, and would be accepted but for its settings.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn protocol_of_acquaintance(&self, bytes: &[u8]) -> Option<u16> {
+        let hello = wire::view_hello(frame::parse(bytes, &Limits::HANDSHAKE).ok()??.head).ok()?;
+        let identity = &Identity { config_digest: hello.config_digest, ..self.identity.clone() };
+        let introduction = Acceptor { identity, ..*self }.read(bytes).ok()??.introduction?;
+        (introduction.expects == identity.introduction.instance).then_some(hello.protocol)
     }
 
     fn read(&self, bytes: &[u8]) -> Result<Option<Accepted>, HandshakeError> {

@@ -19,6 +19,10 @@ pub struct Resharding {
     pub unchanged: BTreeSet<u64>,
     /// Those of them that do not know of the change, so that a restart would not change them.
     pub unaware: BTreeSet<u64>,
+    /// The cluster has ended the change without the unchanged nodes, so they are cut off.
+    pub has_ended: bool,
+    /// A node is down or waits for a repair, so the cluster cannot become healthy before the next restart.
+    is_degraded: bool,
 }
 
 impl Resharding {
@@ -27,7 +31,8 @@ impl Resharding {
     pub fn of(status: &ClusterStatus) -> Option<Self> {
         let number = |shard: &ShardStatus, key: &str| shard.rest.get(key).and_then(Value::as_u64);
         let firsts = || status.shards.iter().filter(|shard| shard.shard == 0);
-        let newest = firsts().max_by_key(|shard| number(shard, "topology_epoch"))?;
+        let newest =
+            firsts().max_by_key(|shard| (number(shard, "topology_epoch"), number(shard, "next_shards").is_none()))?;
         let shards = number(newest, "next_shards").or_else(|| Some(addresses(newest)?.len() as u64))?;
         let has_them = |shard: &&ShardStatus| addresses(shard).is_none_or(|own| own.len() as u64 == shards);
         let unchanged = || firsts().filter(|shard| !has_them(shard));
@@ -36,9 +41,15 @@ impl Resharding {
             changed: firsts().filter(has_them).map(|shard| shard.node).collect(),
             unchanged: unchanged().map(|shard| shard.node).collect(),
             unaware: unchanged()
-                .filter(|shard| number(shard, "next_shards") != Some(shards))
+                .filter(|shard| number(shard, "shards_at_next_start").or(number(shard, "next_shards")) != Some(shards))
                 .map(|shard| shard.node)
                 .collect(),
+            has_ended: number(newest, "next_shards").is_none(),
+            is_degraded: !status.unreachable.is_empty()
+                || status
+                    .shards
+                    .iter()
+                    .any(|shard| shard.rest.get("repair").is_some_and(|repair| repair["stage"] == "asking")),
         };
         let is_under_way = number(newest, "next_shards").is_some() || !change.unchanged.is_empty();
         Some(change).filter(|_| is_under_way && status.clusters().len() <= 1)
@@ -53,7 +64,14 @@ impl Resharding {
 
 impl fmt::Display for Resharding {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { shards, changed, unchanged, unaware } = self;
+        let Self { shards, changed, unchanged, unaware, .. } = self;
+        if let Some(node) = unchanged.first().filter(|_| self.has_ended) {
+            return write!(
+                formatter,
+                "node {node} is cut off, because the cluster has {shards} shard(s) and it has another number. It restarts by \
+                 itself to follow. If this lasts, mend what its log says, or upgrade it from 0.1.1, and restart it"
+            );
+        }
         let all = changed.len() + unchanged.len();
         write!(
             formatter,
@@ -61,10 +79,13 @@ impl fmt::Display for Resharding {
             changed.len()
         )?;
         match (unaware.first(), unchanged.first()) {
-            (Some(node), _) => write!(
+            (Some(node), _) => {
+                write!(formatter, "node {node} has not recorded that yet. If this lasts, its log says why")
+            }
+            (None, Some(node)) if self.is_degraded => write!(
                 formatter,
-                "node {node} does not know of that. If this lasts, stop it, copy topology.json from the data directory of \
-                 another node into its own, and start it"
+                "start any node that is down. If one is lost or waits for its repair, restart node {node} next without \
+                 waiting; groups may stop until all have restarted"
             ),
             (None, Some(node)) => {
                 write!(formatter, "restart node {node} next, after `ringraft wait --healthy --node {node}`")

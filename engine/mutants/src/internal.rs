@@ -138,6 +138,17 @@ mutants! {
     ReshardingLosesVote, "resharding-loses-vote", "a node that changes its number of shards forgets whom it voted for (Raft figure 2)";
     ReshardingLosesFloor, "resharding-loses-floor", "a node that changes its number of shards forgets what earlier logs may have acknowledged";
     ReshardingLosesTail, "resharding-loses-tail", "a node that changes its number of shards keeps only the entries that it knows to be committed";
+    DamageSpreads, "damage-spreads", "a change of the number of shards gives up sound groups with the damaged ones that share their new shard";
+    LostGroupForgotten, "lost-group-forgotten", "a group of a damaged log begins empty in its new shard, without a repair";
+    ReshardingMarkedEarly, "resharding-marked-early", "new logs count as complete before they are written";
+    RenamesNotFinished, "renames-not-finished", "a start does not finish the renames of a repair that a crash has interrupted";
+    RestoreUnmarked, "restore-unmarked", "a node starts from a restore that was interrupted";
+    UsersOfOwnReplica, "users-of-own-replica", "a node goes by the users in its replica of group 0, however far behind that is";
+    UsersNotVouchedFor, "users-not-vouched-for", "a restarted node leads groups but serves no user, because it has other shards than the leader of group 0";
+    LeftBehindStays, "left-behind-stays", "a node that has missed a change of the number of shards stays cut off";
+    VolumeSplitEvenly, "volume-split-evenly", "every shard gets the same part of the free space, whatever its data needs";
+    HeldPassesBudget, "held-passes-budget", "a follower loads all that it has held at different times, although its budget is the same";
+    ZonesIgnored, "zones-ignored", "a zone may hold the majority of a group, although there are three";
 }
 
 const NONE: u32 = u32::MAX;

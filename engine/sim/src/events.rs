@@ -25,8 +25,8 @@ pub(crate) enum Event {
     DiskDone { node: usize, shard: usize, operation: u64 },
     /// A shard of a process has read its log.
     Opened { node: usize, incarnation: u32, shard: usize },
-    /// A process that starts has read its old logs, to write them for another number of shards.
-    Reshard { node: usize, incarnation: u32 },
+    /// A process that starts does the maintenance that comes before its shards open.
+    Maintain { node: usize, incarnation: u32 },
     /// The process starts.
     Start { node: usize, attempt: u32 },
     /// A paused process resumes.

@@ -3,5 +3,6 @@
 #[cfg(feature = "mutants")]
 pub use ringraft_mutants::internal::Mutant;
 
+pub use crate::checkers::excused::Excused;
 #[cfg(feature = "mutants")]
 pub use crate::mutation::search_for;

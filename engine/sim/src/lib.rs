@@ -56,5 +56,5 @@ pub use trace::TraceMode;
 /// Runs one seed.
 #[must_use]
 pub fn run_seed(seed: u64, mode: TraceMode) -> RunOutcome {
-    runner::caught(|| run::run(plan::RunPlan::draw(seed), &[], mode))
+    scenario::run_counting(None, seed, mode, &mut checkers::excused::Excused::default())
 }

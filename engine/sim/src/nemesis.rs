@@ -307,7 +307,10 @@ pub(crate) fn script_of_shortage(plan: &RunPlan) -> Vec<(u64, FaultAction)> {
             let groups = (0..plan.groups).filter(|_| matches!(plan.resources.tenancy, Some(Tenancy::Outgrows(_))));
             let transfers =
                 groups.map(|group| (at_us + down_us + 700_000, FaultAction::Transfer { group, to: node as u64 + 1 }));
-            transfers.chain([kill(FaultTarget::Node(node), at_us, down_us)]).collect()
+            let restarts = (1..=4).filter(|_| plan.restarts_small_node());
+            let restarts =
+                restarts.map(|count| kill(FaultTarget::Node(node), at_us + down_us + count * 1_500_000, 20_000));
+            transfers.chain(restarts).chain([kill(FaultTarget::Node(node), at_us, down_us)]).collect()
         }
     }
 }

@@ -10,10 +10,11 @@
 //! gets a new incarnation, and events for earlier ones are ignored. `SimHost` holds the same state as the tasks of a
 //! production executor and, like them, makes no decisions.
 
-use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+use std::sync::{Arc, LazyLock};
 
-use ringraft_access::Access;
+use ringraft_engine::internal::{Layout, Save};
 use ringraft_engine::server::{AcceptedConnection, OutgoingBuffer, SenderId, ShardServer, To};
 use ringraft_engine::shard::Shard;
 use ringraft_engine::shard::board::NodeBoard;
@@ -22,7 +23,7 @@ use ringraft_engine::topology::Topology;
 use ringraft_net::buffer::ReceiveBuffer;
 use ringraft_wal::DiskCompletion;
 
-use crate::disk::{Buffer, Medium, ProcessEnding, SimDisk};
+use crate::disk::{Buffer, Directory, Medium, ProcessEnding, SimDisk};
 use crate::events::Event;
 use crate::nemesis::Trap;
 use crate::network::{Delivery, LinkId, Side};
@@ -86,23 +87,26 @@ pub(crate) enum Deferred {
     Event(Event),
 }
 
-/// How far a repair has got with the folders of a shard.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum RepairFolders {
-    None,
-    /// The medium holds the new log, which no start trusts.
-    GivenUp,
-    /// The new log has replaced the damaged one, which is still kept.
-    Replaced,
-}
+/// Where every simulated node has its files.
+pub(crate) static LAYOUT: LazyLock<Layout> = LazyLock::new(|| Layout::new(Path::new("data"), None));
 
 /// One node.
 pub(crate) struct SimNode {
+    pub(crate) directory: Directory,
+    /// By shard: the log that it uses, or has used last.
     pub(crate) media: Vec<Medium>,
-    /// The state of a repair on the disk, by shard.
-    pub(crate) repairs: Vec<RepairFolders>,
-    /// By shard: a damaged log that is still kept takes all free space.
-    pub(crate) damaged_log_fills: Vec<bool>,
+    /// The shards that have folders of a repair, and whether a damaged log is among them.
+    pub(crate) repairs: BTreeMap<usize, bool>,
+    /// The groups whose log was damaged since the node was last whole.
+    pub(crate) damaged_groups: BTreeSet<u32>,
+    /// It is to be restored from a backup, and no attempt has copied all of that.
+    pub(crate) lacks_backup: bool,
+    /// Its last start could not write the logs for another number of shards.
+    pub(crate) has_kept_shards: bool,
+    /// Its file `BUDGET`.
+    pub(crate) budget_before: u64,
+    /// Its file `DRAINED`.
+    pub(crate) is_drained: bool,
     pub(crate) trouble: DiskTrouble,
     pub(crate) state: SimNodeState,
     pub(crate) incarnation: u32,
@@ -151,13 +155,7 @@ pub(crate) struct SimNode {
 }
 
 impl SimNode {
-    pub(crate) fn new(
-        media: Vec<Medium>,
-        tick_us: u64,
-        nominal_tick_us: u64,
-        founder: bool,
-        kept: Arc<Topology>,
-    ) -> Self {
+    pub(crate) fn new(tick_us: u64, nominal_tick_us: u64, founder: bool, kept: Arc<Topology>) -> Self {
         Self {
             born: founder,
             has_identity: false,
@@ -171,9 +169,14 @@ impl SimNode {
             access: None,
             removed: false,
             has_lowered_budget: false,
-            repairs: vec![RepairFolders::None; media.len()],
-            damaged_log_fills: vec![false; media.len()],
-            media,
+            directory: Directory::default(),
+            media: Vec::new(),
+            repairs: BTreeMap::new(),
+            damaged_groups: BTreeSet::new(),
+            lacks_backup: false,
+            has_kept_shards: false,
+            is_drained: false,
+            budget_before: 0,
             trouble: DiskTrouble::default(),
             state: SimNodeState::Down,
             incarnation: 0,
@@ -197,10 +200,15 @@ impl SimNode {
         self.media.len() as u16
     }
 
-    /// Gives it other logs, which may be for another number of shards.
-    pub(crate) fn set_media(&mut self, media: Vec<Medium>) {
-        (self.repairs, self.damaged_log_fills) = (vec![RepairFolders::None; media.len()], vec![false; media.len()]);
-        self.media = media;
+    /// The log in a folder.
+    pub(crate) fn log_in(&mut self, folder: &Path) -> Option<&mut Medium> {
+        let id = self.directory.log_in(folder)?;
+        self.media.iter_mut().chain(&mut self.directory.unused).find(|medium| medium.id == id)
+    }
+
+    /// The space that the logs in use take.
+    pub(crate) fn used_bytes(&self) -> u64 {
+        self.media.iter().map(Medium::bytes).sum()
     }
 
     /// The node's clock at a given true time. It drifts, keeps running during pauses, and resets on reboot.
@@ -292,18 +300,13 @@ impl Process {
     }
 }
 
-/// The state that a node persists: introductions, topology and access rights. `None` leaves the file unchanged.
-pub(crate) type Remembered = (Option<Kept>, Arc<Topology>, Option<Arc<Access>>);
-
 /// The thread that persists the node's introductions, topology and access rights.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Housekeeping {
     /// Numbers the current sleep. An early wake-up raises it, which cancels the old timer.
     pub(crate) round: u32,
     /// The write in flight.
-    pub(crate) writes: Option<Remembered>,
-    /// The housekeeping thread was woken during a write, so the next round starts at once.
-    pub(crate) woken: bool,
+    pub(crate) writes: Option<Save>,
 }
 
 /// One shard's executor.

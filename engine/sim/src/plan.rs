@@ -60,6 +60,8 @@ pub(crate) struct ClientLoad {
     pub(crate) outstanding_max: usize,
     pub(crate) sessions: bool,
     pub(crate) connections: usize,
+    /// All keys are in one group.
+    pub(crate) is_skewed: bool,
     pub(crate) hot_tags: u64,
     pub(crate) cold_tags: u64,
     pub(crate) hot_per_million: u32,
@@ -136,6 +138,8 @@ pub(crate) struct RunPlan {
     pub(crate) far: Option<FarNode>,
     /// How many requests per million are followed by a command.
     pub(crate) commands_per_million: u32,
+    /// Clients send `FLUSHALL`, at most once to each group.
+    pub(crate) flushes: bool,
     /// Clients have certificates, and one of them has rights that change.
     pub(crate) users: bool,
     /// Whether damaged nodes repair themselves, and shards scrub their files.
@@ -161,6 +165,8 @@ impl RunPlan {
         let shards = if random.chance(700_000) { 1 } else { 2 };
         let groups = random.between(u64::from(shards), 4) as u32;
         let nodes = *random.pick(&[1, 3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 5, 5, 5]);
+        let nodes =
+            if nodes == 3 { *Random::stream(seed, "even").pick(&[2, 4, 3, 3, 3, 3, 3, 3, 3, 3]) } else { nodes };
         let many = Random::stream(seed, "groups").chance(40_000);
         let mut plan = Self::calm(seed, nodes, shards, if many { MANY_GROUPS } else { groups });
         plan.wal = draw_wal(random);
@@ -195,17 +201,11 @@ impl RunPlan {
         while !plan.segments_suffice() {
             plan.wal.segment_bytes *= 2;
         }
-        let switch = |fault: &Fault| match fault {
-            Fault::InsideChange | Fault::LyingDisk | Fault::LateAnswers => 0, // drawn below
-            fault if random.chance(450_000) => fault.weight(),
-            _ => 0,
-        };
-        plan.faults = Fault::ALL.iter().map(switch).collect();
-        plan.fault_pause_us = random.magnitude(200 * MILLISECOND_US, 4 * SECOND_US);
-        plan.faults_until_us = plan.faults_from_us + random.between(5 * SECOND_US, 25 * SECOND_US);
+        draw_faults(&mut plan, random);
         plan.users = Random::stream(seed, "users").chance(250_000);
 
         plan.commands_per_million = *Random::stream(seed, "commands").pick(&[0, 0, 300_000]);
+        plan.flushes = Random::stream(seed, "flushes").chance(150_000);
         members::draw(&mut plan);
         if plan.members.is_none() && plan.nodes >= 3 && Random::stream(seed, "lies").chance(400_000) {
             plan.let_disks_lie();
@@ -269,27 +269,13 @@ impl RunPlan {
             turn_us: 20,
             commit_delay_max_us: 3_000,
             large_round: LargeRound::default(),
-            load: ClientLoad {
-                clients: 4,
-                pause_us: 40 * MILLISECOND_US,
-                outstanding_max: 4,
-                sessions: true,
-                connections: 1,
-                hot_tags: 2,
-                cold_tags: 50,
-                hot_per_million: 600_000,
-                value_bytes_min: 8,
-                value_bytes_max: 200,
-                reads: [1, 1, 1],
-                bounds_ms: [0, 300],
-                mix: [4, 1, 5, 1, 2, 1, 1],
-                request_timeout_us: 3 * SECOND_US,
-            },
+            load: calm_load(),
             calendar: Calendar::default(),
             handicapped: None,
             far: None,
             resources: Resources::default(),
             commands_per_million: 0,
+            flushes: false,
             users: false,
             repairs: false,
             faults: vec![0; Fault::ALL.len()],
@@ -367,6 +353,17 @@ impl RunPlan {
     }
 }
 
+fn draw_faults(plan: &mut RunPlan, random: &mut Random) {
+    let switch = |fault: &Fault| match fault {
+        Fault::InsideChange | Fault::LyingDisk | Fault::LateAnswers => 0, // drawn below
+        fault if random.chance(450_000) => fault.weight(),
+        _ => 0,
+    };
+    plan.faults = Fault::ALL.iter().map(switch).collect();
+    plan.fault_pause_us = random.magnitude(200 * MILLISECOND_US, 4 * SECOND_US);
+    plan.faults_until_us = plan.faults_from_us + random.between(5 * SECOND_US, 25 * SECOND_US);
+}
+
 fn draw_wal(random: &mut Random) -> WalConfig {
     // At least 64 blocks: with fewer, the reserve for hard states runs out while a slow disk creates a file.
     let (block_bytes, segment_bytes, batch_bytes_max) = *random.pick(&[
@@ -397,6 +394,7 @@ fn draw_load(random: &mut Random) -> ClientLoad {
         outstanding_max: random.magnitude(1, 12) as usize,
         sessions: random.chance(700_000),
         connections: random.between(1, 2) as usize,
+        is_skewed: false,
         hot_tags: random.between(1, 4),
         cold_tags: random.magnitude(4, 200),
         hot_per_million: *random.pick(&[200_000, 700_000, 950_000]),
@@ -463,6 +461,26 @@ fn draw_consensus(plan: &mut RunPlan, random: &mut Random) {
     plan.consensus.append_bytes_max = *random.pick(&[4 << 10, 16 << 10]);
     plan.entry_bytes_max = *random.pick(&[1 << 10, 8 << 10]);
     draw_snapshots(plan, random);
+}
+
+fn calm_load() -> ClientLoad {
+    ClientLoad {
+        clients: 4,
+        pause_us: 40 * MILLISECOND_US,
+        outstanding_max: 4,
+        sessions: true,
+        connections: 1,
+        is_skewed: false,
+        hot_tags: 2,
+        cold_tags: 50,
+        hot_per_million: 600_000,
+        value_bytes_min: 8,
+        value_bytes_max: 200,
+        reads: [1, 1, 1],
+        bounds_ms: [0, 300],
+        mix: [4, 1, 5, 1, 2, 1, 1],
+        request_timeout_us: 3 * SECOND_US,
+    }
 }
 
 fn calm_consensus(tick_us: u64) -> Config {

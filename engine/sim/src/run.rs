@@ -13,6 +13,7 @@ use std::collections::BTreeMap;
 use ringraft_engine::shard::Shard;
 use ringraft_net::wire::{Operation, OperationResult};
 
+use crate::checkers::excused::Excused;
 use crate::checkers::log_replay::{self, Replayed};
 use crate::checkers::staleness;
 use crate::checkers::watches::LoggedChanges;
@@ -22,7 +23,7 @@ use crate::history::CallOutcome;
 use crate::linearizability;
 use crate::nemesis::{self, FaultAction};
 use crate::node::{Lost, Process};
-use crate::plan::{RunPlan, Tenancy};
+use crate::plan::RunPlan;
 use crate::statistics::Statistics;
 use crate::trace::TraceMode;
 use crate::world::World;
@@ -57,7 +58,7 @@ const STEP_US: u64 = 50_000;
 
 /// Runs a plan with the nemesis, or with the actions of a scenario.
 #[must_use]
-pub(crate) fn run(plan: RunPlan, script: &[(u64, FaultAction)], mode: TraceMode) -> RunOutcome {
+pub(crate) fn run(plan: RunPlan, script: &[(u64, FaultAction)], mode: TraceMode, excused: &mut Excused) -> RunOutcome {
     let mut world = World::new(plan, mode);
     let violation = phases(&mut world, script).err();
     if let Some(violation) = &violation {
@@ -65,6 +66,7 @@ pub(crate) fn run(plan: RunPlan, script: &[(u64, FaultAction)], mode: TraceMode)
         world.note(format_args!("violation: {text}"));
     }
     (0..world.plan.nodes).for_each(|node| world.count_reads(node));
+    excused.add(&world.checkers.excused);
     let mut statistics = std::mem::take(&mut world.statistics);
     statistics.simulated_us = world.now_us();
     statistics.events = world.trace.events();
@@ -117,10 +119,6 @@ fn begin(world: &mut World, script: &[(u64, FaultAction)]) {
     let resources = &world.plan.resources;
     if resources.tenancy.is_some() {
         world.events.at(500_000, Event::Tenant);
-    }
-    let lacks_memory = !resources.budget_bytes.is_empty() && !matches!(resources.tenancy, Some(Tenancy::Fits(_)));
-    if resources.volume_bytes.is_some() || lacks_memory {
-        world.checkers.chronicle.hinder(0, world.plan.faults_until_us);
     }
     if world.plan.members.is_some() || world.plan.resharding_pause_us.is_some() {
         world.events.at(world.plan.faults_from_us, Event::Operator);
@@ -407,6 +405,7 @@ fn check_linearizability(world: &mut World, logs: &BTreeMap<u32, Replayed>) -> C
     }
     let now_us = world.now_us();
     log_replay::resolve(&mut world.history, logs, now_us)?;
+    log_replay::add_flushes(&mut world.history, &world.commands.calls, logs, now_us);
     let summary = linearizability::check(&world.history);
     let summary = summary.map_err(|violation| Violation::new("linearizability", violation.to_string()))?;
     world.statistics.undecided += summary.undecided as u64;

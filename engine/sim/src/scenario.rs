@@ -5,10 +5,12 @@
 //! number of snapshots.
 
 use crate::checkers::Violation;
+use crate::checkers::excused::Excused;
 use crate::disk::{BlockDamage, ProcessEnding};
 use crate::nemesis::{Cut, FaultAction, FaultTarget, Hazard, OperatorTask, Trap};
 use crate::plan::{Calendar, FarNode, Handicap, Handicapped, RunPlan, Tenancy};
 use crate::run::{self, RunOutcome};
+use crate::runner::caught;
 use crate::trace::TraceMode;
 
 const SECOND_US: u64 = 1_000_000;
@@ -539,7 +541,14 @@ pub const SCENARIOS: &[Scenario] = &[
 /// Runs a scenario.
 #[must_use]
 pub fn run_scenario(scenario: &Scenario, seed: u64, mode: TraceMode) -> RunOutcome {
-    let mut outcome = crate::runner::caught(|| run::run((scenario.plan)(seed), &(scenario.script)(), mode));
+    run_counting(Some(scenario), seed, mode, &mut Excused::default())
+}
+
+/// Runs a scenario, or else the plan of the seed, and adds the time for which checkers were excused.
+#[doc(hidden)]
+pub fn run_counting(scenario: Option<&Scenario>, seed: u64, mode: TraceMode, excused: &mut Excused) -> RunOutcome {
+    let Some(scenario) = scenario else { return caught(|| run::run(RunPlan::draw(seed), &[], mode, excused)) };
+    let mut outcome = caught(|| run::run((scenario.plan)(seed), &(scenario.script)(), mode, excused));
     let (calls, done) = (outcome.statistics.calls, outcome.statistics.done);
     if outcome.violation.is_none() && done * 100 < calls * scenario.done_percent_min {
         let seen = format!("{done} of {calls} calls were done, at least {}% must be", scenario.done_percent_min);

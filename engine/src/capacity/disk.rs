@@ -9,6 +9,9 @@
 //! Example: a volume of 1,024 MiB keeps 32 as a margin. Snapshots of 200 MiB, of which the largest has 100, leave 692. A log
 //! needs two files of 64 MiB, so the data may grow by (692 - 128) / 2 = 282 MiB. Meanwhile the log may have 10 - 2 files.
 //!
+//! Shards on one volume first get what their data needs, and then equal parts of the rest. So a shard that holds all the data
+//! can grow until the volume is full.
+//!
 //! Invariant: the data never grows into the space that a snapshot needs, because only a snapshot frees the log.
 
 use super::rules;
@@ -32,6 +35,50 @@ pub(crate) struct DiskMeasurement {
     /// The spare files that the log keeps ready.
     pub(crate) files_ready: u32,
     pub(crate) files: u32,
+}
+
+impl DiskMeasurement {
+    /// The least volume on which the data fits.
+    pub(crate) fn needed_bytes(&self) -> u64 {
+        let bytes =
+            self.snapshot_bytes + self.largest_snapshot_bytes + u64::from(self.files_ready + 1) * self.segment_bytes;
+        bytes + (bytes / 31).min(1 << 30) // the margin of `rules::usable_bytes`
+    }
+}
+
+/// The files of one shard, as its host has measured them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ShardFiles {
+    /// Shards with the same number share a volume.
+    pub volume: u64,
+    /// Their size.
+    pub bytes: u64,
+}
+
+/// The part of a volume that a shard has.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct VolumeShare {
+    pub(crate) own_bytes: u64,
+    /// What the other shards have beyond their needs. This one gets it as its data grows.
+    pub(crate) lent_bytes: u64,
+}
+
+impl VolumeShare {
+    /// `own` and each of `all` shards on the volume are the bytes of its files, and the bytes that it needs.
+    pub(crate) fn of(volume_bytes: u64, own: (u64, u64), all: &(impl Iterator<Item = (u64, u64)> + Clone)) -> Self {
+        let shards = all.clone().count() as i64;
+        let part = |claim: fn((u64, u64)) -> u64| {
+            let rest_bytes = volume_bytes.cast_signed() - all.clone().map(claim).sum::<u64>().cast_signed();
+            Self {
+                own_bytes: claim(own).saturating_add_signed(rest_bytes / shards),
+                lent_bytes: (rest_bytes - rest_bytes / shards).max(0).unsigned_abs(),
+            }
+        };
+        // Files beyond a fair part are removed soon, but no other shard can use their space before that.
+        let fair = part(|(files, needed)| rules::claimed_space(files, needed));
+        let present = part(|(files, needed)| rules::claimed_space(files, needed).max(files));
+        Self { own_bytes: fair.own_bytes.min(present.own_bytes), ..fair }
+    }
 }
 
 /// The limits of a shard.
@@ -83,6 +130,13 @@ impl DiskLimits {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_shard_gets_what_it_needs_but_not_what_others_still_hold() {
+        let parts = |all: [(u64, u64); 3]| all.map(|own| VolumeShare::of(700, own, &all.into_iter()).own_bytes);
+        assert_eq!(parts([(250, 440), (100, 100), (100, 100)]), [460, 120, 120]);
+        assert_eq!(parts([(250, 440), (190, 100), (100, 100)]), [430, 120, 90]);
+    }
 
     #[test]
     fn the_log_has_what_the_snapshots_leave() {

@@ -54,6 +54,8 @@ pub(crate) struct MemoryUse {
     /// A snapshot or a replay is under way, which may free memory.
     pub(crate) is_freeing: bool,
     pub(crate) is_defragmenting: bool,
+    /// A replica has not got back to the state that it held before this start.
+    pub(crate) is_reloading: bool,
 }
 
 impl std::ops::Add for MemoryUse {
@@ -71,6 +73,7 @@ impl std::ops::Add for MemoryUse {
             new_bytes: self.new_bytes + other.new_bytes,
             is_freeing: self.is_freeing || other.is_freeing,
             is_defragmenting: self.is_defragmenting || other.is_defragmenting,
+            is_reloading: self.is_reloading || other.is_reloading,
         }
     }
 }

@@ -271,6 +271,11 @@ pub(crate) fn takes_replica(node: &HealthReport, memory_bytes: u64, file_bytes: 
     )
 }
 
+/// The sentence for clients of a group without a leader, from a node that could not even write its vote.
+pub(crate) fn too_full_to_lead(NodeId(node): NodeId) -> String {
+    format!("the group has no leader, and the disk of node {node} is full: free some space there")
+}
+
 /// The sentence for clients and operators of a node whose memory is full.
 pub(crate) fn out_of_memory(NodeId(node): NodeId, health: &HealthReport) -> String {
     let [used, budget] = [health.memory_bytes, health.memory_budget_bytes].map(|bytes| bytes >> 20);

@@ -55,3 +55,11 @@ pub(crate) fn takes_replica(memory_left_bytes: i64, disk_left_bytes: i64) -> boo
 pub(crate) fn usable_bytes(volume_bytes: Option<u64>) -> i64 {
     sound::usable_bytes(volume_bytes.filter(|_| !is_active(Mutant::LogIgnoresVolume)))
 }
+
+pub(crate) fn claimed_space(file_bytes: u64, needed_bytes: u64) -> u64 {
+    if is_active(Mutant::VolumeSplitEvenly) { file_bytes } else { sound::claimed_space(file_bytes, needed_bytes) }
+}
+
+pub(crate) fn is_lowered(budget_bytes: u64, before_bytes: u64) -> bool {
+    is_active(Mutant::HeldPassesBudget) || sound::is_lowered(budget_bytes, before_bytes)
+}

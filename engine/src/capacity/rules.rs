@@ -71,3 +71,14 @@ pub(crate) fn usable_bytes(volume_bytes: Option<u64>) -> i64 {
     let volume_bytes = volume_bytes.unwrap_or(u64::MAX / 4);
     (volume_bytes - (volume_bytes / 32).min(1 << 30)).cast_signed()
 }
+
+/// A shard has a claim to the space that its data needs, whatever its files take now.
+pub(crate) fn claimed_space(_file_bytes: u64, needed_bytes: u64) -> u64 {
+    needed_bytes
+}
+
+/// A follower passes only a budget that is smaller than before. Under the same one, all that it has held together fits.
+/// The default follows the machine's memory, which varies a little from boot to boot.
+pub(crate) fn is_lowered(budget_bytes: u64, before_bytes: u64) -> bool {
+    before_bytes == 0 || budget_bytes < before_bytes - before_bytes / 32
+}

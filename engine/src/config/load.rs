@@ -141,7 +141,7 @@ impl NodeConfig {
         let mut resolved = Resolved::default();
         for (key, value) in shared {
             if SETTINGS.iter().any(|info| info.shared && info.key == key) {
-                resolved.set(key, value, stored::IDENTITY_FILE)?;
+                resolved.set(key, value, crate::data_dir::layout::IDENTITY)?;
             }
         }
         Ok(resolved.config)

@@ -32,7 +32,6 @@ use declare::{help_of_text, help_text, is_reloaded, is_shared, settings, shared_
 pub use file::{Format, complete_file, default_file};
 pub use foreign::ForeignFlags;
 pub use resolved::Resolved;
-pub(crate) use stored::{IDENTITY_FILE, RESHARDING};
 pub use valid::ValidNodeConfig;
 pub(crate) use valid::digest_of;
 use values::SettingText;

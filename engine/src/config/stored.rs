@@ -8,21 +8,25 @@ use std::{fs, io};
 
 use serde_json::Value;
 
-use super::NodeConfigError;
 use super::resolved::Resolved;
+use super::{NodeConfig, NodeConfigError};
+use crate::data_dir::Layout;
+use crate::data_dir::layout::{IDENTITY, RESHARDED, RESHARDING};
 use crate::topology::Topology;
-use crate::topology::file::RESHARDED;
 
-/// The file in a data directory that has the shared settings of its cluster.
-pub(crate) const IDENTITY_FILE: &str = "identity.json";
-
-/// This file holds the new number of shards while the new logs take the place of the old ones.
-pub(crate) const RESHARDING: &str = "RESHARDING";
+impl NodeConfig {
+    /// Where the files of the node are.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn layout(&self) -> Layout {
+        Layout::new(&self.data_dir, self.wal_dir.as_deref())
+    }
+}
 
 /// Replaces `shards`, and fits `cpus` to it.
 pub(super) fn complete_shards(resolved: &mut Resolved) -> Result<(), NodeConfigError> {
     let directory = resolved.config.data_dir.clone();
-    let Some(Ok(Some(shards))) = resolved.is_set("data_dir").then(|| stored(&directory.join(IDENTITY_FILE), "shards"))
+    let Some(Ok(Some(shards))) = resolved.is_set("data_dir").then(|| stored(&directory.join(IDENTITY), "shards"))
     else {
         return Ok(());
     };
@@ -35,7 +39,7 @@ pub(super) fn complete_shards(resolved: &mut Resolved) -> Result<(), NodeConfigE
         resolved
             .warn(format!("shards = {given} has no effect, because the cluster has changed it: set it to {wanted}"));
     }
-    resolved.set("shards", &shards.to_string(), IDENTITY_FILE)?;
+    resolved.set("shards", &shards.to_string(), IDENTITY)?;
     let cores = resolved.config.cpus.0.len();
     resolved.config.cpus.0.truncate(if cores < shards as usize { 0 } else { shards as usize });
     if (1..shards as usize).contains(&cores) {
@@ -50,9 +54,9 @@ pub(super) fn complete_groups(resolved: &mut Resolved) -> Result<(), NodeConfigE
     if resolved.is_set("groups") {
         return Ok(());
     }
-    let path = resolved.config.data_dir.join(IDENTITY_FILE);
+    let path = resolved.config.data_dir.join(IDENTITY);
     match resolved.is_set("data_dir").then(|| stored(&path, "groups")) {
-        Some(Ok(Some(groups))) => return resolved.set("groups", &groups.to_string(), IDENTITY_FILE),
+        Some(Ok(Some(groups))) => return resolved.set("groups", &groups.to_string(), IDENTITY),
         Some(Err(error)) if error.kind() == io::ErrorKind::PermissionDenied => {
             resolved.warn(format!("cannot read {}, which may have another number of groups: {error}", path.display()));
         }

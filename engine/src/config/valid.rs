@@ -386,7 +386,7 @@ impl ValidNodeConfig {
     /// Directory of the log: one directory per shard below it.
     #[must_use]
     pub fn wal_directory(&self) -> PathBuf {
-        self.wal_dir.clone().unwrap_or_else(|| self.data_dir.join("wal"))
+        self.layout().wal
     }
 
     /// `ms` in ticks, at least one.

@@ -15,7 +15,7 @@ use rustix::thread::{CpuSet, sched_getaffinity, sched_setaffinity};
 
 use super::{HostError, executor_builder, waiting};
 use crate::config::NodeConfig;
-use crate::repair::ShardFolders;
+use crate::data_dir::disk::OnDisk;
 
 /// glommio builds no executor below this limit of locked memory, not even for root.
 const LOCKED_BYTES_MIN: u64 = 512 << 10;
@@ -87,8 +87,7 @@ pub(super) fn pin(core: usize) -> io::Result<()> {
 
 /// The folder of a shard's log, or the nearest one above it that exists.
 fn log_folder(config: &NodeConfig, shard: u16) -> Option<PathBuf> {
-    let logs = config.wal_dir.clone().unwrap_or_else(|| config.data_dir.join("wal"));
-    let log = std::path::absolute(ShardFolders::of(&logs, shard).log).ok()?;
+    let log = std::path::absolute(config.layout().shard(shard, &OnDisk).log).ok()?;
     log.ancestors().find(|folder| folder.is_dir()).map(PathBuf::from)
 }
 

@@ -6,20 +6,21 @@
 //! Invariant: losing the newest topology file is harmless, because group 0 stores the topology. A failed write is
 //! retried.
 
+use std::collections::BTreeSet;
+use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-use ringraft_net::tls::GRACE;
+use ringraft_net::tls::{GRACE, Mode};
 use tracing::{error, info, warn};
 
 use super::NodeContext;
 use super::reload::{Reloader, renewal};
-use super::users::UsersWriter;
-use crate::durable;
+use crate::data_dir::disk;
 use crate::identity::{finish_introduction, instances};
 use crate::shard::board::Protection;
-use crate::topology::Topology;
+use crate::shard::board::saving::Save;
 
 const ROUND: Duration = Duration::from_millis(200);
 
@@ -30,80 +31,20 @@ const ROUND: Duration = Duration::from_millis(200);
 pub(super) fn start(node: Arc<NodeContext>, done: Arc<AtomicBool>, mut reloader: Reloader) -> std::io::Result<()> {
     std::thread::Builder::new().name(String::from("housekeeping")).spawn(move || {
         let _ = node.housekeeping.set(std::thread::current());
-        let mut written: Option<Arc<Topology>> = None;
-        let (mut failed, mut introductions) = (false, IntroductionsWriter::default());
-        let mut drain = DrainWriter::default();
-        let (mut certificate, mut users) = (CertificateWriter::default(), UsersWriter::default());
+        let mut files = FileWriter::default();
+        let mut certificate = CertificateWriter::default();
         while !done.load(Ordering::Relaxed) {
             std::thread::park_timeout(ROUND);
-            introductions.round(&node);
-            drain.round(&node);
+            files.round(&node);
             reloader.round(&node);
             reloader.follow_budget(&node);
             certificate.round(&node, reloader.node_id());
             node.board().set_protection(protection(&node));
-            users.round(&node);
             node.audit.write();
-            let newest = Arc::clone(node.board().topology());
-            if written.as_ref().is_some_and(|written| **written == *newest) {
-                continue;
-            }
-            match newest.write_file(&node.data_directory) {
-                Ok(()) => {
-                    info!(epoch = newest.epoch(), nodes = newest.nodes().len(), "the topology is saved");
-                    (written, failed) = (Some(newest), false);
-                }
-                Err(error) if !failed => {
-                    warn!(%error, "cannot write the topology to the data directory; trying again");
-                    failed = true;
-                }
-                Err(_) => {}
-            }
         }
         node.audit.end();
     })?;
     Ok(())
-}
-
-/// An empty file in the data directory. While it exists, the node is drained.
-pub(super) const DRAINED: &str = "DRAINED";
-
-/// Keeps a drain over restarts.
-#[derive(Default)]
-struct DrainWriter {
-    failed: bool,
-}
-
-impl DrainWriter {
-    fn round(&mut self, node: &NodeContext) {
-        let is_drained = node.board().is_drained;
-        if is_drained == node.board().is_drain_saved {
-            return;
-        }
-        let directory = &node.data_directory;
-        let saved = match is_drained {
-            true => durable::replace(directory, DRAINED, &[]),
-            false => durable::remove(directory, DRAINED),
-        };
-        match &saved {
-            Ok(()) => {
-                node.board().is_drain_saved = is_drained;
-                info!(
-                    "{}",
-                    if is_drained {
-                        "the node is drained: it hands its groups over"
-                    } else {
-                        "the node may lead again"
-                    }
-                );
-            }
-            Err(error) if !self.failed => {
-                warn!(%error, "cannot write the file {DRAINED} in the data directory; trying again");
-            }
-            Err(_) => {}
-        }
-        self.failed = saved.is_err();
-    }
 }
 
 /// The daily warnings start this long before the certificate expires.
@@ -156,66 +97,88 @@ const MISSING_AGAIN: Duration = Duration::from_secs(30);
 /// reconnect pause (`PAUSE_MAX` in `server/dialed.rs`).
 const ALONE_PATIENCE: Duration = Duration::from_millis(1_500);
 
-/// Persists the introductions of other nodes, and the fact that this node is no longer a newcomer.
+/// Writes the files that the board calls unsaved.
 #[derive(Default)]
-struct IntroductionsWriter {
-    failed: bool,
+struct FileWriter {
+    /// The files whose last write has failed.
+    failed: BTreeSet<&'static str>,
     /// When to log the missing founders next.
     next_line: Option<Instant>,
     /// When a sole founder began to wait for nodes that know it.
     alone_since: Option<Instant>,
 }
 
-impl IntroductionsWriter {
+impl FileWriter {
     fn round(&mut self, node: &NodeContext) {
-        let to_keep = {
-            let mut board = node.board();
-            let topology = Arc::clone(board.topology());
-            board.introductions_mut().to_keep(&topology)
-        };
-        let result = to_keep.map_or(Ok(()), |to_keep| {
-            instances::write(&node.data_directory, &to_keep)?;
-            node.board().introductions_mut().kept(&to_keep);
-            Ok(())
-        });
-        let result = result.map_err(|error: std::io::Error| error.to_string()).and_then(|()| self.take_part(node));
-        match result {
-            Ok(()) => self.failed = false,
-            Err(error) if !self.failed => {
-                let directory = node.data_directory.display();
-                warn!(%error, %directory, "cannot write the identities of the other nodes; new links to them wait until this works");
-                self.failed = true;
+        let mut tried = BTreeSet::new();
+        loop {
+            let unsaved = node.board().unsaved(node.tls.mode() != Mode::Off);
+            let Some(save) = unsaved.into_iter().find(|save| tried.insert(save.file())) else { break };
+            if matches!(save, Save::Admission) && !self.may_take_part(node) {
+                continue;
             }
-            Err(_) => {}
+            let (file, directory) = (save.file(), node.data_directory.display());
+            match write(&save, node) {
+                Ok(()) => {
+                    self.failed.remove(file);
+                    node.board().on_saved(save);
+                }
+                Err(error) if self.failed.insert(file) => {
+                    warn!(%error, %directory, "cannot write {file}; trying again");
+                }
+                Err(_) => {}
+            }
         }
+        self.name_missing_founders(node);
     }
 
-    fn take_part(&mut self, node: &NodeContext) -> Result<(), String> {
-        // Only one thread at a time may write the identity, and a node that stops as wiped must not become a member.
-        if node.stop.load(Ordering::Relaxed) || node.logs_to_make.load(Ordering::Acquire) > 0 {
-            return Ok(());
-        }
-        let (missing, is_alone) = {
-            let board = node.board();
-            if board.life().end().is_some() || !board.introductions().is_newcomer() {
-                return Ok(());
-            }
-            (board.introductions().missing(), board.introductions().is_alone())
-        };
-        if is_alone && self.alone_since.get_or_insert_with(Instant::now).elapsed() < ALONE_PATIENCE {
-            return Ok(());
-        }
-        if missing.is_empty() {
-            finish_introduction(&node.data_directory).map_err(|error| error.to_string())?;
-            node.board().introductions_mut().take_part();
-            info!("enough nodes of this new cluster have met: it starts to serve");
-        } else if Instant::now() >= *self.next_line.get_or_insert_with(|| Instant::now() + MISSING_AFTER) {
+    /// Only one thread at a time may write the identity.
+    fn may_take_part(&mut self, node: &NodeContext) -> bool {
+        let is_alone = node.board().introductions().is_alone();
+        is_made(node) && (!is_alone || self.alone_since.get_or_insert_with(Instant::now).elapsed() >= ALONE_PATIENCE)
+    }
+
+    fn name_missing_founders(&mut self, node: &NodeContext) {
+        let missing = node.board().introductions().missing();
+        let waits = !missing.is_empty() && is_made(node) && node.board().introductions().is_newcomer();
+        if waits && Instant::now() >= *self.next_line.get_or_insert_with(|| Instant::now() + MISSING_AFTER) {
             warn!(
                 ?missing,
                 "this node is new and waits until more of the other nodes have met it: start the missing nodes"
             );
             self.next_line = Some(Instant::now() + MISSING_AGAIN);
         }
-        Ok(())
     }
+}
+
+/// Whether the node has all its logs, and is not stopping.
+fn is_made(node: &NodeContext) -> bool {
+    !node.stop.load(Ordering::Relaxed) && node.logs_to_make.load(Ordering::Acquire) == 0
+}
+
+fn write(save: &Save, node: &NodeContext) -> io::Result<()> {
+    let (directory, path) = (&node.data_directory, node.data_directory.join(save.file()));
+    match save {
+        Save::Instances(kept) => instances::write(directory, kept)?,
+        Save::Admission => {
+            finish_introduction(directory).map_err(io::Error::other)?;
+            info!("enough nodes of this new cluster have met: it starts to serve");
+        }
+        Save::Drain(true) => {
+            disk::write(&path, &[]).map(|()| info!("the node is drained: it hands its groups over"))?;
+        }
+        Save::Drain(false) => disk::remove(&path).map(|()| info!("the node may lead again"))?,
+        Save::Budget(bytes) => disk::write(&path, bytes.to_string().as_bytes())?,
+        Save::Users(access) => {
+            access.text().map_or(Ok(()), |text| disk::write(&path, text))?;
+            if access.epoch() > 0 {
+                info!(epoch = access.epoch(), enforced = access.is_enforced(), "the users of the cluster are saved");
+            }
+        }
+        Save::Topology(topology) => {
+            topology.write_file(directory)?;
+            info!(epoch = topology.epoch(), nodes = topology.nodes().len(), "the topology is saved");
+        }
+    }
+    Ok(())
 }

@@ -28,7 +28,7 @@ pub(super) fn load_snapshots(
     counter: &TurnCounter,
     stop: &AtomicBool,
 ) -> Result<BTreeMap<u32, Loaded>, Unloaded> {
-    let directory = config.wal_directory().join(format!("shard-{shard}"));
+    let directory = config.layout().log(shard);
     let (started, mut bytes) = (Instant::now(), 0);
     let goes_on = |count: usize| {
         counter.fetch_add(1, Ordering::Relaxed);

@@ -51,6 +51,7 @@ use self::service::Service;
 use self::threads::ShardThreads;
 use crate::config::added::IoBackend;
 use crate::config::{NodeConfig, Switch, ValidNodeConfig};
+use crate::data_dir::layout;
 use crate::exit;
 use crate::identity::{NodeIdentity, instances};
 use crate::ports::fatal::Fatal;
@@ -251,7 +252,7 @@ pub fn run_as(
         );
     }
     let reloader = Reloader::new(reload, config.clone())?;
-    let node = Arc::new(NodeContext::new(&config, &identity, tls, Arc::clone(&stop), observer.stopping())?);
+    let node = Arc::new(NodeContext::new(&config, &identity, tls, Arc::clone(&stop), observer)?);
     old_peers::check(&config, &node)?;
     observer.attach(&node);
     let config = Arc::new(config);
@@ -328,7 +329,7 @@ impl NodeContext {
         identity: &NodeIdentity,
         tls: Tls,
         stop: Arc<AtomicBool>,
-        stopping: Arc<AtomicBool>,
+        observer: &Observer,
     ) -> Result<Self, HostError> {
         let data_directory = config.data_dir.clone();
         let unusable = |reason: String| HostError::Topology { directory: config.data_dir.clone(), reason };
@@ -360,22 +361,17 @@ impl NodeContext {
                 "the number of groups in the topology differs from that of the configuration",
             )));
         }
-        for (node, configured, kept) in not_taken(config, &topology) {
-            warn!(
-                node,
-                configured,
-                kept,
-                "`peers` gives this node another address than the cluster has; the cluster's address is used. If the node \
-                 moved, tell the cluster with `ringraft node move`; otherwise correct `peers` (tools/docs/operate.md, Move a node to \
-                 another address)"
-            );
-        }
+        warn_of_other_addresses(config, &topology);
         let board = NodeBoard::new(Arc::new(topology)).with_services(config.services());
         let mut board = board.with_introductions(introductions);
         board.resources_mut().memory_budget_bytes = config.memory_budget_bytes();
         board.zone.clone_from(&config.added().zone.0);
-        board.is_drained = data_directory.join(housekeeping::DRAINED).exists();
-        board.is_drain_saved = board.is_drained;
+        let budget_before = std::fs::read_to_string(data_directory.join(layout::BUDGET)).unwrap_or_default();
+        board.start_as(
+            data_directory.join(layout::DRAINED).exists(),
+            budget_before.trim().parse().unwrap_or(0),
+            observer.can_restart,
+        );
         let kept = users::kept(config)?;
         if config.tls != Mode::Off {
             board = board.with_users(config.cluster_id.0, kept);
@@ -396,7 +392,7 @@ impl NodeContext {
             housekeeping: OnceLock::new(),
             board: Mutex::new(board),
             stop,
-            stopping,
+            stopping: observer.stopping(),
         })
     }
 
@@ -426,13 +422,22 @@ impl NodeContext {
     }
 }
 
-/// Nodes whose configured first address differs from the topology's: (id, configured address, topology's address).
-fn not_taken(config: &ValidNodeConfig, topology: &Topology) -> Vec<(u64, String, String)> {
+/// Warns of nodes whose configured first address differs from the topology's.
+fn warn_of_other_addresses(config: &ValidNodeConfig, topology: &Topology) {
     let differs = |(id, configured): (NodeId, Vec<String>)| {
         let (configured, kept) = (configured.first()?.clone(), topology.node(id)?.addresses.first()?.clone());
         (configured != kept).then_some((id.0, configured, kept))
     };
-    config.addresses().into_iter().filter_map(differs).collect()
+    for (node, configured, kept) in config.addresses().into_iter().filter_map(differs) {
+        warn!(
+            node,
+            configured,
+            kept,
+            "`peers` gives this node another address than the cluster has; the cluster's address is used. If the node \
+             moved, tell the cluster with `ringraft node move`; otherwise correct `peers` (tools/docs/operate.md, Move a node to \
+             another address)"
+        );
+    }
 }
 
 /// Makes any panic end the process at once, so that no thread continues with inconsistent state.

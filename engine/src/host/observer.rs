@@ -4,7 +4,7 @@
 //! Invariant: a reader blocks a shard only for the time it takes to copy a pointer and the counters of each shard.
 
 use std::fs;
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -27,6 +27,9 @@ pub struct Observer {
     /// The access rights that apply until the node runs.
     access: Arc<Access>,
     stopping: Arc<AtomicBool>,
+    /// Its owner starts the node again if it [asks for that](Self::is_restarting).
+    #[doc(hidden)]
+    pub can_restart: bool,
 }
 
 impl Observer {
@@ -43,6 +46,13 @@ impl Observer {
     #[must_use]
     pub fn stopping(&self) -> Arc<AtomicBool> {
         Arc::clone(&self.stopping)
+    }
+
+    /// Whether the node has stopped by itself, to start with another number of shards.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_restarting(&self) -> bool {
+        !self.stopping.load(Ordering::Relaxed) && self.node.get().is_some_and(|node| node.board().is_restarting())
     }
 
     /// Attaches the running node.

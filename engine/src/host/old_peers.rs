@@ -29,7 +29,7 @@ const PATIENCE: Duration = Duration::from_secs(3);
 /// Fails if a log would be converted although a peer runs that release.
 pub(super) fn check(config: &ValidNodeConfig, node: &NodeContext) -> Result<(), HostError> {
     let is_old = |shard: &u16| {
-        let file = fs::read(config.wal_directory().join(format!("shard-{shard}")).join(meta::FILE_NAME));
+        let file = fs::read(config.layout().log(*shard).join(meta::FILE_NAME));
         file.is_ok_and(|file| Meta::decode(&file).is_ok_and(|meta| meta.salt.is_none())) // recovery reports errors
     };
     let Some(shard) = (0..config.shards).find(is_old) else { return Ok(()) };

@@ -23,6 +23,8 @@ use super::waiting::{ThisThread, sleep};
 use super::watchdog::TurnCounter;
 use super::{HostError, NodeContext, clock, load};
 use crate::config::{FlushMethod as FlushSetting, ValidNodeConfig};
+use crate::data_dir::Task;
+use crate::data_dir::disk::{OnDisk, check_movable};
 use crate::exit;
 use crate::identity::finish_creation;
 use crate::repair::{Unloaded, is_bad_block, is_damage};
@@ -57,13 +59,13 @@ impl Opening<'_> {
     /// Returns `None` if the node is told to stop first.
     pub(super) async fn build(&self, repair: &HostRepair) -> Result<Option<Shard<GlommioDisk>>, HostError> {
         let folders = &repair.folders;
-        folders.finish_replacing().map_err(|error| repair.failed(&error))?;
-        if folders.is_given_up() {
+        repair.carry_out(Task::Open)?;
+        if folders.is_given_up(&OnDisk) {
             info!(shard = self.shard, "the log was given up: the shard gets its data from the other nodes");
         } else {
             match self.load(&folders.log).await {
                 Ok(mut opened) => {
-                    folders.abandon();
+                    repair.carry_out(Task::AbandonRepair)?;
                     opened.iter_mut().filter(|_| folders.damaged.exists()).for_each(Shard::resume_repair);
                     return Ok(opened);
                 }
@@ -71,7 +73,8 @@ impl Opening<'_> {
                 Err(Refusal::Other(error)) => return Err(error),
             }
         }
-        folders.clear_new().map_err(|error| repair.failed(&error))?;
+        check_movable(&folders.log).map_err(|error| repair.failed(&error))?;
+        repair.carry_out(Task::BeginRepair)?;
         let Opened { disk, recovered } =
             self.open_wal(&folders.new).await.map_err(|error| match error.is_disk_full() {
                 true => repair.no_space(&error),
@@ -209,7 +212,7 @@ async fn all_logs_are_made(node: &NodeContext, counter: &TurnCounter) -> Result<
 }
 
 /// Whether any log file exists. Detecting damage is left to recovery.
-fn has_log(directory: &Path) -> bool {
+pub(super) fn has_log(directory: &Path) -> bool {
     let Ok(mut entries) = std::fs::read_dir(directory) else { return false };
     entries.any(|entry| {
         entry.is_ok_and(|entry| {

@@ -1,7 +1,8 @@
-//! The host's part of a repair: it decides whether a damaged log is given up, and moves the folders when the shard asks.
+//! The host's part of a repair: it decides whether a damaged log is given up, and carries out the steps of `data_dir`.
 
 use std::cell::{Cell, RefCell};
 use std::io;
+use std::path::PathBuf;
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
@@ -10,24 +11,33 @@ use tracing::{error, info, warn};
 
 use super::HostError;
 use crate::config::{Repair, ValidNodeConfig};
+use crate::data_dir::disk::{self, OnDisk};
+use crate::data_dir::{Layout, ShardFolders, Step, Task, next_steps};
 use crate::exit;
-use crate::repair::ShardFolders;
 use crate::shard::{RepairStep, Shard};
 
 /// The repair of one shard.
 pub(super) struct HostRepair {
     pub(super) shard: u16,
+    layout: Layout,
     pub(super) folders: ShardFolders,
     /// The thread that removes the damaged log.
     discarding: RefCell<Option<JoinHandle<io::Result<()>>>>,
-    /// Its files were removed early, for their space.
-    has_freed_space: Cell<bool>,
+    /// That has failed, and the operator was told.
+    is_stuck: Cell<bool>,
 }
 
 impl HostRepair {
     pub(super) fn new(shard: u16, config: &ValidNodeConfig) -> Self {
-        let folders = ShardFolders::of(&config.wal_directory(), shard);
-        Self { shard, folders, discarding: RefCell::default(), has_freed_space: Cell::new(false) }
+        let layout = config.layout();
+        let folders = layout.shard(shard, &OnDisk);
+        Self { shard, layout, folders, discarding: RefCell::default(), is_stuck: Cell::new(false) }
+    }
+
+    /// Does all steps of a task for this shard.
+    pub(super) fn carry_out(&self, task: fn(u16) -> Task) -> Result<(), HostError> {
+        let steps = next_steps(task(self.shard), &self.layout, &OnDisk);
+        steps.iter().try_for_each(disk::perform).map_err(|error| self.failed(&error))
     }
 
     /// Decides about a log that is damaged.
@@ -37,7 +47,8 @@ impl HostRepair {
     pub(super) fn allow(&self, damage: &str, exit_code: i32, config: &ValidNodeConfig) -> Result<(), HostError> {
         let wal_dir = config.wal_dir.as_ref().map_or_else(String::new, |path| format!(" --wal-dir {}", path.display()));
         let command = format!("run `ringraft repair {}{wal_dir}` and start the node", config.data_dir.display());
-        let recent = self.folders.since_repair().filter(|since| *since < Duration::from_millis(config.repair_pause_ms));
+        let recent =
+            disk::since_repair(&self.folders).filter(|since| *since < Duration::from_millis(config.repair_pause_ms));
         let remedy = match (config.repair, recent) {
             (Repair::Auto, None) => {
                 error!(shard = self.shard, damage, "the shard is damaged: it gets its data from the other nodes");
@@ -77,67 +88,63 @@ impl HostRepair {
     /// The node must stop.
     pub(super) fn follow(&self, machine: &mut Shard<GlommioDisk>) -> Result<(), HostError> {
         let (shard, folders) = (self.shard, &self.folders);
-        match machine.repair_step() {
-            Some(RepairStep::ReplaceLog) => {
-                let is_replaced = self.replace_log(machine.disk()).map_err(|error| self.failed(&error))?;
-                if is_replaced {
-                    let kept = folders.damaged.display();
-                    info!(shard, %kept, "all nodes have answered: the leaders fill the new log, and the damaged one is kept");
-                    machine.advance_repair();
-                }
+        let Some(asked) = machine.repair_step() else { return Ok(()) };
+        if asked != RepairStep::ReplaceLog && self.is_discarding() {
+            return Ok(());
+        }
+        for step in next_steps(asked.task(shard), &self.layout, &OnDisk) {
+            let is_done = match &step {
+                // The disk must know where its files are. It refuses while it is busy.
+                Step::Rename(from, to) if *from != folders.log => machine.disk().rename(to),
+                Step::Remove(path) if !matches!(asked, RepairStep::GiveUp(_)) => self.discard(path.clone(), asked),
+                step => disk::perform(step).map(|()| true),
+            };
+            if !is_done.map_err(|error| self.failed(&error))? {
+                return Ok(());
             }
-            Some(RepairStep::DiscardDamaged) => {
-                if let Some(discarded) = self.discard() {
-                    let discarded = discarded.and_then(|()| folders.remove_damaged());
-                    if let Err(error) = discarded {
-                        warn!(shard, %error, folder = %folders.damaged.display(), "cannot remove the damaged log: remove it yourself");
-                    }
-                    info!(shard, "the repair is complete");
-                    machine.advance_repair();
-                }
+        }
+        match asked {
+            RepairStep::ReplaceLog => {
+                let kept = folders.damaged.display();
+                info!(shard, %kept, "all nodes have answered: the leaders fill the new log, and the damaged one is kept");
             }
-            Some(RepairStep::GiveUp(group)) => {
+            RepairStep::DiscardDamaged => info!(shard, "the repair is complete"),
+            RepairStep::FreeSpace => return Ok(()),
+            RepairStep::GiveUp(group) => {
                 let kept = if folders.log.exists() { "The log is unchanged" } else { "The damaged log was removed" };
-                folders.abandon();
                 return Err(self.failed(&io::Error::other(format!(
                     "no other node has all of group {group}. {kept}: restore a backup, or see `ringraft recover`"
                 ))));
             }
-            Some(RepairStep::FreeSpace) if !self.has_freed_space.get() => {
-                if folders.new.exists() {
-                    folders.set_aside().map_err(|error| self.failed(&error))?;
-                }
-                if let Some(discarded) = self.discard() {
-                    self.has_freed_space.set(true);
-                    match discarded {
-                        Ok(()) => info!(shard, "the damaged log was removed, because the repair needs its space"),
-                        Err(error) => {
-                            warn!(shard, %error, folder = %folders.damaged.display(), "the repair needs the space of the damaged log: remove it yourself");
-                        }
-                    }
-                }
-            }
-            Some(RepairStep::FreeSpace) | None => {}
         }
+        machine.advance_repair();
         Ok(())
     }
 
-    /// Returns `false` if the disk is busy.
-    fn replace_log(&self, disk: &mut GlommioDisk) -> io::Result<bool> {
-        Ok(disk.rename(&self.folders.next)?
-            && self.folders.set_aside().and_then(|()| disk.rename(&self.folders.log))?)
+    /// Starts to remove a damaged log. Returns `true` if the repair must go on without that.
+    fn discard(&self, path: PathBuf, asked: RepairStep) -> io::Result<bool> {
+        let shard = self.shard;
+        let remove = move || {
+            disk::free_slowly(&path).ok(); // another shard may remove the same old logs
+            disk::remove(&path)?;
+            if asked == RepairStep::FreeSpace {
+                info!(shard, "the damaged log was removed, because the repair needs its space");
+            }
+            Ok(())
+        };
+        if !self.is_stuck.get() {
+            self.discarding.replace(Some(thread::Builder::new().name(String::from("discard")).spawn(remove)?));
+        }
+        Ok(self.is_stuck.get())
     }
 
-    /// Starts to remove the files of the damaged log. Returns the result once that has ended.
-    fn discard(&self) -> Option<io::Result<()>> {
+    fn is_discarding(&self) -> bool {
         let mut discarding = self.discarding.borrow_mut();
-        if discarding.is_none() {
-            let folders = self.folders.clone();
-            match thread::Builder::new().name(String::from("discard")).spawn(move || folders.empty_damaged()) {
-                Ok(thread) => *discarding = Some(thread),
-                Err(error) => return Some(Err(error)),
-            }
+        if let Some(Ok(Err(error))) = discarding.take_if(|thread| thread.is_finished()).map(JoinHandle::join) {
+            let folder = self.folders.damaged.display();
+            warn!(shard = self.shard, %error, %folder, "cannot remove the damaged log: remove it yourself");
+            self.is_stuck.set(true);
         }
-        discarding.take_if(|thread| thread.is_finished()).and_then(|thread| thread.join().ok())
+        discarding.is_some()
     }
 }

@@ -2,20 +2,20 @@
 //!
 //! It runs on a thread of its own, because a file system may take long to answer. Only the resident memory is read by the
 //! first shard, because the account needs it as of the same tick.
-//! Invariant: the space of a shard is its files plus a share of the free space. So its own writes do not change it, and
-//! it is right however old it is.
+//! Invariant: the space of a volume is the files of its shards plus what is free. So their writes do not change it, and it
+//! is right however old it is.
 
 use std::fs::{self, File};
 use std::os::unix::fs::{FileExt, MetadataExt};
-use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use super::{NodeContext, quota};
+use crate::capacity::disk::ShardFiles;
 use crate::config::ValidNodeConfig;
 use crate::config::memory::MemoryLimit;
-use crate::repair::ShardFolders;
+use crate::data_dir::disk::OnDisk;
 
 const ROUND: Duration = Duration::from_millis(250);
 /// The limit of a cgroup is looked up once in this many rounds.
@@ -42,11 +42,11 @@ pub(super) fn start(
             follow_cgroup(&node, limit.as_ref());
             let began = Instant::now();
             if began >= volume_at {
-                let (volume_bytes, is_under_quota) =
-                    volume_bytes(&config.wal_directory(), config.shards).unwrap_or_default();
+                let (space, is_under_quota) = volume_bytes(&config).unwrap_or_default();
                 let mut board = node.board();
-                (board.resources_mut().volume_bytes, board.resources_mut().is_under_quota) =
-                    (volume_bytes, is_under_quota);
+                let resources = board.resources_mut();
+                (resources.volume_bytes, resources.files) = space.into_iter().unzip();
+                resources.is_under_quota = is_under_quota;
                 volume_at = began + (began.elapsed() * PAUSE_FACTOR).min(PAUSE_MAX);
             }
             std::thread::sleep(ROUND);
@@ -82,11 +82,11 @@ impl ResidentMemory {
     }
 }
 
-/// The space of each shard, and whether a quota bounds some of it. `None` if a folder is missing, or its file system tells
+/// The space and the files of each shard, and whether a quota bounds some of it. `None` if a folder is missing, or its file system tells
 /// no size.
-fn volume_bytes(directory: &Path, shards: u16) -> Option<(Vec<u64>, bool)> {
+fn volume_bytes(config: &ValidNodeConfig) -> Option<(Vec<(u64, ShardFiles)>, bool)> {
     let mut is_under_quota = false;
-    let folders = (0..shards).map(|shard| ShardFolders::of(directory, shard));
+    let folders = (0..config.shards).map(|shard| config.layout().shard(shard, &OnDisk));
     let folders: Vec<_> = folders.map(|folders| if folders.log.exists() { folders.log } else { folders.new }).collect();
     let devices: Vec<u64> =
         folders.iter().map(|folder| Some(fs::metadata(folder).ok()?.dev())).collect::<Option<_>>()?;
@@ -102,7 +102,7 @@ fn volume_bytes(directory: &Path, shards: u16) -> Option<(Vec<u64>, bool)> {
         let files = fs::read_dir(folder).ok()?.filter_map(|entry| entry.ok()?.metadata().ok());
         let own: u64 = files.map(|file| file.len()).sum();
         let sharers = devices.iter().filter(|other| *other == device).count() as u64;
-        Some(own + before.max(free()?) / sharers)
+        Some((own + before.max(free()?) / sharers, ShardFiles { volume: *device, bytes: own }))
     });
     space.collect::<Option<_>>().map(|space| (space, is_under_quota))
 }

@@ -24,13 +24,14 @@ use ringraft_wal::internal::Carried;
 use ringraft_wal::{SnapshotMark, SnapshotName};
 
 use super::new_log::{NewLog, on_executor};
-use super::users;
 pub use crate::compat::restore;
 use crate::config::ValidNodeConfig;
-use crate::durable;
+use crate::data_dir::disk::{self, OnDisk};
+use crate::data_dir::layout::{ACCESS, RESTORING};
+use crate::data_dir::{Step, Task, next_steps};
 use crate::exit;
 use crate::group::membership::encode::members_of;
-use crate::identity::{IdentityError, NodeIdentity, RESTORING, finish_creation, is_of_one_node};
+use crate::identity::{IdentityError, NodeIdentity, finish_creation, is_of_one_node};
 use crate::snapshot::{
     BLOCK_BYTES, BackupError, BackupGroup, BackupHead, BackupReader, ChunkBytes, ChunkWriter, FileHead,
 };
@@ -235,24 +236,26 @@ fn copy_alone(
     tell: &mut impl FnMut(u64, u64),
 ) -> Result<(Restored, RestoredUsers), RestoreError> {
     let [wal_dir, data_dir] = folders;
-    if data_dir.join(RESTORING).exists() {
-        // `wal_dir` may have changed since the interrupted attempt, and may hold another node's log.
-        if is_of_one_node(data_dir, wal_dir)? {
-            clear(wal_dir)?;
-        }
-        clear(data_dir)?;
-    }
+    let steps = |task| next_steps(task, &config.layout(), &OnDisk);
+    let perform = |step: &Step| disk::perform(step).map_err(io_error(data_dir));
+    let undo = |owns_logs| steps(Task::UndoRestore { owns_logs }).iter().try_for_each(perform);
+    // `wal_dir` may have changed since an interrupted attempt, and may hold another node's log.
+    undo(data_dir.join(RESTORING).exists() && is_of_one_node(data_dir, wal_dir)?)?;
     for folder in folders {
         if !contents(folder)?.is_empty() {
             return Err(RestoreError::NotEmpty { path: folder.to_owned() });
         }
     }
-    durable::replace(data_dir, RESTORING, b"").map_err(io_error(data_dir))?;
-    let restored = copy(config, backups, tell);
-    if restored.is_err() {
-        folders.into_iter().try_for_each(clear)?;
+    let mut restored = None;
+    for step in steps(Task::Restore) {
+        match step {
+            Step::CopyBackup => {
+                restored = Some(copy(config, backups, tell).or_else(|error| undo(true).and(Err(error)))?);
+            }
+            step => perform(&step)?,
+        }
     }
-    restored
+    Ok(restored.expect("one step copies the backup"))
 }
 
 /// Does the actual restore, while the `RESTORING` file exists.
@@ -279,12 +282,10 @@ fn copy(
     }
     if let RestoredUsers::Kept(text) = &plan.users {
         // With this file, the node refuses to start with a TLS setting that cannot enforce the rights.
-        durable::replace(&config.data_dir, users::NAME, text).map_err(io_error(&config.data_dir))?;
+        disk::write(&config.data_dir.join(ACCESS), text).map_err(io_error(&config.data_dir))?;
     }
     finish_creation(&config.data_dir)?;
     drop(identity);
-    let removed = fs::remove_file(config.data_dir.join(RESTORING));
-    removed.and_then(|()| File::open(&config.data_dir)?.sync_all()).map_err(io_error(&config.data_dir))?;
     Ok((Restored { backup: head, keys: plan.keys }, plan.users))
 }
 
@@ -298,17 +299,6 @@ fn contents(folder: &Path) -> Result<Vec<PathBuf>, RestoreError> {
     let paths: Result<Vec<PathBuf>, _> = found.map(|entry| entry.map(|entry| entry.path())).collect();
     let paths = paths.map_err(io_error(folder))?;
     Ok(paths.into_iter().filter(|path| !path.ends_with("lost+found")).collect())
-}
-
-/// Removes the files of a failed attempt, the `RESTORING` file last.
-fn clear(folder: &Path) -> Result<(), RestoreError> {
-    let mut found = contents(folder)?;
-    found.sort_by_key(|path| path.ends_with(RESTORING));
-    for path in found {
-        let removed = if path.is_dir() { fs::remove_dir_all(&path) } else { fs::remove_file(&path) };
-        removed.map_err(io_error(&path))?;
-    }
-    Ok(())
 }
 
 /// Reads the backups; `each` gets the keys that users have written, and the document of users and roles.
@@ -467,7 +457,7 @@ impl RestorePlan {
         let mut copies = Vec::with_capacity(self.groups.len());
         for ((group, digest), members) in (0..).zip(&self.groups).zip(&memberships) {
             let shard = slots::shard_of_group(group, config.shards);
-            let folder = config.wal_directory().join(format!("shard-{shard}"));
+            let folder = config.layout().log(shard);
             fs::create_dir_all(&folder).map_err(io_error(&folder))?;
             let head = FileHead {
                 identity: settings.identity,
@@ -527,7 +517,7 @@ fn append(path: &Path, bytes: &[u8]) -> Result<(), RestoreError> {
 
 /// Creates the log of a shard, which starts after these snapshots.
 fn write_log(shard: u16, config: &ValidNodeConfig, marks: Vec<(u32, SnapshotMark)>) -> Result<(), RestoreError> {
-    let (directory, wal) = (config.wal_directory().join(format!("shard-{shard}")), config.wal(shard));
+    let (directory, wal) = (config.layout().log(shard), config.wal(shard));
     let written = on_executor(config, async move || {
         let mut log = NewLog::create(&directory, wal).await?;
         for (group, mark) in marks {

@@ -11,6 +11,8 @@ use std::os::unix::ffi::OsStrExt;
 use std::os::unix::net::{SocketAddr, UnixDatagram};
 use std::path::Path;
 use std::sync::atomic::Ordering;
+use std::sync::mpsc::{self, RecvTimeoutError, Sender};
+use std::time::Duration;
 
 use tracing::warn;
 
@@ -37,6 +39,17 @@ impl Service {
             Err(error) => service.note(&error),
         }
         service
+    }
+
+    /// Feeds the service manager's watchdog until the result is dropped. That stays armed if a node restarts by itself.
+    pub(super) fn keep_alive() -> Option<Sender<()>> {
+        let (address, (alive, dropped)) = (Self::of_environment().address?, mpsc::channel());
+        let feed = move || {
+            while dropped.recv_timeout(Duration::from_secs(1)) == Err(RecvTimeoutError::Timeout) {
+                tell(&address, b"WATCHDOG=1").ok();
+            }
+        };
+        std::thread::Builder::new().name(String::from("keep-alive")).spawn(feed).ok().map(|_| alive)
     }
 
     /// Notifies the service manager after a watchdog round that found no stalled shard.

@@ -4,17 +4,13 @@
 //! also stores the fact that there are no users.
 
 use std::io;
-use std::sync::Arc;
 
 use ringraft_access::Access;
 use ringraft_net::tls::Mode;
-use tracing::{info, warn};
 
-use super::{HostError, NodeContext};
+use super::HostError;
 use crate::config::ValidNodeConfig;
-use crate::durable;
-
-pub(super) const NAME: &str = "access.json";
+use crate::data_dir::layout::ACCESS as NAME;
 
 /// Reads the stored access rights; `None` if the file does not exist.
 ///
@@ -34,40 +30,4 @@ pub(super) fn kept(config: &ValidNodeConfig) -> Result<Option<Access>, HostError
         return Err(HostError::Users { tls: config.tls.name() });
     }
     Ok(Some(access))
-}
-
-/// Keeps the file up to date.
-#[derive(Default)]
-pub(super) struct UsersWriter {
-    written: Option<Arc<Access>>,
-    failed: bool,
-}
-
-impl UsersWriter {
-    pub(super) fn round(&mut self, node: &NodeContext) {
-        let (access, is_confirmed) = {
-            let board = node.board();
-            (Arc::clone(board.access()), board.is_access_confirmed())
-        };
-        let is_needed = is_confirmed && (node.tls.mode() != Mode::Off || access.epoch() > 0);
-        let is_new = self.written.as_ref().is_none_or(|written| !Arc::ptr_eq(written, &access));
-        let Some(text) = access.text().filter(|_| is_needed && is_new) else { return };
-        match durable::replace(&node.data_directory, NAME, text) {
-            Ok(()) => {
-                if access.epoch() > 0 {
-                    info!(
-                        epoch = access.epoch(),
-                        enforced = access.is_enforced(),
-                        "the users of the cluster are saved"
-                    );
-                }
-                (self.written, self.failed) = (Some(access), false);
-            }
-            Err(error) if !self.failed => {
-                warn!(%error, "cannot write {NAME} to the data directory; trying again");
-                self.failed = true;
-            }
-            Err(_) => {}
-        }
-    }
 }

@@ -12,11 +12,10 @@ use serde::{Deserialize, Serialize};
 
 use super::IdentityError;
 use crate::config::digest_of;
-use crate::durable;
+use crate::data_dir::disk;
+use crate::data_dir::layout::INSTANCES as FILE;
 use crate::shard::introductions::Kept;
 
-pub(super) const FILE: &str = "instances.json";
-pub(super) const TEMPORARY_FILE: &str = "instances.json.new";
 const FORMAT: u32 = 1;
 
 #[derive(Serialize, Deserialize)]
@@ -77,7 +76,7 @@ pub fn write(directory: &Path, kept: &Kept) -> io::Result<()> {
     let (knows_all, let_in_by) = (kept.knows_all, kept.let_in_by.clone());
     let mut stored = InstancesFile { format: FORMAT, knows_all, instances, let_in_by, digest: String::new() };
     stored.digest = stored.own_digest();
-    durable::replace(directory, FILE, &serde_json::to_vec_pretty(&stored).expect("plain maps and numbers"))
+    disk::write(&directory.join(FILE), &serde_json::to_vec_pretty(&stored).expect("plain maps and numbers"))
 }
 
 #[cfg(test)]

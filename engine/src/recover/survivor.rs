@@ -11,10 +11,13 @@ use std::path::{Path, PathBuf};
 
 use ringraft_raft::{EntryId, GroupId, Membership, NodeId};
 use ringraft_wal::inspect::{InspectError, Log};
+use ringraft_wal::internal::LOST;
 use ringraft_wal::{Recovered, RecoveredGroup, SnapshotName, record};
 
 use super::{FolderReport, MemberReport, RecoverError, RecoveryPlan, ReplicaReport, io_error};
 use crate::config::NodeConfig;
+use crate::data_dir::disk::OnDisk;
+use crate::data_dir::{Carry, Layout};
 use crate::group::membership::encode::{self, membership_of};
 use crate::identity::{NodeIdentity, give_away, is_of_one_node};
 use crate::repair::read_file;
@@ -52,9 +55,9 @@ impl Survivor {
         {
             return Err(RecoverError::NoLog { path: path.to_owned() });
         }
-        let wal_directory = wal_directory.map_or_else(|| data_directory.join("wal"), Path::to_owned);
-        if !wal_directory.join("shard-0").is_dir() {
-            return Err(RecoverError::NoLog { path: wal_directory });
+        let layout = Layout::new(data_directory, wal_directory);
+        if !layout.log(0).is_dir() {
+            return Err(RecoverError::NoLog { path: layout.wal });
         }
         let shared = identity.shared();
         let damaged = |problem: String| RecoverError::File { path: data_directory.to_owned(), problem };
@@ -76,9 +79,8 @@ impl Survivor {
         (report.epoch, report.removed) = (known.epoch(), known.removed().to_vec());
         let mut states = BTreeMap::new();
         let initial = if identity.joined() { Vec::new() } else { founders.memberships() };
-        for shard in 0..config.shards {
-            let folder = wal_directory.join(format!("shard-{shard}"));
-            match Shard::read(&folder, &config, identity.node(), shard, &initial) {
+        for (shard, folder, groups) in logs(&layout, &config) {
+            match Shard::read(&folder, &groups, &config, identity.node(), shard, &initial) {
                 Ok(found) => {
                     report.damage.extend(found.damage);
                     report.replicas.extend(found.replicas);
@@ -161,6 +163,18 @@ impl Survivor {
     }
 }
 
+/// The logs to read: the number of each one's shard, its folder, and the groups for which it is the newest.
+fn logs(layout: &Layout, config: &NodeConfig) -> Vec<(u16, PathBuf, Vec<u32>)> {
+    let groups_of = |shard: u16| (u32::from(shard)..config.groups).step_by(config.shards.into());
+    let mut logs: Vec<_> =
+        (0..config.shards).map(|shard| (shard, layout.log(shard), groups_of(shard).collect())).collect();
+    if let Some(carry) = Carry::left_undone(config.shards, layout, &OnDisk) {
+        let groups: Vec<u32> = carry.targets.iter().flat_map(|(shard, _)| groups_of(*shard)).collect();
+        logs.extend((0..).zip(carry.sources).filter_map(|(shard, folder)| Some((shard, folder?, groups.clone()))));
+    }
+    logs
+}
+
 /// The cluster's initial topology, with placeholder addresses.
 fn founders(config: &NodeConfig, shared: &[(String, String)]) -> Result<Topology, String> {
     let nodes = shared.iter().find(|(key, _)| key == "nodes").map_or("", |(_, nodes)| nodes);
@@ -194,6 +208,7 @@ struct Shard {
 impl Shard {
     fn read(
         folder: &Path,
+        groups: &[u32],
         config: &NodeConfig,
         node: u64,
         shard: u16,
@@ -213,7 +228,10 @@ impl Shard {
             read_file(&folder.join(name.to_string()), loader, |_| true).map_err(|unloaded| unloaded.text)
         };
         let (mut states, mut members, mut damage) = (BTreeMap::new(), BTreeMap::new(), Vec::new());
-        for (group, found) in &log.recovered().groups {
+        for (group, found) in log.recovered().groups.iter().filter(|(group, _)| groups.contains(group)) {
+            if found.beginning == Some(LOST) {
+                damage.push(format!("group {group}: its log was damaged, and is not repaired yet"));
+            }
             let initial = initial.get(*group as usize);
             if !is_held(initial, NodeId(node), found) {
                 continue;

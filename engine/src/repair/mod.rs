@@ -2,7 +2,6 @@
 //!
 //! Invariant: a log counts as damaged only if a start would refuse it, and not because it belongs elsewhere or is missing.
 
-mod folders;
 mod snapshots;
 
 use std::io;
@@ -11,9 +10,10 @@ use std::path::{Path, PathBuf};
 use ringraft_wal::inspect::{InspectError, Log};
 use ringraft_wal::{RecoveryError, WalIdentity};
 
-pub(crate) use self::folders::{MARKER as GIVEN_UP, ShardFolders};
 pub(crate) use self::snapshots::{Unloaded, is_bad_block, load_folder, read_file};
 use crate::config::NodeConfig;
+use crate::data_dir::disk::{self, OnDisk};
+use crate::data_dir::{Layout, Task, next_steps};
 use crate::identity::{IdentityError, NodeIdentity, is_of_one_node};
 use crate::topology::Topology;
 
@@ -52,7 +52,7 @@ pub(crate) fn is_damage(error: &RecoveryError) -> bool {
 /// A stopped node, locked until this value is dropped.
 #[derive(Debug)]
 pub struct StoppedNode {
-    wal_directory: PathBuf,
+    layout: Layout,
     config: NodeConfig,
     identity: NodeIdentity,
     /// Whether its cluster has no other node.
@@ -77,7 +77,7 @@ impl StoppedNode {
         let topology = Topology::read_file(data_directory).ok().flatten();
         Ok(Self {
             is_alone: topology.is_some_and(|topology| topology.nodes().len() == 1),
-            wal_directory: wal_directory.map_or_else(|| data_directory.join("wal"), Path::to_owned),
+            layout: Layout::new(data_directory, wal_directory),
             config,
             identity,
         })
@@ -94,9 +94,9 @@ impl StoppedNode {
     /// # Errors
     /// Its log is missing, belongs elsewhere, or may not be read.
     pub fn damage(&self, shard: u16) -> Result<Option<String>, RepairError> {
-        let folders = ShardFolders::of(&self.wal_directory, shard);
+        let folders = self.layout.shard(shard, &OnDisk);
         let log = match Log::open(&folders.log) {
-            _ if folders.is_given_up() || folders.next.exists() => {
+            _ if folders.is_given_up(&OnDisk) || folders.next.exists() => {
                 return Ok(Some(String::from("it was given up before")));
             }
             Ok(log) => log,
@@ -133,8 +133,8 @@ impl StoppedNode {
     /// # Errors
     /// There is no other node, or its folder cannot be written, or could not be renamed.
     pub fn give_up(&self, shard: u16) -> Result<(), RepairError> {
-        let folders = ShardFolders::of(&self.wal_directory, shard);
-        if folders.is_given_up() || folders.next.exists() {
+        let folders = self.layout.shard(shard, &OnDisk);
+        if folders.is_given_up(&OnDisk) || folders.next.exists() {
             Ok(())
         } else if self.is_alone {
             Err(refused(
@@ -142,7 +142,9 @@ impl StoppedNode {
                 "its cluster has no other node to get it from. If it is damaged, restore a backup",
             ))
         } else {
-            folders.give_up().map_err(|error| refused(&folders.log, &error))
+            let steps = next_steps(Task::GiveUp(shard), &self.layout, &OnDisk);
+            let marked = disk::check_movable(&folders.log).and_then(|()| steps.iter().try_for_each(disk::perform));
+            marked.map_err(|error| refused(&folders.log, &error))
         }
     }
 }

@@ -19,7 +19,7 @@ use ringraft_access::{AuditEvent, Caller, Refusal, identity};
 use ringraft_net::buffer::ReceiveBuffer;
 use ringraft_net::frame::MAGIC;
 use ringraft_net::handshake::{Acceptor, HandshakeError};
-use ringraft_net::internal::FOLLOWS_SHARDS;
+use ringraft_net::internal::{BULLETIN_SINCE, FOLLOWS_SHARDS};
 use ringraft_net::redis;
 use ringraft_net::tls::{Proven, TokenError};
 use ringraft_net::wire::{Introduction, RefusalCode, Refused, Role as Who};
@@ -238,7 +238,17 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
                 if let HandshakeError::WantsOther { .. } = &error {
                     board.with(known_otherwise);
                 }
-                self.tell_refused(connection.from, error.to_string());
+                let protocol = acceptor.protocol_of_acquaintance(received.filled());
+                if self.local.shard == 0 && protocol >= Some(BULLETIN_SINCE) {
+                    let length = self.shard.bulletin().append_frame(answer);
+                    answer.rotate_right(length); // the dialer reads nothing behind a refusal
+                }
+                // During a change of the number of shards, peers are expected to differ. The side that dials says how.
+                let differs =
+                    matches!(&error, HandshakeError::Mismatch(refused) if refused.code == RefusalCode::Config);
+                if !differs || self.shard.topology().next_shards().is_none() {
+                    self.tell_refused(connection.from, error.to_string());
+                }
                 return Greeting::Refused;
             }
         };
@@ -469,9 +479,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
     }
 
     fn tell_refused(&mut self, from: IpAddr, reason: String) {
-        // During a change of the number of shards, peers are expected to differ. The side that dials says how.
-        let is_expected = self.shard.topology().next_shards().is_some() && reason.contains("must share differ");
-        if !is_expected && self.limits.refused.allows() {
+        if self.limits.refused.allows() {
             self.tell(Notice::Refused { from, reason });
         }
     }

@@ -18,7 +18,10 @@ use std::collections::VecDeque;
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
+use ringraft_net::frame::{self, FrameKind};
 use ringraft_net::handshake::{Dialer, HandshakeError};
+use ringraft_net::internal::Tagged;
+use ringraft_net::limits::Limits;
 use ringraft_net::link::Backoff;
 use ringraft_net::wire::{PROTOCOL_VERSION, PROTOCOL_VERSION_BEFORE, RefusalCode};
 use ringraft_wal::Disk;
@@ -277,7 +280,18 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
     }
 
     /// Processes all handshake bytes received so far on a dialed connection.
-    pub fn answered(&mut self, id: SenderId, received: &[u8], board: &mut NodeBoard) -> AfterGreeting {
+    pub fn answered(&mut self, id: SenderId, mut received: &[u8], board: &mut NodeBoard) -> AfterGreeting {
+        match frame::parse(received, &Limits::PEER) {
+            Ok(None) => return AfterGreeting::Read,
+            Ok(Some(first))
+                if first.kind == FrameKind::Report
+                    && let Ok(Tagged::Bulletin(told)) = Tagged::read(&first) =>
+            {
+                self.shard.on_bulletin(&told, board);
+                received = &received[first.total_bytes..];
+            }
+            _ => {}
+        }
         let Some(sender) = self.sender(id) else { return AfterGreeting::Over };
         let DialStage::Trying(attempt) = &mut sender.stage else { return AfterGreeting::Over };
         let Some((link, dialer)) = &attempt.greeting else { return AfterGreeting::Over };

@@ -113,7 +113,9 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         }
         self.memory = ConnectionMemory { is_short: held_bytes > bytes_max, moved_bytes: 0 };
         let mut waiting_bytes: u64 = waiting.iter().map(|(bytes, _)| bytes).sum();
-        self.shard.set_connection_bytes(held_bytes, waiting_bytes);
+        // The connections that every shard must take do not count against the data, like its stack.
+        let granted_bytes = (self.shard.clients().open_count().min(CONNECTIONS_MIN) * READ_BYTES_MIN) as u64;
+        self.shard.set_connection_bytes(held_bytes.saturating_sub(granted_bytes), waiting_bytes);
         waiting.sort_unstable_by_key(|(bytes, id)| (*bytes, id.slot));
         // A single connection has a bound of its own.
         while waiting_bytes > bytes_max

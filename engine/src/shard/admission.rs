@@ -23,7 +23,7 @@ use super::groups::Groups;
 use super::port::ShardPort;
 use super::rules;
 use super::settings::ShardSettings;
-use crate::capacity::Shortage;
+use crate::capacity::{Shortage, too_full_to_lead};
 use crate::group::Group;
 use crate::group::writes::Proposal;
 use crate::metrics::record::Rejection;
@@ -151,9 +151,7 @@ impl<'a, D: Disk> Admission<'a, D> {
             class != RequestClass::Read || matches!(consistency, Consistency::Linearizable | Consistency::Lease);
         if asks_leader && !replica.is_leader() {
             // Redirect even if the queue is full: a client that is told to retry would not learn the leader.
-            return Err(
-                Outcome::NotLeader { group: group.0, leader: replica.core().leader().map(|node| node.0) }.into()
-            );
+            return Err(not_leader(replica, self.settings, self.io).into());
         }
         let is_unknown = |since| since > PROTOCOL_VERSION_BEFORE && !replica.all_understand(since, &self.io.peers);
         if class == RequestClass::Write && is_unknown(request.since()) {
@@ -332,6 +330,19 @@ fn open_session<D: Disk>(group: GroupId, salt: u64, requester: Requester, io: &I
     append_open_session(group.0, salt, &mut bytes);
     buffer.extend(&bytes);
     Proposal::new(Rc::new(buffer), 0, bytes.len(), requester, io.rounds.unread_since_us(io.now_us))
+}
+
+/// The refusal of a replica that does not lead. It names a full disk, which may be why nobody does.
+#[cold]
+fn not_leader<D: Disk>(replica: &Group, settings: &ShardSettings, io: &Io<D>) -> Outcome {
+    match replica.core().leader() {
+        None if io.storage.wal.waits_for_space()
+            || io.capacity.limits().is_log_stuck && !io.storage.has_space_to_lead() =>
+        {
+            Outcome::Unavailable { message: too_full_to_lead(settings.node) }
+        }
+        leader => Outcome::NotLeader { group: replica.id().0, leader: leader.map(|node| node.0) },
+    }
 }
 
 /// The refusal of a stopping node. It redirects the client to the next leader as soon as that is known.

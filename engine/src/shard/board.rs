@@ -14,6 +14,8 @@
 //! goes back. It is soft state: anything lost is published again.
 //! It is a plain value. The host decides how threads share it, and locks it for one exchange at a time.
 
+pub(crate) mod saving;
+
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
@@ -21,8 +23,10 @@ use ringraft_access::Access;
 use ringraft_net::slots;
 use ringraft_raft::{GroupId, NodeId};
 
+use self::saving::Saved;
 use super::introductions::Introductions;
 use super::shutdown::NodeLife;
+use crate::capacity::disk::{ShardFiles, VolumeShare};
 use crate::capacity::memory::{MemoryUse, loadable_bytes};
 pub use crate::compat::Supply;
 use crate::metrics::ShardSample;
@@ -109,6 +113,8 @@ struct ShardPost {
     memory: Option<MemoryUse>,
     /// The memory that the node had left when this shard last took its share of it.
     left_bytes: Option<i64>,
+    /// The least space on its volume with which its data can grow; `None` while the shard starts.
+    needed_bytes: Option<u64>,
 }
 
 /// What the machine gives a node, as its host last saw it.
@@ -125,6 +131,9 @@ pub struct Resources {
     pub kernel_bytes: u64,
     /// For each shard: the bytes of its files, plus its share of the free space of their volume. Empty if unknown.
     pub volume_bytes: Vec<u64>,
+    /// For each shard: which volume that is, and the bytes of its files. Empty if no shards share one.
+    #[doc(hidden)]
+    pub files: Vec<ShardFiles>,
     /// A quota leaves less of the volume than is free.
     pub is_under_quota: bool,
 }
@@ -167,9 +176,9 @@ pub struct NodeBoard {
     /// The setting `zone`.
     #[doc(hidden)]
     pub zone: String,
-    /// Whether an operator has told the node to lead no group, and whether its data directory says so.
+    /// Whether an operator has told the node to lead no group.
     pub(crate) is_drained: bool,
-    pub(crate) is_drain_saved: bool,
+    pub(super) saved: Saved,
     /// The node was told to stop. It may still serve for its `stop_delay_ms`.
     pub(crate) is_stopping: bool,
 }
@@ -192,6 +201,7 @@ impl NodeBoard {
     pub fn new(topology: Arc<Topology>) -> Self {
         let places = vec![ShardPost::default(); usize::from(topology.shards())];
         Self {
+            saved: Saved::at_start(&topology),
             topology,
             known: Arc::default(),
             places,
@@ -206,7 +216,6 @@ impl NodeBoard {
             tuning: None,
             zone: String::new(),
             is_drained: false,
-            is_drain_saved: false,
             is_stopping: false,
         }
     }
@@ -247,6 +256,11 @@ impl NodeBoard {
     #[must_use]
     pub fn is_access_confirmed(&self) -> bool {
         self.users.unconfirmed.is_none()
+    }
+
+    /// The epoch of the stored rights until then, or 0.
+    pub(super) fn kept_access_epoch(&self) -> u64 {
+        self.users.unconfirmed.as_ref().and_then(|(_, kept)| kept.as_ref()).map_or(0, |kept| kept.epoch())
     }
 
     /// Sets the rights that were read from group 0.
@@ -321,6 +335,17 @@ impl NodeBoard {
         self.places.get_mut(usize::from(shard)).into_iter().for_each(|place| place.left_bytes = Some(left_bytes));
         let earlier = self.places.iter().filter_map(|place| place.left_bytes);
         earlier.map(|bytes| bytes.saturating_sub(left_bytes).max(0).unsigned_abs() / self.places.len() as u64).sum()
+    }
+
+    /// Publishes the space that a shard needs, and returns its part of its volume; `None` if the host has not measured that.
+    pub(super) fn share_volume(&mut self, shard: u16, needed_bytes: u64) -> Option<VolumeShare> {
+        let (at, Resources { volume_bytes, files, .. }) = (usize::from(shard), &self.resources);
+        self.places.get_mut(at)?.needed_bytes = Some(needed_bytes);
+        let even = VolumeShare { own_bytes: *volume_bytes.get(at)?, lent_bytes: 0 };
+        let Some(own) = files.get(at) else { return Some(even) };
+        let all = files.iter().zip(&self.places).zip(volume_bytes).filter(|((files, _), _)| files.volume == own.volume);
+        let uses = all.clone().map(|((files, place), _)| (files.bytes, place.needed_bytes.unwrap_or(files.bytes)));
+        Some(VolumeShare::of(all.map(|(_, bytes)| bytes).sum(), (own.bytes, needed_bytes), &uses))
     }
 
     /// The newest topology that a shard of this node knows.

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use ringraft_access::Access;
+use ringraft_net::internal::Bulletin;
 use ringraft_net::wire;
 use ringraft_raft::{EntryId, GroupId, NodeId};
 use ringraft_wal::Disk;
@@ -14,7 +15,7 @@ use super::replicas::ReplicaError;
 use super::{Shard, Target, starved};
 use crate::group::leadership::LeaderChange;
 use crate::ports::clients::ConnectionId;
-use crate::topology::Topology;
+use crate::topology::{CONTROL_GROUP, Topology};
 
 impl<D: Disk> Shard<D> {
     /// Exchanges state with the node's other shards. The host calls it after each tick.
@@ -24,9 +25,9 @@ impl<D: Disk> Shard<D> {
         board.is_drained = self.control.drain_request.take().unwrap_or(board.is_drained);
         self.fitness.is_drained = board.is_drained;
         if is_source {
-            let topology = match self.repair.has_log() {
-                true => self.control.lead.read_topology(&mut port!(self)),
-                false => self.control.reported_topology(&self.settings).cloned(),
+            let topology = match self.repair.lacks(CONTROL_GROUP) {
+                false => self.control.lead.read_topology(&mut port!(self)),
+                true => self.control.reported_topology(&self.settings).cloned(),
             };
             if let Some(topology) = topology {
                 self.adopt(Arc::new(topology));
@@ -55,7 +56,7 @@ impl<D: Disk> Shard<D> {
         let parts = (&mut self.fitness, &mut self.defragmenter);
         self.health.exchange(board, self.buffers.bytes(), parts, &mut port!(self));
         self.shrinking.limit_log(&self.health.sizes, &mut port!(self));
-        starved::tick(&self.health, self.defragmenter.is_urgent(), &mut port!(self));
+        starved::tick(&self.health, self.defragmenter.is_urgent(), board.saved.budget_bytes, &mut port!(self));
         if self.settings.is_report_due(self.ticks) {
             self.control.gossip.publish(board, &port!(self));
             self.io.metrics.end_second();
@@ -69,6 +70,26 @@ impl<D: Disk> Shard<D> {
         }
         if is_source {
             self.control.tick(board, &mut port!(self));
+            board.restart_if_left_behind();
+        }
+    }
+
+    /// What a peer with another number of shards is told, because group 0 does not reach across that difference.
+    pub(crate) fn bulletin(&self) -> Bulletin {
+        Bulletin { topology: self.settings.topology.encode(), ..self.control.users.bulletin(true) }
+    }
+
+    /// Takes what such a peer tells.
+    pub(crate) fn on_bulletin(&mut self, bulletin: &Bulletin, board: &mut NodeBoard) {
+        self.control.users.learn(bulletin);
+        let Ok(told) = Topology::decode(&bulletin.topology) else { return };
+        let ended_at = told.next_shards().is_none().then_some(told.epoch());
+        if told.groups() == self.settings.groups
+            && told.node(self.settings.node).is_some()
+            && let Ok(seen) = told.with_shards(self.settings.shards)
+        {
+            board.meet(&Arc::new(seen), false);
+            board.saved.settled_epoch = board.saved.settled_epoch.max(ended_at);
         }
     }
 
@@ -89,8 +110,8 @@ impl<D: Disk> Shard<D> {
     }
 
     fn follow_topology(&mut self) {
-        if !self.is_removed() && self.repair.has_log() {
-            self.replicas.follow_topology(&self.control.leaders, &mut port!(self));
+        if !self.is_removed() {
+            self.replicas.follow_topology(&self.control.leaders, |group| self.repair.lacks(group), &mut port!(self));
         }
     }
 
@@ -168,7 +189,7 @@ impl<D: Disk> Shard<D> {
     /// # Errors
     /// The replica exists, does not belong to this shard, or cannot be created now.
     pub fn create_replica(&mut self, group: u32) -> Result<(), ReplicaError> {
-        if !self.repair.has_log() {
+        if self.repair.lacks(GroupId(group)) {
             return Err(ReplicaError::Busy(group));
         }
         self.replicas.create(group, &mut port!(self))

@@ -8,12 +8,12 @@ use ringraft_net::internal::HealthReport;
 use ringraft_raft::NodeId;
 use ringraft_wal::Disk;
 
-use super::board::{NodeBoard, Resources};
+use super::board::NodeBoard;
 use super::defragment::Defragmenter;
 use super::fitness::Fitness;
 use super::port::ShardPort;
 use super::sizes::{ENTRY_BYTES, GroupSizes};
-use crate::capacity::disk::{DiskLimits, DiskMeasurement};
+use crate::capacity::disk::{DiskLimits, DiskMeasurement, VolumeShare};
 use crate::capacity::memory::{MemoryLimits, MemoryMeasurement, MemoryUse};
 use crate::capacity::{self, Capacity, TickLimits};
 use crate::ports::warnings::{OUTGROWN, SNAPSHOTS};
@@ -31,8 +31,9 @@ pub(super) struct HealthMonitor {
     pub(super) connection_bytes: (u64, u64),
     /// How far this node's wall clock is ahead of the agreed time.
     pub(super) clock_off_ms: i64,
-    /// The bytes of the volume that this shard has or may take, and whether a quota bounds them.
-    volume: (Option<u64>, bool),
+    /// The part of the volume that this shard has or may take, and whether a quota bounds it.
+    volume: Option<VolumeShare>,
+    is_under_quota: bool,
     /// The numbers of applied entries and of peers in touch when the groups were measured; `None` if that is due again.
     measured_at: Option<(u64, usize)>,
     /// The last ticks at which writes did not wait for the log to shrink, and for memory.
@@ -50,7 +51,8 @@ impl Default for HealthMonitor {
             node: MemoryUse::default(),
             connection_bytes: (0, 0),
             clock_off_ms: 0,
-            volume: (None, false),
+            volume: None,
+            is_under_quota: false,
             measured_at: None,
             log_fitted_at: 0,
             memory_fitted_at: 0,
@@ -97,7 +99,7 @@ impl HealthMonitor {
             lasting_waste_bytes: defragmenter.lasting_waste_bytes(&self.node, resources, shard),
             node: self.node,
         });
-        let mut limits = self.limit_disk(memory, resources, shard);
+        let mut limits = self.limit_disk(memory, board, shard);
         limits.lent_bytes = board.take_share(shard.settings.shard, memory.catch_up_bytes);
         if memory.spare_bytes > 0 || memory.free_bytes <= 0 {
             self.memory_fitted_at = shard.ticks;
@@ -115,6 +117,10 @@ impl HealthMonitor {
         // A node that is behind, or has made the others wait for long, falls behind rather than hold up their writes.
         let spare_for_peers = if self.sizes.is_behind || has_waited_long { i64::MAX } else { memory.spare_bytes };
         self.report = HealthReport { credit_bytes: credit_with(spare_for_peers), ..limits.health };
+        // A replica that moves here can also have what the other shards do not need.
+        if let Some(part) = self.volume.filter(|_| self.report.free_space_bytes > 0) {
+            self.report.free_space_bytes += (part.lent_bytes / 2).cast_signed();
+        }
         limits.health.credit_bytes = credit_with(memory.spare_bytes);
         let credits = shard.io.peers.health.all().chain([&limits.health]).map(|report| report.credit_bytes);
         limits.credit_bytes = credits.fold(limits.log_bytes.max(0).unsigned_abs(), u64::min);
@@ -156,21 +162,23 @@ impl HealthMonitor {
     fn limit_disk<D: Disk>(
         &mut self,
         memory: MemoryLimits,
-        resources: &Resources,
+        board: &mut NodeBoard,
         shard: &ShardPort<'_, D>,
     ) -> TickLimits {
-        self.volume =
-            (resources.volume_bytes.get(usize::from(shard.settings.shard)).copied(), resources.is_under_quota);
         let (storage, log) = (&shard.io.storage, shard.io.storage.wal.stats());
         let config = storage.wal.config();
-        let disk = DiskLimits::of(&DiskMeasurement {
-            volume_bytes: self.volume.0,
+        let measured = DiskMeasurement {
+            volume_bytes: None,
             snapshot_bytes: self.sizes.newest_bytes,
             largest_snapshot_bytes: self.sizes.largest_bytes,
             segment_bytes: config.segment_bytes,
             files_ready: config.segments_ready,
             files: log.files,
-        });
+        };
+        self.volume = board.share_volume(shard.settings.shard, measured.needed_bytes());
+        self.is_under_quota = board.resources().is_under_quota;
+        let disk =
+            DiskLimits::of(&DiskMeasurement { volume_bytes: self.volume.map(|part| part.own_bytes), ..measured });
         if !disk.log_must_shrink {
             self.log_fitted_at = shard.ticks;
         }
@@ -188,7 +196,7 @@ impl HealthMonitor {
         };
         let health = HealthReport {
             memory_bytes: memory.used_bytes,
-            memory_budget_bytes: resources.memory_budget_bytes,
+            memory_budget_bytes: board.resources().memory_budget_bytes,
             free_memory_bytes: memory.free_bytes,
             free_space_bytes,
             largest_snapshot_bytes: self.sizes.largest_bytes,
@@ -258,8 +266,7 @@ impl HealthMonitor {
     /// The sentence for the operator of a shard without free space. `was_refused`: the kernel has refused the log.
     fn why_full(&self, limits: &TickLimits, was_refused: bool) -> String {
         const RESULT: &str = "As a leader it takes no writes that add data, until";
-        let (volume_bytes, is_under_quota) = self.volume;
-        let (data, volume) = (self.sizes.state_bytes >> 20, volume_bytes.unwrap_or(0) >> 20);
+        let (data, volume) = (self.sizes.state_bytes >> 20, self.volume.map_or(0, |part| part.own_bytes) >> 20);
         let share =
             format!("a shard may use {volume} MiB, too little for {data} MiB of data with its snapshots and its log");
         let is_too_small = limits.disk.free_bytes <= 0 || limits.disk.log_must_shrink;
@@ -276,7 +283,7 @@ impl HealthMonitor {
             format!(
                 "the log is full: it has reached segments_max, or snapshots fail. {RESULT} a snapshot frees a part of it"
             )
-        } else if is_under_quota {
+        } else if self.is_under_quota {
             format!(
                 "the disk quota of this node's user or group is used up: {share}. {RESULT} you raise the quota or delete keys"
             )

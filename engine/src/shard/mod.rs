@@ -266,7 +266,7 @@ impl<D: Disk> Shard<D> {
     pub fn tick(&mut self) {
         self.ticks += 1;
         if self.settings.shard == 0 {
-            self.control.users.read(&port!(self));
+            self.control.read_users(&mut port!(self));
         }
         self.io.clients.forget_usages(self.io.now_us);
         self.io.clients.send_late();
@@ -296,7 +296,7 @@ impl<D: Disk> Shard<D> {
         }
         self.io.snapshots.refill(&self.settings.live.snapshots);
         self.scrub.tick(&mut port!(self));
-        self.defragmenter.tick(self.health.node.held_bytes, &port!(self));
+        self.defragmenter.tick(&self.health.node, &port!(self));
         self.shrinking.tick(&self.health, &mut port!(self));
         self.replicas.tick(&mut self.io.storage);
         self.groups.tick(&mut self.io);

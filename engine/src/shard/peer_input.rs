@@ -58,6 +58,7 @@ impl<D: Disk> Shard<D> {
         let shard = &mut port!(self);
         match message {
             Tagged::Report(report) => self.control.gossip.on_report(from, report, shard)?,
+            Tagged::Bulletin(told) => self.control.users.on_bulletin(from, &told, &mut shard.io.peers),
             Tagged::Zone(zone) => self.control.gossip.on_zone(from, zone, shard),
             Tagged::Pins(pins) if pins.node == shard.settings.node.0 => {
                 for group in pins.groups {

@@ -5,6 +5,7 @@ mod sound;
 
 use ringraft_access::Access;
 use ringraft_mutants::internal::{Mutant, is_active};
+use ringraft_net::internal::Bulletin;
 use ringraft_net::wire::RepairQuestion;
 use ringraft_raft::{EntryId, HardState, NodeId, RaftCore};
 
@@ -83,4 +84,13 @@ pub(crate) fn may_replace_log(bounds_are_durable: bool) -> bool {
 
 pub(crate) fn frees_damaged_log(lacks_space: bool) -> bool {
     !is_active(Mutant::DamagedLogKeepsSpace) && sound::frees_damaged_log(lacks_space)
+}
+
+pub(crate) fn takes_users(own_version: u64, told: &Bulletin) -> bool {
+    let mutant = if own_version > 0 { Mutant::UsersOfOwnReplica } else { Mutant::UsersNotVouchedFor };
+    !is_active(mutant) && sound::takes_users(own_version, told)
+}
+
+pub(crate) fn restarts_for(settled: u16, own: u16, tried: u16) -> bool {
+    !is_active(Mutant::LeftBehindStays) && sound::restarts_for(settled, own, tried)
 }

@@ -83,9 +83,14 @@ pub(super) struct Replicas {
 
 impl Replicas {
     /// Updates targets and replicas to match the topology. Steps that fail now are retried in a later report interval.
-    pub(super) fn follow_topology<D: Disk>(&mut self, leaders: &Leaders, shard: &mut ShardPort<'_, D>) {
+    pub(super) fn follow_topology<D: Disk>(
+        &mut self,
+        leaders: &Leaders,
+        is_lost: impl Fn(GroupId) -> bool,
+        shard: &mut ShardPort<'_, D>,
+    ) {
         let (topology, me) = (&shard.settings.topology, shard.settings.node);
-        for group in shard.groups.ids() {
+        for group in shard.groups.ids().filter(|group| !is_lost(*group)) {
             let voters = topology.replicas(group);
             // Every node is a member of group 0, and learns from it that it is one.
             let belongs = group == CONTROL_GROUP || voters.contains(&me);

@@ -1,6 +1,7 @@
 //! The rules of a shard, one function each. `planted.rs` breaks them for the simulator.
 
 use ringraft_access::Access;
+use ringraft_net::internal::Bulletin;
 use ringraft_net::wire::RepairQuestion;
 use ringraft_raft::{EntryId, HardState, NodeId, RaftCore};
 
@@ -106,4 +107,14 @@ pub(crate) fn may_replace_log(bounds_are_durable: bool) -> bool {
 /// Once the other nodes have answered, the damaged log is only a spare copy. It goes as soon as its space is needed.
 pub(crate) fn frees_damaged_log(lacks_space: bool) -> bool {
     lacks_space
+}
+
+/// A node takes newer users from any peer. After a start it knows none, and believes only a peer that is up to date.
+pub(crate) fn takes_users(own_version: u64, told: &Bulletin) -> bool {
+    told.users_version > own_version && (own_version > 0 || told.is_current)
+}
+
+/// A node restarts by itself for the number of shards on which its cluster has settled, unless this start has tried that.
+pub(crate) fn restarts_for(settled: u16, own: u16, tried: u16) -> bool {
+    settled != own && settled != tried
 }

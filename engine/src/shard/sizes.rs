@@ -68,6 +68,8 @@ fn memory_of(group: &Group, reports: &HealthReports) -> MemoryUse {
         held_bytes: footprint.held_bytes,
         promised_bytes: footprint.claimed_bytes - footprint.held_bytes.min(footprint.claimed_bytes) + proposed_bytes,
         replay_excess_bytes: replay_excess_bytes(group),
+        is_reloading: group.state.machine().is_hollow()
+            || group.state.last_applied() < group.state.memory.before_start().held,
         new_bytes: group.state.memory.new_bytes(),
         is_freeing: group.snapshots.are_under_way()
             || group.state.machine().has_leftovers()

@@ -6,6 +6,7 @@
 
 use std::collections::BTreeMap;
 
+use ringraft_wal::internal::LOST;
 use ringraft_wal::{Disk, Recovered, RecoveredGroup, ValidConfig as ValidWalConfig, Wal};
 
 use super::groups::Groups;
@@ -46,7 +47,9 @@ impl<D: Disk> Shard<D> {
         }
         let files: Vec<_> = recovered.snapshots.iter().map(|file| file.name).collect();
         let wal = Wal::new(wal_config, recovered, &mut disk);
-        let mut shard = Self::new(settings, groups, wal, disk);
+        let lost = groups.ids().filter(|group| wal.beginning(group.0) == Some(LOST)).collect();
+        let repair = Repair::begin(lost, false, settings.incarnation);
+        let mut shard = Self { repair, ..Self::new(settings, groups, wal, disk) };
         shard.replicas.note_leftovers(files.into_iter(), &shard.groups);
         shard.scrub.is_urgent = has_skipped;
         Ok(shard)
@@ -55,15 +58,15 @@ impl<D: Disk> Shard<D> {
     /// Builds a shard that has given up its damaged log. `recovered` is a new, empty one.
     #[must_use]
     pub fn repairing(settings: ShardSettings, wal_config: ValidWalConfig, recovered: Recovered, mut disk: D) -> Self {
-        let (groups, repair) =
-            (Groups::new(settings.shard, settings.shards, settings.groups), Repair::begin(settings.incarnation));
+        let groups = Groups::new(settings.shard, settings.shards, settings.groups);
+        let repair = Repair::begin(groups.ids().collect(), true, settings.incarnation);
         let wal = Wal::new(wal_config, recovered, &mut disk);
         Self { repair, ..Self::new(settings, groups, wal, disk) }
     }
 
     /// Tells a shard that has just started that the host still keeps a damaged log of it.
     pub fn resume_repair(&mut self) {
-        self.repair = Repair::resume();
+        self.repair.resume();
     }
 
     /// What the host must do for the repair. It asks after every tick.

@@ -3,7 +3,7 @@
 //! | the replica | what happens after it has waited in vain |
 //! |---|---|
 //! | follows, and the group's present state would fit | it asks the leader for a new snapshot, and skips the log before it |
-//! | follows, and the data does not fit | it stays behind. Only what it had held before this start may pass the budget |
+//! | follows, and the data does not fit | it stays behind. If its budget was lowered, what it had held before may pass that |
 //! | follows a leader of protocol 7, which takes no such request | the log that it had at this start may pass the budget |
 //! | leads, and another voter is better off | it hands the group over |
 //! | leads, and no other voter can take over | it may pass the budget, so that keys can be read and deleted |
@@ -37,10 +37,18 @@ const NEW_PARTS: u64 = 32;
 const TOPIC: &str = "catching up";
 
 /// After a tick. `is_defragmenting`: a pass has begun, and its result is not known yet.
-pub(super) fn tick<D: Disk>(health: &HealthMonitor, is_defragmenting: bool, shard: &mut ShardPort<'_, D>) {
+/// `budget_before` is the budget within which the node has last held its replicas.
+pub(super) fn tick<D: Disk>(
+    health: &HealthMonitor,
+    is_defragmenting: bool,
+    budget_before: u64,
+    shard: &mut ShardPort<'_, D>,
+) {
     let patience_ticks = shard.settings.reports(PATIENCE_REPORTS);
     let own = *shard.io.capacity.health();
-    let is_reloading = own.free_memory_bytes <= 0 && health.node.new_bytes <= own.memory_budget_bytes / NEW_PARTS;
+    let is_reloading = rules::is_lowered(own.memory_budget_bytes, budget_before)
+        && own.free_memory_bytes <= 0
+        && health.node.new_bytes <= own.memory_budget_bytes / NEW_PARTS;
     let tick_counts = !(health.node.is_freeing || is_defragmenting) || shard.ticks.is_multiple_of(FREEING_FACTOR);
     for id in &health.sizes.starved {
         let Some(group) = shard.groups.get_mut(*id) else { continue };

@@ -110,6 +110,8 @@ struct HostedStatus {
     shard_addresses: Vec<String>,
     /// The number of shards that the cluster is changing to, if it is.
     next_shards: Option<u16>,
+    /// The number that the data directory has recorded for the next start.
+    shards_at_next_start: u16,
     /// The connections since the start whose clients would not follow such a change.
     old_clients: u64,
     /// The zone of this node in the topology.
@@ -297,6 +299,7 @@ impl<D: Disk> Shard<D> {
             voters_wanted: staying.min(topology.replication_factor() as usize).min(CONTROL_VOTERS_MAX),
             shard_addresses: topology.node(self.settings.node).map(|node| node.addresses.clone()).unwrap_or_default(),
             next_shards: topology.next_shards(),
+            shards_at_next_start: self.control.saved_shards,
             old_clients: self.old_clients,
             pinned_groups: self.groups.pinned(),
             io_backend: self.io_backend,

@@ -35,7 +35,9 @@ impl StateMachine {
 
     /// The memory of the keys, their indexes and the sessions. A hollow state tells what it will have.
     #[inline]
-    pub(crate) fn data_bytes(&self) -> u64 {
+    #[doc(hidden)]
+    #[must_use]
+    pub fn data_bytes(&self) -> u64 {
         self.store.data_bytes() + self.session_bytes()
     }
 
@@ -56,7 +58,9 @@ impl StateMachine {
     }
 
     /// An upper estimate of the size of a snapshot file.
-    pub(crate) fn snapshot_bytes(&self) -> u64 {
+    #[doc(hidden)]
+    #[must_use]
+    pub fn snapshot_bytes(&self) -> u64 {
         let records = (self.store.len() + self.store.counted() + self.sessions.len()) as u64;
         let bytes = self.bytes() + self.sessions.bytes() + records * RECORD_BYTES;
         bytes + bytes / 64 + FILE_BYTES

@@ -7,18 +7,15 @@
 use std::io;
 use std::path::Path;
 
-use crate::durable;
+use crate::data_dir::{disk, layout};
 
 use super::{Topology, TopologyError};
 
 /// The file.
-pub const NAME: &str = "topology.json";
+pub const NAME: &str = layout::TOPOLOGY;
 
 /// The file while it is written.
 pub const TEMPORARY_NAME: &str = "topology.json.new";
-
-/// This file exists once the node has learned of a change of the number of shards, even if that was taken back.
-pub(crate) const RESHARDED: &str = "RESHARDED";
 
 /// Why the file cannot be read.
 #[derive(Debug, thiserror::Error)]
@@ -60,9 +57,9 @@ impl Topology {
     /// An I/O error. The file is never left partly written.
     pub fn write_file(&self, directory: &Path) -> io::Result<()> {
         if self.next_shards.is_some() {
-            durable::replace(directory, RESHARDED, &[])?;
+            disk::write(&directory.join(layout::RESHARDED), &[])?;
         }
-        durable::replace(directory, NAME, &self.encode())
+        disk::write(&directory.join(NAME), &self.encode())
     }
 }
 

@@ -68,7 +68,7 @@ impl Topology {
     }
 
     fn risk(&self, replicas: &[NodeId], size: usize) -> Risk<'_> {
-        let spare = (size.saturating_sub(1) / 2).max(1);
+        let spare = crate::rules::replicas_per_zone(size);
         let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
         replicas.iter().filter_map(|node| self.zone(*node)).for_each(|zone| *counts.entry(zone).or_default() += 1);
         counts.retain(|_, count| *count > spare);

@@ -32,6 +32,7 @@
 
 mod admin;
 mod archive;
+pub(crate) mod bulletin;
 mod checks;
 mod condition;
 pub(crate) mod health;

@@ -5,6 +5,7 @@
 //! version which introduced it.
 
 use super::archive::WireError;
+use super::bulletin::{BULLETIN, Bulletin, view_bulletin};
 use super::condition::{CONDITION, Condition, view_condition};
 use super::health::{HEALTH, HealthReport, STATE_SIZES, StateSizes, view_health, view_state_sizes};
 use super::pins::{PINS, Pins, view_pins};
@@ -41,6 +42,8 @@ pub enum Tagged {
     Zone(String),
     /// The groups whose leader an operator has chosen.
     Pins(Pins),
+    /// What a node knows of the users and of the topology.
+    Bulletin(Bulletin),
 }
 
 impl Tagged {
@@ -59,6 +62,7 @@ impl Tagged {
             HEALTH => view_health(frame.head).map(Self::Health),
             STATE_SIZES => view_state_sizes(frame.head).map(Self::StateSizes),
             PINS => view_pins(frame.head).map(Self::Pins),
+            BULLETIN => view_bulletin(frame.head).map(Self::Bulletin),
             ZONE => view_zone(frame.head).map(Self::Zone),
             _ => Err(WireError { type_name: "report of a known kind", bytes: frame.head.len() }),
         }

@@ -29,7 +29,11 @@ const OF_ONE_NODE: [&str; 17] = [
     "RINGRAFT_WAL_DIR",
 ];
 
-pub(super) fn of_another_node() -> Vec<&'static str> {
+/// A cluster of one node can use them, unless they come with the id or the file of a node.
+pub(super) fn of_another_node(nodes: usize) -> Vec<&'static str> {
+    if nodes == 1 && ["RINGRAFT_ID", "APP_NODE_ID", CONFIG].iter().all(|name| env::var_os(name).is_none()) {
+        return Vec::new();
+    }
     let mut names = OF_ONE_NODE.to_vec();
     if env::var_os("RINGRAFT_ID").is_some() {
         names.push("RINGRAFT_CPUS");

@@ -12,6 +12,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, bail, ensure};
 use ringraft_access::Document;
 use ringraft_engine::exit;
+use ringraft_engine::internal::layout;
 use ringraft_engine::topology::Topology;
 use ringraft_net::text;
 use ringraft_net::wire::AdminRequest;
@@ -54,7 +55,7 @@ impl LocalCluster {
     /// When `cluster.json` cannot be written.
     pub fn forget_unfinished(&mut self) -> Result<()> {
         let nodes = self.file().nodes.iter().filter(|node| node.joined);
-        let is_unfinished = |id: &u64| !self.data_directory(*id).join("identity.json").exists();
+        let is_unfinished = |id: &u64| !self.data_directory(*id).join(layout::IDENTITY).exists();
         let unfinished: Vec<u64> = nodes.map(|node| node.id).filter(is_unfinished).collect();
         unfinished.into_iter().try_for_each(|id| self.forget(id))
     }
@@ -63,7 +64,7 @@ impl LocalCluster {
     #[must_use]
     pub fn is_restored(&self) -> bool {
         let data = self.data_directory(1);
-        data.join("identity.json").exists() && !data.join("RESTORING").exists()
+        data.join(layout::IDENTITY).exists() && !data.join(layout::RESTORING).exists()
     }
 
     /// Restores the first node's data from one backup, or from several that together cover all groups.
@@ -95,7 +96,7 @@ impl LocalCluster {
     /// # Errors
     /// When the users cannot be read, or the credentials cannot be written.
     pub fn follow_restored_users(&self) -> Result<Option<String>> {
-        let path = self.data_directory(1).join("access.json");
+        let path = self.data_directory(1).join(layout::ACCESS);
         if !self.file().secure || !path.exists() {
             return Ok(None);
         }
@@ -280,7 +281,7 @@ mod tests {
             let node = NodeEntry { id, pid: None, addresses, http: None, namespace: None, joined: true, arguments };
             cluster.insert(node).unwrap();
             std::fs::create_dir_all(cluster.data_directory(id)).unwrap();
-            std::fs::write(cluster.data_directory(id).join("identity.json"), "{}").unwrap();
+            std::fs::write(cluster.data_directory(id).join(layout::IDENTITY), "{}").unwrap();
         }
         let topology = three().add(NodeId(4), &["10.0.0.4:7100".to_owned()], 0).unwrap().unwrap();
         cluster.forget_stranger(4, &topology).unwrap();

@@ -27,6 +27,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
 use ringraft_engine::config::NodeConfig;
+use ringraft_engine::internal::layout;
 use rustix::process::{Pid, Signal, kill_process};
 use serde::Serialize;
 
@@ -143,7 +144,7 @@ impl LocalCluster {
 
     /// The variables that its nodes do not inherit. A lasting cluster gets all, as its operator has set them.
     fn withheld(&self) -> Vec<&'static str> {
-        if self.lifetime == Lifetime::Tied { inherited::of_another_node() } else { Vec::new() }
+        if self.lifetime == Lifetime::Tied { inherited::of_another_node(self.file.nodes.len()) } else { Vec::new() }
     }
 
     /// A command that runs `ringraft` for a node of this cluster.
@@ -196,7 +197,7 @@ impl LocalCluster {
             flag("--http-address", http);
         }
         // Do not repeat `--init` if an earlier, failed start has already created the directory.
-        if !joined && !self.file.initialised && !self.data_directory(id).join("identity.json").exists() {
+        if !joined && !self.file.initialised && !self.data_directory(id).join(layout::IDENTITY).exists() {
             arguments.push("--init".into());
         }
         if self.lifetime == Lifetime::Tied {

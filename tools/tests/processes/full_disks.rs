@@ -147,6 +147,29 @@ fn a_log_that_shares_its_blocks_with_a_copy_waits_for_space() {
 
 #[test]
 #[ignore = "needs root and mkfs.xfs"]
+fn a_node_that_cannot_write_its_vote_names_the_full_disk() {
+    let (_one, folder) = (place(), folder());
+    let mounted = Mounted::image_of("xfs", folder.path(), IMAGE_BYTES, "");
+    let (mut cluster, mut connection, address) = start_on(&mounted);
+    put_one(&mut connection, 0).expect("there is space");
+    cluster.kill(1).expect("it is killed");
+    let mut copy = Command::new("cp");
+    copy.args(["-r", "--reflink=always"]).arg(mounted.at.join("data")).arg(mounted.at.join("copy"));
+    assert!(copy.status().expect("cp runs").success());
+    let filler = fill(&mounted.at, 0);
+    cluster.start().expect("it starts again");
+
+    let get = || ringraft_within(PATIENCE, &["get", "key", "--timeout-ms=2000", "--addr", &address]).1;
+    assert!(eventually(PATIENCE, || get().contains("disk of node 1 is full").then_some(())).is_some(), "{}", get());
+    let answer = crate::space::redis_at(&address, "GET key");
+    assert!(answer.starts_with("-CLUSTERDOWN") && answer.contains("disk of node 1 is full"), "{answer}");
+    fs::remove_file(&filler).expect("the filler goes");
+    cluster.wait_until_serving(START_PATIENCE).expect("it serves again");
+    assert_written(&address, 1);
+}
+
+#[test]
+#[ignore = "needs root and mkfs.xfs"]
 fn a_repair_takes_the_space_of_the_damaged_log() {
     for file_system in FILE_SYSTEMS {
         let (folder, mut shape) = (folder(), shape(3));

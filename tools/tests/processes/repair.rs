@@ -62,7 +62,11 @@ pub(crate) fn stop(cluster: &mut TestCluster, node: u64) {
 
 /// Overwrites the start of every segment of a node's log with zeros.
 pub(crate) fn erase(data: &Path) {
-    let files = fs::read_dir(data.join("wal/shard-0")).unwrap().map(|entry| entry.unwrap().path());
+    erase_log(&data.join("wal/shard-0"));
+}
+
+pub(crate) fn erase_log(folder: &Path) {
+    let files = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
     for path in files.filter(|path| path.extension().is_some_and(|extension| extension == "segment")) {
         fs::OpenOptions::new().write(true).open(path).unwrap().write_all_at(&vec![0; 4 << 20], 0).unwrap();
     }

@@ -19,7 +19,11 @@ use crate::harness::{START_PATIENCE, TestCluster, eventually, folder, ringraft, 
 use crate::http;
 
 fn redis(cluster: &TestCluster, line: &str) -> String {
-    let (mut stream, mut answer) = (http::connect(&cluster.address(1)), vec![0; 4_096]);
+    redis_at(&cluster.address(1), line)
+}
+
+pub(crate) fn redis_at(address: &str, line: &str) -> String {
+    let (mut stream, mut answer) = (http::connect(address), vec![0; 4_096]);
     stream.write_all(&reply::command(&line.split(' ').map(str::as_bytes).collect::<Vec<_>>())).expect("it is open");
     let length = stream.read(&mut answer).expect("an answer");
     String::from_utf8_lossy(&answer[..length]).into_owned()
@@ -96,6 +100,36 @@ fn a_node_whose_pages_are_mostly_empty_takes_writes_again() {
         for keys in keys.chunks(1_000) {
             let gone = keys.chunks(10).flat_map(|ten| &ten[1..]);
             pipeline(&mut stream, &gone.map(|key| reply::command(&[b"DEL", key.as_bytes()])).collect::<Vec<_>>());
+        }
+    }
+}
+
+#[test]
+fn data_that_moves_from_tag_to_tag_is_not_refused() {
+    let mut shape = Shape { http: Http::Free, groups: 6, ..shape(3) };
+    shape.node_arguments.extend(["--memory-bytes-max=64MiB", "--http-proxy=on"].map(String::from));
+    let (cluster, value) = (TestCluster::start(&shape), "x".repeat(60_000));
+    let batch = |op: &str, tag: &str, chunk: usize| {
+        let value = if op == "put" { format!(r#","value":"{value}""#) } else { String::new() };
+        let operations: Vec<_> =
+            (0..8).map(|key| format!(r#"{{"op":"{op}","key":"{{{tag}}}{chunk}-{key}"{value}}}"#)).collect();
+        let body = format!(r#"{{"operations":[{}]}}"#, operations.join(","));
+        let is_done = || {
+            let reply = http::call(
+                &http::http(&cluster, 1),
+                "POST /batch",
+                &[("Content-Type", "application/json")],
+                body.as_bytes(),
+            );
+            assert_ne!(reply.status, 507, "{}", reply.text());
+            (reply.status == 200).then_some(())
+        };
+        assert!(eventually(START_PATIENCE, is_done).is_some(), "{op} {tag} {chunk}");
+    };
+    for (old, new) in [("none", "a"), ("a", "b"), ("b", "c")] {
+        for chunk in 0..80 {
+            batch("delete", old, chunk);
+            batch("put", new, chunk);
         }
     }
 }

@@ -15,6 +15,7 @@ use ringraft_tools::local_cluster::{Http, Shape};
 use rustix::process::Signal;
 
 use crate::harness::{Places, TestCluster, binary, eventually, exclusive, place, ringraft, shape, text};
+use crate::repair::stop;
 
 const PATIENCE: Duration = Duration::from_secs(30);
 
@@ -30,8 +31,13 @@ impl Secured {
     }
 
     fn start_in(places: Places) -> Self {
-        let mut cluster = TestCluster::create(&Shape { secure: true, http: Http::Free, ..shape(3) }, places);
-        for node in 1..=3 {
+        Self::start_as(shape(3), places)
+    }
+
+    fn start_as(shape: Shape, places: Places) -> Self {
+        let shape = Shape { secure: true, http: Http::Free, ..shape };
+        let mut cluster = TestCluster::create(&shape, places);
+        for node in 1..=shape.nodes {
             let file = audit_file(&cluster, node).display().to_string();
             cluster.add_arguments(node, &["--audit-file", file.as_str()]).expect("it is a node");
         }
@@ -289,4 +295,51 @@ fn a_node_that_was_away_lets_nobody_in_by_rights_that_are_gone() {
     others.iter().for_each(|node| secured.cluster.signal(*node, Signal::CONT).expect("it runs"));
     assert_eq!(code, 5, "{said}");
     secured.cluster.serve();
+}
+
+#[test]
+fn a_node_without_memory_for_group_0_refuses_a_removed_user() {
+    let mut secured = Secured::start();
+    secured.certificate("temp");
+    for command in ["access user admin --role admin", "access user temp --role admin", "access on"] {
+        secured.allows("admin", command);
+    }
+    stop(&mut secured.cluster, 3);
+    secured.cluster.add_arguments(3, &["--memory-bytes-max=32MiB"]).expect("it is a node");
+    secured.cluster.start_node(3).expect("it starts");
+    secured.allows("admin", "wait --healthy");
+    secured.cluster.signal(3, Signal::STOP).expect("it runs");
+    let batch = secured.certificates.join("batch");
+    let puts: String = (0..48).map(|number| format!("k{number}\t{}\n", "x".repeat(900_000))).collect();
+    std::fs::write(&batch, puts).expect("there is space");
+    let is_written = || secured.says("admin", &format!("put-batch {}", batch.display())).0 == 0;
+    assert!(eventually(2 * PATIENCE, || is_written().then_some(())).is_some());
+    secured.cluster.signal(3, Signal::CONT).expect("it runs");
+    assert!(
+        eventually(PATIENCE, || secured.says("admin", "status").1.contains("has no memory").then_some(())).is_some()
+    );
+    secured.allows("admin", "access user temp --remove");
+    for method in ["GET", "DELETE"] {
+        assert_eq!(secured.curl_at(3, "temp", method, "/kv/k1", 1), ["403"]);
+        assert_eq!(secured.curl_at(3, "admin", method, "/kv/k1", 1), ["200"]);
+    }
+}
+
+#[test]
+fn halfway_through_a_change_of_shards_every_group_serves_the_present_users() {
+    let mut secured = Secured::start_as(Shape { groups: 6, shards: 2, ..shape(5) }, exclusive());
+    secured.certificate("temp");
+    for command in ["access user admin --role admin", "access user temp --role admin", "access on", "node shards 1"] {
+        secured.allows("admin", command);
+    }
+    for node in [1, 2] {
+        stop(&mut secured.cluster, node);
+        secured.cluster.start_node(node).expect("it starts");
+        secured.allows("admin", &format!("wait --healthy --node {}", node + 1));
+    }
+    for number in 0..24 {
+        secured.allows("temp", &format!("put k{number} v"));
+    }
+    secured.allows("admin", "access user temp --remove");
+    assert_eq!(secured.curl("temp", "GET", "/kv/k0"), "403");
 }

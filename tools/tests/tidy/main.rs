@@ -43,9 +43,9 @@ const ENGINE_LAYERS: [&[&str]; 13] = [
     &["group"],
     &["ports"],
     &["metrics", "rounds", "snapshot", "topology"],
-    &["capacity"],
+    &["capacity", "data_dir"],
     &["state_machine"],
-    &["address", "durable", "exit", "limits", "opening", "payload", "planted", "rules"],
+    &["address", "exit", "limits", "opening", "payload", "planted", "rules"],
 ];
 /// The folders of the command line, from the top. Each imports only from the layers below it.
 const COMMAND_LAYERS: [&[&str]; 4] =

@@ -21,11 +21,22 @@ pub(super) struct Election {
     pub(super) members: Vec<(usize, u64)>,
 }
 
+/// What hinders nodes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Cause {
+    /// Messages are late or lost, or a process stands still.
+    Network,
+    /// A disk is slow, or a node truly lacks memory or space.
+    Resources,
+    /// Nodes have different numbers of shards.
+    Shards,
+}
+
 /// The record of one run.
 #[derive(Debug, Default)]
 pub(crate) struct Chronicle {
     /// The periods in which running nodes may not have heard each other in time.
-    hindrances: Vec<(u64, u64)>,
+    hindrances: Vec<(Cause, u64, u64)>,
     /// By node and group: since when the replica has been seen to run, and to know that it is a member.
     held_since_us: BTreeMap<(usize, u32), u64>,
     /// The node and the time of each end of a process.
@@ -36,13 +47,22 @@ pub(crate) struct Chronicle {
 }
 
 impl Chronicle {
-    pub(crate) fn hinder(&mut self, now_us: u64, for_us: u64) {
-        self.hindrances.push((now_us, now_us + for_us + RECOVERY_US));
+    pub(crate) fn hinder(&mut self, cause: Cause, now_us: u64, for_us: u64) {
+        self.hindrances.push((cause, now_us, now_us + for_us + RECOVERY_US));
     }
 
     /// When the hindrances end that touch a period; `None` if there are none.
     pub(crate) fn hindered_until_us(&self, from_us: u64, until_us: u64) -> Option<u64> {
-        self.hindrances.iter().filter(|(begin, end)| *begin <= until_us && from_us <= *end).map(|(_, end)| *end).max()
+        self.hindrances
+            .iter()
+            .filter(|(_, begin, end)| *begin <= until_us && from_us <= *end)
+            .map(|(.., end)| *end)
+            .max()
+    }
+
+    /// Whether a hindrance with this cause has lasted into the time since `from_us`.
+    pub(super) fn was_hindered(&self, by: Cause, from_us: u64) -> bool {
+        self.hindrances.iter().any(|(cause, _, end)| *cause == by && from_us <= *end)
     }
 
     pub(crate) fn process_ends(&mut self, node: usize, now_us: u64) {

@@ -90,6 +90,11 @@ impl CommandModel {
     }
 
     fn carry_out(&mut self, words: &[&[u8]], index: Index) -> Value {
+        if words[0] == b"FLUSHKEYS" {
+            let gone = CommandWrite { index, value: Vec::new(), expires_ms: Some(0) };
+            self.writes.values_mut().for_each(|writes| writes.push(gone.clone()));
+            return Value::Text(String::from("OK"));
+        }
         let now_ms = self.now_ms;
         let current = self.value(words[1]).map(<[u8]>::to_vec);
         let mut set = |value: Vec<u8>, expires_ms| {

@@ -21,19 +21,19 @@ use crate::history::{CallOutcome, ClientCall, Ended};
 
 /// Compares the clients' replies with the logs.
 pub(crate) fn check(calls: &[ClientCall], logs: &BTreeMap<u32, Replayed>) -> Checked {
-    let mut places: BTreeMap<&[u8], Vec<(u32, Index, u32)>> = BTreeMap::new();
+    let mut places: BTreeMap<_, Vec<(u32, Index, u32)>> = BTreeMap::new();
     for (group, log) in logs {
         for ((index, position), (operations, _)) in log.effects() {
-            if let [Operation::Command { text, .. }] = &operations[..] {
-                places.entry(text).or_default().push((*group, *index, *position));
+            if let [Operation::Command { text, group: named }] = &operations[..] {
+                places.entry((named, text)).or_default().push((*group, *index, *position));
             }
         }
     }
     check_named(calls, logs)?;
     for call in calls {
-        let [Operation::Command { text, .. }] = &call.operations[..] else { continue };
+        let [Operation::Command { text, group: named }] = &call.operations[..] else { continue };
         let reads = is_read(&words(&call.operations[0]));
-        let found = places.get(&text[..]).map_or(&[][..], Vec::as_slice);
+        let found = places.get(&(named, text)).map_or(&[][..], Vec::as_slice);
         let outcome = call.ended.as_ref().map(|ended| &ended.outcome);
         let is_right = match outcome {
             _ if reads => true,

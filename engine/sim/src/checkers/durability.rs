@@ -13,6 +13,7 @@
 use ringraft_engine::ports::views::GroupView;
 use ringraft_raft::{EntryId, HardState, Index, Term};
 use ringraft_wal::RecoveredGroup;
+use ringraft_wal::internal::LOST;
 
 use super::archive::Archive;
 use super::{Checked, ReplicaKey, Violation};
@@ -160,7 +161,15 @@ impl Durability {
 }
 
 /// A replica's floor is in no view of it, and matters only in rare elections. So it is compared on the disks.
-pub(crate) fn check_floor(replica: ReplicaKey, old: Option<&RecoveredGroup>, new: Option<&RecoveredGroup>) -> Checked {
+pub(crate) fn check_carried(
+    replica: ReplicaKey,
+    old: Option<&RecoveredGroup>,
+    new: Option<&RecoveredGroup>,
+) -> Checked {
+    let is_lost = |found: Option<&RecoveredGroup>| found.is_some_and(|found| found.beginning == Some(LOST));
+    if is_lost(new) && !is_lost(old) {
+        return Err(Violation::new("no step discards a sound replica", format!("{replica} is not carried over")));
+    }
     let [before, now] = [old, new].map(|found| found.and_then(|found| found.beginning));
     if before == now {
         return Ok(());

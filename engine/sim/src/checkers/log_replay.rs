@@ -16,7 +16,7 @@ use ringraft_raft::{GroupId, Index};
 use super::archive::Archived;
 use super::command_model::CommandModel;
 use super::{Checked, Violation};
-use crate::history::{CallOutcome, Ended, History};
+use crate::history::{CallOutcome, ClientCall, Ended, History};
 
 /// The values at the end of a replayed log.
 pub(crate) type Values = BTreeMap<Vec<u8>, Vec<u8>>;
@@ -35,6 +35,8 @@ pub(crate) struct Replayed {
     pub(crate) values: Values,
     /// The writes to each key, in order: entry index and value (`None` for a delete).
     writes: BTreeMap<Vec<u8>, Vec<LoggedValue>>,
+    /// Where the group was flushed, and the keys that this deleted.
+    pub(super) flush: Option<(Position, Vec<Vec<u8>>)>,
     /// The model state for commands and clock operations.
     pub(crate) command_model: CommandModel,
     /// Operations and results of every request that took effect or read something, by position.
@@ -46,7 +48,8 @@ pub(crate) fn replay(group: u32, entries: &[Archived], limits: Limits) -> Result
     let mut machine = StateMachine::new(GroupId(group), limits);
     let hashes = vec![machine.digest().hash];
     let (values, writes, effects) = (Values::new(), BTreeMap::new(), BTreeMap::new());
-    let mut replayed = Replayed { hashes, values, writes, command_model: CommandModel::default(), effects };
+    let mut replayed =
+        Replayed { hashes, values, writes, flush: None, command_model: CommandModel::default(), effects };
     for (index, entry) in (1..).zip(entries) {
         let payload = entry.payload();
         let mut outcomes = Vec::new();
@@ -72,6 +75,12 @@ pub(crate) fn replay(group: u32, entries: &[Archived], limits: Limits) -> Result
             let operations: Vec<Operation> = request.operations().map(Operation::from).collect();
             if matches!(operations.first(), Some(Operation::OpenSession { .. })) {
                 continue;
+            }
+            if let [Operation::Command { group: Some(_), .. }] = operations[..] {
+                let gone = replayed.values.extract_if(.., |key, _| !key.starts_with(RESERVED));
+                let keys: Vec<_> = gone.map(|(key, _)| key).collect();
+                keys.iter().for_each(|key| replayed.writes.entry(key.clone()).or_default().push((index, None)));
+                replayed.flush = Some((at, keys));
             }
             if !replayed.command_model.apply(&operations, &results, at)? {
                 apply_plainly(&mut replayed.values, &operations, &results, at)?;
@@ -243,6 +252,22 @@ pub(crate) fn resolve(history: &mut History, logs: &BTreeMap<u32, Replayed>, now
         call.ended = Some(Ended { returned: now, outcome });
     }
     Ok(())
+}
+
+/// Adds each flush among the `commands` to the history, as one delete for each key that it found.
+pub(crate) fn add_flushes(history: &mut History, commands: &[ClientCall], logs: &BTreeMap<u32, Replayed>, now: u64) {
+    for call in commands {
+        let [Operation::Command { group: Some(group), .. }] = &call.operations[..] else { continue };
+        let Some((position, keys)) = &logs[group].flush else { continue };
+        let answer = call.ended.as_ref().filter(|ended| ended.outcome != CallOutcome::Unknown);
+        let outcome = CallOutcome::Done {
+            position: *position,
+            results: vec![OperationResult::Deleted { existed: true }; keys.len()],
+        };
+        let ended = Some(Ended { returned: answer.map_or(now, |ended| ended.returned), outcome });
+        let operations = keys.iter().map(|key| Operation::Delete { key: key.clone() }).collect();
+        history.calls.extend((!keys.is_empty()).then_some(ClientCall { operations, ended, ..call.clone() }));
+    }
 }
 
 fn value_of(operation: &Operation) -> Option<&Vec<u8>> {

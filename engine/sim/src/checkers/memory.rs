@@ -60,11 +60,16 @@ impl DataSize {
             while let Some(entry) = archive.get(group, machine.last_applied() + 1) {
                 let applied = machine.apply_entry(machine.last_applied() + 1, entry.term, entry.payload(), |_, _| {});
                 applied.map_err(|error| Violation::new("the log can be applied", format!("group {group}: {error}")))?;
-                self.by_index[group as usize].push(machine.memory_bytes());
+                self.by_index[group as usize].push(machine.data_bytes());
             }
         }
-        self.sizes.push((now_us, self.machines.iter().map(StateMachine::memory_bytes).sum()));
+        self.sizes.push((now_us, self.machines.iter().map(StateMachine::data_bytes).sum()));
         Ok(())
+    }
+
+    /// The memory and the snapshots of all groups when they were last weighed.
+    pub(crate) fn newest(&self) -> (u64, u64) {
+        (self.sizes.last().map_or(0, |(_, bytes)| *bytes), self.machines.iter().map(StateMachine::snapshot_bytes).sum())
     }
 
     /// Checks that the replicas of a node which serve would fit together, each with its largest size since its snapshot.

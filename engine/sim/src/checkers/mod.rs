@@ -18,14 +18,16 @@
 //! | equal state hash at equal index; a loaded state matches the log | `state_hash` | every turn, every start, end |
 //! | durable data survives a crash | `durability` | every start |
 //! | a repaired shard keeps the promises of its old log | `repairs` | every repair |
-//! | a floor survives a change of the number of shards | `durability` | every change |
+//! | a sound replica and its floor survive a change of the number of shards | `durability` | every change |
 //! | queues and tables stay within their bounds | `bounds` | every turn |
 //! | only real losses are reported | `losses` | every turn |
 //! | a ready replica has applied the earlier commits | `readiness` | every turn |
 //! | a leader with a stalled disk steps down | `stalled_leader` | every tick |
 //! | a cluster without space refuses and stays up | `shortage` | every tick, every refusal |
 //! | a node stays within 9/8 of its budget; data that fits is not refused | `memory` | every turn, every start, every refusal |
-//! | a majority serves; stale reads go on without one | `service` | every second |
+//! | every node goes by the present users | `users` | every second |
+//! | no zone holds a majority, if there are three | `zones` | after the faults |
+//! | a majority serves its clients; stale reads go on without one | `service` | every second |
 //! | a slow, distant, flapping or drained node does not lead | `leaders` | after the faults |
 //! | every replica catches up while the load goes on | `catch_up` | after the faults |
 //! | commands take effect as they are answered | `commands` | end |
@@ -44,7 +46,7 @@
 pub(crate) mod archive;
 mod bounds;
 pub(crate) mod catch_up;
-mod chronicle;
+pub(crate) mod chronicle;
 mod command_model;
 pub(crate) mod commands;
 mod commit_rule;
@@ -53,6 +55,7 @@ mod cursors;
 pub(crate) mod disk_logs;
 pub(crate) mod durability;
 mod election_safety;
+pub(crate) mod excused;
 mod leader_completeness;
 pub(crate) mod leaders;
 mod leases;
@@ -72,7 +75,9 @@ mod stalled_leader;
 mod state_hash;
 #[cfg(test)]
 mod testing;
+mod users;
 pub(crate) mod watches;
+pub(crate) mod zones;
 
 use std::borrow::Cow;
 use std::fmt;
@@ -163,7 +168,9 @@ pub(crate) struct Checkers {
     pub(crate) losses: losses::Losses,
     repairs: repairs::Repairs,
     pub(crate) chronicle: chronicle::Chronicle,
-    service: service::Service,
+    pub(crate) service: service::Service,
+    users: users::Users,
+    pub(crate) excused: excused::Excused,
     pub(crate) memory: memory::DataSize,
     groups: u32,
     /// The number of shards of each node.
@@ -189,6 +196,8 @@ impl Checkers {
             repairs: repairs::Repairs::default(),
             chronicle: chronicle::Chronicle::default(),
             service: service::Service::default(),
+            users: users::Users::default(),
+            excused: excused::Excused::default(),
             memory: memory::DataSize::new(plan.groups, plan.limits),
             groups: plan.groups,
             shards: vec![plan.shards; nodes],
@@ -405,10 +414,10 @@ impl Checkers {
         missing.into_iter().try_for_each(|replica| self.durability.check_absent(replica))
     }
 
-    /// A shard has given up its damaged log. Its node knows this topology.
-    pub(crate) fn log_is_given_up(&mut self, node: usize, shard: usize, topology: &Topology) {
-        let nodes: Vec<NodeId> = topology.nodes().iter().map(|node| node.id).collect();
-        for group in self.groups_of(node, shard) {
+    /// A shard of a damaged node starts, perhaps without the logs of some groups.
+    pub(crate) fn logs_are_given_up(&mut self, node: usize, machine: &Shard<SimDisk>) {
+        let nodes: Vec<NodeId> = machine.topology().nodes().iter().map(|node| node.id).collect();
+        for group in lost_groups(machine) {
             let (replica, index) = (ReplicaKey { node, group }, self.archive.last_index(group));
             let committed = EntryId { term: self.archive.term_at(group, index).unwrap_or(0), index };
             self.repairs.begin(replica, self.durability.take_hard_state(replica), committed, &nodes);
@@ -416,19 +425,21 @@ impl Checkers {
         }
     }
 
-    /// The new log in `medium` takes the place of the damaged one. The cluster has these `nodes` now.
+    /// The log that a shard uses takes the place of the damaged one. The cluster has these `nodes` now.
     pub(crate) fn log_is_replaced(
         &mut self,
         node: usize,
-        incarnation: u32,
         shard: usize,
-        medium: &mut Medium,
+        place: &mut SimNode,
         nodes: &[NodeId],
     ) -> Checked {
-        self.repairs.check_answers(node, shard, u64::from(incarnation), nodes)?;
-        let recovered =
-            medium.recover().map_err(|error| Violation::new("the log can be read back", error.to_string()))?;
-        for group in self.groups_of(node, shard) {
+        self.repairs.check_answers(node, shard, u64::from(place.incarnation), nodes)?;
+        let recovered = place.media[shard].recover();
+        if recovered.is_err() && place.media[shard].was_damaged {
+            return Ok(()); // a shard that repairs single groups runs on a log that can be damaged anew
+        }
+        let recovered = recovered.map_err(|error| Violation::new("the log can be read back", error.to_string()))?;
+        for group in place.process.iter().filter_map(|process| process.shard(shard)).flat_map(lost_groups) {
             let replica = ReplicaKey { node, group };
             self.members.forgets(replica, self.repairs.check(replica, recovered.groups.get(&group))?);
         }
@@ -443,7 +454,30 @@ impl Checkers {
     /// Notes which replicas run, and checks that their groups serve.
     pub(crate) fn each_second(&mut self, plan: &RunPlan, nodes: &[SimNode], now_us: u64) -> Checked {
         self.chronicle.observe(nodes, now_us);
-        self.service.check(plan, nodes, (&self.chronicle, &self.losses), now_us)
+        let is_service_judged = self.service.check(plan, nodes, (&self.chronicle, &self.losses), now_us)?;
+        let are_users_judged = plan.users && self.users.check(nodes, &self.chronicle, now_us)?;
+        let (resources, has_faults) = (&plan.resources, now_us < plan.faults_until_us);
+        let has_loser = (0..nodes.len())
+            .any(|node| nodes[node].lost.is_some() && !nodes[node].is_burnt() || self.losses.is_short(node));
+        for (checker, applies, is_excused) in [
+            ("service", true, !is_service_judged),
+            ("users", plan.users, !are_users_judged),
+            ("locks", plan.commands_per_million > 0, self.chronicle.hindered_until_us(now_us, now_us).is_some()),
+            ("memory", resources.tenancy.is_some(), has_faults && nodes.iter().any(|node| node.has_lowered_budget)),
+            ("shortage", resources.volume_bytes.is_some(), has_faults && resources.shortage.is_none()),
+            ("leaders", plan.handicapped.is_some(), now_us < plan.faults_until_us + leaders::HAND_OVER_US),
+            ("catch_up", true, has_faults),
+            ("zones", plan.zones > 0, has_faults),
+            ("readiness", true, self.readiness.has_loose_frames),
+            ("durability", true, has_loser),
+            ("membership", true, has_loser),
+            ("committed", true, nodes.iter().any(SimNode::is_damaged)),
+        ] {
+            if applies {
+                self.excused.count(checker, is_excused.into(), 1);
+            }
+        }
+        Ok(())
     }
 
     /// Notes the size of the committed data.
@@ -465,6 +499,16 @@ impl Checkers {
     pub(crate) fn archive(&self) -> &Archive {
         &self.archive
     }
+}
+
+/// The groups for which a shard still asks the other nodes what it may have promised.
+fn lost_groups(machine: &Shard<SimDisk>) -> Vec<u32> {
+    machine
+        .status()
+        .repair
+        .filter(|repair| repair.stage == "asking")
+        .map(|repair| repair.groups_left)
+        .unwrap_or_default()
 }
 
 /// The verified record of an entry, from the cache of the log or from the medium.

@@ -1,23 +1,39 @@
-//! A group serves while a majority of its voters runs and nothing hinders them, whichever others are down. A replica
-//! that has served stale reads goes on to, with or without a majority.
+//! A group serves its clients while a majority of its voters runs with one number of shards and nothing hinders them,
+//! whichever others are down. A replica that has served stale reads goes on to, with or without a majority.
 
 use std::collections::BTreeMap;
 
 use ringraft_engine::shard::Shard;
+use ringraft_net::slots::group_of_key;
+use ringraft_net::wire::{Consistency, Operation};
 use ringraft_raft::{Index, NodeId, Role};
 
-use super::chronicle::Chronicle;
+use super::chronicle::{Cause, Chronicle};
 use super::losses::Losses;
 use super::{Checked, Violation};
+use crate::history::{CallOutcome, ClientCall};
 use crate::node::{Process, SimNode};
-use crate::plan::RunPlan;
+use crate::plan::{RunPlan, SHARDS_MAX};
 
 /// Votes may split, so an election is given this many timeouts.
 const ELECTION_TIMEOUTS: u64 = 8;
 
+/// One call may fail for reasons of its own, such as a short deadline.
+const FAILURES_MIN: usize = 5;
+
+/// The calls that have failed since the last one that was done.
+#[derive(Debug, Default)]
+struct Failures {
+    /// When each was made.
+    invoked_us: Vec<u64>,
+    last_error: String,
+}
+
 /// What was seen of the groups.
 #[derive(Debug, Default)]
-pub(super) struct Service {
+pub(crate) struct Service {
+    /// By group, for its `reads` and its `writes`.
+    failures: BTreeMap<(u32, &'static str), Failures>,
     /// By group: when it last had a leader that serves.
     led_at_us: BTreeMap<u32, u64>,
     /// By group: the highest commit index. If it rises, a leader has served, though perhaps only between two checks.
@@ -27,16 +43,37 @@ pub(super) struct Service {
 }
 
 impl Service {
+    /// Notes a call that has ended.
+    pub(crate) fn on_call(&mut self, call: &ClientCall, plan: &RunPlan, error: &str) {
+        let (key, kind) = match &call.operations[..] {
+            [Operation::Get { key }] if call.consistency != Consistency::Stale => (key, "reads"),
+            [Operation::Put { key, .. }] => (key, "writes"),
+            _ => return,
+        };
+        let failures = self.failures.entry((group_of_key(key, plan.groups), kind)).or_default();
+        let file_us = plan.disk.create_us * plan.disk_percent.iter().max().unwrap_or(&100) / 100;
+        match call.ended.as_ref().map(|ended| &ended.outcome) {
+            Some(CallOutcome::Done { .. }) => failures.invoked_us.clear(),
+            // A write may wait for a new file of the log, and this client gives up before a sound disk has made two.
+            Some(CallOutcome::Unknown) if plan.load.request_timeout_us < 2 * file_us => {}
+            _ => {
+                failures.invoked_us.push(call.invoked);
+                error.clone_into(&mut failures.last_error);
+            }
+        }
+    }
+
+    /// Returns whether every group was judged.
     pub(super) fn check(
         &mut self,
         plan: &RunPlan,
         nodes: &[SimNode],
         (chronicle, losses): (&Chronicle, &Losses),
         now_us: u64,
-    ) -> Checked {
+    ) -> Result<bool, Violation> {
         self.check_stale_reads(nodes, chronicle)?;
         let election_us = u64::from(plan.consensus.election_ticks_max) * plan.tick_us;
-        let Some(from_us) = now_us.checked_sub(ELECTION_TIMEOUTS * election_us + 2_000_000) else { return Ok(()) };
+        let Some(from_us) = now_us.checked_sub(ELECTION_TIMEOUTS * election_us + 2_000_000) else { return Ok(false) };
         let shards = || nodes.iter().filter_map(|node| node.process.as_ref()).flat_map(Process::shards);
         for view in shards().flat_map(Shard::group_views) {
             let committed = self.committed.entry(view.group).or_default();
@@ -45,9 +82,10 @@ impl Service {
             }
             *committed = view.commit_index.max(*committed);
         }
-        if chronicle.hindered_until_us(from_us, now_us).is_some() {
-            return Ok(());
+        if [Cause::Network, Cause::Resources].into_iter().any(|cause| chronicle.was_hindered(cause, from_us)) {
+            return Ok(false);
         }
+        let mut judged = Vec::new();
         for group in 0..plan.groups {
             let led_at_us = *self.led_at_us.entry(group).or_insert(now_us);
             let has_run = |NodeId(id): NodeId| {
@@ -56,14 +94,28 @@ impl Service {
                     && chronicle.deaf_until_us(node) <= from_us
                     && !losses.is_short(node)
             };
-            let mut views = shards().filter_map(|shard| shard.membership(group)).peekable();
-            if led_at_us < from_us && views.peek().is_some() && views.all(|view| view.members.has_quorum(has_run)) {
+            let views: Vec<_> = shards().filter_map(|shard| shard.membership(group)).collect();
+            let has_majority = (1..=SHARDS_MAX).any(|shards| {
+                let counts = |node: NodeId| has_run(node) && nodes[node.0 as usize - 1].shards() == shards;
+                !views.is_empty() && views.iter().all(|view| view.members.has_quorum(counts))
+            });
+            if has_majority && led_at_us < from_us {
                 let seen =
                     format!("group {group} has had a majority since {from_us} us, and no leader since {led_at_us}");
                 return Err(Violation::new("a majority serves", seen));
             }
+            // A node that has restarted learns the users from group 0.
+            judged.push(has_majority && (!plan.users || judged.first() != Some(&false)));
         }
-        Ok(())
+        for ((group, kind), failures) in self.failures.iter().filter(|((group, _), _)| judged[*group as usize]) {
+            let late = failures.invoked_us.iter().filter(|at_us| **at_us > from_us.midpoint(now_us)).count();
+            if late >= FAILURES_MIN && failures.invoked_us[0] < from_us {
+                let seen =
+                    format!("all {kind} of group {group} since {from_us} us have failed: {}", failures.last_error);
+                return Err(Violation::new("a majority serves its clients", seen));
+            }
+        }
+        Ok(!judged.contains(&false))
     }
 
     fn check_stale_reads(&mut self, nodes: &[SimNode], chronicle: &Chronicle) -> Checked {

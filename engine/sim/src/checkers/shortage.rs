@@ -4,6 +4,7 @@
 //! |---|---|
 //! | memory | a group holds no more than its smallest voter; no group moves to a node too small for it |
 //! | any space | no read and no delete is refused for want of space |
+//! | a full volume | no write is refused while the data fits, whichever shard holds it |
 //! | a small volume | no write is refused; the node itself never fills the volume |
 
 use ringraft_engine::shard::Shard;
@@ -12,7 +13,7 @@ use ringraft_raft::{NodeId, Role};
 
 use super::{Checked, Violation};
 use crate::disk::SimDisk;
-use crate::plan::{RunPlan, Shortage};
+use crate::plan::{RunPlan, SHARDS_MAX, Shortage};
 
 /// Checks a shard after a tick, while the shortage lasts.
 pub(crate) fn tick(plan: &RunPlan, node: usize, shard: &Shard<SimDisk>) -> Checked {
@@ -36,14 +37,26 @@ pub(crate) fn tick(plan: &RunPlan, node: usize, shard: &Shard<SimDisk>) -> Check
     })
 }
 
-/// Checks a call that was refused for want of space, with this message.
-pub(crate) fn refused(plan: &RunPlan, operations: &[Operation], message: &str) -> Checked {
+/// Whether a volume clearly holds the least logs of its shards, and the data twice: in its snapshots, and in the next ones.
+pub(crate) fn fits(plan: &RunPlan, shards: u16, data_bytes: u64, volume_bytes: u64) -> bool {
+    let files = u64::from(shards) * u64::from(plan.wal.segments_ready + 1);
+    files * plan.wal.segment_bytes + 2 * data_bytes < volume_bytes / 8 * 7
+}
+
+/// Checks a call that was refused for want of space, with this message. The data has this size.
+pub(crate) fn refused(plan: &RunPlan, operations: &[Operation], message: &str, data_bytes: u64) -> Checked {
     let frees =
         operations.iter().all(|operation| matches!(operation, Operation::Get { .. } | Operation::Delete { .. }));
+    let shards = if plan.resharding_pause_us.is_some() { SHARDS_MAX } else { plan.shards };
     match plan.resources.shortage {
         Some(Shortage::SmallVolume) => Err(Violation::new("a small state never fills its volume", message)),
         shortage if frees && (shortage.is_some() || message.contains(OUT_OF_MEMORY)) => {
             Err(Violation::new("reads and deletes go on", format!("{operations:?}: {message}")))
+        }
+        Some(Shortage::FullVolume)
+            if plan.resources.volume_bytes.is_some_and(|bytes| fits(plan, shards, data_bytes, bytes)) =>
+        {
+            Err(Violation::new("data that fits can be written to", format!("with {data_bytes} bytes: {message}")))
         }
         _ => Ok(()),
     }

@@ -46,6 +46,7 @@ pub(crate) struct LoggedChanges {
     changes: Vec<Change>,
     command_keys: Vec<Vec<u8>>,
     last_index: Index,
+    flushed_at: Option<Index>,
 }
 
 impl LoggedChanges {
@@ -64,9 +65,22 @@ impl LoggedChanges {
                 changes.push(Change { group, index, key, value, version: version_at(index, position) });
             }
         }
+        // No watch reports these, so each that covers one must name a gap.
+        if let Some((at, keys)) = &log.flush {
+            let version = version_at(at.index, at.position);
+            changes.extend(keys.iter().map(|key| Change {
+                group,
+                index: at.index,
+                key: key.clone(),
+                value: None,
+                version,
+            }));
+            changes.sort_by_key(|change| change.version);
+        }
+        let flushed_at = log.flush.as_ref().map(|(at, _)| at.index);
         changes.retain(|change| !change.key.starts_with(RESERVED));
         let command_keys = log.command_model.writes.keys().cloned().collect();
-        Self { changes, command_keys, last_index: log.hashes.len() as Index - 1 }
+        Self { changes, command_keys, flushed_at, last_index: log.hashes.len() as Index - 1 }
     }
 }
 
@@ -83,8 +97,10 @@ impl WatchRecord {
     }
 
     fn check_ends(&self, group: u32, log: &LoggedChanges, own: &[&Change]) -> Checked {
+        let is_by_flush =
+            |ended: &EndedWatch| log.flushed_at.is_some_and(|at| (ended.next..=ended.committed).contains(&at));
         let has_commands = log.command_keys.iter().any(|key| key.starts_with(&self.prefix));
-        for ended in self.ends.iter().filter(|ended| ended.group == group) {
+        for ended in self.ends.iter().filter(|ended| ended.group == group && !is_by_flush(ended)) {
             let unsent = own.iter().filter(|change| (ended.next..=ended.committed).contains(&change.index));
             let bytes: usize = unsent
                 .map(|change| ITEM_HEADER_BYTES + change.key.len() + change.value.as_ref().map_or(0, Vec::len))
@@ -145,7 +161,12 @@ mod tests {
     /// The verdict on a watch of a log with changes in the entries 2, 4 and 6: whether it lacks some, or the broken rule.
     fn judged(messages: &[WatchMessage], ends: &[(WatchEnd, Index)]) -> Result<bool, String> {
         let ends = ends.iter().map(|&(end, next)| EndedWatch { group: 0, end, next, committed: 7 }).collect();
-        let log = LoggedChanges { changes: [2, 4, 6].map(change).into(), command_keys: Vec::new(), last_index: 7 };
+        let log = LoggedChanges {
+            flushed_at: None,
+            changes: [2, 4, 6].map(change).into(),
+            command_keys: Vec::new(),
+            last_index: 7,
+        };
         let record = WatchRecord { prefix: b"k".to_vec(), messages: messages.to_vec(), ends };
         record.check(&BTreeMap::from([(0, log)])).map(|lacks| lacks.is_some()).map_err(|violation| violation.property)
     }

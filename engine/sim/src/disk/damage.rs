@@ -13,6 +13,7 @@ use super::{Block, BlockDamage, Medium, MetaFile, Random};
 impl Medium {
     /// Damages one location and describes it. Returns `None` if there is nothing to damage yet.
     pub(crate) fn damage(&mut self, damage: BlockDamage, random: &mut Random) -> Option<String> {
+        self.was_damaged = true;
         // The scrub reads neither `wal.meta` nor free files, where a misdirected block may look like a second log.
         self.needs_start |=
             !matches!(damage, BlockDamage::BitFlip | BlockDamage::Zeroed | BlockDamage::SnapshotBitFlip);

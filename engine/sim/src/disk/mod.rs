@@ -13,6 +13,7 @@
 //! The caller supplies time and randomness.
 
 mod damage;
+mod directory;
 mod late;
 mod lies;
 mod snapshots;
@@ -25,6 +26,7 @@ use ringraft_wal::{
     RecoveryError, SnapshotFile, SnapshotName, Ticket, ValidConfig,
 };
 
+pub(crate) use self::directory::Directory;
 use crate::random::Random;
 
 const SECTOR_BYTES: usize = 512;
@@ -147,6 +149,8 @@ pub(crate) enum OpenError {
 /// One shard's folder.
 #[derive(Debug)]
 pub(crate) struct Medium {
+    /// Its name in the [`Directory`].
+    pub(crate) id: u64,
     config: ValidConfig,
     files: Vec<SegmentFile>,
     meta: MetaFile,
@@ -161,6 +165,8 @@ pub(crate) struct Medium {
     unflushed: late::Unflushed,
     /// Damage that only a start finds was done since the last one.
     needs_start: bool,
+    /// The nemesis has damaged it at some time.
+    pub(crate) was_damaged: bool,
     /// The snapshots that were damaged, and not written again.
     damaged_snapshots: BTreeSet<SnapshotName>,
     /// The snapshots that the node itself has removed.
@@ -173,6 +179,7 @@ impl Medium {
     /// An empty folder.
     pub(crate) fn new(config: ValidConfig) -> Self {
         Self {
+            id: 0,
             config,
             files: Vec::new(),
             meta: MetaFile::Missing,
@@ -183,16 +190,12 @@ impl Medium {
             late: Vec::new(),
             unflushed: late::Unflushed::default(),
             needs_start: false,
+            was_damaged: false,
             damaged_snapshots: BTreeSet::new(),
             removed_snapshots: BTreeSet::new(),
             next_operation: 1,
             image: Vec::new(),
         }
-    }
-
-    /// Lets the ids of its operations begin after `first`.
-    pub(crate) fn numbered_from(self, first: u64) -> Self {
-        Self { next_operation: first + 1, ..self }
     }
 
     /// Gets a snapshot of another folder, if that has it.
@@ -339,6 +342,12 @@ impl Medium {
         self.parts.len() > 1
     }
 
+    /// The space that its files take.
+    pub(crate) fn bytes(&self) -> u64 {
+        let snapshot_bytes: usize = self.snapshots.values().chain(self.parts.values()).map(Vec::len).sum();
+        u64::from(self.file_count()) * self.config.segment_bytes + snapshot_bytes as u64
+    }
+
     /// Checks that a volume of `volume_bytes` holds the files after a pending operation. The error lists them.
     pub(crate) fn fits(&self, name: u64, volume_bytes: u64) -> Result<(), String> {
         let more_bytes = match self.pending.iter().find(|(pending, _)| *pending == name) {
@@ -348,7 +357,7 @@ impl Medium {
         };
         let snapshots = || self.snapshots.iter().chain(&self.parts).map(|(name, bytes)| (name, bytes.len() as u64));
         let (files, segment_bytes) = (u64::from(self.file_count()), self.config.segment_bytes);
-        if files * segment_bytes + snapshots().map(|(_, bytes)| bytes).sum::<u64>() + more_bytes <= volume_bytes {
+        if self.bytes() + more_bytes <= volume_bytes {
             return Ok(());
         }
         let snapshots: Vec<_> = snapshots().map(|(name, bytes)| format!("{name} of {bytes}")).collect();
@@ -443,6 +452,7 @@ impl Medium {
             }
         }
         let wanted = (self.config.segments_ready + 1).min(self.config.segments_max);
+        let wanted = if count == 0 || needs_segments { wanted } else { count };
         let made = steps.map_or(wanted, |steps| wanted.min(count + steps));
         for number in count..made {
             if number >= space_segments {

@@ -13,9 +13,10 @@ pub(super) fn draw(plan: &mut RunPlan) {
     if plan.members.is_some() && random.chance(300_000) {
         plan.zones = random.between(2, 4) as usize;
     }
-    // The plans of a shortage size their load for one shard.
-    if plan.groups > 1 && plan.resources.shortage.is_none() && random.chance(250_000) {
+    if plan.groups > 1 && random.chance(250_000) {
         plan.resharding_pause_us = Some(random.magnitude(SECOND_US / 2, 8 * SECOND_US));
+        // Most volumes have the space for a second set of logs.
+        plan.resources.volume_bytes.iter_mut().for_each(|bytes| *bytes += 8 * plan.wal.segment_bytes);
         plan.faults_until_us += 10 * SECOND_US;
         while !plan.segments_suffice() {
             plan.wal.segment_bytes *= 2;

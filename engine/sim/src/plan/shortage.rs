@@ -32,7 +32,7 @@ pub(crate) struct Resources {
     pub(crate) budget_bytes: Vec<u64>,
     /// Something else in each process takes memory now and then.
     pub(super) is_squeezed: bool,
-    /// The volume of each shard.
+    /// The volume of each node, which its shards share.
     pub(crate) volume_bytes: Option<u64>,
     /// The files of the logs share their blocks with a copy, so a full disk refuses to overwrite them.
     pub(crate) is_copied: bool,
@@ -45,7 +45,7 @@ pub(crate) struct Resources {
 impl RunPlan {
     /// The resident memory that a node's host sees.
     pub(crate) fn resident_bytes(&self, node: usize, now_us: u64) -> u64 {
-        if !self.resources.is_squeezed {
+        if !self.resources.is_squeezed || now_us >= self.faults_until_us {
             return 0;
         }
         let random = &mut Random::stream(self.seed ^ (node as u64 + 1) << 32 ^ (now_us / (2 * SECOND_US)), "resident");
@@ -88,7 +88,7 @@ pub(super) fn draw(plan: &mut RunPlan) {
                 (plan.resources.is_squeezed, plan.resources.budget_bytes) = (true, vec![SQUEEZED_BYTES; plan.nodes]);
             }
             plan.resources.volume_bytes =
-                random.chance(200_000).then(|| random.between(5, 30) * plan.wal.segment_bytes);
+                random.chance(200_000).then(|| random.between(5, 30) * u64::from(plan.shards) * plan.wal.segment_bytes);
             (plan.resources.is_copied, plan.resources.has_one_log) = (random.chance(400_000), random.chance(400_000));
             return;
         }
@@ -99,7 +99,11 @@ pub(super) fn draw(plan: &mut RunPlan) {
         Shortage::Memory => {}
         Shortage::SmallVolume | Shortage::FullVolume => {
             (plan.wal.segment_bytes, plan.snapshots.log_bytes, plan.snapshots.segments) = (256 << 10, 1 << 30, 4_000);
-            plan.resources.volume_bytes = Some(random.between(12, 20) * plan.wal.segment_bytes);
+            if plan.groups > 1 && random.chance(700_000) {
+                (plan.shards, plan.load.is_skewed) = (plan.groups.min(3) as u16, true);
+            }
+            let files = random.between(9, 17) + 3 * u64::from(plan.shards);
+            plan.resources.volume_bytes = Some(files * plan.wal.segment_bytes);
         }
         Shortage::FilledDisks => {
             (plan.wal.segment_bytes, plan.load.mix) = (512 << 10, [0, 0, 200, 1, 0, 0, 0]);

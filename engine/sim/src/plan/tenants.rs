@@ -70,10 +70,27 @@ impl RunPlan {
                     self.snapshots.log_bytes = 1 << 30;
                 }
                 self.resources.away = Some((node, SECOND_US, half_us));
+                if self.restarts_small_node() {
+                    self.faults_until_us += 12 * SECOND_US;
+                    self.snapshots.log_entries = 20;
+                    self.shards = 2;
+                }
             }
             Tenancy::Lowered(node) => self.resources.away = Some((node, half_us, 200 * MILLISECOND_US)),
             Tenancy::Fits(_) | Tenancy::Overflows => {}
         }
+    }
+
+    /// Whether the node that was outgrown restarts often after its return, while the data stands still. Each start may find
+    /// the memory for other groups than the one before.
+    pub(crate) fn restarts_small_node(&self) -> bool {
+        matches!(self.resources.tenancy, Some(Tenancy::Outgrows(_))) && self.seed % 4 >= 2
+    }
+
+    /// Whether that is now.
+    pub(crate) fn tenant_rests(&self, now_us: u64) -> bool {
+        let back_us = self.resources.away.map_or(0, |(_, at_us, down_us)| at_us + down_us);
+        self.restarts_small_node() && (back_us..back_us + 9 * SECOND_US).contains(&now_us)
     }
 
     /// The bytes that the tenant wants to have at this time. After the faults they fit every node.

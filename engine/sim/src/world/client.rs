@@ -249,7 +249,8 @@ impl World {
             let call = &mut calls[call];
             if lacks_space {
                 self.statistics.refused_for_room += 1;
-                shortage::refused(&self.plan, &call.operations, &error)?;
+                self.checkers.weigh_data(now_us)?;
+                shortage::refused(&self.plan, &call.operations, &error, self.checkers.memory.newest().1)?;
                 self.checkers.memory.refused(&self.plan, &error, call.invoked)?;
             }
             match &outcome {
@@ -267,6 +268,9 @@ impl World {
             }
             self.trace.event(now_us, 7, tag, position.index << 2 | outcome_code(&outcome));
             call.ended = Some(Ended { returned: now_us, outcome });
+            if !self.plan.users || client != GUEST {
+                self.checkers.service.on_call(call, &self.plan, &error);
+            }
             if is_done && client == GUEST && !is_command {
                 self.users.check(call)?;
             }

@@ -4,6 +4,7 @@
 //! Some have a name and are sent again, by a client that got no reply or by another client at the same time.
 //! Invariant: every unnamed write command is unique, so a command in a log identifies its call.
 
+use ringraft_net::redis::reply;
 use ringraft_net::wire::Operation;
 
 use super::World;
@@ -18,6 +19,8 @@ pub(crate) const COMMAND: u64 = 1 << 62;
 
 /// The chance that a call repeats an earlier named write.
 const AGAIN_PER_MILLION: u32 = 100_000;
+/// The chance that a request is followed by a flush, in a plan that has them.
+const FLUSH_PER_MILLION: u32 = 3_000;
 /// The chance that an increment has a name.
 const NAMED_PER_MILLION: u32 = 500_000;
 /// How long their answers are kept: longer than a run, also if its clocks gain days.
@@ -29,11 +32,13 @@ pub(crate) struct Commands {
     pub(crate) calls: Vec<ClientCall>,
     /// The last write with a name.
     named: Vec<Operation>,
+    /// The groups below this one were flushed.
+    flushed: u32,
 }
 
 impl Commands {
     pub(crate) fn new(plan: &RunPlan) -> Self {
-        Self { random: Random::stream(plan.seed, "what commands do"), calls: Vec::new(), named: Vec::new() }
+        Self { random: Random::stream(plan.seed, "what commands do"), calls: Vec::new(), named: Vec::new(), flushed: 0 }
     }
 
     fn next(&mut self) -> Vec<Operation> {
@@ -65,12 +70,21 @@ impl Commands {
 impl World {
     /// A client may send a command too.
     pub(crate) fn client_command(&mut self, client: usize) -> Checked {
-        let per_million = self.plan.commands_per_million;
-        if per_million == 0 || client >= self.plan.load.clients || !self.commands.random.chance(per_million) {
-            return Ok(());
-        }
-        let operations = self.commands.next();
-        let tag = COMMAND | self.commands.calls.len() as u64;
+        let (commands, per_million) = (&mut self.commands, self.plan.commands_per_million);
+        let operations =
+            if self.plan.flushes && commands.flushed < self.plan.groups && commands.random.chance(FLUSH_PER_MILLION) {
+                commands.flushed += 1;
+                // What a leader writes to its log for `FLUSHALL`.
+                vec![Operation::Command {
+                    group: Some(commands.flushed - 1),
+                    text: reply::command(&[b"FLUSHKEYS", b"ASYNC"]),
+                }]
+            } else if per_million > 0 && client < self.plan.load.clients && commands.random.chance(per_million) {
+                commands.next()
+            } else {
+                return Ok(());
+            };
+        let tag = COMMAND | commands.calls.len() as u64;
         self.hand_over(client, tag, operations, Freshness::LINEARIZABLE, None)
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! Invariants: only a minority of the nodes is ever lost for good (damaged, wiped, dead or permanently stalled disks),
 //! so that an intact majority preserves every acknowledged write. After [`World::heal`] no fault begins or recurs, but
-//! lost nodes stay lost, unless the plan lets them repair themselves (`repair.rs`).
+//! lost nodes stay lost, unless the plan lets them repair themselves (`damage.rs`).
 
 use ringraft_engine::shard::Shard;
 use ringraft_engine::topology::NodeState;
@@ -13,6 +13,7 @@ use ringraft_raft::Role;
 
 use super::World;
 use crate::checkers::Checked;
+use crate::checkers::chronicle::Cause;
 use crate::disk::{BlockDamage, ProcessEnding};
 use crate::events::Event;
 use crate::nemesis::{self, Cut, FaultAction, FaultTarget, Undo};
@@ -97,7 +98,15 @@ impl World {
         self.note(format_args!("fault: {action:?}"));
         self.trace.event(self.events.now_us(), 8, 0, 0);
         if let Some(for_us) = action.hinders_for_us() {
-            self.checkers.chronicle.hinder(self.events.now_us(), for_us);
+            let is_of_disk = matches!(
+                action,
+                FaultAction::Stall { .. }
+                    | FaultAction::SlowDisk { .. }
+                    | FaultAction::Full { .. }
+                    | FaultAction::FullEverywhere { .. }
+            );
+            let cause = if is_of_disk { Cause::Resources } else { Cause::Network };
+            self.checkers.chronicle.hinder(cause, self.events.now_us(), for_us);
         }
         match action {
             FaultAction::Crash { target, ending, down_us } => {
@@ -420,6 +429,8 @@ impl World {
                 if self.plan.repairs {
                     self.restart_after_damage(node);
                 }
+                let groups = (shard as u32..self.plan.groups).step_by(self.nodes[node].media.len());
+                self.nodes[node].damaged_groups.extend(groups);
                 self.statistics.damages += 1;
                 self.note(format_args!("n{} shard {shard}: {where_}", node + 1));
                 // Later batches would reveal it.

@@ -46,7 +46,6 @@ impl World {
                 Handicap::Flapping => {
                     self.act(FaultAction::Cut { cut: Cut::Isolate(FaultTarget::Node(node)), for_us: AWAY_US })?;
                 }
-                // The simulated node has no file that would keep it drained over a restart.
                 Handicap::Drained => {
                     self.ask_as_operator(node, 0, &AdminRequest::Transfer { group: ALL_GROUPS, to: 0 });
                 }

@@ -193,10 +193,14 @@ impl World {
             return Ok(());
         }
         let mut verdict = self.verdict(node, shard, kind);
-        if let Some(Err(files)) = self.volume_bytes().map(|bytes| self.nodes[node].media[shard].fits(operation, bytes))
-        {
-            let (incarnation, receives) =
-                (self.nodes[node].incarnation, self.nodes[node].media[shard].receives_snapshot());
+        let medium = &self.nodes[node].media[shard];
+        let own_bytes =
+            self.volume_bytes().map(|bytes| (bytes + medium.bytes()).saturating_sub(self.nodes[node].used_bytes()));
+        if let Some(Err(files)) = own_bytes.map(|bytes| medium.fits(operation, bytes)) {
+            let (incarnation, receives) = (
+                self.nodes[node].incarnation,
+                self.nodes[node].media.iter().any(crate::disk::Medium::receives_snapshot),
+            );
             let host = self.nodes[node].host(incarnation, shard).filter(|_| !receives);
             host.map_or(Ok(()), |host| shortage::filled(&self.plan, host.server.shard(), &files))?;
             verdict = DiskVerdict::NoSpace;
@@ -228,14 +232,14 @@ impl World {
         Ok(())
     }
 
-    /// The size of each shard's volume, while it is small.
+    /// The size of each node's volume, while it is small.
     pub(crate) fn volume_bytes(&self) -> Option<u64> {
         self.plan.resources.volume_bytes.filter(|_| !self.active_faults.over)
     }
 
     /// Decides an operation's result from the disk's current faults.
     fn verdict(&mut self, node: usize, shard: usize, kind: OperationKind) -> DiskVerdict {
-        let is_full = self.nodes[node].trouble.full || self.nodes[node].damaged_log_fills[shard];
+        let is_full = self.is_full(node, shard);
         let trouble = &mut self.nodes[node].trouble;
         let failing = match kind {
             OperationKind::Write if trouble.full && self.plan.resources.is_copied => return DiskVerdict::NoSpace,
@@ -303,7 +307,8 @@ impl World {
         }
         self.checkers.chronicle.process_ends(node, now_us);
         let is_last = process.hosts.iter().all(Option::is_none);
-        let (end, restart_us) = (process.board.life().end(), process.restart_us);
+        let (end, restart_us) =
+            (process.board.life().end(), process.restart_us.or(process.board.is_restarting().then_some(1_000)));
         let mine = |party| matches!(party, Party::Shard { node: of, shard: at, .. } if (of, at) == (node, shard));
         for (link, side) in self.network.links_of(mine) {
             let due = self.network.leave(link, side, now_us);

@@ -52,7 +52,7 @@ impl RequestGenerator {
 
     fn key(&mut self, load: &ClientLoad) -> Vec<u8> {
         let tag = self.tag(load);
-        self.key_of(tag)
+        self.key_of(load, tag)
     }
 
     fn tag(&mut self, load: &ClientLoad) -> u64 {
@@ -63,8 +63,8 @@ impl RequestGenerator {
         }
     }
 
-    fn key_of(&mut self, tag: u64) -> Vec<u8> {
-        key(tag, self.random.below(KEYS_PER_TAG))
+    fn key_of(&mut self, load: &ClientLoad, tag: u64) -> Vec<u8> {
+        key(load, tag, self.random.below(KEYS_PER_TAG))
     }
 
     fn value(&mut self, load: &ClientLoad) -> Vec<u8> {
@@ -113,7 +113,7 @@ impl RequestGenerator {
             5 => self.several(load),
             _ => {
                 let tag = self.tag(load);
-                (0..KEYS_PER_TAG).map(|number| Operation::Get { key: key(tag, number) }).collect()
+                (0..KEYS_PER_TAG).map(|number| Operation::Get { key: key(load, tag, number) }).collect()
             }
         };
         (operations, freshness)
@@ -125,7 +125,7 @@ impl RequestGenerator {
         let count = self.random.between(2, 4);
         let mut operations = Vec::new();
         for _ in 0..count {
-            let key = self.key_of(tag);
+            let key = self.key_of(load, tag);
             operations.push(match self.random.below(5) {
                 0 => Operation::Get { key },
                 1 => Operation::Delete { key },
@@ -159,15 +159,15 @@ impl RequestGenerator {
     }
 }
 
-/// Builds a key. The tag in braces decides its group.
-fn key(tag: u64, number: u64) -> Vec<u8> {
-    format!("{{t{tag}}}k{number}").into_bytes()
+/// Builds a key. The first tag in braces decides its group.
+fn key(load: &ClientLoad, tag: u64, number: u64) -> Vec<u8> {
+    format!("{}{{t{tag}}}k{number}", if load.is_skewed { "{all}" } else { "" }).into_bytes()
 }
 
 /// Every key the load may touch.
 pub(crate) fn all_keys(load: &ClientLoad) -> impl Iterator<Item = (u64, Vec<Vec<u8>>)> {
     let tags = load.hot_tags + load.cold_tags;
-    (0..tags).map(|tag| (tag, (0..KEYS_PER_TAG).map(|number| key(tag, number)).collect()))
+    (0..tags).map(move |tag| (tag, (0..KEYS_PER_TAG).map(|number| key(load, tag, number)).collect()))
 }
 
 impl World {

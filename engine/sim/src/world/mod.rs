@@ -10,20 +10,22 @@
 //! part.
 //! The phases of a run are in `run.rs`.
 
+mod carry;
 mod client;
 mod commands;
+mod damage;
 mod faults;
+mod founders;
 mod handicap;
 mod host;
-mod housekeeping;
 mod lies;
 pub(crate) mod load;
+mod maintenance;
 mod operator;
 mod peers;
 mod process;
-mod repair;
-mod resharding;
 mod settle;
+mod shard_changes;
 mod sockets;
 mod tenant;
 mod users;
@@ -39,7 +41,6 @@ use self::tenant::Tenant;
 use self::users::AccessAdmin;
 use self::watchers::SimWatcher;
 use crate::checkers::{Checked, Checkers};
-use crate::disk::Medium;
 use crate::events::{Event, EventQueue};
 use crate::history::History;
 use crate::nemesis::Hazard;
@@ -108,10 +109,8 @@ impl World {
         let seed = plan.seed;
         let topology = Arc::new(plan.initial_topology());
         let nodes = (0..plan.nodes).map(|node| {
-            let media = (0..usize::from(plan.shards)).map(|shard| Medium::new(plan.wal_of(node, shard)));
             let tick_us = plan.node_tick_us[node];
-            let mut made =
-                SimNode::new(media.collect(), tick_us, plan.tick_us, node < plan.founders, Arc::clone(&topology));
+            let mut made = SimNode::new(tick_us, plan.tick_us, node < plan.founders, Arc::clone(&topology));
             made.first_us = 1 + node as u64 * HOUR_US;
             made.newcomer = made.founder && plan.founders > 1;
             made
@@ -119,7 +118,7 @@ impl World {
         // One extra client reads all keys at the end of the run.
         let clients: Vec<_> = (0..=plan.load.clients).map(|client| SimClient::new(&plan, client)).collect();
         let hosts = plan.nodes + clients.len();
-        Self {
+        let mut world = Self {
             events: EventQueue::default(),
             trace: Trace::new(mode),
             network: Network::new(hosts, plan.latency, Random::stream(seed, "network")),
@@ -143,7 +142,9 @@ impl World {
             statistics: Statistics::default(),
             clients_active: true,
             plan,
-        }
+        };
+        (0..world.plan.nodes).for_each(|node| world.make_media(node, world.plan.shards));
+        world
     }
 
     pub(crate) fn now_us(&self) -> u64 {
@@ -185,7 +186,7 @@ impl World {
                 self.disk_done(node, shard, operation)
             }
             Event::Opened { node, incarnation, shard } => self.opened(node, incarnation, shard),
-            Event::Reshard { node, incarnation } => self.reshard(node, incarnation),
+            Event::Maintain { node, incarnation } => self.maintain(node, incarnation),
             Event::Start { node, attempt } => self.start(node, attempt),
             Event::Resume { node, incarnation } => self.resume(node, incarnation),
             Event::Arrive { link, side } => {
@@ -223,6 +224,7 @@ impl World {
             Event::Undo { undo, epoch } => self.undo(undo, epoch),
             Event::Check => {
                 self.events.after(CHECK_US, Event::Check);
+                self.note_shortage()?;
                 self.checkers.each_second(&self.plan, &self.nodes, now_us)?;
                 self.checkers.compare(&self.nodes)
             }

@@ -79,6 +79,7 @@ pub(crate) struct Operator {
     correlation: u32,
     /// When it next asks for another number of shards, or restarts a node for that.
     pub(super) next_resharding_us: u64,
+    pub(super) has_had_break: bool,
 }
 
 /// Group 0 lives in this shard.
@@ -101,6 +102,7 @@ impl Operator {
             postponed: None,
             pending: None,
             correlation: 0,
+            has_had_break: false,
             next_resharding_us: plan.faults_from_us,
         }
     }
@@ -135,10 +137,10 @@ impl Operator {
 }
 
 impl World {
-    /// The newest topology that any process knows.
+    /// The newest topology that any process knows. A node with other shards sees a change in it that has ended.
     pub(crate) fn newest_topology(&self) -> Option<&Arc<Topology>> {
         let shards = self.nodes.iter().filter_map(|node| node.process.as_ref()).flat_map(Process::shards);
-        shards.map(Shard::topology).max_by_key(|topology| topology.epoch())
+        shards.map(Shard::topology).max_by_key(|topology| (topology.epoch(), topology.next_shards().is_none()))
     }
 
     /// Takes one step: starts a task, or sends or retries its request.

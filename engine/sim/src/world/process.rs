@@ -11,6 +11,7 @@ use std::sync::Arc;
 
 use ringraft_access::Access;
 use ringraft_engine::identity::creation_goes_on;
+use ringraft_engine::internal::{Files, ShardFiles, Task};
 use ringraft_engine::ports::settings::LiveSettings;
 use ringraft_engine::server::{Local, ShardServer};
 use ringraft_engine::shard::board::NodeBoard;
@@ -26,7 +27,7 @@ use crate::disk::{OpenError, SimDisk};
 use crate::events::Event;
 use crate::nemesis::Trap;
 use crate::network::{Delivery, LinkId, Side};
-use crate::node::{Deferred, Housekeeping, Lost, Process, RepairFolders, SimHost, SimNodeState};
+use crate::node::{Deferred, Housekeeping, LAYOUT, Lost, Process, SimHost, SimNodeState};
 
 /// Segments a disk has space for while it is not full.
 pub(super) const SPACE_SEGMENTS: u32 = 1 << 16;
@@ -64,25 +65,32 @@ impl World {
         place.incarnation += 1;
         place.powered = true;
         place.may_fail = false;
-        let (incarnation, begins_together) = (place.incarnation, place.being_made);
+        place.has_kept_shards = false;
+        let incarnation = place.incarnation;
         let stalled_until_us = place.trouble.stalled_until_us;
         if stalled_until_us == u64::MAX {
             return Ok(()); // the start hangs on the stalled disk
         }
-        let (mut delay_us, shards) = (0, place.media.len());
-        if self.wants_other_shards(node) {
+        if self.task_at_start(node).is_some() {
             let wanted_us = self.now_us() + self.streams.host.magnitude(2_000, self.plan.open_us);
-            self.events.at(wanted_us.max(stalled_until_us), Event::Reshard { node, incarnation });
-            return Ok(());
+            self.events.at(wanted_us.max(stalled_until_us), Event::Maintain { node, incarnation });
+        } else {
+            self.open_shards(node);
         }
-        for shard in 0..shards {
-            if shard == 0 || !begins_together {
+        Ok(())
+    }
+
+    pub(super) fn open_shards(&mut self, node: usize) {
+        let place = &self.nodes[node];
+        let (incarnation, stalled_until_us) = (place.incarnation, place.trouble.stalled_until_us);
+        let mut delay_us = 0;
+        for shard in 0..place.media.len() {
+            if shard == 0 || !place.being_made {
                 delay_us = self.streams.host.magnitude(2_000, self.plan.open_us);
             }
             let wanted_us = self.now_us() + delay_us;
             self.events.at(wanted_us.max(stalled_until_us), Event::Opened { node, incarnation, shard });
         }
-        Ok(())
     }
 
     /// A shard of the process has read its log.
@@ -107,11 +115,6 @@ impl World {
         if self.nodes[node].state != SimNodeState::Opening {
             return Ok(()); // a trap killed the process
         }
-        if self.nodes[node].repairs[shard] == RepairFolders::GivenUp {
-            self.give_up_log(node, shard);
-        } else if !self.nodes[node].makes_logs && self.nodes[node].media[shard].is_empty() {
-            return self.refused(node, shard, "the write-ahead log is missing");
-        }
         let failing_reads = &mut self.nodes[node].trouble.failing_reads;
         if *failing_reads > 0 {
             if *failing_reads != u32::MAX {
@@ -119,16 +122,27 @@ impl World {
             }
             return self.cannot_start(node, shard, "a read failed");
         }
-        let mut opened = self.open_shard(node, shard)?;
-        if let Err(error @ (OpenError::Refused(_) | OpenError::NoBeginning(_))) = &opened
-            && self.plan.repairs
-            && self.nodes[node].lost == Some(Lost::Damaged)
-        {
-            self.note(format_args!("n{} shard {shard} gives up its log: {error:?}", node + 1));
-            self.give_up_log(node, shard);
-            opened = self.open_shard(node, shard)?;
+        let folders = LAYOUT.shard(shard as u16, &self.nodes[node].directory);
+        if !self.carry_out(node, Task::Open(shard as u16))? {
+            return Ok(());
+        } else if folders.is_given_up(&self.nodes[node].directory) {
+            return self.begin_repair(node, shard);
         }
-        match opened {
+        self.use_log(node, shard, &folders.log);
+        if !self.nodes[node].makes_logs && self.nodes[node].media[shard].is_empty() {
+            return self.refused(node, shard, "the write-ahead log is missing");
+        }
+        match self.open_shard(node, shard, false)? {
+            Err(error @ (OpenError::Refused(_) | OpenError::NoBeginning(_)))
+                if self.plan.repairs && self.nodes[node].lost == Some(Lost::Damaged) =>
+            {
+                self.note(format_args!("n{} shard {shard} gives up its log: {error:?}", node + 1));
+                // As after `ringraft repair`, or with the setting `repair = auto`.
+                let has_crashed =
+                    self.streams.crash.chance(300_000) && !self.carry_out(node, Task::GiveUp(shard as u16))?;
+                if has_crashed { Ok(()) } else { self.begin_repair(node, shard) }
+            }
+            Ok(_) if !self.carry_out(node, Task::AbandonRepair(shard as u16))? => Ok(()),
             Ok(host) => self.serve(node, shard, host),
             Err(OpenError::NoSpace) => self.cannot_start(node, shard, "no space"),
             Err(OpenError::Refused(error)) => self.refused(node, shard, &error.to_string()),
@@ -136,13 +150,19 @@ impl World {
         }
     }
 
-    fn give_up_log(&mut self, node: usize, shard: usize) {
-        let place = &mut self.nodes[node];
-        place.media[shard].wipe();
-        place.damaged_log_fills[shard] |=
-            self.plan.resources.has_one_log && place.repairs[shard] != RepairFolders::GivenUp;
-        place.repairs[shard] = RepairFolders::GivenUp;
-        self.checkers.log_is_given_up(node, shard, &place.kept);
+    fn begin_repair(&mut self, node: usize, shard: usize) -> Checked {
+        if !self.carry_out(node, Task::BeginRepair(shard as u16))? {
+            return Ok(());
+        }
+        self.use_log(node, shard, &LAYOUT.shard(shard as u16, &self.nodes[node].directory).new);
+        let host = self.open_shard(node, shard, true)?.expect("an empty log opens, also without space");
+        self.serve(node, shard, host)
+    }
+
+    /// Whether the disk has no space for another file of a shard.
+    pub(super) fn is_full(&self, node: usize, shard: usize) -> bool {
+        let place = &self.nodes[node];
+        place.trouble.full || self.plan.resources.has_one_log && place.repairs.get(&shard) == Some(&true)
     }
 
     /// Creates the process when its first shard opens. A trap may instead kill it while the shards create their logs.
@@ -168,6 +188,7 @@ impl World {
             board = board.with_users(self.plan.cluster(), kept);
         }
         board.zone = self.plan.zone(node);
+        board.start_as(self.nodes[node].is_drained, self.nodes[node].budget_before, true);
         self.checkers.process_starts(node, shards);
         let hosts = (0..shards).map(|_| None).collect();
         self.nodes[node].process =
@@ -180,6 +201,9 @@ impl World {
     fn serve(&mut self, node: usize, shard: usize, host: SimHost) -> Checked {
         let place = &mut self.nodes[node];
         let Some(process) = &mut place.process else { return Ok(()) };
+        if place.lost == Some(Lost::Damaged) {
+            self.checkers.logs_are_given_up(node, host.server.shard());
+        }
         self.checkers.shard_starts(node, shard, host.server.shard())?;
         process.hosts[shard] = Some(host);
         if process.hosts.iter().all(Option::is_some) {
@@ -198,11 +222,11 @@ impl World {
         self.observe(node, shard)
     }
 
-    fn open_shard(&mut self, node: usize, shard: usize) -> Result<Result<SimHost, OpenError>, Violation> {
+    fn open_shard(&mut self, node: usize, shard: usize, is_new: bool) -> Result<Result<SimHost, OpenError>, Violation> {
         let settings = self.settings(node, shard);
         let share_bytes = self.allowance(node).unwrap_or_default().budget_bytes / u64::from(self.nodes[node].shards());
+        let is_full = self.is_full(node, shard);
         let place = &mut self.nodes[node];
-        let is_full = place.trouble.full || place.damaged_log_fills[shard];
         let space = if is_full { place.media[shard].file_count() } else { SPACE_SEGMENTS };
         let medium = &mut place.media[shard];
         let opened =
@@ -219,14 +243,14 @@ impl World {
                 Ok(loaded) => loaded,
                 Err(error) => return Ok(Err(OpenError::NoBeginning(error))),
             };
-        let started = match place.repairs[shard] {
-            RepairFolders::GivenUp => Ok(Shard::repairing(settings, config, recovered, SimDisk::default())),
-            _ => Shard::from_log(settings, config, recovered, loaded, SimDisk::default()),
+        let started = match is_new {
+            true => Ok(Shard::repairing(settings, config, recovered, SimDisk::default())),
+            false => Shard::from_log(settings, config, recovered, loaded, SimDisk::default()),
         };
         let mut machine = started.map_err(|error| {
             Violation::new("the plan", format!("the consensus settings are out of bounds: {error}"))
         })?;
-        if place.repairs[shard] == RepairFolders::Replaced {
+        if place.directory.has(&LAYOUT.shard(shard as u16, &place.directory).damaged) {
             machine.resume_repair();
         }
         machine.scrub_every(if self.plan.repairs { u64::from(self.plan.ticks(SCRUB_US)) } else { 0 });
@@ -282,12 +306,18 @@ impl World {
     pub(crate) fn exchange(&mut self, node: usize, shard: usize) -> Checked {
         let (volume_bytes, resident_bytes) = (self.volume_bytes(), self.plan.resident_bytes(node, self.now_us()));
         let allowance = self.allowance(node).unwrap_or_default();
-        let shards = self.nodes[node].media.len();
+        let media = &self.nodes[node].media;
+        let measured = volume_bytes.into_iter().flat_map(|bytes| {
+            media
+                .iter()
+                .map(move |medium| (bytes / media.len() as u64, ShardFiles { volume: 0, bytes: medium.bytes() }))
+        });
+        let measured = measured.unzip();
         let Some((host, board)) = self.nodes[node].host_and_board(shard) else { return Ok(()) };
         let resources = board.resources_mut();
         (resources.memory_budget_bytes, resources.resident_bytes) = (allowance.budget_bytes, resident_bytes);
         resources.memory_limit_bytes = allowance.limit_bytes;
-        resources.volume_bytes = volume_bytes.map_or_else(Vec::new, |bytes| vec![bytes; shards]);
+        (resources.volume_bytes, resources.files) = measured;
         host.server.exchange(board);
         self.statistics.topologies = self.statistics.topologies.max(board.topology().epoch());
         self.obey(node, shard)

@@ -15,7 +15,7 @@ use ringraft_raft::{GroupId, NodeId, Role};
 
 use super::World;
 use crate::checkers::Checked;
-use crate::checkers::Violation;
+use crate::checkers::{Violation, zones};
 use crate::disk::{ProcessEnding, SimDisk};
 use crate::node::{Process, SimNodeState};
 
@@ -92,6 +92,7 @@ impl World {
             return Some(format!("node {} is {:?} in {newest:?}", node.id, node.state));
         }
         let nodes = (0..self.nodes.len()).find_map(|node| self.why_node_not_settled(node, newest));
+        let nodes = nodes.or_else(|| zones::why_unsafe(&self.plan, newest));
         nodes.or_else(|| (0..self.plan.groups).find_map(|group| self.why_group_not_settled(group, newest)))
     }
 

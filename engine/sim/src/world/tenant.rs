@@ -9,9 +9,11 @@ use ringraft_net::wire::Operation;
 
 use super::World;
 use super::load::Freshness;
-use crate::checkers::Checked;
+use crate::checkers::chronicle::Cause;
 use crate::checkers::memory::Allowance;
+use crate::checkers::{Checked, shortage};
 use crate::events::Event;
+use crate::node::SimNode;
 use crate::plan::Tenancy;
 
 /// With its key, a value fills a block of 8 KiB.
@@ -19,6 +21,8 @@ const VALUE_BYTES: u64 = 8_000;
 const STEP_US: u64 = 10_000;
 const CALM_STEP_US: u64 = 30_000;
 const REPLAY_CHECK_US: u64 = 50 * STEP_US;
+/// A budget that no load of the simulator fills.
+const AMPLE_BYTES: u64 = 64 << 20;
 const OPEN_MAX: usize = 3;
 
 /// What the tenant has written.
@@ -79,7 +83,7 @@ impl World {
                     .map_or(Ok(()), |allowance| self.checkers.memory.check_replay(place, node, allowance))?;
             }
         }
-        if self.clients[client].open.len() >= OPEN_MAX {
+        if self.clients[client].open.len() >= OPEN_MAX || self.plan.tenant_rests(now_us) {
             return Ok(());
         }
         let operation = self.tenant.next(self.plan.tenant_bytes(now_us) / VALUE_BYTES, self.plan.groups);
@@ -98,14 +102,37 @@ impl World {
         (count > wanted).then(|| format!("the tenant has {count} values, and cannot get down to {wanted}"))
     }
 
-    /// The memory of a node now; `None` if it has no budget. A budget that the data may exceed ends with the faults, but a
+    /// Once a second: notes whether a node truly lacks memory or space.
+    pub(super) fn note_shortage(&mut self) -> Checked {
+        let now_us = self.now_us();
+        let has_no_limit = self.allowance(0).is_none() && self.volume_bytes().is_none();
+        if has_no_limit || matches!(self.plan.resources.tenancy, Some(Tenancy::Fits(_))) {
+            return Ok(());
+        }
+        self.checkers.weigh_data(now_us)?;
+        let (memory_bytes, file_bytes) = self.checkers.memory.newest();
+        let lacks = |(place, node): (usize, &SimNode)| {
+            let held_bytes = memory_bytes.max(self.plan.resident_bytes(place, now_us));
+            node.process.is_some()
+                && (self.allowance(place).is_some_and(|allowance| held_bytes > allowance.budget_bytes / 3 * 2)
+                    || self
+                        .volume_bytes()
+                        .is_some_and(|bytes| !shortage::fits(&self.plan, node.shards(), file_bytes, bytes)))
+        };
+        if self.nodes.iter().enumerate().any(lacks) {
+            self.checkers.chronicle.hinder(Cause::Resources, now_us - 1_000_000, 1_000_000);
+        }
+        Ok(())
+    }
+
+    /// The memory of a node now; `None` if it has no budget. A budget that the data may exceed grows after the faults, but a
     /// small node stays small while no other is lost.
     pub(crate) fn allowance(&self, node: usize) -> Option<Allowance> {
         let (resources, is_over) = (&self.plan.resources, self.active_faults.over);
         let mut budget_bytes = *resources.budget_bytes.get(node)?;
         match resources.tenancy {
-            None if is_over => return None,
-            Some(Tenancy::Outgrows(_)) if self.tenant.is_small_node_enlarged => return None,
+            None if is_over => budget_bytes = AMPLE_BYTES,
+            Some(Tenancy::Outgrows(small)) if small == node && self.tenant.is_small_node_enlarged => budget_bytes *= 2,
             _ => {}
         }
         let is_lowered = self.nodes[node].has_lowered_budget && !is_over;

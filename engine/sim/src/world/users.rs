@@ -66,9 +66,10 @@ fn user(client: usize) -> String {
     format!("c{client}")
 }
 
-/// A document that gives every client full rights, except a barred guest.
+/// A document that gives every client full rights, except a barred guest. That is removed, or has no role.
 fn document(epoch: u64, clients: usize, is_barred: bool) -> Document {
-    let users = (0..clients).map(|client| {
+    let is_removed = |client| is_barred && client == GUEST && epoch % 4 < 2;
+    let users = (0..clients).filter(|client| !is_removed(*client)).map(|client| {
         let roles = if is_barred && client == GUEST { BTreeSet::new() } else { BTreeSet::from([String::from(ADMIN)]) };
         (user(client), User { roles, ..User::default() })
     });
@@ -78,7 +79,9 @@ fn document(epoch: u64, clients: usize, is_barred: bool) -> Document {
 /// Whether this document bars the guest.
 fn bars(access: &Access) -> bool {
     let document = access.text().and_then(|text| Document::decode(text).ok());
-    document.is_some_and(|document| document.users.get(&user(GUEST)).is_some_and(|guest| guest.roles.is_empty()))
+    document.is_some_and(|document| {
+        document.enforced && document.users.get(&user(GUEST)).is_none_or(|guest| guest.roles.is_empty())
+    })
 }
 
 /// A fixed stand-in for randomness. Sessions still differ, by the position at which it is used.

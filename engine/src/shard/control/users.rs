@@ -4,9 +4,13 @@
 //!
 //! ```text
 //!   group 0: key \0ringraft/access ──> shard 0 ──> NodeBoard ──> every shard: looks up its clients again
+//!   a peer that knows newer users ───────┘            │
 //!   access.json, while group 0 is unreachable ───────────┘
 //!   operator ── SetAccess ──> leader of group 0 ── compare-and-set of the key ──> applied ──> the operator is answered
 //! ```
+//! The replica of group 0 can be behind for any length of time, for want of memory, space or a link to its leader, while
+//! the node serves other groups. So the nodes compare their users once a second, and the newer document wins.
+//!
 //! Invariants: all shards of a node use the same document. A client that loses all rights is disconnected, and a watch
 //! that is no longer allowed ends. A change replaces exactly the document that its author saw, because its epoch must
 //! be one higher.
@@ -15,14 +19,16 @@
 use std::sync::Arc;
 
 use ringraft_access::{Access, ClusterRight, Document, changes};
+use ringraft_net::internal::{BULLETIN_SINCE, Bulletin};
 use ringraft_net::tls::Mode;
 use ringraft_net::wire::{AdminRefusal, AdminReply, OperationRef};
-use ringraft_raft::GroupId;
+use ringraft_raft::{GroupId, NodeId};
 use ringraft_wal::Disk;
 
 use super::lead::write_control_key;
 use crate::group::Group;
 use crate::ports::clients::{ConnectionId, Requester};
+use crate::ports::peers::Peers;
 use crate::shard::board::NodeBoard;
 use crate::shard::port::ShardPort;
 use crate::shard::rules;
@@ -47,8 +53,18 @@ pub(in crate::shard) struct ShardUsers {
     /// The document in the local replica of group 0. `read_at` is the applied index at the last read, if any.
     stored: Option<Vec<u8>>,
     read_at: Option<u64>,
-    /// The number of removed nodes at the last read.
-    removed: usize,
+    /// The newest document that this replica or a peer has shown since the start.
+    newest: Option<Access>,
+    /// See [`Bulletin::users_version`]. It never goes back.
+    version: u64,
+    /// A document that a peer has sent, until the next tick.
+    told: Option<Vec<u8>>,
+    /// The epoch of the users in the data directory at the start.
+    kept_epoch: u64,
+    /// The number of removed nodes, and whether `newest` was in doubt, when the rights were last published.
+    published: Option<(usize, bool)>,
+    /// The replica of group 0 follows a leader.
+    is_current: bool,
     change: Option<PendingChange>,
     /// New rights to publish to the other shards.
     news: Option<Arc<Access>>,
@@ -69,30 +85,78 @@ struct PendingChange {
 
 impl ShardUsers {
     /// On shard 0's tick, reads the users from group 0, once it has applied all entries committed before this start.
-    pub(in crate::shard) fn read<D: Disk>(&mut self, shard: &ShardPort<'_, D>) {
-        let Some(replica) = shard.groups.get(CONTROL_GROUP) else {
-            return self.is_cut_off = shard.ticks > STORED_RIGHTS_TICKS; // a repair waits
-        };
-        let read_at = Some(replica.state.last_applied());
-        self.is_cut_off =
-            !replica.state.is_serving() && !replica.core().has_live_leader() && shard.ticks > STORED_RIGHTS_TICKS;
-        if !replica.state.is_serving() || self.read_at == read_at {
-            return;
+    pub(super) fn read<D: Disk>(&mut self, removed: &[u64], shard: &mut ShardPort<'_, D>) {
+        let (replica, cluster) = (shard.groups.get(CONTROL_GROUP), shard.settings.security.cluster);
+        let serving = replica.filter(|replica| replica.state.is_serving());
+        self.is_current = serving.is_some_and(Group::is_current);
+        self.is_cut_off = !replica.is_some_and(Group::is_current) && shard.ticks > STORED_RIGHTS_TICKS;
+        if let Some(text) = self.told.take() {
+            self.take(Access::read(&text, cluster));
         }
-        let (text, is_first) = (replica.state.machine().get(ACCESS_KEY), self.read_at.is_none());
-        self.read_at = read_at;
-        let removed = shard.settings.topology.removed();
-        if !is_first && text == self.stored.as_deref() && removed.len() == self.removed {
-            return;
+        if let Some(Group { state, .. }) = serving.filter(|replica| self.read_at != Some(replica.state.last_applied()))
+        {
+            let text = state.machine().get(ACCESS_KEY);
+            if self.read_at.replace(state.last_applied()).is_none() || text != self.stored.as_deref() {
+                self.stored = text.map(<[u8]>::to_vec);
+                self.take(text.map_or_else(Access::default, |text| Access::read(text, cluster)));
+            }
         }
-        self.stored = text.map(<[u8]>::to_vec);
-        let cluster = shard.settings.security.cluster;
-        let access = text.map_or_else(Access::default, |text| Access::read(text, cluster));
-        (self.news, self.removed) = (Some(Arc::new(access.without(cluster, removed))), removed.len());
+        // A leader of an older release does not tell its users.
+        let leader = replica
+            .filter(|replica| {
+                replica.state.memory.starved_ticks() > 0
+                    || shard.io.storage.wal.stats().disk_full
+                    || shard.io.capacity.limits().log_bytes <= 0
+            })
+            .and_then(|replica| replica.core().leader());
+        let is_in_doubt =
+            leader.and_then(|node| shard.io.peers.protocol(node)).is_some_and(|spoken| spoken < BULLETIN_SINCE);
+        let now = (removed.len(), is_in_doubt);
+        if let Some(newest) = self.newest.as_ref().filter(|_| self.published.replace(now) != Some(now)) {
+            let access = newest.clone().without(cluster, removed);
+            self.news = Some(Arc::new(if is_in_doubt { access.of_old() } else { access }));
+        }
+        if shard.settings.is_report_due(shard.ticks) {
+            for node in shard.io.peers.nodes().collect::<Vec<_>>() {
+                shard.io.peers.send_since(BULLETIN_SINCE, node, |out| self.bulletin(false).append_frame(out));
+            }
+        }
+    }
+
+    /// Goes by a document unless it is an older one. One that cannot be read has no epoch, and admits no user.
+    fn take(&mut self, access: Access) {
+        let is_unreadable = access.epoch() == 0 && access.is_enforced();
+        if access.epoch() >= self.version || is_unreadable {
+            self.version = self.version.max(access.epoch().saturating_add(1));
+            self.newest = Some(access);
+            self.published = None;
+        }
+    }
+
+    /// What this node tells of its users.
+    pub(in crate::shard) fn bulletin(&self, with_document: bool) -> Bulletin {
+        let users = self.newest.as_ref().and_then(Access::text).filter(|_| with_document).unwrap_or_default().to_vec();
+        Bulletin { users_version: self.version, is_current: self.is_current, users, topology: Vec::new() }
+    }
+
+    /// Takes the document of a peer, if that is better than what this node knows.
+    pub(in crate::shard) fn learn(&mut self, told: &Bulletin) {
+        if !told.users.is_empty() && told.users_version > self.kept_epoch && rules::takes_users(self.version, told) {
+            self.told = Some(told.users.clone());
+        }
+    }
+
+    /// Takes the bulletin of a linked peer, and sends it the document if it needs that.
+    pub(in crate::shard) fn on_bulletin(&mut self, from: NodeId, told: &Bulletin, peers: &mut Peers) {
+        self.learn(told);
+        if rules::takes_users(told.users_version, &self.bulletin(false)) {
+            peers.send_since(BULLETIN_SINCE, from, |out| self.bulletin(true).append_frame(out));
+        }
     }
 
     /// Publishes shard 0's rights to the other shards.
     pub(in crate::shard) fn publish(&mut self, board: &mut NodeBoard) {
+        self.kept_epoch = board.kept_access_epoch();
         match self.news.take() {
             Some(access) => board.set_access(access),
             None => board.count_kept_access(self.is_cut_off),

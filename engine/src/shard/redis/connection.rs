@@ -118,6 +118,11 @@ impl Connection<'_> {
                 self.session.leaderless = Some((group, since));
                 if self.shard.ticks < since + 2 * u64::from(self.shard.settings.consensus.election_ticks_max) {
                     Next::WaitsForTick
+                } else if self.shard.health.free_space_bytes <= 0 {
+                    self.refuse(&format!(
+                        "CLUSTERDOWN Hash slot not served: {}",
+                        crate::capacity::too_full_to_lead(self.shard.settings.node)
+                    ))
                 } else {
                     self.refuse("CLUSTERDOWN Hash slot not served")
                 }

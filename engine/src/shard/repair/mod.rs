@@ -5,6 +5,9 @@
 //!   no replicas        the bounds go to the log    leaders fill the replicas
 //!   (`inquiry.rs`)     host: `ReplaceLog`          host: `DiscardDamaged`
 //! ```
+//! A change of the number of shards can put groups of a damaged log beside sound ones (`data_dir/carry.rs`). Such a shard
+//! keeps its log and its sound replicas, and all that follows holds for the lost groups alone.
+//!
 //! Invariants:
 //! - The shard has no replica, so it neither votes nor acknowledges, until the new log has taken the place of the damaged
 //!   one. Until then a start discards the new log, and the shard asks again.
@@ -16,12 +19,14 @@ mod inquiry;
 
 use ringraft_net::wire;
 use ringraft_raft::{GroupId, NodeId};
+use ringraft_wal::internal::LOST;
 use ringraft_wal::{Beginning, Disk, WalError};
 
 use self::answers::Answers;
 use self::inquiry::{Bound, Inquiry, NoBound};
 use super::port::ShardPort;
 use super::{replicas, rules};
+use crate::data_dir::Task;
 use crate::ports::protocol_error::PeerError;
 use crate::ports::storage::Storage;
 use crate::topology::CONTROL_GROUP;
@@ -39,6 +44,20 @@ pub enum RepairStep {
     /// The new log needs the space of the damaged one, and the other nodes have all that it held: remove its files. The
     /// shard asks for this until it has space, and needs no answer.
     FreeSpace,
+}
+
+impl RepairStep {
+    /// What that means for the files of a shard.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn task(self, shard: u16) -> Task {
+        match self {
+            Self::ReplaceLog => Task::ReplaceLog(shard),
+            Self::DiscardDamaged => Task::EndRepair(shard),
+            Self::GiveUp(_) => Task::AbandonRepair(shard),
+            Self::FreeSpace => Task::FreeSpace(shard),
+        }
+    }
 }
 
 /// The progress of a repair.
@@ -71,26 +90,37 @@ enum Stage {
 #[derive(Debug, Default)]
 pub(super) struct Repair {
     stage: Option<Stage>,
+    /// The groups that may have no replica yet, in order.
+    lost: Vec<GroupId>,
+    /// The shard runs on a log that the next start would discard.
+    is_log_new: bool,
+    /// The batch of the log that holds the newest bound.
+    bounds_sequence: u64,
     answers: Answers,
     /// The topic of the latest warning.
     topic: &'static str,
 }
 
 impl Repair {
-    /// The repair of a shard with an empty log.
-    pub(super) fn begin(incarnation: u64) -> Self {
+    /// The repair of these groups, if there are any.
+    pub(super) fn begin(lost: Vec<GroupId>, is_log_new: bool, incarnation: u64) -> Self {
         let stage = Stage::Asking { inquiry: Inquiry::new(incarnation), missing: Vec::new(), uncovered: None };
-        Self { stage: Some(stage), ..Self::default() }
+        Self { stage: (is_log_new || !lost.is_empty()).then_some(stage), lost, is_log_new, ..Self::default() }
     }
 
-    /// The repair of a shard whose log was replaced before this start.
-    pub(super) fn resume() -> Self {
-        Self { stage: Some(Stage::Filling), ..Self::default() }
+    /// Goes on with a repair that began before this start.
+    pub(super) fn resume(&mut self) {
+        self.stage.get_or_insert(Stage::Filling);
     }
 
-    /// Whether the shard's log is the one that its next start would open.
+    /// Whether the shard knows what it may have promised in every group.
     pub(super) fn has_log(&self) -> bool {
-        matches!(self.stage, None | Some(Stage::Filling))
+        self.lost.is_empty()
+    }
+
+    /// Whether it does not know that of this group.
+    pub(super) fn lacks(&self, group: GroupId) -> bool {
+        self.lost.binary_search(&group).is_ok()
     }
 
     pub(super) fn on_question<D: Disk>(
@@ -99,18 +129,22 @@ impl Repair {
         question: wire::RepairQuestion,
         shard: &mut ShardPort<'_, D>,
     ) {
-        let has_log = self.has_log();
-        self.answers.on_question(from, question, has_log, shard);
+        self.answers.on_question(from, question, !self.is_log_new, shard);
     }
 
     pub(super) fn on_answer<D: Disk>(
         &mut self,
         from: NodeId,
-        answer: wire::RepairAnswer,
+        mut answer: wire::RepairAnswer,
         shard: &ShardPort<'_, D>,
     ) -> Result<(), PeerError> {
         if ![0, shard.groups.ids().count()].contains(&answer.groups.len()) {
             return Err(PeerError::RepairAnswer { from, groups: answer.groups.len() });
+        }
+        let mut groups = shard.groups.ids();
+        answer.groups.retain(|_| groups.next().is_some_and(|group| self.lacks(group)));
+        if answer.groups.iter().any(|witness| witness.floor_term == LOST.term) {
+            answer.groups.clear(); // that node has lost one of the same groups
         }
         if let Some(Stage::Asking { inquiry, .. }) = &mut self.stage {
             inquiry.on_answer(from, answer);
@@ -124,7 +158,7 @@ impl Repair {
         match &mut self.stage {
             Some(Stage::Asking { inquiry, missing, uncovered }) => {
                 let (topology, me) = (&shard.settings.topology, shard.settings.node);
-                let ended = inquiry.end_round(shard.groups.ids(), topology, me);
+                let ended = inquiry.end_round(self.lost.iter().copied(), topology, me);
                 *missing = inquiry.missing(topology, me);
                 match ended {
                     Some(Ok(bounds)) => self.stage = Some(Stage::Writing(bounds)),
@@ -144,6 +178,7 @@ impl Repair {
                 // A full log has space at a later tick, and a poisoned one stops the shard.
                 while bounds.last().is_some_and(|bound| write(bound, shard).is_ok()) {
                     bounds.pop();
+                    self.bounds_sequence = shard.io.storage.wal.accepted_sequence();
                 }
             }
             Some(Stage::Filling | Stage::Failed(_)) | None => {}
@@ -159,8 +194,11 @@ impl Repair {
         match self.stage.as_ref()? {
             Stage::Asking { .. } => None,
             Stage::Writing(left) if !left.is_empty() && lacks_space() => Some(RepairStep::FreeSpace),
-            Stage::Writing(left) => rules::may_replace_log(left.is_empty() && is_settled(&shard.io.storage))
-                .then_some(RepairStep::ReplaceLog),
+            Stage::Writing(left) => {
+                let is_durable = shard.io.storage.wal.durable_sequence() >= self.bounds_sequence
+                    && (!self.is_log_new || is_settled(&shard.io.storage));
+                rules::may_replace_log(left.is_empty() && is_durable).then_some(RepairStep::ReplaceLog)
+            }
             Stage::Filling if shard.groups.iter().all(|group| group.is_whole()) => Some(RepairStep::DiscardDamaged),
             Stage::Filling => lacks_space().then_some(RepairStep::FreeSpace),
             Stage::Failed(group) => Some(RepairStep::GiveUp(group.0)),
@@ -171,7 +209,8 @@ impl Repair {
     pub(super) fn advance<D: Disk>(&mut self, shard: &mut ShardPort<'_, D>) {
         if let Some(Stage::Writing(_)) = self.stage.take() {
             self.stage = Some(Stage::Filling);
-            for group in shard.groups.ids() {
+            self.is_log_new = false;
+            for group in std::mem::take(&mut self.lost) {
                 if shard.io.storage.wal.beginning(group.0).is_some_and(|beginning| beginning.held) {
                     replicas::start_empty(group, shard.io.storage.wal.accepted_sequence(), shard);
                 }
@@ -191,7 +230,7 @@ impl Repair {
                 return Some(RepairStatus { stage: "filling", waits_for: Vec::new(), groups_left });
             }
         };
-        Some(RepairStatus { stage: "asking", waits_for, groups_left: groups.ids().map(|group| group.0).collect() })
+        Some(RepairStatus { stage: "asking", waits_for, groups_left: self.lost.iter().map(|group| group.0).collect() })
     }
 
     /// Tells the operator what the repair waits for. Each cause has its own topic, so that the log shows a change at once.

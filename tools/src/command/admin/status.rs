@@ -218,6 +218,7 @@ pub(crate) fn is_whole(status: &ClusterStatus) -> bool {
         && status.full_nodes().is_empty()
         && status.nodes_with("needs_operator").is_empty()
         && status.groups_short_of_voters().is_empty()
+        && Resharding::of(status).is_none_or(|change| !change.has_ended)
         && groups.count() > 0
         && led
 }

@@ -3,14 +3,16 @@
 //! Invariant: every failure is printed with the command that reproduces it.
 
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Mutex, PoisonError};
 use std::thread;
 use std::time::{Duration, SystemTime};
 
 use anyhow::{Context, Result};
 use clap::Args;
+use ringraft_sim::internal::Excused;
 use ringraft_sim::runner::{Campaign, CampaignSummary, campaign};
-use ringraft_sim::scenario::{SCENARIOS, Scenario, run_scenario};
-use ringraft_sim::{RunOutcome as Run, Statistics, TraceMode, Violation, run_seed};
+use ringraft_sim::scenario::{SCENARIOS, Scenario, run_counting};
+use ringraft_sim::{RunOutcome as Run, Statistics, TraceMode, Violation};
 use serde_json::json;
 
 use crate::command::shared::outcome::{CommandOutcome, FAILURE, SUCCESS, Usage};
@@ -108,27 +110,26 @@ fn find(name: &str) -> Result<&'static Scenario> {
     Ok(found.ok_or_else(|| Usage::of(problem()))?)
 }
 
-fn execute(scenario: Option<&Scenario>, seed: u64, mode: TraceMode) -> Run {
-    match scenario {
-        Some(scenario) => run_scenario(scenario, seed, mode),
-        None => run_seed(seed, mode),
-    }
-}
-
 fn one(arguments: &Sim, scenario: Option<&Scenario>, seed: u64) -> Result<CommandOutcome> {
     let mode = if arguments.trace { TraceMode::Print } else { TraceMode::Last };
-    let run = execute(scenario, seed, mode);
+    let mut excused = Excused::default();
+    let run = run_counting(scenario, seed, mode, &mut excused);
     if arguments.json {
         let trace = format!("{:016x}", run.trace_hash);
-        let result =
-            json!({ "seed": seed, "trace_hash": trace, "violation": run.violation, "statistics": run.statistics });
+        let result = json!({
+            "seed": seed,
+            "trace_hash": trace,
+            "violation": run.violation,
+            "statistics": run.statistics,
+            "excused_percent": excused.percents(),
+        });
         println!("{}", serde_json::to_string_pretty(&result)?);
         return Ok(CommandOutcome::of(run.violation.is_none()));
     }
     if run.violation.is_some() {
         run.lines.iter().for_each(|line| println!("{line}"));
     }
-    print_statistics(&run.statistics);
+    print_statistics(&run.statistics, &excused);
     println!("trace {:016x}", run.trace_hash);
     Ok(match &run.violation {
         None => SUCCESS,
@@ -165,13 +166,21 @@ fn many(arguments: &Sim, scenario: Option<&Scenario>) -> Result<CommandOutcome> 
             eprintln!("{count} seeds");
         }
     };
-    let summary = campaign(&plan, |seed| execute(scenario, seed, TraceMode::Hash), progress);
+    let excused = Mutex::new(Excused::default());
+    let execute = |seed| {
+        let mut own = Excused::default();
+        let run = run_counting(scenario, seed, TraceMode::Hash, &mut own);
+        excused.lock().unwrap_or_else(PoisonError::into_inner).add(&own);
+        run
+    };
+    let summary = campaign(&plan, execute, progress);
+    let excused = excused.into_inner().unwrap_or_else(PoisonError::into_inner);
     if arguments.json {
-        println!("{}", serde_json::to_string_pretty(&as_json(first, &summary))?);
+        println!("{}", serde_json::to_string_pretty(&as_json(first, &summary, &excused))?);
     } else {
-        print_summary(&summary);
+        print_summary(&summary, &excused);
         if let Some((seed, _)) = summary.violations.first() {
-            let lines = execute(scenario, *seed, TraceMode::Last).lines;
+            let lines = run_counting(scenario, *seed, TraceMode::Last, &mut Excused::default()).lines;
             println!("\nthe last events of seed {seed}:");
             lines.iter().skip(lines.len().saturating_sub(LINES_SHOWN)).for_each(|line| println!("{line}"));
         }
@@ -188,7 +197,7 @@ fn fresh_seed() -> Result<u64> {
     Ok(now.as_secs() * 1_000_000)
 }
 
-fn as_json(first: u64, summary: &CampaignSummary) -> serde_json::Value {
+fn as_json(first: u64, summary: &CampaignSummary, excused: &Excused) -> serde_json::Value {
     let violations: Vec<_> =
         summary.violations.iter().map(|(seed, violation)| json!({ "seed": seed, "violation": violation })).collect();
     json!({
@@ -197,11 +206,12 @@ fn as_json(first: u64, summary: &CampaignSummary) -> serde_json::Value {
         "elapsed_ms": summary.elapsed.as_millis() as u64,
         "violations": violations,
         "statistics": summary.statistics,
+        "excused_percent": excused.percents(),
     })
 }
 
-fn print_summary(summary: &CampaignSummary) {
-    print_statistics(&summary.statistics);
+fn print_summary(summary: &CampaignSummary, excused: &Excused) {
+    print_statistics(&summary.statistics, excused);
     let simulated_s = summary.statistics.simulated_us as f64 / 1e6;
     let elapsed_s = summary.elapsed.as_secs_f64();
     println!(
@@ -213,7 +223,7 @@ fn print_summary(summary: &CampaignSummary) {
     );
 }
 
-fn print_statistics(statistics: &Statistics) {
+fn print_statistics(statistics: &Statistics, excused: &Excused) {
     let mut table = table::plain();
     for (name, count) in statistics.counters() {
         table.add_row([name.replace('_', " "), count.to_string()]);
@@ -221,6 +231,10 @@ fn print_statistics(statistics: &Statistics) {
     for (fault, count) in &statistics.faults {
         table.add_row([format!("fault {fault:?}"), count.to_string()]);
     }
+    for (checker, percent) in excused.percents() {
+        table.add_row([format!("excused {checker}"), format!("{percent}% of the time")]);
+    }
+    table.add_row(["excused other checkers", "never"]);
     println!("{table}");
 }
 

@@ -2,7 +2,9 @@
 //!
 //! It reads the configuration and hands over to the engine's host.
 
+use std::ffi::OsString;
 use std::io::{self, IsTerminal, Read};
+use std::os::unix::process::CommandExt;
 use std::process::ExitCode;
 use std::thread;
 
@@ -13,6 +15,7 @@ use ringraft_engine::exit;
 use ringraft_engine::host::reload::Reload;
 use ringraft_engine::host::{self, HostError, Observer, standard_error};
 use ringraft_engine::internal::change_shards;
+use ringraft_engine::internal::layout;
 use ringraft_net::tls::Tls;
 use rustix::process::{Resource, Signal, getpid, kill_process};
 use tracing_subscriber::filter::LevelFilter;
@@ -66,6 +69,8 @@ pub(crate) struct Configured {
     pub(crate) config: ValidNodeConfig,
     arguments: NodeArgs,
     stop_on_stdin_end: bool,
+    /// The arguments of `ringraft` that start the same node again.
+    words: Vec<OsString>,
 }
 
 impl Configured {
@@ -82,6 +87,8 @@ pub(crate) fn run(arguments: &NodeCommand) -> ExitCode {
         eprintln!("ringraft: cannot start a thread: {error}");
         return exit_code(exit::CANNOT_START);
     }
+    // Until the node can reload its configuration, that request must not end it.
+    signal_hook::flag::register(signal_hook::consts::SIGHUP, std::sync::Arc::default()).ok();
     // A configuration that is refused is reported below, where it is read again with the new number.
     if let Ok((config, _)) = arguments.node.load_within(open_files())
         && let Err(error) = change_shards(&config, |line| eprintln!("ringraft: {line}"))
@@ -114,7 +121,7 @@ pub(crate) fn load(arguments: &NodeArgs) -> Result<ValidNodeConfig, NodeConfigEr
 
 /// Whether the data directory holds no node yet.
 pub(super) fn is_new(config: &ValidNodeConfig) -> bool {
-    !config.data_dir.join("identity.json").exists()
+    !config.data_dir.join(layout::IDENTITY).exists()
 }
 
 /// Says so if a cluster that is being created will not use this machine.
@@ -126,7 +133,12 @@ pub(super) fn warn_of_unused_cores(config: &ValidNodeConfig) {
 
 fn configured(arguments: &NodeCommand) -> Result<Configured, NodeConfigError> {
     let config = load(&arguments.node)?;
-    Ok(Configured { config, arguments: arguments.node.clone(), stop_on_stdin_end: arguments.stop_on_stdin_end })
+    Ok(Configured {
+        config,
+        arguments: arguments.node.clone(),
+        stop_on_stdin_end: arguments.stop_on_stdin_end,
+        words: std::env::args_os().skip(1).collect(),
+    })
 }
 
 /// Raises the limit on open files to the hard limit, if possible, and returns the limit in effect.
@@ -154,7 +166,8 @@ pub(crate) fn serve(
     if node.stop_on_stdin_end {
         stop_on_stdin_end();
     }
-    let (observer, tls) = (Observer::new(&node.config), Tls::default());
+    let (mut observer, tls) = (Observer::new(&node.config), Tls::default());
+    observer.can_restart = true;
     match node.config.tls_keys() {
         Ok(keys) => {
             for warning in keys.iter().flat_map(|keys| node.config.tls_warnings(keys)) {
@@ -185,14 +198,27 @@ pub(crate) fn serve(
     };
     // Other nodes answer the requests that are still in flight.
     drop(services);
-    code
+    if observer.is_restarting() { restart(&node.words) } else { code }
+}
+
+/// Replaces this process by a new start of the node. It keeps its process id, so a supervisor notices nothing.
+fn restart(words: &[OsString]) -> ExitCode {
+    eprintln!("ringraft: the cluster has another number of shards than this node: it starts again, to follow");
+    standard_error::finish();
+    // After an upgrade, the path of the running program no longer exists.
+    let program = std::env::current_exe().ok().filter(|path| path.exists()).unwrap_or_else(|| "/proc/self/exe".into());
+    let error =
+        std::process::Command::new(program).arg0(std::env::args_os().next().unwrap_or_default()).args(words).exec();
+    eprintln!("ringraft: cannot start again: {error}. Start the node");
+    exit_code(exit::CANNOT_START)
 }
 
 /// The configuration that flags of `ringraft node` give, with environment and configuration file.
 pub(crate) fn configuration(flags: &[String]) -> Result<Configured> {
     let command = NodeCommand::augment_args(clap::Command::new("node")).no_binary_name(true);
     let arguments = NodeCommand::from_arg_matches(&command.try_get_matches_from(flags)?)?;
-    Ok(configured(&arguments)?)
+    let words = ["node"].into_iter().chain(flags.iter().map(String::as_str)).map(OsString::from).collect();
+    Ok(Configured { words, ..configured(&arguments)? })
 }
 
 pub(crate) fn exit_code(code: i32) -> ExitCode {

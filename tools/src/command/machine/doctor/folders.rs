@@ -14,8 +14,7 @@ const CHECK: &str = "folders";
 
 /// Returns one folder on each disk that holds the log of a shard, and what is wrong with the node's folders.
 pub(super) fn examine(node: &NodeConfig) -> (Vec<PathBuf>, Vec<Finding>) {
-    let wal = node.wal_dir.clone().unwrap_or_else(|| node.data_dir.join("wal"));
-    let logs = (0..node.shards).map(|shard| nearest_folder(&wal.join(format!("shard-{shard}"))));
+    let logs = (0..node.shards).map(|shard| nearest_folder(&node.layout().log(shard)));
     let found = nearest_folder(&node.data_dir).and_then(|data| Ok((data, logs.collect::<Result<Vec<_>, _>>()?)));
     let (data, mut logs) = match found {
         Ok(found) => found,

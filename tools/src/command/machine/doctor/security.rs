@@ -5,6 +5,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use ringraft_engine::config::{Switch, ValidNodeConfig};
 use ringraft_engine::host::reload::renewal;
+use ringraft_engine::internal::layout;
 use ringraft_net::tls::Mode;
 use ringraft_tools::protection::{ENDS_SOON, date};
 
@@ -22,7 +23,7 @@ fn connections(config: &ValidNodeConfig) -> Finding {
     const CHECK: &str = "connections";
     if let Some(address) = config.open_address() {
         let text = format!("everybody who can connect to {address} can read and change all data");
-        let is_refused = config.open_network == Switch::Off && !config.data_dir.join("identity.json").exists();
+        let is_refused = config.open_network == Switch::Off && !config.data_dir.join(layout::IDENTITY).exists();
         let (level, text) = match is_refused {
             true => (Level::Bad, text + ", so that a new node does not start"),
             false => (Level::Warn, text),

@@ -1,36 +1,29 @@
-//! The host's part of a repair, the crashes inside one, and the end of a damage.
-//!
-//! It is the counterpart of `engine/src/host/repair.rs`. A damaged log is never read again, so the new one takes its
-//! medium at once. Invariant: a start empties that medium again unless the log was replaced.
+//! Where the nemesis may damage a node that repairs itself, and when that damage has ended.
 
-use ringraft_engine::shard::RepairStep;
 use ringraft_engine::topology::Topology;
 use ringraft_raft::{GroupId, Membership, NodeId};
 
 use super::World;
-use crate::checkers::{Checked, Violation};
+use crate::checkers::Checked;
 use crate::disk::{BlockDamage, ProcessEnding};
 use crate::events::Event;
 use crate::nemesis::{FaultAction, FaultTarget};
-use crate::node::{Lost, Process, RepairFolders, SimNodeState};
-
-/// The chance of a crash right before and right after a step of the host, and at any other tick of a repair.
-const AT_STEP_PER_MILLION: u32 = 120_000;
-const AT_TICK_PER_MILLION: u32 = 15_000;
+use crate::node::{LAYOUT, Lost, Process, SimNodeState};
 
 impl World {
-    /// Whether the nemesis may damage a shard in a plan with repairs. Two damaged nodes would wait for each other, and
-    /// every group must keep a majority without this node and a destroyed one.
+    /// Whether the nemesis may damage a shard in a plan with repairs. Two nodes that lose the same group would wait for each
+    /// other, and every group must keep a majority without this node and a destroyed one.
     pub(super) fn may_damage(&self, node: usize, shard: usize) -> bool {
         let place = &self.nodes[node];
         let is_made = place.may_start() && !place.being_made && !place.newcomer;
         let Some(newest) = self.newest_topology() else { return false };
         let is_there = |other: &usize| *other != node && newest.node(NodeId(*other as u64 + 1)).is_some();
-        let is_other_damaged = (0..self.plan.nodes).any(|other| other != node && self.nodes[other].is_damaged());
         let burnt = (0..self.plan.nodes).filter(is_there).find(|other| self.nodes[*other].is_burnt());
+        let mut others = (0..self.plan.nodes).filter(|other| *other != node).map(|other| &self.nodes[other]);
+        let is_here = |group: &u32| *group as usize % place.media.len() == shard;
         is_made
-            && place.repairs[shard] != RepairFolders::GivenUp
-            && !is_other_damaged
+            && place.directory.log_in(&LAYOUT.log(shard as u16)) == Some(place.media[shard].id)
+            && !others.any(|other| other.is_damaged() && (burnt.is_some() || other.damaged_groups.iter().any(is_here)))
             && burnt.is_none_or(|burnt| self.has_majorities_without([node, burnt], newest))
     }
 
@@ -75,70 +68,19 @@ impl World {
         }
     }
 
-    /// After a tick: does the step that the shard waits for.
-    pub(super) fn follow_repair(&mut self, node: usize, incarnation: u32, shard: usize) -> Checked {
-        if self.nodes[node].repairs[shard] == RepairFolders::None {
-            return self.check_whether_healed(node, shard);
-        }
-        let Some(host) = self.nodes[node].host(incarnation, shard) else { return Ok(()) };
-        let step = host.server.shard_mut().repair_step();
-        if self.crashes_in_repair(node, if step.is_some() { AT_STEP_PER_MILLION } else { AT_TICK_PER_MILLION })? {
-            return Ok(());
-        }
-        self.nodes[node].repairs[shard] = match step {
-            None => return Ok(()),
-            Some(RepairStep::ReplaceLog) => {
-                let nodes: Vec<_> =
-                    self.newest_topology().into_iter().flat_map(|newest| newest.nodes()).map(|node| node.id).collect();
-                let medium = &mut self.nodes[node].media[shard];
-                self.checkers.log_is_replaced(node, incarnation, shard, medium, &nodes)?;
-                RepairFolders::Replaced
-            }
-            Some(RepairStep::DiscardDamaged) => {
-                self.nodes[node].damaged_log_fills[shard] = false;
-                RepairFolders::None
-            }
-            Some(RepairStep::FreeSpace) => {
-                self.nodes[node].damaged_log_fills[shard] = false;
-                return Ok(());
-            }
-            Some(other) => {
-                return Err(Violation::new(
-                    "one damaged node heals",
-                    format!("node {} shard {shard}: {other:?}", node + 1),
-                ));
-            }
-        };
-        self.note(format_args!("n{} shard {shard}: {step:?}", node + 1));
-        self.nodes[node].host(incarnation, shard).into_iter().for_each(|host| host.server.shard_mut().advance_repair());
-        self.crashes_in_repair(node, AT_STEP_PER_MILLION).map(|_| ())
-    }
-
-    fn crashes_in_repair(&mut self, node: usize, per_million: u32) -> Result<bool, Violation> {
-        let random = &mut self.streams.crash;
-        if self.active_faults.over || !random.chance(per_million) {
-            return Ok(false);
-        }
-        let (ending, down_us) =
-            (*random.pick(&[ProcessEnding::Killed, ProcessEnding::PowerLost]), random.magnitude(2_000, 500_000));
-        self.statistics.crashes_in_repairs += 1;
-        self.note(format_args!("n{} crashes in a repair: {ending:?}", node + 1));
-        self.end_process(node, ending, Some(down_us)).map(|()| true)
-    }
-
     /// A damaged node is sound again when a start would find nothing. After the faults, it restarts for the damage that
     /// only a start finds.
-    fn check_whether_healed(&mut self, node: usize, shard: usize) -> Checked {
+    pub(super) fn check_whether_healed(&mut self, node: usize, shard: usize) -> Checked {
         let place = &mut self.nodes[node];
         let is_due =
             place.process.as_ref().and_then(|process| process.shard(0)).is_some_and(|first| first.ticks() % 16 == 0);
-        let runs =
-            place.state == SimNodeState::Running && place.repairs.iter().all(|folders| *folders == RepairFolders::None);
+        let runs = place.state == SimNodeState::Running && place.repairs.is_empty();
         if !self.plan.repairs || shard > 0 || !is_due || !runs || place.lost != Some(Lost::Damaged) {
             return Ok(());
         }
         if place.media.iter_mut().all(crate::disk::Medium::is_whole) {
             place.lost = None;
+            place.damaged_groups.clear();
             self.statistics.nodes_healed += 1;
             self.note(format_args!("n{} is healed", node + 1));
         } else if self.active_faults.over && place.media.iter().any(|medium| medium.needs_start()) {

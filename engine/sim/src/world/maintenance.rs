@@ -1,0 +1,214 @@
+//! Carries out the steps that `engine/src/data_dir` names, and crashes between any two. Also writes a node's small files.
+//!
+//! Invariant: it decides no step. A small file changes when its write completes, not when that begins.
+
+use std::path::Path;
+
+use ringraft_engine::internal::{Files, Save, Step, Task, layout, next_steps};
+use ringraft_engine::shard::RepairStep;
+
+use super::World;
+use super::process::{LOCK_PAUSE_US, SPACE_SEGMENTS};
+use crate::checkers::{Checked, Violation};
+use crate::disk::{Medium, ProcessEnding};
+use crate::events::Event;
+use crate::node::{LAYOUT, SimNodeState};
+
+/// The chance of a crash at a step, and at any other tick of a repair.
+const AT_STEP_PER_MILLION: u32 = 40_000;
+const AT_TICK_PER_MILLION: u32 = 15_000;
+/// The interval at which the housekeeping thread checks for changes (as in production).
+const ROUND_US: u64 = 200_000;
+/// The maximum time to write a small file on a busy disk.
+const WRITE_US_MAX: u64 = 20_000;
+
+impl World {
+    /// Gives a node an empty directory for this many shards.
+    pub(super) fn make_media(&mut self, node: usize, shards: u16) {
+        self.nodes[node].directory.perform(&Step::Remove(LAYOUT.data.clone()));
+        self.nodes[node].repairs.clear();
+        self.set_shards(node, shards);
+    }
+
+    fn set_shards(&mut self, node: usize, shards: u16) {
+        let place = &mut self.nodes[node];
+        place.directory.unused.append(&mut place.media);
+        for shard in 0..shards {
+            self.nodes[node].media.push(Medium::new(self.plan.wal_of(node, shard.into())));
+            self.use_log(node, shard.into(), &LAYOUT.log(shard));
+        }
+    }
+
+    /// Lets a shard use the log in a folder. That is empty if there was none.
+    pub(super) fn use_log(&mut self, node: usize, shard: usize, folder: &Path) {
+        let place = &mut self.nodes[node];
+        let id = place.directory.log_in(folder);
+        let id = id.unwrap_or_else(|| place.directory.add_log(folder, Medium::new(self.plan.wal_of(node, shard))));
+        place.directory.swap(&mut place.media[shard], id);
+    }
+
+    /// The task of a node that starts, if it has any step.
+    pub(super) fn task_at_start(&self, node: usize) -> Option<Task> {
+        let place = &self.nodes[node];
+        let wanted = (!place.has_kept_shards).then(|| place.kept.wanted_shards());
+        let tasks = [Task::UndoRestore { owns_logs: true }, Task::Start { shards: place.shards(), wanted }];
+        let task = tasks.into_iter().find(|task| !next_steps(*task, &LAYOUT, &place.directory).is_empty());
+        task.or(place.lacks_backup.then_some(Task::Restore))
+    }
+
+    /// Does those tasks, and then opens the shards.
+    pub(crate) fn maintain(&mut self, node: usize, incarnation: u32) -> Checked {
+        let place = &self.nodes[node];
+        if (place.incarnation, place.state) != (incarnation, SimNodeState::Opening)
+            || place.trouble.stalled_until_us == u64::MAX
+        {
+            return Ok(());
+        }
+        if place.media.iter().any(Medium::is_written_to) {
+            self.events.after(LOCK_PAUSE_US, Event::Maintain { node, incarnation });
+            return Ok(());
+        }
+        while let Some(task) = self.task_at_start(node) {
+            let place = &mut self.nodes[node];
+            place.lacks_backup |= matches!(task, Task::UndoRestore { .. });
+            if task == Task::Restore && !place.directory.list(&LAYOUT.data).is_empty() {
+                let seen = format!("nothing marks {:?}", place.directory.list(&LAYOUT.data));
+                return Err(Violation::new("no node starts from half a restore", seen));
+            }
+            if !self.carry_out(node, task)? {
+                return Ok(());
+            }
+        }
+        self.open_shards(node);
+        Ok(())
+    }
+
+    /// Does the steps of a task. Returns whether the process has survived.
+    pub(super) fn carry_out(&mut self, node: usize, task: Task) -> Result<bool, Violation> {
+        for step in next_steps(task, &LAYOUT, &self.nodes[node].directory) {
+            self.note(format_args!("n{}: {step:?}", node + 1));
+            match &step {
+                Step::Carry(carry) => self.nodes[node].has_kept_shards = !self.carry(node, carry)?,
+                Step::SetShards(shards) => self.set_shards(node, *shards),
+                Step::CopyBackup => self.copy_backup(node)?,
+                Step::Remove(folder) if self.crashes(node, AT_STEP_PER_MILLION)? => {
+                    let directory = &mut self.nodes[node].directory;
+                    let gone = directory.list(folder).into_iter().filter(|_| self.streams.crash.chance(500_000));
+                    gone.for_each(|path| directory.perform(&Step::Remove(path)));
+                }
+                step => self.nodes[node].directory.perform(step),
+            }
+            let has_failed = matches!(step, Step::Carry(_)) && self.nodes[node].has_kept_shards;
+            if self.crashes(node, AT_STEP_PER_MILLION)? || has_failed {
+                break;
+            }
+        }
+        let place = &mut self.nodes[node];
+        let repairs = (0..place.shards()).filter_map(|shard| {
+            let (files, folders) = (&place.directory, LAYOUT.shard(shard, &place.directory));
+            let keeps_log =
+                files.has(&folders.new) && files.has(&folders.log) || !files.list(&folders.damaged).is_empty();
+            (files.has(&folders.new) || files.has(&folders.damaged)).then_some((shard.into(), keeps_log))
+        });
+        place.repairs = repairs.collect();
+        Ok(place.state != SimNodeState::Down)
+    }
+
+    /// Restores a backup without keys.
+    fn copy_backup(&mut self, node: usize) -> Checked {
+        self.nodes[node].directory.perform(&Step::Write(LAYOUT.data.join(layout::IDENTITY), String::new()));
+        for shard in 0..self.plan.shards {
+            if self.crashes(node, 300_000)? {
+                return Ok(());
+            }
+            self.use_log(node, shard.into(), &LAYOUT.log(shard));
+            self.nodes[node].media[usize::from(shard)].open(SPACE_SEGMENTS, None).expect("it is empty");
+        }
+        let place = &mut self.nodes[node];
+        (place.lacks_backup, place.being_made, place.has_identity) = (false, false, true);
+        Ok(())
+    }
+
+    /// After a tick: does what the repair of a shard waits for.
+    pub(super) fn follow_repair(&mut self, node: usize, incarnation: u32, shard: usize) -> Checked {
+        let Some(host) = self.nodes[node].host(incarnation, shard) else { return Ok(()) };
+        let Some(asked) = host.server.shard_mut().repair_step() else {
+            return match self.nodes[node].repairs.contains_key(&shard) {
+                true => self.crashes(node, AT_TICK_PER_MILLION).map(drop),
+                false => self.check_whether_healed(node, shard),
+            };
+        };
+        if self.crashes(node, AT_STEP_PER_MILLION)? {
+            return Ok(());
+        }
+        if let RepairStep::GiveUp(_) = asked {
+            return Err(Violation::new(
+                "one damaged node heals",
+                format!("node {} shard {shard}: {asked:?}", node + 1),
+            ));
+        } else if asked == RepairStep::ReplaceLog {
+            let nodes = self.newest_topology().into_iter().flat_map(|newest| newest.nodes());
+            let nodes: Vec<_> = nodes.map(|node| node.id).collect();
+            self.checkers.log_is_replaced(node, shard, &mut self.nodes[node], &nodes)?;
+        }
+        self.carry_out(node, asked.task(shard as u16))?;
+        if let Some(host) = self.nodes[node].host(incarnation, shard).filter(|_| asked != RepairStep::FreeSpace) {
+            host.server.shard_mut().advance_repair();
+        }
+        Ok(())
+    }
+
+    /// Ends the process with this chance. Returns whether it is down.
+    pub(super) fn crashes(&mut self, node: usize, per_million: u32) -> Result<bool, Violation> {
+        let random = &mut self.streams.crash;
+        if self.nodes[node].state != SimNodeState::Down && !self.active_faults.over && random.chance(per_million) {
+            let ending = *random.pick(&[ProcessEnding::Killed, ProcessEnding::PowerLost]);
+            let down_us = random.magnitude(2_000, 500_000);
+            self.statistics.crashes_in_repairs += u64::from(self.nodes[node].is_damaged());
+            self.note(format_args!("n{} crashes in its maintenance: {ending:?}", node + 1));
+            self.end_process(node, ending, Some(down_us))?;
+        }
+        Ok(self.nodes[node].state == SimNodeState::Down)
+    }
+
+    /// Wakes the housekeeping thread, unless it is writing.
+    pub(crate) fn wake_housekeeping(&mut self, node: usize) {
+        let incarnation = self.nodes[node].incarnation;
+        let thread = self.nodes[node].process.as_mut().map(|process| &mut process.housekeeping);
+        if let Some(thread) = thread.filter(|thread| thread.writes.is_none()) {
+            thread.round += 1;
+            self.events.after(10, Event::Housekeeping { node, incarnation, round: thread.round });
+        }
+    }
+
+    /// The housekeeping thread begins its next write, or sleeps.
+    pub(crate) fn keep(&mut self, node: usize, round: u32) {
+        let incarnation = self.nodes[node].incarnation;
+        let process = self.nodes[node].process.as_mut();
+        let Some(process) = process.filter(|process| process.housekeeping.round == round) else { return };
+        process.housekeeping.writes = process.board.unsaved(self.plan.users).into_iter().next();
+        match process.housekeeping.writes {
+            Some(_) => {
+                self.events.after(self.streams.host.magnitude(100, WRITE_US_MAX), Event::Kept { node, incarnation });
+            }
+            None => self.events.after(ROUND_US, Event::Housekeeping { node, incarnation, round }),
+        }
+    }
+
+    /// That write completes.
+    pub(crate) fn kept(&mut self, node: usize) {
+        let place = &mut self.nodes[node];
+        let Some(process) = &mut place.process else { return };
+        let Some(save) = process.housekeeping.writes.take() else { return };
+        process.board.on_saved(save.clone());
+        match save {
+            Save::Instances(others) => place.others = others,
+            Save::Budget(bytes) => place.budget_before = bytes,
+            Save::Admission => place.newcomer = false,
+            Save::Drain(is_drained) => place.is_drained = is_drained,
+            Save::Users(access) => place.access = access.text().map(|text| (access.epoch(), text.to_vec())),
+            Save::Topology(topology) => place.kept = topology,
+        }
+        self.wake_housekeeping(node);
+    }
+}

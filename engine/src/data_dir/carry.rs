@@ -1,0 +1,110 @@
+//! What the logs for another number of shards get from the old ones.
+//!
+//! Invariant: every group of a sound log is carried. A group of a damaged log gets the beginning [`LOST`] instead, and its
+//! shard repairs that group alone (`shard/repair`).
+
+use std::path::PathBuf;
+
+use ringraft_net::slots::shard_of_group;
+use ringraft_wal::internal::{Carried, LOST};
+use ringraft_wal::{Recovered, WalConfig};
+
+use super::Files;
+use super::layout::{Layout, REPAIRING};
+use crate::rules;
+
+/// The logs to read, and the logs to write.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Carry {
+    /// The folder of each old shard; `None` if its log was given up.
+    pub sources: Vec<Option<PathBuf>>,
+    /// The new number of shards.
+    pub shards: u16,
+    /// The shards that get a log, and its folder.
+    pub(crate) targets: Vec<(u16, PathBuf)>,
+    /// An earlier start has given up the damaged sources already.
+    pub(crate) is_resumed: bool,
+    /// A start may have begun to remove the sources, so a group that none of them names counts as lost.
+    pub(super) may_lack_sources: bool,
+}
+
+/// One log to write.
+#[derive(Debug)]
+pub struct NewShard {
+    /// Its shard.
+    pub shard: u16,
+    /// Its folder.
+    pub folder: PathBuf,
+    /// Its records in their order, each with the number of its source.
+    pub records: Vec<(usize, Carried)>,
+    /// If it lacks a group: the folder to create as the sign of its repair.
+    pub repair_sign: Option<PathBuf>,
+}
+
+impl Carry {
+    /// The change of a node from `old_shards` to `shards`.
+    pub(super) fn to(shards: u16, old_shards: u16, layout: &Layout, files: &impl Files) -> Self {
+        let source = |shard| (!layout.shard(shard, files).is_given_up(files)).then(|| layout.log(shard));
+        let targets = (0..shards).map(|shard| (shard, layout.staged().log(shard))).collect();
+        let sources = (0..old_shards).map(source).collect();
+        Self { sources, shards, targets, is_resumed: false, may_lack_sources: false }
+    }
+
+    /// Release 0.1.1 wrote no log for a shard that would get a damaged group, but only an empty `REPAIRING`. While that
+    /// folder is in place the shard has had no replica, so the old logs still hold all that it has promised.
+    pub(crate) fn left_undone(shards: u16, layout: &Layout, files: &impl Files) -> Option<Self> {
+        let old_shards = Some(layout.retired().count_shards(files)).filter(|count| *count > 0)?;
+        let is_empty = |shard: &u16| {
+            let marker = layout.log(*shard).join(REPAIRING);
+            files.text(&marker).is_some_and(|text| text.is_empty())
+                && files.list(&layout.log(*shard)) == [marker]
+                && !files.has(&layout.shard(*shard, files).stamp)
+        };
+        let targets = (0..shards).filter(is_empty).map(|shard| (shard, layout.shard(shard, files).new)).collect();
+        let carry = Self { targets, is_resumed: true, ..Self::to(shards, old_shards, &layout.retired(), files) };
+        Some(carry).filter(|carry| !carry.targets.is_empty())
+    }
+
+    /// Whether a new log gets groups of several old ones. A source then counts as sound only if its snapshots are: the
+    /// start would give up the whole new log for one of them.
+    #[must_use]
+    pub fn mixes_sources(&self) -> bool {
+        !usize::from(self.shards).is_multiple_of(self.sources.len())
+    }
+
+    /// The free space that the change needs: for the new logs beside the old ones, or else for what all shards keep
+    /// afterwards, their spare files and the space for their next snapshots.
+    #[must_use]
+    pub fn needed_bytes(&self, logs: &[Option<Recovered>], config: &WalConfig) -> u64 {
+        let groups = || logs.iter().flatten().flat_map(|log| &log.groups);
+        let entry_bytes: u64 =
+            groups().flat_map(|(_, group)| &group.entries).map(|entry| u64::from(entry.length)).sum();
+        let largest_snapshots = self.targets.iter().filter_map(|(shard, _)| {
+            let own = groups().filter(|(group, _)| shard_of_group(**group, self.shards) == *shard);
+            own.filter_map(|(_, group)| Some(group.marks.last()?.file_bytes)).max()
+        });
+        let least_log_bytes = u64::from(config.segments_ready + 1) * config.segment_bytes;
+        let snapshot_bytes = largest_snapshots.sum::<u64>().saturating_sub(logs.len() as u64 * least_log_bytes);
+        self.targets.len() as u64 * least_log_bytes + entry_bytes.max(snapshot_bytes)
+    }
+
+    /// The logs to write for a cluster with this many groups. `logs` are the sources; a damaged one is `None`.
+    pub fn new_shards(&self, groups: u32, logs: &[Option<Recovered>]) -> impl Iterator<Item = NewShard> {
+        let source_of = |group: u32| usize::from(shard_of_group(group, logs.len() as u16));
+        let is_damaged = move |group: u32| {
+            logs[source_of(group)].as_ref().is_none_or(|log| self.may_lack_sources && !log.groups.contains_key(&group))
+        };
+        self.targets.iter().cloned().map(move |(shard, folder)| {
+            let own: Vec<u32> = (u32::from(shard)..groups).step_by(self.shards.into()).collect();
+            let lost = rules::lost_groups(&own, is_damaged);
+            let is_carried = |group| shard_of_group(group, self.shards) == shard && !lost.contains(&group);
+            let mut records: Vec<_> =
+                lost.iter().map(|group| (source_of(*group), Carried::Beginning(*group, LOST))).collect();
+            for (source, log) in logs.iter().enumerate() {
+                records.extend(log.iter().flat_map(|log| log.carried(is_carried)).map(|record| (source, record)));
+            }
+            let repair_sign = (!lost.is_empty()).then(|| folder.with_extension("damaged"));
+            NewShard { shard, folder, records, repair_sign }
+        })
+    }
+}

@@ -1,0 +1,88 @@
+//! The owner of a node's data directory: the name of every file, and the order in which maintenance changes them.
+//!
+//! ```text
+//!   the files that are there ──> next_steps(task) ──> the host or the simulator carries them out, one by one
+//!   (`Files`)                    (`rules.rs`)         (`disk.rs`)
+//! ```
+//! Invariants:
+//! - Steps follow from the files alone. So after a crash between any two, the next start finds the rest.
+//! - A step is durable before the next one begins.
+//! - No step discards a sound replica.
+
+mod carry;
+pub(crate) mod disk;
+pub mod layout;
+#[cfg_attr(feature = "mutants", path = "planted.rs")]
+mod rules;
+#[cfg(test)]
+mod tests;
+
+use std::path::{Path, PathBuf};
+
+pub use self::carry::{Carry, NewShard};
+pub use self::layout::{Layout, ShardFolders};
+pub use self::rules::next_steps;
+
+/// A read-only view of a real or simulated file system.
+pub trait Files {
+    /// Whether a file or folder exists.
+    fn has(&self, path: &Path) -> bool;
+    /// The entries of a folder, sorted. A missing folder has none.
+    fn list(&self, folder: &Path) -> Vec<PathBuf>;
+    /// The content of a small file.
+    fn text(&self, path: &Path) -> Option<String>;
+    /// The target of a symbolic link.
+    fn link(&self, path: &Path) -> Option<PathBuf>;
+}
+
+/// A piece of maintenance. A bare number is that of a shard.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Task {
+    /// Gives a node the number of shards that its cluster wants. It is repeated until it has no more steps.
+    Start {
+        /// The number in `identity.json`.
+        shards: u16,
+        /// The number in the topology; `None` once a [`Step::Carry`] has failed.
+        wanted: Option<u16>,
+    },
+    /// Finishes a [`Task::ReplaceLog`] that a crash has interrupted, before the shard opens its log.
+    Open(u16),
+    /// Makes the next start give the log up.
+    GiveUp(u16),
+    /// Makes an empty folder for the new log of a repair.
+    BeginRepair(u16),
+    /// Ends a repair that has promised nothing.
+    AbandonRepair(u16),
+    /// Sets the damaged log aside, and puts the new one in its place.
+    ReplaceLog(u16),
+    /// Removes the damaged log before the repair has ended.
+    FreeSpace(u16),
+    /// Removes the damaged log, and the sign of the repair.
+    EndRepair(u16),
+    /// Makes a node from a backup, in empty directories.
+    Restore,
+    /// Removes what an unfinished restore has left.
+    UndoRestore {
+        /// That restore has written to the directory of the logs. Else it may be another node's.
+        owns_logs: bool,
+    },
+}
+
+/// One change of the files.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Step {
+    /// Makes a folder, unless it exists.
+    CreateFolder(PathBuf),
+    /// Writes a small file atomically.
+    Write(PathBuf, String),
+    /// Moves a file or folder atomically.
+    Rename(PathBuf, PathBuf),
+    /// Removes a file, or a folder with its content. A crash may leave any part of that.
+    Remove(PathBuf),
+    /// Writes new logs from old ones. A crash may leave any part of them.
+    Carry(Carry),
+    /// Records this number of shards in `identity.json`.
+    SetShards(u16),
+    /// Writes the identity, snapshots and logs of a restored node. A crash may leave any part of them.
+    CopyBackup,
+}

@@ -1,0 +1,134 @@
+//! What a running node must still write to its data directory. The host writes one file at a time, and reports each.
+//!
+//! Invariant: nothing acts on a file before its write was reported.
+
+use std::sync::Arc;
+
+use ringraft_access::Access;
+
+use super::NodeBoard;
+use crate::data_dir::layout;
+use crate::shard::introductions::Kept;
+use crate::shard::rules;
+use crate::shard::shutdown::End;
+use crate::topology::Topology;
+
+/// The new content of one file.
+#[derive(Clone, Debug)]
+pub enum Save {
+    /// The data directories of the nodes that this one has met.
+    Instances(Kept),
+    /// Enough other founders know this one, so it is no newcomer any more.
+    Admission,
+    /// Whether the node is drained.
+    Drain(bool),
+    /// The users and their rights.
+    Users(Arc<Access>),
+    /// The newest topology.
+    Topology(Arc<Topology>),
+    /// The memory budget, once the replicas have fitted into it.
+    Budget(u64),
+}
+
+impl Save {
+    pub(crate) fn file(&self) -> &'static str {
+        match self {
+            Self::Instances(_) => layout::INSTANCES,
+            Self::Admission => layout::IDENTITY,
+            Self::Drain(_) => layout::DRAINED,
+            Self::Users(_) => layout::ACCESS,
+            Self::Topology(_) => layout::TOPOLOGY,
+            Self::Budget(_) => layout::BUDGET,
+        }
+    }
+}
+
+/// What this process has written, and what follows from that.
+#[derive(Clone, Debug, Default)]
+pub(in crate::shard) struct Saved {
+    pub(in crate::shard) is_drained: bool,
+    /// 0 if the node had no budget, or does not know.
+    pub(in crate::shard) budget_bytes: u64,
+    users: Option<Arc<Access>>,
+    topology: Option<Arc<Topology>>,
+    /// The number of shards that the topology wanted at the start.
+    tried_shards: u16,
+    /// The newest epoch in which, by the word of a peer with other shards, no change of their number was under way.
+    pub(in crate::shard) settled_epoch: Option<u64>,
+    can_restart: bool,
+    is_restarting: bool,
+}
+
+impl Saved {
+    pub(super) fn at_start(topology: &Topology) -> Self {
+        Self { tried_shards: topology.wanted_shards(), ..Self::default() }
+    }
+
+    /// The number of shards that the next start would want.
+    pub(in crate::shard) fn wanted_shards(&self) -> u16 {
+        self.topology.as_ref().map_or(self.tried_shards, |topology| topology.wanted_shards())
+    }
+}
+
+#[doc(hidden)]
+impl NodeBoard {
+    /// Says what the data directory has of a drain and a budget, and whether the host can start the node again.
+    pub fn start_as(&mut self, is_drained: bool, budget_bytes: u64, can_restart: bool) {
+        self.is_drained = is_drained;
+        self.saved.is_drained = is_drained;
+        self.saved.budget_bytes = budget_bytes;
+        self.saved.can_restart = can_restart;
+    }
+
+    /// The files that are out of date, the most urgent first. Without TLS, the absence of users is not recorded.
+    pub fn unsaved(&mut self, has_tls: bool) -> Vec<Save> {
+        let instances = self.introductions.to_keep(&self.topology).map(Save::Instances);
+        let is_admitted = self.introductions.is_newcomer() && self.introductions.missing().is_empty();
+        // A node that stops as wiped must not become a member.
+        let admission = (is_admitted && self.life.end().is_none()).then_some(Save::Admission);
+        let drain = (self.is_drained != self.saved.is_drained).then_some(Save::Drain(self.is_drained));
+        let has_new_users = self.is_access_confirmed()
+            && (has_tls || self.access().epoch() > 0)
+            && self.saved.users.as_ref().is_none_or(|saved| !Arc::ptr_eq(saved, self.access()));
+        let users = has_new_users.then(|| Save::Users(Arc::clone(self.access())));
+        let has_new_topology = self.saved.topology.as_ref() != Some(&self.topology);
+        let topology = has_new_topology.then(|| Save::Topology(Arc::clone(&self.topology)));
+        let budget_bytes = self.resources.memory_budget_bytes;
+        let fits = self
+            .places
+            .iter()
+            .all(|place| place.memory.is_some_and(|memory| !memory.is_reloading) && place.left_bytes > Some(0));
+        let budget = (fits && budget_bytes != self.saved.budget_bytes).then_some(Save::Budget(budget_bytes));
+        [instances.or(admission), drain, users, topology, budget].into_iter().flatten().collect()
+    }
+
+    /// The file is durable.
+    pub fn on_saved(&mut self, save: Save) {
+        match save {
+            Save::Instances(kept) => self.introductions.kept(&kept),
+            Save::Admission => self.introductions.take_part(),
+            Save::Drain(is_drained) => self.saved.is_drained = is_drained,
+            Save::Users(access) => self.saved.users = Some(access),
+            Save::Topology(topology) => self.saved.topology = Some(topology),
+            Save::Budget(bytes) => self.saved.budget_bytes = bytes,
+        }
+    }
+
+    /// Stops a node whose cluster has ended a change of the number of shards without it. Its next start follows.
+    pub(in crate::shard) fn restart_if_left_behind(&mut self) {
+        let Some(saved) = self.saved.topology.as_ref().filter(|_| self.saved.can_restart) else { return };
+        if self.saved.settled_epoch == Some(saved.epoch())
+            && self.life.end().is_none()
+            && rules::restarts_for(saved.wanted_shards(), saved.shards(), self.saved.tried_shards)
+        {
+            self.saved.is_restarting = true;
+            self.life.end_as(End::Asked);
+        }
+    }
+
+    /// Whether the host must start the node again once it has stopped.
+    #[must_use]
+    pub fn is_restarting(&self) -> bool {
+        self.saved.is_restarting && self.life.end() == Some(End::Asked)
+    }
+}

@@ -148,6 +148,7 @@ mutants! {
     LeftBehindStays, "left-behind-stays", "a node that has missed a change of the number of shards stays cut off";
     VolumeSplitEvenly, "volume-split-evenly", "every shard gets the same part of the free space, whatever its data needs";
     HeldPassesBudget, "held-passes-budget", "a follower loads all that it has held at different times, although its budget is the same";
+    NewLeaderOverdraws, "new-leader-overdraws", "a replica without memory wins an election, and passes its budget before the other voters have answered";
     ZonesIgnored, "zones-ignored", "a zone may hold the majority of a group, although there are three";
 }
 

@@ -63,3 +63,7 @@ pub(crate) fn claimed_space(file_bytes: u64, needed_bytes: u64) -> u64 {
 pub(crate) fn is_lowered(budget_bytes: u64, before_bytes: u64) -> bool {
     is_active(Mutant::HeldPassesBudget) || sound::is_lowered(budget_bytes, before_bytes)
 }
+
+pub(crate) fn has_led_enough(led_ticks: u64, patience_ticks: u64) -> bool {
+    is_active(Mutant::NewLeaderOverdraws) || sound::has_led_enough(led_ticks, patience_ticks)
+}

@@ -59,6 +59,11 @@ pub(crate) fn leader_may_overdraw(has_better_voter: bool) -> bool {
     !has_better_voter
 }
 
+/// It first gives them the time to answer.
+pub(crate) fn has_led_enough(led_ticks: u64, patience_ticks: u64) -> bool {
+    led_ticks >= patience_ticks
+}
+
 /// A node gets a replica only if memory and disk have something left after it.
 #[inline]
 pub(crate) fn takes_replica(memory_left_bytes: i64, disk_left_bytes: i64) -> bool {

@@ -43,6 +43,8 @@ pub(crate) struct MemoryGate {
     waits_for: Option<u64>,
     /// The ticks for which it has waited in vain since it was last up to date.
     starved_ticks: u64,
+    /// The latest of those ticks in which it has led without a break.
+    pub(crate) led_ticks: u64,
     /// The entries up to this one may pass the budget.
     overdraws_until: Index,
 }

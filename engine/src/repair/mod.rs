@@ -128,6 +128,13 @@ impl StoppedNode {
         }
     }
 
+    /// Whether a repair of this shard has begun, and goes on at the next start.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_repairing(&self, shard: u16) -> bool {
+        self.layout.shard(shard, &OnDisk).damaged.exists()
+    }
+
     /// Makes the next start give up the log of a shard, and repair it.
     ///
     /// # Errors

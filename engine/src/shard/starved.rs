@@ -55,12 +55,15 @@ pub(super) fn tick<D: Disk>(
         if group.is_starved() && tick_counts {
             group.state.memory.count_starved_tick();
         }
+        group.state.memory.led_ticks = if group.is_leader() { group.state.memory.led_ticks + 1 } else { 0 };
         if group.state.memory.starved_ticks() < patience_ticks {
             continue;
         }
         let until = if group.is_leader() {
-            let has_waited_long = group.state.memory.starved_ticks() >= shard.settings.reports(HANDOVER_REPORTS);
-            lead_on(group, has_waited_long, shard.io)
+            // The time that it has waited as a follower does not count: a new leader does not know its voters yet.
+            let led_ticks = group.state.memory.led_ticks.min(group.state.memory.starved_ticks());
+            let until = lead_on(group, led_ticks >= shard.settings.reports(HANDOVER_REPORTS), shard.io);
+            if rules::has_led_enough(led_ticks, patience_ticks) { until } else { 0 }
         } else if group
             .core()
             .leader()

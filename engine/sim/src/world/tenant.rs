@@ -14,7 +14,7 @@ use crate::checkers::memory::Allowance;
 use crate::checkers::{Checked, shortage};
 use crate::events::Event;
 use crate::node::SimNode;
-use crate::plan::Tenancy;
+use crate::plan::{RunPlan, Tenancy};
 
 /// With its key, a value fills a block of 8 KiB.
 const VALUE_BYTES: u64 = 8_000;
@@ -46,7 +46,7 @@ impl Tenant {
     }
 
     /// Deletes an old value if it has `count` of them, and else puts a new one.
-    fn next(&mut self, count: u64, groups: u32) -> Operation {
+    fn next(&mut self, count: u64, plan: &RunPlan) -> Operation {
         if self.puts >= count {
             (self.tag, self.puts) = (self.tag + 1, 0);
         }
@@ -57,7 +57,10 @@ impl Tenant {
             return Operation::Delete { key: key.cloned().unwrap_or_default() };
         }
         let keys = (0..).map(|salt| format!("{:04}.{:03}{{m{salt}}}", self.tag, self.puts).into_bytes());
-        let mut keys = keys.filter(|key| u64::from(slots::group_of_key(key, groups)) == self.tag % u64::from(groups));
+        // A small node then has the memory for either half, but not for both.
+        let is_halved = plan.restarts_small_node() && plan.seed % 4 == 3;
+        let group = if is_halved { self.puts % 2 } else { self.tag % u64::from(plan.groups) };
+        let mut keys = keys.filter(|key| u64::from(slots::group_of_key(key, plan.groups)) == group);
         let key = keys.next().unwrap_or_default();
         let mut value = key.clone();
         value.resize(VALUE_BYTES as usize, b'_');
@@ -86,7 +89,7 @@ impl World {
         if self.clients[client].open.len() >= OPEN_MAX || self.plan.tenant_rests(now_us) {
             return Ok(());
         }
-        let operation = self.tenant.next(self.plan.tenant_bytes(now_us) / VALUE_BYTES, self.plan.groups);
+        let operation = self.tenant.next(self.plan.tenant_bytes(now_us) / VALUE_BYTES, &self.plan);
         self.submit(client, vec![operation], Freshness::LINEARIZABLE, None)
     }
 

@@ -240,7 +240,13 @@ impl Repair {
         let (topic, cause) = match &self.stage {
             Some(Stage::Asking { inquiry, missing, uncovered }) => {
                 let those = |holds: &dyn Fn(NodeId) -> bool| named(missing.iter().copied().filter(|node| holds(*node)));
-                if let Some(nodes) = those(&|node| !peers.is_connected(node)) {
+                let unlinked = those(&|node| !peers.is_connected(node));
+                if let Some(nodes) = unlinked.as_ref().filter(|_| shard.settings.topology.next_shards().is_some()) {
+                    (
+                        "repair: links",
+                        format!("{nodes}. Every node must answer, so finish the change of the number of shards"),
+                    )
+                } else if let Some(nodes) = unlinked {
                     (
                         "repair: links",
                         format!(

@@ -78,7 +78,10 @@ pub(super) fn run(&Shards { shards, ref target, .. }: &Shards) -> Result<Command
         if is_known {
             break change;
         }
-        ensure!(Instant::now() < deadline, "it is recorded, but not every node knows of it yet: run the command again");
+        ensure!(
+            Instant::now() < deadline,
+            "it is recorded, but not every node knows of it yet: `ringraft status` names them"
+        );
         thread::sleep(PAUSE);
     };
     let topology = target.topology()?;

@@ -234,7 +234,7 @@ fn print_statistics(statistics: &Statistics, excused: &Excused) {
     for (checker, percent) in excused.percents() {
         table.add_row([format!("excused {checker}"), format!("{percent}% of the time")]);
     }
-    table.add_row(["excused other checkers", "never"]);
+    table.add_row(["excused other checkers", "never, where they apply"]);
     println!("{table}");
 }
 

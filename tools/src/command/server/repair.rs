@@ -46,7 +46,9 @@ pub(crate) fn run(arguments: &Repair) -> Result<CommandOutcome> {
         node.give_up(*shard)?;
         println!("shard {shard} is given up: start the node, and it gets this shard's data from the other nodes");
     }
-    if given_up.is_empty() {
+    if given_up.is_empty() && (0..node.shards()).any(|shard| node.is_repairing(shard)) {
+        println!("an earlier repair goes on when the node starts, and nothing was changed");
+    } else if given_up.is_empty() {
         println!("nothing needs a repair, and nothing was changed");
     }
     Ok(SUCCESS)

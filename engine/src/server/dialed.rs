@@ -12,7 +12,7 @@
 //! - Pauses grow, with jitter from a seeded generator.
 //! - A name is resolved again for each link, and all its addresses are tried.
 //! - Addresses reported by other nodes are tried in turn with the topology's address. A refusal from such an address
-//!   never makes this node consider itself removed or wiped.
+//!   never makes this node consider itself removed or wiped, and a bulletin from there is ignored.
 
 use std::collections::VecDeque;
 use std::net::{IpAddr, SocketAddr};
@@ -287,7 +287,10 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
                 if first.kind == FrameKind::Report
                     && let Ok(Tagged::Bulletin(told)) = Tagged::read(&first) =>
             {
-                self.shard.on_bulletin(&told, board);
+                let is_at_home = |sender: &mut Sender<L>| matches!(&sender.stage, DialStage::Trying(attempt) if attempt.name == sender.address);
+                if self.shard.topology().node(id.node).is_some() && self.sender(id).is_some_and(is_at_home) {
+                    self.shard.on_bulletin(&told, board);
+                }
                 received = &received[first.total_bytes..];
             }
             _ => {}

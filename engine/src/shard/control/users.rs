@@ -90,7 +90,8 @@ impl ShardUsers {
         let serving = replica.filter(|replica| replica.state.is_serving());
         self.is_current = serving.is_some_and(Group::is_current);
         self.is_cut_off = !replica.is_some_and(Group::is_current) && shard.ticks > STORED_RIGHTS_TICKS;
-        if let Some(text) = self.told.take() {
+        // Without certificates, anybody can speak as a peer.
+        if let Some(text) = self.told.take().filter(|_| shard.settings.security.tls == Mode::Require) {
             self.take(Access::read(&text, cluster));
         }
         if let Some(Group { state, .. }) = serving.filter(|replica| self.read_at != Some(replica.state.last_applied()))

@@ -33,6 +33,8 @@ pub struct LeaderSearch {
     topology: Topology,
     group: u32,
     hint: Option<u64>,
+    /// The nodes that have redirected since the last pause. Two that are cut off from the leader may name each other.
+    visited: Vec<u64>,
     /// Selects the node to ask when there is no usable hint.
     turn: usize,
 }
@@ -42,7 +44,7 @@ impl LeaderSearch {
     #[must_use]
     pub fn new(topology: Topology, group: u32) -> Self {
         let hint = topology.leaders.get(group as usize).copied().flatten();
-        Self { group, topology, hint, turn: 0 }
+        Self { group, topology, hint, visited: Vec::new(), turn: 0 }
     }
 
     /// Returns the node to ask next, and the address of its shard that hosts the group.
@@ -69,14 +71,33 @@ impl LeaderSearch {
             self.topology.nodes.iter_mut().find(differs).into_iter().for_each(|info| info.clone_from(&own));
         }
         let is_known = |node: u64| self.topology.nodes.iter().any(|info| info.node == node);
-        self.hint = leader.filter(|leader| *leader != asked && is_known(*leader));
+        self.visited.push(asked);
+        self.hint = leader.filter(|leader| !self.visited.contains(leader) && is_known(*leader));
         if self.hint.is_some() { Duration::ZERO } else { self.skip() }
     }
 
     /// Gives up on the current candidate, and returns the pause before the next attempt.
     pub fn skip(&mut self) -> Duration {
         self.hint = None;
+        self.visited.clear();
         self.turn += 1;
         PAUSE
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn two_nodes_that_name_each_other_do_not_hide_the_third() {
+        let nodes = (1..=3).map(|node| NodeInfo { node, addresses: vec![format!("host{node}:1")] }).collect();
+        let topology = Topology { epoch: 1, groups: 1, shards: 1, nodes, leaders: vec![None] };
+        let mut search = LeaderSearch::new(topology.clone(), 0);
+        for node in [1, 2, 2, 1] {
+            assert_eq!(search.candidate().unwrap().0, node);
+            search.redirected(node, Some(3 - node), topology.clone());
+        }
+        assert_eq!(search.candidate().unwrap().0, 3);
     }
 }

@@ -103,7 +103,8 @@ impl TestCluster {
 
     fn started(mut self) -> Self {
         self.cluster.start().expect("nodes start");
-        self.serve();
+        // A majority serves before the last founder has noted that it was admitted.
+        eventually(START_PATIENCE, || self.serve().newcomers().is_empty().then_some(())).expect("all nodes take part");
         self
     }
 

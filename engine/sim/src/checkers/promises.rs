@@ -32,15 +32,16 @@ pub(crate) fn check(
         match parsed.kind {
             FrameKind::Raft | FrameKind::Append => {
                 let Ok(message) = wire::view_peer_message(parsed.head) else { continue };
-                let Some(view) = machine.group_views().find(|view| view.group == message.group) else { continue };
-                if !is_kept(node, peer, &message, &view) {
-                    return Err(broken(node, peer, &view, &message));
-                }
-                let voter = ReplicaKey { node, group: view.group };
+                // A request counts even if its replica is dropped in the same turn.
+                let voter = ReplicaKey { node, group: message.group };
                 if let PeerBody::PreVote { last_term, last_index }
                 | PeerBody::RequestVote { last_term, last_index, .. } = message.body
                 {
                     members.asks(voter, message.term, EntryId { term: last_term, index: last_index });
+                }
+                let Some(view) = machine.group_views().find(|view| view.group == message.group) else { continue };
+                if !is_kept(node, peer, &message, &view) {
+                    return Err(broken(node, peer, &view, &message));
                 }
                 let promised = match message.body {
                     PeerBody::RequestVoteResponse { granted: true } => Vote::Given(peer),

@@ -6,6 +6,7 @@
 set -euo pipefail
 before=$(realpath "$1")
 after=$(realpath "${2:-$(dirname "${BASH_SOURCE[0]}")/../../target/release/ringraft}")
+export RUST_MIN_STACK=8388608 # without optimisation, a shard of 0.1.1 needs more than the usual 2 MiB
 
 folder=$(mktemp -d "$PWD/.upgrade-XXXXXX")
 cluster=$folder/cluster

@@ -58,8 +58,10 @@ impl ShardThreads {
             // Like glommio, only a shard that has a core to itself spins.
             let spin = Duration::from_micros(cpu.map_or(0, |_| config.spin_before_park_us));
             // The wait blocks the thread, so it is no wake of an executor from another thread.
-            let main =
-                async move || if *all_are_built.wait() { waiting::run(spin, run(shard, cause)).await } else { Ok(()) };
+            // The future is boxed because a build without optimisation would copy it until the stack is full.
+            let main = async move || {
+                if *all_are_built.wait() { waiting::run(spin, Box::pin(run(shard, cause))).await } else { Ok(()) }
+            };
             if fallback.is_some() {
                 threads.add_plain(shard, cpu, main)
             } else {

@@ -59,7 +59,12 @@ impl Recent {
 
     /// Drops the history and the news, because entry `index` removed all keys. Watchers must list the keys again.
     pub(super) fn forget(&mut self, index: Index) {
-        *self = Self::new(2 * self.generation_bytes, index + 1);
+        *self = Self { news_at: self.news_at.and(Some(0)), ..Self::new(2 * self.generation_bytes, index + 1) };
+    }
+
+    /// The entry with which the history began, or began anew.
+    pub(crate) fn floor(&self) -> Index {
+        self.older.floor
     }
 
     /// A key was set or removed.
@@ -73,10 +78,10 @@ impl Recent {
         self.news_at = keeps.then_some(self.current.len());
     }
 
-    /// The changes since the last call; `None` if they were not kept.
-    pub(crate) fn take_news(&mut self) -> Option<&[u8]> {
-        let at = std::mem::replace(self.news_at.as_mut()?, self.current.len());
-        Some(&self.current[at..])
+    /// The changes since the last call, or since all keys were removed.
+    pub(crate) fn take_news(&mut self) -> &[u8] {
+        let end = self.current.len();
+        &self.current[self.news_at.replace(end).unwrap_or(end)..]
     }
 
     /// The first entry from which on all changes of keys with this prefix are kept.
@@ -123,7 +128,7 @@ mod tests {
                     all.push((index, key.clone()));
                 }
                 if index % turn == 0 || index == entries.len() as Index {
-                    news.extend(changes(recent.take_news().unwrap()).map(|change| (change.index, change.key.to_vec())));
+                    news.extend(changes(recent.take_news()).map(|change| (change.index, change.key.to_vec())));
                 }
                 let turn_bytes = turn as usize * 6 * (items::ITEM_HEADER_BYTES + 66);
                 prop_assert!(recent.previous.len() + recent.current.len() <= bytes_max + 2 + 2 * turn_bytes);
@@ -166,6 +171,6 @@ mod tests {
         recent.forget(6);
         note(&mut recent, 6, b"key", 1);
         assert_eq!((recent.first_index(b"other"), since(&recent, 7, b"")), (7, vec![]));
-        assert_eq!(recent.take_news(), None);
+        assert_eq!(changes(recent.take_news()).map(|change| change.index).collect::<Vec<_>>(), [6]);
     }
 }

@@ -183,27 +183,28 @@ impl Watches {
         end_watch(requester_of(id), self.group, end, index, message, clients);
     }
 
-    /// The watches whose connection and prefix meet a condition.
-    fn ids_where(&self, holds: impl Fn(ConnectionId, &[u8]) -> bool) -> Vec<WatchId> {
-        let meets = |(id, watcher): &(&WatchId, &Watcher)| holds(requester_of(**id).connection, &watcher.reader.prefix);
+    /// The watches whose connection and reader meet a condition.
+    fn ids_where(&self, holds: impl Fn(ConnectionId, &FeedReader) -> bool) -> Vec<WatchId> {
+        let meets = |(id, watcher): &(&WatchId, &Watcher)| holds(requester_of(**id).connection, &watcher.reader);
         self.watchers.iter().filter(meets).map(|(id, _)| *id).collect()
     }
 
     /// Moves the newly applied changes into the feeds.
     fn take_news(&mut self, machine: &mut StateMachine, clients: &mut Clients) {
-        self.seen = machine.last_applied();
+        let unseen = std::mem::replace(&mut self.seen, machine.last_applied()) + 1;
         let Some(recent) = machine.recent() else { return };
         if self.watchers.is_empty() {
             return recent.keep_news(false);
         }
         let position_bytes = (recent.generation_bytes() / 4).max(self.watchers.len() * BYTES_PER_POSITION);
-        let Some(news) = recent.take_news() else {
-            let first = recent.first_index(b"");
-            for id in self.ids_where(|_, _| true) {
-                self.end(id, WatchEnd::Compacted, first, "all keys of the group were removed", clients);
+        let floor = recent.floor();
+        if floor > unseen {
+            // A watch that came from a replica which is further on may be past that entry.
+            for id in self.ids_where(|_, reader| reader.from < floor) {
+                self.end(id, WatchEnd::Compacted, floor, "all keys of the group were removed", clients);
             }
-            return;
-        };
+        }
+        let news = recent.take_news();
         let before = self.feeds.bytes();
         self.feeds.distribute(news, &mut self.ready);
         self.burst_bytes = (self.feeds.bytes() - before).max(if before > 0 { self.burst_bytes } else { 0 });
@@ -300,7 +301,7 @@ impl Watches {
 
     /// Whether the user of a watch has lost the right to it.
     pub(crate) fn any_denied(&self, clients: &Clients) -> bool {
-        !self.ids_where(|connection, prefix| clients.caller(connection).check_watch(prefix).is_err()).is_empty()
+        !self.ids_where(|connection, reader| clients.caller(connection).check_watch(&reader.prefix).is_err()).is_empty()
     }
 
     /// Ends the watches whose users have lost the right to them.

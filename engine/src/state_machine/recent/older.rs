@@ -92,7 +92,7 @@ impl KeyRange {
 #[derive(Debug)]
 pub(super) struct Older {
     /// The first entry of the history.
-    floor: Index,
+    pub(super) floor: Index,
     ranges: Vec<KeyRange>,
     range_bytes_max: usize,
     absorbed: u64,

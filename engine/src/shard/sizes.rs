@@ -1,6 +1,6 @@
 //! Adds up the sizes of a shard's replicas, in memory and on the disk.
 
-use ringraft_raft::GroupId;
+use ringraft_raft::{GroupId, NodeId};
 use ringraft_wal::Disk;
 
 use super::port::ShardPort;
@@ -58,7 +58,9 @@ pub(super) fn replay_excess_bytes(group: &Group) -> u64 {
 
 fn memory_of(group: &Group, reports: &HealthReports) -> MemoryUse {
     // Data moves between groups, so sizes of different times add up to more than there ever was. An old one refuses nothing.
-    let is_of_now = knows_best(group) || reports.in_touch().any(|node| Some(node) == group.core().leader());
+    let knows_it = |leader: &NodeId| reports.state_on(*leader, group.id()).is_none_or(|state| state.is_current);
+    let leader = group.core().leader().filter(knows_it);
+    let is_of_now = knows_best(group) || reports.in_touch().any(|node| Some(node) == leader);
     let (footprint, present_bytes) = (group.footprint(), present_bytes(group, reports).filter(|_| is_of_now));
     let proposed_bytes = if group.has_taken_over() { group.core().uncommitted_bytes() } else { 0 };
     let replays = !group.state.is_serving() && group.state.last_applied() < group.core().commit_index();

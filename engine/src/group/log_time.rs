@@ -47,6 +47,9 @@ pub(super) struct LogTime {
     made_us: u64,
     /// See [`LogTimeReading::has_run`].
     has_run: bool,
+    /// The furthest reading of another replica, and the monotonic clock then, until a leader counts again. It may be of an
+    /// earlier time of the log than `log_ms`, so it cannot move the time. It only makes reads wait for keys that may be due.
+    heard: Option<(u64, u64)>,
     /// The last term in which this replica counted.
     counts_in: Option<Term>,
     question: Option<Box<Question>>,
@@ -55,6 +58,10 @@ pub(super) struct LogTime {
 impl LogTime {
     fn counted_ms(&self, clock_us: u64) -> u64 {
         self.anchor_ms.saturating_add(clock_us.saturating_sub(self.anchor_us) / 1_000)
+    }
+
+    fn heard_ms(&self, clock_us: u64) -> u64 {
+        self.heard.map_or(0, |(now_ms, at_us)| now_ms.saturating_add(clock_us.saturating_sub(at_us) / 1_000))
     }
 
     fn set(&mut self, now_ms: u64, clock_us: u64) {
@@ -70,7 +77,9 @@ impl LogTime {
     pub(super) fn now_ms(&self, now: Now, machine: &StateMachine) -> u64 {
         match (now.unix_ms, self.has_run) {
             (0, _) => 0,
-            (_, true) => rules::time_for_log(now.unix_ms, self.counted_ms(now.clock_us)),
+            (_, true) => {
+                rules::time_for_log(now.unix_ms, self.counted_ms(now.clock_us).max(self.heard_ms(now.clock_us)))
+            }
             (_, false) => {
                 self.counted_ms(now.clock_us).max(now.unix_ms.saturating_add_signed(machine.offsets().resume_ms))
             }
@@ -80,12 +89,13 @@ impl LogTime {
     /// The replica gets entries or a snapshot, or makes an entry, that may set the time.
     pub(super) fn on_entries(&mut self, clock_us: u64) {
         self.made_us = clock_us;
+        self.heard = None;
     }
 
     /// Follows the applied state, whose time is `log_ms`. Its entry may have waited for a commit through a whole election.
     pub(super) fn follow(&mut self, log_ms: u64, core: &RaftCore, clock_us: u64) {
         if self.made_us == 0 {
-            self.on_entries(clock_us); // those of the disk
+            self.made_us = clock_us; // the entries of the disk
         }
         if log_ms > self.log_ms && clock_us > 0 {
             self.log_ms = log_ms;
@@ -122,6 +132,11 @@ impl LogTime {
             self.set(told.now_ms.max(told.log_ms), clock_us);
         }
         self.has_run |= told.has_run;
+        if told.is_counting {
+            self.heard = None;
+        } else if told.has_run {
+            self.heard = Some((told.now_ms.max(self.heard_ms(clock_us)), clock_us));
+        }
         // A replica that has not applied the latest time yet may know more when it has, so it is asked again.
         let is_answer =
             |question: &&mut Box<Question>| told.log_ms == self.log_ms && !question.answered.contains(&from);
@@ -164,6 +179,7 @@ impl LogTime {
             }
         }
         self.set(now_ms, now.clock_us);
+        self.heard = None;
         (self.has_run, self.counts_in, self.question) = (true, Some(core.term()), None);
         self.tell(group, core, peers, now.clock_us);
         true

@@ -15,6 +15,8 @@ use super::Violation;
 #[derive(Clone, Debug)]
 pub(super) struct CommandWrite {
     pub(super) index: Index,
+    /// The place of its request in that entry.
+    pub(super) position: u32,
     pub(super) value: Vec<u8>,
     expires_ms: Option<u64>,
 }
@@ -77,7 +79,7 @@ impl CommandModel {
             }
             [command @ Operation::Command { .. }, rest @ ..] => {
                 let is_new = rest.first().is_none_or(|once| self.names.insert(words(once)[2].to_vec()));
-                let expected = is_new.then(|| self.carry_out(&words(command), at.index));
+                let expected = is_new.then(|| self.carry_out(&words(command), at));
                 let found = results.first().and_then(reply);
                 if found != expected {
                     let text = format!("at {at:?} {command:?} gave {found:?}, a plain reading gives {expected:?}");
@@ -89,16 +91,16 @@ impl CommandModel {
         Ok(true)
     }
 
-    fn carry_out(&mut self, words: &[&[u8]], index: Index) -> Value {
+    fn carry_out(&mut self, words: &[&[u8]], Position { index, position, .. }: Position) -> Value {
         if words[0] == b"FLUSHKEYS" {
-            let gone = CommandWrite { index, value: Vec::new(), expires_ms: Some(0) };
+            let gone = CommandWrite { index, position, value: Vec::new(), expires_ms: Some(0) };
             self.writes.values_mut().for_each(|writes| writes.push(gone.clone()));
             return Value::Text(String::from("OK"));
         }
         let now_ms = self.now_ms;
         let current = self.value(words[1]).map(<[u8]>::to_vec);
         let mut set = |value: Vec<u8>, expires_ms| {
-            self.writes.entry(words[1].to_vec()).or_default().push(CommandWrite { index, value, expires_ms });
+            self.writes.entry(words[1].to_vec()).or_default().push(CommandWrite { index, position, value, expires_ms });
         };
         match (words, current) {
             ([b"INCRBY", _, by], current) => {

@@ -60,9 +60,9 @@ pub(crate) fn check(
         let words = words(&call.operations[0]);
         let Some(log) = logs.get(&slots::group_of_key(words[1], plan.groups)) else { continue };
         let mut writes = log.command_model.writes.get(words[1]).into_iter().flatten();
-        // An empty value is a flush, which may have freed the lock in the same entry.
-        let before = writes
-            .rfind(|write| write.index < position.index + u64::from(words[0] == b"GET" || write.value.is_empty()));
+        // A read sees its whole entry, and a write the requests before it.
+        let seen = (position.index, if words[0] == b"GET" { u32::MAX } else { position.position });
+        let before = writes.rfind(|write| (write.index, write.position) < seen);
         let Some(grant) = before.and_then(|write| grants.get(&(words[1], &write.value[..]))) else { continue };
         let property = match (words[0], &found) {
             (b"SET", Some(Value::Text(_))) | (b"GET", Some(Value::Null)) if judge.is_early(grant, returned_us) => {

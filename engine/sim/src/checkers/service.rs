@@ -40,6 +40,10 @@ pub(crate) struct Service {
     committed: BTreeMap<u32, Index>,
     /// By node and group: the start of a replica that serves, and the snapshots that its node has installed.
     serving: BTreeMap<(usize, u32), (Option<u64>, u64)>,
+    /// By node and group, on a slow disk: the end of the log, and when it last grew without reaching its leader's term.
+    filling: BTreeMap<(usize, u32), (Index, u64)>,
+    /// Until when a disk has worked on a new file of the log.
+    pub(crate) made_file_us: u64,
 }
 
 impl Service {
@@ -52,10 +56,11 @@ impl Service {
         };
         let failures = self.failures.entry((group_of_key(key, plan.groups), kind)).or_default();
         let file_us = plan.disk.create_us * plan.disk_percent.iter().max().unwrap_or(&100) / 100;
+        let waited_for_file = kind == "writes" && self.made_file_us > call.invoked;
         match call.ended.as_ref().map(|ended| &ended.outcome) {
             Some(CallOutcome::Done { .. }) => failures.invoked_us.clear(),
-            // A write may wait for a new file of the log, and this client gives up before a sound disk has made two.
-            Some(CallOutcome::Unknown) if plan.load.request_timeout_us < 2 * file_us => {}
+            // This client gives up before a sound disk has made two files.
+            Some(CallOutcome::Unknown) if waited_for_file && plan.load.request_timeout_us < 2 * file_us => {}
             _ => {
                 failures.invoked_us.push(call.invoked);
                 error.clone_into(&mut failures.last_error);
@@ -72,6 +77,7 @@ impl Service {
         now_us: u64,
     ) -> Result<bool, Violation> {
         self.check_stale_reads(nodes, chronicle)?;
+        self.note_filling(plan, nodes, now_us);
         let election_us = u64::from(plan.consensus.election_ticks_max) * plan.tick_us;
         let Some(from_us) = now_us.checked_sub(ELECTION_TIMEOUTS * election_us + 2_000_000) else { return Ok(false) };
         let shards = || nodes.iter().filter_map(|node| node.process.as_ref()).flat_map(Process::shards);
@@ -93,6 +99,7 @@ impl Service {
                 chronicle.held_since_us(node, group).is_some_and(|since_us| since_us <= from_us)
                     && chronicle.deaf_until_us(node) <= from_us
                     && !losses.is_short(node)
+                    && self.filling.get(&(node, group)).is_none_or(|(_, grew_us)| *grew_us <= from_us)
             };
             let views: Vec<_> = shards().filter_map(|shard| shard.membership(group)).collect();
             let has_majority = (1..=SHARDS_MAX).any(|shards| {
@@ -116,6 +123,22 @@ impl Service {
             }
         }
         Ok(!judged.contains(&false))
+    }
+
+    /// A replica helps to commit only when it has the leader's log, and a slow disk may need long for that.
+    fn note_filling(&mut self, plan: &RunPlan, nodes: &[SimNode], now_us: u64) {
+        let is_slow =
+            |(place, node): &(usize, &SimNode)| node.trouble.handicap_us > 0 || plan.disk_percent[*place] > 100;
+        for (place, node) in nodes.iter().enumerate().filter(is_slow) {
+            for view in node.process.iter().flat_map(Process::shards).flat_map(Shard::group_views) {
+                let (last, grew_us) = self.filling.entry((place, view.group)).or_default();
+                if std::mem::replace(last, view.last.index) < view.last.index
+                    && view.last.term < view.hard_state.current_term
+                {
+                    *grew_us = now_us;
+                }
+            }
+        }
     }
 
     fn check_stale_reads(&mut self, nodes: &[SimNode], chronicle: &Chronicle) -> Checked {

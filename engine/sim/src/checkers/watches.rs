@@ -97,8 +97,10 @@ impl WatchRecord {
     }
 
     fn check_ends(&self, group: u32, log: &LoggedChanges, own: &[&Change]) -> Checked {
-        let is_by_flush =
-            |ended: &EndedWatch| log.flushed_at.is_some_and(|at| (ended.next..=ended.committed).contains(&at));
+        let is_by_flush = |ended: &EndedWatch| {
+            ended.end == WatchEnd::Compacted
+                && log.flushed_at.is_some_and(|at| (ended.next..=ended.committed).contains(&at))
+        };
         let has_commands = log.command_keys.iter().any(|key| key.starts_with(&self.prefix));
         for ended in self.ends.iter().filter(|ended| ended.group == group && !is_by_flush(ended)) {
             let unsent = own.iter().filter(|change| (ended.next..=ended.committed).contains(&change.index));

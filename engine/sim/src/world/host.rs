@@ -166,6 +166,9 @@ impl World {
             let extra_us = random.below(self.nodes[node].trouble.slow_us + self.nodes[node].trouble.handicap_us + 1);
             let delay_us = mean_us / 4 + random.waiting_us(mean_us) + extra_us;
             self.statistics.disk_operations += 1;
+            if matches!(kind, OperationKind::Create) {
+                self.checkers.service.made_file_us = self.checkers.service.made_file_us.max(self.now_us() + delay_us);
+            }
             self.events.after(delay_us, Event::DiskDone { node, shard, operation: name });
             if let Some(trap) = trap {
                 self.nodes[node].trip(trap);

@@ -98,6 +98,28 @@ mod tests {
     }
 
     #[test]
+    fn free_files_are_read_only_if_the_log_may_have_gone_on() {
+        let (mut wal, mut disk) = log_of_three();
+        for _ in 0..10 {
+            wal.tick(&mut disk);
+            wal.submit(&mut disk).unwrap();
+            disk.run(&mut wal, &mut Vec::new()).unwrap();
+        }
+        wal.note_reach(true, std::iter::empty(), &mut disk);
+        let note = wal.reach.noted.encode(wal.identity);
+        let files_read = |disk: &mut MemDisk, note: &[u8]| {
+            let (mut recovery, files) = (crate::Recovery::new(&config(), 3), disk.files_mut());
+            recovery.reach(note);
+            files.iter().for_each(|(file, image)| recovery.first_block(*file, image));
+            let read = || recovery.next_file().inspect(|file| recovery.segment(*file, &files[file]).unwrap());
+            (std::iter::from_fn(read).count(), recovery.finish().is_ok())
+        };
+        assert_eq!((files_read(&mut disk, &note), files_read(&mut disk, &[])), ((1, true), (3, true)));
+        disk.files_mut().values_mut().for_each(|file| file[config().block_bytes..].fill(0));
+        assert_eq!(files_read(&mut disk, &note), (3, false));
+    }
+
+    #[test]
     fn a_commit_is_noted_only_when_the_entries_that_it_replaces_cannot_come_back() {
         let (mut wal, mut disk) = log_of_three();
         let committed = |disk: &MemDisk| disk.recover(&config()).unwrap().groups[&0].committed_index();

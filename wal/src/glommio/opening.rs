@@ -146,15 +146,19 @@ impl Folder {
         Ok(())
     }
 
-    /// Reads all segments from the device, one at a time, and decides what the log is.
+    /// Reads the segments from the device, one at a time, and decides what the log is.
     async fn read(&self, snapshots: Vec<SnapshotFile>, on_progress: OnProgress<'_>) -> Result<Recovered, OpenError> {
         let file_count = self.files.borrow().len() as u32;
         let mut recovery = Recovery::new(&self.config, file_count);
         recovery.reach(&folder::reach(&self.path));
         snapshots.into_iter().for_each(|file| recovery.snapshot(file));
+        for file in (0..file_count).map(FileNumber) {
+            let block = self.segment(file).read(0, self.config.block_bytes).await;
+            recovery.first_block(file, block.map_err(io_error("read", &self.segment_path(file)))?.as_ref());
+            on_progress(OpenProgress::Step);
+        }
         let mut unread = Vec::new();
-        for number in 0..file_count {
-            let file = FileNumber(number);
+        while let Some(file) = recovery.next_file() {
             let mut scan = recovery.begin_segment(file);
             self.read_segment(file, |piece| {
                 unread.extend_from_slice(piece);

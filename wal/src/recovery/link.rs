@@ -89,6 +89,22 @@ pub(super) fn link(
     assemble(config, scans, &parts, file_count)
 }
 
+/// Whether these scans hold a whole log that needs no segment up to `segment_id`, and nothing suggests that it went on: it
+/// ends within a segment with a durability mark, just where `wal.reach` says. In any other case every file is evidence.
+pub(super) fn is_whole_above(segment_id: u64, scans: &[SegmentScan], reached: u64) -> bool {
+    let Some(top) = scans.iter().max_by_key(|scan| scan.segment_id) else { return false };
+    let Some(last) = top.batches.last().map(|batch| batch.header) else { return false };
+    segment_id < last.live_segment()
+        && last.body_length == 0
+        && (1..=last.sequence).contains(&reached)
+        && top.records_up_to(reached).len() == top.records.len()
+        && reached >= top.first_sequence()
+        && top.ends_salted()
+        && top.stop.is_untouched()
+        && scans.iter().all(|scan| scan.claims.range(last.segment_id..).next().is_none())
+        && newest_first(scans).is_ok_and(|order| chain_down(scans, &order).is_ok())
+}
+
 /// Whether a correct writer can have produced this segment. Ids and sequences increase together, so a segment newer
 /// than the log's newest must begin after the log's end. Ids must also be close together. Otherwise a log continued
 /// from here could not be recovered again.

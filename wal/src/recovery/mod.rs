@@ -11,7 +11,7 @@ mod link;
 mod recovered;
 pub(crate) mod scan;
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 use std::fmt;
 
 pub(crate) use recovered::RecoveredSegment;
@@ -272,7 +272,9 @@ pub enum RecoveryError {
 pub struct Recovery {
     config: ValidConfig,
     file_count: u32,
-    scans: BTreeMap<FileNumber, SegmentScan>,
+    scans: Vec<SegmentScan>,
+    /// The files of which only the first block is known, by the segment that it names.
+    unread: BTreeSet<(u64, FileNumber)>,
     snapshots: Vec<SnapshotFile>,
     reach: Reach,
 }
@@ -284,7 +286,8 @@ impl Recovery {
         Self {
             config: config.clone(),
             file_count,
-            scans: BTreeMap::new(),
+            scans: Vec::new(),
+            unread: BTreeSet::new(),
             snapshots: Vec::new(),
             reach: Reach::default(),
         }
@@ -305,6 +308,25 @@ impl Recovery {
         let mut scan = self.begin_segment(file);
         scan.advance(image);
         self.end_segment(scan)
+    }
+
+    /// Takes the first block of a file. After those of all files, [`Recovery::next_file`] says which must be read whole.
+    #[doc(hidden)]
+    pub fn first_block(&mut self, file: FileNumber, block: &[u8]) {
+        self.unread.insert((scan::named_segment(&self.config, block).unwrap_or(u64::MAX), file));
+    }
+
+    /// The next file to read, newest first; `None` when the others can only be free files.
+    #[doc(hidden)]
+    pub fn next_file(&mut self) -> Option<FileNumber> {
+        let (segment_id, _) = self.unread.last()?;
+        if !link::is_whole_above(*segment_id, &self.scans, self.reach.sequence) {
+            return self.unread.pop_last().map(|(_, file)| file);
+        }
+        for (_, file) in std::mem::take(&mut self.unread) {
+            self.scanned(self.begin_segment(file).skip());
+        }
+        None
     }
 
     /// Starts an incremental scan of one segment file. Pass the bytes to [`Scan::advance`] as they are read.
@@ -335,7 +357,10 @@ impl Recovery {
     }
 
     pub(crate) fn scanned(&mut self, scan: SegmentScan) {
-        self.scans.insert(scan.file, scan);
+        match self.scans.binary_search_by_key(&scan.file, |known| known.file) {
+            Ok(at) => self.scans[at] = scan,
+            Err(at) => self.scans.insert(at, scan),
+        }
     }
 
     /// Reconstructs the log from the scans.
@@ -355,11 +380,11 @@ impl Recovery {
     pub(crate) fn finish_for_rescue(self) -> Result<Recovered, RecoveryError> {
         for number in 0..self.file_count {
             let file = FileNumber(number);
-            if !self.scans.contains_key(&file) {
+            if self.scans.get(number as usize).is_none_or(|scan| scan.file != file) {
                 return Err(RecoveryError::MissingFile { file, expected: self.file_count });
             }
         }
-        let scans: Vec<SegmentScan> = self.scans.into_values().filter(|scan| scan.file.0 < self.file_count).collect();
+        let scans: Vec<SegmentScan> = self.scans.into_iter().filter(|scan| scan.file.0 < self.file_count).collect();
         let mut recovered = link::link(&self.config, scans, self.file_count, self.reach.sequence)?;
         recovered.take_reach(self.reach);
         recovered.snapshots = self.snapshots;

@@ -192,6 +192,15 @@ pub(crate) fn scan(config: &ValidConfig, file: FileNumber, image: &[u8]) -> Resu
     scan.finish()
 }
 
+/// The segment that the first block of a file names: 0 for zeros, and `None` for anything but a header of this log.
+pub(super) fn named_segment(config: &ValidConfig, image: &[u8]) -> Option<u64> {
+    let scanner = Scanner { config, image, base: 0, identity: config.identity().checksum() };
+    match scanner.has(0, 1).then(|| scanner.header(0))? {
+        Ok(header) => Some(header.segment_id),
+        Err(reason) => (reason == StopReason::Zero).then_some(0),
+    }
+}
+
 /// An incremental scan of one segment file. Scanning a whole file at once would block the processor and need the whole
 /// file in memory.
 #[derive(Debug)]
@@ -257,6 +266,11 @@ impl Scan {
             _ if has_ended => Err(format!("at byte {}, {stop}", *stop_block * self.config.block_bytes as u64)),
             _ => Ok(false),
         }
+    }
+
+    /// The result for a free file that is not read.
+    pub(super) fn skip(self) -> SegmentScan {
+        self.found
     }
 
     /// Finishes the scan once the whole file is read.

@@ -489,8 +489,13 @@ impl Medium {
         let mut recovery = Recovery::new(&self.config, count);
         recovery.reach(&self.reach[0]);
         for number in 0..count {
-            self.fill_image(number);
-            recovery.segment(FileNumber(number), &self.image)?;
+            let zeros = vec![0; self.config.block_bytes];
+            let block = self.files[number as usize].blocks.first().and_then(Option::as_deref);
+            recovery.first_block(FileNumber(number), block.unwrap_or(&zeros));
+        }
+        while let Some(file) = recovery.next_file() {
+            self.fill_image(file.0);
+            recovery.segment(file, &self.image)?;
         }
         for (name, bytes) in &self.snapshots {
             recovery.snapshot(SnapshotFile { name: *name, bytes: bytes.len() as u64 });

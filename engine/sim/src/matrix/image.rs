@@ -189,6 +189,9 @@ impl Image {
         recovery.reach(reach);
         for number in 0..meta.file_count {
             let file = FileNumber(number);
+            recovery.first_block(file, &self.files[&file]);
+        }
+        while let Some(file) = recovery.next_file() {
             recovery.segment(file, &self.files[&file])?;
         }
         recovery.finish()

@@ -245,3 +245,27 @@ async fn a_large_import_waits_for_its_turn_and_costs_a_watcher_of_other_keys_not
         assert!(matches!(watch.next().await, Some(Ok(ListWatchMessage::Change(_)))));
     }
 }
+
+#[tokio::test]
+async fn listings_that_pause_hold_up_no_other_and_lose_no_key() {
+    let cluster = TestCluster::start(&shape(1));
+    let client = Client::connect(&cluster.file().endpoints(), Options::default()).await.unwrap();
+    let keys: Vec<String> = (10..25).map(|number| format!("{{key}}{number}")).collect();
+    for key in &keys {
+        client.put(key.clone(), vec![0; 100_000]).await.unwrap();
+    }
+    let mut paused = Vec::new();
+    for _ in 0..40 {
+        let mut watch = client.list_and_watch("{key}", PATIENCE).await.unwrap();
+        assert_eq!(watch.next().await.unwrap().unwrap(), ListWatchMessage::Reset);
+        assert!(matches!(watch.next().await, Some(Ok(ListWatchMessage::Change(_)))));
+        paused.push(watch);
+    }
+    for mut watch in paused {
+        let mut rest = Vec::new();
+        while let ListWatchMessage::Change(change) = watch.next().await.unwrap().unwrap() {
+            rest.push(String::from_utf8(change.key).unwrap());
+        }
+        assert_eq!(rest, keys[1..]);
+    }
+}

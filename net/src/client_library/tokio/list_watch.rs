@@ -9,15 +9,14 @@
 //! the page of its key already shows is dropped, so no key goes back.
 
 use std::collections::{BTreeSet, VecDeque};
-use std::sync::Arc;
 use std::time::Duration;
 
-use crate::limits::RANGE_BYTES_MAX;
 use crate::wire::items::{self, ItemRef, index_of_version};
 use crate::wire::{Consistency, Operation};
 use ::tokio::sync::OwnedSemaphorePermit;
 use ::tokio::time::{Instant, sleep, timeout};
 
+use super::page_space::Page;
 use super::ranges::{listed, malformed};
 use super::watch_links::FREE_BYTES;
 use super::{Answer, Client, WatchStream};
@@ -45,9 +44,11 @@ pub struct ListWatch {
     prefix: Vec<u8>,
     patience: Duration,
     phase: ListPhase,
-    /// The keys of the latest page that are not told yet, and their memory.
-    unread: VecDeque<Change>,
-    space: Option<OwnedSemaphorePermit>,
+    unread: Page,
+    /// How many keys of that page are told, how many are not, and whether its group has more.
+    told: u32,
+    untold: usize,
+    has_more: bool,
     /// By group: the first key of each page, and the index at which it was read.
     pages: Vec<Vec<(Vec<u8>, u64)>>,
 }
@@ -73,8 +74,10 @@ impl Client {
             prefix,
             patience,
             phase: ListPhase::Starting((0..groups).collect()),
-            unread: VecDeque::new(),
-            space: None,
+            unread: Page::default(),
+            told: 0,
+            untold: 0,
+            has_more: false,
             pages: vec![Vec::new(); groups as usize],
         })
     }
@@ -99,16 +102,15 @@ impl ListWatch {
 
     /// Waits for one page or one message of the watch. Returns what is to be told of it.
     async fn step(&mut self) -> Result<Option<ListWatchMessage>, ClientError> {
-        if let Some(pair) = self.unread.pop_front() {
-            return Ok(Some(ListWatchMessage::Change(pair)));
+        if let Some(pair) = self.unread.pop() {
+            return Ok(Some(self.tell(pair)));
         }
-        (self.unread, self.space) = (VecDeque::new(), None);
         if let ListPhase::Listing(group, start) = &self.phase {
             if *group as usize == self.pages.len() {
                 self.phase = ListPhase::Watching;
                 return Ok(Some(ListWatchMessage::Complete));
             }
-            return self.read_page(*group, start.clone()).await.map(|()| None);
+            return self.read_page(*group, start.clone()).await;
         }
         let message = self.changes.next().await.ok_or(ClientError::Closed { outcome_unknown: false })??;
         let lists = match (&mut self.phase, message) {
@@ -134,9 +136,24 @@ impl ListWatch {
         Ok(lists.then_some(ListWatchMessage::Reset))
     }
 
-    async fn read_page(&mut self, group: u32, start: Vec<u8>) -> Result<(), ClientError> {
+    /// Moves the listing past a key of its page.
+    fn tell(&mut self, pair: Change) -> ListWatchMessage {
+        self.told += 1;
+        self.untold -= 1;
+        if self.untold == 0 {
+            self.unread = Page::default();
+        }
+        self.phase = match self.untold > 0 || self.has_more {
+            true => ListPhase::Listing(pair.group, key_behind(&pair.key)),
+            false => ListPhase::Listing(pair.group + 1, self.prefix.clone()),
+        };
+        ListWatchMessage::Change(pair)
+    }
+
+    /// Reads a page, and returns its first key.
+    async fn read_page(&mut self, group: u32, start: Vec<u8>) -> Result<Option<ListWatchMessage>, ClientError> {
         let began = Instant::now();
-        let (Answer { value: (bytes, more), position, .. }, mut space) = loop {
+        let (Answer { value: (bytes, more), position, .. }, space) = loop {
             match self.ask_for_page(group, &start).await {
                 Err(error) if error.is_retryable() && began.elapsed() < self.patience => sleep(RETRY_PAUSE).await,
                 answer => break answer?,
@@ -149,14 +166,15 @@ impl ListWatch {
             value: value.map(<[u8]>::to_vec),
             version,
         };
-        self.unread = items::all_items(&bytes).map_err(malformed)?.into_iter().map(pair).collect();
-        self.space = space.split(bytes.len().saturating_sub(FREE_BYTES).min(RANGE_BYTES_MAX));
+        let mut keys: VecDeque<Change> = items::all_items(&bytes).map_err(malformed)?.into_iter().map(pair).collect();
+        (self.told, self.untold, self.has_more) = (0, keys.len(), more);
         self.pages[group as usize].push((start, position.index));
-        self.phase = match self.unread.back().filter(|_| more) {
-            Some(last) => ListPhase::Listing(group, key_behind(&last.key)),
-            None => ListPhase::Listing(group + 1, self.prefix.clone()),
+        let Some(first) = keys.pop_front() else {
+            self.phase = ListPhase::Listing(group + 1, self.prefix.clone());
+            return Ok(None);
         };
-        Ok(())
+        self.unread = self.client.watch_links.page_space.keep(keys, bytes.len().saturating_sub(FREE_BYTES), space);
+        Ok(Some(self.tell(first)))
     }
 
     /// Reads a page once there is space for it, so that many watches that begin together take little memory.
@@ -165,11 +183,12 @@ impl ListWatch {
         group: u32,
         start: &[u8],
     ) -> Result<(Answer<(Vec<u8>, bool)>, OwnedSemaphorePermit), ClientError> {
-        let space = Arc::clone(&self.client.watch_links.page_space).acquire_many_owned(RANGE_BYTES_MAX as u32);
-        let space = timeout(self.client.request_timeout, space).await.ok().and_then(Result::ok);
-        let space = space.ok_or(ClientError::Overloaded { what: "keys that its watches have not read" })?;
+        let space = timeout(self.client.request_timeout, self.client.watch_links.page_space.reserve()).await;
+        let space = space.ok().flatten().ok_or(ClientError::Overloaded { what: "listings under way" })?;
+        // A caller that was too slow for its last page gets a shorter one.
+        let limit = if self.untold > 0 { self.told } else { 0 };
         let (start, end) = (start.to_vec(), prefix_end(&self.prefix));
-        let range = Operation::Range { group, start, end, limit: 0, keys_only: false };
+        let range = Operation::Range { group, start, end, limit, keys_only: false };
         Ok((listed(self.client.request(vec![range], Consistency::Linearizable).await?)?, space))
     }
 }

@@ -17,6 +17,7 @@ mod driver;
 mod list_watch;
 mod lock;
 mod operations;
+mod page_space;
 mod ranges;
 mod shard;
 mod stream;

@@ -24,6 +24,7 @@ use ::tokio::sync::mpsc::{self, UnboundedReceiver, UnboundedSender, WeakUnbounde
 use ::tokio::sync::{OwnedSemaphorePermit, Semaphore, TryAcquireError};
 use ::tokio::time::{Instant, sleep, sleep_until, timeout};
 
+use super::page_space::PageSpace;
 use super::shard::ShardConnection;
 use super::stream::NodeStream;
 use crate::client_library::core::{Destination, WatchLinkId};
@@ -41,8 +42,6 @@ const COMMANDS_MAX: usize = 256;
 /// The memory for the unread events of all watches. A watch that has some of it gets more only while a quarter is free, and
 /// one that is behind only while half is.
 const SPACE_BYTES: usize = 64 << 20;
-/// The memory for the unread pages of all listings. It is apart, because a watch keeps its events while it waits for a page.
-const PAGES_BYTES: usize = 32 << 20;
 /// This much of a watch's unread events needs no space.
 pub(super) const FREE_BYTES: usize = 16 << 10;
 /// What an event takes beside its changes.
@@ -138,7 +137,7 @@ impl Drop for Subscription {
 pub(super) struct WatchLinks {
     links: Mutex<Vec<(Address, Destination, WeakUnboundedSender<LinkCommand>)>>,
     space: Arc<Semaphore>,
-    pub(super) page_space: Arc<Semaphore>,
+    pub(super) page_space: PageSpace,
     subscriptions: AtomicU64,
     /// That of the client, because a link may outlive the runtime of the watch that has opened it.
     runtime: Handle,
@@ -151,11 +150,10 @@ impl RefUnwindSafe for EventSpace {}
 
 impl WatchLinks {
     pub(super) fn new(tls: Tls) -> Self {
-        let [space, page_space] = [SPACE_BYTES, PAGES_BYTES].map(|bytes| Arc::new(Semaphore::new(bytes)));
         Self {
             links: Mutex::default(),
-            space,
-            page_space,
+            space: Arc::new(Semaphore::new(SPACE_BYTES)),
+            page_space: PageSpace::new(),
             subscriptions: AtomicU64::new(0),
             runtime: Handle::current(),
             tls,

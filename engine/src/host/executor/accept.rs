@@ -41,6 +41,8 @@ const TLS_PATIENCE: Duration = Duration::from_secs(30);
 const CLIENT_PATIENCE: Duration = Duration::from_secs(600);
 /// What the kernel keeps for a client beyond the bytes in flight. It is enough to keep a fast link busy between two turns.
 const UNSENT_BYTES_MAX: u32 = 128 << 10;
+/// A connection that sends without a pause gives way to the others after this much.
+const UNBROKEN_BYTES_MAX: usize = 256 << 10;
 pub(super) const HANDSHAKE_READ_BYTES: usize = 4 << 10;
 
 /// Accepts connections while the node runs. Connections beyond the limit wait in the kernel's backlog, until silent
@@ -223,7 +225,14 @@ impl ShardHost {
             }
         }
         let (mut count, mut member) = (0, None::<Member<'_>>);
+        let mut unbroken_bytes = 0;
         loop {
+            // A read that finds bytes at once lets no other task run.
+            unbroken_bytes = if count >= READ_BYTES_MIN / 2 { unbroken_bytes + count } else { 0 };
+            if unbroken_bytes > UNBROKEN_BYTES_MAX {
+                unbroken_bytes = 0;
+                futures_lite::future::yield_now().await;
+            }
             let now = now(); // read the clock after the bytes arrive: lease checks use this time
             let taken = self.server.borrow_mut().received(connection, &mut received, count, now);
             self.work.raise();

@@ -1,7 +1,7 @@
 //! Everything that a shard waits for: sockets, the log's writes and time, in one io_uring that it sleeps in.
 //!
 //! ```text
-//!   one task of glommio:  ┌─> run the shard's tasks until none can go on                      mod.rs
+//!   one task of glommio:  ┌─> run the shard's tasks until none can go on, or 1 ms             mod.rs
 //!                         │   submit what they began, and sleep until the next deadline       ring.rs, one system call
 //!                         └── wake the tasks whose operation has ended or whose time has come  timers.rs
 //! ```
@@ -50,6 +50,9 @@ pub(super) use self::timers::sleep;
 /// The longest delay that a sleep causes which glommio should not have begun.
 const OVERSLEEP_MAX: Duration = Duration::from_millis(20);
 
+/// Tasks that keep waking each other run for this long. Then sockets, the disk and the timers are looked at.
+const QUANTUM: Duration = Duration::from_millis(1);
+
 thread_local! {
     /// The tasks that can go on. They are never dropped: they may own files of glommio, which ends before the thread.
     static RUNNABLE: RefCell<ManuallyDrop<VecDeque<Runnable>>> = RefCell::default();
@@ -86,8 +89,14 @@ pub(super) async fn run<T: 'static>(spin: Duration, main: impl Future<Output = T
     first.schedule();
     let mut idle_since = None;
     loop {
-        while let Some(task) = RUNNABLE.with_borrow_mut(|tasks| tasks.pop_front()) {
+        let mut now = Instant::now();
+        timers::wake_due(now);
+        let until = now + QUANTUM;
+        while now < until
+            && let Some(task) = RUNNABLE.with_borrow_mut(|tasks| tasks.pop_front())
+        {
             task.run();
+            now = Instant::now();
             idle_since = None;
         }
         if main.is_finished() {
@@ -95,8 +104,8 @@ pub(super) async fn run<T: 'static>(spin: Duration, main: impl Future<Output = T
             epoll::close();
             return main.await;
         }
-        let now = Instant::now();
-        let patience = timers::time_to_next(now);
+        let patience =
+            if RUNNABLE.with_borrow(|tasks| tasks.is_empty()) { timers::time_to_next(now) } else { Duration::ZERO };
         let spins = now < *idle_since.get_or_insert(now) + spin;
         let own_sleep = if spins { Duration::ZERO } else { patience };
         match &ring {
@@ -108,7 +117,6 @@ pub(super) async fn run<T: 'static>(spin: Duration, main: impl Future<Output = T
                 ring::wake_completed();
             }
         }
-        timers::wake_due(Instant::now());
     }
 }
 

@@ -3,6 +3,7 @@
 //! `ARCHITECTURE.md` beside this crate walks the path of a write through it.
 
 pub mod address;
+mod background;
 mod capacity;
 mod compat;
 pub mod config;

@@ -12,5 +12,5 @@ pub use crate::wire::health::{HealthReport, STATE_BYTES_MAX, StateSize, StateSiz
 pub use crate::wire::pins::{PINS_SINCE, Pins, UNPIN};
 pub use crate::wire::resharding::{FOLLOWS_SHARDS, requested_shards, shards_request};
 pub use crate::wire::standing::{ALL_GROUPS, LogTimeReading, SNAPSHOT_WINDOW_BYTES, STANDING_SINCE, Standing};
-pub use crate::wire::tagged::Tagged;
+pub use crate::wire::tagged::{Tagged, WRITING_SINCE, append_writing};
 pub use crate::wire::zone::{ZONE_BYTES_MAX, append_zone, is_zone};

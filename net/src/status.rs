@@ -110,6 +110,9 @@ pub struct ShardView {
     /// What its machine withholds, such as io_uring.
     #[serde(default)]
     pub caveats: Vec<String>,
+    /// For how long each kind of background work has been under way.
+    #[serde(default)]
+    pub background_us: std::collections::BTreeMap<String, u64>,
     /// Whether its disk stands still.
     pub disk_stalled: bool,
     /// Whether its disk is slow.

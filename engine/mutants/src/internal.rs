@@ -150,6 +150,7 @@ mutants! {
     HeldPassesBudget, "held-passes-budget", "a follower loads all that it has held at different times, although its budget is the same";
     NewLeaderOverdraws, "new-leader-overdraws", "a replica without memory wins an election, and passes its budget before the other voters have answered";
     ZonesIgnored, "zones-ignored", "a zone may hold the majority of a group, although there are three";
+    StateFreedAtOnce, "state-freed-at-once", "a state that is replaced or dropped is freed in one turn";
 }
 
 const NONE: u32 = u32::MAX;

@@ -23,7 +23,7 @@ use crate::payload;
 use crate::ports::clients::Requester;
 use crate::ports::fatal::Fatal;
 use crate::ports::io::{ApplyPort, Now, Replies};
-use crate::state_machine::{DefragmentCursor, Growth, StateMachine};
+use crate::state_machine::{DefragmentCursor, Growth, Leftovers, StateMachine};
 
 /// The shard turns to other work after it has applied this many bytes.
 const APPLY_SLICE_BYTES: usize = 256 << 10;
@@ -81,16 +81,17 @@ impl AppliedState {
         }
     }
 
-    /// Replaces the state with that of a leader's snapshot.
-    pub(super) fn replace(&mut self, machine: StateMachine) {
+    /// Replaces the state with that of a leader's snapshot, and returns the old keys.
+    pub(super) fn replace(&mut self, machine: StateMachine) -> Leftovers {
         self.memory.open();
         self.memory.on_snapshot(machine.last_applied(), machine.held_bytes());
         self.memory.note_size(machine.last_applied(), self.machine.held_bytes(), machine.held_bytes());
-        self.machine = machine;
+        let old = std::mem::replace(&mut self.machine, machine);
         self.machine.keep_recent(self.recent_bytes);
         self.fetching = None;
         self.digests = Digests::default();
         self.since_snapshot = LogGrowth::default();
+        old.into_leftovers()
     }
 
     /// The keys and sessions as of the last applied entry.

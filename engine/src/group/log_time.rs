@@ -48,7 +48,7 @@ pub(super) struct LogTime {
     /// See [`LogTimeReading::has_run`].
     has_run: bool,
     /// The furthest reading of another replica, and the monotonic clock then, until a leader counts again. It may be of an
-    /// earlier time of the log than `log_ms`, so it cannot move the time. It only makes reads wait for keys that may be due.
+    /// earlier time of the log than `log_ms`, so it cannot move the time. Only reads go by it.
     heard: Option<(u64, u64)>,
     /// The last term in which this replica counted.
     counts_in: Option<Term>,

@@ -86,6 +86,8 @@ pub(crate) struct Group {
     ready: Ready,
     /// Nothing has happened since the last full tick, and only the core counts ticks.
     idle: bool,
+    /// The applied index at which it has last asked for the removal of expired keys, in this tick.
+    expired_at: Option<Index>,
 }
 
 impl Group {
@@ -112,6 +114,7 @@ impl Group {
             stats: ReplicaStats::default(),
             ready: Ready::default(),
             idle: false,
+            expired_at: None,
         }
     }
 
@@ -171,7 +174,7 @@ impl Group {
     /// Lends the reads what they need to reply to clients.
     pub(crate) fn read_server<'a, D: Disk>(&'a mut self, io: &'a mut Io<D>) -> ReadServer<'a> {
         let replies = io.replies(&mut self.stats.tally);
-        ReadServer { reads: &mut self.reads, core: &mut self.replication.core, state: &self.state, replies }
+        ReadServer { reads: &mut self.reads, core: &mut self.replication.core, state: &mut self.state, replies }
     }
 
     /// The stand-in that handles ticks and heartbeats, if this replica is idle.
@@ -198,7 +201,18 @@ impl Group {
                 || self.state.can_apply(self.core())
                 || self.snapshots.want_turn()
                 || self.core().leaves_out_any()
-                || self.state.machine.has_leftovers())
+                || self.state.machine.has_leftovers()
+                || self.state.machine.unsorted_spans() > 0
+                || self.may_expire())
+    }
+
+    /// Whether this leader has expired keys to remove, and no entry that does so is on its way.
+    fn may_expire(&self) -> bool {
+        let applied = self.state.last_applied();
+        self.state.machine.has_expired_keys()
+            && self.state.log_time.is_counting(self.core())
+            && self.writes.clock_index() <= applied
+            && self.expired_at != Some(applied)
     }
 
     /// Takes a peer's message that carries no entries. A message that needs log space which is not there is dropped, as if
@@ -250,6 +264,7 @@ impl Group {
             Ok(Some(start)) => {
                 io.rounds.note(RoundEvent::Received(records.len() - start), io.now_us);
                 if requests > 0 {
+                    io.background.followed_requests += requests as u64;
                     self.state.log_time.on_entries(io.now_us);
                 }
                 self.advance(Input::Records(&records[start..]), io);

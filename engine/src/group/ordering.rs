@@ -21,9 +21,11 @@ use super::replication::EntrySize;
 use super::rules::{self, WriteStage};
 use super::snapshots::receive::Installed;
 use super::writes::LogFull;
+use crate::background::{Pace, Task};
 use crate::ports::clients::Requester;
 use crate::ports::io::Io;
 use crate::rounds::TurnPlan;
+use crate::state_machine::REMOVAL_BYTES;
 use crate::topology::CONTROL_GROUP;
 
 /// The records that come with a call of [`Group::advance`].
@@ -110,7 +112,7 @@ impl Group {
     fn propose<D: Disk>(&mut self, input: Input<'_>, io: &mut Io<D>) {
         match input {
             Input::Proposals(quorum) if self.is_leader() => {
-                self.queue_clock(io);
+                self.queue_clock(false, io);
                 let Self { replication, writes, stats, .. } = self;
                 if let Err(full) = writes.propose(replication, &mut io.append_port(&mut stats.tally)) {
                     writes.refuse_full(full, self.state.position(), &mut io.replies(&mut stats.tally));
@@ -136,8 +138,9 @@ impl Group {
         }
     }
 
-    /// Queues a write of the log time, if a command, a due key or a read needs one. Returns whether one is queued.
-    fn queue_clock<D: Disk>(&mut self, io: &Io<D>) -> bool {
+    /// Queues a write of the log time, if a command, a due key or a read needs one, or if it `removes` expired keys. Returns
+    /// whether one is queued.
+    fn queue_clock<D: Disk>(&mut self, removes: bool, io: &Io<D>) -> bool {
         let (core, has_deadlines) = (&self.replication.core, self.state.machine.next_due_ms().is_some());
         if !(has_deadlines || self.writes.wants_time()) || !self.state.log_time.is_counting(core) || io.unix_ms == 0 {
             return false;
@@ -154,7 +157,7 @@ impl Group {
             self.writes.queue_offsets(offsets, io.now_us);
         }
         let (machine, clock_ms) = (self.state.machine(), self.state.clock_ms(io.now()));
-        let is_awaited = || self.reads.need_log_time(machine.now_ms(), clock_ms);
+        let is_awaited = || removes || self.reads.need_log_time(machine.now_ms(), clock_ms);
         self.writes.queue_clock(clock_ms, is_awaited, machine, io.now_us)
     }
 
@@ -178,8 +181,8 @@ impl Group {
         }
     }
 
-    /// Lets a new leader count the log time, and answers the reads that waited for it. If more keys are due than one entry
-    /// has removed, queues another.
+    /// Lets a new leader count the log time, and answers the reads that waited for it. If more keys have fallen due
+    /// meanwhile, queues another time.
     fn follow_log_time<D: Disk>(&mut self, io: &mut Io<D>) {
         let (id, core) = (self.id(), &self.replication.core);
         let may_start = core.role() == Role::Leader && rules::may_decide(self.state.has_caught_up());
@@ -194,7 +197,7 @@ impl Group {
             self.read_server(io).serve_expiry_reads();
         }
         if self.writes.clock_index() == self.state.last_applied() && self.is_leader() {
-            io.more_work |= self.queue_clock(io);
+            io.more_work |= self.queue_clock(false, io);
         }
     }
 
@@ -235,21 +238,53 @@ impl Group {
         installed.end_transfer(self.id(), self.core().term(), &mut io.peers);
     }
 
-    /// Does the work that the events since the last turn have left, and one slice of each long task.
+    /// Does the work that the events since the last turn have left, and offers slices of the long tasks.
     pub(crate) fn turn<D: Disk>(&mut self, plan: TurnPlan, io: &mut Io<D>) {
         self.replicate(plan, io);
         self.confirm_reads(io);
         self.apply_slice(plan, io);
-        if self.reads.need_key_order() {
-            if self.state.machine.build_order() {
-                self.read_server(io).serve_ranges();
-            } else {
-                io.more_work = true;
-            }
-        }
-        io.more_work |= self.state.machine.has_leftovers() && self.state.machine.give_back();
         io.more_work |= self.watches.send_changes(&mut self.state.machine, &mut io.replies(&mut self.stats.tally));
-        self.snapshots.turn(&mut self.replication, &mut self.state, &mut io.snapshot_port());
+        self.offer_slices(io);
+    }
+
+    /// Tells the scheduler which long tasks could go on, and how fast they must.
+    pub(crate) fn offer_slices<D: Disk>(&mut self, io: &mut Io<D>) {
+        let pace = |is_awaited| if is_awaited { Pace::AWAITED } else { Pace::RELAXED };
+        if self.snapshots.want_turn() {
+            self.snapshots.offer(&mut self.replication, &mut self.state, &mut io.snapshot_port());
+        }
+        if self.state.machine.has_leftovers() {
+            io.background.free(self.state.machine.take_leftovers());
+        }
+        if self.reads.need_key_order() || self.state.machine.unsorted_spans() > 0 {
+            io.background.offer(Task::Sort, self.id(), pace(self.reads.need_key_order()));
+        }
+        if self.may_expire() {
+            // Watches and reads on any replica may wait for the removal.
+            let late_ms = self.state.machine.now_ms() - self.state.machine.next_due_ms().unwrap_or(0);
+            io.background.offer(Task::Expire, self.id(), pace(self.reads.need_removal()).max(Pace::rising(late_ms)));
+        }
+    }
+
+    /// Runs a slice that was offered, and returns its work.
+    pub(crate) fn run_slice<D: Disk>(&mut self, task: Task, io: &mut Io<D>) -> u64 {
+        match task {
+            Task::Sort => {
+                let spans = self.state.machine.unsorted_spans();
+                let work_bytes = self.state.machine.sort_slice();
+                // Without any span, a flush or a snapshot has taken away those that ranges wait for.
+                if self.state.machine.unsorted_spans() < spans.max(1) {
+                    self.read_server(io).serve_ranges();
+                }
+                work_bytes.max(1)
+            }
+            Task::Expire => {
+                self.expired_at = Some(self.state.last_applied());
+                io.more_work |= self.queue_clock(true, io);
+                REMOVAL_BYTES
+            }
+            _ => self.snapshots.slice(task, &self.replication.core, &mut self.state, &mut io.snapshot_port()),
+        }
     }
 
     /// Proposes the queued writes if a round begins. Without a new entry, it brings the followers that were left out up to
@@ -288,11 +323,12 @@ impl Group {
         }
         self.read_server(io).tick_follower_reads();
         if self.is_leader() {
-            self.queue_clock(io);
+            self.queue_clock(false, io);
         } else if self.state.lacks_commit_index(self.core()) {
             _ = self.reads.request_index(&self.replication.core, &mut io.peers, io.now_us); // or at a later tick
         }
         self.reads.tick_expiry();
+        self.expired_at = None;
         self.follow_log_time(io);
 
         self.replication.append_loss_note(&mut io.storage);
@@ -363,7 +399,7 @@ impl Group {
 
     /// Answers all requesters and stops all work, because the node drops this replica. Returns the indexes of its finished
     /// snapshot files.
-    pub(crate) fn close<D: Disk>(&mut self, io: &mut Io<D>) -> Vec<Index> {
+    pub(crate) fn close<D: Disk>(mut self, io: &mut Io<D>) -> Vec<Index> {
         self.stop_leading(io);
         self.read_server(io).close();
         if let Some((requester, reply)) = self.leadership.close() {
@@ -371,6 +407,8 @@ impl Group {
         }
         self.watches.end_all("this node is giving up its replica of the group; ask another node", &mut io.clients);
         self.snapshots.close_operators(&mut io.replies(&mut self.stats.tally));
-        self.snapshots.close_files(&mut self.state, &mut io.snapshot_port())
+        let files = self.snapshots.close_files(&mut self.state, &mut io.snapshot_port());
+        io.background.free(self.state.machine.into_leftovers());
+        files
     }
 }

@@ -156,7 +156,8 @@ impl Writes {
 
     /// Queues a clock operation for `clock_ms` before all other proposals, if one is needed. Returns whether one is queued.
     ///
-    /// A queued command needs one. A due key or a waiting read (`is_awaited`) needs one unless one is in flight already.
+    /// A queued command needs one. A key that falls due needs one unless one is in flight already, and so does
+    /// whatever `is_awaited` tells of.
     pub(super) fn queue_clock(
         &mut self,
         clock_ms: u64,
@@ -165,7 +166,9 @@ impl Writes {
         now_us: u64,
     ) -> bool {
         let is_wanted = self.wants_time() && clock_ms > machine.now_ms();
-        let is_due = || machine.next_due_ms().is_some_and(|due_ms| due_ms <= clock_ms) || is_awaited();
+        let is_due = || {
+            machine.next_due_ms().is_some_and(|due_ms| machine.now_ms() < due_ms && due_ms <= clock_ms) || is_awaited()
+        };
         if is_wanted || (self.clock.index <= machine.last_applied() && is_due()) {
             if self.clock.is_queued {
                 self.proposals.drain(1).for_each(drop); // a time to live must count from now, not from the older time

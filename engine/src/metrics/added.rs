@@ -6,6 +6,7 @@ use std::ops::{Deref, DerefMut};
 
 use super::counters::Counters;
 use super::sample::NodeSample;
+use crate::background::TaskTimes;
 
 /// All counts since the shard started. They never decrease, and the field names are JSON keys of `status`.
 #[derive(Clone, Copy, Debug, Default, serde::Serialize)]
@@ -43,6 +44,7 @@ pub(crate) struct AddedSample {
     pub(crate) unplanned_elections: u64,
     /// When a backup has last read its final group here, in milliseconds since 1970, or 0.
     pub(crate) backup_ms: u64,
+    pub(crate) background_us: TaskTimes,
 }
 
 /// Everything that the metrics of a node are made of.

@@ -15,6 +15,7 @@ use super::histogram::Histogram;
 use super::list::{METRICS, Metric, MetricKind, Values};
 use super::record::ReplicaState;
 use super::sample::by_reason;
+use crate::background::Task;
 pub use crate::compat::render;
 
 /// The `Content-Type` of the text.
@@ -97,6 +98,9 @@ impl Family<'_, '_> {
             Values::States => ReplicaState::ALL
                 .into_iter()
                 .try_for_each(|state| self.labelled(&[("state", state.name())], node.sums.states[state as usize])),
+            Values::Tasks => Task::ALL.into_iter().try_for_each(|(task, name)| {
+                self.labelled(&[("task", name)], node.sum_added(|shard| shard.background_us[task as usize]))
+            }),
             Values::Info => {
                 let id = node.shards.first().map_or(0, |shard| shard.node);
                 let version = env!("CARGO_PKG_VERSION").to_owned();

@@ -31,6 +31,8 @@ pub(super) enum Values {
     Reasons(fn(&WholeSample) -> &Tally),
     /// Counts by `group` and `reason`.
     GroupReasons,
+    /// The time of background work by `task`.
+    Tasks,
     /// Replicas by `state`.
     States,
     /// A histogram, with the lowest and highest bucket to show.
@@ -90,6 +92,7 @@ impl Metric {
             Values::Shards(_) => "`shard`",
             Values::Reasons(_) => "`reason`",
             Values::GroupReasons => "`group`, `reason`",
+            Values::Tasks => "`task`",
             Values::States => "`state`",
             Values::Info => "`node`, `version`",
         }
@@ -266,6 +269,8 @@ pub const METRICS: &[Metric] = &[
         "Messages to other nodes that were dropped because a queue was full; they are sent again later."),
     metric("ringraft_digests_compared_total", Node(|node| node.sum(|shard| shard.counters.digests_compared)),
         "How often a replica compared its state with the leader's."),
+    metric("ringraft_background_seconds_total", Values::Tasks,
+        "Time for which each kind of background work was under way, added up over the shards."),
     metric("ringraft_snapshots_taken_total", Node(|node| node.sum(|shard| shard.counters.snapshots_taken)), "Snapshots taken."),
     metric("ringraft_snapshots_sent_total", Node(|node| node.sum(|shard| shard.counters.snapshots_sent)),
         "Snapshots sent completely."),

@@ -23,6 +23,8 @@ use super::settings::SnapshotSettings;
 use super::settings::Tuning;
 use super::storage::Storage;
 use super::warnings::Warnings;
+use crate::background::stagger::Stagger;
+use crate::background::{Background, Pace};
 use crate::capacity::Capacity;
 use crate::metrics::added::AllCounters;
 use crate::metrics::record::{Recorder, Rejection, Tally};
@@ -33,7 +35,7 @@ use crate::state_machine::Applied;
 pub(crate) const RETRY_AFTER_US: u64 = 2_000;
 
 /// The snapshot work that the groups of a shard may still do in this tick.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Debug, Default)]
 pub(crate) struct Budget {
     pub(crate) write_bytes: u64,
     pub(crate) send_bytes: u64,
@@ -43,6 +45,9 @@ pub(crate) struct Budget {
     pub(crate) taking: Option<GroupId>,
     /// Older snapshots must be removed before the next one begins.
     pub(crate) is_crowded: bool,
+    /// The pace of the snapshot that is being taken. The groups that wait behind it raise it too.
+    pub(crate) pace: Pace,
+    pub(crate) stagger: Stagger,
 }
 
 impl Budget {
@@ -50,6 +55,7 @@ impl Budget {
     pub(crate) fn refill(&mut self, settings: &SnapshotSettings) {
         self.write_bytes = settings.write_bytes_per_tick;
         self.send_bytes = settings.send_bytes_per_tick;
+        self.pace = Pace::RELAXED;
     }
 }
 
@@ -82,6 +88,8 @@ pub(crate) struct Io<D: Disk> {
     pub(crate) tuning: Tuning,
     /// Decides when queued requests become entries.
     pub(crate) rounds: Rounds,
+    /// Decides when long tasks run.
+    pub(crate) background: Background,
     pub(crate) snapshots: Budget,
     pub(crate) capacity: Capacity,
     pub(crate) losses: Losses,
@@ -126,8 +134,8 @@ impl<D: Disk> Io<D> {
 
     /// The port for taking, sending and receiving snapshots.
     pub(crate) fn snapshot_port(&mut self) -> SnapshotPort<'_, D> {
-        let Self { storage, peers, snapshots, capacity, counters, warnings, more_work, .. } = self;
-        SnapshotPort { storage, peers, budget: snapshots, capacity, counters, warnings, more_work }
+        let Self { storage, peers, snapshots, capacity, counters, warnings, background, .. } = self;
+        SnapshotPort { storage, peers, budget: snapshots, capacity, counters, warnings, background }
     }
 
     /// The port for replying to clients. `tally` holds the counts of the replica.
@@ -181,8 +189,7 @@ pub(crate) struct SnapshotPort<'a, D: Disk> {
     pub(crate) capacity: &'a mut Capacity,
     pub(crate) counters: &'a mut AllCounters,
     pub(crate) warnings: &'a mut Warnings,
-    /// See [`Io::more_work`].
-    pub(crate) more_work: &'a mut bool,
+    pub(crate) background: &'a mut Background,
 }
 
 /// Lets a replica reply to clients. It counts every reply.

@@ -12,11 +12,10 @@ use ringraft_wal::Disk;
 
 use super::board::Resources;
 use super::port::ShardPort;
-use crate::capacity::memory::{MemoryUse, working_bytes};
-use crate::state_machine::DefragmentCursor;
+use crate::background::Pace;
+use crate::capacity::memory::{MemoryLimits, MemoryUse, working_bytes};
+use crate::state_machine::{DefragmentCursor, SLICE_BYTES};
 
-/// The slices of one tick, unless writes wait: about 80 MiB a second, and a tenth of a core.
-const SLICES_PER_TICK: u32 = 8;
 /// Spare buffers are freed within a second, and the allocator returns an empty page within two.
 const SETTLE_REPORTS: u64 = 3;
 
@@ -36,7 +35,6 @@ enum Stage {
 #[derive(Debug, Default)]
 pub(super) struct Defragmenter {
     stage: Stage,
-    slices_left: u32,
     /// When the latest pass began, and the tick until which the next one waits.
     began_at: u64,
     paused_until: u64,
@@ -86,7 +84,6 @@ impl Defragmenter {
     pub(super) fn tick<D: Disk>(&mut self, node: &MemoryUse, shard: &ShardPort<'_, D>) {
         let memory = &shard.io.capacity.limits().memory;
         let is_urgent = memory.spare_bytes <= 0;
-        self.slices_left = if is_urgent { u32::MAX } else { SLICES_PER_TICK };
         let may_begin = match self.stage {
             Stage::Idle => is_urgent || shard.ticks >= self.paused_until,
             Stage::Moving(..) => false,
@@ -98,13 +95,15 @@ impl Defragmenter {
         }
     }
 
-    /// Moves one slice, if a pass is under way.
+    /// The pace of the pass that is under way.
     #[inline]
-    pub(super) fn turn<D: Disk>(&mut self, shard: &mut ShardPort<'_, D>) {
-        if !self.is_moving() || self.slices_left == 0 {
-            return;
-        }
-        let Stage::Moving(group, cursor) = std::mem::take(&mut self.stage) else { return };
+    pub(super) fn pace(&self, memory: &MemoryLimits) -> Option<Pace> {
+        self.is_moving().then_some(if memory.spare_bytes <= 0 { Pace::FULL } else { Pace::BRISK })
+    }
+
+    /// Moves one slice, and returns its work.
+    pub(super) fn slice<D: Disk>(&mut self, shard: &mut ShardPort<'_, D>) -> u64 {
+        let Stage::Moving(group, cursor) = std::mem::take(&mut self.stage) else { return 0 };
         let next_group = GroupId(group.0 + u32::from(shard.settings.shards));
         self.stage = match shard.groups.get_mut(group).and_then(|replica| replica.state.defragment(cursor)) {
             Some(cursor) => Stage::Moving(group, cursor),
@@ -114,7 +113,6 @@ impl Defragmenter {
                 Stage::Settling(shard.ticks)
             }
         };
-        self.slices_left -= 1;
-        shard.io.more_work = true;
+        SLICE_BYTES
     }
 }

@@ -105,7 +105,14 @@ impl<D: Disk> Shard<D> {
     #[doc(hidden)]
     #[must_use]
     pub fn state_memory_bytes(&self) -> u64 {
-        self.groups.iter().map(|group| group.footprint().held_bytes).sum()
+        self.groups.iter().map(|group| group.footprint().held_bytes).sum::<u64>() + self.io.background.leftovers.bytes()
+    }
+
+    /// The slices of long tasks that it has run.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn slices(&self) -> u64 {
+        self.io.background.slices
     }
 
     /// Whether the disk has refused a write of the log for want of space.

@@ -25,6 +25,7 @@ mod groups;
 mod health;
 pub mod inspect;
 pub mod introductions;
+mod long_tasks;
 mod metrics;
 mod peer_input;
 mod port;
@@ -69,6 +70,7 @@ use self::replicas::Replicas;
 use self::scrub::Scrub;
 use self::shrinking::Shrinking;
 use self::stragglers::Stragglers;
+use crate::background::Background;
 use crate::capacity::Capacity;
 use crate::group::leadership::LeaderChange;
 use crate::metrics::added::AllCounters;
@@ -158,6 +160,7 @@ impl<D: Disk> Shard<D> {
                 metrics: Recorder::default(),
                 tuning: Tuning::default(),
                 rounds,
+                background: Background::default(),
                 snapshots: Budget::default(),
                 capacity: Capacity::default(),
                 losses: Losses::default(),
@@ -300,6 +303,7 @@ impl<D: Disk> Shard<D> {
         self.shrinking.tick(&self.health, &mut port!(self));
         self.replicas.tick(&mut self.io.storage);
         self.groups.tick(&mut self.io);
+        self.tick_long_tasks();
         shrinking::note_crowding(&self.health.sizes, &mut port!(self)); // a snapshot may have begun
         self.founding.first_elections(&mut port!(self));
         self.hand_over_to_stop();
@@ -429,7 +433,7 @@ impl<D: Disk> Shard<D> {
         let plan = self.io.rounds.plan(self.io.now_us, open, can_flush);
         self.io.more_work |= plan.flushes_first;
         self.groups.turn(|group| group.turn(plan, &mut self.io));
-        self.defragmenter.turn(&mut port!(self));
+        self.run_long_tasks();
         self.run_redis(Redis::end_turn);
         self.io.peers.end_turn();
         if flush_starts(self.io.storage.wal.backlog_bytes()) {
@@ -456,7 +460,10 @@ impl<D: Disk> Shard<D> {
     /// host has deferred reading some client sockets.
     #[must_use]
     pub fn alarm_us(&self, unread: bool) -> Option<u64> {
-        [self.io.rounds.alarm_us(unread), self.redis.alarm_us()].into_iter().flatten().min()
+        [self.io.rounds.alarm_us(unread), self.redis.alarm_us(), self.io.background.alarm_us()]
+            .into_iter()
+            .flatten()
+            .min()
     }
 
     /// The time until which requests are held for batching.

@@ -59,6 +59,7 @@ impl<D: Disk> Shard<D> {
         match message {
             Tagged::Report(report) => self.control.gossip.on_report(from, report, shard)?,
             Tagged::Bulletin(told) => self.control.users.on_bulletin(from, &told, &mut shard.io.peers),
+            Tagged::Writing => shard.io.snapshots.stagger.on_notice(from),
             Tagged::Zone(zone) => self.control.gossip.on_zone(from, zone, shard),
             Tagged::Pins(pins) if pins.node == shard.settings.node.0 => {
                 for group in pins.groups {

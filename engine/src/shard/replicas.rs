@@ -148,7 +148,7 @@ impl Replicas {
             Beginning { held: false, term: proof.term, index: proof.index, is_first: false },
             &mut shard.io.storage,
         )?;
-        if let Some(mut replica) = shard.groups.remove(id) {
+        if let Some(replica) = shard.groups.remove(id) {
             let files = replica.close(shard.io);
             self.dropped.push(Dropped { group: id, sequence, files });
             shard.io.counters.replicas_dropped += 1;

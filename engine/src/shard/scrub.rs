@@ -56,6 +56,8 @@ pub(super) struct Scrub {
     pub(super) is_urgent: bool,
     /// The number of failed snapshots when the last pass began.
     failures: u64,
+    /// A read may begin in this tick.
+    pub(super) may_read: bool,
     /// When the read in flight began.
     began_us: Option<u64>,
     pause_until_us: u64,
@@ -84,12 +86,12 @@ impl Scrub {
             (self.left, self.failures) = (Some(left), failures);
             wal.begin_scrub();
         }
-        if self.left.is_some() && self.began_us.is_none() && shard.io.now_us >= self.pause_until_us {
-            self.read(shard);
-        }
+        self.may_read = self.left.is_some() && self.began_us.is_none() && shard.io.now_us >= self.pause_until_us;
     }
 
-    fn read<D: Disk>(&mut self, shard: &mut ShardPort<'_, D>) {
+    /// Begins the next read, and returns its work.
+    pub(super) fn slice<D: Disk>(&mut self, shard: &mut ShardPort<'_, D>) -> u64 {
+        self.may_read = false;
         let (storage, settings) = (&mut shard.io.storage, shard.settings);
         let next = std::iter::from_fn(|| self.left.as_mut()?.pop()).map(|(group, mark)| {
             let file = FileLoader::checking(GroupId(group), settings.live.snapshots.identity, settings.limits);
@@ -117,6 +119,7 @@ impl Scrub {
             (self.left, self.ended_tick) = (None, shard.ticks);
             shard.io.counters.scrubs += 1;
         }
+        READ_BYTES as u64
     }
 
     /// Takes a piece of a snapshot.

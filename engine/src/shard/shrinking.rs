@@ -87,6 +87,12 @@ impl Shrinking {
             || shard.io.capacity.limits().log_bytes <= 0
             || shard.io.storage.wal.retiring().is_some();
         let is_long = log.segments as u32 > files_kept.saturating_sub(shard.io.storage.wal.config().segments_ready) / 2;
+        let memory = &shard.io.capacity.limits().memory;
+        shard.io.background.is_pressed = is_urgent
+            || is_long
+            || log.segments as u32 > shard.io.storage.wal.config().segments_max / 2
+            || memory.is_short
+            || memory.wants_snapshots;
         // The entries of a long log take memory too.
         let spares_recovery = !is_long
             && log.segments as u32 <= shard.io.storage.wal.config().segments_max / 2

@@ -83,6 +83,8 @@ fn memory_of(group: &Group, reports: &HealthReports) -> MemoryUse {
 impl GroupSizes {
     pub(super) fn measure<D: Disk>(shard: &ShardPort<'_, D>) -> Self {
         let mut sizes = Self::default();
+        sizes.memory.held_bytes = shard.io.background.leftovers.bytes();
+        sizes.memory.is_freeing = !shard.io.background.leftovers.is_empty();
         for group in shard.groups.iter() {
             sizes.memory = sizes.memory + memory_of(group, &shard.io.peers.health);
             let marks = shard.io.storage.wal.continued_marks(group.id().0);

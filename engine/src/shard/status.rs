@@ -124,6 +124,8 @@ struct HostedStatus {
     io_backend: &'static str,
     /// What the machine withholds from this shard, with the remedies. Unlike warnings, they last until a restart.
     caveats: Vec<String>,
+    /// For how long each kind of background work has been under way, if at all.
+    background_us: BTreeMap<&'static str, u64>,
 }
 
 impl<D: Disk> Shard<D> {
@@ -304,6 +306,7 @@ impl<D: Disk> Shard<D> {
             pinned_groups: self.groups.pinned(),
             io_backend: self.io_backend,
             caveats: self.caveats.clone(),
+            background_us: self.io.background.named_times_us().collect(),
             zone: topology.zone(self.settings.node).map(str::to_owned),
             stopped_by_zones: if self.settings.shard == 0 { topology.stopped_by_zones() } else { BTreeMap::new() },
         };

@@ -14,7 +14,7 @@ use super::reader::{Chunk, ChunkReader, Expected};
 use crate::capacity::memory::loadable_bytes;
 use crate::capacity::rules;
 use crate::limits::Limits;
-use crate::state_machine::{LoadError, StateLoader, StateMachine};
+use crate::state_machine::{Leftovers, LoadError, StateLoader, StateMachine};
 
 /// The content of a snapshot file.
 #[derive(Debug)]
@@ -162,6 +162,11 @@ impl FileLoader {
         self.content.as_ref().map_or(0, |(_, loader)| loader.held_bytes())
     }
 
+    /// The keys so far, to be freed in slices.
+    pub(crate) fn into_leftovers(self) -> Leftovers {
+        self.content.map(|(_, mut loader)| loader.make_hollow()).unwrap_or_default()
+    }
+
     /// Whether the bytes so far are a whole file.
     pub(crate) fn is_complete(&self) -> bool {
         self.reader.is_complete() && self.partial.is_empty()
@@ -200,7 +205,7 @@ impl FileLoader {
                 if let Some((_, loader)) = &mut self.content {
                     loader.push(bytes)?;
                     if loader.held_bytes() > self.bytes_max {
-                        loader.make_hollow();
+                        drop(loader.make_hollow()); // only a start has such a bound, and nobody waits for it yet
                     }
                 }
             }

@@ -5,7 +5,7 @@
 use ringraft_net::redis::commands::{self, Verb};
 use ringraft_net::wire::{ArchivedRequest, OperationRef};
 
-use super::{DefragmentCursor, RESERVED, StateMachine};
+use super::{RESERVED, StateMachine};
 
 /// The memory of a session, without its answers.
 const SESSION_BYTES: u64 = 256;
@@ -50,11 +50,6 @@ impl StateMachine {
     #[inline]
     fn session_bytes(&self) -> u64 {
         self.sessions.bytes() + self.sessions.len() as u64 * SESSION_BYTES
-    }
-
-    /// Moves one slice of the keys to new memory. Returns where to go on; `None` at the end.
-    pub(crate) fn defragment(&mut self, cursor: DefragmentCursor) -> Option<DefragmentCursor> {
-        self.store.defragment(cursor)
     }
 
     /// An upper estimate of the size of a snapshot file.

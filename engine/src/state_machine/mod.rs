@@ -16,6 +16,7 @@ mod commands;
 mod digest;
 mod dry_run;
 mod growth;
+mod long_tasks;
 mod offsets;
 mod prefetch;
 mod recent;
@@ -39,7 +40,9 @@ pub(crate) use self::offsets::Offsets;
 use self::prefetch::PrefetchWindow;
 pub(crate) use self::recent::{EncodedChange, Recent, changes, shared_bytes};
 use self::session::{RequestPosition, SessionLookup, Sessions};
-pub(crate) use self::store::{DefragmentCursor, PREFETCH_KEYS_MAX};
+#[doc(hidden)]
+pub use self::store::keys_walked;
+pub(crate) use self::store::{DefragmentCursor, Leftovers, PREFETCH_KEYS_MAX, REMOVAL_BYTES, SLICE_BYTES};
 use self::store::{Listing, REMOVED_BYTES_MAX, REMOVED_MAX, Store};
 pub use self::stream::SnapshotHead;
 pub(crate) use self::stream::key_reader::LogOffsets;
@@ -372,18 +375,6 @@ impl StateMachine {
         }
     }
 
-    /// Whether the sorted key index must be built before [`StateMachine::read`] can answer this request.
-    #[must_use]
-    pub fn wants_order(&self, request: &ArchivedRequest) -> bool {
-        let listing = request.operations().next().as_ref().and_then(listing_of);
-        listing.is_some_and(|listing| !listing.is_of_one_key() && !self.store.is_ordered())
-    }
-
-    /// Builds a bounded part of the sorted key index. Returns whether it is complete; it then stays complete.
-    pub fn build_order(&mut self) -> bool {
-        self.store.build_order()
-    }
-
     /// The earliest expiry time of any key that is not removed yet, in milliseconds since 1970.
     #[inline]
     #[must_use]
@@ -418,13 +409,6 @@ impl StateMachine {
         })
     }
 
-    /// Whether the store was cleared and some of its old memory is not freed yet.
-    #[inline]
-    #[must_use]
-    pub fn has_leftovers(&self) -> bool {
-        self.store.has_leftovers()
-    }
-
     /// Bytes that commands wrote, scanned or returned since the last call: the cost of applying them beyond their own size.
     pub fn take_written_bytes(&mut self) -> usize {
         std::mem::take(&mut self.written_bytes)
@@ -448,11 +432,6 @@ impl StateMachine {
     pub fn cost(&self, request: &ArchivedRequest) -> usize {
         let keys = request.operations().filter(|operation| matches!(operation, OperationRef::Command { .. }));
         keys.map(|operation| commands::cost(&self.store, &operation)).sum()
-    }
-
-    /// Frees part of the memory left over from clearing the store. Returns whether more remains.
-    pub fn give_back(&mut self) -> bool {
-        self.store.give_back()
     }
 
     /// Answers a request of gets, read commands or a range from the current state. `now_ms` is the wall-clock time,

@@ -15,9 +15,18 @@ use super::repair::{
 use super::report::{Report, view_report};
 use super::standing::{LOG_TIME, LogTimeReading, STANDING, Standing, view_log_time, view_standing};
 use super::zone::{ZONE, view_zone};
-use crate::frame::Frame;
+use crate::frame::{self, Frame, FrameKind};
 
 const REPORT: u32 = 0;
+const WRITING: u32 = 11;
+
+/// The protocol version that introduced [`Tagged::Writing`].
+pub const WRITING_SINCE: u16 = 9;
+
+/// Appends that frame, and returns its length.
+pub fn append_writing(out: &mut Vec<u8>) -> usize {
+    frame::begin(out, FrameKind::Report, WRITING).finish()
+}
 
 /// The content of a `Report` frame.
 #[derive(Debug, PartialEq, Eq)]
@@ -44,6 +53,8 @@ pub enum Tagged {
     Pins(Pins),
     /// What a node knows of the users and of the topology.
     Bulletin(Bulletin),
+    /// The shard is writing a snapshot.
+    Writing,
 }
 
 impl Tagged {
@@ -63,6 +74,7 @@ impl Tagged {
             STATE_SIZES => view_state_sizes(frame.head).map(Self::StateSizes),
             PINS => view_pins(frame.head).map(Self::Pins),
             BULLETIN => view_bulletin(frame.head).map(Self::Bulletin),
+            WRITING if frame.head.is_empty() => Ok(Self::Writing),
             ZONE => view_zone(frame.head).map(Self::Zone),
             _ => Err(WireError { type_name: "report of a known kind", bytes: frame.head.len() }),
         }
@@ -72,7 +84,6 @@ impl Tagged {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::frame;
     use crate::limits::Limits;
 
     #[test]
@@ -81,7 +92,7 @@ mod tests {
         Condition::UNBOUNDED.append_frame(&mut bytes);
         let frame = frame::parse(&bytes, &Limits::PEER).unwrap().unwrap();
         assert_eq!(Tagged::read(&frame), Ok(Tagged::Condition(Condition::UNBOUNDED)));
-        for correlation in [REPAIR_QUESTION, u32::MAX] {
+        for correlation in [REPAIR_QUESTION, WRITING, u32::MAX] {
             assert!(Tagged::read(&Frame { correlation, ..frame }).is_err(), "{correlation}");
         }
     }

@@ -43,7 +43,7 @@ const ENGINE_LAYERS: [&[&str]; 13] = [
     &["group"],
     &["ports"],
     &["metrics", "rounds", "snapshot", "topology"],
-    &["capacity", "data_dir"],
+    &["background", "capacity", "data_dir"],
     &["state_machine"],
     &["address", "exit", "limits", "opening", "payload", "planted", "rules"],
 ];

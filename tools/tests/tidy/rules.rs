@@ -168,6 +168,7 @@ pub(crate) fn deciders_are_pure(files: &[SourceFile]) -> Vec<String> {
         "engine/src/metrics/",
         "engine/src/server/",
         "engine/src/ports/",
+        "engine/src/background/",
         "engine/src/capacity/",
         "engine/src/rounds/",
         "engine/src/shard/",

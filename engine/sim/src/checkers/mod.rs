@@ -20,6 +20,7 @@
 //! | a repaired shard keeps the promises of its old log | `repairs` | every repair |
 //! | a sound replica and its floor survive a change of the number of shards | `durability` | every change |
 //! | queues and tables stay within their bounds | `bounds` | every turn |
+//! | no turn grows with the state | `turns` | every event of a shard |
 //! | only real losses are reported | `losses` | every turn |
 //! | a ready replica has applied the earlier commits | `readiness` | every turn |
 //! | a leader with a stalled disk steps down | `stalled_leader` | every tick |
@@ -75,6 +76,7 @@ mod stalled_leader;
 mod state_hash;
 #[cfg(test)]
 mod testing;
+pub(crate) mod turns;
 mod users;
 pub(crate) mod watches;
 pub(crate) mod zones;

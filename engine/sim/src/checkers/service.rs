@@ -40,8 +40,8 @@ pub(crate) struct Service {
     committed: BTreeMap<u32, Index>,
     /// By node and group: the start of a replica that serves, and the snapshots that its node has installed.
     serving: BTreeMap<(usize, u32), (Option<u64>, u64)>,
-    /// By node and group, on a slow disk: the end of the log, and when it last grew without reaching its leader's term.
-    filling: BTreeMap<(usize, u32), (Index, u64)>,
+    /// By node and group, on a slow disk: its term, the end of its log, and when that last grew toward one leader's.
+    filling: BTreeMap<(usize, u32), (u64, Index, u64)>,
     /// Until when a disk has worked on a new file of the log.
     pub(crate) made_file_us: u64,
 }
@@ -99,7 +99,7 @@ impl Service {
                 chronicle.held_since_us(node, group).is_some_and(|since_us| since_us <= from_us)
                     && chronicle.deaf_until_us(node) <= from_us
                     && !losses.is_short(node)
-                    && self.filling.get(&(node, group)).is_none_or(|(_, grew_us)| *grew_us <= from_us)
+                    && self.filling.get(&(node, group)).is_none_or(|(.., grew_us)| *grew_us <= from_us)
             };
             let views: Vec<_> = shards().filter_map(|shard| shard.membership(group)).collect();
             let has_majority = (1..=SHARDS_MAX).any(|shards| {
@@ -131,10 +131,10 @@ impl Service {
             |(place, node): &(usize, &SimNode)| node.trouble.handicap_us > 0 || plan.disk_percent[*place] > 100;
         for (place, node) in nodes.iter().enumerate().filter(is_slow) {
             for view in node.process.iter().flat_map(Process::shards).flat_map(Shard::group_views) {
-                let (last, grew_us) = self.filling.entry((place, view.group)).or_default();
-                if std::mem::replace(last, view.last.index) < view.last.index
-                    && view.last.term < view.hard_state.current_term
-                {
+                let (term, last, grew_us) = self.filling.entry((place, view.group)).or_default();
+                let has_same_leader =
+                    std::mem::replace(term, view.hard_state.current_term) == *term && view.leader.is_some();
+                if std::mem::replace(last, view.last.index) < *last && has_same_leader && view.last.term < *term {
                     *grew_us = now_us;
                 }
             }

@@ -9,6 +9,7 @@ use ringraft_engine::ports::io::Now;
 use ringraft_engine::shard::shutdown::End;
 
 use super::World;
+use crate::checkers::turns::WorkBefore;
 use crate::checkers::{Checked, Violation, memory, shortage};
 use crate::disk::{DiskVerdict, OperationKind, ProcessEnding};
 use crate::events::Event;
@@ -57,7 +58,9 @@ impl World {
             host.tick_missed = true; // resuming ticks once
             return Ok(());
         }
+        let before = WorkBefore::of(host.server.shard());
         host.server.tick(now);
+        before.check(host.server.shard())?;
         self.follow_repair(node, incarnation, shard)?;
         self.exchange(node, shard)?;
         let Some(host) = self.nodes[node].host(incarnation, shard) else { return Ok(()) };
@@ -87,7 +90,9 @@ impl World {
         if paused {
             return Ok(());
         }
+        let before = WorkBefore::of(host.server.shard());
         let turned = host.server.turn(now, std::mem::take(&mut host.completions).into_iter());
+        before.check(host.server.shard())?;
         let held_until_us = host.server.shard().held_until_us();
         self.statistics.rounds_held += u64::from(held_until_us.is_some_and(|us| host.alarm_us != Some(us)));
         let alarm_us = turned.as_ref().ok().copied().flatten();

@@ -22,6 +22,7 @@ use ringraft_engine::topology::Topology;
 use ringraft_raft::{Config, NodeId};
 
 use super::World;
+use crate::checkers::turns::WorkBefore;
 use crate::checkers::{Checked, Violation};
 use crate::disk::{OpenError, SimDisk};
 use crate::events::Event;
@@ -318,7 +319,9 @@ impl World {
         (resources.memory_budget_bytes, resources.resident_bytes) = (allowance.budget_bytes, resident_bytes);
         resources.memory_limit_bytes = allowance.limit_bytes;
         (resources.volume_bytes, resources.files) = measured;
+        let before = WorkBefore::of(host.server.shard());
         host.server.exchange(board);
+        before.check(host.server.shard())?;
         self.statistics.topologies = self.statistics.topologies.max(board.topology().epoch());
         self.obey(node, shard)
     }

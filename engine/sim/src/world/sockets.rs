@@ -13,6 +13,7 @@ use ringraft_net::wire::{self, PeerMessage};
 use ringraft_raft::NodeId;
 
 use super::World;
+use crate::checkers::turns::WorkBefore;
 use crate::checkers::{Checked, Violation};
 use crate::events::Event;
 use crate::nemesis::Hazard;
@@ -186,7 +187,10 @@ impl World {
         let Some(host) = self.nodes[node].host(incarnation, shard) else { return Ok(()) };
         let Some(accepted) = host.accepted.get_mut(&link) else { return Ok(()) };
         let count = std::mem::take(&mut accepted.unread);
-        match host.server.received(&mut accepted.connection, &mut accepted.received, count, now) {
+        let before = WorkBefore::of(host.server.shard());
+        let after = host.server.received(&mut accepted.connection, &mut accepted.received, count, now);
+        before.check(host.server.shard())?;
+        match after {
             AfterReceive::Read => {}
             AfterReceive::Rest => (accepted.reading, host.is_deferring) = (Reading::Deferred, true),
             AfterReceive::Full => {

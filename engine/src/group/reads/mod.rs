@@ -115,9 +115,14 @@ impl Reads {
         self.queue.has(Lane::KeyOrder)
     }
 
+    /// Whether a read waits for expired keys to be removed.
+    pub(super) fn need_removal(&self) -> bool {
+        self.queue.has(Lane::Removal)
+    }
+
     /// Whether a read waits for a log time after `log_ms` that the clock has reached.
     pub(super) fn need_log_time(&self, log_ms: u64, clock_ms: u64) -> bool {
-        let mut waits = self.queue.waits(Lane::Expiry);
+        let mut waits = self.queue.waits(Lane::Expiry).chain(self.queue.waits(Lane::Removal));
         waits.any(|wait| matches!(wait, ReadWait::Expiry { until_ms, .. } if log_ms < until_ms && until_ms <= clock_ms))
     }
 
@@ -235,9 +240,11 @@ impl Reads {
 
     /// Counts one tick for the reads that wait for keys to expire.
     pub(super) fn tick_expiry(&mut self) {
-        for wait in self.queue.waits_mut(Lane::Expiry) {
-            if let ReadWait::Expiry { ticks_left, .. } = wait {
-                *ticks_left = ticks_left.saturating_sub(1);
+        for lane in [Lane::Expiry, Lane::Removal] {
+            for wait in self.queue.waits_mut(lane) {
+                if let ReadWait::Expiry { ticks_left, .. } = wait {
+                    *ticks_left = ticks_left.saturating_sub(1);
+                }
             }
         }
     }

@@ -27,6 +27,8 @@ pub(super) enum Lane {
     Follower,
     /// Reads that would show a key that is due.
     Expiry,
+    /// Reads that would count such keys or pass very many. They also wait until those are removed.
+    Removal,
     /// Ranges that need the keys sorted.
     KeyOrder,
 }
@@ -41,12 +43,7 @@ pub(super) enum ReadWait {
     /// The entry with this index is applied.
     Apply(Index),
     /// The log time reaches `until_ms`, or `ticks_left` ticks pass.
-    Expiry {
-        until_ms: u64,
-        /// The read scans many keys. It also waits until the expired ones are removed, so that it need not skip them all.
-        scans: bool,
-        ticks_left: u32,
-    },
+    Expiry { until_ms: u64, ticks_left: u32 },
     /// The state machine has sorted its keys.
     KeyOrder,
 }
@@ -76,7 +73,7 @@ impl ReadBatch {
 /// All waiting reads of one replica.
 #[derive(Debug, Default)]
 pub(super) struct ReadQueue {
-    lanes: [VecDeque<ReadBatch>; 4],
+    lanes: [VecDeque<ReadBatch>; 5],
     spare: Vec<ReadBatch>,
     len: usize,
 }

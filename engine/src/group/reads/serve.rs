@@ -23,13 +23,14 @@ use crate::state_machine::PREFETCH_KEYS_MAX;
 
 const NOT_EXPIRED_YET: &str = "keys have expired by the clock of this node, but the log has not removed them yet; \
                                ask again, and compare the clocks of the nodes if this goes on";
+const NOT_REMOVED_YET: &str = "very many keys have just expired, and are being removed; ask again";
 
 /// The reads of a replica, together with all that is needed to answer them.
 pub(crate) struct ReadServer<'a> {
     pub(in crate::group) reads: &'a mut Reads,
     /// Opens read rounds, and knows the lease.
     pub(in crate::group) core: &'a mut RaftCore,
-    pub(in crate::group) state: &'a AppliedState,
+    pub(in crate::group) state: &'a mut AppliedState,
     pub(in crate::group) replies: Replies<'a>,
 }
 
@@ -101,20 +102,25 @@ impl ReadServer<'_> {
 
     /// Answers the reads whose keys have expired by now, and those that have waited too long for that.
     pub(in crate::group) fn serve_expiry_reads(&mut self) {
+        self.serve_expired(Lane::Expiry);
+        self.serve_expired(Lane::Removal);
+    }
+
+    fn serve_expired(&mut self, lane: Lane) {
         loop {
-            let oldest = self.reads.queue.waits(Lane::Expiry).next();
-            let Some(ReadWait::Expiry { until_ms, scans, ticks_left }) = oldest else { return };
+            let oldest = self.reads.queue.waits(lane).next();
+            let Some(ReadWait::Expiry { until_ms, ticks_left }) = oldest else { return };
             let machine = self.state.machine();
             let (log_ms, next_due_ms) = (machine.now_ms(), machine.next_due_ms().unwrap_or(u64::MAX));
             // The log time may stop between the deadline of the last due key and the time of the read.
             let none_is_due = next_due_ms > until_ms;
-            let is_ready = none_is_due || (until_ms <= log_ms && !(scans && next_due_ms <= log_ms));
-            let Some(batch) = self.reads.queue.pop_oldest(Lane::Expiry, |_| is_ready || ticks_left == 0) else {
+            let is_ready = none_is_due || (until_ms <= log_ms && !(lane == Lane::Removal && next_due_ms <= log_ms));
+            let Some(batch) = self.reads.queue.pop_oldest(lane, |_| is_ready || ticks_left == 0) else {
                 return;
             };
             self.finish(batch, |this, request, requester| {
                 if !is_ready {
-                    this.refuse(requester, NOT_EXPIRED_YET);
+                    this.refuse(requester, if until_ms <= log_ms { NOT_REMOVED_YET } else { NOT_EXPIRED_YET });
                 } else if this.passes_back_pressure(request, requester) {
                     this.reply(request, requester);
                 }
@@ -163,9 +169,9 @@ impl ReadServer<'_> {
             && let until_ms = self.state.clock_ms(self.replies.now)
             && rules::must_await_expiry(view, until_ms, machine)
         {
-            let scans = view.operations().next().is_some_and(|operation| operation.key().is_none());
-            let wait = ReadWait::Expiry { until_ms, scans, ticks_left: self.core.config().election_ticks_max };
-            return self.reads.queue.push(Lane::Expiry, wait, request, requester);
+            let lane = if machine.needs_removal(view, until_ms) { Lane::Removal } else { Lane::Expiry };
+            let wait = ReadWait::Expiry { until_ms, ticks_left: self.core.config().election_ticks_max };
+            return self.reads.queue.push(lane, wait, request, requester);
         }
         self.reply(request, requester);
     }
@@ -184,6 +190,7 @@ impl ReadServer<'_> {
                 replies.deny(requester, position, denied);
             }
             Ok(view) if machine.wants_order(view) => {
+                self.state.machine.sort_for(view);
                 self.reads.queue.push(Lane::KeyOrder, ReadWait::KeyOrder, request, requester);
             }
             Ok(view) => {
@@ -244,7 +251,7 @@ impl ReadServer<'_> {
         self.fail_confirmed_follower_reads();
         let message = format!("this node is giving up its replica of group {}; ask another node", self.reads.group);
         let (position, outcome) = (self.state.position(), OutcomeRef::Unavailable { message: &message });
-        for lane in [Lane::KeyOrder, Lane::Expiry] {
+        for lane in [Lane::KeyOrder, Lane::Expiry, Lane::Removal] {
             self.drain(lane, |_| true, |this, _, requester| this.replies.error(requester, position, outcome));
         }
     }

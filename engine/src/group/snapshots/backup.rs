@@ -82,7 +82,7 @@ impl BackupReaders {
     ) -> Result<(), AdminReply> {
         let group = catalog.group.0;
         let continues = |reader: &BackupReader| reader.requester.connection == requester.connection && !reader.waits();
-        let known = self.readers.iter().position(continues).map(|at| self.readers.swap_remove(at));
+        let known = self.readers.iter().position(continues).map(|at| self.readers.remove(at));
         let known = known.filter(|known| known.index == index).map(|known| known.file_bytes);
         let mark = storage.wal.continued_marks(group).iter().find(|mark| mark.index == index);
         let refuse = |message| Err(AdminReply::Refused { code: AdminRefusal::NotAllowed, message });
@@ -106,22 +106,26 @@ impl BackupReaders {
         Ok(())
     }
 
-    /// Starts to read the requested pieces, as far as the budget allows.
-    pub(super) fn start_reads<D: Disk>(&mut self, catalog: &Catalog, port: &mut SnapshotPort<'_, D>) {
-        for reader in self.readers.iter_mut().filter(|reader| reader.stage == PieceStage::Requested) {
-            if port.budget.send_bytes == 0 {
-                return;
-            }
-            let length = (reader.file_bytes - reader.offset).min(PIECE_BYTES);
-            let started = port.storage.start_file_operation(FileOwner::Backup, |wal, disk| {
-                wal.read_snapshot(catalog.name(reader.index), reader.offset, length as usize, disk)
-            });
-            // If the WAL is busy and refuses, the next turn tries again.
-            if let Ok(ticket) = started {
-                port.budget.send_bytes = port.budget.send_bytes.saturating_sub(length);
-                reader.stage = PieceStage::Reading(ticket);
-            }
-        }
+    /// The place of a reader whose piece the budget allows.
+    pub(super) fn ready<D: Disk>(&self, port: &SnapshotPort<'_, D>) -> Option<usize> {
+        self.readers
+            .iter()
+            .position(|reader| reader.stage == PieceStage::Requested)
+            .filter(|_| port.budget.send_bytes > 0)
+    }
+
+    /// Starts to read that piece. Returns the work.
+    pub(super) fn slice<D: Disk>(&mut self, catalog: &Catalog, port: &mut SnapshotPort<'_, D>) -> u64 {
+        let Some(reader) = self.ready(port).map(|at| &mut self.readers[at]) else { return 0 };
+        let length = (reader.file_bytes - reader.offset).min(PIECE_BYTES);
+        let started = port.storage.start_file_operation(FileOwner::Backup, |wal, disk| {
+            wal.read_snapshot(catalog.name(reader.index), reader.offset, length as usize, disk)
+        });
+        // If the WAL is busy and refuses, the next turn tries again.
+        let Ok(ticket) = started else { return 0 };
+        port.budget.send_bytes = port.budget.send_bytes.saturating_sub(length);
+        reader.stage = PieceStage::Reading(ticket);
+        length
     }
 
     /// Replies with a piece that was read.

@@ -1,11 +1,12 @@
 //! The snapshot files of a replica, and the decision when the next one is due.
 
-use ringraft_raft::{GroupId, Index};
+use ringraft_raft::{GroupId, Index, RaftCore};
 use ringraft_wal::{Disk, SnapshotName};
 
 use crate::group::apply::AppliedState;
 use crate::group::rules;
 use crate::limits::Limits;
+use crate::ports::io::SnapshotPort;
 use crate::ports::settings::SnapshotSettings;
 use crate::ports::storage::Storage;
 use crate::state_machine::StateMachine;
@@ -21,6 +22,15 @@ const OPERATOR_TIMEOUT_FACTOR: u32 = 30;
 /// for a snapshot. It must also be this many times the share of the state, or snapshots would cost more than they save.
 const WORK_FACTOR: u64 = 4;
 
+/// The wait of a snapshot that has merely fallen due.
+#[derive(Debug, Default)]
+pub(super) struct Postponed {
+    /// The shard's log has more files than its settings allow.
+    pub(super) is_log_long: bool,
+    ticks: u32,
+    quiet_ticks: u64,
+}
+
 /// The state that all snapshot activities of a replica share.
 #[derive(Debug)]
 pub(super) struct Catalog {
@@ -31,6 +41,9 @@ pub(super) struct Catalog {
     pub(super) files: Vec<Index>,
     /// A snapshot is due however little the log has grown.
     pub(super) wanted: bool,
+    /// The latest snapshot began for that reason.
+    pub(super) was_wanted: bool,
+    pub(super) postponed: Postponed,
     /// The ticks until the next attempt, after a failed one.
     pub(super) pause_ticks: u32,
     /// Why the disk has refused a snapshot since the last tick. The operators who wait are told.
@@ -48,15 +61,40 @@ impl Catalog {
         self.settings.patience_ticks.saturating_mul(OPERATOR_TIMEOUT_FACTOR)
     }
 
-    /// Whether a snapshot is wanted, or the log has grown enough to be worth one: in size, or in the work of a replay.
     pub(super) fn is_due(&self, state: &AppliedState) -> bool {
+        self.wanted || self.postponed.is_log_long || self.has_grown(1, state)
+    }
+
+    /// Whether the log has grown enough to be worth so many snapshots: in size, or in the work of a replay.
+    fn has_grown(&self, snapshots: u64, state: &AppliedState) -> bool {
         let (settings, growth) = (&self.settings, state.since_snapshot);
         let share_of_state = state.machine().bytes().saturating_mul(u64::from(settings.state_percent)) / 100;
         let work_bytes = (settings.log_bytes / WORK_FACTOR).max(share_of_state.saturating_mul(WORK_FACTOR));
-        self.wanted
-            || growth.work_bytes >= work_bytes
-            || growth.bytes >= settings.log_bytes.max(share_of_state)
-            || growth.entries >= settings.log_entries
+        growth.work_bytes / snapshots >= work_bytes
+            || growth.bytes / snapshots >= settings.log_bytes.max(share_of_state)
+            || growth.entries / snapshots >= settings.log_entries
+    }
+
+    /// At each tick at which a snapshot is due: whether it waits for those of other replicas. It does so only while it can.
+    pub(super) fn postpones<D: Disk>(
+        &mut self,
+        core: &RaftCore,
+        state: &AppliedState,
+        port: &SnapshotPort<'_, D>,
+    ) -> bool {
+        let (me, voters) = (core.config().id, core.membership().voters());
+        self.postponed.ticks = self.postponed.ticks.saturating_add(1);
+        let is_overdue =
+            self.wanted || self.has_grown(2, state) || self.postponed.ticks > self.operator_timeout_ticks();
+        port.background.spares_clients()
+            && !is_overdue
+            && !port.budget.stagger.is_turn_of(me, voters, &mut self.postponed.quiet_ticks)
+    }
+
+    /// A snapshot has begun, or one of the leader has made that needless.
+    pub(super) fn on_begun(&mut self) {
+        self.was_wanted = std::mem::take(&mut self.wanted);
+        self.postponed = Postponed::default();
     }
 
     /// The sentence for an operator about a snapshot that has failed.

@@ -13,7 +13,7 @@ use crate::capacity::{Capacity, Ceiling};
 use crate::ports::fatal::Fatal;
 use crate::ports::storage::{FileOwner, Storage};
 use crate::snapshot::FileLoader;
-use crate::state_machine::StateMachine;
+use crate::state_machine::{Leftovers, StateMachine};
 
 /// A snapshot file that is being loaded.
 #[derive(Debug)]
@@ -74,17 +74,25 @@ impl SnapshotLoader {
         }
     }
 
-    /// Starts to read the next piece, unless one is in flight. If the WAL is busy, the next turn tries again.
-    pub(super) fn start_read<D: Disk>(&mut self, catalog: &Catalog, storage: &mut Storage<D>) {
+    /// The keys so far, to be freed in slices.
+    pub(super) fn into_leftovers(self) -> Leftovers {
+        self.file.into_leftovers()
+    }
+
+    pub(super) fn may_read(&self) -> bool {
+        self.reading.is_none() && self.has_memory()
+    }
+
+    /// Starts to read the next piece, and returns the work. If the WAL is busy, the next turn tries again.
+    pub(super) fn slice<D: Disk>(&mut self, catalog: &Catalog, storage: &mut Storage<D>) -> u64 {
         let mark = storage.wal.snapshot_marks(catalog.group.0).iter().find(|mark| mark.index == self.index);
         self.file_bytes = mark.map_or(self.file_bytes, |mark| mark.file_bytes);
-        if self.reading.is_none() && self.has_memory() {
-            let length = (self.file_bytes - self.offset).min(catalog.settings.chunk_bytes.get() as u64) as usize;
-            let started = storage.start_file_operation(FileOwner::Loader, |wal, disk| {
-                wal.read_snapshot(catalog.name(self.index), self.offset, length, disk)
-            });
-            self.reading = started.ok();
-        }
+        let length = (self.file_bytes - self.offset).min(catalog.settings.chunk_bytes.get() as u64) as usize;
+        let started = storage.start_file_operation(FileOwner::Loader, |wal, disk| {
+            wal.read_snapshot(catalog.name(self.index), self.offset, length, disk)
+        });
+        self.reading = started.ok();
+        self.reading.map_or(0, |_| length as u64)
     }
 
     /// Takes a piece that was read. Returns the state after the last one, which ends `loading`.

@@ -14,7 +14,7 @@
 //! Invariants:
 //! - A replica takes at most one snapshot at a time, and receives at most one. Writes continue meanwhile.
 //! - A snapshot that cannot be taken or sent does not stop the node. It is reported, and tried again.
-//! - The `Budget` of the shard bounds the bytes that all its groups write and send per tick.
+//! - The `Budget` of the shard bounds the bytes that all its groups write and send per tick. Within that, `background` sets the pace.
 
 mod backup;
 mod catalog;
@@ -30,7 +30,7 @@ use ringraft_raft::{EntryId, GroupId, Index, NodeId, RaftCore, Role};
 use ringraft_wal::{Disk, SnapshotDone, SnapshotMark};
 
 use self::backup::BackupReaders;
-use self::catalog::Catalog;
+use self::catalog::{Catalog, Postponed};
 use self::compact::Compaction;
 use self::load::SnapshotLoader;
 use self::receive::{Installed, SnapshotReceiver};
@@ -41,6 +41,7 @@ use super::apply::AppliedState;
 use super::memory::Footprint;
 use super::replication::Replication;
 use super::rules;
+use crate::background::{Pace, Task};
 use crate::limits::Limits;
 use crate::ports::clients::Requester;
 use crate::ports::io::{Budget, Replies, SnapshotPort};
@@ -81,6 +82,8 @@ impl Snapshots {
                 limits,
                 files,
                 wanted: false,
+                was_wanted: false,
+                postponed: Postponed::default(),
                 pause_ticks: 0,
                 failure: None,
                 releases: None,
@@ -115,6 +118,10 @@ impl Snapshots {
     /// Fills the state, if it is hollow, once there is memory for it.
     pub(super) fn load_later(&mut self, machine: &StateMachine) {
         self.loader = SnapshotLoader::of(machine, &self.catalog);
+    }
+
+    fn stop_loading<D: Disk>(&mut self, port: &mut SnapshotPort<'_, D>) {
+        self.loader.take().into_iter().for_each(|loader| port.background.free(loader.into_leftovers()));
     }
 
     /// The memory of the replica whose state is `machine`, with the states that are being built.
@@ -187,7 +194,11 @@ impl Snapshots {
 
     /// Whether a turn may have work to do here.
     pub(super) fn want_turn(&self) -> bool {
-        self.taker.index().is_some() || self.sender.is_active() || self.backups.any_waits() || self.is_loading()
+        self.taker.index().is_some()
+            || self.sender.is_active()
+            || self.backups.any_waits()
+            || self.is_loading()
+            || self.receiver.has_chunk()
     }
 
     /// Whether a tick would have nothing to do here.
@@ -208,7 +219,7 @@ impl Snapshots {
     pub(super) fn tick_timeouts<D: Disk>(&mut self, core: &mut RaftCore, port: &mut SnapshotPort<'_, D>) {
         self.catalog.pause_ticks = self.catalog.pause_ticks.saturating_sub(1);
         self.sender.tick(&self.catalog, core, port);
-        self.receiver.tick(self.catalog.settings.patience_ticks, port.storage);
+        self.receiver.tick(self.catalog.settings.patience_ticks, port);
     }
 
     /// Replies to operators. A durable snapshot covers the entries up to `durable`.
@@ -254,22 +265,49 @@ impl Snapshots {
                 port.storage.snapshot_index(self.catalog.group) < index && self.taker.index().is_none();
         }
         let may_start = self.catalog.pause_ticks == 0 && !port.budget.is_crowded && self.receiver.index().is_none();
-        if may_start && self.catalog.is_due(state) {
+        if may_start && self.catalog.is_due(state) && !self.catalog.postpones(&replication.core, state, port) {
             self.taker.start(&mut self.catalog, &replication.core, state, port);
         }
+        let is_needed = self.catalog.wanted || (self.catalog.was_wanted && self.taker.index().is_some());
+        let asked =
+            self.requests.pace(self.taker.index(), state.machine().snapshot_bytes(), replication.core.config().tick_us);
+        port.budget.pace = port.budget.pace.max(asked.unwrap_or(if is_needed { Pace::BRISK } else { Pace::RELAXED }));
     }
 
-    /// Continues all activities, as far as the budget of this tick allows.
-    pub(super) fn turn<D: Disk>(
+    /// Marks a finished snapshot, and offers the slices that could run now.
+    pub(super) fn offer<D: Disk>(
         &mut self,
         replication: &mut Replication,
         state: &mut AppliedState,
         port: &mut SnapshotPort<'_, D>,
     ) {
         self.taker.proceed(&mut self.catalog, replication, &mut state.machine, port);
-        self.sender.start_reads(&self.catalog, port);
-        self.backups.start_reads(&self.catalog, port);
-        self.loader.iter_mut().for_each(|loader| loader.start_read(&self.catalog, port.storage));
+        let loads = self.receiver.has_chunk() || self.loader.as_ref().is_some_and(|loader| loader.may_read());
+        for (task, pace) in [
+            (Task::Snapshot, self.taker.pace(&state.machine, port)),
+            (Task::Send, self.sender.ready(port).map(|_| Pace::BRISK)),
+            (Task::Backup, self.backups.ready(port).map(|_| Pace::BRISK)),
+            (Task::Load, loads.then_some(Pace::AWAITED)),
+        ] {
+            pace.into_iter().for_each(|pace| port.background.offer(task, self.catalog.group, pace));
+        }
+    }
+
+    /// Runs a slice that was offered, and returns its work.
+    pub(super) fn slice<D: Disk>(
+        &mut self,
+        task: Task,
+        core: &RaftCore,
+        state: &mut AppliedState,
+        port: &mut SnapshotPort<'_, D>,
+    ) -> u64 {
+        match (task, self.loader.as_mut().filter(|loader| loader.may_read())) {
+            (Task::Snapshot, _) => self.taker.slice(&mut self.catalog, &mut state.machine, port),
+            (Task::Send, _) => self.sender.slice(&self.catalog, port),
+            (Task::Backup, _) => self.backups.slice(&self.catalog, port),
+            (_, Some(loader)) if !self.receiver.has_chunk() => loader.slice(&self.catalog, port.storage),
+            _ => self.receiver.slice(&self.catalog, core.term(), port),
+        }
     }
 
     /// Takes a piece of the snapshot of a hollow state. Returns whether the state is whole now.
@@ -280,7 +318,7 @@ impl Snapshots {
         port: &mut SnapshotPort<'_, D>,
     ) -> bool {
         let loaded = SnapshotLoader::on_read(&mut self.loader, done).map_err(|fatal| port.storage.fail(fatal));
-        loaded.ok().flatten().map(|machine| state.replace(machine)).is_some()
+        loaded.ok().flatten().map(|machine| port.background.free(state.replace(machine))).is_some()
     }
 
     /// Handles a completed write to the snapshot that is being taken.
@@ -327,7 +365,7 @@ impl Snapshots {
         }
         match storage.wal.snapshot_marks(self.catalog.group.0).last() {
             Some(newest) if newest.index >= applied => compact::cut_log(newest.index, replication, applied, storage),
-            _ => self.catalog.wanted = true,
+            _ => self.catalog.postponed.is_log_long = true,
         }
     }
 
@@ -401,7 +439,7 @@ impl Snapshots {
         let offer = receive::SnapshotOffer { from, term: piece.term, last, file_bytes: piece.file_bytes };
         let skips_log = state.memory.starved_ticks() > 0 && last.index > state.last_applied();
         if core.covers(last) && !skips_log {
-            self.receiver.discard(port.storage);
+            self.receiver.discard(port);
             let _ = core.install_snapshot(from, piece.term, last, core.membership().clone());
             return Some(Installed { offer, mark: None });
         }
@@ -419,12 +457,8 @@ impl Snapshots {
             return None;
         }
 
-        let selected = self.receiver.select(offer, piece.offset, self.taker.index(), &self.catalog, port.storage);
-        if selected.is_ok() && self.receiver.queue(piece.offset, chunk) {
-            return None;
-        }
-        if let Err(next_offset) = selected.and_then(|()| self.receiver.write(piece.offset, chunk, &self.catalog, port))
-        {
+        let selected = self.receiver.select(offer, piece.offset, self.taker.index(), &self.catalog, port);
+        if let Err(next_offset) = selected.and_then(|()| self.receiver.queue(piece.offset, chunk)) {
             offer.answer(next_offset, self.catalog.group, term, port.peers);
         }
         None
@@ -444,13 +478,7 @@ impl Snapshots {
         core: &RaftCore,
         port: &mut SnapshotPort<'_, D>,
     ) -> bool {
-        let is_complete = self.receiver.on_done(done, &mut self.catalog, core.term(), port);
-        if let Some((offer, offset, chunk)) = self.receiver.next_queued()
-            && let Err(next_offset) = self.receiver.write(offset, &chunk, &self.catalog, port)
-        {
-            offer.answer(next_offset, self.catalog.group, core.term(), port.peers);
-        }
-        is_complete
+        self.receiver.on_done(done, &mut self.catalog, core.term(), port)
     }
 
     /// Replaces the state, and the log if need be, with the received snapshot, if one is complete and the WAL has space for its mark.
@@ -465,12 +493,14 @@ impl Snapshots {
         // A follower that holds the entries, but has not applied them, takes the state alone.
         let is_ahead = (state.last_applied() + 1..=replication.core.commit_index()).contains(&offer.last.index);
         if !(replaces_log || (is_ahead && replication.core.role() != Role::Leader)) {
+            port.background.free(loaded.machine.into_leftovers());
             return Some(Installed { offer, mark: None });
         }
         self.taker.abort(&mut self.catalog, &mut state.machine, port);
+        self.stop_loading(port);
         self.load_later(&loaded.machine);
-        state.replace(loaded.machine);
-        self.catalog.wanted = false;
+        port.background.free(state.replace(loaded.machine));
+        self.catalog.on_begun();
         port.counters.snapshots_installed += 1;
         Some(Installed { offer, mark: Some(SnapshotMark { replaces_log, ..loaded.mark }) })
     }
@@ -490,8 +520,9 @@ impl Snapshots {
         if durable >= index {
             return Err(AdminReply::SnapshotTaken { group: self.catalog.group.0, index: durable });
         }
-        self.requests.add(index, requester, applied, &self.catalog)?;
-        self.catalog.wanted = true;
+        let within_ms = if needed.is_some() { requests::BACKUP_MS } else { requests::OPERATOR_MS };
+        self.requests.add(index, within_ms, requester, applied, &self.catalog)?;
+        self.catalog.wanted |= self.taker.index() < Some(index);
         Ok(())
     }
 
@@ -506,9 +537,7 @@ impl Snapshots {
         requester: Requester,
         port: &mut SnapshotPort<'_, D>,
     ) -> Result<(), AdminReply> {
-        self.backups.add(index, offset, requester, &self.catalog, port.storage)?;
-        self.backups.start_reads(&self.catalog, port);
-        Ok(())
+        self.backups.add(index, offset, requester, &self.catalog, port.storage)
     }
 
     /// Replies with the piece that was read for an operator.
@@ -530,7 +559,8 @@ impl Snapshots {
         port: &mut SnapshotPort<'_, D>,
     ) -> Vec<Index> {
         self.taker.abort(&mut self.catalog, &mut state.machine, port);
-        self.receiver.discard(port.storage);
+        self.receiver.discard(port);
+        self.stop_loading(port);
         std::mem::take(&mut self.catalog.files)
     }
 }

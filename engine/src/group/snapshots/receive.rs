@@ -18,7 +18,6 @@ use ringraft_raft::{EntryId, GroupId, Index, Membership, NodeId, Term};
 use ringraft_wal::{Disk, SnapshotDone, SnapshotMark, SnapshotName, Ticket, Wal};
 
 use super::catalog::Catalog;
-use crate::capacity::Capacity;
 use crate::group::membership::encode::membership_of;
 
 use crate::group::rules::{self, FileStage};
@@ -87,7 +86,7 @@ struct Receiving {
     content: Option<(FileHead, StateLoader)>,
     /// The bytes written so far.
     offset: u64,
-    /// The chunks that came while another was written, and the offset after the last.
+    /// The chunks that wait to be loaded, and the offset after the last.
     queued: VecDeque<Vec<u8>>,
     queued_until: u64,
     stage: ReceiveStage,
@@ -123,7 +122,12 @@ enum ReceiveError {
 
 impl Receiving {
     /// Verifies a chunk and adds it to the new state.
-    fn load(&mut self, chunk: &[u8], catalog: &Catalog, capacity: &Capacity) -> Result<(), ReceiveError> {
+    fn load<D: Disk>(
+        &mut self,
+        chunk: &[u8],
+        catalog: &Catalog,
+        port: &mut SnapshotPort<'_, D>,
+    ) -> Result<(), ReceiveError> {
         match self.reader.take(chunk)? {
             Chunk::Head(head) if head.state.last == self.offer.last => {
                 let loader = StateLoader::new(catalog.group, catalog.limits, head.state);
@@ -131,8 +135,8 @@ impl Receiving {
                 Ok(())
             }
             Chunk::Data(bytes) if let Some((_, loader)) = &mut self.content => {
-                if !capacity.fits_beside(loader.held_bytes() + bytes.len() as u64) {
-                    loader.make_hollow();
+                if !port.capacity.fits_beside(loader.held_bytes() + bytes.len() as u64) {
+                    port.background.free(loader.make_hollow());
                 }
                 Ok(loader.push(bytes)?)
             }
@@ -187,11 +191,11 @@ impl SnapshotReceiver {
     }
 
     /// Counts one tick, and gives up a transfer that its leader has left: it holds memory, and blocks the own snapshots.
-    pub(super) fn tick<D: Disk>(&mut self, patience_ticks: u32, storage: &mut Storage<D>) {
+    pub(super) fn tick<D: Disk>(&mut self, patience_ticks: u32, port: &mut SnapshotPort<'_, D>) {
         self.silent_ticks = self.silent_ticks.saturating_add(1);
         let waits = matches!(self.receiving, Some(Receiving { stage: ReceiveStage::Waiting, .. }));
         if waits && self.silent_ticks > patience_ticks.saturating_mul(3) {
-            self.discard(storage);
+            self.discard(port);
         }
     }
 
@@ -211,13 +215,13 @@ impl SnapshotReceiver {
         offset: u64,
         taking: Option<Index>,
         catalog: &Catalog,
-        storage: &mut Storage<D>,
+        port: &mut SnapshotPort<'_, D>,
     ) -> Result<(), NextOffset> {
         match &self.receiving {
             Some(current) if current.offer == offer => return Ok(()),
             _ if offset > 0 => return Err(0),
             Some(other) if !matches!(other.stage, ReceiveStage::Waiting) => return Err(REFUSED),
-            _ => self.discard(storage),
+            _ => self.discard(port),
         }
         let name = catalog.name(offer.last.index);
         if catalog.files.contains(&name.index) || taking == Some(name.index) {
@@ -239,57 +243,44 @@ impl SnapshotReceiver {
         Ok(())
     }
 
-    /// Keeps a chunk for later if it is the next one, another is being written, and the window is not full.
-    /// Returns whether it did.
-    pub(super) fn queue(&mut self, offset: u64, chunk: &[u8]) -> bool {
-        let Some(receiving @ Receiving { stage: ReceiveStage::Writing(..), .. }) = &mut self.receiving else {
-            return false;
-        };
-        let is_kept = offset == receiving.queued_until && offset - receiving.offset <= SNAPSHOT_WINDOW_BYTES;
-        if is_kept {
-            receiving.queued_until += chunk.len() as u64;
-            receiving.queued.push_back(chunk.to_vec());
-        }
-        is_kept
-    }
-
-    /// Takes out the oldest chunk that was kept, with its offset, once the one before it is written.
-    pub(super) fn next_queued(&mut self) -> Option<(SnapshotOffer, u64, Vec<u8>)> {
-        let receiving = self.receiving.as_mut().filter(|receiving| matches!(receiving.stage, ReceiveStage::Waiting))?;
-        Some((receiving.offer, receiving.offset, receiving.queued.pop_front()?))
-    }
-
-    /// Loads a chunk of the selected snapshot and starts to write it. The leader is answered when the write completes.
+    /// Keeps a chunk of the selected snapshot, if it is the next one and the window is not full.
     ///
     /// # Errors
-    /// The answer for the leader, if the chunk is out of order or invalid, or cannot be written.
-    pub(super) fn write<D: Disk>(
-        &mut self,
-        offset: u64,
-        chunk: &[u8],
-
-        catalog: &Catalog,
-        port: &mut SnapshotPort<'_, D>,
-    ) -> Result<(), NextOffset> {
-        let before_bytes = self.held_bytes();
+    /// The answer for the leader, if the chunk is out of order and no other answer is to come.
+    pub(super) fn queue(&mut self, offset: u64, chunk: &[u8]) -> Result<(), NextOffset> {
         self.silent_ticks = 0;
-        let Some(receiving @ Receiving { stage: ReceiveStage::Waiting, .. }) = &mut self.receiving else {
-            return Ok(()); // the chunk is a duplicate, or beyond the window
-        };
-        if offset != receiving.offset {
+        let Some(receiving) = &mut self.receiving else { return Ok(()) };
+        if offset == receiving.queued_until && offset - receiving.offset <= SNAPSHOT_WINDOW_BYTES && !chunk.is_empty() {
+            receiving.queued_until += chunk.len() as u64;
+            receiving.queued.push_back(chunk.to_vec());
+        } else if matches!(receiving.stage, ReceiveStage::Waiting) && receiving.queued.is_empty() {
             return Err(receiving.offset);
         }
-        let started = receiving.load(chunk, catalog, port.capacity).and_then(|()| {
-            let write = |wal: &mut Wal<D>, disk: &mut D| wal.write_snapshot(receiving.name, offset, chunk, disk);
+        Ok(())
+    }
+
+    /// Whether a chunk waits, and the one before it is written.
+    pub(super) fn has_chunk(&self) -> bool {
+        matches!(&self.receiving, Some(Receiving { stage: ReceiveStage::Waiting, queued, .. }) if !queued.is_empty())
+    }
+
+    /// Loads that chunk, starts to write it, and returns the work. The leader is answered when the write completes.
+    pub(super) fn slice<D: Disk>(&mut self, catalog: &Catalog, term: Term, port: &mut SnapshotPort<'_, D>) -> u64 {
+        let before_bytes = self.held_bytes();
+        self.silent_ticks = 0;
+        let Some(receiving @ Receiving { stage: ReceiveStage::Waiting, .. }) = &mut self.receiving else { return 0 };
+        let Some(chunk) = receiving.queued.pop_front() else { return 0 };
+        let Receiving { offer, name, offset, .. } = *receiving;
+        let started = receiving.load(&chunk, catalog, port).and_then(|()| {
+            let write = |wal: &mut Wal<D>, disk: &mut D| wal.write_snapshot(name, offset, &chunk, disk);
             Ok(port.storage.start_file_operation(FileOwner::Receiver, write)?)
         });
         match started {
             Ok(ticket) => receiving.stage = ReceiveStage::Writing(ticket, chunk.len()),
-            Err(error) => return Err(self.fail(&error.to_string(), port)),
+            Err(error) => offer.answer(self.fail(&error.to_string(), port), catalog.group, term, port.peers),
         }
-        receiving.queued_until = receiving.queued_until.max(offset + chunk.len() as u64);
         port.capacity.note_claimed(self.held_bytes().saturating_sub(before_bytes));
-        Ok(())
+        chunk.len() as u64
     }
 
     /// Continues after a chunk was written or the file was finished. Returns whether the snapshot has become complete.
@@ -350,14 +341,18 @@ impl SnapshotReceiver {
                 .error(TOPIC, format!("this node cannot take the snapshot of group {group} from node {from}: {why}"));
         }
         port.counters.snapshots_failed += 1;
-        self.discard(port.storage);
+        self.discard(port);
         REFUSED
     }
 
     /// Discards the snapshot that is being received, if any.
-    pub(super) fn discard<D: Disk>(&mut self, storage: &mut Storage<D>) {
-        if let Some(old) = self.receiving.take() {
-            storage.remove_part(old.name);
+    pub(super) fn discard<D: Disk>(&mut self, port: &mut SnapshotPort<'_, D>) {
+        let Some(old) = self.receiving.take() else { return };
+        port.storage.remove_part(old.name);
+        if let Some((_, mut loader)) = old.content {
+            port.background.free(loader.make_hollow());
+        } else if let ReceiveStage::Complete(snapshot) = old.stage {
+            port.background.free(snapshot.machine.into_leftovers());
         }
     }
 }

@@ -6,17 +6,25 @@ use ringraft_net::wire::{AdminRefusal, AdminReply};
 use ringraft_raft::Index;
 
 use super::catalog::Catalog;
+use crate::background::Pace;
 use crate::ports::clients::Requester;
 use crate::ports::io::Replies;
 
 /// The most operators that may wait for a snapshot of one group.
 const REQUESTS_MAX: usize = 16;
 
+/// The time in which a snapshot is written for an operator, whose clients wait for 5 s by default, and for a backup.
+pub(super) const OPERATOR_MS: u64 = 3_500;
+pub(super) const BACKUP_MS: u64 = 60_000;
+
 #[derive(Clone, Copy, Debug)]
 struct SnapshotRequest {
     requester: Requester,
     /// The entry that the snapshot must cover.
     index: Index,
+    within_ms: u64,
+    /// The part of that time which is left. None is, once it has had to wait for another snapshot.
+    left_us: u64,
     ticks_left: u32,
 }
 
@@ -31,6 +39,19 @@ impl SnapshotRequests {
         self.waiting.is_empty()
     }
 
+    /// Once per tick: the pace that these requests need, if there are any. `taking` is the snapshot under way, which has `bytes`.
+    pub(super) fn pace(&mut self, taking: Option<Index>, bytes: u64, tick_us: u64) -> Option<Pace> {
+        let pace = |request: &mut SnapshotRequest| {
+            request.left_us = if taking < Some(request.index) { 0 } else { request.left_us.saturating_sub(tick_us) };
+            match (request.left_us == 0, Pace::within(bytes, request.within_ms)) {
+                (false, pace) => pace,
+                (true, _) if request.within_ms == OPERATOR_MS => Pace::FULL,
+                (true, pace) => pace.max(Pace::BRISK),
+            }
+        };
+        self.waiting.iter_mut().map(pace).max()
+    }
+
     /// Adds a request for a snapshot that covers the entry `index`.
     ///
     /// # Errors
@@ -38,6 +59,7 @@ impl SnapshotRequests {
     pub(super) fn add(
         &mut self,
         index: Index,
+        within_ms: u64,
         requester: Requester,
         applied: Index,
         catalog: &Catalog,
@@ -50,7 +72,13 @@ impl SnapshotRequests {
         if self.waiting.len() >= REQUESTS_MAX {
             return refuse(format!("{REQUESTS_MAX} operators wait for a snapshot of group {group} already"));
         }
-        self.waiting.push(SnapshotRequest { requester, index, ticks_left: catalog.operator_timeout_ticks() });
+        self.waiting.push(SnapshotRequest {
+            requester,
+            index,
+            within_ms,
+            left_us: within_ms * 1_000,
+            ticks_left: catalog.operator_timeout_ticks(),
+        });
         Ok(())
     }
 

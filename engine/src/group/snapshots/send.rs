@@ -182,13 +182,19 @@ impl SnapshotSender {
         budget.streams -= self.streams.extract_if(.., |stream| stops(stream.to)).count();
     }
 
-    /// Starts to read the next chunk of each transfer, if its window, its link and the budget allow.
-    pub(super) fn start_reads<D: Disk>(&mut self, catalog: &Catalog, port: &mut SnapshotPort<'_, D>) {
-        for stream in &mut self.streams {
-            if port.budget.send_bytes > 0 && stream.may_read() && !port.peers.is_congested(stream.to) {
-                stream.start_read(catalog.settings.chunk_bytes.get(), catalog, port.storage);
-            }
-        }
+    /// The place of a transfer whose window, link and budget allow another chunk.
+    pub(super) fn ready<D: Disk>(&self, port: &SnapshotPort<'_, D>) -> Option<usize> {
+        let is_ready = |stream: &Sending| stream.may_read() && !port.peers.is_congested(stream.to);
+        self.streams.iter().position(is_ready).filter(|_| port.budget.send_bytes > 0)
+    }
+
+    /// Starts to read that chunk. Returns the work.
+    pub(super) fn slice<D: Disk>(&mut self, catalog: &Catalog, port: &mut SnapshotPort<'_, D>) -> u64 {
+        let (Some(at), bytes) = (self.ready(port), catalog.settings.chunk_bytes.get()) else { return 0 };
+        self.streams[at].start_read(bytes, catalog, port.storage);
+        let work_bytes = self.streams[at].reading.map_or(0, |_| bytes as u64);
+        self.streams[at..].rotate_left(1); // the transfers take turns
+        work_bytes
     }
 
     /// Sends a chunk that was read. Returns whether the transfer has ended.
@@ -211,7 +217,6 @@ impl SnapshotSender {
                     SnapshotPiece { group, term, last_term: mark.term, last_index: mark.index, offset, file_bytes };
                 port.budget.send_bytes = port.budget.send_bytes.saturating_sub(length as u64);
                 port.peers.send_snapshot_piece(to, &piece, &bytes[..length]);
-                self.start_reads(catalog, port);
             }
             // A file that came from another node may have longer chunks than this node writes.
             Some((_, Ok(length))) if length <= ChunkBytes::MAX.get() => {
@@ -244,7 +249,6 @@ impl SnapshotSender {
         }
         if answer.next_offset < stream.mark.file_bytes {
             stream.on_answer(answer.next_offset);
-            self.start_reads(catalog, port);
             return false;
         }
         if answer.next_offset == stream.mark.file_bytes {

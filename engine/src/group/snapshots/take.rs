@@ -11,6 +11,7 @@ use ringraft_raft::{Index, RaftCore};
 use ringraft_wal::{Disk, SnapshotDone, SnapshotError, SnapshotMark, SnapshotName, Ticket, WalError};
 
 use super::catalog::Catalog;
+use crate::background::Pace;
 use crate::group::apply::{AppliedState, LogGrowth};
 use crate::group::membership::encode::members_of;
 use crate::group::replication::Replication;
@@ -21,7 +22,7 @@ use crate::ports::io::SnapshotPort;
 use crate::ports::storage::FileOwner;
 use crate::ports::warnings::SNAPSHOTS;
 use crate::snapshot::{ChunkWriter, FileHead};
-use crate::state_machine::{SnapshotHead, StateMachine};
+use crate::state_machine::{SLICE_BYTES, SnapshotHead, StateMachine};
 
 /// The state machine keeps the old values of keys that change during a snapshot. Above this many bytes of them, the
 /// snapshot ignores the budget and is written as fast as the disk allows.
@@ -55,9 +56,9 @@ enum TakeStage {
 }
 
 impl Taking {
-    /// Copies the next slice of the state, unless a chunk still waits to be written.
-    fn copy_slice(&mut self, machine: &mut StateMachine, slice_bytes: usize) {
-        let Some(writer) = self.writer.as_mut().filter(|_| self.chunks.is_empty()) else { return };
+    /// Copies the next slice of the state, unless a chunk still waits to be written. Returns the work.
+    fn copy_slice(&mut self, machine: &mut StateMachine, slice_bytes: usize) -> usize {
+        let Some(writer) = self.writer.as_mut().filter(|_| self.chunks.is_empty()) else { return 0 };
         self.slice.clear();
         let more = machine.snapshot_slice(&mut self.slice, slice_bytes);
         let mut emit = |chunk: &[u8]| self.chunks.push_back(chunk.to_vec());
@@ -65,6 +66,7 @@ impl Taking {
         if !more && let Some(writer) = self.writer.take() {
             writer.finish(&mut emit);
         }
+        self.slice.len().max(slice_bytes)
     }
 
     /// Starts to write the next chunk, or to finish the file. Returns the new stage.
@@ -77,10 +79,7 @@ impl Taking {
                 });
                 started.map(TakeStage::Writing)
             }
-            None if self.writer.is_some() => {
-                *port.more_work = true;
-                Ok(TakeStage::Copying)
-            }
+            None if self.writer.is_some() => Ok(TakeStage::Copying),
             None => self.conclude(FileStage::Written, port),
         }
     }
@@ -144,11 +143,55 @@ impl SnapshotTaker {
         let writer = Some(ChunkWriter::new(catalog.group, &file_head, &mut |chunk| chunks.push_back(chunk.to_vec())));
         let (name, slice) = (catalog.name(head.last.index), Vec::new());
         self.taking = Some(Taking { name, head, writer, slice, chunks, offset: 0, stage: TakeStage::Copying });
-        (state.since_snapshot, catalog.wanted) = (LogGrowth::default(), false);
+        state.since_snapshot = LogGrowth::default();
+        catalog.on_begun();
         port.budget.taking = Some(catalog.group);
     }
 
-    /// Does the next step, unless one is in flight or the budget is used up.
+    /// The pace for the next slice; `None` if a step is in flight or the budget is used up.
+    pub(super) fn pace<D: Disk>(&self, machine: &StateMachine, port: &SnapshotPort<'_, D>) -> Option<Pace> {
+        self.taking.as_ref().filter(|taking| taking.stage == TakeStage::Copying)?;
+        let memory = &port.capacity.limits().memory;
+        let is_urgent = machine.snapshot_pending_bytes()
+            > PENDING_BYTES_MAX.min(port.capacity.old_value_bytes_max() / 4)
+            || (memory.wants_snapshots && memory.spare_bytes <= 0);
+        if is_urgent { Some(Pace::FULL) } else { (port.budget.write_bytes > 0).then_some(port.budget.pace) }
+    }
+
+    /// Copies one slice, and starts to write a chunk if one is complete. Returns the work.
+    pub(super) fn slice<D: Disk>(
+        &mut self,
+        catalog: &mut Catalog,
+        machine: &mut StateMachine,
+        port: &mut SnapshotPort<'_, D>,
+    ) -> u64 {
+        self.bound_pre_images(catalog, machine, port);
+        let Some(taking) = self.taking.as_mut().filter(|taking| taking.stage == TakeStage::Copying) else { return 0 };
+        let slice_bytes = catalog.settings.chunk_bytes.get().min(SLICE_BYTES as usize);
+        let work_bytes = taking.copy_slice(machine, slice_bytes);
+        match taking.write_next(port) {
+            Ok(stage) => taking.stage = stage,
+            Err(error) if error.is_retryable() => {} // the next turn tries again
+            Err(error) => self.fail(&error.to_string(), catalog, machine, port),
+        }
+        work_bytes as u64
+    }
+
+    /// Gives the snapshot up if an old value could not be kept for it.
+    fn bound_pre_images<D: Disk>(
+        &mut self,
+        catalog: &mut Catalog,
+        machine: &mut StateMachine,
+        port: &mut SnapshotPort<'_, D>,
+    ) {
+        if self.taking.is_some() && !machine.bound_pre_images(port.capacity.old_value_bytes_max()) {
+            catalog.wanted = true;
+            let why = "keys change faster than it is written, and the memory has no space for their old values";
+            self.fail(why, catalog, machine, port);
+        }
+    }
+
+    /// Appends the mark once the file is finished.
     pub(super) fn proceed<D: Disk>(
         &mut self,
         catalog: &mut Catalog,
@@ -156,32 +199,13 @@ impl SnapshotTaker {
         machine: &mut StateMachine,
         port: &mut SnapshotPort<'_, D>,
     ) {
-        let Some(taking) = &mut self.taking else { return };
-        let bytes_max = port.capacity.old_value_bytes_max();
-        if !machine.bound_pre_images(bytes_max) {
-            catalog.wanted = true;
-            let why = "keys change faster than it is written, and the memory has no space for their old values";
-            return self.fail(why, catalog, machine, port);
-        }
-        let memory = &port.capacity.limits().memory;
-        let is_urgent = machine.snapshot_pending_bytes() > PENDING_BYTES_MAX.min(bytes_max / 4)
-            || (memory.wants_snapshots && memory.spare_bytes <= 0);
-        match taking.stage {
-            TakeStage::Copying if port.budget.write_bytes > 0 || is_urgent => {
-                taking.copy_slice(machine, catalog.settings.chunk_bytes.get());
-                match taking.write_next(port) {
-                    Ok(stage) => taking.stage = stage,
-                    Err(error) if error.is_retryable() => {} // the next turn tries again
-                    Err(error) => self.fail(&error.to_string(), catalog, machine, port),
-                }
-            }
-            TakeStage::Finished => match replication.append_mark(taking.mark(), port.storage) {
-                Ok(()) => taking.stage = TakeStage::Marked,
-                Err(error) if error.is_retryable() => {} // the log is full, and the next turn tries again
-                Err(WalError::SnapshotMark { .. }) => self.abort(catalog, machine, port), // a newer one was installed
-                Err(error) => port.storage.fail(Fatal::Wal(error.to_string())),
-            },
-            TakeStage::Copying | TakeStage::Writing(_) | TakeStage::Finishing(_) | TakeStage::Marked => {}
+        self.bound_pre_images(catalog, machine, port);
+        let Some(taking) = self.taking.as_mut().filter(|taking| taking.stage == TakeStage::Finished) else { return };
+        match replication.append_mark(taking.mark(), port.storage) {
+            Ok(()) => taking.stage = TakeStage::Marked,
+            Err(error) if error.is_retryable() => {} // the log is full, and the next turn tries again
+            Err(WalError::SnapshotMark { .. }) => self.abort(catalog, machine, port), // a newer one was installed
+            Err(error) => port.storage.fail(Fatal::Wal(error.to_string())),
         }
     }
 

@@ -2,49 +2,96 @@
 //!
 //! Invariants: the cluster's lasting keys stay; a running snapshot continues with the old keys.
 
-use std::collections::BTreeSet;
+use std::collections::VecDeque;
 
 use super::order::KeyOrder;
 use super::table::Table;
-use super::{Due, Item, Store};
+use super::{Due, FREE_BYTES, Item, SLICE_BYTES, Store};
 use crate::state_machine::LASTING_KEYS;
 
-/// Keys that one slice frees from each sorted index.
-const SLICE_KEYS: usize = 1_024;
-
-/// Discarded tables that are still to be freed.
-#[derive(Debug, Default)]
-pub(super) struct Leftovers {
-    tables: Vec<Table>,
-    orders: Vec<BTreeSet<Box<[u8]>>>,
-    dues: Vec<BTreeSet<(u64, Box<[u8]>)>>,
+/// The former keys of a store.
+#[derive(Debug)]
+pub(super) struct Remains {
+    pub(super) table: Table,
+    order: KeyOrder,
+    due: Due,
     /// Their memory when they were discarded.
     pub(super) bytes: u64,
 }
 
+/// Discarded keys that are still to be freed. Dropping them frees all at once, which takes 30 ms for a million.
+#[derive(Debug, Default)]
+#[must_use]
+pub(crate) struct Leftovers {
+    queue: VecDeque<Remains>,
+    bytes: u64,
+}
+
 impl Leftovers {
-    pub(super) fn add(&mut self, table: Table) {
-        self.tables.push(table);
+    pub(super) fn add(&mut self, remains: Remains) {
+        self.bytes += remains.bytes;
+        self.queue.push_back(remains);
+    }
+
+    pub(crate) fn append(&mut self, more: Self) {
+        more.queue.into_iter().for_each(|remains| self.add(remains));
+    }
+
+    #[inline]
+    pub(crate) fn is_empty(&self) -> bool {
+        self.queue.is_empty()
+    }
+
+    /// Their memory. The keys of one store count until all of them are freed.
+    #[inline]
+    pub(crate) fn bytes(&self) -> u64 {
+        self.bytes
+    }
+
+    /// Frees one slice, and returns its work.
+    pub(crate) fn free_slice(&mut self) -> u64 {
+        let mut work_bytes = 0;
+        while work_bytes < SLICE_BYTES
+            && let Some(Remains { table, order, due, bytes }) = self.queue.front_mut()
+        {
+            let items = table.give_back();
+            work_bytes += FREE_BYTES * (1 + items.unwrap_or(0) as u64);
+            if items.is_none() && due.keys.pop_first().is_none() && !order.keys.give_back() {
+                self.bytes -= *bytes;
+                self.queue.pop_front();
+            }
+        }
+        work_bytes
     }
 }
 
 impl Store {
+    /// Takes out all keys and their indexes. The sums over them stay.
+    pub(super) fn take_keys(&mut self) -> Remains {
+        let bytes = if self.counted > 0 { 0 } else { self.data_bytes() };
+        let table = std::mem::replace(&mut self.table, Table::new());
+        self.own_keys = 0;
+        Remains { table, order: std::mem::take(&mut self.order), due: std::mem::take(&mut self.due), bytes }
+    }
+
+    /// All that it holds, to be freed in slices.
+    pub(in super::super) fn into_leftovers(mut self) -> Leftovers {
+        self.abort_copy();
+        let remains = self.take_keys();
+        self.leftovers.add(remains);
+        self.leftovers
+    }
+
     /// Removes all keys except the cluster's lasting keys.
     pub(in super::super) fn clear(&mut self) {
         let own: Vec<Item> = LASTING_KEYS.into_iter().filter_map(|key| self.take(key)).collect();
-        let table = std::mem::replace(&mut self.table, Table::new());
-        self.leftovers.bytes += std::mem::take(&mut self.items_bytes) + table.memory_bytes();
+        let remains = self.take_keys();
         match &self.copying {
             // The snapshot needs only the first table: later tables hold only keys written after it began.
-            Some(_) if self.copied_from.is_none() => self.copied_from = Some(table),
-            _ => self.leftovers.add(table),
+            Some(_) if self.copied_from.is_none() => self.copied_from = Some(Box::new(remains)),
+            _ => self.leftovers.add(remains),
         }
-        if let Some(KeyOrder { keys, .. }) = self.order.take().map(|order| *order) {
-            self.leftovers.orders.push(keys);
-        }
-        let Due { keys } = std::mem::take(&mut self.due);
-        self.leftovers.dues.push(keys);
-        (self.hash, self.bytes, self.own_keys) = (0, 0, 0);
+        (self.hash, self.bytes, self.items_bytes) = (0, 0, 0);
         own.into_iter().for_each(|item| self.insert(item));
     }
 
@@ -59,31 +106,11 @@ impl Store {
         kept.into_iter().for_each(|item| self.insert(item));
     }
 
-    /// Whether some memory of cleared keys is not freed yet.
-    #[inline]
-    pub(in super::super) fn has_leftovers(&self) -> bool {
-        let Leftovers { tables, orders, dues, .. } = &self.leftovers;
-        !(tables.is_empty() && orders.is_empty() && dues.is_empty())
-    }
-
-    /// Frees one slice of that memory. Returns whether more remains.
+    /// Frees one slice of the cleared keys. Returns whether more remains.
     pub(in super::super) fn give_back(&mut self) -> bool {
-        let Leftovers { tables, orders, dues, .. } = &mut self.leftovers;
-        tables.pop_if(|table| !table.give_back());
-        drain(orders);
-        drain(dues);
-        if !self.has_leftovers() && self.copied_from.is_none() {
-            self.leftovers.bytes = 0;
-        }
-        self.has_leftovers()
+        self.leftovers.free_slice();
+        !self.leftovers.is_empty()
     }
-}
-
-fn drain<T: Ord>(sets: &mut Vec<BTreeSet<T>>) {
-    if let Some(set) = sets.last_mut() {
-        (0..SLICE_KEYS).for_each(|_| drop(set.pop_first()));
-    }
-    sets.pop_if(|set| set.is_empty());
 }
 
 #[cfg(test)]

@@ -6,17 +6,19 @@
 //! buckets that were already visited. So the walk wraps around until nothing is left, and skips marked items. A slice
 //! visits a bounded number of buckets.
 
-use super::{Content, Store, rules};
+use super::item::EPOCHS;
+use super::work::note_walked;
+use super::{Content, Item, Store, rules};
 use crate::state_machine::stream::copy_on_write::Copying;
 use crate::state_machine::stream::records;
 
 /// Buckets that one slice visits at most, so that a sparse table does not hold up the shard.
-const BUCKETS_MAX: usize = 8_192;
+const BUCKETS_MAX: usize = 2_048;
 
 impl Store {
     /// Begins a snapshot of the keys as they are now.
     pub(in super::super) fn begin_copy(&mut self) {
-        self.epoch = self.epoch.wrapping_add(1);
+        self.epoch = (self.epoch + 1) % EPOCHS;
         let mut copying = Copying::new(self.epoch, self.table.len());
         rules::record_time(&mut copying, self.now_ms);
         self.copying = Some(copying);
@@ -43,14 +45,15 @@ impl Store {
     /// Aborts the snapshot.
     pub(in super::super) fn abort_copy(&mut self) {
         self.copying = None;
-        self.copied_from.take().into_iter().for_each(|table| self.leftovers.add(table));
+        self.copied_from.take().into_iter().for_each(|old| self.leftovers.add(*old));
     }
 
     /// Appends records until `out` has `end` bytes or a bit more, the work of one slice is done or nothing is left.
     /// Returns whether more remains.
     pub(in super::super) fn copy_slice(&mut self, out: &mut Vec<u8>, end: usize) -> bool {
         let Self { table, copied_from, copying: Some(copying), .. } = self else { return false };
-        let table = copied_from.as_mut().unwrap_or(table);
+        let table = copied_from.as_mut().map_or(table, |old| &mut old.table);
+        let left = copying.left;
         copying.drain(out, end);
         for _ in 0..BUCKETS_MAX {
             if out.len() >= end || copying.left == 0 {
@@ -61,14 +64,15 @@ impl Store {
             }
             let (item, next) = table.at_mut(copying.cursor);
             if let Some(item) = item
-                && item.copied_in != copying.epoch
+                && item.copied_in() != copying.epoch
             {
-                item.copied_in = copying.epoch;
+                item.set_copied_in(copying.epoch);
                 copying.left -= 1;
-                records::append_key(out, item.key(), item.value(), item.expires_ms(), item.version);
+                records::append_key(out, item.key(), item.value(), item.expires_ms(), item.version());
             }
             copying.cursor = next;
         }
+        note_walked(left - copying.left);
         if copying.is_done() {
             self.abort_copy();
         }
@@ -80,7 +84,7 @@ impl Store {
         if self.lookup(key).is_some() {
             return false;
         }
-        self.set(key, content, version);
+        self.insert(Item::new(key, content, version, self.epoch));
         true
     }
 }
@@ -96,7 +100,7 @@ mod tests {
     type Content = BTreeMap<Vec<u8>, (Vec<u8>, u64)>;
 
     fn content(store: &Store) -> Content {
-        store.table.iter().map(|item| (item.key().to_vec(), (item.value().to_vec(), item.version))).collect()
+        store.table.iter().map(|item| (item.key().to_vec(), (item.value().to_vec(), item.version()))).collect()
     }
 
     /// The keys of a stream; none may come twice.

@@ -6,13 +6,11 @@
 
 use std::collections::BTreeSet;
 
-use super::Store;
+use super::work::note_walked;
+use super::{MOVE_BYTES, SLICE_BYTES, Store, VISIT_BYTES};
 
-/// A slice ends after this many bytes. An item counts as at least `ITEM_BYTES_MIN`, for its cache misses.
-const SLICE_BYTES: u64 = 256 << 10;
-const ITEM_BYTES_MIN: u64 = 256;
-/// The keys that a slice moves in a sorted index.
-const SLICE_KEYS: usize = 512;
+/// The keys that a slice moves in the index of expiry times.
+const SLICE_KEYS: usize = (SLICE_BYTES / MOVE_BYTES) as usize;
 
 /// Where a pass over a store goes on.
 #[derive(Debug)]
@@ -38,10 +36,7 @@ impl Store {
         match cursor {
             Items(place) => Some(self.move_items(place).map_or(Parts(0), Items)),
             Parts(part) => Some(self.move_parts(part).map_or(Order(Box::default()), Parts)),
-            Order(key) => {
-                let next = self.order.as_mut().and_then(|order| move_keys(&mut order.keys, &key));
-                Some(next.map_or(Due(Default::default()), Order))
-            }
+            Order(key) => Some(self.order.keys.defragment(&key).map_or(Due(Default::default()), Order)),
             Due(key) => move_keys(&mut self.due.keys, &key).map(Due),
         }
     }
@@ -55,8 +50,9 @@ impl Store {
             let (item, next) = self.table.at_mut(place);
             (place, bytes) = (next, bytes + 1);
             if let Some(item) = item {
-                item.move_to_block(item.bytes.capacity());
-                bytes += (item.bytes.len() as u64).max(ITEM_BYTES_MIN);
+                *item = item.clone();
+                note_walked(1);
+                bytes += item.block_bytes().max(MOVE_BYTES);
             }
         }
         Some(place)
@@ -65,7 +61,7 @@ impl Store {
     fn move_parts(&mut self, mut part: usize) -> Option<usize> {
         let mut bytes = 0;
         while bytes < SLICE_BYTES {
-            bytes += self.table.move_part(part)?.max(ITEM_BYTES_MIN);
+            bytes += MOVE_BYTES + self.table.move_part(part)? * VISIT_BYTES;
             part += 1;
         }
         Some(part)
@@ -101,7 +97,7 @@ mod tests {
         while let Some(at) = cursor {
             (cursor, slices) = (store.defragment(at), slices + 1);
         }
-        assert!((15..30).contains(&slices), "{slices} slices");
+        assert!((25..45).contains(&slices), "{slices} slices");
         assert!(places(&store).iter().zip(&before).all(|(now, before)| now != before));
         assert_eq!((store.recompute_hash(), store.expiring(), store.is_ordered()), (hash, 3_000, true));
         assert!(store.data_bytes() <= bytes);

@@ -10,12 +10,14 @@
 
 use std::collections::BTreeSet;
 
-use super::Store;
+use super::{MOVE_BYTES, Store};
 use crate::state_machine::AHEAD_KEY;
 use crate::state_machine::offsets::Offsets;
 
 /// Maximum number of items that one time update removes.
 pub(in super::super) const REMOVED_MAX: usize = 1_024;
+/// The work of removing so many.
+pub(crate) const REMOVAL_BYTES: u64 = REMOVED_MAX as u64 * MOVE_BYTES;
 /// A time update also stops after removing this many bytes, because a running snapshot copies each item first.
 pub(in super::super) const REMOVED_BYTES_MAX: u64 = 4 << 20;
 

@@ -4,18 +4,21 @@
 //! Invariant: no result and no hash depends on the estimate. It includes the sorted index even if that is not built yet,
 //! because the first range builds it, and a read must find space.
 
-use super::{Content, Due, Item, Store, Table, allocated};
+use super::{Content, Item, Leftovers, Store, Table, allocated};
 use crate::state_machine::LASTING_KEYS;
 
-/// A key's share of the nodes of a sorted index.
-const INDEX_BYTES: u64 = 40;
+/// A key's share of the nodes of the index of expiry times.
+const DUE_BYTES: u64 = 40;
+/// The sorted index takes this much for a key, and one and a half times its length.
+const ORDER_BYTES: u64 = 8;
 
 impl Item {
     /// The memory of the item's bytes and of its places in the indexes.
     #[inline]
     pub(super) fn memory_bytes(&self) -> u64 {
-        let indexes = 1 + u64::from(self.key_bytes & super::EXPIRES != 0);
-        self.bytes.capacity() as u64 + indexes * (allocated(self.key_length()) + INDEX_BYTES)
+        let key_bytes = self.key().len();
+        let due_bytes = if self.expires() { allocated(key_bytes) + DUE_BYTES } else { 0 };
+        self.block_bytes() + ORDER_BYTES + key_bytes as u64 * 3 / 2 + due_bytes
     }
 }
 
@@ -30,22 +33,25 @@ impl Store {
     /// The memory that the store holds: no counted keys, but cleared ones until all of them are freed.
     #[inline]
     pub(in super::super) fn held_bytes(&self) -> u64 {
-        self.leftovers.bytes + if self.counted > 0 { 0 } else { self.data_bytes() }
+        let cleared_bytes = self.leftovers.bytes() + self.copied_from.as_ref().map_or(0, |old| old.bytes);
+        cleared_bytes + if self.counted > 0 { 0 } else { self.data_bytes() }
     }
 
-    /// Frees all keys but the cluster's lasting ones, as if they had only been counted.
-    pub(in super::super) fn count_all(&mut self) {
+    /// Gives up all keys but the cluster's lasting ones, as if they had only been counted.
+    pub(in super::super) fn count_all(&mut self) -> Leftovers {
         let lasting: Vec<Item> = LASTING_KEYS.into_iter().filter_map(|key| self.take(key)).collect();
-        self.counted += self.table.len();
-        (self.table, self.due, self.own_keys) = (Table::new(), Due::default(), 0);
+        let remains = self.take_keys();
+        self.counted += remains.table.len();
+        self.leftovers.add(remains);
         lasting.into_iter().for_each(|item| self.insert(item));
+        std::mem::take(&mut self.leftovers)
     }
 
     /// Adds a key to the hash and to the estimate, but does not store it.
     pub(in super::super) fn count(&mut self, key: &[u8], content: Content<'_>, version: u64) {
-        let item = Item::new(key, 0, content, version, 0);
-        self.hash ^= item.item_hash;
-        self.bytes += item.bytes.len() as u64;
+        let item = Item::new(key, content, version, 0);
+        self.hash ^= item.hash();
+        self.bytes += item.body().len() as u64;
         self.items_bytes += item.memory_bytes();
         self.counted += 1;
     }
@@ -71,7 +77,7 @@ mod tests {
             if key < 1_000 {
                 counted.set(&key.to_le_bytes(), content, 1);
             } else {
-                counted.count_all();
+                drop(counted.count_all());
                 counted.count(&key.to_le_bytes(), content, 1);
             }
         }

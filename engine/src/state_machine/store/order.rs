@@ -1,46 +1,75 @@
-//! The sorted key index for ranges. It is built for the first range request, then updated on every insert and removal.
+//! The sorted key index. It holds only the spans of keys that somebody has listed, and is updated on every insert and removal.
 //!
-//! A store that is never listed has no index, and overwriting a key never touches it.
-//! Invariants: the index holds only keys of the table; it is complete when both have the same count, and then stays
-//! complete. It is built in slices of bounded work. Keys that the walk misses while the table is rearranged are found
-//! by walking again. The index is not part of the state: hash and snapshot ignore it, and no result depends on when it
-//! was built.
+//! The first range in a span waits for one walk over the table, which picks out the span's keys. Spans that wait together
+//! share it. A store in which many spans are listed also sorts all its keys, and then needs no more walks.
 //!
-//! ```text
-//!   table  | a | . | k | c | . | b |      order   a b c        (k is not there yet: not whole)
-//!                    ^ the walk goes on here
-//! ```
-//! Memory: a copy of each key and about 40 bytes.
-
-use std::collections::BTreeSet;
-use std::ops::Bound;
+//! Invariants: the index holds only keys of the table, and all those of a span whose walk has ended. A walk goes by the
+//! positions of `scan.rs`, so it misses no key that stays. The index is not part of the state: hash and snapshot ignore it,
+//! and no result depends on when it was built. Overwriting a key never touches it.
 
 use ringraft_net::limits::{RANGE_BYTES_MAX, RANGE_KEYS_MAX};
 use ringraft_net::wire::items::{self, ITEM_HEADER_BYTES, ItemRef};
 
-use super::{Item, Store};
+use super::leaves::Leaves;
+use super::work::note_walked;
+use super::{Item, MOVE_BYTES, POSITION_BITS, Store, VISIT_BYTES};
 use crate::state_machine::RESERVED;
 
-/// Keys that one slice adds at most.
-const SLICE_KEYS: usize = 2_048;
-/// Buckets that one slice visits at most.
-const SLICE_BUCKETS: usize = 16_384;
+/// With this many spans, their walks have cost about as much as sorting all keys, which then begins.
+const SPANS_MANY: usize = 8;
+/// Further spans wait for that.
+const SPANS_MAX: usize = 32;
+/// The length of a walk.
+const POSITIONS: u64 = 1 << POSITION_BITS;
 
-/// The sorted keys; incomplete while the index is being built.
+/// The keys from `start` up to `end`. An empty `end` is no bound.
+#[derive(Debug)]
+struct Span {
+    start: Vec<u8>,
+    end: Vec<u8>,
+    /// How far the walk has yet to go for it.
+    left: u64,
+}
+
+impl Span {
+    #[inline]
+    fn holds(&self, key: &[u8]) -> bool {
+        key >= &*self.start && (self.end.is_empty() || key < &*self.end)
+    }
+
+    fn covers(&self, Listing { start, end, .. }: &Listing<'_>) -> bool {
+        *start >= &*self.start && (self.end.is_empty() || (!end.is_empty() && *end <= &*self.end))
+    }
+}
+
 #[derive(Debug, Default)]
 pub(super) struct KeyOrder {
-    pub(super) keys: BTreeSet<Box<[u8]>>,
-    /// Where the walk resumes.
-    cursor: usize,
+    pub(super) keys: Leaves,
+    spans: Vec<Span>,
+    /// The position of the walk for the spans. It goes in a circle.
+    position: u64,
+    /// The position of the walk for all keys, once that has begun.
+    all: Option<u64>,
 }
 
 impl KeyOrder {
-    pub(super) fn insert(&mut self, key: &[u8]) {
-        self.keys.insert(key.into());
+    #[inline]
+    fn holds(&self, key: &[u8]) -> bool {
+        self.all.is_some() || self.spans.iter().any(|span| span.holds(key))
     }
 
+    #[inline]
+    pub(super) fn insert(&mut self, key: &[u8]) {
+        if self.holds(key) {
+            self.keys.insert(key);
+        }
+    }
+
+    #[inline]
     pub(super) fn remove(&mut self, key: &[u8]) {
-        self.keys.remove(key);
+        if self.holds(key) {
+            self.keys.remove(key);
+        }
     }
 }
 
@@ -56,6 +85,10 @@ pub(in super::super) struct Listing<'a> {
 }
 
 impl Listing<'_> {
+    fn keys_max(&self) -> usize {
+        if self.limit == 0 { RANGE_KEYS_MAX } else { RANGE_KEYS_MAX.min(self.limit as usize) }
+    }
+
     /// Whether the range covers at most one key, and so needs no sorted index.
     pub(in super::super) fn is_of_one_key(&self) -> bool {
         !self.start.is_empty() && self.end.strip_prefix(self.start) == Some(&[0])
@@ -63,38 +96,88 @@ impl Listing<'_> {
 }
 
 impl Store {
-    /// Whether the sorted index is complete.
-    pub(in super::super) fn is_ordered(&self) -> bool {
-        self.order.as_ref().is_some_and(|order| order.keys.len() == self.table.len())
+    /// Whether all keys are sorted.
+    pub(super) fn is_ordered(&self) -> bool {
+        self.order.all == Some(POSITIONS)
     }
 
-    /// Builds one slice of the sorted index. Returns whether it is complete.
-    pub(in super::super) fn build_order(&mut self) -> bool {
-        let Self { table, order, .. } = self;
-        let order = order.get_or_insert_with(Box::default);
-        let whole_at = table.len().min(order.keys.len() + SLICE_KEYS);
-        for _ in 0..SLICE_BUCKETS {
-            if order.keys.len() >= whole_at {
-                break;
-            }
-            if order.cursor >= table.places() {
-                order.cursor = 0;
-            }
-            let (item, next) = table.at(order.cursor);
-            if let Some(item) = item {
-                order.insert(item.key());
-            }
-            order.cursor = next;
-        }
+    /// Whether a range can be answered now.
+    pub(in super::super) fn can_list(&self, listing: &Listing<'_>) -> bool {
         self.is_ordered()
+            || listing.is_of_one_key()
+            || self.order.spans.iter().any(|span| span.left == 0 && span.covers(listing))
+    }
+
+    /// Lets the next slices sort the keys of a range.
+    pub(in super::super) fn want_order(&mut self, listing: &Listing<'_>) {
+        let KeyOrder { spans, all, .. } = &mut self.order;
+        let is_all = listing.start.is_empty() && listing.end.is_empty();
+        if !is_all && spans.len() < SPANS_MAX && !spans.iter().any(|span| span.covers(listing)) {
+            spans.push(Span { start: listing.start.to_vec(), end: listing.end.to_vec(), left: POSITIONS });
+        }
+        if is_all || spans.len() >= SPANS_MANY {
+            all.get_or_insert(0);
+        }
+    }
+
+    /// The number of walks that have not ended.
+    #[inline]
+    pub(in super::super) fn walks(&self) -> usize {
+        let for_all = self.order.all.is_some_and(|position| position < POSITIONS);
+        self.order.spans.iter().filter(|span| span.left > 0).count() + usize::from(for_all)
+    }
+
+    /// Walks over one part of the table, for the spans if any waits. Returns the work.
+    pub(in super::super) fn sort_slice(&mut self) -> u64 {
+        let KeyOrder { keys, spans, position, all } = &mut self.order;
+        let mut waiting: Vec<&mut Span> = spans.iter_mut().filter(|span| span.left > 0).collect();
+        *position %= POSITIONS;
+        let walk = if waiting.is_empty() { all.as_mut().filter(|all| **all < POSITIONS) } else { Some(position) };
+        let Some(position) = walk else { return 0 };
+        let (items, end) = self.table.part_from(*position);
+        let (mut visited, mut inserted) = (0, 0);
+        for key in items.map(Item::key) {
+            visited += 1;
+            if waiting.is_empty() || waiting.iter().any(|span| span.holds(key)) {
+                keys.insert(key);
+                inserted += 1;
+            }
+        }
+        waiting.iter_mut().for_each(|span| span.left = span.left.saturating_sub(end - *position));
+        *position = end;
+        note_walked(visited);
+        visited as u64 * VISIT_BYTES + (1 + inserted) * MOVE_BYTES
+    }
+
+    /// Does one slice of sorting all keys. Returns whether that is complete.
+    pub(in super::super) fn build_order(&mut self) -> bool {
+        self.order.all.get_or_insert(0);
+        self.sort_slice();
+        self.is_ordered()
+    }
+
+    /// The sorted keys of a range, with the expired ones and without the cluster's own.
+    fn keys_of<'a>(&'a self, &Listing { start, end, .. }: &Listing<'a>) -> impl Iterator<Item = &'a [u8]> {
+        self.order.keys.from(start).take_while(move |key| end.is_empty() || *key < end).filter(|key| !is_reserved(key))
+    }
+
+    /// Whether a range would have to pass more keys that are due at `unix_ms` than an answer can hold.
+    pub(in super::super) fn passes_many(&self, listing: &Listing<'_>, unix_ms: u64) -> bool {
+        let mut live = 0;
+        let due = self.keys_of(listing).map(|key| self.lookup(key).is_some_and(|item| item.is_due(unix_ms)));
+        let passed = due.take_while(|is_due| {
+            live += usize::from(!is_due);
+            live <= listing.keys_max()
+        });
+        self.expiring() > RANGE_KEYS_MAX && passed.filter(|is_due| *is_due).nth(RANGE_KEYS_MAX).is_some()
     }
 
     /// Appends the keys in the range to `out` and returns whether more follow. Skips the cluster's internal keys.
     ///
     /// # Panics
-    /// When the range covers more than one key and the sorted index is incomplete.
+    /// Unless [`Store::can_list`].
     pub(in super::super) fn list(&self, listing: &Listing<'_>, out: &mut Vec<u8>) -> bool {
-        let Listing { start, end, limit, keys_only } = *listing;
+        let Listing { start, end, keys_only, .. } = *listing;
         if listing.is_of_one_key() {
             let found = self.find(start).filter(|_| !is_reserved(start));
             found.into_iter().for_each(|item| push(out, item, keys_only));
@@ -103,16 +186,13 @@ impl Store {
         if !end.is_empty() && start >= end {
             return false;
         }
-        assert!(self.is_ordered(), "the order is built before it is used");
-        let Some(order) = &self.order else { return false };
-        let end = if end.is_empty() { Bound::Unbounded } else { Bound::Excluded(end) };
-        let keys_max = if limit == 0 { RANGE_KEYS_MAX } else { RANGE_KEYS_MAX.min(limit as usize) };
+        assert!(self.can_list(listing), "the order is built before it is used");
         let (begin, mut count) = (out.len(), 0);
-        for key in order.keys.range::<[u8], _>((Bound::Included(start), end)).filter(|key| !is_reserved(key)) {
+        for key in self.keys_of(listing) {
             let Some(item) = self.find(key) else { continue };
             let value_bytes = if keys_only { 0 } else { item.value().len() };
             let bytes = out.len() - begin + ITEM_HEADER_BYTES + key.len() + value_bytes;
-            if count == keys_max || (count > 0 && bytes > RANGE_BYTES_MAX) {
+            if count == listing.keys_max() || (count > 0 && bytes > RANGE_BYTES_MAX) {
                 return true;
             }
             push(out, item, keys_only);
@@ -124,7 +204,7 @@ impl Store {
 
 fn push(out: &mut Vec<u8>, item: &Item, keys_only: bool) {
     let value = if keys_only { &[] } else { item.value() };
-    items::push(out, &ItemRef { key: item.key(), value: Some(value), version: item.version });
+    items::push(out, &ItemRef { key: item.key(), value: Some(value), version: item.version() });
 }
 
 fn is_reserved(key: &[u8]) -> bool {
@@ -175,12 +255,36 @@ mod tests {
             assert!(slices < 1_000, "a walk that does not end");
         }
         assert!(slices >= 9, "{slices} slices");
-        let mut found = store.order.as_ref().unwrap().keys.iter().map(|key| key.to_vec()).collect::<Vec<_>>();
+        let mut found = store.order.keys.from(b"").map(|key| key.to_vec()).collect::<Vec<_>>();
         let mut expected: Vec<_> = store.table.iter().map(|item| item.key().to_vec()).collect();
         expected.sort();
         assert_eq!(found.len(), store.len());
         found.sort();
         assert_eq!(found, expected);
+    }
+
+    #[test]
+    fn only_what_is_listed_is_sorted_until_many_spans_are() {
+        let mut store = Store::new();
+        (0..8_000_u32).for_each(|number| _ = store.put(&number.to_le_bytes(), b"x", 1));
+        let bounds: Vec<[u8; 1]> = (0..=SPANS_MANY as u8).map(|byte| [byte]).collect();
+        let span = |at: usize| Listing { start: &bounds[at], end: &bounds[at + 1], ..everything() };
+        // The second span joins a walk that is under way, while the table grows.
+        store.want_order(&span(0));
+        (0..5).for_each(|_| _ = store.sort_slice());
+        store.want_order(&span(1));
+        (8_000..25_600_u32).for_each(|number| _ = store.put(&number.to_le_bytes(), b"x", 1));
+        while store.sort_slice() > 0 {}
+        assert_eq!([0, 1].map(|at| listed(&store, &span(at)).0.len()), [100, 100]);
+        assert_eq!((store.order.keys.from(b"").count(), store.can_list(&span(2))), (200, false));
+
+        (2..SPANS_MANY).for_each(|at| store.want_order(&span(at)));
+        while !store.can_list(&span(SPANS_MANY - 1)) {
+            store.sort_slice();
+        }
+        assert_eq!(store.order.keys.from(b"").count(), 100 * SPANS_MANY, "the spans come first");
+        while store.sort_slice() > 0 {}
+        assert_eq!((store.order.keys.from(b"").count(), store.can_list(&everything())), (25_600, true));
     }
 
     #[test]
@@ -212,7 +316,7 @@ mod tests {
         assert_eq!(listed(&store, &one(b"a", b"a\0")).0, [(b"a".to_vec(), b"1".to_vec(), 7)]);
         assert!(listed(&store, &one(b"b", b"b\0")).0.is_empty());
         assert!(listed(&store, &one(b"\0ringraft/topology", b"\0ringraft/topology\0")).0.is_empty());
-        assert!(store.order.is_none());
+        assert!(store.order.keys.from(b"").next().is_none());
         assert!(!one(b"", b"\0").is_of_one_key() && !one(b"a", b"a\x01").is_of_one_key());
         build(&mut store);
         assert_eq!(listed(&store, &everything()).0.len(), 1);

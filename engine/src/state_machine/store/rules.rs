@@ -8,12 +8,12 @@ use crate::state_machine::stream::records;
 /// has it already (thesis 5.1.1).
 #[cold]
 pub(super) fn keep_pre_image(copying: &mut Copying, item: &mut Item) {
-    if item.copied_in != copying.epoch {
-        item.copied_in = copying.epoch;
+    if item.copied_in() != copying.epoch {
+        item.set_copied_in(copying.epoch);
         copying.left -= 1;
         copying.has_overflowed |= copying.pending.len() > copying.pending_bytes_max;
         if !copying.has_overflowed {
-            records::append_key(&mut copying.pending, item.key(), item.value(), item.expires_ms(), item.version);
+            records::append_key(&mut copying.pending, item.key(), item.value(), item.expires_ms(), item.version());
         }
     }
 }

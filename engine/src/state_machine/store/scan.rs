@@ -29,7 +29,7 @@ impl Store {
         let (mut keys, mut bytes, mut last) = (Vec::new(), 0, None);
         for _ in 0..PARTS_MAX {
             let (items, end) = self.table.part_from(position);
-            let items = items.map(|item| (position_of(item.key_hash), item));
+            let items = items.map(|item| (position_of(item.key_hash()), item));
             let mut items: Vec<(u64, &Item)> = items.filter(|(at, _)| *at >= position).collect();
             items.sort_unstable_by_key(|(at, _)| *at);
             for (at, item) in items {

@@ -18,6 +18,8 @@
 
 use hashbrown::HashTable;
 
+use super::item::{prefetch_keys, prefetch_values};
+use super::work::note_walked;
 use super::{Item, allocated};
 
 /// Bits of the position of a key in a scan.
@@ -25,7 +27,7 @@ pub(in super::super) const POSITION_BITS: u32 = 28;
 
 /// A part is split at this many items: the capacity of a hash table with [`PART_BUCKETS`] buckets.
 const PART_ITEMS: usize = PART_BUCKETS / 8 * 7;
-/// Buckets of a full part. A split moves them all: some 10 us.
+/// Buckets of a full part. A split moves them all: some 30 us.
 const PART_BUCKETS: usize = 1 << PART_BITS;
 const PART_BITS: u32 = 10;
 /// Maximum directory entries per part. More would mean badly distributed hashes; a full part then grows like a plain
@@ -33,6 +35,8 @@ const PART_BITS: u32 = 10;
 const ENTRIES_PER_PART: usize = 64;
 /// A part shrinks when it has this many buckets for each item.
 const SPARSE_FACTOR: usize = 8;
+/// A walk fetches the items of so many buckets into the CPU caches together.
+const PREFETCHED_BUCKETS: usize = 32;
 /// Highest depth: the bits above are the tag's.
 const DEPTH_MAX: u32 = u64::BITS - 7 - PART_BITS;
 
@@ -53,11 +57,25 @@ pub(super) struct Table {
     count: usize,
     /// The memory of the parts.
     bytes: u64,
+    /// Tests choose hashes that collide.
+    hash_of: fn(&Item) -> u64,
+}
+
+impl Drop for Table {
+    fn drop(&mut self) {
+        note_walked(self.count);
+    }
 }
 
 impl Table {
     pub(super) fn new() -> Self {
-        Self { directory: vec![0], parts: vec![Subtable { items: HashTable::new(), depth: 0 }], count: 0, bytes: 0 }
+        Self {
+            directory: vec![0],
+            parts: vec![Subtable { items: HashTable::new(), depth: 0 }],
+            count: 0,
+            bytes: 0,
+            hash_of: Item::key_hash,
+        }
     }
 
     /// Items.
@@ -88,14 +106,16 @@ impl Table {
         }
     }
 
-    /// Moves a part, but not the bytes of its items, to new memory. Returns the bytes that it has copied; `None` if there is no such part.
+    /// Moves a part, but not the bytes of its items, to new memory. Returns their number; `None` if there is no such part.
     pub(super) fn move_part(&mut self, part: usize) -> Option<u64> {
-        self.parts.get(part)?;
+        let (count, hash_of) = (self.parts.get(part)?.items.len(), self.hash_of);
         self.change(part, |items| {
-            let old = std::mem::replace(items, HashTable::with_capacity(items.len()));
-            old.into_iter().for_each(|item| _ = items.insert_unique(item.key_hash, item, |item| item.key_hash));
+            prefetch_keys(items.iter());
+            let old = std::mem::replace(items, HashTable::with_capacity(count));
+            old.into_iter().for_each(|item| _ = items.insert_unique(hash_of(&item), item, hash_of));
         });
-        Some(part_bytes(self.parts[part].items.num_buckets()))
+        note_walked(count);
+        Some(count as u64)
     }
 
     #[inline]
@@ -120,19 +140,22 @@ impl Table {
         let (item, _) = self.parts[part].items.find_entry(hash, is_it).ok()?.remove();
         self.count -= 1;
         if self.parts[part].items.len() * SPARSE_FACTOR < self.parts[part].items.num_buckets() {
-            self.change(part, |items| items.shrink_to(2 * items.len(), |item| item.key_hash));
+            let hash_of = self.hash_of;
+            self.change(part, |items| items.shrink_to(2 * items.len(), hash_of));
         }
         Some(item)
     }
 
     /// Adds an item whose key is not there.
     pub(super) fn insert(&mut self, item: Item) {
-        let mut part = self.part_of(item.key_hash);
+        let hash_of = self.hash_of;
+        let hash = hash_of(&item);
+        let mut part = self.part_of(hash);
         while self.parts[part].items.len() >= PART_ITEMS && self.split(part) {
-            part = self.part_of(item.key_hash);
+            part = self.part_of(hash);
         }
         self.count += 1;
-        self.change(part, |items| _ = items.insert_unique(item.key_hash, item, |item| item.key_hash));
+        self.change(part, |items| _ = items.insert_unique(hash, item, hash_of));
     }
 
     /// Splits a part by one more bit; `false`: it has to grow instead.
@@ -149,10 +172,12 @@ impl Table {
         let empty = || HashTable::with_capacity(PART_ITEMS);
         let (mut low, mut high, items) = (empty(), empty(), std::mem::take(&mut self.parts[part].items));
         self.bytes -= part_bytes(items.num_buckets());
-        let one = items.iter().next().map_or(0, |item| entry_of(item.key_hash));
+        let one = items.iter().next().map_or(0, |item| entry_of((self.hash_of)(item)));
+        prefetch_keys(items.iter());
         for item in items {
-            let side = if entry_of(item.key_hash) & bit == 0 { &mut low } else { &mut high };
-            side.insert_unique(item.key_hash, item, |item| item.key_hash);
+            let hash = (self.hash_of)(&item);
+            let side = if entry_of(hash) & bit == 0 { &mut low } else { &mut high };
+            side.insert_unique(hash, item, self.hash_of);
         }
         self.bytes += part_bytes(low.num_buckets()) + part_bytes(high.num_buckets());
         self.parts[part] = Subtable { items: low, depth: depth + 1 };
@@ -172,13 +197,16 @@ impl Table {
         let entry = (position << (u64::BITS - POSITION_BITS)).reverse_bits() as usize;
         let part = &self.parts[self.directory[entry & (self.directory.len() - 1)] as usize];
         let width_bits = POSITION_BITS.saturating_sub(part.depth);
+        prefetch_keys(part.items.iter());
         (part.items.iter(), ((position >> width_bits) + 1) << width_bits)
     }
 
-    /// Frees one part of a discarded table. Returns whether more remain.
-    pub(super) fn give_back(&mut self) -> bool {
-        self.parts.pop();
-        !self.parts.is_empty()
+    /// Frees one part of a discarded table. Returns the number of its items; `None` if no part is left.
+    pub(super) fn give_back(&mut self) -> Option<usize> {
+        let count = self.parts.pop()?.items.len();
+        self.count -= count;
+        note_walked(count);
+        Some(count)
     }
 
     /// The exclusive end of the positions in a walk. Inserts and removals can move other items, also to positions that
@@ -188,17 +216,11 @@ impl Table {
     }
 
     /// The item at `place`, which must be below [`Table::places`], and the place to look at next.
-    pub(super) fn at(&self, place: usize) -> (Option<&Item>, usize) {
-        let (part, bucket) = (&self.parts[place >> PLACE_BITS].items, place & PLACE_MASK);
-        match bucket < part.num_buckets() {
-            true => (part.get_bucket(bucket), place + 1),
-            false => (None, (place | PLACE_MASK) + 1),
-        }
-    }
-
-    /// Like `at`, but mutable.
     pub(super) fn at_mut(&mut self, place: usize) -> (Option<&mut Item>, usize) {
         let (part, bucket) = (&mut self.parts[place >> PLACE_BITS].items, place & PLACE_MASK);
+        if bucket.is_multiple_of(PREFETCHED_BUCKETS) {
+            prefetch_values((bucket..bucket + PREFETCHED_BUCKETS).filter_map(|ahead| part.get_bucket(ahead)));
+        }
         match bucket < part.num_buckets() {
             true => (part.get_bucket_mut(bucket), place + 1),
             false => (None, (place | PLACE_MASK) + 1),
@@ -235,7 +257,7 @@ mod tests {
             self.parts.iter().map(|part| part.items.num_buckets() + 1).sum()
         }
 
-        fn check(&self) {
+        fn check(&mut self) {
             let entries = self.directory.len();
             assert!(entries.is_power_of_two());
             let mut named = vec![0; self.parts.len()];
@@ -243,7 +265,7 @@ mod tests {
                 named[*part as usize] += 1;
                 let (part, items) = (&self.parts[*part as usize], &self.parts[*part as usize].items);
                 let shared = (1_usize << part.depth) - 1;
-                assert!(items.iter().all(|item| entry_of(item.key_hash) & shared == entry & shared));
+                assert!(items.iter().all(|item| entry_of((self.hash_of)(item)) & shared == entry & shared));
             }
             for (part, named) in self.parts.iter().zip(named) {
                 assert_eq!(named << part.depth, entries, "each part is named by its share of the directory");
@@ -252,7 +274,7 @@ mod tests {
             assert_eq!(self.bytes, self.parts.iter().map(|part| part_bytes(part.items.num_buckets())).sum::<u64>());
             let (mut place, mut walked) = (0, 0);
             while place < self.places() {
-                let (item, next) = self.at(place);
+                let (item, next) = self.at_mut(place);
                 assert!(next > place);
                 (place, walked) = (next, walked + usize::from(item.is_some()));
             }
@@ -261,7 +283,13 @@ mod tests {
     }
 
     fn item(key: u64, hash: u64) -> Item {
-        Item::new(&key.to_le_bytes(), hash, Content::lasting(b"value"), 1, 0)
+        Item::new(&key.to_le_bytes(), Content::lasting(b"value"), hash, 0)
+    }
+
+    fn hashed_by_version() -> Table {
+        let mut table = Table::new();
+        table.hash_of = Item::version;
+        table
     }
 
     fn spread(key: u64) -> u64 {
@@ -270,7 +298,7 @@ mod tests {
 
     #[test]
     fn no_key_that_comes_moves_more_than_one_part() {
-        let mut table = Table::new();
+        let mut table = hashed_by_version();
         let mut largest = 0;
         for key in 0..200_000 {
             let before: Vec<usize> = match table.parts[table.part_of(spread(key))].items.len() {
@@ -298,7 +326,7 @@ mod tests {
 
     #[test]
     fn keys_of_one_hash_cost_what_they_cost_a_plain_table() {
-        let mut table = Table::new();
+        let mut table = hashed_by_version();
         for key in 0..20_000 {
             table.insert(item(key, 7 << 50 | 3));
         }
@@ -314,7 +342,7 @@ mod tests {
     proptest! {
         #[test]
         fn it_is_a_map(steps in prop::collection::vec((0..4_000_u64, 0..4_u8, any::<bool>()), 0..6_000), narrow in 0..60_u32) {
-            let (mut table, mut model) = (Table::new(), BTreeMap::new());
+            let (mut table, mut model) = (hashed_by_version(), BTreeMap::new());
             for (key, kind, twisted) in steps {
                 let key = if twisted { key % 50 } else { key };
                 let hash = spread(key) >> narrow << (narrow / 2); // forces more and more collisions

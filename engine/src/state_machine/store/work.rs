@@ -1,10 +1,25 @@
-//! Accounts for the work of commands, which may scan a long value and return little of it.
+//! Accounts for the work of commands, which may scan a long value and return little of it, and for that of long tasks.
 //!
 //! Invariant: none of this is part of the state.
 
 use std::cell::Cell;
 
 use super::Store;
+
+thread_local! {
+    static WALKED: Cell<u64> = const { Cell::new(0) };
+}
+
+/// The keys that this thread has sorted, copied, moved or freed in bulk. Only checkers read it.
+#[doc(hidden)]
+#[must_use]
+pub fn keys_walked() -> u64 {
+    WALKED.get()
+}
+
+pub(super) fn note_walked(keys: usize) {
+    WALKED.set(WALKED.get() + keys as u64);
+}
 
 #[derive(Debug, Default)]
 pub(super) struct WorkMeter {

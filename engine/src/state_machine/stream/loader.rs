@@ -11,7 +11,7 @@ use super::load_error::{LoadError, LoadProblem};
 use super::records::{self, Record, RecordBounds, Splitter};
 use crate::limits::Limits;
 use crate::state_machine::session::SessionsLoader;
-use crate::state_machine::store::{Content, Store};
+use crate::state_machine::store::{Content, Leftovers, Store};
 use crate::state_machine::{LASTING_KEYS, StateMachine, rules};
 
 /// All log indexes are below this; see `session`.
@@ -47,11 +47,9 @@ impl StateLoader {
         }
     }
 
-    /// Frees the keys so far, and only verifies and measures the others. The result [is hollow](StateMachine::is_hollow).
-    pub(crate) fn make_hollow(&mut self) {
-        if !std::mem::replace(&mut self.is_hollow, true) {
-            self.store.count_all();
-        }
+    /// Gives up the keys so far, and only verifies and measures the others. The result [is hollow](StateMachine::is_hollow).
+    pub(crate) fn make_hollow(&mut self) -> Leftovers {
+        if std::mem::replace(&mut self.is_hollow, true) { Leftovers::default() } else { self.store.count_all() }
     }
 
     /// The memory of the keys that are stored so far.

@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use anyhow::{Result, anyhow, bail, ensure};
 use clap::Args;
@@ -22,12 +22,16 @@ Examples:
   ringraft snapshot --dir ./cluster --all   before an upgrade: nodes then restart faster
   ringraft snapshot --endpoints 10.0.0.1:7100 --group 3 --json
 
-The time limit holds for each group. A node that does not answer is not asked for the remaining groups.
+Unless their snapshots are quick, the replicas of a group take them one after the other, which spares the clients.
+The time limit holds for each snapshot. A node that does not answer is not asked for the remaining groups.
 
 Exit code 1: some replicas took no snapshot; the others did.";
 
 /// The interval between lines about a node that has not answered yet.
 const REPORT_EVERY: Duration = Duration::from_secs(10);
+
+/// While no snapshot of a group takes longer, the replicas of the next group are asked together.
+const QUICK: Duration = Duration::from_millis(250);
 
 /// Takes a snapshot of one or all groups on every replica; prints the last log entry that each covers.
 #[derive(Debug, Args)]
@@ -56,8 +60,11 @@ pub(crate) fn run(arguments: &Snapshot) -> Result<CommandOutcome> {
         None => 0..groups,
     };
     let (mut rows, mut failed, mut silent) = (Vec::new(), false, BTreeMap::new());
+    let mut are_quick = false;
     for group in chosen {
-        for (node, reply) in snapshots_of(view, group, target, &silent) {
+        let replies = snapshots_of(view, group, target, &silent, are_quick);
+        are_quick = replies.iter().all(|(.., took)| *took < QUICK);
+        for (node, reply, _) in replies {
             if reply.is_err() {
                 silent.entry(node).or_insert(group);
             }
@@ -93,14 +100,15 @@ fn index_of(reply: AdminReply) -> Result<u64> {
     }
 }
 
-/// Asks all replicas of a group in parallel, and returns each node with its reply. `silent` has the nodes to skip, each
+/// Asks all replicas of a group, and returns each node with its reply and its time. `silent` has the nodes to skip, each
 /// with the group for which it did not answer.
 fn snapshots_of(
     view: &TopologyView,
     group: u32,
     target: &ClusterArgs,
     silent: &BTreeMap<u64, u32>,
-) -> Vec<(u64, Result<AdminReply>)> {
+    together: bool,
+) -> Vec<(u64, Result<AdminReply>, Duration)> {
     let topology = &view.topology;
     let replicas = topology.replicas(GroupId(group)).iter().copied().chain(topology.learners(GroupId(group)));
     let take = |id: NodeId| {
@@ -117,8 +125,15 @@ fn snapshots_of(
         });
         admin::ask_node(address, &AdminRequest::Snapshot { group }, target.timeout())
     };
+    let timed = |id: NodeId| {
+        let began = Instant::now();
+        (id.0, take(id), began.elapsed())
+    };
+    if !together {
+        return replicas.map(timed).collect();
+    }
     thread::scope(|scope| {
-        let asked: Vec<_> = replicas.map(|id| (id.0, scope.spawn(move || take(id)))).collect();
-        asked.into_iter().map(|(id, thread)| (id, thread.join().unwrap_or_else(|_| Err(anyhow!("panicked"))))).collect()
+        let asked: Vec<_> = replicas.map(|id| scope.spawn(move || timed(id))).collect();
+        asked.into_iter().map(|thread| thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))).collect()
     })
 }

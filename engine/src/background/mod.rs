@@ -1,0 +1,241 @@
+//! Decides when a shard works on its long tasks. Clients come first.
+//!
+//! ```text
+//!   a turn ──> the clients' work ──> groups offer slices, each at the pace that it needs ──> the slices that are due
+//! ```
+//! Work is counted in the bytes that a snapshot would copy in the same time, so no decision depends on the processor.
+//! Under load a slice of `b` bytes at a pace of `p` bytes per second puts off the next one of its kind by `b / p`. The
+//! slices thus spread evenly over the commit rounds. An idle shard does not wait, nor does work that frees what a shard lacks.
+//!
+//! Invariants:
+//! - A turn begins no slice after [`TURN_BYTES`], however many groups and keys there are.
+//! - Nothing starves: kinds take turns, and so do the groups within a kind. Each kind is due at least once per tick.
+
+#[cfg_attr(feature = "mutants", path = "planted.rs")]
+mod rules;
+pub(crate) mod stagger;
+#[cfg(test)]
+mod tests;
+
+use ringraft_raft::GroupId;
+
+use crate::state_machine::{Leftovers, SLICE_BYTES};
+
+/// About a millisecond.
+const TURN_BYTES: u64 = 4 * SLICE_BYTES;
+/// A slice may be this late without slowing its task. So most run in turns that clients cause anyway.
+const SLACK_US: u64 = 2_000;
+/// The load is measured over so many ticks. Less than a request for each of them is none.
+const LOAD_TICKS: u64 = 8;
+/// Snapshots move this many times as fast as the log grows, so that three replicas can take theirs one after the other.
+const LOG_FACTOR: u64 = 3;
+
+/// The kinds of long tasks.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Task {
+    Snapshot,
+    Send,
+    Load,
+    Backup,
+    Sort,
+    Expire,
+    Free,
+    Defragment,
+    Scrub,
+    /// The log sets this pace itself (`wal/src/zeros.rs`), because it also makes files while no shard runs.
+    Zero,
+}
+
+impl Task {
+    /// With their names in the status and the metrics.
+    pub(crate) const ALL: [(Self, &str); 10] = [
+        (Self::Snapshot, "writing_snapshots"),
+        (Self::Send, "sending_snapshots"),
+        (Self::Load, "loading_snapshots"),
+        (Self::Backup, "sending_backups"),
+        (Self::Sort, "sorting_keys"),
+        (Self::Expire, "removing_expired_keys"),
+        (Self::Free, "freeing_memory"),
+        (Self::Defragment, "defragmenting"),
+        (Self::Scrub, "scrubbing"),
+        (Self::Zero, "zeroing_log_files"),
+    ];
+}
+
+/// For how long each kind has been under way, in microseconds.
+pub(crate) type TaskTimes = [u64; Task::ALL.len()];
+
+/// Bytes of work per second. A core does about 300 MiB.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Pace(u64);
+
+impl Pace {
+    /// Nobody waits for it.
+    pub(crate) const RELAXED: Self = Self(16 << 20);
+    /// A copy of the data is missing, or memory is held.
+    pub(crate) const BRISK: Self = Self(64 << 20);
+    /// A client's read waits for it.
+    pub(crate) const AWAITED: Self = Self(160 << 20);
+    pub(crate) const FULL: Self = Self(u64::MAX);
+
+    /// The pace of work that is overdue: relaxed at first, and that much more every two seconds.
+    pub(crate) fn rising(late_ms: u64) -> Self {
+        Self((Self::RELAXED.0 / 2_000).saturating_mul(late_ms.saturating_add(2_000))).min(Self::AWAITED)
+    }
+
+    /// The pace that gets through `bytes` in time.
+    pub(crate) fn within(bytes: u64, time_ms: u64) -> Self {
+        Self(bytes.saturating_mul(1_000) / time_ms.max(1)).max(Self::RELAXED)
+    }
+}
+
+/// The state of one kind of task.
+#[derive(Clone, Copy, Debug, Default)]
+struct Lane {
+    /// Of this turn's offers: the group that is next, and the highest pace.
+    offer: Option<(GroupId, Pace)>,
+    /// The group after the one that was served last.
+    next_group: u32,
+    due_us: u64,
+    /// It has been under way since the last tick.
+    is_active: bool,
+}
+
+/// A slice that may run now.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Slice {
+    pub(crate) task: Task,
+    pub(crate) group: GroupId,
+    pace: Pace,
+}
+
+/// What a shard has done for clients since it started.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Served {
+    pub(crate) requests: u64,
+    pub(crate) log_bytes: u64,
+}
+
+/// The scheduler of a shard.
+#[derive(Debug, Default)]
+pub(crate) struct Background {
+    lanes: [Lane; Task::ALL.len()],
+    next_lane: usize,
+    /// The work of this turn so far.
+    spent_bytes: u64,
+    has_offers: bool,
+    alarm_us: Option<u64>,
+    /// One for each of the latest ticks.
+    served: [Served; LOAD_TICKS as usize],
+    /// The requests that came in the entries of other leaders, and those that only removed expired keys.
+    pub(crate) followed_requests: u64,
+    own_requests: u64,
+    is_loaded: bool,
+    /// Memory or space is short, so the tasks that give some back do not wait.
+    pub(crate) is_pressed: bool,
+    /// What snapshots need to keep ahead of the log.
+    log_pace: Pace,
+    pub(crate) leftovers: Leftovers,
+    pub(crate) times_us: TaskTimes,
+    pub(crate) slices: u64,
+}
+
+impl Background {
+    /// Counts one tick, and measures the load.
+    pub(crate) fn tick(&mut self, mut served: Served, tick_us: u64, now_us: u64) {
+        served.requests = (served.requests + self.followed_requests).saturating_sub(self.own_requests);
+        let before = std::mem::replace(&mut self.served[0], served);
+        self.served.rotate_left(1);
+        self.is_loaded = served.requests >= before.requests + LOAD_TICKS && now_us > 0;
+        let log_bytes = served.log_bytes.saturating_sub(before.log_bytes);
+        self.log_pace = Pace::within(LOG_FACTOR * log_bytes, LOAD_TICKS * tick_us / 1_000);
+        for (lane, time_us) in self.lanes.iter_mut().zip(&mut self.times_us) {
+            *time_us += if std::mem::take(&mut lane.is_active) { tick_us } else { 0 };
+            lane.due_us = lane.due_us.min(now_us);
+        }
+    }
+
+    /// The times of the tasks that have been under way.
+    pub(crate) fn named_times_us(&self) -> impl Iterator<Item = (&'static str, u64)> {
+        Task::ALL.into_iter().map(|(_, name)| name).zip(self.times_us).filter(|(_, time_us)| *time_us > 0)
+    }
+
+    /// Whether work that can wait should.
+    pub(crate) fn spares_clients(&self) -> bool {
+        self.is_loaded && !self.is_pressed
+    }
+
+    /// Takes keys that are no longer needed.
+    pub(crate) fn free(&mut self, leftovers: Leftovers) {
+        rules::free_later(leftovers, &mut self.leftovers);
+    }
+
+    /// Notes that a task is under way, for its time alone.
+    pub(crate) fn note(&mut self, task: Task) {
+        self.lanes[task as usize].is_active = true;
+    }
+
+    /// A group could do a slice of a task now. The offer holds for this turn.
+    pub(crate) fn offer(&mut self, task: Task, group: GroupId, pace: Pace) {
+        let lane = &mut self.lanes[task as usize];
+        let (other, other_pace) = lane.offer.unwrap_or((group, pace));
+        // A sort that nobody waits for would take most of the pace of one that a read waits for.
+        let place = |(group, pace): &(GroupId, Pace)| {
+            (task == Task::Sort && *pace < Pace::AWAITED, group.0.wrapping_sub(lane.next_group))
+        };
+        let (group, _) = std::cmp::min_by_key((group, pace), (other, other_pace), place);
+        lane.offer = Some((group, pace.max(other_pace)));
+        lane.is_active = true;
+        self.has_offers = true;
+    }
+
+    /// Takes out the next offer that is due, unless the turn has done enough.
+    #[inline]
+    pub(crate) fn next(&mut self, now_us: u64) -> Option<Slice> {
+        if !self.has_offers || self.spent_bytes >= TURN_BYTES {
+            return None;
+        }
+        (self.next_lane..self.next_lane + self.lanes.len()).find_map(|at| {
+            let (task, _) = Task::ALL[at % Task::ALL.len()];
+            let lane = &mut self.lanes[task as usize];
+            let (group, pace) = lane.offer.take_if(|_| lane.due_us <= now_us)?;
+            lane.next_group = group.0 + 1;
+            self.next_lane = task as usize + 1;
+            let pace = match task {
+                _ if !self.is_loaded => Pace::FULL,
+                Task::Sort | Task::Scrub | Task::Defragment | Task::Zero => pace,
+                _ if self.is_pressed => Pace::FULL,
+                Task::Snapshot | Task::Send | Task::Load | Task::Backup | Task::Free => pace.max(self.log_pace),
+                Task::Expire => pace,
+            };
+            Some(Slice { task, group, pace })
+        })
+    }
+
+    /// Takes the work that a slice has done.
+    pub(crate) fn charge(&mut self, slice: Slice, work_bytes: u64, now_us: u64) {
+        let lane = &mut self.lanes[slice.task as usize];
+        lane.due_us = lane.due_us.max(now_us.saturating_sub(SLACK_US)) + work_bytes * 1_000_000 / slice.pace.0;
+        self.spent_bytes += work_bytes;
+        self.slices += 1;
+        self.own_requests += u64::from(slice.task == Task::Expire);
+    }
+
+    /// Drops the offers that are left. Returns whether another turn should follow at once: only that can tell whether other
+    /// groups wait behind those that were served.
+    #[inline]
+    pub(crate) fn end_turn(&mut self) -> bool {
+        self.alarm_us = None;
+        if std::mem::take(&mut self.has_offers) {
+            let waiting = self.lanes.iter_mut().filter_map(|lane| lane.offer.take().map(|_| lane.due_us));
+            self.alarm_us = waiting.min().map(|due_us| due_us + SLACK_US);
+        }
+        let spent_bytes = std::mem::take(&mut self.spent_bytes);
+        spent_bytes >= TURN_BYTES || (spent_bytes > 0 && self.alarm_us.is_none())
+    }
+
+    /// When the next turn is needed at the latest.
+    pub(crate) fn alarm_us(&self) -> Option<u64> {
+        self.alarm_us
+    }
+}

@@ -1,0 +1,43 @@
+//! The scheduler, with tasks that never end.
+
+use std::collections::BTreeMap;
+
+use super::*;
+
+/// The slices of each offer in a second with a turn every `turn_us`. `per_tick` is the load.
+fn slices(offers: &[(Task, u32, Pace)], per_tick: Served, turn_us: usize, is_pressed: bool) -> Vec<u64> {
+    let (mut background, mut counts) = (Background { is_pressed, ..Background::default() }, BTreeMap::new());
+    for now_us in (0..2_000_000_u64).step_by(turn_us) {
+        if now_us.is_multiple_of(25_000) {
+            let [requests, log_bytes] = [per_tick.requests, per_tick.log_bytes].map(|count| count * now_us / 25_000);
+            background.tick(Served { requests, log_bytes }, 25_000, now_us);
+        }
+        offers.iter().for_each(|&(task, group, pace)| background.offer(task, GroupId(group), pace));
+        while let Some(slice) = background.next(now_us) {
+            background.charge(slice, SLICE_BYTES, now_us);
+            background.offer(slice.task, slice.group, slice.pace);
+            *counts.entry((slice.task as usize, slice.group.0)).or_insert(0) += u64::from(now_us >= 1_000_000);
+        }
+        assert!(background.spent_bytes <= TURN_BYTES);
+        assert!(background.end_turn() || background.alarm_us() > Some(now_us));
+    }
+    offers.iter().map(|&(task, group, _)| counts[&(task as usize, group)]).collect()
+}
+
+const LOAD: Served = Served { requests: 250, log_bytes: 50_000 };
+
+#[test]
+fn a_task_runs_only_as_fast_as_it_must() {
+    let mib = |load, is_pressed| slices(&[(Task::Snapshot, 0, Pace::RELAXED)], load, 1_000, is_pressed)[0] / 16;
+    assert!((16..=18).contains(&mib(LOAD, false)));
+    assert!((120..=125).contains(&mib(Served { log_bytes: 1 << 20, ..LOAD }, false)), "it keeps ahead of the log");
+    assert_eq!((mib(Served::default(), false), mib(LOAD, true)), (250, 250), "idle, or short of space");
+}
+
+#[test]
+fn no_task_and_no_group_starves_when_turns_are_long() {
+    let mut offers: Vec<_> = Task::ALL.iter().map(|(task, _)| (*task, 0, Pace::FULL)).collect();
+    offers.extend([(Task::Send, 7, Pace::RELAXED), (Task::Send, 9, Pace::RELAXED)]);
+    let counts = slices(&offers, LOAD, 25_000, false);
+    assert!(counts.iter().all(|count| *count >= 5), "{counts:?}");
+}

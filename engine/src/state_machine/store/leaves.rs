@@ -1,0 +1,167 @@
+//! A sorted set of keys, packed into leaves. A key takes its own bytes and about six more.
+//!
+//! ```text
+//!   ""    ─▶ | 3 ant | 3 bee | 4 crow |        a leaf holds the keys from its name up to the name of the next
+//!   "dog" ─▶ | 3 eel | 3 fox |
+//! ```
+//! Invariant: unless the set is new, it has a leaf with the empty name.
+
+use std::collections::BTreeMap;
+use std::ops::Bound::{Included, Unbounded};
+
+use super::{SLICE_BYTES, allocated};
+
+/// A leaf is split when it has this many bytes and keys. It joins the one before when it has a quarter of either.
+const LEAF_BYTES: usize = 1 << 10;
+const LEAF_KEYS: usize = 16;
+/// A length from this one on takes four more bytes.
+const LONG: u8 = u8::MAX;
+
+#[derive(Debug, Default)]
+pub(super) struct Leaves(BTreeMap<Box<[u8]>, Vec<u8>>);
+
+/// The keys of a leaf, each with the offset of its length.
+fn keys(leaf: &[u8]) -> impl Iterator<Item = (usize, &[u8])> {
+    let mut rest = leaf;
+    std::iter::from_fn(move || {
+        let (at, key) = (leaf.len() - rest.len(), rest.split_first()?);
+        let (key, behind) = match key {
+            (&LONG, long) => {
+                long.split_first_chunk().map(|(length, key)| key.split_at(u32::from_le_bytes(*length) as usize))?
+            }
+            (length, key) => key.split_at(usize::from(*length)),
+        };
+        rest = behind;
+        Some((at, key))
+    })
+}
+
+/// The offset of a key in its leaf, or else that at which it belongs.
+fn search(leaf: &[u8], key: &[u8]) -> Result<usize, usize> {
+    match keys(leaf).find(|(_, found)| *found >= key) {
+        Some((at, found)) if found == key => Ok(at),
+        found => Err(found.map_or(leaf.len(), |(at, _)| at)),
+    }
+}
+
+/// Gives a leaf the smallest block for `bytes`. `realloc` would keep one that is up to twice too large.
+fn fit(leaf: &mut Vec<u8>, bytes: usize) {
+    if allocated(bytes) as usize != leaf.capacity() {
+        let old = std::mem::replace(leaf, Vec::with_capacity(allocated(bytes) as usize));
+        leaf.extend_from_slice(&old);
+    }
+}
+
+/// Cuts the upper half off a full leaf, and returns it with its name.
+fn split(leaf: &mut Vec<u8>) -> Option<(Box<[u8]>, Vec<u8>)> {
+    let count = (leaf.len() >= LEAF_BYTES).then(|| keys(leaf).count()).filter(|count| *count >= LEAF_KEYS)?;
+    let (at, name) = keys(leaf).nth(count / 2)?;
+    let upper = (name.into(), leaf.split_off(at));
+    fit(leaf, at);
+    Some(upper)
+}
+
+impl Leaves {
+    fn leaf_of(&mut self, key: &[u8]) -> Option<(&[u8], &mut Vec<u8>)> {
+        self.0.range_mut::<[u8], _>((Unbounded, Included(key))).next_back().map(|(name, leaf)| (&**name, leaf))
+    }
+
+    pub(super) fn insert(&mut self, key: &[u8]) {
+        if self.0.is_empty() {
+            self.0.insert(Box::default(), Vec::new());
+        }
+        let Some((_, leaf)) = self.leaf_of(key) else { return };
+        let Err(at) = search(leaf, key) else { return };
+        let (short, long) = (u8::try_from(key.len()).unwrap_or(LONG), (key.len() as u32).to_le_bytes());
+        let long = if short == LONG { &long[..] } else { &[] };
+        let bytes = 1 + long.len() + key.len();
+        fit(leaf, leaf.len() + bytes);
+        leaf.push(short);
+        leaf.extend_from_slice(long);
+        leaf.extend_from_slice(key);
+        leaf[at..].rotate_right(bytes);
+        let upper = split(leaf);
+        self.0.extend(upper);
+    }
+
+    pub(super) fn remove(&mut self, key: &[u8]) {
+        let Some((name, leaf)) = self.leaf_of(key) else { return };
+        let Ok(at) = search(leaf, key) else { return };
+        let end = keys(&leaf[at..]).nth(1).map_or(leaf.len(), |(next, _)| at + next);
+        leaf.drain(at..end);
+        fit(leaf, leaf.len());
+        if name.is_empty() || (leaf.len() > LEAF_BYTES / 4 && keys(leaf).nth(LEAF_KEYS / 4).is_some()) {
+            return;
+        }
+        let name = name.to_vec();
+        if let Some(rest) = self.0.remove(&*name)
+            && let Some((_, before)) = self.leaf_of(&name)
+        {
+            fit(before, before.len() + rest.len());
+            before.extend_from_slice(&rest);
+            let upper = split(before);
+            self.0.extend(upper);
+        }
+    }
+
+    /// The keys from `start` on.
+    pub(super) fn from<'a>(&'a self, start: &'a [u8]) -> impl Iterator<Item = &'a [u8]> {
+        let first = self.0.range::<[u8], _>((Unbounded, Included(start))).next_back().map_or(start, |(name, _)| name);
+        let leaves = self.0.range::<[u8], _>((Included(first), Unbounded));
+        leaves.flat_map(|(_, leaf)| keys(leaf)).map(|(_, key)| key).skip_while(move |key| *key < start)
+    }
+
+    /// Frees one leaf of a discarded set. Returns whether there was one.
+    pub(super) fn give_back(&mut self) -> bool {
+        self.0.pop_last().is_some()
+    }
+
+    /// Moves one slice of the leaves to new memory, from the name `start` on. Returns the name at which to go on.
+    pub(super) fn defragment(&mut self, start: &[u8]) -> Option<Box<[u8]>> {
+        let (mut copies, mut bytes) = (Vec::new(), 0);
+        let mut leaves = self.0.range::<[u8], _>((Included(start), Unbounded));
+        while bytes < SLICE_BYTES
+            && let Some((name, leaf)) = leaves.next()
+        {
+            copies.push((name.clone(), leaf.clone()));
+            bytes += leaf.len() as u64;
+        }
+        let next = leaves.next().map(|(name, _)| name.clone());
+        copies.iter().for_each(|(name, _)| _ = self.0.remove(name));
+        self.0.extend(copies);
+        next
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use proptest::prelude::*;
+
+    use super::*;
+
+    proptest! {
+        #[test]
+        fn it_is_a_sorted_set_whose_leaves_stay_filled(
+            steps in prop::collection::vec((any::<u8>(), 0..4_u8), 0..600), width in 1..300_usize, start in any::<u8>(),
+        ) {
+            let (mut leaves, mut model) = (Leaves::default(), BTreeSet::new());
+            for (number, kind) in steps {
+                let key = vec![number; width + usize::from(number % 8)];
+                if kind == 0 {
+                    leaves.remove(&key);
+                    model.remove(&key);
+                } else {
+                    leaves.insert(&key);
+                    model.insert(key);
+                }
+            }
+            leaves.defragment(&[start]);
+            prop_assert!(leaves.from(&[start]).eq(model.range(vec![start]..).map(Vec::as_slice)));
+            model.extract_if(.., |key| key[0] % 8 != 0).for_each(|key| leaves.remove(&key));
+            prop_assert!(leaves.from(b"").eq(model.iter().map(Vec::as_slice)));
+            prop_assert!(leaves.0.len() <= 1 + model.len() / 4);
+        }
+    }
+}

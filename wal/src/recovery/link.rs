@@ -90,15 +90,13 @@ pub(super) fn link(
 }
 
 /// Whether these scans hold a whole log that needs no segment up to `segment_id`, and nothing suggests that it went on: it
-/// ends within a segment with a durability mark, just where `wal.reach` says. In any other case every file is evidence.
+/// ends within a segment where `wal.reach` says, but for durability marks. In any other case every file is evidence.
 pub(super) fn is_whole_above(segment_id: u64, scans: &[SegmentScan], reached: u64) -> bool {
     let Some(top) = scans.iter().max_by_key(|scan| scan.segment_id) else { return false };
     let Some(last) = top.batches.last().map(|batch| batch.header) else { return false };
     segment_id < last.live_segment()
-        && last.body_length == 0
-        && (1..=last.sequence).contains(&reached)
+        && (top.first_sequence()..last.sequence).contains(&reached)
         && top.records_up_to(reached).len() == top.records.len()
-        && reached >= top.first_sequence()
         && top.ends_salted()
         && top.stop.is_untouched()
         && scans.iter().all(|scan| scan.claims.range(last.segment_id..).next().is_none())

@@ -210,7 +210,7 @@ fn a_start_waits_for_late_writes_to_free_segments_and_to_part_files() {
 fn a_start_reports_progress_for_each_step_of_each_file() {
     let steps = Cell::new(0);
     start_with(folder_of(&written()).path(), &config(), &|_| steps.set(steps.get() + 1)).unwrap();
-    assert_eq!(steps.get(), 4 * 4 + 1, "open, lock, flush and read for each file, and the flush of the folder");
+    assert_eq!(steps.get(), 4 * 5 + 1, "open, lock, flush and two reads for each file, and the flush of the folder");
 }
 
 #[test]

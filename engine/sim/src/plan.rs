@@ -219,6 +219,7 @@ impl RunPlan {
         handicap::draw(&mut plan);
         shortage::draw(&mut plan);
         tenants::draw(&mut plan);
+        draw_lulls(&mut plan);
         plan.calendar = Calendar::draw(seed, plan.nodes, plan.faults_until_us);
         if plan.calendar.jumps() && plan.resources.shortage.is_none() && Random::stream(seed, "locks").chance(600_000) {
             plan.commands_per_million = 300_000;
@@ -362,6 +363,20 @@ fn draw_faults(plan: &mut RunPlan, random: &mut Random) {
     plan.faults = Fault::ALL.iter().map(switch).collect();
     plan.fault_pause_us = random.magnitude(200 * MILLISECOND_US, 4 * SECOND_US);
     plan.faults_until_us = plan.faults_from_us + random.between(5 * SECOND_US, 25 * SECOND_US);
+}
+
+/// Gives some plans only rare faults that hinder no other node, so that `checkers/service.rs` can judge the time between them.
+fn draw_lulls(plan: &mut RunPlan) {
+    use Fault::{ClientRestart, Damage, DeadDisk, GracefulStop, Kill, ReadError, Transfer, Wipe, WriteError};
+    let is_taken = plan.resources.shortage.is_some() || plan.resources.tenancy.is_some() || plan.handicapped.is_some();
+    if is_taken || !Random::stream(plan.seed, "lulls").chance(150_000) {
+        return;
+    }
+    let kept = [Kill, GracefulStop, WriteError, ReadError, Damage, Wipe, DeadDisk, ClientRestart, Transfer];
+    Fault::ALL.into_iter().filter(|fault| !kept.contains(fault)).for_each(|fault| plan.set_weight(fault, 0));
+    plan.fault_pause_us = 8 * SECOND_US;
+    plan.faults_until_us = 30 * SECOND_US;
+    plan.away_us = (2 * SECOND_US, 20 * SECOND_US);
 }
 
 fn draw_wal(random: &mut Random) -> WalConfig {

@@ -75,12 +75,12 @@ impl Pace {
     /// A copy of the data is missing, or memory is held.
     pub(crate) const BRISK: Self = Self(64 << 20);
     /// A client's read waits for it.
-    pub(crate) const AWAITED: Self = Self(160 << 20);
+    pub(crate) const AWAITED: Self = Self(96 << 20);
     pub(crate) const FULL: Self = Self(u64::MAX);
 
-    /// The pace of work that is overdue: relaxed at first, and that much more every two seconds.
+    /// The pace of work that is overdue: relaxed at first, and that much more every ten seconds.
     pub(crate) fn rising(late_ms: u64) -> Self {
-        Self((Self::RELAXED.0 / 2_000).saturating_mul(late_ms.saturating_add(2_000))).min(Self::AWAITED)
+        Self((Self::RELAXED.0 / 10_000).saturating_mul(late_ms.saturating_add(10_000))).min(Self::AWAITED)
     }
 
     /// The pace that gets through `bytes` in time.

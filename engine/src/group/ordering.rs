@@ -262,7 +262,11 @@ impl Group {
         if self.may_expire() {
             // Watches and reads on any replica may wait for the removal.
             let late_ms = self.state.machine.now_ms() - self.state.machine.next_due_ms().unwrap_or(0);
-            io.background.offer(Task::Expire, self.id(), pace(self.reads.need_removal()).max(Pace::rising(late_ms)));
+            io.background.offer(
+                Task::Expire,
+                self.id(),
+                pace(self.reads.need_removal() || !self.watches.is_empty()).max(Pace::rising(late_ms)),
+            );
         }
     }
 

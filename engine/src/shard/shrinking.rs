@@ -88,11 +88,13 @@ impl Shrinking {
             || shard.io.storage.wal.retiring().is_some();
         let is_long = log.segments as u32 > files_kept.saturating_sub(shard.io.storage.wal.config().segments_ready) / 2;
         let memory = &shard.io.capacity.limits().memory;
-        shard.io.background.is_pressed = is_urgent
-            || is_long
-            || log.segments as u32 > shard.io.storage.wal.config().segments_max / 2
-            || memory.is_short
-            || memory.wants_snapshots;
+        // Snapshots may take their time until the log is half as long again as it should be.
+        let shorter = Stats { segments: log.segments - log.segments / 3, ..log };
+        let config = shard.io.storage.wal.config();
+        let is_overdue = shard.settings.live.snapshots.is_too_long(&shorter, config, sizes.state_bytes, 0)
+            || log.segments as u32 > config.segments_max / 2;
+        shard.io.background.is_pressed =
+            is_urgent || is_long || is_overdue || memory.is_short || memory.wants_snapshots;
         // The entries of a long log take memory too.
         let spares_recovery = !is_long
             && log.segments as u32 <= shard.io.storage.wal.config().segments_max / 2

@@ -306,7 +306,10 @@ impl StateMachine {
     fn tell_time(&mut self, place: RequestPosition, unix_ms: u64) {
         self.store.tell_time(unix_ms);
         let end_bytes = self.store.bytes().saturating_sub(REMOVED_BYTES_MAX);
-        for _ in 0..REMOVED_MAX {
+        for removed in 0..REMOVED_MAX {
+            if removed % PREFETCH_KEYS_MAX == 1 {
+                self.store.prefetch_due();
+            }
             if self.store.bytes() < end_bytes {
                 break;
             }

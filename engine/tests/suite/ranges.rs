@@ -69,6 +69,7 @@ fn every_kind_of_read_lists_keys_in_order() {
 #[test]
 fn the_first_range_waits_until_the_keys_are_in_order_and_nothing_else_does() {
     let (mut cluster, group, leader) = written(10_000);
+    cluster.tick(8); // an idle shard runs its slices without pauses
     let place = leader as usize - 1;
     let correlation = cluster.send(leader, &with(Consistency::Stale, range(group, &key(9_000), "", 3)));
     cluster.nodes[place].shard.turn();

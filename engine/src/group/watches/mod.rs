@@ -112,6 +112,10 @@ impl Watches {
         !self.watchers.is_empty() && (!self.ready.is_empty() || self.seen != last_applied)
     }
 
+    pub(super) fn is_empty(&self) -> bool {
+        self.watchers.is_empty()
+    }
+
     /// Whether no watch waits for the next tick.
     pub(super) fn are_idle(&self) -> bool {
         self.blocked.is_empty()

@@ -72,6 +72,13 @@ impl Store {
         self.due.keys.len()
     }
 
+    /// Fetches the next expired items into the CPU caches.
+    pub(in super::super) fn prefetch_due(&self) {
+        self.prefetch(
+            self.due.keys.iter().take_while(|(expires_ms, _)| *expires_ms <= self.now_ms).map(|(_, key)| &**key),
+        );
+    }
+
     /// Removes the next expired item and returns its key.
     pub(in super::super) fn remove_due(&mut self) -> Option<Box<[u8]>> {
         let (_, key) = self.due.keys.first().filter(|(expires_ms, _)| *expires_ms <= self.now_ms)?;

@@ -14,7 +14,7 @@ import sys
 import tempfile
 from pathlib import Path
 
-from figures import pages, tables
+from figures import pages, size, tables
 from figures.lab import CHECKOUT, WAL_BENCH, WAL_RIVAL, Failure, Lab
 
 PLOTS = ("sweep/latency.svg", "sweep/cpu.svg", "main/latency-over-time.svg")
@@ -41,24 +41,28 @@ def main() -> None:
     parser.add_argument("--dir", type=Path, default=Path("/var/tmp"), help="a folder on the disk to measure (/var/tmp)")
     parser.add_argument("--check", action="store_true", help="one short round of each; print the tables, and change no page")
     parser.add_argument("--comparison", action="store_true", help="only the comparison that the README shows, in 5 minutes")
+    parser.add_argument("--size", action="store_true", help="only the figures for millions of keys, which are left out otherwise")
+    parser.add_argument("--release", type=Path, help="with --size: the binary of a release to compare with")
     arguments = parser.parse_args()
+    is_part = arguments.comparison or arguments.size
     if not arguments.dir.is_dir():
         parser.error(f"{arguments.dir} is not a folder")
     for stop in STOPS:
         signal.signal(stop, interrupt)
 
-    binary = build([] if arguments.comparison else [WAL_BENCH, WAL_RIVAL])
+    binary = build([] if is_part else [WAL_BENCH, WAL_RIVAL])
     with tempfile.TemporaryDirectory(prefix="ringraft-", dir=arguments.dir.resolve()) as name:
         folder = Path(name)
         measure = tables.measure_comparison if arguments.comparison else tables.measure
-        blocks = measure(Lab(binary, folder, arguments.check))
-        texts = pages.filled(blocks, are_all=not arguments.comparison)
+        lab = Lab(binary, folder, arguments.check)
+        blocks = size.measure(lab, arguments.release) if arguments.size else measure(lab)
+        texts = pages.filled(blocks, are_all=not is_part)
         if arguments.check:
             print("\n\n".join(blocks.values()))
             return
         for page, text in texts.items():
             page.write_text(text, encoding="utf-8")
-        for plot in () if arguments.comparison else PLOTS:
+        for plot in () if is_part else PLOTS:
             shutil.copyfile(folder / plot, pages.DOCS / Path(plot).name)
         print("rewritten:", *(page.relative_to(CHECKOUT) for page in texts))
 

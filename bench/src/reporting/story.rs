@@ -7,6 +7,7 @@
 //! | a silent node | its silence begins with the stall | it lasts half of the longest wait |
 //! | an election | it ends within the stall | always |
 //! | steal, a slow flush | it overlaps the wait | it took a third of the wait; of steal, the mean of the run is deducted |
+//! | background work | most of the slowest operations waited during it | they are twice as frequent then as otherwise |
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -88,6 +89,7 @@ impl Evidence<'_> {
         let is_told = self.share_of_tail(is_stalled) >= 0.5;
         let of_tail = self.of_tail(is_told);
         sentences.extend(of_tail.clone().filter(|_| !is_told));
+        sentences.extend(self.of_background().filter(|_| self.has_tail() && !is_told));
         Story { sentences, stalls_s, of_tail }
     }
 
@@ -222,10 +224,35 @@ impl Evidence<'_> {
         self.intervals.iter().filter(|interval| is_such(interval)).map(slow).sum::<u64>() as f64 / all.max(1) as f64
     }
 
+    fn has_tail(&self) -> bool {
+        let latency = &self.system.latency_us;
+        latency.p99 > GOAL_P99_US && (self.system.mode == "open" || latency.p99 > TAIL_RATIO * latency.p50)
+    }
+
+    /// The background task whose time fits that of the slowest operations best.
+    fn of_background(&self) -> Option<String> {
+        let tasks: BTreeSet<&str> = self.events(EventKind::Background).map(|event| &*event.text).collect();
+        let shares = tasks.into_iter().map(|task| {
+            let events: Vec<&RunEvent> =
+                self.events(EventKind::Background).filter(|event| event.text == task).collect();
+            let is_during =
+                |it: &Placed<'_>| events.iter().any(|event| overlap(event, it.span.start, it.span.end) > 0.0);
+            let of_time = self.intervals.iter().filter(|it| is_during(it)).count() as f64 / self.intervals.len() as f64;
+            (self.share_of_tail(is_during), of_time, format!("{task} on {}", nodes_of(&events)))
+        });
+        let fitting = shares
+            .filter(|(tail, time, _)| *tail >= 0.5 && *time <= 0.9 && tail * (1.0 - time) >= 2.0 * (1.0 - tail) * time);
+        let (tail, time, task) = fitting.max_by(|one, other| (one.0 - one.1).total_cmp(&(other.0 - other.1)))?;
+        let (tail, time) = (tail * 100.0, time * 100.0);
+        Some(format!(
+            "{tail:.0}% of the slowest operations fell in the {time:.0}% of the run with this background work: {task}"
+        ))
+    }
+
     /// The steps of the slowest puts are no cause if those puts waited for a stall, which `is_told` says.
     fn of_tail(&self, is_told: bool) -> Option<String> {
         let latency = &self.system.latency_us;
-        if latency.p99 <= GOAL_P99_US || (self.system.mode != "open" && latency.p99 <= TAIL_RATIO * latency.p50) {
+        if !self.has_tail() {
             return None;
         }
         let p99 = time(latency.p99);

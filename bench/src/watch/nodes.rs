@@ -106,6 +106,8 @@ pub enum EventKind {
     DiskStall,
     /// The host took processor time away.
     Steal,
+    /// A node worked on a long task. The text of the event is the task.
+    Background,
 }
 
 impl EventKind {
@@ -119,6 +121,7 @@ impl EventKind {
             Self::Members => "members",
             Self::DiskStall => "disk stall",
             Self::Steal => "steal",
+            Self::Background => "background work",
         }
     }
 }

@@ -174,3 +174,15 @@ fn a_takeover_follows_its_silence_and_late_answers_are_told() {
     let told = "node 1 went silent at 3.2 s, and node 2 took over at 3.7 s, and answers were back at 4.5 s";
     MadeUp::paused(3_000..4_500, &events).says(told, "1.50 s");
 }
+
+#[test]
+fn the_background_task_that_fits_the_tail_is_named() {
+    let task = |text: &str, span| RunEvent { text: text.to_owned(), ..of_node(EventKind::Background, 2, span) };
+    let said = |events| {
+        let pauses = (30..50).map(|tenth| tenth * 100..tenth * 100 + 40).collect();
+        MadeUp { pauses, events, ..MadeUp::default() }.story().sentences.join(". ")
+    };
+    let both = said(vec![task("scrubbing", 0..9_000), task("sorting keys", 3_000..5_000)]);
+    assert!(both.ends_with("background work: sorting keys on node 2"), "{both}");
+    assert!(!said(vec![task("scrubbing", 6_000..9_000)]).contains("scrubbing"));
+}

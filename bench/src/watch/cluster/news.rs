@@ -66,6 +66,8 @@ struct WatchedNode {
     fresh: BTreeSet<u16>,
     /// The index of the newest snapshot of each of its replicas.
     snapshots: BTreeMap<u32, u64>,
+    /// By shard: for how long each of its background tasks has been under way.
+    background_us: BTreeMap<u16, BTreeMap<String, u64>>,
 }
 
 #[derive(Default)]
@@ -85,6 +87,8 @@ pub(super) struct News {
     nodes: BTreeMap<u64, WatchedNode>,
     groups: BTreeMap<u32, WatchedGroup>,
     gathered: BTreeMap<(Fact, u64), OpenEvent>,
+    /// By node and background task: from when to when it has been seen under way, without a break.
+    tasks: BTreeMap<(u64, String), (u64, u64)>,
     ready: Vec<NodeNews>,
 }
 
@@ -135,6 +139,12 @@ impl News {
         let polled_ns = node.shards.insert(status.shard, (at_ns, status.wal.flushes)).map(|(polled_ns, _)| polled_ns);
         node.used = node.used.max(Some((at_ns, status.process_cpu_us)));
         node.fresh.insert(status.shard);
+        let before = node.background_us.insert(status.shard, status.background_us.clone()).unwrap_or_default();
+        for (task, _) in status.background_us.iter().filter(|(task, time_us)| before.get(*task) != Some(time_us)) {
+            if let Some(polled_ns) = polled_ns {
+                self.tasks.entry((status.node, task.replace('_', " "))).or_insert((polled_ns, at_ns)).1 = at_ns;
+            }
+        }
         let mut facts = Vec::new();
         for replica in &status.groups {
             let snapshot_index = node.snapshots.insert(replica.group, replica.snapshot_index).unwrap_or(0);
@@ -180,6 +190,11 @@ impl News {
             }
             waits
         });
+        for ((node, text), (at_ns, end_ns)) in self.tasks.extract_if(.., |_, (_, end_ns)| now_ns >= *end_ns + QUIET_NS)
+        {
+            let length_ns = end_ns.saturating_sub(at_ns);
+            self.ready.push(NodeNews::OfNode { at_ns, length_ns, node, kind: EventKind::Background, text });
+        }
         std::mem::take(&mut self.ready)
     }
 
@@ -298,6 +313,17 @@ mod tests {
         report(&mut news, 1_300, 2, 120, &ReplicaView { snapshot_index: 9, ..led(2, 2, 1_250) });
         let expected = ["1150: node 2 leads 120 more groups", "1200: node 2 has a new snapshot of 120 groups"];
         assert_eq!(events(news.finish(1_300 * MS)), expected);
+    }
+
+    #[test]
+    fn a_background_task_is_one_event_while_its_time_grows() {
+        let mut news = started();
+        for (at_ms, time_us) in [(1_000, 7), (1_500, 7), (2_000, 8), (2_500, 9)] {
+            let background_us = [(String::from("sorting_keys"), time_us)].into();
+            news.status(at_ms * MS, &ShardView { node: 2, background_us, ..ShardView::default() });
+            assert_eq!(events(news.take_ready(at_ms * MS)), [""; 0]);
+        }
+        assert_eq!(events(news.take_ready(3_500 * MS)), ["1500: sorting keys"]);
     }
 
     #[test]

@@ -65,6 +65,13 @@ pub(crate) struct Bench {
     /// restarted: failed operations and latency of each step
     #[arg(long, help_heading = "Local cluster", conflicts_with_all = ["endpoints", "protocol", "closed", "etcd", "redis", "valkey", "grow", "start_at"])]
     outage: bool,
+    /// Write all --keys, then measure what clients notice during snapshots, a backup, a mass expiry, a first list, the
+    /// return of a follower and a rolling restart: failed operations and latency of each step
+    #[arg(long, help_heading = "Local cluster", conflicts_with_all = ["endpoints", "protocol", "etcd", "redis", "valkey", "grow", "outage", "idle", "nodes", "start_at", "workload", "deletes", "operations"])]
+    background: bool,
+    /// With --background, the nodes run this ringraft binary, such as an older release [default: this one]
+    #[arg(long, value_name = "FILE", help_heading = "Local cluster", requires = "background")]
+    binary: Option<PathBuf>,
     /// Send no load; measure the processor time of idle groups, and how soon all groups have a leader after the first
     /// start and after a restart of all nodes
     #[arg(long, help_heading = "Local cluster", conflicts_with_all = ["endpoints", "protocol", "closed", "etcd", "redis", "valkey", "grow", "outage", "steal", "start_at", "threads", "verify", "workload", "fail_if"])]
@@ -141,8 +148,9 @@ pub(crate) fn run(arguments: &Bench) -> Result<CommandOutcome> {
         None => {}
     }
     let scenario = arguments.grow.then_some(Scenario::Grow).or(arguments.outage.then_some(Scenario::Outage));
+    let scenario = scenario.or(arguments.background.then_some(Scenario::Background));
     let load = &prepared(&arguments.load, scenario.is_some())?;
-    let start = || Testbed::start(arguments.dir.as_deref(), None, &arguments.shape()?, &stop);
+    let start = || Testbed::start(arguments.dir.as_deref(), arguments.binary.as_deref(), &arguments.shape()?, &stop);
     if let Some(scenario) = scenario {
         scenario::prepare_output(scenario, load)?;
         let mut testbed = start()?;

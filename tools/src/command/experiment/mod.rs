@@ -1,5 +1,6 @@
 //! Commands that measure or test ringraft itself: benchmarks, profiles, fault injection and the simulator.
 
+mod background;
 pub(super) mod bench;
 pub(super) mod chaos;
 mod compare;

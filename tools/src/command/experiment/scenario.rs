@@ -1,4 +1,4 @@
-//! `ringraft bench --grow` and `--outage`: measures how membership changes and node outages affect clients.
+//! `ringraft bench --grow`, `--outage` and `--background`: how membership changes, outages and background work affect clients.
 //!
 //! Invariants: each step has its own load, which starts before the step and ends after it. Latency counts from the
 //! intended start, so it shows every stall that the step causes. A failed step ends the run. Each step has its own
@@ -19,6 +19,7 @@ use ringraft_bench::internal::{Arguments, Cluster, Grid};
 use ringraft_bench::{BenchArgs, Ended};
 use serde::Serialize;
 
+use super::background::Work;
 use super::outage::{Outage, OutageKind};
 use super::testbed::{PATIENCE, Testbed};
 use crate::command::shared::outcome::{COMPARE_FAILED, CommandOutcome};
@@ -55,6 +56,7 @@ enum Step {
     Wake,
     Kill,
     Start,
+    During(Work),
 }
 
 impl Step {
@@ -68,6 +70,7 @@ impl Step {
             Self::Wake => "wake",
             Self::Kill => "kill",
             Self::Start => "start",
+            Self::During(work) => work.word(),
         }
     }
 }
@@ -77,6 +80,7 @@ impl Step {
 pub(super) enum Scenario {
     Grow,
     Outage,
+    Background,
 }
 
 impl Scenario {
@@ -84,11 +88,23 @@ impl Scenario {
         match self {
             Self::Grow => &GROW,
             Self::Outage => &OUTAGES,
+            Self::Background => &BACKGROUND,
         }
     }
 }
 
 const OUTAGES: [Step; 7] = [Step::Steady, Step::Sleep, Step::Wake, Step::Steady, Step::Kill, Step::Start, Step::Steady];
+
+const BACKGROUND: [Step; 8] = [
+    Step::During(Work::Nothing),
+    Step::During(Work::DueSnapshots),
+    Step::During(Work::Snapshots),
+    Step::During(Work::Backup),
+    Step::During(Work::Expiry),
+    Step::During(Work::FirstList),
+    Step::During(Work::Return),
+    Step::During(Work::Restarts),
+];
 
 const GROW: [Step; 13] = [
     Step::Steady,
@@ -159,12 +175,15 @@ fn measured(
     outage: &mut Option<Outage>,
     step: Step,
 ) -> Result<(Phase, Ended)> {
+    if let Step::During(work) = step {
+        work.prepare(load, testbed).with_context(|| format!("before step `{}`", step.word()))?;
+    }
     // The step changes which processes there are.
     let cluster = Cluster { servers: Vec::new(), folder: None, ..testbed.described(load.protocol) };
     let taken = testbed.measure_during(load, &cluster, |testbed| {
         testbed.sleep(BEFORE)?;
         let start = Instant::now();
-        take(testbed, outage, step).map(|name| (name, start.elapsed()))
+        take(load, testbed, outage, step).map(|name| (name, start.elapsed()))
     });
     let (ended, (name, took)) = taken.with_context(|| format!("step `{}`", step.word()))?;
     let report = &ended.report;
@@ -183,7 +202,7 @@ fn measured(
 }
 
 /// Executes a step and returns its name. `outage` holds the follower that is away from one step to the next.
-fn take(testbed: &mut Testbed<'_>, outage: &mut Option<Outage>, step: Step) -> Result<String> {
+fn take(load: &Arguments, testbed: &mut Testbed<'_>, outage: &mut Option<Outage>, step: Step) -> Result<String> {
     let cluster = &mut testbed.cluster;
     let tell = |line: &str| eprintln!("  {line}");
     let oldest = || cluster.file().nodes.iter().map(|node| node.id).min().context("the cluster has no nodes");
@@ -192,6 +211,7 @@ fn take(testbed: &mut Testbed<'_>, outage: &mut Option<Outage>, step: Step) -> R
             testbed.sleep(STEADY)?;
             Ok(format!("{} nodes, no change", testbed.cluster.file().nodes.len()))
         }
+        Step::During(work) => work.take(load, testbed),
         Step::Add => {
             let id = cluster.add_node(None, PATIENCE, tell)?;
             Ok(format!("add node {id}"))
@@ -272,7 +292,7 @@ mod tests {
         let command = <BenchArgs as clap::Args>::augment_args(clap::Command::new("bench")).no_binary_name(true);
         let matches = command.get_matches_from(["--output", "results"]);
         let bench = <BenchArgs as clap::FromArgMatches>::from_arg_matches(&matches).expect("it is understood");
-        for scenario in [Scenario::Grow, Scenario::Outage] {
+        for scenario in [Scenario::Grow, Scenario::Outage, Scenario::Background] {
             let mut folders = outputs(scenario, &bench);
             assert_eq!(folders[0], Some(PathBuf::from("results/01-steady")));
             folders.sort_unstable();

@@ -3,7 +3,7 @@
 //! Invariants: work during a load starts and ends within the load's window. The cluster is stopped and its folder is
 //! removed, even after ^C. If this process is killed, the nodes stop by themselves.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
@@ -30,6 +30,7 @@ const LOAD_MAX: Duration = Duration::from_secs(86_400);
 pub(super) struct Testbed<'a> {
     pub(super) cluster: LocalCluster,
     pub(super) folder: TempDir,
+    pub(super) executable: PathBuf,
     /// That of all its loads.
     pub(super) clock: MonotonicClock,
     /// What the machine withholds from the nodes. Every report names it.
@@ -65,7 +66,7 @@ impl<'a> Testbed<'a> {
         let mut cluster = LocalCluster::create(folder.path(), &executable, Lifetime::Tied, shape)?;
         cluster.start()?;
         let caveats = cluster.wait_until_serving(START_PATIENCE)?.caveats();
-        Ok(Self { cluster, folder, clock: MonotonicClock::start(), caveats, stop })
+        Ok(Self { cluster, folder, executable, clock: MonotonicClock::start(), caveats, stop })
     }
 
     pub(super) fn stop(mut self) -> Result<()> {

@@ -101,7 +101,8 @@ impl Service {
                     && !losses.is_short(node)
                     && self.filling.get(&(node, group)).is_none_or(|(.., grew_us)| *grew_us <= from_us)
             };
-            let views: Vec<_> = shards().filter_map(|shard| shard.membership(group)).collect();
+            let mut views: Vec<_> = shards().filter_map(|shard| shard.membership(group)).collect();
+            views.retain(|view| !view.members.voters().is_empty()); // a new replica knows none yet
             let has_majority = (1..=SHARDS_MAX).any(|shards| {
                 let counts = |node: NodeId| has_run(node) && nodes[node.0 as usize - 1].shards() == shards;
                 !views.is_empty() && views.iter().all(|view| view.members.has_quorum(counts))

@@ -8,7 +8,7 @@
 //! ```text
 //!   older             previous, full                         current
 //!   | by key |  <──   | entry 7 | entry 8 | entry 10 |       | entry 11 | entry 12 |  <- the next one is appended here
-//!                                                            when it is full too, `previous` goes to `older`
+//!                                                            while its second half fills, `previous` goes to `older`
 //! ```
 //! A change is an item of `ringraft_net::wire::items`. This module knows nothing of watchers.
 
@@ -20,6 +20,9 @@ use ringraft_raft::Index;
 use self::older::Older;
 pub(crate) use self::older::{EncodedChange, changes, shared_bytes};
 
+/// Fewer bytes are not worth a step of their own.
+const ABSORBED_BYTES_MIN: usize = 2 << 10;
+
 /// The latest changes.
 #[derive(Debug)]
 pub(crate) struct Recent {
@@ -27,6 +30,8 @@ pub(crate) struct Recent {
     generation_bytes: usize,
     older: Older,
     previous: Vec<u8>,
+    /// The bytes of `previous` that have gone to `older`.
+    absorbed_bytes: usize,
     current: Vec<u8>,
     /// Where the news begin in `current`; `None` if nobody takes them.
     news_at: Option<usize>,
@@ -37,7 +42,7 @@ impl Recent {
     pub(super) fn new(bytes_max: usize, next: Index) -> Self {
         let generation_bytes = (bytes_max / 2).max(1);
         let older = Older::new(generation_bytes / 2, next);
-        Self { generation_bytes, older, previous: Vec::new(), current: Vec::new(), news_at: None }
+        Self { generation_bytes, older, previous: Vec::new(), absorbed_bytes: 0, current: Vec::new(), news_at: None }
     }
 
     /// The history always has at least this many bytes of the latest changes.
@@ -48,8 +53,15 @@ impl Recent {
     /// Starts recording the changes of another entry.
     #[inline]
     pub(super) fn begin(&mut self) {
+        // A whole generation at once would stall all replicas at the same entry.
+        let due_bytes = (2 * self.current.len()).saturating_sub(self.generation_bytes);
+        if due_bytes >= self.absorbed_bytes + ABSORBED_BYTES_MIN {
+            let rest = &self.previous[self.absorbed_bytes..];
+            self.absorbed_bytes += self.older.absorb(rest, due_bytes - self.absorbed_bytes);
+        }
         if self.current.len() >= self.generation_bytes && self.news_at.is_none_or(|at| at == self.current.len()) {
-            self.older.absorb(&self.previous);
+            self.older.absorb(&self.previous[std::mem::take(&mut self.absorbed_bytes)..], usize::MAX);
+            self.older.join_busy(&self.previous);
             std::mem::swap(&mut self.previous, &mut self.current);
             self.current.clear();
             self.current.shrink_to(2 * self.generation_bytes);
@@ -91,7 +103,8 @@ impl Recent {
 
     /// The changes of keys with this prefix from entry `from` on, as far as they are kept.
     pub(crate) fn since(&self, from: Index, prefix: &[u8]) -> impl Iterator<Item = EncodedChange<'_>> {
-        let all = self.older.changes_near(prefix).chain(changes(&self.previous)).chain(changes(&self.current));
+        let previous = changes(&self.previous[self.absorbed_bytes..]);
+        let all = self.older.changes_near(prefix).chain(previous).chain(changes(&self.current));
         all.filter(move |change| change.index >= from && change.key.starts_with(prefix))
     }
 }
@@ -161,6 +174,20 @@ mod tests {
             let indexes: Vec<_> = since(&recent, 1, b"app/config/").into_iter().map(|(index, _)| index).collect();
             assert_eq!(indexes, [100, 2_600, 5_100]);
         }
+    }
+
+    #[test]
+    fn an_entry_moves_only_a_few_older_changes() {
+        let (mut recent, mut most) = (Recent::new(1 << 20, 1), 0);
+        let in_ring = |recent: &Recent| recent.previous.len() - recent.absorbed_bytes + recent.current.len();
+        for index in 1..=20_000 {
+            let before = in_ring(&recent);
+            recent.begin();
+            most = most.max(before - in_ring(&recent));
+            assert!(in_ring(&recent) >= before.min(recent.generation_bytes));
+            note(&mut recent, index, b"key", 100);
+        }
+        assert!((1..2 * ABSORBED_BYTES_MIN).contains(&most), "{most}");
     }
 
     #[test]

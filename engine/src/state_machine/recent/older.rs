@@ -5,7 +5,7 @@
 //! ```text
 //!   blob/1 ..= blob/9999     lost up to entry 8,150      config/a ..= config/b     | entry 7 | entry 310 |
 //! ```
-//! Data path: one search among the ranges and one copy per change, when its generation leaves the ring.
+//! Data path: one search among the ranges and one copy per change, when it leaves the ring.
 //! Invariants: the ranges are sorted and do not overlap. Every absorbed change is kept in the range of its key, or that
 //! range's `lost` is at least its index. Which keys share a range decides only how much is kept.
 
@@ -104,10 +104,14 @@ impl Older {
         Self { floor, ranges: Vec::new(), range_bytes_max: bytes_max / RANGES_MAX, absorbed: 0 }
     }
 
-    /// Takes the changes of a generation.
-    pub(super) fn absorb(&mut self, generation: &[u8]) {
-        let (bytes_max, Some(first)) = (self.range_bytes_max, changes(generation).next()) else { return };
-        for change in changes(generation) {
+    /// Takes the changes that end within the first `limit` bytes of a list. Returns where the others begin.
+    pub(super) fn absorb(&mut self, list: &[u8], limit: usize) -> usize {
+        let bytes_max = self.range_bytes_max;
+        for change in changes(list) {
+            let start = change.bytes.as_ptr().addr() - list.as_ptr().addr();
+            if start + change.bytes.len() > limit {
+                return start;
+            }
             let at = self.range_for(shortened(change.key));
             let range = &mut self.ranges[at];
             if range.make_space(change.bytes.len(), bytes_max) {
@@ -123,8 +127,13 @@ impl Older {
                 self.join_in_crowd();
             }
         }
-        // Busy ranges whose prefixes differ only in their last byte become one. Under a usual load the search is then
-        // a single step.
+        list.len()
+    }
+
+    /// After a whole generation: busy ranges whose prefixes differ only in their last byte become one. Under a usual load
+    /// the search is then a single step.
+    pub(super) fn join_busy(&mut self, generation: &[u8]) {
+        let (bytes_max, Some(first)) = (self.range_bytes_max, changes(generation).next()) else { return };
         self.ranges.dedup_by(|next, range| {
             let shared = shared_bytes(&range.last, &next.first);
             let joins =

@@ -1,6 +1,7 @@
 //! Returns freed memory to the system, which mimalloc calls purging.
 //!
-//! mimalloc keeps freed pages for a second, and purges only while some thread allocates. A page that is reused in that second
+//! mimalloc would purge all that is due on whichever thread frees the next page, which stalls a shard after a large state
+//! was freed. So its own delay is out of reach, and a thread here purges once a second. A page that is reused in that second
 //! stays resident as a whole, however little of it is needed. That is fast, but a node near its budget cannot afford it.
 //!
 //! Its pages for large blocks have up to 4 MiB, one for each size and thread, and keep every free block resident. So such a
@@ -19,12 +20,14 @@ use std::time::Duration;
 #[allow(unsafe_code)]
 unsafe extern "C" {
     safe fn mi_collect(force: bool);
+    #[cfg(test)]
     safe fn mi_option_get(option: c_int) -> c_long;
     safe fn mi_option_set(option: c_int, value: c_long);
 }
 
 /// `mi_option_purge_delay`, in milliseconds.
 const PURGE_DELAY: c_int = 15;
+const NEVER: c_long = c_long::MAX >> 8;
 
 /// A larger block is worth a system call.
 const KEPT_BYTES_MAX: usize = 32 << 10;
@@ -37,16 +40,14 @@ static THREAD: OnceLock<Thread> = OnceLock::new();
 /// # Errors
 /// The thread could not be started.
 pub fn start_purging() -> std::io::Result<()> {
-    let delay_ms = mi_option_get(PURGE_DELAY);
-    let purge = move || loop {
-        thread::park_timeout(Duration::from_secs(1));
+    let purge = || loop {
         drop(std::hint::black_box(Box::new(0_u8))); // it does nothing on a thread that has never allocated
-        let is_at_once = IS_AT_ONCE.load(Relaxed);
-        mi_option_set(PURGE_DELAY, delay_ms); // without a delay, mimalloc would not look for the pages that wait
-        mi_collect(is_at_once);
-        if is_at_once {
+        mi_option_set(PURGE_DELAY, NEVER); // without a delay, mimalloc would not look for the pages that wait
+        mi_collect(true);
+        if IS_AT_ONCE.load(Relaxed) {
             mi_option_set(PURGE_DELAY, 0);
         }
+        thread::park_timeout(Duration::from_secs(1));
     };
     let started = thread::Builder::new().name(String::from("purge")).spawn::<_, ()>(purge)?;
     THREAD.get_or_init(|| started.thread().clone());
@@ -107,7 +108,7 @@ mod tests {
         };
         assert_eq!(mi_option_get(PURGE_DELAY), 1_000, "no other option of mimalloc has this default");
         start_purging().unwrap();
-        for (is_wanted, delay_ms) in [(true, 0), (false, 1_000)] {
+        for (is_wanted, delay_ms) in [(true, 0), (false, NEVER)] {
             purge_at_once(is_wanted);
             assert!(becomes(delay_ms), "{delay_ms}");
         }

@@ -56,8 +56,6 @@ def memory(lab: Lab) -> str:
             lab.bench(f"{cluster.flags} --keys {keys} --preload always --warmup 0s --duration 100ms --timeout 30s")
             lab.run([lab.binary, "snapshot", "--all", *patient])
             lab.run([lab.binary, "cluster", "stop", *place])
-            # `cluster stop` returns while the kernel still frees a large node, which holds this lock until then.
-            lab.run(["flock", cluster.folder / "node-1/data/wal/shard-0/wal.lock", "true"])
             began = time.monotonic()
             lab.run([lab.binary, "cluster", "start", "--patience-seconds", "300", *place])
             start = [number(time.monotonic() - began), number(of_process(cluster, "io", "read_bytes") / 1e6)]

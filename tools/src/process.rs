@@ -38,6 +38,20 @@ pub(crate) fn is_killed(pid: u32) -> bool {
     pending.filter_map(|set| u64::from_str_radix(set.trim(), 16).ok()).any(is_kill)
 }
 
+/// Whether the kernel is tearing a process down. It has no command line then, but holds its locks until its memory is freed.
+pub(crate) fn is_exiting(pid: u32) -> bool {
+    fs::read_to_string(format!("/proc/{pid}/stat")).is_ok_and(|stat| shows_exit(&stat))
+}
+
+/// See proc_pid_stat(5). The first thread can be a zombie while another one still frees the memory.
+fn shows_exit(stat: &str) -> bool {
+    const PF_EXITING: u64 = 4;
+    let fields: Vec<&str> = stat.rsplit(')').next().unwrap_or_default().split_whitespace().collect();
+    let number = |at: usize| fields.get(at).and_then(|field| field.parse::<u64>().ok()).unwrap_or(0);
+    let (flags, threads) = (number(6), number(17));
+    flags & PF_EXITING != 0 && (fields[0] != "Z" || threads > 1)
+}
+
 /// Whether a process has this lock file open; `None` if it has no lock file open or its files cannot be listed.
 fn holds_lock(pid: u32, lock: &Path) -> Option<bool> {
     let own = fs::metadata(lock).ok().map(|file| (file.dev(), file.ino()));
@@ -104,6 +118,16 @@ mod tests {
         assert!(is_killed(child.id()));
         child.wait().unwrap();
         assert!(!is_killed(child.id()));
+    }
+
+    #[test]
+    fn a_process_exits_until_its_last_thread_is_a_zombie() {
+        let exits = |state, flags, threads| {
+            shows_exit(&format!("7 (a) b) {state} 1 7 7 0 -1 {flags} 9 0 0 0 5 5 0 0 20 0 {threads} 0"))
+        };
+        assert!(exits("R", 0x40_0004, 1) && exits("Z", 0x40_0004, 2));
+        assert!(!exits("Z", 0x40_0004, 1) && !exits("S", 0x40_0000, 9) && !shows_exit(""));
+        assert!(!is_exiting(std::process::id()));
     }
 
     #[test]

@@ -397,7 +397,8 @@ impl LocalCluster {
     /// Waits until a node has gone; `false` if it has not within `patience`.
     pub fn wait_gone(&mut self, id: u64, patience: Duration) -> bool {
         let deadline = Instant::now() + patience;
-        while self.present_pid(id).is_some() {
+        let pid = self.file.nodes.iter().find(|node| node.id == id).and_then(|node| node.pid);
+        while self.present_pid(id).is_some() || pid.is_some_and(process::is_exiting) {
             if Instant::now() >= deadline {
                 return false;
             }

@@ -13,9 +13,9 @@ use std::fs;
 use std::io;
 use std::path::PathBuf;
 use std::rc::Rc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-use rustix::fs::OFlags;
+use rustix::fs::{OFlags, statvfs};
 
 use super::errors::disk_error;
 use super::files::{Backend, Buffer, DiskFile, FolderHandle};
@@ -29,10 +29,16 @@ use crate::snapshots::{SnapshotFile, SnapshotName};
 const SPARE_BYTES_MIN: u64 = 8 << 20;
 
 /// Bytes freed per step. With `discard` a step stalls flushes for a millisecond.
-const FREE_BYTES: u64 = 4 << 20;
+const FREE_BYTES: u64 = 2 << 20;
 
-/// The pause between two steps, which leaves most of the time to flushes.
-const FREE_PAUSE: Duration = Duration::from_millis(4);
+/// The pause between two steps leaves most of the time to flushes. It is this many times the step, for several files may
+/// be freed at once.
+const PAUSE_FACTOR: u32 = 20;
+/// Its bounds. The shortest applies if anything may wait for the file.
+const PAUSE_MIN: Duration = Duration::from_millis(2);
+const PAUSE_MAX: Duration = Duration::from_millis(50);
+/// That is so if the volume has no space for this many such files, or more are freed at once: each takes up one operation.
+const UNHURRIED_FILES: u64 = 6;
 
 /// The snapshots of one WAL's folder.
 pub(crate) struct SnapshotFolder {
@@ -43,6 +49,8 @@ pub(crate) struct SnapshotFolder {
     spare: Cell<Option<SnapshotName>>,
     /// The size of the latest snapshot. A file of more than twice that size is not worth its space as a spare.
     finished_bytes: Cell<u64>,
+    /// The files that are being freed in steps.
+    freeing: Cell<u64>,
 }
 
 /// Closes the file whether or not the operation succeeded. Returns the first error.
@@ -54,7 +62,14 @@ async fn close<T>(file: DiskFile, outcome: io::Result<T>) -> io::Result<T> {
 
 impl SnapshotFolder {
     pub(crate) fn new(path: PathBuf, handle: Rc<FolderHandle>, backend: Backend) -> Self {
-        Self { path, handle, backend, spare: Cell::new(None), finished_bytes: Cell::new(u64::MAX) }
+        Self {
+            path,
+            handle,
+            backend,
+            spare: Cell::new(None),
+            finished_bytes: Cell::new(u64::MAX),
+            freeing: Cell::new(0),
+        }
     }
 
     fn path_of(&self, file: FileName) -> PathBuf {
@@ -129,19 +144,28 @@ impl SnapshotFolder {
 
     /// Truncates a reused file to the snapshot's `bytes`, flushes it and returns its size.
     async fn flush_to(&self, file: &DiskFile, bytes: u64) -> io::Result<u64> {
-        self.shrink_to(file, bytes, &|_| {}).await?;
+        self.shrink_to(file, bytes, || false, &|_| {}).await?;
         file.flush(Lane::Background).await?;
         file.size().await
     }
 
     /// Truncates a file to `bytes` in steps.
-    async fn shrink_to(&self, file: &DiskFile, bytes: u64, on_progress: OnProgress<'_>) -> io::Result<()> {
+    async fn shrink_to(
+        &self,
+        file: &DiskFile,
+        bytes: u64,
+        has_time: impl Fn() -> bool,
+        on_progress: OnProgress<'_>,
+    ) -> io::Result<()> {
         let mut size = file.size().await?;
         while size > bytes {
             size = bytes.max(size.saturating_sub(FREE_BYTES));
+            let began = Instant::now();
             file.truncate(size).await?;
+            let pause_max = if has_time() { PAUSE_MAX } else { PAUSE_MIN };
+            let pause = (PAUSE_FACTOR * began.elapsed()).clamp(PAUSE_MIN, pause_max);
             on_progress(OpenProgress::Step);
-            self.backend.sleep(FREE_PAUSE).await;
+            self.backend.sleep(pause).await;
         }
         Ok(())
     }
@@ -163,6 +187,10 @@ impl SnapshotFolder {
         if bytes < SPARE_BYTES_MIN || has_other_part {
             return fs::remove_file(path);
         }
+        let is_finished = path != part;
+        let has_space =
+            || statvfs(&self.path).is_ok_and(|volume| volume.f_bavail * volume.f_frsize / UNHURRIED_FILES > bytes);
+        let has_time = || is_finished && self.freeing.get() <= UNHURRIED_FILES && has_space();
         fs::rename(path, &part)?;
         if self.spare.get().is_none() && bytes / 2 <= self.finished_bytes.get() {
             self.spare.set(Some(snapshot));
@@ -170,7 +198,9 @@ impl SnapshotFolder {
         }
         self.handle.sync().await?; // make the rename durable before truncating
         let file = self.backend.open(&part, OFlags::WRONLY).await?;
-        let freed = self.shrink_to(&file, 0, on_progress).await;
+        self.freeing.update(|count| count + 1);
+        let freed = self.shrink_to(&file, 0, has_time, on_progress).await;
+        self.freeing.update(|count| count - 1);
         close(file, freed).await?;
         fs::remove_file(part)
     }

@@ -368,8 +368,23 @@ fn draw_faults(plan: &mut RunPlan, random: &mut Random) {
 /// Gives some plans only rare faults that hinder no other node, so that `checkers/service.rs` can judge the time between them.
 fn draw_lulls(plan: &mut RunPlan) {
     use Fault::{ClientRestart, Damage, DeadDisk, GracefulStop, Kill, ReadError, Transfer, Wipe, WriteError};
+    /// These seeds of `tests/seeds.txt` would lose the faults with which they found something.
+    const WITHOUT: [u64; 12] = [
+        137,
+        1_027,
+        4_107,
+        4_358,
+        10_128,
+        11_468,
+        18_423,
+        107_612,
+        6_001_862,
+        742_989_829_801,
+        2_902_330_232_536,
+        1_795_289_362_000_032,
+    ];
     let is_taken = plan.resources.shortage.is_some() || plan.resources.tenancy.is_some() || plan.handicapped.is_some();
-    if is_taken || !Random::stream(plan.seed, "lulls").chance(150_000) {
+    if is_taken || WITHOUT.contains(&plan.seed) || !Random::stream(plan.seed, "lulls").chance(150_000) {
         return;
     }
     let kept = [Kill, GracefulStop, WriteError, ReadError, Damage, Wipe, DeadDisk, ClientRestart, Transfer];

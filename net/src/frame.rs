@@ -12,7 +12,7 @@
 //!
 //! All integers are little endian. `header_checksum` is the CRC32C of bytes 0..20, `head_checksum` that of the head. The
 //! header has its own so that a flipped bit in a length is found at once, and not after waiting for bytes that will never
-//! come. The tail carries its own checksums (WAL records).
+//! come. Data in a tail carries its own checksums (WAL records).
 //!
 //! Invariants: what [`parse`] returns has a correct header and head, lies within the limits, and `total_bytes` is exactly
 //! the header, the head and the tail; a frame is parsed the same however the stream was split.

@@ -7,6 +7,7 @@ pub use crate::redis::added::AddedVerb;
 pub use crate::shared_settings::with_differences;
 pub use crate::status::{LogView, ShardView, caveat_lines};
 pub use crate::tls::lineage::successor_names;
+pub use crate::wire::admin::{admin_timeout_ms, append_admin_request};
 pub use crate::wire::bulletin::{BULLETIN_SINCE, Bulletin};
 pub use crate::wire::health::{HealthReport, STATE_BYTES_MAX, StateSize, StateSizes};
 pub use crate::wire::pins::{PINS_SINCE, Pins, UNPIN};

@@ -5,7 +5,7 @@
 //! ```
 //! Work is counted in the bytes that a snapshot would copy in the same time, so no decision depends on the processor.
 //! Under load a slice of `b` bytes at a pace of `p` bytes per second puts off the next one of its kind by `b / p`. The
-//! slices thus spread evenly over the commit rounds. An idle shard does not wait, nor does work that frees what a shard lacks.
+//! slices thus spread evenly, and prefer the gaps between commit rounds. An idle shard does not wait, nor does work that frees what a shard lacks.
 //!
 //! Invariants:
 //! - A turn begins no slice after [`TURN_BYTES`], however many groups and keys there are.
@@ -23,10 +23,12 @@ use crate::state_machine::{Leftovers, SLICE_BYTES};
 
 /// About a millisecond.
 const TURN_BYTES: u64 = 4 * SLICE_BYTES;
-/// A slice may be this late without slowing its task. So most run in turns that clients cause anyway.
+/// A slice may be this late without slowing its task. So most run in turns that clients cause anyway, and after their round.
 const SLACK_US: u64 = 2_000;
 /// The load is measured over so many ticks. Less than a request for each of them is none.
 const LOAD_TICKS: u64 = 8;
+/// Two thirds of the clients' default timeout. A sort that a read has awaited for so long goes on at full speed.
+const READ_WAIT_US: u64 = 3_300_000;
 /// Snapshots move this many times as fast as the log grows, so that three replicas can take theirs one after the other.
 const LOG_FACTOR: u64 = 3;
 
@@ -72,6 +74,8 @@ pub(crate) struct Pace(u64);
 impl Pace {
     /// Nobody waits for it.
     pub(crate) const RELAXED: Self = Self(16 << 20);
+    /// An operator waits, and has the time.
+    pub(crate) const STEADY: Self = Self(32 << 20);
     /// A copy of the data is missing, or memory is held.
     pub(crate) const BRISK: Self = Self(64 << 20);
     /// A client's read waits for it.
@@ -124,6 +128,9 @@ pub(crate) struct Background {
     /// The work of this turn so far.
     spent_bytes: u64,
     has_offers: bool,
+    /// A commit round is under way in this turn, and was in the last one. The replies to that one have yet to leave.
+    is_in_round: bool,
+    was_in_round: bool,
     alarm_us: Option<u64>,
     /// One for each of the latest ticks.
     served: [Served; LOAD_TICKS as usize],
@@ -131,6 +138,9 @@ pub(crate) struct Background {
     pub(crate) followed_requests: u64,
     own_requests: u64,
     is_loaded: bool,
+    /// A read has waited for a sort since the last tick, and for how long reads have done so without a break.
+    is_read_waiting: bool,
+    read_waited_us: u64,
     /// Memory or space is short, so the tasks that give some back do not wait.
     pub(crate) is_pressed: bool,
     /// What snapshots need to keep ahead of the log.
@@ -146,6 +156,7 @@ impl Background {
         served.requests = (served.requests + self.followed_requests).saturating_sub(self.own_requests);
         let before = std::mem::replace(&mut self.served[0], served);
         self.served.rotate_left(1);
+        self.read_waited_us = if std::mem::take(&mut self.is_read_waiting) { self.read_waited_us + tick_us } else { 0 };
         self.is_loaded = served.requests >= before.requests + LOAD_TICKS && now_us > 0;
         let log_bytes = served.log_bytes.saturating_sub(before.log_bytes);
         self.log_pace = Pace::within(LOG_FACTOR * log_bytes, LOAD_TICKS * tick_us / 1_000);
@@ -187,6 +198,13 @@ impl Background {
         lane.offer = Some((group, pace.max(other_pace)));
         lane.is_active = true;
         self.has_offers = true;
+        self.is_read_waiting |= task == Task::Sort && pace >= Pace::AWAITED;
+    }
+
+    /// Says whether clients wait for a commit round of this shard. Call it once per turn, before [`Self::next`].
+    #[inline]
+    pub(crate) fn set_in_round(&mut self, is_in_round: bool) {
+        self.was_in_round = std::mem::replace(&mut self.is_in_round, is_in_round);
     }
 
     /// Takes out the next offer that is due, unless the turn has done enough.
@@ -195,6 +213,7 @@ impl Background {
         if !self.has_offers || self.spent_bytes >= TURN_BYTES {
             return None;
         }
+        let now_us = if self.is_in_round || self.was_in_round { now_us.saturating_sub(SLACK_US) } else { now_us };
         (self.next_lane..self.next_lane + self.lanes.len()).find_map(|at| {
             let (task, _) = Task::ALL[at % Task::ALL.len()];
             let lane = &mut self.lanes[task as usize];
@@ -203,6 +222,7 @@ impl Background {
             self.next_lane = task as usize + 1;
             let pace = match task {
                 _ if !self.is_loaded => Pace::FULL,
+                Task::Sort if self.read_waited_us > READ_WAIT_US => Pace::FULL,
                 Task::Sort | Task::Scrub | Task::Defragment | Task::Zero => pace,
                 _ if self.is_pressed => Pace::FULL,
                 Task::Snapshot | Task::Send | Task::Load | Task::Backup | Task::Free => pace.max(self.log_pace),
@@ -215,23 +235,24 @@ impl Background {
     /// Takes the work that a slice has done.
     pub(crate) fn charge(&mut self, slice: Slice, work_bytes: u64, now_us: u64) {
         let lane = &mut self.lanes[slice.task as usize];
-        lane.due_us = lane.due_us.max(now_us.saturating_sub(SLACK_US)) + work_bytes * 1_000_000 / slice.pace.0;
+        lane.due_us = lane.due_us.max(now_us.saturating_sub(2 * SLACK_US)) + work_bytes * 1_000_000 / slice.pace.0;
         self.spent_bytes += work_bytes;
         self.slices += 1;
         self.own_requests += u64::from(slice.task == Task::Expire);
     }
 
-    /// Drops the offers that are left. Returns whether another turn should follow at once: only that can tell whether other
-    /// groups wait behind those that were served.
+    /// Drops the offers that are left. Returns whether another turn should follow at once: a gap between rounds begins,
+    /// or other groups may wait behind those that were served.
     #[inline]
-    pub(crate) fn end_turn(&mut self) -> bool {
+    pub(crate) fn end_turn(&mut self, now_us: u64) -> bool {
         self.alarm_us = None;
         if std::mem::take(&mut self.has_offers) {
             let waiting = self.lanes.iter_mut().filter_map(|lane| lane.offer.take().map(|_| lane.due_us));
             self.alarm_us = waiting.min().map(|due_us| due_us + SLACK_US);
         }
         let spent_bytes = std::mem::take(&mut self.spent_bytes);
-        spent_bytes >= TURN_BYTES || (spent_bytes > 0 && self.alarm_us.is_none())
+        let is_due = self.alarm_us.is_some_and(|alarm_us| alarm_us <= now_us + SLACK_US);
+        (is_due && !self.is_in_round) || spent_bytes >= TURN_BYTES || (spent_bytes > 0 && self.alarm_us.is_none())
     }
 
     /// When the next turn is needed at the latest.

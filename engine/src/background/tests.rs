@@ -19,7 +19,7 @@ fn slices(offers: &[(Task, u32, Pace)], per_tick: Served, turn_us: usize, is_pre
             *counts.entry((slice.task as usize, slice.group.0)).or_insert(0) += u64::from(now_us >= 1_000_000);
         }
         assert!(background.spent_bytes <= TURN_BYTES);
-        assert!(background.end_turn() || background.alarm_us() > Some(now_us));
+        assert!(background.end_turn(now_us) || background.alarm_us() > Some(now_us));
     }
     offers.iter().map(|&(task, group, _)| counts[&(task as usize, group)]).collect()
 }
@@ -40,4 +40,37 @@ fn no_task_and_no_group_starves_when_turns_are_long() {
     offers.extend([(Task::Send, 7, Pace::RELAXED), (Task::Send, 9, Pace::RELAXED)]);
     let counts = slices(&offers, LOAD, 25_000, false);
     assert!(counts.iter().all(|count| *count >= 5), "{counts:?}");
+}
+
+#[test]
+fn a_slice_waits_for_the_replies_of_a_round_but_not_for_long() {
+    let turn = |background: &mut Background, now_us, is_in_round| {
+        background.set_in_round(is_in_round);
+        background.offer(Task::Sort, GroupId(0), Pace::RELAXED);
+        (background.next(now_us).is_some(), background.end_turn(now_us))
+    };
+    let due = || Background { lanes: [Lane { due_us: 10_000, ..Lane::default() }; _], ..Background::default() };
+    let (short, long) = (&mut due(), &mut due());
+    assert_eq!(turn(short, 10_000, true), (false, false));
+    assert_eq!(turn(short, 10_500, false), (false, true), "the replies leave, and another turn follows");
+    assert!(turn(short, 10_550, false).0);
+    assert!(!turn(long, 10_000, true).0);
+    assert_eq!(long.alarm_us(), Some(10_000 + SLACK_US));
+    assert!(turn(long, 10_000 + SLACK_US, true).0);
+}
+
+#[test]
+fn a_sort_hurries_before_its_read_times_out() {
+    let mut background = Background::default();
+    let mut pace_after = |ticks: std::ops::Range<u64>, pace| {
+        for tick in ticks {
+            background.end_turn(tick * 25_000);
+            background.tick(Served { requests: 250 * tick, log_bytes: 0 }, 25_000, tick * 25_000);
+            background.offer(Task::Sort, GroupId(0), pace);
+        }
+        background.next(u64::MAX).unwrap().pace
+    };
+    assert_eq!(pace_after(0..120, Pace::AWAITED), Pace::AWAITED);
+    assert_eq!(pace_after(120..140, Pace::AWAITED), Pace::FULL);
+    assert_eq!(pace_after(140..400, Pace::RELAXED), Pace::RELAXED);
 }

@@ -226,6 +226,11 @@ impl AppliedState {
         Ok(false)
     }
 
+    /// Whether the next entries come from the disk.
+    pub(crate) fn is_fetching(&self) -> bool {
+        self.fetching.is_some()
+    }
+
     /// Ends the disk read `ticket`. Returns `false` if it is outdated, because a snapshot has replaced the state.
     pub(super) fn end_fetch(&mut self, ticket: ReadTicket) -> bool {
         self.fetching.take_if(|fetching| *fetching == ticket).is_some()

@@ -24,6 +24,7 @@ pub(super) use self::accept::accept_forever;
 use super::clock::{now, now_us};
 use super::repair::HostRepair;
 use super::resources::ResidentMemory;
+use super::sharing::give_way;
 use super::waiting::{Signal, SocketSet, sleep, spawn, take_retry};
 use super::{HostError, NodeContext};
 use crate::ports::io::Now;
@@ -194,6 +195,9 @@ impl ShardHost {
             self.wake_deferred(now.clock_us);
             self.send_all();
             self.obey();
+            if self.server.borrow().shard().replays_in_background() {
+                give_way();
+            }
             if self.server.borrow().wants_turn() {
                 sleep(Duration::ZERO).await; // sockets and the disk come before the next slice of long work
                 self.work.raise();

@@ -27,12 +27,14 @@ pub(super) fn load_snapshots(
     recovered: &Recovered,
     counter: &TurnCounter,
     stop: &AtomicBool,
+    after_step: impl Fn(),
 ) -> Result<BTreeMap<u32, Loaded>, Unloaded> {
     let directory = config.layout().log(shard);
     let (started, mut bytes) = (Instant::now(), 0);
     let goes_on = |count: usize| {
         counter.fetch_add(1, Ordering::Relaxed);
         bytes += count as u64;
+        after_step();
         !stop.load(Ordering::Relaxed)
     };
     let skipped =

@@ -22,6 +22,7 @@ pub(crate) mod reshard;
 mod resources;
 pub mod restore;
 mod service;
+mod sharing;
 mod signals;
 pub mod standard_error;
 mod start;

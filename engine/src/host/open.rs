@@ -21,7 +21,7 @@ use tracing::{info, warn};
 use super::repair::HostRepair;
 use super::waiting::{ThisThread, sleep};
 use super::watchdog::TurnCounter;
-use super::{HostError, NodeContext, clock, load};
+use super::{HostError, NodeContext, clock, load, sharing};
 use crate::config::{FlushMethod as FlushSetting, ValidNodeConfig};
 use crate::data_dir::Task;
 use crate::data_dir::disk::{OnDisk, check_movable};
@@ -101,7 +101,7 @@ impl Opening<'_> {
         if !all_logs_are_made(node, counter).await.map_err(Refusal::Other)? {
             return Ok(None);
         }
-        let loaded = match load::load_snapshots(shard, config, &recovered, counter, &node.stop) {
+        let loaded = match load::load_snapshots(shard, config, &recovered, counter, &node.stop, || self.give_way()) {
             _ if node.stop.load(Ordering::Relaxed) => return Ok(None),
             Ok(loaded) => loaded,
             Err(Unloaded { text, is_damage: true }) => {
@@ -115,6 +115,13 @@ impl Opening<'_> {
         Shard::from_log(self.settings(), config.wal(shard), recovered, loaded, disk).map(Some).map_err(|error| {
             Refusal::Other(HostError::Start { shard, reason: error.to_string(), exit_code: exit::CANNOT_START })
         })
+    }
+
+    /// Only a node that returns to two others or more can be spared for a while.
+    fn give_way(&self) {
+        if self.node.logs_to_make.load(Ordering::Relaxed) == 0 && self.node.board().topology().nodes().len() > 2 {
+            sharing::give_way();
+        }
     }
 
     fn not_opened(&self, error: &OpenError) -> HostError {
@@ -167,7 +174,10 @@ impl Opening<'_> {
             &wal,
             method,
             self.completions.clone(),
-            &on_progress,
+            &|progress| {
+                on_progress(progress);
+                self.give_way();
+            },
         )
         .await?;
         let seconds = started.elapsed().as_secs_f64();

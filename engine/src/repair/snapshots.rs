@@ -3,14 +3,19 @@
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{self, Read};
+use std::num::NonZero;
 use std::path::Path;
 
 use ringraft_wal::{Recovered, SnapshotName};
+use rustix::fs::{Advice, fadvise};
 
 use crate::config::NodeConfig;
 use crate::snapshot::{FileLoader, LoadFailure, Loaded, load_within};
 
-const READ_BYTES: usize = 1 << 20;
+/// About half a millisecond of work.
+const READ_BYTES: usize = 128 << 10;
+/// What was read leaves the page cache in steps of this size: nothing reads it there again.
+const CACHED_BYTES_MAX: u64 = 4 << 20;
 
 /// Why a snapshot was not loaded.
 #[derive(Debug)]
@@ -32,8 +37,13 @@ pub(crate) fn read_file(
 ) -> Result<(), Unloaded> {
     let unread = |error: io::Error| Unloaded { text: error.to_string(), is_damage: is_bad_block(&error) };
     let (mut file, mut buffer) = (File::open(path).map_err(unread)?, vec![0; READ_BYTES]);
+    let mut offset = 0;
     loop {
         let count = file.read(&mut buffer).map_err(unread)?;
+        offset += count as u64;
+        if count == 0 || offset.is_multiple_of(CACHED_BYTES_MAX) {
+            _ = fadvise(&file, 0, NonZero::new(offset), Advice::DontNeed);
+        }
         if !goes_on(count) {
             return Err(Unloaded { text: String::from("the node was told to stop"), is_damage: false });
         } else if count == 0 {

@@ -12,12 +12,14 @@ use super::introductions::Introductions;
 use super::port::ShardPort;
 use super::reload::Reloads;
 use crate::group::Group;
+use crate::group::snapshots::Purpose;
 use crate::ports::clients::{Clients, ConnectionId, Requester};
 use crate::ports::io::Io;
 
 /// Takes a request. The error is a reply that is due at once; otherwise the part replies later.
 pub(super) fn take<D: Disk>(
     request: AdminRequest,
+    timeout_ms: u64,
     requester: Requester,
     control: &mut Control,
     reloads: &mut Reloads,
@@ -46,12 +48,22 @@ pub(super) fn take<D: Disk>(
         }
         AdminRequest::Snapshot { group } => {
             return ask_replica(group, control, shard, |replica, io| {
-                replica.snapshots.request(None, requester, replica.state.last_applied(), &io.storage)
+                replica.snapshots.request(
+                    Purpose::Operator { timeout_ms },
+                    requester,
+                    replica.state.last_applied(),
+                    &io.storage,
+                )
             });
         }
         AdminRequest::ReadSnapshot { group, index, offset } => {
             return ask_replica(group, control, shard, |replica, io| match index {
-                0 => replica.snapshots.request(Some(offset), requester, replica.state.last_applied(), &io.storage),
+                0 => replica.snapshots.request(
+                    Purpose::Backup { needed: offset },
+                    requester,
+                    replica.state.last_applied(),
+                    &io.storage,
+                ),
                 _ => replica.snapshots.read_backup(index, offset, requester, &mut io.snapshot_port()),
             });
         }

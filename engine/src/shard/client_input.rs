@@ -7,6 +7,7 @@ use std::rc::Rc;
 use ringraft_access::ClusterRight;
 use ringraft_net::buffer::ReceiveBuffer;
 use ringraft_net::frame::{self, Frame, FrameKind};
+use ringraft_net::internal::admin_timeout_ms;
 use ringraft_net::wire;
 use ringraft_wal::Disk;
 
@@ -80,7 +81,10 @@ impl<D: Disk> Shard<D> {
             FrameKind::Admin => {
                 let (request, introductions) = (wire::view_admin_request(parsed.head)?, self.founding.introductions());
                 let (control, reloads) = (&mut self.control, &mut self.reloads);
-                if let Err(reply) = admin::take(request, requester, control, reloads, introductions, &mut port!(self)) {
+                let timeout_ms = admin_timeout_ms(parsed.tail);
+                if let Err(reply) =
+                    admin::take(request, timeout_ms, requester, control, reloads, introductions, &mut port!(self))
+                {
                     self.io.reply_admin(requester, &reply);
                 }
             }

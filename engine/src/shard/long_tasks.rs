@@ -7,6 +7,7 @@ use ringraft_wal::Disk;
 use super::Shard;
 use super::port::port;
 use crate::background::{Pace, Served, Task};
+use crate::group::Group;
 
 /// Stands for the shard in the offers of its own tasks.
 const SHARD: GroupId = GroupId(0);
@@ -28,9 +29,11 @@ impl<D: Disk> Shard<D> {
         }
     }
 
-    /// The groups have made their offers in their turns.
+    /// The groups have made their offers in their turns. `leads_round`: entries of this shard wait for their commit.
     #[inline]
-    pub(super) fn run_long_tasks(&mut self) {
+    pub(super) fn run_long_tasks(&mut self, leads_round: bool) {
+        let wal = &self.io.storage.wal;
+        self.io.background.set_in_round(leads_round || wal.durable_sequence() < wal.accepted_sequence());
         self.offer_slices();
         while let Some(slice) = self.io.background.next(self.io.now_us) {
             let work_bytes = match slice.task {
@@ -49,7 +52,20 @@ impl<D: Disk> Shard<D> {
             self.io.background.charge(slice, work_bytes, self.io.now_us);
             self.offer_slices();
         }
-        self.io.more_work |= self.io.background.end_turn();
+        self.io.more_work |= self.io.background.end_turn(self.io.now_us);
+    }
+
+    /// Whether it applies its log from the disk, while other nodes can serve the clients without it.
+    pub(crate) fn replays_in_background(&self) -> bool {
+        let can_spare_it = |group: &Group| {
+            let voters = group.core().membership().voters();
+            let others =
+                voters.iter().filter(|node| **node != self.settings.node && self.io.peers.is_connected(**node));
+            !group.is_leader() && group.core().leader().is_some() && 2 * others.count() > voters.len()
+        };
+        self.io.storage.wal.reads_in_flight() > 0
+            && self.groups.iter().any(|group| group.state.is_fetching() && !group.state.is_serving())
+            && self.groups.iter().all(can_spare_it)
     }
 
     #[inline]

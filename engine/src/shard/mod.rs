@@ -433,7 +433,7 @@ impl<D: Disk> Shard<D> {
         let plan = self.io.rounds.plan(self.io.now_us, open, can_flush);
         self.io.more_work |= plan.flushes_first;
         self.groups.turn(|group| group.turn(plan, &mut self.io));
-        self.run_long_tasks();
+        self.run_long_tasks(open.proposed > 0);
         self.run_redis(Redis::end_turn);
         self.io.peers.end_turn();
         if flush_starts(self.io.storage.wal.backlog_bytes()) {

@@ -46,7 +46,7 @@ pub(crate) const PREFETCH_KEYS_MAX: usize = 16;
 /// The work of one slice of a long task. Work is counted in the bytes that a snapshot would copy in the same time.
 pub(crate) const SLICE_BYTES: u64 = 64 << 10;
 /// The work of looking at a key that is not in the CPU caches, of freeing one, and of moving one or indexing it.
-const VISIT_BYTES: u64 = 32;
+const VISIT_BYTES: u64 = 56;
 const FREE_BYTES: u64 = 64;
 const MOVE_BYTES: u64 = 256;
 
@@ -277,12 +277,16 @@ impl Store {
 
     /// Removes a key, expired or not, and returns its item.
     pub(super) fn take(&mut self, key: &[u8]) -> Option<Item> {
+        self.take_undated(key).inspect(|item| self.due.replace(key, item.expires_ms(), None))
+    }
+
+    /// The same, but the caller removes the key from `due`.
+    fn take_undated(&mut self, key: &[u8]) -> Option<Item> {
         let mut item = self.table.remove(key_hash(key), |item| item.key() == key)?;
         if let Some(copying) = &mut self.copying {
             rules::keep_pre_image(copying, &mut item);
         }
         self.order.remove(key);
-        self.due.replace(key, item.expires_ms(), None);
         self.hash ^= item.hash();
         self.bytes -= item.body().len() as u64;
         self.items_bytes -= item.memory_bytes();

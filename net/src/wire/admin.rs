@@ -6,6 +6,8 @@
 //!
 //! Authorization happens elsewhere.
 
+use std::time::Duration;
+
 use super::archive::{self, WireError};
 use crate::frame::{self, FrameKind};
 use crate::limits::{
@@ -210,10 +212,30 @@ impl AdminRefusal {
 impl AdminRequest {
     /// Appends a whole frame. Returns its size.
     pub fn append_frame(&self, out: &mut Vec<u8>, correlation: u32) -> usize {
-        let mut frame = frame::begin(out, FrameKind::Admin, correlation);
-        archive::append(frame.bytes(), self, usize::MAX);
-        frame.finish()
+        append_admin_request(self, None, out, correlation)
     }
+}
+
+/// Like [`AdminRequest::append_frame`]. A request for a snapshot also tells how long its client waits.
+pub fn append_admin_request(
+    request: &AdminRequest,
+    timeout: Option<Duration>,
+    out: &mut Vec<u8>,
+    correlation: u32,
+) -> usize {
+    let mut frame = frame::begin(out, FrameKind::Admin, correlation);
+    archive::append(frame.bytes(), request, usize::MAX);
+    if let (AdminRequest::Snapshot { .. }, Some(timeout)) = (request, timeout) {
+        frame.end_head();
+        frame.bytes().extend(u32::try_from(timeout.as_millis()).unwrap_or(u32::MAX).to_le_bytes());
+    }
+    frame.finish()
+}
+
+/// Reads that time from the tail of an `Admin` frame; 0 if the client tells none.
+#[must_use]
+pub fn admin_timeout_ms(tail: &[u8]) -> u64 {
+    tail.first_chunk().map_or(0, |bytes| u32::from_le_bytes(*bytes).into())
 }
 
 impl AdminReply {

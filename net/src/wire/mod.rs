@@ -30,7 +30,7 @@
 //!
 //! Invariant: archived bytes are reached through `archive` only, and always checked.
 
-mod admin;
+pub(crate) mod admin;
 mod archive;
 pub(crate) mod bulletin;
 mod checks;

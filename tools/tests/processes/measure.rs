@@ -52,6 +52,19 @@ fn a_secured_cluster_can_be_loaded() {
 }
 
 #[test]
+#[ignore = "it takes two minutes: bash .ci/run ignored"]
+fn each_kind_of_background_work_gets_a_row() {
+    let _one = exclusive();
+    let run =
+        ["bench", "--background", "--json", "--secure", "--keys=2000", "--groups=2", "--rate=200", "--timeout=1m"];
+    let output = Command::new(binary()).args(run).args(["--", "--snapshot-log-bytes=4MiB"]).output().expect("it runs");
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    let report: serde_json::Value = serde_json::from_slice(&output.stdout).expect("a report");
+    let phases = report["phases"].as_array().expect("rows");
+    assert_eq!(phases.iter().filter(|row| row["errors"] == 0 && row["operations"] != 0).count(), 8, "{report}");
+}
+
+#[test]
 fn a_sweep_shows_an_earlier_build_beside_this_one() {
     let _one = place();
     let sweep = |load: &[&str]| {

@@ -34,6 +34,7 @@ use self::catalog::{Catalog, Postponed};
 use self::compact::Compaction;
 use self::load::SnapshotLoader;
 use self::receive::{Installed, SnapshotReceiver};
+pub(crate) use self::requests::Purpose;
 use self::requests::SnapshotRequests;
 use self::send::SnapshotSender;
 use self::take::SnapshotTaker;
@@ -505,23 +506,23 @@ impl Snapshots {
         Some(Installed { offer, mark: Some(SnapshotMark { replaces_log, ..loaded.mark }) })
     }
 
-    /// Takes an operator's request for a snapshot that covers the entry `needed`, or all applied entries.
+    /// Takes an operator's request for a snapshot.
     ///
     /// # Errors
     /// The operator need not or cannot wait, and gets this reply at once.
     pub(crate) fn request<D: Disk>(
         &mut self,
-        needed: Option<Index>,
+        purpose: Purpose,
         requester: Requester,
         applied: Index,
         storage: &Storage<D>,
     ) -> Result<(), AdminReply> {
-        let (index, durable) = (needed.unwrap_or(applied).max(1), storage.durable_snapshot_index(self.catalog.group));
+        let index = purpose.index(applied);
+        let durable = storage.durable_snapshot_index(self.catalog.group);
         if durable >= index {
             return Err(AdminReply::SnapshotTaken { group: self.catalog.group.0, index: durable });
         }
-        let within_ms = if needed.is_some() { requests::BACKUP_MS } else { requests::OPERATOR_MS };
-        self.requests.add(index, within_ms, requester, applied, &self.catalog)?;
+        self.requests.add(purpose, requester, applied, &self.catalog)?;
         self.catalog.wanted |= self.taker.index() < Some(index);
         Ok(())
     }

@@ -13,17 +13,40 @@ use crate::ports::io::Replies;
 /// The most operators that may wait for a snapshot of one group.
 const REQUESTS_MAX: usize = 16;
 
-/// The time in which a snapshot is written for an operator, whose clients wait for 5 s by default, and for a backup.
-pub(super) const OPERATOR_MS: u64 = 3_500;
-pub(super) const BACKUP_MS: u64 = 60_000;
+/// The longest time over which a requested snapshot is spread.
+const SPREAD_MS_MAX: u64 = 60_000;
+
+/// Why a snapshot is asked for.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Purpose {
+    /// It covers all applied entries. The client waits for this long; 0 if it has not told.
+    Operator { timeout_ms: u64 },
+    /// It covers this entry. The client asks again until it is there.
+    Backup { needed: Index },
+}
+
+impl Purpose {
+    /// The entry that the snapshot must cover.
+    pub(super) fn index(self, applied: Index) -> Index {
+        if let Self::Backup { needed } = self { needed } else { applied }.max(1)
+    }
+
+    /// The time for writing it. The rest of a timeout is left for the flushes.
+    fn within_ms(self) -> u64 {
+        match self {
+            Self::Operator { timeout_ms } => (timeout_ms * 7 / 10).min(SPREAD_MS_MAX),
+            Self::Backup { .. } => SPREAD_MS_MAX,
+        }
+    }
+}
 
 #[derive(Clone, Copy, Debug)]
 struct SnapshotRequest {
     requester: Requester,
     /// The entry that the snapshot must cover.
     index: Index,
-    within_ms: u64,
-    /// The part of that time which is left. None is, once it has had to wait for another snapshot.
+    purpose: Purpose,
+    /// The part of its time which is left. None is, once it has had to wait for another snapshot.
     left_us: u64,
     ticks_left: u32,
 }
@@ -43,29 +66,31 @@ impl SnapshotRequests {
     pub(super) fn pace(&mut self, taking: Option<Index>, bytes: u64, tick_us: u64) -> Option<Pace> {
         let pace = |request: &mut SnapshotRequest| {
             request.left_us = if taking < Some(request.index) { 0 } else { request.left_us.saturating_sub(tick_us) };
-            match (request.left_us == 0, Pace::within(bytes, request.within_ms)) {
-                (false, pace) => pace,
-                (true, _) if request.within_ms == OPERATOR_MS => Pace::FULL,
-                (true, pace) => pace.max(Pace::BRISK),
+            let pace = Pace::within(bytes, request.purpose.within_ms());
+            match (request.purpose, request.left_us) {
+                (Purpose::Operator { .. }, 0) => Pace::FULL,
+                (Purpose::Operator { .. }, _) => pace.max(Pace::STEADY),
+                (Purpose::Backup { .. }, 0) => pace.max(Pace::BRISK),
+                (Purpose::Backup { .. }, _) => pace,
             }
         };
         self.waiting.iter_mut().map(pace).max()
     }
 
-    /// Adds a request for a snapshot that covers the entry `index`.
+    /// Adds a request.
     ///
     /// # Errors
-    /// That entry is not applied yet, or too many operators wait.
+    /// Its entry is not applied yet, or too many operators wait.
     pub(super) fn add(
         &mut self,
-        index: Index,
-        within_ms: u64,
+        purpose: Purpose,
         requester: Requester,
         applied: Index,
         catalog: &Catalog,
     ) -> Result<(), AdminReply> {
         let (group, refuse) =
             (catalog.group.0, |message| Err(AdminReply::Refused { code: AdminRefusal::Pending, message }));
+        let index = purpose.index(applied);
         if index > applied {
             return refuse(format!("this replica of group {group} is at entry {applied}, and {index} is needed"));
         }
@@ -75,8 +100,8 @@ impl SnapshotRequests {
         self.waiting.push(SnapshotRequest {
             requester,
             index,
-            within_ms,
-            left_us: within_ms * 1_000,
+            purpose,
+            left_us: purpose.within_ms() * 1_000,
             ticks_left: catalog.operator_timeout_ticks(),
         });
         Ok(())
@@ -107,5 +132,33 @@ impl SnapshotRequests {
     /// Removes all requests, and returns their requesters.
     pub(super) fn drain(&mut self) -> impl Iterator<Item = Requester> {
         self.waiting.drain(..).map(|request| request.requester)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use ringraft_net::frame;
+    use ringraft_net::internal::{admin_timeout_ms, append_admin_request};
+    use ringraft_net::limits::Limits;
+    use ringraft_net::wire::{AdminRequest, view_admin_request};
+
+    use super::*;
+
+    #[test]
+    fn only_a_client_that_tells_its_timeout_waits_for_a_slower_snapshot() {
+        let pace = |seconds: Option<u64>| {
+            let (asked, mut bytes) = (AdminRequest::Snapshot { group: 1 }, Vec::new());
+            append_admin_request(&asked, seconds.map(Duration::from_secs), &mut bytes, 0);
+            let parsed = frame::parse(&bytes, &Limits::default()).unwrap().unwrap();
+            assert_eq!(view_admin_request(parsed.head).unwrap(), asked);
+            assert!(seconds != Some(1) || parsed.tail == [0xe8, 3, 0, 0]);
+            let purpose = Purpose::Operator { timeout_ms: admin_timeout_ms(parsed.tail) };
+            let left_us = purpose.within_ms() * 1_000;
+            let request = SnapshotRequest { requester: Requester::EPOCH, index: 1, purpose, left_us, ticks_left: 9 };
+            SnapshotRequests { waiting: vec![request] }.pace(Some(1), 100 << 20, 25_000).unwrap()
+        };
+        assert_eq!([None, Some(1), Some(u64::MAX)].map(pace), [Pace::FULL, Pace::within(100 << 20, 700), Pace::STEADY]);
     }
 }

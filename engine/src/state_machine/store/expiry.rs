@@ -81,9 +81,9 @@ impl Store {
 
     /// Removes the next expired item and returns its key.
     pub(in super::super) fn remove_due(&mut self) -> Option<Box<[u8]>> {
-        let (_, key) = self.due.keys.first().filter(|(expires_ms, _)| *expires_ms <= self.now_ms)?;
-        let key = key.clone();
-        self.take(&key);
+        self.next_due_ms().filter(|expires_ms| *expires_ms <= self.now_ms)?;
+        let (_, key) = self.due.keys.pop_first()?;
+        self.take_undated(&key);
         Some(key)
     }
 

@@ -17,6 +17,7 @@ use crate::client_library::core::{Conversation, Destination, Polled, ProtocolErr
 pub struct ShardConnection {
     stream: BlockingStream,
     conversation: Conversation,
+    timeout: Duration,
 }
 
 impl ShardConnection {
@@ -26,7 +27,7 @@ impl ShardConnection {
     /// Nobody answers there, or the shard refuses this client.
     pub fn open(address: &str, tls: &Tls, timeout: Duration) -> Result<(Self, Welcome), ConnectionError> {
         let stream = BlockingStream::connect(address, tls, timeout)?;
-        let mut connection = Self { stream, conversation: Conversation::new(Destination::any_shard(None)) };
+        let mut connection = Self { stream, conversation: Conversation::new(Destination::any_shard(None)), timeout };
         connection.send()?;
         match connection.receive(Conversation::poll_welcome) {
             Ok(welcome) => Ok((connection, welcome)),
@@ -46,7 +47,7 @@ impl ShardConnection {
     /// # Errors
     /// `timeout` is zero.
     pub fn set_timeout(&mut self, timeout: Duration) -> Result<(), ConnectionError> {
-        self.stream.set_read_timeout(timeout)
+        self.stream.set_read_timeout(timeout).inspect(|()| self.timeout = timeout)
     }
 
     /// Sends a request once and returns the reply, even if that is a redirect.
@@ -64,7 +65,7 @@ impl ShardConnection {
     /// # Errors
     /// [`ConnectionError`].
     pub fn administrate(&mut self, request: &AdminRequest) -> Result<AdminReply, ConnectionError> {
-        self.conversation.administrate(request);
+        self.conversation.administrate_within(request, Some(self.timeout));
         self.send()?;
         self.receive(Conversation::poll_admin_reply)
     }

@@ -51,8 +51,13 @@ impl Conversation {
 
     /// Queues an admin call. [`Self::poll_admin_reply`] returns the answer.
     pub fn administrate(&mut self, request: &AdminRequest) {
+        self.administrate_within(request, None);
+    }
+
+    /// The same for a caller that knows how long it will wait.
+    pub(crate) fn administrate_within(&mut self, request: &AdminRequest, timeout: Option<std::time::Duration>) {
         let correlation = self.next_correlation();
-        request.append_frame(&mut self.outgoing, correlation);
+        wire::admin::append_admin_request(request, timeout, &mut self.outgoing, correlation);
     }
 
     /// Queues a status request. [`Self::poll_status`] returns the answer.

@@ -1,0 +1,88 @@
+//! Lets a shard that starts leave time to other processes on its core, such as the other nodes of a local cluster.
+//!
+//! A start reads the log, loads the snapshots and replays, which keeps a core and the disk busy for seconds. The clients are
+//! elsewhere, so `background` sees no load. The kernel tells whether others want the core: the thread then waits in its run queue.
+//!
+//! Invariants: a shard that has its core to itself never pauses. The pauses are never longer than the work between them.
+
+use std::cell::Cell;
+use std::time::Duration;
+
+use super::clock::now_us;
+
+/// The waits are measured over this time. A shorter start has no pauses.
+const WINDOW_US: u64 = 200_000;
+/// A core is shared if the thread waited for it for this part of a window.
+const SHARED_PART: u64 = 100;
+/// The bounds of a pause. A longer step has mostly waited.
+const PAUSE_US_MIN: u64 = 500;
+const PAUSE_US_MAX: u64 = 10_000;
+
+#[derive(Clone, Copy, Debug, Default)]
+struct Sharing {
+    /// When the window began, and the waits until then.
+    window_us: u64,
+    waited_us: u64,
+    is_shared: bool,
+    /// When the last pause ended.
+    resumed_us: u64,
+}
+
+thread_local! {
+    static SHARING: Cell<Sharing> = Cell::default();
+}
+
+impl Sharing {
+    /// The pause after a step. `waited_us` reads how long the thread has waited for a core since it began.
+    fn pause_us(&mut self, now_us: u64, waited_us: impl FnOnce() -> u64) -> u64 {
+        if now_us >= self.window_us + WINDOW_US {
+            let before_us = std::mem::replace(&mut self.waited_us, waited_us());
+            let length_us = now_us - std::mem::replace(&mut self.window_us, now_us);
+            self.is_shared = self.waited_us.saturating_sub(before_us) * SHARED_PART >= length_us;
+        }
+        let worked_us = now_us.saturating_sub(self.resumed_us);
+        if self.is_shared && worked_us >= PAUSE_US_MIN { worked_us.min(PAUSE_US_MAX) } else { 0 }
+    }
+}
+
+/// Call it after each step of a start. It may block the thread for a few milliseconds.
+pub(super) fn give_way() {
+    let mut sharing = SHARING.get();
+    let pause_us = sharing.pause_us(now_us(), || run_queue_us().unwrap_or(0));
+    if pause_us > 0 {
+        std::thread::sleep(Duration::from_micros(pause_us));
+        sharing.resumed_us = now_us();
+    }
+    SHARING.set(sharing);
+}
+
+/// The second field is in nanoseconds (Linux, `Documentation/scheduler/sched-stats.rst`). Some kernels lack the file.
+fn run_queue_us() -> Option<u64> {
+    let text = std::fs::read_to_string("/proc/thread-self/schedstat").ok()?;
+    Some(text.split(' ').nth(1)?.parse::<u64>().ok()? / 1_000)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The pauses after so many steps of 300 us, each of which waits for its core.
+    fn pauses_us(steps: u64, wait_us: u64) -> u64 {
+        let (mut sharing, mut paused_us) = (Sharing::default(), 0);
+        for step in 1..=steps {
+            let now_us = 60_000_000 + step * 300 + paused_us;
+            let pause_us = sharing.pause_us(now_us, || step * wait_us);
+            paused_us += pause_us;
+            if pause_us > 0 {
+                sharing.resumed_us = now_us + pause_us;
+            }
+        }
+        paused_us
+    }
+
+    #[test]
+    fn only_a_long_start_on_a_shared_core_pauses_and_for_half_of_the_time() {
+        assert_eq!((pauses_us(10_000, 1), pauses_us(600, 100)), (0, 0));
+        assert!((2_700_000..=3_000_000).contains(&pauses_us(10_000, 30)));
+    }
+}

@@ -20,6 +20,7 @@ def measure(lab: Lab, release: Path | None) -> dict[str, str]:
         # A release may fail operations, and then the exit code is 1.
         with lab.started([lab.binary, "bench", "--json", "--binary", binary, *arguments.split()]) as process:
             runs.setdefault(name, []).append(json.loads(process.communicate()[0]))
+        lab.say("p99, ms: " + ", ".join(number(phase["p99_us"] / 1000) for phase in runs[name][-1]["phases"]))
     lab.began = time.monotonic()
     return {"size-background": background(arguments, runs), "size-memory": memory(lab)}
 

@@ -45,6 +45,8 @@ pub(super) struct LogTime {
     anchor_us: u64,
     /// Every entry with a time that this replica holds was made before this reading of the monotonic clock.
     made_us: u64,
+    /// The anchor is that by which this replica made the latest entries, so it holds for them after its leadership too.
+    is_own: bool,
     /// See [`LogTimeReading::has_run`].
     has_run: bool,
     /// The furthest reading of another replica, and the monotonic clock then, until a leader counts again. It may be of an
@@ -86,9 +88,16 @@ impl LogTime {
         }
     }
 
-    /// The replica gets entries or a snapshot, or makes an entry, that may set the time.
+    /// The replica makes an entry that may set the time.
+    pub(super) fn on_own_entry(&mut self, clock_us: u64) {
+        self.on_entries(clock_us);
+        self.is_own = true;
+    }
+
+    /// It gets entries or a snapshot that may do so.
     pub(super) fn on_entries(&mut self, clock_us: u64) {
         self.made_us = clock_us;
+        self.is_own = false;
         self.heard = None;
     }
 
@@ -99,7 +108,7 @@ impl LogTime {
         }
         if log_ms > self.log_ms && clock_us > 0 {
             self.log_ms = log_ms;
-            if !self.is_counting(core) {
+            if !self.is_counting(core) && !self.is_own {
                 self.set(log_ms, self.made_us);
             }
         }
@@ -129,6 +138,7 @@ impl LogTime {
         let is_newer = told.log_ms > self.log_ms && !told.is_question;
         if is_newer || (told.log_ms == self.log_ms && is_better) {
             self.log_ms = told.log_ms;
+            self.is_own = false;
             self.set(told.now_ms.max(told.log_ms), clock_us);
         }
         self.has_run |= told.has_run;

@@ -145,7 +145,7 @@ impl Group {
         if !(has_deadlines || self.writes.wants_time()) || !self.state.log_time.is_counting(core) || io.unix_ms == 0 {
             return false;
         }
-        self.state.log_time.on_entries(io.now_us);
+        self.state.log_time.on_own_entry(io.now_us);
         let clocks = voter_clocks(core, &io.peers);
         if let Some(clocks) = clocks.filter(|_| !has_deadlines && self.state.last_applied() == core.last().index) {
             self.state.log_time.catch_up(clocks, io.now_us);

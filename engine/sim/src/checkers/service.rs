@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use ringraft_engine::shard::Shard;
 use ringraft_net::slots::group_of_key;
 use ringraft_net::wire::{Consistency, Operation};
-use ringraft_raft::{Index, NodeId, Role};
+use ringraft_raft::{Index, Membership, NodeId, Role};
 
 use super::chronicle::{Cause, Chronicle};
 use super::losses::Losses;
@@ -42,6 +42,8 @@ pub(crate) struct Service {
     serving: BTreeMap<(usize, u32), (Option<u64>, u64)>,
     /// By node and group, on a slow disk: its term, the end of its log, and when that last grew toward one leader's.
     filling: BTreeMap<(usize, u32), (u64, Index, u64)>,
+    /// A group, a recent time, and the members that one of its replicas went by then.
+    members: Vec<(u32, u64, Membership)>,
     /// Until when a disk has worked on a new file of the log.
     pub(crate) made_file_us: u64,
 }
@@ -88,6 +90,12 @@ impl Service {
             }
             *committed = view.commit_index.max(*committed);
         }
+        self.members.retain(|(_, at_us, _)| *at_us > from_us.midpoint(now_us));
+        for group in 0..plan.groups {
+            let members = shards().filter_map(|shard| Some(shard.membership(group)?.members));
+            self.members
+                .extend(members.filter(|members| !members.voters().is_empty()).map(|members| (group, now_us, members)));
+        }
         if [Cause::Network, Cause::Resources].into_iter().any(|cause| chronicle.was_hindered(cause, from_us)) {
             return Ok(false);
         }
@@ -112,6 +120,9 @@ impl Service {
                     format!("group {group} has had a majority since {from_us} us, and no leader since {led_at_us}");
                 return Err(Violation::new("a majority serves", seen));
             }
+            // Calls may have failed under earlier members, of whom no majority ran.
+            let mut lately = self.members.iter().filter(|(of, ..)| *of == group);
+            let has_majority = has_majority && lately.all(|(.., members)| members.has_quorum(has_run));
             // A node that has restarted learns the users from group 0.
             judged.push(has_majority && (!plan.users || judged.first() != Some(&false)));
         }

@@ -16,11 +16,17 @@ use crate::group::snapshots::Purpose;
 use crate::ports::clients::{Clients, ConnectionId, Requester};
 use crate::ports::io::Io;
 
+/// A request, and who waits for it.
+pub(super) struct AdminCall {
+    pub(super) request: AdminRequest,
+    /// 0 if the client has not told.
+    pub(super) timeout_ms: u64,
+    pub(super) requester: Requester,
+}
+
 /// Takes a request. The error is a reply that is due at once; otherwise the part replies later.
 pub(super) fn take<D: Disk>(
-    request: AdminRequest,
-    timeout_ms: u64,
-    requester: Requester,
+    AdminCall { request, timeout_ms, requester }: AdminCall,
     control: &mut Control,
     reloads: &mut Reloads,
     introductions: &Introductions,

@@ -81,10 +81,8 @@ impl<D: Disk> Shard<D> {
             FrameKind::Admin => {
                 let (request, introductions) = (wire::view_admin_request(parsed.head)?, self.founding.introductions());
                 let (control, reloads) = (&mut self.control, &mut self.reloads);
-                let timeout_ms = admin_timeout_ms(parsed.tail);
-                if let Err(reply) =
-                    admin::take(request, timeout_ms, requester, control, reloads, introductions, &mut port!(self))
-                {
+                let call = admin::AdminCall { request, timeout_ms: admin_timeout_ms(parsed.tail), requester };
+                if let Err(reply) = admin::take(call, control, reloads, introductions, &mut port!(self)) {
                     self.io.reply_admin(requester, &reply);
                 }
             }

@@ -61,6 +61,8 @@ pub(crate) enum Event {
     Tenant,
     /// The watchers look at their timers.
     Watchers,
+    /// The Redis client begins another pipeline.
+    Pipelines,
     /// An action of a scenario.
     Act(FaultAction),
     /// The end of a fault.

@@ -17,7 +17,7 @@ use crate::checkers::excused::Excused;
 use crate::checkers::log_replay::{self, Replayed};
 use crate::checkers::staleness;
 use crate::checkers::watches::LoggedChanges;
-use crate::checkers::{Checked, Violation, catch_up, commands, disk_logs, leaders, locks};
+use crate::checkers::{Checked, Violation, catch_up, commands, disk_logs, leaders, locks, pipelines};
 use crate::events::Event;
 use crate::history::CallOutcome;
 use crate::linearizability;
@@ -109,6 +109,9 @@ fn begin(world: &mut World, script: &[(u64, FaultAction)]) {
         world.events.after(delay_us, Event::ClientAsk { client, generation: 0 });
     }
     world.events.at(1_000_000, Event::Check);
+    if world.plan.has_pipelines() {
+        world.events.at(0, Event::Pipelines);
+    }
     if !world.watchers.is_empty() {
         world.events.at(0, Event::Watchers);
     }
@@ -369,6 +372,7 @@ fn compare(world: &mut World) -> Checked {
     commands::check(&world.commands.calls, &logs)?;
     locks::check(&world.commands.calls, &logs, &world.plan, &world.checkers.chronicle)?;
     compare_reads(world, &logs)?;
+    pipelines::check(&world.pipelines.all, &world.history, &logs)?;
     staleness::check(&world.history, &world.bounded, world.plan.slowest_clock_percent())?;
     check_linearizability(world, &logs)
 }

@@ -36,6 +36,7 @@
 //! | the disks hold the committed entries, from their bases on | `disk_logs` | end |
 //! | acknowledged writes survive, refused ones have no effect, none applies twice | `log_replay` | end |
 //! | a watch reports every change of its keys, and loses none to other keys | `watches` | end |
+//! | the reads of a Redis pipeline take effect in order | `pipelines` | end |
 //! | a stale read respects its age bound | `staleness` | end |
 //! | the answers of all clients fit one order | `crate::linearizability` | end |
 //!
@@ -66,6 +67,7 @@ pub(crate) mod log_replay;
 pub(crate) mod losses;
 mod membership;
 pub(crate) mod memory;
+pub(crate) mod pipelines;
 mod promises;
 mod readiness;
 mod repairs;

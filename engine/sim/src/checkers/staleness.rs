@@ -25,7 +25,7 @@ fn answer(call: &ClientCall) -> Option<(u32, u64, u64)> {
 }
 
 /// The replies of each group, without stale reads, sorted by time.
-fn fresh_answers(history: &History) -> BTreeMap<u32, Answers> {
+pub(super) fn fresh_answers(history: &History) -> BTreeMap<u32, Answers> {
     let mut groups: BTreeMap<u32, Answers> = BTreeMap::new();
     let fresh = history.calls.iter().filter(|call| call.consistency != Consistency::Stale);
     for (group, index, returned) in fresh.filter_map(answer) {

@@ -43,7 +43,7 @@ pub(crate) struct WatchRecord {
 /// What the log of one group has changed.
 #[derive(Debug, Default)]
 pub(crate) struct LoggedChanges {
-    changes: Vec<Change>,
+    pub(super) changes: Vec<Change>,
     command_keys: Vec<Vec<u8>>,
     last_index: Index,
     flushed_at: Option<Index>,

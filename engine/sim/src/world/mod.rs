@@ -23,6 +23,7 @@ pub(crate) mod load;
 mod maintenance;
 mod operator;
 mod peers;
+mod pipelines;
 mod process;
 mod settle;
 mod shard_changes;
@@ -37,6 +38,7 @@ use std::sync::Arc;
 use self::client::SimClient;
 use self::commands::Commands;
 use self::operator::Operator;
+use self::pipelines::Pipelines;
 use self::tenant::Tenant;
 use self::users::AccessAdmin;
 use self::watchers::SimWatcher;
@@ -88,6 +90,7 @@ pub(crate) struct World {
     pub(crate) clients: Vec<SimClient>,
     /// By client.
     pub(crate) watchers: BTreeMap<usize, SimWatcher>,
+    pub(crate) pipelines: Pipelines,
     pub(crate) history: History,
     pub(crate) commands: Commands,
     /// Stale reads with an age bound: (index in the history, bound in milliseconds).
@@ -125,6 +128,7 @@ impl World {
             nodes: nodes.collect(),
             clients,
             watchers: watchers::draw(&plan),
+            pipelines: Pipelines::new(&plan),
             history: History::default(),
             commands: Commands::new(&plan),
             bounded: Vec::new(),
@@ -218,6 +222,10 @@ impl World {
                 self.change_users();
                 Ok(())
             }
+            Event::Pipelines => {
+                self.pipelines_step();
+                Ok(())
+            }
             Event::Tenant => self.tenant_step(),
             Event::Watchers => self.watchers_step(),
             Event::Act(action) => self.act(action),
@@ -245,7 +253,8 @@ impl World {
             Arrival::Part(part) => {
                 let next = self.network.next_due(link, side);
                 self.due(next);
-                let part = self.corrupted(part);
+                // The Redis protocol has no checksums.
+                let part = if self.pipelines.has_link(link) { part } else { self.corrupted(part) };
                 self.deliver(link, side, part)
             }
             Arrival::Later(at_us) => {
@@ -295,6 +304,7 @@ impl World {
     pub(crate) fn deliver(&mut self, link: LinkId, side: Side, part: Delivery) -> Checked {
         let Some(found) = self.network.link(link) else { return Ok(()) };
         match found.party(side) {
+            Party::Client { .. } if self.pipelines.has_link(link) => self.pipeline_part(link, part),
             Party::Client { client, .. } if self.is_watch_link(client, link) => self.watcher_part(client, link, part),
             Party::Client { client, generation } => self.client_part(client, generation, link, part),
             Party::Shard { node, .. } if self.nodes[node].state == SimNodeState::Paused => {

@@ -360,7 +360,7 @@ impl Clients {
 
     /// A read was answered on a connection that had `before` unsent bytes.
     pub(crate) fn note_answer(&mut self, id: ConnectionId, before: usize, now_us: u64) {
-        let bytes = self.unsent_bytes(id).saturating_sub(before);
+        let bytes = self.unsent_redis_bytes(id).saturating_sub(before);
         self.slice_bytes += bytes;
         self.note_bytes(id, bytes, now_us);
     }

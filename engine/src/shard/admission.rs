@@ -41,6 +41,8 @@ pub(super) struct RequestBatch {
     requests: Vec<(usize, u32, Path)>,
     /// Bytes of values that these requests scan.
     pub(super) cost_bytes: u64,
+    /// About the bytes of the replies to its early reads.
+    pub(super) early_bytes: usize,
 }
 
 impl RequestBatch {
@@ -172,7 +174,10 @@ impl<'a, D: Disk> Admission<'a, D> {
         match class {
             RequestClass::Read => {
                 self.io.rounds.note(RoundEvent::Read, self.io.now_us);
-                replica.read_server(self.io).take(request, parsed.head, requester);
+                match path {
+                    Path::Early => replica.read_server(self.io).take_early(parsed.head, requester),
+                    _ => replica.read_server(self.io).take(request, parsed.head, requester),
+                }
             }
             RequestClass::OpenSession => {
                 let random = self.settings.security.random;

@@ -412,6 +412,13 @@ impl StateMachine {
         })
     }
 
+    /// The length of a key's value, or 0 without one. `None` if it has expired by `unix_ms`, but not yet by the time of the log.
+    #[inline]
+    pub(crate) fn value_bytes_at(&self, key: &[u8], unix_ms: u64) -> Option<usize> {
+        let Some(content) = self.store.item(key).map(store::Item::content) else { return Some(0) };
+        content.expires_ms.is_none_or(|expires_ms| expires_ms > unix_ms).then_some(content.value.len())
+    }
+
     /// Bytes that commands wrote, scanned or returned since the last call: the cost of applying them beyond their own size.
     pub fn take_written_bytes(&mut self) -> usize {
         std::mem::take(&mut self.written_bytes)

@@ -1,7 +1,8 @@
 //! Takes the reads of clients, and replies to them when their wait is over.
 //!
 //! Invariants:
-//! - A read is answered once, from a state at least as new as the one that it waited for.
+//! - A read is answered once, from a state at least as new as the one that it waited for. An early read is answered
+//!   from the state at its arrival, if a later round confirms the leader.
 //! - Unless the read is stale, a replica never shows a key that was due by its clock when the read arrived.
 //! - A read waits at most one election timeout for a key to expire, and then fails. A follower cannot tell whether its
 //!   own clock is ahead or the leader cannot commit the time.
@@ -24,6 +25,9 @@ use crate::state_machine::PREFETCH_KEYS_MAX;
 const NOT_EXPIRED_YET: &str = "keys have expired by the clock of this node, but the log has not removed them yet; \
                                ask again, and compare the clocks of the nodes if this goes on";
 const NOT_REMOVED_YET: &str = "very many keys have just expired, and are being removed; ask again";
+
+/// Stands in the queue for a request whose reply is made already.
+const REPLIED: &[u8] = &[];
 
 /// The reads of a replica, together with all that is needed to answer them.
 pub(crate) struct ReadServer<'a> {
@@ -48,6 +52,13 @@ impl ReadServer<'_> {
             (Consistency::Stale, Some(bound_ms)) if self.is_fresh(bound_ms) => self.answer(request, requester),
             (Consistency::Follower | Consistency::Stale, _) => self.await_read_index(request, requester),
         }
+    }
+
+    /// Makes the reply to a read now. It leaves when a round that begins later is confirmed: then nobody else led at this
+    /// moment. The caller has checked that all committed entries are applied, and that no key of the read is due.
+    pub(crate) fn take_early(&mut self, request: &[u8], requester: Requester) {
+        self.reply(request, requester);
+        self.await_quorum(REPLIED, requester);
     }
 
     /// Whether this replica has a lease and has applied all committed entries.
@@ -137,7 +148,9 @@ impl ReadServer<'_> {
 
     /// Answers a read for which the state is recent enough.
     fn answer(&mut self, request: &[u8], requester: Requester) {
-        if self.passes_back_pressure(request, requester) {
+        if request == REPLIED {
+            self.replies.clients.confirm_read(requester);
+        } else if self.passes_back_pressure(request, requester) {
             self.resume(request, requester);
         }
     }
@@ -173,6 +186,10 @@ impl ReadServer<'_> {
             let wait = ReadWait::Expiry { until_ms, ticks_left: self.core.config().election_ticks_max };
             return self.reads.queue.push(lane, wait, request, requester);
         }
+        if self.reads.queue.has(Lane::Expiry) && self.replies.clients.is_behind(requester) {
+            let wait = ReadWait::Expiry { until_ms: 0, ticks_left: 0 }; // it only keeps its place in the pipeline
+            return self.reads.queue.push(Lane::Expiry, wait, request, requester);
+        }
         self.reply(request, requester);
     }
 
@@ -183,7 +200,7 @@ impl ReadServer<'_> {
         }
         let (machine, replies) = (self.state.machine(), &mut self.replies);
         let (position, term) = (self.state.position(), self.core.term());
-        let unsent_before = replies.clients.unsent_bytes(requester.connection);
+        let unsent_before = replies.clients.unsent_redis_bytes(requester.connection);
         match wire::view_request(request) {
             // The user may have lost rights while the read waited.
             Ok(view) if let Err(denied) = replies.clients.check(requester.connection, view.operations()) => {
@@ -267,7 +284,7 @@ impl ReadServer<'_> {
         let mut ahead = batch.requests();
         for (number, (requester, request)) in batch.requests().enumerate() {
             if number % PREFETCH_KEYS_MAX == 0 && ahead.len() > 1 {
-                let next = ahead.by_ref().take(PREFETCH_KEYS_MAX);
+                let next = ahead.by_ref().take(PREFETCH_KEYS_MAX).filter(|(_, request)| *request != REPLIED);
                 self.state.machine().prefetch(next.flat_map(|(_, request)| wire::view_request(request)));
             }
             handle(self, request, requester);

@@ -7,6 +7,9 @@
 //! Redis replies carry no ids, so only their order matches them to commands.
 //! Invariants: each command gets one reply, in order. A read sees all earlier writes of its connection and no later
 //! ones. Replies that are ready out of order use little memory.
+//!
+//! Reads take effect in the order of their commands, also across groups. So a read that must wait for its group's state holds
+//! up those for other groups. But most need not wait ([`Path::Early`]), and a whole pipeline then shares one read round.
 
 mod merge;
 
@@ -39,6 +42,8 @@ pub(crate) enum Path {
     Direct,
     /// Through the log, even if it only reads.
     Log,
+    /// A read whose reply is made at once, and leaves when a quorum has confirmed the leader.
+    Early,
 }
 
 /// When the next command of a connection is tried.
@@ -85,7 +90,7 @@ pub(crate) struct ReplyQueue {
 }
 
 /// A request that was made from a command and has no outcome yet.
-#[derive(Debug)]
+#[derive(Clone, Copy, Debug)]
 pub(crate) struct OpenRequest {
     pub(crate) group: u32,
     pub(crate) class: Class,
@@ -101,6 +106,8 @@ pub(crate) struct OpenRequest {
 enum PendingReply {
     /// A request to this group awaits its result.
     Waits(OpenRequest),
+    /// The reply to an early read. An error replaces it if the leader is not confirmed.
+    Unconfirmed(OpenRequest, Vec<u8>),
     /// A finished reply that waits for earlier ones.
     Answered(Vec<u8>, Then),
 }
@@ -110,6 +117,8 @@ enum PendingReply {
 struct UnderWay {
     group: u32,
     reads: usize,
+    /// Early reads. A write waits for them too: if they fail, their client may repeat them.
+    early: usize,
     /// Requests that go through the log.
     logged: usize,
     /// Logged requests that return values.
@@ -154,11 +163,17 @@ impl ReplyQueue {
         }
     }
 
-    /// The path that a request to `group` may take now; `None` if it must wait for earlier replies.
+    /// The bytes that further early reads may return; `None` while an earlier request has yet to take effect.
+    pub(crate) fn space_for_early_reads(&self) -> Option<usize> {
+        let are_all_early = self.under_way.iter().all(|own| own.reads + own.logged == 0);
+        PARKED_BYTES_MAX.checked_sub(self.parked_bytes).filter(|_| are_all_early)
+    }
+
+    /// The path that any other request to `group` may take now; `None` if it must wait for earlier replies.
     pub(crate) fn path(&self, group: u32, class: Class) -> Option<Path> {
         let others = self.under_way.iter().any(|other| other.group != group);
         let own = self.under_way.iter().find(|own| own.group == group);
-        let (reads, logged, values) = own.map_or((0, 0, 0), |own| (own.reads, own.logged, own.values));
+        let (reads, logged, values) = own.map_or((0, 0, 0), |own| (own.reads + own.early, own.logged, own.values));
         match class {
             Class::Read if logged == 0 => (!others).then_some(Path::Direct),
             Class::Write => (reads == 0).then_some(Path::Log),
@@ -184,12 +199,16 @@ impl ReplyQueue {
             self.under_way.len() - 1
         });
         let own = &mut self.under_way[place];
-        let counted = if path == Path::Direct { &mut own.reads } else { &mut own.logged };
+        let counted = match path {
+            Path::Direct => &mut own.reads,
+            Path::Early => &mut own.early,
+            Path::Log => &mut own.logged,
+        };
         *counted = counted.strict_add_signed(more);
         if path == Path::Log && class != Class::Write {
             own.values = own.values.strict_add_signed(more);
         }
-        if own.reads + own.logged == 0 {
+        if own.reads + own.early + own.logged == 0 {
             self.under_way.swap_remove(place);
         }
     }
@@ -197,28 +216,46 @@ impl ReplyQueue {
     /// Records a request's result. If it is first in line, appends its reply and the finished replies after it.
     fn answer(&mut self, number: u32, outcome: &OutcomeRef<'_>, out: &mut Vec<u8>) {
         let place = number.wrapping_sub(self.first) as usize;
-        let Some(PendingReply::Waits(OpenRequest { group, class, path, bytes, slot, answer, then })) =
-            self.places.get(place)
-        else {
-            return;
+        let request = match self.places.get(place) {
+            Some(PendingReply::Waits(request)) => *request,
+            Some(PendingReply::Unconfirmed(request, reply)) => {
+                self.parked_bytes -= reply.len();
+                *request
+            }
+            _ => return,
         };
-        let (group, class, path, then) = (*group, *class, *path, *then);
-        self.under_way_bytes -= bytes;
-        if place == 0 && then == Then::Reply {
-            answer.append(outcome, *slot, self.version, out);
+        let OpenRequest { path, slot, answer, then, .. } = request;
+        let is_unconfirmed = path == Path::Early && matches!(outcome, OutcomeRef::Done(_));
+        if place == 0 && then == Then::Reply && !is_unconfirmed {
+            answer.append(outcome, slot, self.version, out);
             self.places.pop_front();
             self.first = self.first.wrapping_add(1);
         } else {
             let version = if then == Then::Reply { self.version } else { Version::Three };
             let mut reply = Vec::new();
-            answer.append(outcome, *slot, version, &mut reply);
+            answer.append(outcome, slot, version, &mut reply);
             self.parked_bytes += reply.len();
+            if is_unconfirmed {
+                self.places[place] = PendingReply::Unconfirmed(request, reply);
+                return;
+            }
             self.places[place] = PendingReply::Answered(reply, then);
         }
-        if place == 0 {
-            self.send_parked(out);
-        }
-        self.count(group, class, path, -1);
+        self.end(request, out);
+    }
+
+    /// Lets the reply to an early read leave.
+    fn confirm(&mut self, number: u32, out: &mut Vec<u8>) {
+        let place = number.wrapping_sub(self.first) as usize;
+        let Some(&mut PendingReply::Unconfirmed(request, ref mut reply)) = self.places.get_mut(place) else { return };
+        self.places[place] = PendingReply::Answered(std::mem::take(reply), request.then);
+        self.end(request, out);
+    }
+
+    fn end(&mut self, request: OpenRequest, out: &mut Vec<u8>) {
+        self.under_way_bytes -= request.bytes;
+        self.count(request.group, request.class, request.path, -1);
+        self.send_parked(out);
     }
 
     fn send_parked(&mut self, out: &mut Vec<u8>) {
@@ -304,6 +341,11 @@ impl Clients {
         client.is_some_and(|client| client.redis.is_some() && !client.held.is_empty())
     }
 
+    /// Whether this is a Redis command behind one that has no reply yet.
+    pub(crate) fn is_behind(&mut self, requester: Requester) -> bool {
+        self.queue(requester.connection).is_some_and(|queue| queue.first != requester.correlation)
+    }
+
     /// Bytes of unsent replies, including those that wait for earlier replies.
     pub(crate) fn unsent_redis_bytes(&mut self, id: ConnectionId) -> usize {
         self.unsent_bytes(id) + self.queue(id).map_or(0, |queue| queue.parked_bytes)
@@ -323,6 +365,13 @@ impl Clients {
         queue.answer(correlation, outcome, self.ordered_outgoing(connection));
         self.put_queue(connection, queue);
         true
+    }
+
+    /// A quorum has confirmed the leader that made the reply to an early read.
+    pub(crate) fn confirm_read(&mut self, Requester { connection, correlation }: Requester) {
+        let Some(mut queue) = self.take_queue(connection) else { return };
+        queue.confirm(correlation, self.ordered_outgoing(connection));
+        self.put_queue(connection, queue);
     }
 
     /// Answers a request with the next tick.

@@ -98,7 +98,8 @@ impl BlockedClients {
             };
             if let Some(key) = sources.find(has_members) {
                 *asked.entry(key).or_default() += 1;
-                let (to, mut batch) = (Destination { group, slot, reads_here: false }, RequestBatch::default());
+                let (to, mut batch) =
+                    (Destination { group, slot, reads_here: false, is_early: false }, RequestBatch::default());
                 DataRequest::verbatim(None, &blocked.text, Class::Exchange).begin(to, Then::Block, queue, &mut batch);
                 actions.push(RedisAction::Submit(blocked.connection, batch));
             }

@@ -81,7 +81,8 @@ impl Connection<'_> {
             Err(error) => return self.refuse(&error.to_string()),
         };
         let group = self.shard.group_of(slot);
-        if self.queue.path(group.0, asked.class).is_none() {
+        let early_bytes = self.early_bytes(group, asked).filter(|_| then == Then::Reply);
+        if early_bytes.is_none() && self.queue.path(group.0, asked.class).is_none() {
             return Next::Waits;
         }
         if let Some(next) = self.redirect(group, slot, self.session.reads_here && asked.class == Class::Read) {
@@ -94,13 +95,35 @@ impl Connection<'_> {
             return Next::Waits; // the pipeline resumes when some commands finish
         }
         self.batch.cost_bytes += cost_bytes;
-        self.begin(group, slot, asked, then)
+        let Some(early_bytes) = early_bytes else { return self.begin(group, slot, asked, then) };
+        self.batch.early_bytes += early_bytes;
+        asked.begin(
+            Destination { group, slot, reads_here: false, is_early: true },
+            then,
+            &mut self.queue,
+            &mut self.batch,
+        );
+        Next::Taken
+    }
+
+    /// About the size of the reply, if this is a read that can take effect at once and whose reply has space to wait.
+    fn early_bytes(&self, group: GroupId, asked: &DataRequest<'_>) -> Option<usize> {
+        if asked.class != Class::Read || self.shard.clients.has_enough(self.id) || self.shard.clients.ended_slice() {
+            return None;
+        }
+        let space_bytes = self.queue.space_for_early_reads()?;
+        let replica = self.shard.groups.get(group)?;
+        if !replica.has_taken_over() || replica.state.last_applied() < replica.core().commit_index() {
+            return None;
+        }
+        let bytes = asked.reply_bytes(replica.state.machine(), replica.state.clock_ms(self.shard.now))?;
+        (self.batch.early_bytes + bytes <= space_bytes).then_some(bytes)
     }
 
     /// Adds the request for a command to the batch. The caller has checked that it may run now.
     pub(super) fn begin(&mut self, group: GroupId, slot: u16, asked: &DataRequest<'_>, then: Then) -> Next {
         let reads_here = asked.class == Class::Read && (self.session.reads_here || !self.shard.leads(group));
-        asked.begin(Destination { group, slot, reads_here }, then, &mut self.queue, &mut self.batch);
+        asked.begin(Destination { group, slot, reads_here, is_early: false }, then, &mut self.queue, &mut self.batch);
         Next::Taken
     }
 

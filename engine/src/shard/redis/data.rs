@@ -11,6 +11,7 @@ use ringraft_raft::GroupId;
 
 use crate::ports::clients::{OpenRequest, Path, ReplyQueue, Then};
 use crate::shard::admission::RequestBatch;
+use crate::state_machine::StateMachine;
 
 /// Why a command has no slot. The text is its reply.
 #[derive(Debug, thiserror::Error)]
@@ -31,6 +32,8 @@ pub(super) struct Destination {
     pub(super) slot: u16,
     /// It is a follower read.
     pub(super) reads_here: bool,
+    /// It takes [`Path::Early`].
+    pub(super) is_early: bool,
 }
 
 /// The request that a command translates to.
@@ -57,11 +60,35 @@ impl<'a> DataRequest<'a> {
         slots.all(|slot| slot == first).then_some(first).ok_or(SlotError::CrossSlot)
     }
 
+    /// About the most bytes that this read returns from `machine`. `None` if it would show a key that is due at `clock_ms`, or
+    /// if its values do not bound its reply.
+    pub(super) fn reply_bytes(&self, machine: &StateMachine, clock_ms: u64) -> Option<usize> {
+        /// What surrounds a value, or stands in its place.
+        const FRAMING_BYTES: usize = 32;
+        let of_one = |operation: &OperationRef<'_>| {
+            // Each word of a command may name the same member, and a random one may be drawn any number of times.
+            let copies = match operation {
+                OperationRef::Command { text, .. } => {
+                    match commands::parse(text).map(|(command, words)| (command.name, words.len()))? {
+                        ("hrandfield" | "srandmember" | "zrandmember", _) => return None,
+                        ("exists" | "type" | "ttl" | "pttl" | "strlen" | "hlen" | "llen" | "scard" | "zcard", _) => 0,
+                        (_, words) => words,
+                    }
+                }
+                _ => 1,
+            };
+            let values: Option<usize> = operation.keys().map(|key| machine.value_bytes_at(key, clock_ms)).sum();
+            Some(copies * values? + copies.max(1) * FRAMING_BYTES)
+        };
+        self.operations.iter().map(of_one).sum()
+    }
+
     /// Adds this request to `batch`, and reserves the place of its reply.
     pub(super) fn begin(&self, to: Destination, then: Then, queue: &mut ReplyQueue, batch: &mut RequestBatch) {
         let (group, slot, class, answer) = (to.group.0, to.slot, self.class, self.answer);
         let default = if class == Class::Read { Path::Direct } else { Path::Log };
-        let path = queue.path(group, class).unwrap_or(default); // several groups are asked at once for their keys
+        // Several groups are asked at once for their keys.
+        let path = if to.is_early { Path::Early } else { queue.path(group, class).unwrap_or(default) };
         let consistency = if to.reads_here { Consistency::Follower } else { Consistency::Linearizable };
         batch.push(&self.operations, consistency, path, |bytes| {
             queue.begin(OpenRequest { group, class, path, bytes, slot, answer, then })

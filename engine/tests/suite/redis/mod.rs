@@ -5,6 +5,7 @@ mod clocks;
 mod costs;
 mod expiry;
 mod masters;
+mod pipelines;
 mod replies;
 mod scripts;
 

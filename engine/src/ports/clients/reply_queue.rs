@@ -80,6 +80,8 @@ pub(crate) struct ReplyQueue {
     pub(crate) unread_bytes: usize,
     /// The versions of the keys of the latest `WATCH`.
     pub(crate) watch_versions: Vec<u64>,
+    /// One of its reads has had to wait for earlier replies. Until then none is early: a group's batch of reads costs less.
+    pub(crate) reads_early: bool,
     partial: PartialReply,
     /// The request number of the first element of `places`.
     first: u32,

@@ -83,6 +83,7 @@ impl Connection<'_> {
         let group = self.shard.group_of(slot);
         let early_bytes = self.early_bytes(group, asked).filter(|_| then == Then::Reply);
         if early_bytes.is_none() && self.queue.path(group.0, asked.class).is_none() {
+            self.queue.reads_early |= asked.class == Class::Read;
             return Next::Waits;
         }
         if let Some(next) = self.redirect(group, slot, self.session.reads_here && asked.class == Class::Read) {
@@ -108,7 +109,11 @@ impl Connection<'_> {
 
     /// About the size of the reply, if this is a read that can take effect at once and whose reply has space to wait.
     fn early_bytes(&self, group: GroupId, asked: &DataRequest<'_>) -> Option<usize> {
-        if asked.class != Class::Read || self.shard.clients.has_enough(self.id) || self.shard.clients.ended_slice() {
+        if !self.queue.reads_early
+            || asked.class != Class::Read
+            || self.shard.clients.has_enough(self.id)
+            || self.shard.clients.ended_slice()
+        {
             return None;
         }
         let space_bytes = self.queue.space_for_early_reads()?;

@@ -16,6 +16,10 @@ fn at_leader(value: &str) -> (Cluster, Client) {
     for group in [0, 1] {
         assert_eq!(client.answer(&mut cluster, &["SET", &key(group, 0), value]), "+OK");
     }
+    // The first pipeline of a connection shows that it spans groups.
+    let first = [0, 1].map(|group| command(&format!("EXISTS {}", key(group, 0))));
+    client.send(&mut cluster, &first.concat()).expect("good commands");
+    assert_eq!(client.replied(), ":1\r\n:1\r\n");
     (cluster, client)
 }
 

@@ -280,6 +280,7 @@ impl AppliedState {
         let waited = waiters.take(id, &mut self.requesters);
         let is_ours = waited != Waited::ForAnother;
         let mut requesters = self.requesters.iter();
+        let log_ms = self.machine.now_ms();
         let applied = self.machine.apply_entry(id.index, id.term, record::requests(bytes), |at, outcome| {
             if is_ours && let Some(requester) = requesters.next() {
                 // A repeated request is answered with the position of its first occurrence.
@@ -288,6 +289,9 @@ impl AppliedState {
             }
         });
         applied.map_err(|error| Fatal::Unreadable { group, index: id.index, error: error.to_string() })?;
+        if self.machine.now_ms() > log_ms {
+            self.log_time.moved_at = id.index;
+        }
         if !is_ours {
             let outcome = OutcomeRef::NotLeader { group, leader: None };
             requesters.for_each(|requester| replies.reject(*requester, self.position(), Rejection::Replaced, outcome));

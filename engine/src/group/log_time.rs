@@ -14,7 +14,7 @@
 //!   reading of L is never younger than a time to live that began at L.
 
 use ringraft_net::internal::{LogTimeReading, STANDING_SINCE};
-use ringraft_raft::{GroupId, NodeId, RaftCore, Role, Term};
+use ringraft_raft::{GroupId, Index, NodeId, RaftCore, Role, Term};
 
 use super::rules;
 use crate::ports::health::{CLOCKS_APART_MS, VoterClocks};
@@ -35,6 +35,14 @@ struct Question {
     answered: Vec<NodeId>,
 }
 
+/// The entries that a replica held when the leader of `term` first sent it requests, and its `made_us` then.
+#[derive(Clone, Copy, Debug)]
+struct HeldBefore {
+    term: Term,
+    last_index: Index,
+    made_us: u64,
+}
+
 /// One replica's knowledge of the time of its log.
 #[derive(Clone, Debug, Default)]
 pub(super) struct LogTime {
@@ -45,6 +53,10 @@ pub(super) struct LogTime {
     anchor_us: u64,
     /// Every entry with a time that this replica holds was made before this reading of the monotonic clock.
     made_us: u64,
+    /// A new leader's entries may come before the last time of the old one is applied. That time is no younger for it.
+    held_before: Option<HeldBefore>,
+    /// The last applied entry that has moved the time.
+    pub(super) moved_at: Index,
     /// The anchor is that by which this replica made the latest entries, so it holds for them after its leadership too.
     is_own: bool,
     /// See [`LogTimeReading::has_run`].
@@ -94,9 +106,18 @@ impl LogTime {
         self.is_own = true;
     }
 
-    /// It gets entries or a snapshot that may do so.
+    /// It gets entries that may do so from the leader of `term`, behind the entry `last_index`.
+    pub(super) fn on_append(&mut self, term: Term, last_index: Index, clock_us: u64) {
+        let first = Some(HeldBefore { term, last_index, made_us: self.made_us }).filter(|held| held.made_us > 0);
+        let held_before = self.held_before.filter(|held| held.term == term).or(first);
+        self.on_entries(clock_us);
+        self.held_before = held_before;
+    }
+
+    /// It gets any such entries, or a snapshot.
     pub(super) fn on_entries(&mut self, clock_us: u64) {
         self.made_us = clock_us;
+        self.held_before = None;
         self.is_own = false;
         self.heard = None;
     }
@@ -109,7 +130,8 @@ impl LogTime {
         if log_ms > self.log_ms && clock_us > 0 {
             self.log_ms = log_ms;
             if !self.is_counting(core) && !self.is_own {
-                self.set(log_ms, self.made_us);
+                let held = self.held_before.filter(|held| self.moved_at <= held.last_index);
+                self.set(log_ms, held.map_or(self.made_us, |held| held.made_us));
             }
         }
     }

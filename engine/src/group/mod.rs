@@ -265,7 +265,7 @@ impl Group {
                 io.rounds.note(RoundEvent::Received(records.len() - start), io.now_us);
                 if requests > 0 {
                     io.background.followed_requests += requests as u64;
-                    self.state.log_time.on_entries(io.now_us);
+                    self.state.log_time.on_append(append.term, append.prev.index, io.now_us);
                 }
                 self.advance(Input::Records(&records[start..]), io);
             }

@@ -19,6 +19,7 @@
 //!
 //! It does not look into heads or tails, and copies nothing.
 
+use crate::checksum::checksum;
 use crate::limits::Limits;
 use crate::rules;
 
@@ -211,7 +212,7 @@ pub fn parse<'a>(bytes: &'a [u8], limits: &Limits) -> Result<Option<Frame<'a>>, 
         return Ok(None);
     }
     let (head, body) = body.split_at(header.head_length);
-    let computed = crc32c::crc32c(head);
+    let computed = checksum(head);
     if rules::is_damaged(header.head_checksum, computed) {
         return Err(FrameError::HeadChecksum { stored: header.head_checksum, computed });
     }
@@ -268,7 +269,7 @@ impl Header {
             return Err(FrameError::Version { found: bytes[2] });
         }
         let stored = read_u32(bytes, HEADER_CHECKSUM_OFFSET);
-        let computed = crc32c::crc32c(&bytes[..HEADER_CHECKSUM_OFFSET]);
+        let computed = checksum(&bytes[..HEADER_CHECKSUM_OFFSET]);
         if rules::is_damaged(stored, computed) {
             return Err(FrameError::HeaderChecksum { stored, computed });
         }
@@ -348,11 +349,11 @@ impl FrameWriter<'_> {
         let head_length = u32::try_from(head_end - head_start).expect("head below 4 GiB");
         let tail_length = u32::try_from(self.out.len() - head_end).expect("tail below 4 GiB");
         let frame = &mut self.out[self.start..];
-        let head_checksum = crc32c::crc32c(&frame[HEADER_BYTES..HEADER_BYTES + head_length as usize]);
+        let head_checksum = checksum(&frame[HEADER_BYTES..HEADER_BYTES + head_length as usize]);
         frame[4..8].copy_from_slice(&head_length.to_le_bytes());
         frame[8..12].copy_from_slice(&tail_length.to_le_bytes());
         frame[HEAD_CHECKSUM_OFFSET..HEADER_CHECKSUM_OFFSET].copy_from_slice(&head_checksum.to_le_bytes());
-        let header_checksum = crc32c::crc32c(&frame[..HEADER_CHECKSUM_OFFSET]);
+        let header_checksum = checksum(&frame[..HEADER_CHECKSUM_OFFSET]);
         frame[HEADER_CHECKSUM_OFFSET..HEADER_BYTES].copy_from_slice(&header_checksum.to_le_bytes());
         self.finished = true;
         self.out.len() - self.start
@@ -376,13 +377,13 @@ impl Drop for FrameWriter<'_> {
 #[inline]
 pub fn set_correlation(frame: &mut [u8], correlation: u32) {
     frame[12..16].copy_from_slice(&correlation.to_le_bytes());
-    let checksum = crc32c::crc32c(&frame[..HEADER_CHECKSUM_OFFSET]);
+    let checksum = checksum(&frame[..HEADER_CHECKSUM_OFFSET]);
     frame[HEADER_CHECKSUM_OFFSET..HEADER_BYTES].copy_from_slice(&checksum.to_le_bytes());
 }
 
 /// Gives a frame without a tail the head checksum that goes with its changed head. [`set_correlation`] must follow.
 #[inline]
 pub(crate) fn set_head_checksum(frame: &mut [u8]) {
-    let checksum = crc32c::crc32c(&frame[HEADER_BYTES..]);
+    let checksum = checksum(&frame[HEADER_BYTES..]);
     frame[HEAD_CHECKSUM_OFFSET..HEADER_CHECKSUM_OFFSET].copy_from_slice(&checksum.to_le_bytes());
 }

@@ -21,6 +21,7 @@
 //! Only the feature `glommio` needs io_uring, and only the engine turns it on.
 
 pub mod buffer;
+mod checksum;
 pub mod client_library;
 mod compat;
 #[cfg(feature = "glommio")]

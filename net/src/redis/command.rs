@@ -149,6 +149,7 @@ pub struct Strings<'a> {
 
 /// Iterates over the words in `text`. Returns `None` if it does not start like a command.
 #[must_use]
+#[inline]
 pub fn strings(text: &[u8]) -> Option<Strings<'_>> {
     let (count, start) = line(text, 0, b'*', ProtocolError::Count).ok()??;
     let left = usize::try_from(count).ok().filter(|count| *count <= ARGUMENTS_MAX)?;
@@ -205,7 +206,28 @@ pub(super) fn text_line(bytes: &[u8]) -> Option<(&[u8], usize)> {
 }
 
 /// The number in a line that begins with `mark`, and where the next line begins.
+#[inline(always)]
 fn line(
+    bytes: &[u8],
+    offset: usize,
+    mark: u8,
+    malformed: ProtocolError,
+) -> Result<Option<(i64, usize)>, ProtocolError> {
+    // Nearly every number has up to three digits.
+    let digit = |byte: u8| i64::from(byte - b'0');
+    let (number, length) = match bytes[offset..] {
+        [first, ..] if first != mark => return any_line(bytes, offset, mark, malformed),
+        [_, a @ b'0'..=b'9', b'\r', b'\n', ..] => (digit(a), 4),
+        [_, a @ b'0'..=b'9', b @ b'0'..=b'9', b'\r', b'\n', ..] => (10 * digit(a) + digit(b), 5),
+        [_, a @ b'0'..=b'9', b @ b'0'..=b'9', c @ b'0'..=b'9', b'\r', b'\n', ..] => {
+            (100 * digit(a) + 10 * digit(b) + digit(c), 6)
+        }
+        _ => return any_line(bytes, offset, mark, malformed),
+    };
+    Ok(Some((number, offset + length)))
+}
+
+fn any_line(
     bytes: &[u8],
     offset: usize,
     mark: u8,

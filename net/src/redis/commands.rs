@@ -7,9 +7,6 @@
 use super::added::AddedVerb;
 use super::command::{Strings, Words, strings};
 
-/// Longest name of a command.
-const NAME_BYTES_MAX: usize = 20;
-
 /// Longest wait of a command that blocks, in seconds.
 const WAIT_S_MAX: f64 = 1e9;
 
@@ -242,12 +239,37 @@ fn returns_value<'a>(words: impl Iterator<Item = &'a [u8]>) -> bool {
 /// Looks up a command by name, ignoring case.
 #[must_use]
 pub fn find(name: &[u8]) -> Option<&'static Command> {
-    let mut lower = [0; NAME_BYTES_MAX];
-    let lower = lower.get_mut(..name.len())?;
-    lower.copy_from_slice(name);
-    lower.make_ascii_lowercase();
-    let place = COMMANDS.binary_search_by(|command| command.name.as_bytes().cmp(lower)).ok()?;
-    Some(&COMMANDS[place])
+    let mut place = home_of(name)?;
+    loop {
+        let command = BY_NAME[place]?;
+        // A name has only letters, and this bit makes one lower case.
+        if command.name.len() == name.len() && command.name.bytes().zip(name).all(|(own, given)| own == given | 0x20) {
+            return Some(command);
+        }
+        place = (place + 1) % PLACES;
+    }
+}
+
+const PLACES: usize = 512;
+
+/// A hash table with linear probing. A command is looked up about ten times on its way, so this must be cheap.
+static BY_NAME: [Option<&Command>; PLACES] = {
+    let (mut table, mut rest) = ([None; PLACES], COMMANDS);
+    while let [command, others @ ..] = rest {
+        let mut place = home_of(command.name.as_bytes()).expect("a name has three letters");
+        while table[place].is_some() {
+            place = (place + 1) % PLACES;
+        }
+        table[place] = Some(command);
+        rest = others;
+    }
+    table
+};
+
+const fn home_of(name: &[u8]) -> Option<usize> {
+    let [first, second, .., last] = *name else { return None };
+    let letters = u32::from_le_bytes([first, second, last, name.len() as u8]) | 0x20_2020;
+    Some((letters.wrapping_mul(0x9e37_79b9) >> (u32::BITS - PLACES.ilog2())) as usize)
 }
 
 /// `ONCE key name mark ms`, as the last command, makes a request idempotent. Gateways add it on behalf of their
@@ -303,7 +325,7 @@ pub fn keys(text: &[u8]) -> impl Iterator<Item = &[u8]> {
     let ((first, last, step), counted) = command.map_or((GROUP, 0), |command| (command.keys, command.counted));
     let last = if last < 0 { count + last } else { last };
     let mut more = 0; // counted keys that follow
-    (1..).zip(words).filter_map(move |(place, word)| {
+    (1..if counted == 0 { last + 1 } else { count }).zip(words).filter_map(move |(place, word)| {
         let is_counted = more > 0;
         more -= i32::from(is_counted);
         if place == counted {

@@ -235,15 +235,14 @@ pub fn group_of_operations<'a>(
 ) -> Result<u32, RequestError> {
     let mut found = None;
     for operation in operations {
-        let group = match (operation.key(), operation.group()) {
+        let mut keys = operation.keys();
+        let group = match (keys.next(), operation.group()) {
             (Some(key), _) => slots::group_of_key(key, groups),
             (None, Some(group)) if group >= groups => return Err(RequestError::NoSuchGroup { group, groups }),
             (None, Some(group)) => group,
             (None, None) => return Err(RequestError::Empty),
         };
-        let is_one_command = matches!(operation, OperationRef::Command { .. });
-        let has_others = || operation.keys().any(|key| slots::group_of_key(key, groups) != group);
-        if found.is_some_and(|other| other != group) || is_one_command && has_others() {
+        if found.is_some_and(|other| other != group) || keys.any(|key| slots::group_of_key(key, groups) != group) {
             return Err(RequestError::CrossGroup);
         }
         found = Some(group);

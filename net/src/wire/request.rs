@@ -169,7 +169,7 @@ impl<'a> OperationRef<'a> {
             | Self::CompareAndSet { key, .. }
             | Self::CompareVersion { key, .. }
             | Self::Check { key, .. } => Some(key),
-            Self::Command { text, .. } => commands::keys(text).next(),
+            Self::Command { text, .. } => first_key(text),
             Self::OpenSession { .. } | Self::Range { .. } | Self::Clock { .. } => None,
         }
     }
@@ -177,9 +177,11 @@ impl<'a> OperationRef<'a> {
     /// All its keys.
     #[inline]
     pub fn keys(&self) -> impl Iterator<Item = &'a [u8]> + use<'a> {
-        let (key, text): (_, &[u8]) =
-            if let Self::Command { text, .. } = *self { (None, text) } else { (self.key(), b"") };
-        key.into_iter().chain(commands::keys(text))
+        let (mut key, mut of_command) = match *self {
+            Self::Command { text, .. } => (None, Some(commands::keys(text))),
+            _ => (self.key(), None),
+        };
+        std::iter::from_fn(move || of_command.as_mut().map_or_else(|| key.take(), Iterator::next))
     }
 
     /// The explicit group of an operation that has no key.
@@ -244,6 +246,12 @@ impl RequestRef<'_> {
         self.append_to(frame.bytes());
         frame.finish()
     }
+}
+
+/// A function of its own keeps [`OperationRef::key`] small enough to be inlined.
+#[inline(never)]
+fn first_key(text: &[u8]) -> Option<&[u8]> {
+    commands::keys(text).next()
 }
 
 /// One operation, owned.

@@ -19,7 +19,7 @@ use std::sync::LazyLock;
 use source::SourceFile;
 
 /// Files that may hold `unsafe` code; each documents why.
-const UNSAFE_FILES: [&str; 10] = [
+const UNSAFE_FILES: [&str; 11] = [
     "bench/src/watch/real_time.rs",
     "engine/heap/src/lib.rs",
     "engine/heap/src/names.rs",
@@ -27,6 +27,7 @@ const UNSAFE_FILES: [&str; 10] = [
     "engine/src/host/quota.rs",
     "engine/src/host/waiting/epoll.rs",
     "engine/src/host/waiting/ring.rs",
+    "net/src/checksum.rs",
     "net/src/connection.rs",
     "net/src/glommio.rs",
     "tools/src/command/client/lock/job.rs",

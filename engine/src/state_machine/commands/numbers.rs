@@ -12,7 +12,9 @@ use super::{Content, Failed, Keyspace, integer as reply_integer};
 /// Parses an integer in the canonical form of Redis: no `+` sign, spaces or leading zeros.
 pub(super) fn integer(text: &[u8]) -> Result<i64, Failed> {
     let number = std::str::from_utf8(text).ok().and_then(|text| text.parse::<i64>().ok());
-    number.filter(|number| number.to_string().as_bytes() == text).ok_or_else(Failed::not_integer)
+    number
+        .filter(|_| matches!(text, b"0" | [b'1'..=b'9', ..] | [b'-', b'1'..=b'9', ..]))
+        .ok_or_else(Failed::not_integer)
 }
 
 /// Adds to a key's integer value; an absent key counts as 0. The expiry time is kept.

@@ -97,9 +97,15 @@ impl<D: Disk> Wal<D> {
         if consumed != bytes.len() || view.kind != RecordKind::Entry || view.index == 0 {
             return Err(WalError::Record(RecordError::Unexpected));
         }
-        let (group, term, index) = (view.group, view.term, view.index);
+        self.append_verified(bytes, disk)
+    }
+
+    /// Like [`Wal::append_record`], for a record that the caller has verified in the same way.
+    #[doc(hidden)]
+    pub fn append_verified(&mut self, bytes: &[u8], disk: &mut D) -> Result<Appended, WalError> {
+        let RecordHeader { group, term, index, length, .. } = record::header(bytes);
         self.check_order(group, index)?;
-        self.make_space_for_entry(record::HEADER_BYTES + view.payload.len(), disk)?;
+        self.make_space_for_entry(length as usize, disk)?;
         let location = self.open.as_mut().expect("space was made").push_record(bytes);
         Ok(self.install(group, term, index, location))
     }
@@ -361,7 +367,11 @@ impl<D: Disk> Wal<D> {
         self.segments.advance(closed.place.segment_id, block, (closed.length / self.config.block_bytes) as u64);
         let before = self.batches.back().map(|batch| batch.closed.place.sequence);
         assert!(before.is_none_or(|before| before + 1 == sequence), "batch {sequence} does not follow {before:?}");
-        self.buffers.note_length(closed.length);
+        // The first batch of a segment also has all hard states. If it counted, the next hundred buffers would be too long,
+        // and too short for reuse once they are trimmed.
+        if block > 0 {
+            self.buffers.note_length(closed.length);
+        }
         self.cache_bytes += closed.length;
         self.waiting_bytes += closed.length;
         assert!(self.waiting_bytes <= self.cache_bytes, "a waiting batch is not counted in the cache");

@@ -125,11 +125,12 @@ fn a_put_allocates_nothing_and_is_copied_once_per_destination() {
     for batch in [1, 64] {
         let mut meter = Meter::new(batch);
         // Warm up until every buffer and table has its final size, and every key has reached the older history of changes.
-        (0..800).for_each(|_| meter.round());
+        (0..2_000).for_each(|_| meter.round());
         let record_bytes =
             |meter: &Meter| meter.cluster.nodes[meter.leader as usize - 1].shard.status().wal.record_bytes;
         let before = record_bytes(&meter);
         meter.counted = Counted::default();
+        // A segment ends in these rounds.
         (0..600).for_each(|_| meter.round());
         let Counted { puts, allocations, sent_to_peers } = meter.counted;
         let per_put = |count: u64| count as f64 / puts as f64;

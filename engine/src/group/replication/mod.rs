@@ -280,7 +280,7 @@ impl Replication {
         while !records.is_empty() {
             let (bytes, rest) = records.split_at(record::padded_record_length(records));
             port.entry_begun(self.group, record::header(bytes).index);
-            match port.storage.wal.append_record(bytes, &mut port.storage.disk) {
+            match port.storage.wal.append_verified(bytes, &mut port.storage.disk) {
                 Ok(accepted) => self.flush_mark = accepted.sequence,
                 Err(error) => return port.storage.fail(Fatal::Wal(error.to_string())),
             }

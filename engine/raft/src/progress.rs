@@ -40,6 +40,12 @@ pub(crate) struct Progress {
     pub(crate) state: ProgressState,
     /// Highest read round answered.
     pub(crate) read_sequence: u64,
+    /// It is in the quorum that has answered a read round first.
+    pub(crate) is_fast: bool,
+    /// It has a read in the open round.
+    pub(crate) is_reading: bool,
+    /// The commit index that its reads wait to hear of.
+    pub(crate) awaited_commit: Option<Index>,
     /// The latest heartbeat it answered.
     pub(crate) ack: HeartbeatAck,
     /// The tick of the member's last response.
@@ -109,6 +115,9 @@ impl Progress {
             next_index,
             state: ProgressState::Probe,
             read_sequence: 0,
+            is_fast: false,
+            is_reading: false,
+            awaited_commit: None,
             ack: HeartbeatAck::default(),
             contact_tick: now,
             suspected_loss: None,

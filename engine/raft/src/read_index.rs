@@ -10,10 +10,14 @@
 //! committed entry of its own term takes no reads (etcd #7331); at most `READ_ROUNDS_MAX` rounds are in flight. At that
 //! limit the open round waits and collects more reads.
 //!
+//! A host with a timer can save work ([`RaftCore::set_read_patience`]). The first round of each tick goes to all members, and
+//! the others go only to the quorum that answered first, one at a time. Both limits end for a round that is late.
+//!
 //! Deliberately absent: leases (`lease.rs`), and the reads themselves.
 
 use crate::{
     core::RaftCore,
+    ids::{Index, NodeId},
     ready::{ReadContext, ReadError, ReadReady},
     role::{ReadRound, RoleState},
     rules,
@@ -37,21 +41,87 @@ impl RaftCore {
         Ok(ReadContext { term, sequence: leader.reads.closed_sequence + 1 })
     }
 
-    /// Closes the open round unless too many are in flight: records its index and schedules heartbeats.
+    /// The same for a read at `node`. That member is told at once when it may apply the index of the round.
+    #[doc(hidden)]
+    pub fn read_index_for(&mut self, node: NodeId) -> Result<ReadContext, ReadError> {
+        if let RoleState::Leader(leader) = &mut self.role {
+            leader.peers.iter_mut().for_each(|peer| peer.is_reading |= peer.id == node);
+        }
+        self.read_index()
+    }
+
+    /// Lets a round wait this long for the fastest quorum before all members are asked. The host must call
+    /// [`RaftCore::ready`] at [`RaftCore::read_deadline_us`]. With 0, the default, every round goes to all.
+    #[doc(hidden)]
+    pub fn set_read_patience(&mut self, patience_us: u64) {
+        self.read_patience_us = patience_us;
+    }
+
+    /// While it is held, the open round collects reads and does not close. So the rounds of several groups can leave together.
+    #[doc(hidden)]
+    #[inline]
+    pub fn hold_read_round(&mut self, is_held: bool) {
+        if let RoleState::Leader(leader) = &mut self.role {
+            leader.reads.is_held = is_held;
+        }
+    }
+
+    /// When the round in flight is late, unless it is already.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn read_deadline_us(&self) -> Option<u64> {
+        if let RoleState::Leader(leader) = &self.role { leader.reads.deadline_us } else { None }
+    }
+
+    /// Makes all later reads of this term wait until `index` is committed. While the log ends before it, no round closes.
+    #[doc(hidden)]
+    pub fn set_read_floor(&mut self, index: Index) {
+        if let RoleState::Leader(leader) = &mut self.role {
+            leader.reads.floor = index;
+        }
+    }
+
+    /// The index that a read must see if it arrives at this leader now.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn read_floor(&self) -> Index {
+        let floor = if let RoleState::Leader(leader) = &self.role { leader.reads.floor } else { 0 };
+        floor.max(self.commit_index)
+    }
+
+    /// Closes the open round unless it has to wait: records its index and schedules heartbeats.
     pub(crate) fn close_read_round(&mut self) {
+        let (index, now_us) = (self.read_floor(), self.observed_us);
         let RoleState::Leader(leader) = &mut self.role else { return };
-        if !leader.reads.open || leader.reads.waiting.len() >= READ_ROUNDS_MAX {
+        if leader.reads.deadline_us.take_if(|deadline_us| *deadline_us <= now_us).is_some() {
+            leader.heartbeat_due |= leader.reads.raced_at.take().is_some();
+        }
+        let must_wait =
+            leader.reads.is_held || leader.reads.deadline_us.is_some() || leader.reads.waiting.len() >= READ_ROUNDS_MAX;
+        if !leader.reads.open || must_wait || index > self.log.last().index {
             return;
+        }
+        let is_patient = self.read_patience_us > 0 && now_us > 0 && leader.reads.waiting.is_empty();
+        leader.reads.deadline_us = is_patient.then_some(now_us + self.read_patience_us);
+        if is_patient && leader.reads.raced_at == Some(self.now) && leader.transfer.is_none() {
+            leader.reads.asks_fastest = true;
+        } else {
+            leader.reads.raced_at = None;
+            leader.heartbeat_due = true;
+        }
+        for peer in &mut leader.peers {
+            if core::mem::take(&mut peer.is_reading) {
+                peer.awaited_commit = Some(index);
+            }
         }
         leader.reads.open = false;
         leader.reads.closed_sequence = rules::next_read_round(leader.reads.closed_sequence);
-        let round = ReadRound { sequence: leader.reads.closed_sequence, index: self.commit_index };
+        let round = ReadRound { sequence: leader.reads.closed_sequence, index };
         leader.reads.waiting.push_back(round);
-        leader.heartbeat_due = true;
         self.confirm_reads(); // a group of one voter has its quorum already
     }
 
-    /// Hands out every round that a quorum has answered.
+    /// Hands out every round that a quorum has answered, and whose index is committed.
     pub(crate) fn confirm_reads(&mut self) {
         let (id, term) = (self.config.id, self.hard_state.current_term);
         let RoleState::Leader(leader) = &mut self.role else { return };
@@ -60,8 +130,12 @@ impl RaftCore {
         }
         let confirmed = rules::confirmed_read_round(leader, id, self.memberships.current());
         let reads = &mut leader.reads;
-        while let Some(round) = reads.waiting.front().copied().filter(|round| round.sequence <= confirmed) {
-            reads.waiting.pop_front();
+        if confirmed >= reads.closed_sequence && reads.deadline_us.take().is_some() && reads.raced_at.is_none() {
+            reads.raced_at = Some(self.now);
+            leader.peers.iter_mut().for_each(|peer| peer.is_fast = peer.read_sequence >= confirmed);
+        }
+        let is_over = |round: &mut ReadRound| round.sequence <= confirmed && round.index <= self.commit_index;
+        while let Some(round) = reads.waiting.pop_front_if(is_over) {
             let context = ReadContext { term, sequence: round.sequence };
             self.outbox.reads.push(ReadReady { context, index: round.index });
         }

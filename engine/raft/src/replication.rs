@@ -64,12 +64,16 @@ impl RaftCore {
         let phase = self.heartbeat_phase();
         let RoleState::Leader(leader) = &mut self.role else { return };
         let messages = &mut self.outbox.messages;
-        if leader.heartbeat_due {
-            leader.heartbeat_due = false;
+        let asks_all = core::mem::take(&mut leader.heartbeat_due);
+        if asks_all {
             leader.heartbeat_elapsed = phase;
-            let (read_sequence, sent_us) = (leader.reads.closed_sequence, clock_us);
-            for peer in &leader.peers {
-                let leader_commit = self.commit_index.min(peer.match_index);
+        }
+        let asks_fastest = core::mem::take(&mut leader.reads.asks_fastest);
+        let (read_sequence, sent_us) = (leader.reads.closed_sequence, clock_us);
+        for peer in &mut leader.peers {
+            let leader_commit = self.commit_index.min(peer.match_index);
+            let is_awaited = peer.awaited_commit.take_if(|index| *index <= leader_commit).is_some();
+            if asks_all || (asks_fastest && peer.is_fast) || is_awaited {
                 messages.push((peer.id, Message::Heartbeat { term, leader_commit, read_sequence, sent_us }));
             }
         }
@@ -153,6 +157,7 @@ impl RaftCore {
         let index = rules::quorum_index(self, |node| rules::counted_index(self, leader, node));
         if index > self.commit_index && rules::may_commit_by_counting(leader, index) {
             rules::commit_as_leader(self, index);
+            self.confirm_reads();
         }
     }
 }

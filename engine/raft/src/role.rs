@@ -82,6 +82,16 @@ pub(crate) struct ReadRounds {
     pub(crate) closed_sequence: u64,
     /// Closed and unconfirmed.
     pub(crate) waiting: VecDeque<ReadRound>,
+    /// The host lets no round close.
+    pub(crate) is_held: bool,
+    /// No round gets a lower index.
+    pub(crate) floor: Index,
+    /// Until then the round in flight is the only one.
+    pub(crate) deadline_us: Option<u64>,
+    /// The tick in which a round to all members has shown the fastest quorum.
+    pub(crate) raced_at: Option<u64>,
+    /// A heartbeat to that quorum is due.
+    pub(crate) asks_fastest: bool,
 }
 
 /// A closed round.

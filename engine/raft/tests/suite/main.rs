@@ -10,4 +10,5 @@ mod listeners;
 mod properties;
 mod quiesce;
 mod quorum_first;
+mod read_rounds;
 mod scripts;

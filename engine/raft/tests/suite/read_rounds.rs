@@ -1,0 +1,85 @@
+//! Whom a read round asks, and what it waits for.
+
+use crate::common::solo::{Solo, answer};
+use ringraft_raft::Message;
+
+const PATIENCE_US: u64 = 100;
+
+fn asked(solo: &mut Solo) -> Vec<u64> {
+    let heartbeats = solo.ready().messages.into_iter().filter(|(_, sent)| matches!(sent, Message::Heartbeat { .. }));
+    heartbeats.map(|(node, _)| node.0).collect()
+}
+
+/// Returns the round of a new read, and the nodes that are asked at once.
+fn read(solo: &mut Solo) -> (u64, Vec<u64>) {
+    (solo.core.read_index().unwrap().sequence, asked(solo))
+}
+
+/// A leader whose first round these followers have answered, in this order.
+fn after_race(order: &[u64]) -> Solo {
+    let mut solo = Solo::settled_leader(order.len() as u64 + 1, 5, &[]);
+    solo.core.set_read_patience(PATIENCE_US);
+    solo.core.observe_time(1_000);
+    let (round, nodes) = read(&mut solo);
+    assert_eq!(nodes.len(), order.len());
+    order.iter().for_each(|node| answer(&mut solo, *node, round));
+    assert_eq!(solo.ready().reads.len(), 1);
+    solo
+}
+
+#[test]
+fn only_the_fastest_quorum_is_asked_until_the_next_tick() {
+    for (order, fastest) in [(&[3, 2][..], &[3][..]), (&[5, 2, 3, 4], &[2, 5])] {
+        let mut solo = after_race(order);
+        for _ in 0..3 {
+            let (round, nodes) = read(&mut solo);
+            assert_eq!(nodes, fastest);
+            nodes.iter().for_each(|node| answer(&mut solo, *node, round));
+            assert_eq!((solo.ready().reads.len(), solo.core.read_deadline_us()), (1, None));
+        }
+        solo.tick(1);
+        solo.ready();
+        assert_eq!(read(&mut solo).1.len(), order.len());
+    }
+}
+
+#[test]
+fn a_silent_follower_delays_one_round_until_its_deadline() {
+    let mut solo = after_race(&[3, 2]);
+    let (round, _) = read(&mut solo);
+    assert_eq!(solo.core.read_deadline_us(), Some(1_000 + PATIENCE_US));
+    solo.core.observe_time(1_000 + PATIENCE_US - 1);
+    assert_eq!(asked(&mut solo), []);
+    solo.core.observe_time(1_000 + PATIENCE_US);
+    assert_eq!(asked(&mut solo), [2, 3]);
+    answer(&mut solo, 2, round);
+    assert_eq!(read(&mut solo), (round + 1, vec![2, 3]));
+    answer(&mut solo, 2, round + 1);
+    assert_eq!(read(&mut solo).1, [2]);
+}
+
+#[test]
+fn rounds_overlap_only_where_they_are_late() {
+    let mut solo = after_race(&[3, 2]);
+    let (round, _) = read(&mut solo);
+    assert_eq!(read(&mut solo), (round + 1, vec![]));
+    solo.core.observe_time(1_000 + PATIENCE_US);
+    assert_eq!(read(&mut solo), (round + 1, vec![2, 3]));
+    assert_eq!(read(&mut solo), (round + 2, vec![2, 3]));
+}
+
+#[test]
+fn a_read_waits_until_its_floor_is_committed() {
+    let mut solo = Solo::settled_leader(3, 5, &[]);
+    solo.core.set_read_floor(u64::MAX);
+    let (round, nodes) = read(&mut solo);
+    assert_eq!(nodes, []);
+    let index = solo.core.propose(10).unwrap().index;
+    solo.core.set_read_floor(index);
+    assert_eq!(asked(&mut solo), [2, 3]);
+    answer(&mut solo, 2, round);
+    assert_eq!(solo.ready().reads.len(), 0);
+    solo.flush();
+    solo.accepted(2, index);
+    assert_eq!(solo.ready().reads.iter().map(|read| read.index).collect::<Vec<_>>(), [index]);
+}

@@ -3,6 +3,7 @@
 pub use crate::capacity::disk::ShardFiles;
 pub use crate::config::added::{AddedSettings, IoBackend};
 pub use crate::data_dir::{Carry, Files, Layout, NewShard, ShardFolders, Step, Task, layout, next_steps};
+pub use crate::host::bare_log::BareLog;
 pub use crate::host::environment::check_cores;
 pub use crate::host::reshard::change_shards;
 pub use crate::ports::settings::Tuning;

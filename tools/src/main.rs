@@ -20,9 +20,7 @@ use ringraft_tools::output;
 static ALLOCATOR: Allocator = Allocator;
 
 fn main() -> ExitCode {
-    // The first touch of a huge page clears 2 MiB, which takes milliseconds in a virtual machine, and the data path
-    // touches fresh memory while the state grows. Ignore the error of a kernel that lacks the call.
-    rustix::thread::disable_transparent_huge_pages(true).ok();
+    ringraft_heap::avoid_huge_pages();
     command::check_variables();
     let code = output::ending(|| command::run(command::parse(std::env::args_os())));
     standard_error::finish();

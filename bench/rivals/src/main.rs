@@ -2,25 +2,26 @@
 //!
 //! `cargo run --release --manifest-path bench/rivals/Cargo.toml`. Closed loop: every group has one batch in flight and
 //! appends the next when it is durable. raft-engine is driven as in TiKV, by threads that call `write` with `sync`; it
-//! combines waiting writers into one sync. Our WAL is driven by one executor. raft-engine's compression is off (the
+//! combines waiting writers into one sync. Our WAL runs as in a node. raft-engine's compression is off (the
 //! payload is random), and its log files are preallocated like ours.
 //! Arguments: `--rounds N`, `--milliseconds N`, `--directory D`, `--test`.
 
-use std::cell::{Cell, RefCell};
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::rc::Rc;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::task::{Poll, Waker};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use glommio::{LocalExecutorBuilder, Placement};
 use protobuf::well_known_types::BytesValue;
 use raft_engine::{Engine, LogBatch, MessageExt, ReadableSize};
-use ringraft_wal::glommio::{DiskCompletions, FlushMethod, GlommioDisk, open};
-use ringraft_wal::{SnapshotMark, Wal, WalConfig, WalIdentity};
+use ringraft_engine::internal::BareLog;
+use ringraft_wal::glommio::FlushMethod;
+use ringraft_wal::{SnapshotMark, WalConfig, WalIdentity};
+
+/// The allocator of a node. It decides what a large buffer costs.
+#[global_allocator]
+static ALLOCATOR: ringraft_heap::Allocator = ringraft_heap::Allocator;
 
 /// One load: the number of groups, entries per batch, and bytes per entry.
 #[derive(Clone, Copy)]
@@ -137,39 +138,9 @@ impl Rival {
     }
 }
 
-/// Wakes the one task that waits, on the same executor.
-#[derive(Default)]
-struct Signal {
-    raised: Cell<bool>,
-    waker: RefCell<Option<Waker>>,
-}
-
-impl Signal {
-    fn raise(&self) {
-        self.raised.set(true);
-        if let Some(waker) = self.waker.borrow_mut().take() {
-            waker.wake();
-        }
-    }
-
-    async fn wait(&self) {
-        std::future::poll_fn(|context| {
-            if self.raised.replace(false) {
-                return Poll::Ready(());
-            }
-            *self.waker.borrow_mut() = Some(context.waker().clone());
-            Poll::Pending
-        })
-        .await;
-    }
-}
-
 /// Our WAL: one executor for all groups.
 struct RingraftWal {
-    wal: Wal<GlommioDisk>,
-    disk: GlommioDisk,
-    completions: DiskCompletions,
-    signal: Rc<Signal>,
+    log: BareLog,
     next: Vec<u64>,
     payload: Vec<u8>,
 }
@@ -178,24 +149,25 @@ impl RingraftWal {
     async fn new(directory: &Path, load: LogWorkload) -> Self {
         let config = WalConfig { cache_bytes_max: 8 << 20, ..WalConfig::default() };
         let config = config.validate(WalIdentity::default()).expect("valid");
-        let signal = Rc::new(Signal::default());
-        let raised = Rc::clone(&signal);
-        let completions = DiskCompletions::new(move || raised.raise());
-        let opened =
-            open(directory, &config, FlushMethod::Fdatasync, completions.clone(), &|_| {}).await.expect("opened");
-        let mut disk = opened.disk;
-        let wal = Wal::new(config, opened.recovered, &mut disk);
-        Self { wal, disk, completions, signal, next: vec![1; load.groups as usize], payload: payload(load.bytes) }
+        let warm_bytes = 3 * config.segment_bytes;
+        let log = BareLog::open(directory, config, FlushMethod::DsyncWrite).await.expect("opened");
+        let mut new = Self { log, next: vec![1; load.groups as usize], payload: payload(8 << 10) };
+        // From then on the log reuses its files, as raft-engine does.
+        while new.log.wal.stats().bytes_written < warm_bytes || new.log.wal.is_making_segment() {
+            new.run(LogWorkload { entries: 32 / u64::from(load.groups), ..load }, Duration::from_millis(20)).await;
+        }
+        new.payload = payload(load.bytes);
+        new
     }
 
     fn append(&mut self, group: u32, entries: u64) {
         for _ in 0..entries {
             let index = self.next[group as usize];
             self.next[group as usize] += 1;
-            self.wal.begin_entry(group, 1, index, self.payload.len(), &mut self.disk).expect("space");
-            self.wal.put(&index.to_le_bytes());
-            self.wal.put(&self.payload[8..]);
-            self.wal.finish_entry(1);
+            self.log.wal.begin_entry(group, 1, index, self.payload.len(), &mut self.log.disk).expect("space");
+            self.log.wal.put(&index.to_le_bytes());
+            self.log.wal.put(&self.payload[8..]);
+            self.log.wal.finish_entry(1);
         }
     }
 
@@ -209,15 +181,12 @@ impl RingraftWal {
                 for group in std::mem::take(&mut idle) {
                     self.append(group, load.entries);
                 }
-                self.wal.submit(&mut self.disk).expect("no error");
+                self.log.wal.submit(&mut self.log.disk).expect("no error");
             } else if idle.len() == load.groups as usize {
                 break;
             }
-            self.signal.wait().await;
-            while let Some(completion) = self.completions.pop() {
-                self.wal.complete(completion, &mut durables, &mut self.disk).expect("no error");
-            }
-            self.wal.submit(&mut self.disk).expect("no error");
+            self.log.complete(&mut durables).await.expect("no error");
+            self.log.wal.submit(&mut self.log.disk).expect("no error");
             for durable in durables.drain(..) {
                 // A group's batch may be split over two flushes: it is done with its last entry.
                 if durable.entry.is_some_and(|(_, index)| index + 1 == self.next[durable.group as usize]) {
@@ -232,8 +201,8 @@ impl RingraftWal {
             let index = self.next[group as usize].saturating_sub(65);
             if index > 0 {
                 let mark = SnapshotMark { term: 1, index, file_bytes: 0, state_hash: 0, replaces_log: false };
-                self.wal.append_snapshot_mark(group, mark, &mut self.disk).expect("space");
-                self.wal.reclaim(group, index + 1).expect("covered");
+                self.log.wal.append_snapshot_mark(group, mark, &mut self.log.disk).expect("space");
+                self.log.wal.reclaim(group, index + 1).expect("covered");
             }
         }
         outcome(batches * load.entries, batches, elapsed, cpu)
@@ -249,12 +218,13 @@ fn median(values: impl Iterator<Item = f64>) -> f64 {
 async fn compare(load: LogWorkload, rounds: usize, slice: Duration, directory: &Path) -> String {
     let scratch = tempfile::tempdir_in(directory).expect("a scratch folder");
     let mut rival = Rival::new(&scratch.path().join("raft-engine"), load.groups);
+    rival.run(load, slice); // its files are filled in advance, so this is all the warm-up that it needs
     let mut ours = RingraftWal::new(&scratch.path().join("wal"), load).await;
     let mut results = Vec::new();
     for _ in 0..rounds {
         results.push((rival.run(load, slice), ours.run(load, slice).await));
     }
-    ours.disk.close().await;
+    BareLog::in_glommio(ours.log.disk.close()).await;
     println!("\n{} groups, batches of {} entries of {} bytes", load.groups, load.entries, load.bytes);
     println!("{:<14} {:>12} {:>12} {:>14}", "", "entries/s", "batches/s", "CPU us/entry");
     let mut json = Vec::new();
@@ -294,12 +264,14 @@ fn main() {
         }
     }
     fs::create_dir_all(&directory).expect("the folder");
-    let builder = LocalExecutorBuilder::new(Placement::Unbound).preempt_timer(Duration::from_secs(3600));
-    builder.make().expect("io_uring").run(async move {
+    ringraft_heap::avoid_huge_pages();
+    ringraft_heap::start_purging().expect("a thread");
+    let ended = BareLog::host(async move || {
         let mut json = Vec::new();
         for load in LOADS {
             json.push(compare(load, rounds, slice, &directory).await);
         }
         println!("\n{{\"bench\":\"rivals\",\"rounds\":{rounds},\"loads\":[{}]}}", json.join(","));
     });
+    ended.expect("io_uring");
 }

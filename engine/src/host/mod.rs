@@ -3,6 +3,7 @@
 //! `waiting` has the tasks of a shard and all that they wait for, and the rules that follow from glommio's faults.
 
 mod audit;
+pub(crate) mod bare_log;
 mod clock;
 pub(crate) mod environment;
 mod executor;

@@ -86,7 +86,6 @@ pub(crate) fn glommio_only_in_hosts(files: &[SourceFile]) -> Vec<String> {
         "engine/src/host/",
         "wal/src/glommio/",
         "wal/tests/",
-        "wal/benches/",
         "net/tests/",
         "net/benches/",
         "engine/tests/",

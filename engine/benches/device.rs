@@ -1,32 +1,32 @@
 //! The WAL against a bare loop on the same file system, in alternating rounds.
 //!
-//! `cargo bench -p ringraft-wal --bench device` prints a table and one JSON line. A bare loop writes the same number of
-//! bytes directly to a zeroed file and flushes, one at a time: by system calls, and by the same glommio calls the WAL
-//! uses. Each ratio is the median over the rounds of (WAL in the round / bare loop in the round), because devices
+//! `cargo bench -p ringraft-engine --bench device` prints a table and one JSON line. A bare loop writes the same number of
+//! bytes directly to a zeroed file and flushes, one at a time: by system calls, and through glommio. The WAL runs as in a
+//! node, and reuses its files. Each ratio is the median over the rounds of (WAL in the round / bare loop in the round), because devices
 //! drift. Arguments: `--rounds N`, `--milliseconds N` (per contender and round), `--directory D`, `--test` (one short
 //! round), `--kibibytes N` (only this batch size), `--only NAME` (only what has NAME in its name; for profiling).
 
-use std::cell::{Cell, RefCell};
 use std::fs::{self, File};
 use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
-use std::task::{Poll, Waker};
 use std::time::{Duration, Instant};
 
+use glommio::allocate_dma_buffer_global;
 use glommio::io::{DmaFile, OpenOptions};
-use glommio::{LocalExecutorBuilder, Placement, allocate_dma_buffer_global};
-use ringraft_wal::glommio::{DiskCompletions, DmaBuffer, FlushMethod, GlommioDisk, open};
-use ringraft_wal::{Durable, SnapshotMark, Wal, WalConfig, WalIdentity};
+use ringraft_engine::internal::BareLog;
+use ringraft_wal::glommio::{DmaBuffer, FlushMethod};
+use ringraft_wal::{Durable, SnapshotMark, WalConfig, WalIdentity};
 
 /// The allocator of a node. It decides what a large buffer costs.
 #[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+static ALLOCATOR: ringraft_heap::Allocator = ringraft_heap::Allocator;
 
 const FILE_BYTES: usize = 64 << 20;
 /// Batch header and record header.
 const OVERHEAD_BYTES: usize = 64 + 32;
 
+#[derive(Clone)]
 struct Arguments {
     rounds: usize,
     slice: Duration,
@@ -54,33 +54,6 @@ fn arguments() -> Arguments {
         }
     }
     parsed
-}
-
-/// Wakes the one task that waits, on the same executor.
-#[derive(Default)]
-struct Signal {
-    raised: Cell<bool>,
-    waker: RefCell<Option<Waker>>,
-}
-
-impl Signal {
-    fn raise(&self) {
-        self.raised.set(true);
-        if let Some(waker) = self.waker.borrow_mut().take() {
-            waker.wake();
-        }
-    }
-
-    async fn wait(&self) {
-        std::future::poll_fn(|context| {
-            if self.raised.replace(false) {
-                return Poll::Ready(());
-            }
-            *self.waker.borrow_mut() = Some(context.waker().clone());
-            Poll::Pending
-        })
-        .await;
-    }
 }
 
 fn zeroed_file(path: &Path) {
@@ -143,12 +116,11 @@ async fn bare_glommio(path: &Path, bytes: usize, slice: Duration, dsync: bool) -
 /// A WAL that is kept busy with batches of one entry each.
 struct Contender {
     name: &'static str,
-    wal: Wal<GlommioDisk>,
-    disk: GlommioDisk,
-    completions: DiskCompletions,
-    signal: Rc<Signal>,
+    log: BareLog,
     durables: Vec<Durable>,
     index: u64,
+    /// The last index at which the log was cut.
+    cut_at: u64,
     payload: Vec<u8>,
 }
 
@@ -161,60 +133,55 @@ impl Contender {
             ..WalConfig::default()
         };
         let config = config.validate(WalIdentity::default()).expect("valid");
-        let signal = Rc::new(Signal::default());
-        let raised = Rc::clone(&signal);
-        let completions = DiskCompletions::new(move || raised.raise());
-        let opened = open(directory, &config, method, completions.clone(), &|_| {}).await.expect("the WAL opens");
-        let mut disk = opened.disk;
-        let index = opened.recovered.groups.get(&1).and_then(|group| group.entries.back()).map_or(0, |last| last.index);
-        let wal = Wal::new(config, opened.recovered, &mut disk);
-        let payload = vec![0x5A; bytes - OVERHEAD_BYTES];
-        Self { name, wal, disk, completions, signal, durables: Vec::new(), index, payload }
+        let log = BareLog::open(directory, config, method).await.expect("the WAL opens");
+        let mut new = Self { name, log, durables: Vec::new(), index: 0, cut_at: 0, payload: vec![0x5A; 64 << 10] };
+        while new.log.wal.stats().bytes_written < 2 * FILE_BYTES as u64 || new.log.wal.is_making_segment() {
+            new.run(Duration::from_millis(20)).await;
+        }
+        new.payload = vec![0x5A; bytes - OVERHEAD_BYTES];
+        new
     }
 
-    fn complete(&mut self) {
-        while let Some(completion) = self.completions.pop() {
-            self.wal.complete(completion, &mut self.durables, &mut self.disk).expect("no error");
-        }
+    async fn complete(&mut self) {
+        self.log.complete(&mut self.durables).await.expect("no error");
         self.durables.clear();
     }
 
     fn append(&mut self) {
         self.index += 1;
-        self.wal.begin_entry(1, 1, self.index, self.payload.len(), &mut self.disk).expect("space");
-        self.wal.put(&self.payload);
-        self.wal.finish_entry(1);
+        self.log.wal.begin_entry(1, 1, self.index, self.payload.len(), &mut self.log.disk).expect("space");
+        self.log.wal.put(&self.payload);
+        self.log.wal.finish_entry(1);
     }
 
     /// Durable batches per second. As in a busy shard, the next batch gathers while earlier ones are flushed.
     async fn run(&mut self, slice: Duration) -> f64 {
-        let (start, before) = (Instant::now(), self.wal.durable_sequence());
+        let (start, before) = (Instant::now(), self.log.wal.durable_sequence());
         while start.elapsed() < slice {
-            if !self.wal.has_open_batch() {
+            if !self.log.wal.has_open_batch() {
                 self.append();
             }
-            self.wal.submit(&mut self.disk).expect("no error");
-            if self.wal.can_submit() {
+            self.log.wal.submit(&mut self.log.disk).expect("no error");
+            if self.log.wal.can_submit() {
                 continue;
             }
-            if !self.wal.has_open_batch() {
+            if !self.log.wal.has_open_batch() {
                 self.append();
             }
-            self.signal.wait().await;
-            self.complete();
-            if self.index.is_multiple_of(256) {
+            self.complete().await;
+            if self.index >= self.cut_at + 128 {
+                self.cut_at = self.index;
                 let index = self.index.saturating_sub(65);
                 let mark = SnapshotMark { term: 1, index, file_bytes: 0, state_hash: 0, replaces_log: false };
-                self.wal.append_snapshot_mark(1, mark, &mut self.disk).expect("space");
-                self.wal.reclaim(1, index + 1).expect("covered");
+                self.log.wal.append_snapshot_mark(1, mark, &mut self.log.disk).expect("space");
+                self.log.wal.reclaim(1, index + 1).expect("covered");
             }
         }
-        let batches = self.wal.durable_sequence() - before;
+        let batches = self.log.wal.durable_sequence() - before;
         let rate = batches as f64 / start.elapsed().as_secs_f64();
-        while self.wal.durable_sequence() < self.wal.accepted_sequence() {
-            self.wal.submit(&mut self.disk).expect("no error");
-            self.signal.wait().await;
-            self.complete();
+        while self.log.wal.durable_sequence() < self.log.wal.accepted_sequence() {
+            self.log.wal.submit(&mut self.log.disk).expect("no error");
+            self.complete().await;
         }
         rate
     }
@@ -271,7 +238,7 @@ async fn compare(arguments: &Arguments, bytes: usize, json: &mut Vec<String>) {
             let (start, cpu) = (Instant::now(), cpu_seconds());
             let rate = match place {
                 0 | 1 => bare_system_calls(&bare, bytes, arguments.slice, place == 1),
-                2 | 3 => bare_glommio(&bare, bytes, arguments.slice, place == 3).await,
+                2 | 3 => BareLog::in_glommio(bare_glommio(&bare, bytes, arguments.slice, place == 3)).await,
                 _ => contenders[place - 4].run(arguments.slice).await,
             };
             row.rates.push(rate);
@@ -280,7 +247,7 @@ async fn compare(arguments: &Arguments, bytes: usize, json: &mut Vec<String>) {
     }
     print_rows(bytes, &rows, json);
     for contender in contenders {
-        contender.disk.close().await;
+        BareLog::in_glommio(contender.log.disk.close()).await;
     }
 }
 
@@ -307,12 +274,14 @@ fn print_rows(bytes: usize, rows: &[Row], json: &mut Vec<String>) {
 fn main() {
     let arguments = arguments();
     fs::create_dir_all(&arguments.directory).expect("the folder");
-    let builder = LocalExecutorBuilder::new(Placement::Unbound).preempt_timer(Duration::from_secs(3600));
-    builder.make().expect("io_uring").run(async move {
+    ringraft_heap::avoid_huge_pages();
+    ringraft_heap::start_purging().expect("a thread");
+    let ended = BareLog::host(async move || {
         let mut json = Vec::new();
         for bytes in arguments.sizes.iter().copied() {
             compare(&arguments, bytes, &mut json).await;
         }
         println!("\n{{\"bench\":\"device\",\"rounds\":{},\"rows\":[{}]}}", arguments.rounds, json.join(","));
     });
+    ended.expect("io_uring");
 }

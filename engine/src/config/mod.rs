@@ -119,8 +119,8 @@ settings! {
         segment_pool: u32 = 2, 1..=64, "files", "RINGRAFT_SEGMENT_POOL", own;
         /// How many flushes of a shard's log may overlap.
         flushes_in_flight_max: u32 = 2, 1..=64, "flushes", "RINGRAFT_FLUSHES_IN_FLIGHT_MAX", own;
-        /// Longest time that a write in a steady stream waits for others, so that they share a flush. 0: no write waits.
-        /// A client that writes while nobody else does never waits.
+        /// Longest time that a write in a steady stream waits for others, so that they share a flush. 0: it waits only for the
+        /// writes in flight. A client that writes while nobody else does never waits.
         commit_delay_max_us: u64 = 1_500, 0..=100_000, "microseconds", "RINGRAFT_COMMIT_DELAY_MAX_US", own + reload;
         /// Largest batch that a single flush makes durable.
         batch_bytes_max: u64 = 1_048_576, 131_072..=8_388_608, "bytes", "RINGRAFT_BATCH_BYTES_MAX", own;

@@ -8,7 +8,7 @@
 //! - An entry is read in place, from the WAL's cache or from verified bytes off the disk.
 //! - The reply to a write carries the position of the request in the log and the term of that entry.
 
-use ringraft_net::wire::{self, OperationRef, OutcomeRef, Position};
+use ringraft_net::wire::{self, OutcomeRef, Position};
 use ringraft_raft::{EntryId, GroupId, Index, RaftCore, Role, Term};
 use ringraft_wal::{Disk, EntryBytes, ReadTicket, record};
 
@@ -27,9 +27,6 @@ use crate::state_machine::{DefragmentCursor, Growth, Leftovers, StateMachine};
 
 /// The shard turns to other work after it has applied this many bytes.
 const APPLY_SLICE_BYTES: usize = 256 << 10;
-
-/// A command on a value up to this length is cheap.
-const SHORT_VALUE_BYTES: u64 = 4 << 10;
 
 /// The amount of log that was applied since the last snapshot.
 #[derive(Clone, Copy, Debug, Default)]
@@ -166,13 +163,6 @@ impl AppliedState {
     /// The time of the log now, as far as this replica can tell; 0 without a wall clock.
     pub(crate) fn clock_ms(&self, now: Now) -> u64 {
         self.log_time.now_ms(now, &self.machine)
-    }
-
-    /// Estimates the bytes that the commands among `operations` would scan or write. Short values count as nothing.
-    pub(crate) fn cost_bytes(&self, operations: &[OperationRef<'_>]) -> u64 {
-        let commands = operations.iter().filter(|operation| matches!(operation, OperationRef::Command { .. }));
-        let values = commands.flat_map(OperationRef::keys).filter_map(|key| self.machine.get(key));
-        values.map(|value| value.len() as u64).filter(|bytes| *bytes > SHORT_VALUE_BYTES).sum()
     }
 
     /// Whether a committed entry is not applied yet, and waits neither for the disk nor for memory.

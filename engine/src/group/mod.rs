@@ -95,13 +95,14 @@ impl Group {
     /// its finished snapshot files.
     pub(crate) fn new(
         id: GroupId,
-        core: RaftCore,
+        mut core: RaftCore,
         machine: StateMachine,
         files: Vec<Index>,
         settings: &GroupSettings<'_>,
     ) -> Self {
         let mut snapshots = Snapshots::new(id, settings.live.snapshots, settings.limits, files);
         snapshots.load_later(&machine);
+        core.set_read_patience(reads::PATIENCE_US);
         Self {
             replication: Replication::new(id, core),
             state: AppliedState::new(id, machine, settings.recent_bytes, settings.before),
@@ -190,6 +191,26 @@ impl Group {
     /// Whether it has contact with a leader and the memory to apply what that commits.
     pub(crate) fn is_current(&self) -> bool {
         self.core().has_live_leader() && !self.is_starved()
+    }
+
+    /// When the read round that somebody waits for is late.
+    pub(crate) fn read_deadline_us(&self) -> Option<u64> {
+        self.reads.need_quorum().then(|| self.core().read_deadline_us())?
+    }
+
+    /// Lets the open writes take effect now, if they ever do: no linearizable read that arrives later misses them.
+    pub(crate) fn fence(&mut self) {
+        self.writes.fence(&mut self.replication.core);
+    }
+
+    /// Whether a fence would hold up reads for no more than the next commit round.
+    pub(crate) fn may_fence(&self) -> bool {
+        self.has_taken_over() && self.core().transfer_target().is_none() && !self.writes.are_held_up()
+    }
+
+    /// The most bytes that the open writes can add to a value.
+    pub(crate) fn open_bytes(&self) -> u64 {
+        self.core().bytes_after(self.state.last_applied()) + self.writes.queued_bytes() + self.writes.cost_bytes()
     }
 
     /// Whether a turn has work to do here.

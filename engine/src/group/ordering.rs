@@ -47,6 +47,7 @@ impl Group {
     /// Carries out the output of the core: persist, send, apply, reply, in this order.
     pub(super) fn advance<D: Disk>(&mut self, input: Input<'_>, io: &mut Io<D>) {
         self.propose(input, io);
+        self.writes.place_fence(&mut self.replication.core);
         self.replication.core.observe_time(io.now_us);
         self.replication.core.ready(&mut self.ready);
         self.idle &=
@@ -179,6 +180,9 @@ impl Group {
             }
             reads.serve_follower_reads();
         }
+        if self.reads.need_expiry() {
+            self.follow_log_time(io); // no further event may come for those that have just begun to wait
+        }
     }
 
     /// Lets a new leader count the log time, and answers the reads that waited for it. If more keys have fallen due
@@ -302,9 +306,11 @@ impl Group {
         }
     }
 
-    /// Sends one round of heartbeats, or one ReadIndex request, for all reads of this turn.
+    /// Sends one round of heartbeats, or one ReadIndex request, for all reads that have gathered. The groups of a shard
+    /// begin their rounds together, so that they share their messages and their replies.
     fn confirm_reads<D: Disk>(&mut self, io: &mut Io<D>) {
-        if self.reads.need_quorum() {
+        if self.reads.need_quorum() && io.read_deadline_us.is_none() {
+            self.replication.core.hold_read_round(false);
             self.advance(Input::Nothing, io);
         }
         if self.reads.send_request(&self.replication.core, &mut io.peers, io.now_us).is_err() {

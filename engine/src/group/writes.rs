@@ -10,6 +10,9 @@
 //! Keys expire by the *log time*, which the leader writes into the log as a clock operation. That operation is the first
 //! of its entry. It precedes commands, and is written alone when a key is due. So all replicas expire a key at one index.
 //!
+//! A *fence* makes later reads wait for all writes before it, also for those that are still queued. Redis pipelines use it to
+//! order requests to different groups (`ports/clients/reply_queue.rs`).
+//!
 //! Invariants:
 //! - The bytes of a request are copied once, from the receive buffer into the WAL's open batch.
 //! - The entries in `Waiters` are ordered by index, without gaps in the current term.
@@ -20,7 +23,7 @@ use std::rc::Rc;
 
 use ringraft_net::buffer::ReceiveBuffer;
 use ringraft_net::wire::{self, Consistency, OperationRef, OutcomeRef, Position, RequestRef};
-use ringraft_raft::{EntryId, Index, NodeId};
+use ringraft_raft::{EntryId, Index, NodeId, RaftCore};
 use ringraft_wal::{Disk, record};
 
 use super::replication::{EntrySize, Replication};
@@ -67,6 +70,10 @@ pub(crate) struct Writes {
     clock: ClockOperation,
     /// No entry is made until all earlier ones are applied.
     is_paused: bool,
+    /// The last commit round has left writes in the queue.
+    is_backed_up: bool,
+    /// While a fence is in the queue: the number of writes behind it.
+    behind_fence: Option<usize>,
     /// The most bytes of requests in one entry. A longer request gets an entry of its own.
     pub(super) entry_bytes_max: usize,
 }
@@ -74,12 +81,51 @@ pub(crate) struct Writes {
 impl Writes {
     pub(super) fn new(entry_bytes_max: usize) -> Self {
         let (proposals, waiters) = (Proposals::default(), Waiters::default());
-        Self { proposals, waiters, clock: ClockOperation::default(), is_paused: false, entry_bytes_max }
+        Self {
+            proposals,
+            waiters,
+            clock: ClockOperation::default(),
+            is_paused: false,
+            is_backed_up: false,
+            behind_fence: None,
+            entry_bytes_max,
+        }
     }
 
     /// Queues an admitted write. It becomes part of an entry in the next commit round.
     pub(crate) fn push(&mut self, proposal: Proposal) {
         self.proposals.push(proposal);
+        self.behind_fence = self.behind_fence.map(|count| count + 1);
+    }
+
+    /// Puts a fence behind all open writes.
+    pub(super) fn fence(&mut self, core: &mut RaftCore) {
+        self.behind_fence = Some(0);
+        core.set_read_floor(Index::MAX);
+        self.place_fence(core);
+    }
+
+    /// Gives the fence its index, once no write before it is queued.
+    #[inline]
+    pub(super) fn place_fence(&mut self, core: &mut RaftCore) {
+        if self.behind_fence.take_if(|count| *count >= self.proposals.queue.len()).is_some() {
+            core.set_read_floor(core.last().index);
+            core.hold_read_round(false); // the next fence may be queued before the shard begins a read round
+        }
+    }
+
+    /// Whether a write that is queued now may miss the next commit round.
+    pub(super) fn are_held_up(&self) -> bool {
+        self.is_paused || self.is_paused() || (self.is_backed_up && self.has_queued())
+    }
+
+    /// Whether a [preferred](Self::prefer) write would find the present state. It must not pass a fence.
+    pub(crate) fn are_settled(&self) -> bool {
+        self.waiters.len() == 0 && self.behind_fence.is_none()
+    }
+
+    pub(super) fn queued_bytes(&self) -> u64 {
+        self.proposals.payload_bytes as u64
     }
 
     /// Queues an admitted request that holds commands. An entry is applied in one go, so few costly requests share one.
@@ -89,13 +135,14 @@ impl Writes {
         self.push(Proposal { cost_bytes: u32::try_from(cost).unwrap_or(u32::MAX), ..proposal });
     }
 
-    /// Makes no entry until the proposed writes are applied. The state is then the one that the next entry will find.
+    /// Makes no entry until the writes [are settled](Self::are_settled), except of those before a fence.
     pub(crate) fn pause(&mut self) {
         self.is_paused = true;
     }
 
     pub(super) fn is_paused(&self) -> bool {
-        (self.is_paused && self.waiters.len() > 0) || (self.clock.is_wanted && !self.clock.is_known)
+        (self.is_paused && self.waiters.len() > 0 && self.behind_fence.is_none())
+            || (self.clock.is_wanted && !self.clock.is_known)
     }
 
     /// Says whether this replica counts the log time.
@@ -205,7 +252,7 @@ impl Writes {
         replication: &mut Replication,
         port: &mut AppendPort<'_, D>,
     ) -> Result<(), LogFull> {
-        self.is_paused = false;
+        self.is_paused &= self.behind_fence.is_some();
         while let Some(oldest) = self.proposals.queue.front() {
             let size = self.proposals.next_entry(self.entry_bytes_max);
             let (length, wal) = (record::padded_length(size.payload_bytes), &port.storage.wal);
@@ -220,6 +267,7 @@ impl Writes {
             port.metrics.proposed(size.requests, oldest.arrived_us, port.now_us);
             self.append_entry(id, size, replication, port);
         }
+        self.is_backed_up = self.has_queued();
         Ok(())
     }
 

@@ -30,7 +30,9 @@ use ringraft_raft::GroupId;
 
 use self::audit::Audit;
 
-pub(crate) use self::reply_queue::{Awaits, Merge, OpenRequest, Path, ReplyQueue, Resume, ScanCursor, Then};
+pub(crate) use self::reply_queue::{
+    Awaits, Merge, OpenRequest, Path, ReplyQueue, ReplySize, Resume, SHARE_MAX, ScanCursor, Then,
+};
 
 /// Slots reserved for operators and gateways on the cluster's machines, but at most a quarter of all slots.
 const RESERVED_SLOTS: usize = 64;
@@ -133,6 +135,8 @@ pub struct Clients {
     slice_bytes: usize,
     /// The replies to [`ConnectionId::SCRIPTS`], as those to a transaction, by slot.
     pub(crate) script_results: Vec<(u16, Vec<u8>)>,
+    /// Before this tick, Redis pipelines must expect the fences of others.
+    pub(crate) fenced_until_tick: u64,
     /// The number of connections that were opened since a client last reset the statistics.
     pub(crate) opened: u64,
     /// The number of connections closed because the client did not read its replies.
@@ -163,6 +167,7 @@ impl Clients {
             late: Vec::new(),
             slice_bytes: 0,
             script_results: Vec::new(),
+            fenced_until_tick: 0,
             opened: 0,
             overflowed: 0,
             outgoing_bytes_max,

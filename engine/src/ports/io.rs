@@ -98,6 +98,8 @@ pub(crate) struct Io<D: Disk> {
     pub(crate) now_us: u64,
     /// The latest [`Now::unix_ms`] that the host reported, unless the clocks of the other nodes overrule it.
     pub(crate) unix_ms: u64,
+    /// While read rounds are in flight: when the first one is late.
+    pub(crate) read_deadline_us: Option<u64>,
     /// Some work did not fit into this turn, so the host must give another turn soon.
     pub(crate) more_work: bool,
 }

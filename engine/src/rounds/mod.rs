@@ -6,21 +6,17 @@
 //! ```text
 //!   requests wait ── as many as the recent peak, or load is light ───> the round begins at once
 //!        |────────── a full batch ───────────────────────────────────> the round begins at once
-//!        └────────── otherwise more are expected: hold them ─────────> until `ROUND_GAP` round durations have passed
-//!                                                                      since the last round began, at most
-//!                                                                      `delay_max_us`
+//!        └────────── otherwise more are expected: hold them ─────────> until the gap since the last round is over
 //! ```
 //! In a steady stream, the timer starts each round regardless of new requests. So the host leaves requests in the
 //! sockets and reads them all when the round is due: one wake-up per round instead of one per request. And its
 //! entries go to only a quorum: the followers take turns, unless a round is late.
-//!
 //! The entries of a lone client that sends without a pause go to only a quorum too.
-//!
-//! Events go in through [`Rounds::note`], and [`Rounds::plan`] decides each turn.
+//! With a `delay_max_us` of 0 no requests are expected: they wait only for the round in flight, until it is late.
 //!
 //! Invariants: a client that has been alone at its shard for sixteen rounds is never delayed. No request is held beyond
-//! `delay_max_us` after the last round began. Without a clock, nothing is held. This code sees only times and counts, and
-//! decides only timing: when a round begins, when a follower receives its entries, and when a follower applies.
+//! `delay_max_us` after the last round began, unless that is 0. Without a clock, nothing is held. This code sees only times
+//! and counts, and decides only timing: when a round begins, and when a follower receives or applies its entries.
 
 #[cfg_attr(feature = "mutants", path = "planted.rs")]
 mod rules;
@@ -29,9 +25,7 @@ mod tests;
 
 pub(crate) use self::rules::flush_starts;
 
-/// The gap between the starts of rounds in a steady stream, in round durations. A round costs about the same whatever
-/// it holds, so the CPU falls as the gap grows. At 3 the median latency is 2.5 rounds. At 2 it is a fifth lower, for
-/// 1.5 times the CPU.
+/// The gap between the starts of rounds: in a steady stream so many flushes, and otherwise so many round durations.
 const ROUND_GAP: u64 = 3;
 /// A round is late after this many average round durations. Its entries then go to the remaining followers too.
 const LATE: u64 = 2;
@@ -100,6 +94,8 @@ impl Default for LargeRound {
 pub(crate) enum RoundEvent {
     /// An entry was applied, this many microseconds after its proposal.
     Applied(u64),
+    /// A flush has taken this many microseconds.
+    Flushed(u64),
     /// A client reads. It must not wait for a round.
     Read,
     /// A follower has asked for a read index. It must not be left out.
@@ -134,13 +130,15 @@ struct PastRound {
 /// The history of a shard's latest rounds.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Rounds {
-    /// Longest time that a request waits for others; 0 disables waiting.
+    /// Longest time that a request waits for others.
     delay_max_us: u64,
     /// When the last round began.
     began_us: u64,
     /// The smoothed time from proposing an entry to applying it. The wait before the proposal is excluded, so that a
     /// longer wait does not lead to an even longer one.
     takes_us: u64,
+    /// The smoothed time of a flush.
+    flush_us: u64,
     /// A ring in which `next` is the oldest.
     past: [PastRound; ROUNDS],
     next: usize,
@@ -165,6 +163,14 @@ pub(crate) struct Rounds {
     flushed_first: bool,
 }
 
+/// Adds a time to a moving average.
+fn smooth(mean_us: &mut u64, took_us: u64) {
+    let before = if *mean_us == 0 { took_us } else { *mean_us };
+    // A stall says little about the next round, and must not widen the gap. The 16 lets a tiny mean grow.
+    let sample = took_us.min(before + before / 2 + 16);
+    *mean_us = (15 * before + sample) / 16;
+}
+
 impl Rounds {
     pub(crate) fn new(delay_max_us: u64, large: LargeRound) -> Self {
         Self { delay_max_us, large, ..Self::default() }
@@ -174,7 +180,8 @@ impl Rounds {
     #[inline]
     pub(crate) fn note(&mut self, event: RoundEvent, now_us: u64) {
         match event {
-            RoundEvent::Applied(took_us) => self.applied(took_us),
+            RoundEvent::Applied(took_us) => smooth(&mut self.takes_us, took_us),
+            RoundEvent::Flushed(took_us) => smooth(&mut self.flush_us, took_us),
             RoundEvent::Read => self.read_us = now_us,
             RoundEvent::ReadIndex => self.asked_us = now_us,
             RoundEvent::Received(bytes) => self.received_bytes += bytes,
@@ -235,14 +242,6 @@ impl Rounds {
         if self.next_poll_us.is_some_and(|poll_us| poll_us <= now_us) { self.began_us } else { now_us }
     }
 
-    /// Records the time from an entry's proposal until it was applied.
-    fn applied(&mut self, took_us: u64) {
-        let before = if self.takes_us == 0 { took_us } else { self.takes_us };
-        // A stall says little about the next round, and must not widen the gap. The 16 lets a tiny mean grow.
-        let sample = took_us.min(before + before / 2 + 16);
-        self.takes_us = (15 * before + sample) / 16;
-    }
-
     /// Whether the waiting requests become entries now. `can_flush` says whether the log can start another flush.
     fn begins(&mut self, now_us: u64, open: Open, can_flush: bool) -> bool {
         let begins = self.decide(now_us, open, can_flush);
@@ -251,7 +250,7 @@ impl Rounds {
         } else if open.proposed == 0 {
             self.late_us = None;
         }
-        let next_us = self.began_us + self.gap_us();
+        let next_us = self.began_us + self.gap_us(begins || open.proposed > 0);
         if open.queued == 0 && now_us >= next_us {
             self.timely = 0; // the stream has ended
         }
@@ -262,7 +261,8 @@ impl Rounds {
 
     /// Whether the load is a steady stream.
     fn is_steady(&self) -> bool {
-        self.timely >= TIMELY_MIN
+        let last = &self.past[(self.next + ROUNDS - 1) % ROUNDS];
+        if self.delay_max_us == 0 { self.takes_us > 0 && last.requests > 1 } else { self.timely >= TIMELY_MIN }
     }
 
     /// Chooses the followers for the new round. In a stream they take turns, which saves work. If many clients wait for the
@@ -276,12 +276,18 @@ impl Rounds {
 
     /// Whether one client sends a request as soon as it has the answer to the last.
     fn is_lone_stream(&self) -> bool {
-        self.gap_us() > 0 && self.most_open() == 1 && self.outrun_rounds(2 * ROUNDS)
+        self.delay_max_us > 0 && self.most_open() == 1 && self.outrun_rounds(2 * ROUNDS)
     }
 
-    /// The time between the starts of rounds in a steady stream.
-    fn gap_us(&self) -> u64 {
-        (ROUND_GAP * self.takes_us).min(self.delay_max_us)
+    /// The time between the starts of rounds while more requests are expected. Half of it adds to the latency of a stream. So
+    /// there it only lets the disk rest, for a part of the allowed delay, or lets the last round end.
+    fn gap_us(&self, is_in_flight: bool) -> u64 {
+        if self.delay_max_us == 0 {
+            return if is_in_flight { LATE * self.takes_us } else { 0 };
+        }
+        let rest_us = (ROUND_GAP * self.flush_us).min(self.delay_max_us * 3 / 5);
+        let gap_us = if self.is_steady() { rest_us.max(self.takes_us * 9 / 8) } else { ROUND_GAP * self.takes_us };
+        gap_us.min(self.delay_max_us)
     }
 
     fn decide(&mut self, now_us: u64, open: Open, can_flush: bool) -> bool {
@@ -295,7 +301,7 @@ impl Rounds {
         }
         let is_full = open.queued >= FULL_REQUESTS || open.queued_bytes >= FULL_BYTES;
         let expects_more = !is_full && self.expects_more_than(open.queued);
-        let due_us = self.began_us + self.gap_us();
+        let due_us = self.began_us + self.gap_us(open.proposed > 0);
         if expects_more && rules::hold_requests(now_us, due_us, &mut self.held_until_us) {
             return false;
         }
@@ -316,15 +322,6 @@ impl Rounds {
         self.past.iter().map(|round| round.most_open).max().unwrap_or(0)
     }
 
-    fn sum(&self, count: impl Fn(&PastRound) -> usize) -> usize {
-        self.past.iter().map(count).sum()
-    }
-
-    /// Whether most of the remembered rounds were like this.
-    fn mostly(&self, is_so: impl Fn(&PastRound) -> bool) -> bool {
-        2 * self.sum(|round| usize::from(is_so(round))) > ROUNDS
-    }
-
     /// Whether the remembered time was too short to give each of `requests` a round of its own, one after another.
     fn outrun_rounds(&self, requests: usize) -> bool {
         requests as u64 * self.takes_us > self.past.iter().map(|round| round.after_us).sum()
@@ -332,13 +329,14 @@ impl Rounds {
 
     /// Whether a round for each request would keep the nodes busy all the time.
     fn is_stream(&self) -> bool {
-        let mostly_open = |count| self.mostly(|round| round.most_open >= count);
-        mostly_open(STREAM_MIN) || (mostly_open(STREAM_MIN - 1) && self.outrun_rounds(self.sum(|round| round.requests)))
+        let mostly_open = |count| 2 * self.past.iter().filter(|round| round.most_open >= count).count() > ROUNDS;
+        let requests = self.past.iter().map(|round| round.requests).sum();
+        mostly_open(STREAM_MIN) || (mostly_open(STREAM_MIN - 1) && self.outrun_rounds(requests))
     }
 
     /// Whether the load is a stream whose recent peak exceeds `queued`. Requests in flight count, because their clients
     /// will send again. Otherwise two half batches would alternate, each costing as much as a whole one.
     fn expects_more_than(&self, queued: usize) -> bool {
-        self.most_open() > queued && self.is_stream()
+        self.delay_max_us == 0 || (self.most_open() > queued && self.is_stream())
     }
 }

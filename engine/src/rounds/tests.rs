@@ -6,6 +6,8 @@ use super::*;
 
 const STEP_US: u64 = 50;
 const TAKES_US: u64 = 600;
+const FLUSH_US: u64 = 500;
+const GAP_US: u64 = ROUND_GAP * FLUSH_US;
 
 /// Models a shard whose rounds all take `TAKES_US`, with one turn every `STEP_US`.
 struct Model {
@@ -20,7 +22,7 @@ struct Model {
 
 impl Model {
     fn new() -> Self {
-        let rounds = Rounds::new(4_000, LargeRound::default());
+        let rounds = Rounds { flush_us: FLUSH_US, ..Rounds::new(4_000, LargeRound::default()) };
         Self { rounds, now_us: 1_000_000, queued: 0, under_way: Vec::new(), began: Vec::new() }
     }
 
@@ -32,7 +34,7 @@ impl Model {
         let (ended, under_way) = self.under_way.iter().partition(|(end_us, _)| *end_us <= now_us);
         self.under_way = under_way;
         let ended: Vec<(u64, usize)> = ended;
-        ended.iter().for_each(|_| self.rounds.applied(TAKES_US));
+        ended.iter().for_each(|_| self.rounds.note(RoundEvent::Applied(TAKES_US), 0));
         let proposed = self.under_way.iter().map(|(_, requests)| requests).sum();
         let open = Open { queued: self.queued, queued_bytes: 200 * self.queued, proposed };
         if self.rounds.begins(now_us, open, self.under_way.len() < 2) {
@@ -82,8 +84,19 @@ fn a_stream_gathers() {
     let mut model = Model::new();
     (0..2_000).for_each(|step| _ = model.step(usize::from(step % 2 == 0)));
     let (gap_us, requests) = model.latest();
-    assert!((ROUND_GAP * TAKES_US..ROUND_GAP * TAKES_US + 2 * STEP_US).contains(&gap_us), "{gap_us}");
-    assert!(requests >= 17, "{requests} of 10,000 a second");
+    assert!((GAP_US..GAP_US + 2 * STEP_US).contains(&gap_us), "{gap_us}");
+    assert!(requests >= 15, "{requests} of 10,000 a second");
+}
+
+#[test]
+fn a_stream_waits_little_for_a_fast_disk_and_without_a_delay_only_for_the_round_in_flight() {
+    for (flush_us, delay_max_us, gap_us) in [(20, 1_500, 700), (FLUSH_US, 1_500, 900), (FLUSH_US, 0, TAKES_US)] {
+        let mut model = Model::new();
+        model.rounds = Rounds::new(delay_max_us, LargeRound::default());
+        model.rounds.note(RoundEvent::Flushed(flush_us), 0);
+        (0..2_000).for_each(|_| _ = model.step(1));
+        assert_eq!(model.latest(), (gap_us, (gap_us / STEP_US) as usize));
+    }
 }
 
 #[test]
@@ -98,9 +111,9 @@ fn requests_gather_while_they_arrive_faster_than_rounds_end() {
 #[test]
 fn stalls_hardly_widen_the_gap_but_a_slower_disk_does() {
     let mut rounds = Rounds::new(100_000, LargeRound::default());
-    (0..160).for_each(|round| rounds.applied(if round % 8 == 7 { 10_000 } else { 500 }));
+    (0..160).for_each(|round| rounds.note(RoundEvent::Applied(if round % 8 == 7 { 10_000 } else { 500 }), 0));
     assert!(rounds.takes_us < 560, "{}", rounds.takes_us);
-    (0..160).for_each(|_| rounds.applied(5_000));
+    (0..160).for_each(|_| rounds.note(RoundEvent::Applied(5_000), 0));
     assert!(rounds.takes_us > 4_900, "{}", rounds.takes_us);
 }
 
@@ -109,7 +122,7 @@ fn what_a_stream_sends_is_looked_at_when_a_round_is_due() {
     let mut model = Model::new();
     (0..2_000).for_each(|step| _ = model.step(usize::from(step % 2 == 0)));
     let poll_us = model.rounds.next_poll_us().expect("nothing makes the next round begin sooner");
-    assert_eq!(poll_us, model.rounds.began_us + ROUND_GAP * TAKES_US);
+    assert_eq!(poll_us, model.rounds.began_us + GAP_US);
     assert_eq!(model.rounds.unread_since_us(poll_us - 1), poll_us - 1, "who was not left unread");
     assert_eq!(model.rounds.unread_since_us(poll_us), model.rounds.began_us);
     model.rounds.note(RoundEvent::Read, model.now_us);
@@ -250,11 +263,13 @@ fn what_is_full_or_cannot_be_timed_does_not_wait() {
     let mut off = expectant();
     off.set_delay_max(0);
     assert!(off.begins(1_500, one, true));
+    assert!(!off.begins(1_600, Open { proposed: 1, ..one }, true));
+    assert!(off.begins(3_500, Open { proposed: 1, ..one }, true), "a group that is stuck holds up no other");
     let mut without_clock = Rounds {
         past: [PastRound { most_open: 50, ..PastRound::default() }; ROUNDS],
         ..Rounds::new(2_000, LargeRound::default())
     };
-    without_clock.applied(0);
+    without_clock.note(RoundEvent::Applied(0), 0);
     assert!(without_clock.begins(0, one, true));
 }
 

@@ -43,6 +43,8 @@ pub(super) struct RequestBatch {
     pub(super) cost_bytes: u64,
     /// About the bytes of the replies to its early reads.
     pub(super) early_bytes: usize,
+    /// The groups that get a fence behind these requests.
+    pub(super) fences: Vec<GroupId>,
 }
 
 impl RequestBatch {
@@ -55,8 +57,18 @@ impl RequestBatch {
         correlation: impl FnOnce(usize) -> u32,
     ) {
         let start = self.bytes.len();
+        if start == 0 {
+            // A short pipeline then needs no reallocation.
+            self.bytes.reserve(4 << 10);
+            self.requests.reserve(32);
+        }
         RequestRef { client: 0, sequence: 0, acknowledged: 0, consistency, operations }.append_to(&mut self.bytes);
         self.requests.push((self.bytes.len(), correlation(self.bytes.len() - start), path));
+    }
+
+    /// The most bytes that these requests can add to a value.
+    pub(super) fn open_bytes(&self) -> u64 {
+        self.bytes.len() as u64 + self.cost_bytes
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -95,6 +107,9 @@ impl<'a, D: Disk> Admission<'a, D> {
             start = end;
         }
         self.buffers.hold(buffer);
+        for group in batch.fences {
+            self.groups.get_mut(group).into_iter().for_each(Group::fence);
+        }
     }
 
     /// Handles one client request. With [`Path::Log`], even a read goes into an entry, so that it is answered after the

@@ -52,12 +52,12 @@ impl Fitness {
         self.timed.get_or_insert((sequence, now_us));
     }
 
-    /// The batches up to `sequence` are durable.
+    /// The batches up to `sequence` are durable. Returns how long the flush has taken, if it was timed.
     #[inline]
-    pub(super) fn on_durable(&mut self, sequence: u64, now_us: u64) {
-        if let Some((_, began_us)) = self.timed.take_if(|(timed, _)| *timed <= sequence) {
-            self.flushes = (self.flushes.0 + 1, self.flushes.1 + (now_us - began_us));
-        }
+    pub(super) fn on_durable(&mut self, sequence: u64, now_us: u64) -> Option<u64> {
+        let (_, began_us) = self.timed.take_if(|(timed, _)| *timed <= sequence)?;
+        self.flushes = (self.flushes.0 + 1, self.flushes.1 + (now_us - began_us));
+        Some(now_us - began_us)
     }
 
     /// The disk is full, or writes have waited long for memory. The shard stays unfit for a while, or nodes that are all

@@ -148,6 +148,11 @@ impl Groups {
         self.open
     }
 
+    /// When the first read round in flight is late.
+    pub(crate) fn read_deadline_us(&self) -> Option<u64> {
+        self.busy.iter().filter_map(|place| self.places[*place].replica.as_ref()?.read_deadline_us()).min()
+    }
+
     fn count(&mut self, place: usize) {
         let found = &mut self.places[place];
         let now = found.replica.as_ref().map_or(Open::NONE, |replica| replica.writes.open());

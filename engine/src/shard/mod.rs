@@ -83,7 +83,7 @@ use crate::ports::peers::Peers;
 use crate::ports::settings::Tuning;
 use crate::ports::storage::{FileOwner, ReadOwner, Storage};
 use crate::ports::warnings::Warnings;
-use crate::rounds::{Rounds, flush_starts};
+use crate::rounds::{RoundEvent, Rounds, flush_starts};
 
 pub use crate::compat::{life, live};
 pub use crate::group::membership::encode::ConfigurationError;
@@ -167,6 +167,7 @@ impl<D: Disk> Shard<D> {
                 warnings: Warnings::default(),
                 now_us: 0,
                 unix_ms: 0,
+                read_deadline_us: None,
                 more_work: false,
             },
             durables: Vec::new(),
@@ -391,7 +392,9 @@ impl<D: Disk> Shard<D> {
             self.flush_progress_tick = self.ticks;
         }
         self.io.metrics.durable(self.io.storage.wal.durable_sequence(), self.io.now_us);
-        self.fitness.on_durable(self.io.storage.wal.durable_sequence(), self.io.now_us);
+        if let Some(took_us) = self.fitness.on_durable(self.io.storage.wal.durable_sequence(), self.io.now_us) {
+            self.io.rounds.note(RoundEvent::Flushed(took_us), self.io.now_us);
+        }
         for durable in &durables {
             if let Some(group) = self.groups.get_mut(GroupId(durable.group)) {
                 group.on_durable(durable, &mut self.io);
@@ -432,7 +435,9 @@ impl<D: Disk> Shard<D> {
         let (open, can_flush) = (self.groups.open_writes(), self.io.storage.wal.can_submit());
         let plan = self.io.rounds.plan(self.io.now_us, open, can_flush);
         self.io.more_work |= plan.flushes_first;
+        self.io.read_deadline_us = self.groups.read_deadline_us().filter(|due_us| *due_us > self.io.now_us);
         self.groups.turn(|group| group.turn(plan, &mut self.io));
+        self.io.read_deadline_us = self.groups.read_deadline_us();
         self.run_long_tasks(open.proposed > 0);
         self.run_redis(Redis::end_turn);
         self.io.peers.end_turn();
@@ -460,10 +465,15 @@ impl<D: Disk> Shard<D> {
     /// host has deferred reading some client sockets.
     #[must_use]
     pub fn alarm_us(&self, unread: bool) -> Option<u64> {
-        [self.io.rounds.alarm_us(unread), self.redis.alarm_us(), self.io.background.alarm_us()]
-            .into_iter()
-            .flatten()
-            .min()
+        [
+            self.io.rounds.alarm_us(unread),
+            self.io.read_deadline_us,
+            self.redis.alarm_us(),
+            self.io.background.alarm_us(),
+        ]
+        .into_iter()
+        .flatten()
+        .min()
     }
 
     /// The time until which requests are held for batching.

@@ -440,8 +440,13 @@ impl StateMachine {
     /// Estimates from the current state how many bytes the commands of a request will write or return.
     #[must_use]
     pub fn cost(&self, request: &ArchivedRequest) -> usize {
-        let keys = request.operations().filter(|operation| matches!(operation, OperationRef::Command { .. }));
-        keys.map(|operation| commands::cost(&self.store, &operation)).sum()
+        request.operations().map(|operation| self.cost_of(&operation)).sum()
+    }
+
+    /// The same for one operation. It is 0 unless that is a command.
+    #[inline]
+    pub(crate) fn cost_of(&self, operation: &OperationRef<'_>) -> usize {
+        commands::cost(&self.store, operation)
     }
 
     /// Answers a request of gets, read commands or a range from the current state. `now_ms` is the wall-clock time,

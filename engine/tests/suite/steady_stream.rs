@@ -4,7 +4,7 @@
 
 use std::collections::VecDeque;
 
-use crate::cluster::{Cluster, group_of, put, settings, with};
+use crate::cluster::{Cluster, get, group_of, put, settings, with};
 use ringraft_engine::ports::views::GroupView;
 use ringraft_net::wire::AdminRequest;
 
@@ -88,4 +88,27 @@ fn a_follower_starts_a_large_flush_before_it_applies() {
         cluster.turn(place);
         assert_eq!(view(&cluster, follower, group).last_applied, seen.commit_index, "it does not wait for the disk");
     }
+}
+
+#[test]
+fn a_read_that_asks_a_silent_follower_sets_an_alarm_for_the_other() {
+    let mut alarms = 0;
+    for step in [0, 1] {
+        let (mut cluster, leader) = led_by_one();
+        cluster.send(leader, &get("a"));
+        cluster.settle();
+        cluster.nodes[(leader + step) as usize % 3].paused = true;
+        let reads = |cluster: &Cluster| cluster.nodes[leader as usize - 1].shard.status().counters.reads;
+        let before = reads(&cluster);
+        cluster.send(leader, &get("a"));
+        cluster.settle();
+        if reads(&cluster) == before {
+            let node = &mut cluster.nodes[leader as usize - 1];
+            node.clock_us = node.shard.alarm_us(false).expect("a deadline");
+            alarms += 1;
+            cluster.settle();
+        }
+        assert_eq!(reads(&cluster), before + 1);
+    }
+    assert_eq!(alarms, 1, "only one follower is asked");
 }

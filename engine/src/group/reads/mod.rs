@@ -25,6 +25,9 @@ use ringraft_raft::{GroupId, Index, NodeId, RaftCore, ReadContext, Role, Term};
 use self::queue::{Lane, ReadQueue, ReadWait};
 use crate::ports::peers::Peers;
 
+/// How long a read round waits for the fastest followers, before it asks the others too.
+pub(super) const PATIENCE_US: u64 = 1_000;
+
 /// Identifies a ReadIndex request among all that a node ever sends for a group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct ReadIndexId {
@@ -115,6 +118,11 @@ impl Reads {
         self.queue.has(Lane::KeyOrder)
     }
 
+    /// Whether a read waits because keys are due.
+    pub(super) fn need_expiry(&self) -> bool {
+        self.queue.has(Lane::Expiry) || self.need_removal()
+    }
+
     /// Whether a read waits for expired keys to be removed.
     pub(super) fn need_removal(&self) -> bool {
         self.queue.has(Lane::Removal)
@@ -158,8 +166,11 @@ impl Reads {
     pub(super) fn on_request(&mut self, from: NodeId, id: ReadIndexId, core: &mut RaftCore, peers: &mut Peers) {
         self.follower_requests.retain(|request| request.from != from);
         core.send_to_all(); // the follower will wait for the entries that are committed now
-        match core.read_index() {
-            Ok(round) => self.follower_requests.push(FollowerRequest { from, id, round }),
+        match core.read_index_for(from) {
+            Ok(round) => {
+                core.hold_read_round(true);
+                self.follower_requests.push(FollowerRequest { from, id, round });
+            }
             Err(_) => self.respond(from, id, None, core.term(), peers),
         }
     }

@@ -55,16 +55,16 @@ impl ReadServer<'_> {
     }
 
     /// Makes the reply to a read now. It leaves when a round that begins later is confirmed: then nobody else led at this
-    /// moment. The caller has checked that all committed entries are applied, and that no key of the read is due.
+    /// moment. The caller has checked that the read floor is applied, and that no key of the read is due.
     pub(crate) fn take_early(&mut self, request: &[u8], requester: Requester) {
         self.reply(request, requester);
         self.await_quorum(REPLIED, requester);
     }
 
-    /// Whether this replica has a lease and has applied all committed entries.
+    /// Whether this replica has a lease and has applied all that a read must see.
     fn holds_lease(&mut self) -> bool {
         self.core.observe_time(self.replies.now.clock_us);
-        self.state.last_applied() >= self.core.commit_index() && self.core.holds_lease()
+        self.state.last_applied() >= self.core.read_floor() && self.core.holds_lease()
     }
 
     /// Whether the state is known to be at most `bound_ms` old.
@@ -78,7 +78,10 @@ impl ReadServer<'_> {
 
     fn await_quorum(&mut self, request: &[u8], requester: Requester) {
         match self.core.read_index() {
-            Ok(round) => self.reads.queue.push(Lane::Leader, ReadWait::Quorum(round), request, requester),
+            Ok(round) => {
+                self.core.hold_read_round(true); // until a turn begins the next one of the shard
+                self.reads.queue.push(Lane::Leader, ReadWait::Quorum(round), request, requester);
+            }
             Err(ReadError::NotReady) => self.refuse_not_caught_up(requester),
             Err(_) => self.replies.not_leader(requester, self.state.position(), self.core.leader()),
         }

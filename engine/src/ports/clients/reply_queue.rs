@@ -8,8 +8,13 @@
 //! Invariants: each command gets one reply, in order. A read sees all earlier writes of its connection and no later
 //! ones. Replies that are ready out of order use little memory.
 //!
-//! Reads take effect in the order of their commands, also across groups. So a read that must wait for its group's state holds
-//! up those for other groups. But most need not wait ([`Path::Early`]), and a whole pipeline then shares one read round.
+//! A command that returns values takes effect after all earlier ones, also those of other groups. It may simply wait for their
+//! replies. But there are two ways for it to take effect on arrival, so that a whole pipeline shares one round:
+//! - Behind other reads, its reply is made at once ([`Path::Early`]).
+//! - Behind writes it goes into the log, and each group with a request of the connection gets a fence (`group/writes.rs`). The
+//!   shard fills all logs in the order of arrival, and the fences keep other clients from seeing which group commits first.
+//!
+//! Writes to different groups succeed or fail independently, whatever stands between them.
 
 mod merge;
 
@@ -32,8 +37,12 @@ const UNDER_WAY_BYTES_MAX: usize = 1 << 20;
 /// Bytes of commands that a client may send while it is in a blocking command. The shard must read them to notice that
 /// the client has gone, so more of them end the wait.
 const UNREAD_BYTES_MAX: usize = 4 << 20;
-/// Limit on logged commands in flight that return values, because their replies can be long.
-const VALUES_MAX: usize = 8;
+/// The budget for the replies to logged commands in flight, which nothing can hold back.
+const SHARES: usize = 1 << 16;
+/// What a reply takes of it that is long, or may be.
+pub(crate) const SHARE_MAX: usize = SHARES / 8;
+/// The bytes of such replies for each share, if their values stay as they are.
+const SHARE_BYTES: usize = 8;
 
 /// How a request is executed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -44,6 +53,23 @@ pub(crate) enum Path {
     Log,
     /// A read whose reply is made at once, and leaves when a quorum has confirmed the leader.
     Early,
+}
+
+/// An estimate of the length of a reply.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct ReplySize {
+    /// From the present state.
+    pub(crate) bytes: usize,
+    /// If all open writes make its values longer.
+    pub(crate) bytes_max: usize,
+}
+
+impl ReplySize {
+    /// Its part of the budget, unless it may be long. At worst, all short replies together have half of `outgoing_bytes_max`.
+    pub(crate) fn share(self, outgoing_bytes_max: usize) -> Option<usize> {
+        let at_worst = self.bytes_max.saturating_mul(2 * SHARES).div_ceil(outgoing_bytes_max.max(1));
+        Some(at_worst.max(self.bytes / SHARE_BYTES)).filter(|share| *share <= SHARE_MAX)
+    }
 }
 
 /// When the next command of a connection is tried.
@@ -87,7 +113,11 @@ pub(crate) struct ReplyQueue {
     first: u32,
     places: VecDeque<PendingReply>,
     parked_bytes: usize,
+    /// The groups that it has asked since nothing was in flight, in their order.
     under_way: Vec<UnderWay>,
+    all: Counts,
+    /// The groups that have got a logged request since their last fence.
+    unfenced: Vec<u32>,
     under_way_bytes: usize,
 }
 
@@ -99,6 +129,8 @@ pub(crate) struct OpenRequest {
     pub(crate) path: Path,
     /// The size of the encoded request.
     pub(crate) bytes: usize,
+    /// Its part of the budget for replies.
+    pub(crate) share: usize,
     pub(crate) slot: u16,
     pub(crate) answer: Answer,
     pub(crate) then: Then,
@@ -118,13 +150,33 @@ enum PendingReply {
 #[derive(Debug, Default)]
 struct UnderWay {
     group: u32,
+    counts: Counts,
+    is_unfenced: bool,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+struct Counts {
     reads: usize,
     /// Early reads. A write waits for them too: if they fail, their client may repeat them.
     early: usize,
     /// Requests that go through the log.
     logged: usize,
-    /// Logged requests that return values.
-    values: usize,
+    /// Logged requests that are no reads.
+    writes: usize,
+    shares: usize,
+}
+
+impl Counts {
+    fn add(&mut self, request: &OpenRequest, times: isize) {
+        let of_path = match request.path {
+            Path::Direct => &mut self.reads,
+            Path::Early => &mut self.early,
+            Path::Log => &mut self.logged,
+        };
+        *of_path = of_path.strict_add_signed(times);
+        self.writes = self.writes.strict_add_signed(times * isize::from(request.class != Class::Read));
+        self.shares = self.shares.strict_add_signed(times * request.share.cast_signed());
+    }
 }
 
 impl ReplyQueue {
@@ -167,27 +219,55 @@ impl ReplyQueue {
 
     /// The bytes that further early reads may return; `None` while an earlier request has yet to take effect.
     pub(crate) fn space_for_early_reads(&self) -> Option<usize> {
-        let are_all_early = self.under_way.iter().all(|own| own.reads + own.logged == 0);
+        let are_all_early = self.all.reads + self.all.logged == 0;
         PARKED_BYTES_MAX.checked_sub(self.parked_bytes).filter(|_| are_all_early)
     }
 
-    /// The path that any other request to `group` may take now; `None` if it must wait for earlier replies.
+    fn place_of(&self, group: u32) -> Result<usize, usize> {
+        self.under_way.binary_search_by_key(&group, |own| own.group)
+    }
+
+    fn counts_of(&self, group: u32) -> Counts {
+        self.place_of(group).map_or(Counts::default(), |place| self.under_way[place].counts)
+    }
+
+    /// The path on which a request to `group` stays in order without a fence; `None` if there is none.
     pub(crate) fn path(&self, group: u32, class: Class) -> Option<Path> {
-        let others = self.under_way.iter().any(|other| other.group != group);
-        let own = self.under_way.iter().find(|own| own.group == group);
-        let (reads, logged, values) = own.map_or((0, 0, 0), |own| (own.reads + own.early, own.logged, own.values));
+        let own = self.counts_of(group);
+        let (is_alone, reads) = (own == self.all, own.reads + own.early);
         match class {
-            Class::Read if logged == 0 => (!others).then_some(Path::Direct),
             Class::Write => (reads == 0).then_some(Path::Log),
-            Class::Read | Class::Exchange => (!others && reads == 0 && values < VALUES_MAX).then_some(Path::Log),
+            Class::Read if own.writes == 0 => (is_alone && own.logged == 0).then_some(Path::Direct),
+            Class::Read | Class::Exchange => (is_alone && reads == 0).then_some(Path::Log),
         }
+    }
+
+    pub(crate) fn has_writes(&self) -> bool {
+        self.all.writes > 0
+    }
+
+    /// The other groups that need a fence if this request goes into the log; `None` if it must wait for earlier reads.
+    pub(crate) fn needed_fences(&self, group: u32, class: Class) -> Option<&[u32]> {
+        (self.all.reads == 0 && (class == Class::Read || self.counts_of(group).early == 0)).then_some(&self.unfenced)
+    }
+
+    /// The next group that needs a fence. The caller sets it.
+    pub(crate) fn next_fence(&mut self) -> Option<u32> {
+        let group = self.unfenced.pop()?;
+        self.place_of(group).into_iter().for_each(|place| self.under_way[place].is_unfenced = false);
+        Some(group)
+    }
+
+    /// Whether so much of the budget for replies is left.
+    pub(crate) fn has_share(&self, share: usize) -> bool {
+        self.all.shares + share <= SHARES
     }
 
     /// Reserves the reply slot for a request of `bytes` bytes. Returns the request's number.
     pub(crate) fn begin(&mut self, request: OpenRequest) -> u32 {
         let number = self.first.wrapping_add(self.places.len() as u32);
         self.under_way_bytes += request.bytes;
-        self.count(request.group, request.class, request.path, 1);
+        self.count(&request, 1);
         if request.then == Then::Block {
             self.awaits = Awaits::Pop;
         }
@@ -195,23 +275,21 @@ impl ReplyQueue {
         number
     }
 
-    fn count(&mut self, group: u32, class: Class, path: Path, more: isize) {
-        let place = self.under_way.iter().position(|own| own.group == group).unwrap_or_else(|| {
-            self.under_way.push(UnderWay { group, ..UnderWay::default() });
-            self.under_way.len() - 1
+    fn count(&mut self, request: &OpenRequest, times: isize) {
+        let group = request.group;
+        let place = self.place_of(group).unwrap_or_else(|place| {
+            self.under_way.insert(place, UnderWay { group, ..UnderWay::default() });
+            place
         });
         let own = &mut self.under_way[place];
-        let counted = match path {
-            Path::Direct => &mut own.reads,
-            Path::Early => &mut own.early,
-            Path::Log => &mut own.logged,
-        };
-        *counted = counted.strict_add_signed(more);
-        if path == Path::Log && class != Class::Write {
-            own.values = own.values.strict_add_signed(more);
+        own.counts.add(request, times);
+        self.all.add(request, times);
+        if times > 0 && request.path == Path::Log && !std::mem::replace(&mut own.is_unfenced, true) {
+            self.unfenced.push(group);
         }
-        if own.reads + own.early + own.logged == 0 {
-            self.under_way.swap_remove(place);
+        if self.all == Counts::default() {
+            self.under_way.clear();
+            self.unfenced.clear();
         }
     }
 
@@ -227,6 +305,11 @@ impl ReplyQueue {
             _ => return,
         };
         let OpenRequest { path, slot, answer, then, .. } = request;
+        // A read can be repeated, unless it might then see a later write.
+        let writes = |reply: &PendingReply| matches!(reply, PendingReply::Waits(other) if other.class != Class::Read && other.group == request.group);
+        let is_repeatable = matches!(outcome, OutcomeRef::OutcomeUnknown) && !self.places.range(place..).any(writes);
+        let outcome =
+            if is_repeatable { &OutcomeRef::NotLeader { group: request.group, leader: None } } else { outcome };
         let is_unconfirmed = path == Path::Early && matches!(outcome, OutcomeRef::Done(_));
         if place == 0 && then == Then::Reply && !is_unconfirmed {
             answer.append(outcome, slot, self.version, out);
@@ -256,7 +339,7 @@ impl ReplyQueue {
 
     fn end(&mut self, request: OpenRequest, out: &mut Vec<u8>) {
         self.under_way_bytes -= request.bytes;
-        self.count(request.group, request.class, request.path, -1);
+        self.count(&request, -1);
         self.send_parked(out);
     }
 
@@ -400,7 +483,9 @@ mod tests {
     fn begin(redis: &mut ReplyQueue, group: u32, class: Class) -> Option<u32> {
         let path = redis.path(group, class)?;
         let answer = if class == Class::Write { Answer::Ok } else { Answer::Value };
-        Some(redis.begin(OpenRequest { group, class, path, bytes: 100, slot: 7, answer, then: Then::Reply }))
+        let share = if class == Class::Exchange { SHARE_MAX } else { 0 };
+        let request = OpenRequest { group, class, path, bytes: 100, share, slot: 7, answer, then: Then::Reply };
+        redis.has_share(share).then(|| redis.begin(request))
     }
 
     #[test]
@@ -439,9 +524,19 @@ mod tests {
         assert_eq!(redis.path(1, Class::Read), Some(Path::Log), "behind the write");
         assert_eq!(redis.path(2, Class::Exchange), None);
         let many = std::iter::from_fn(|| begin(&mut redis, 1, Class::Exchange)).count();
-        assert_eq!((many, redis.path(1, Class::Read)), (VALUES_MAX, None));
+        assert_eq!((many, redis.has_share(1)), (8, false));
         redis.answer(write, &DONE, &mut Vec::new());
         assert_eq!(redis.path(1, Class::Write), Some(Path::Log));
+    }
+
+    #[test]
+    fn a_logged_read_that_is_lost_may_be_repeated_unless_a_later_write_is_lost_too() {
+        let (mut redis, mut out) = (ReplyQueue::default(), Vec::new());
+        for number in [Class::Write, Class::Read, Class::Write, Class::Read].map(|class| begin(&mut redis, 1, class)) {
+            redis.answer(number.unwrap(), &OutcomeRef::OutcomeUnknown, &mut out);
+        }
+        let codes: Vec<_> = str::from_utf8(&out).unwrap().lines().flat_map(|line| line.split(' ').next()).collect();
+        assert_eq!(codes, ["-TIMEOUT", "-TIMEOUT", "-TIMEOUT", "-TRYAGAIN"]);
     }
 
     #[test]

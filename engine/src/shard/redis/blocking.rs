@@ -20,7 +20,7 @@ use super::connection::{Connection, Next};
 use super::data::{DataRequest, Destination};
 use super::port::{RedisAction, RedisPort};
 use crate::group::Group;
-use crate::ports::clients::{Awaits, ConnectionId, Then};
+use crate::ports::clients::{Awaits, ConnectionId, Path, Then};
 use crate::shard::admission::RequestBatch;
 
 /// Limit on blocked clients that retry at once for one key.
@@ -98,8 +98,10 @@ impl BlockedClients {
             };
             if let Some(key) = sources.find(has_members) {
                 *asked.entry(key).or_default() += 1;
-                let (to, mut batch) =
-                    (Destination { group, slot, reads_here: false, is_early: false }, RequestBatch::default());
+                let (to, mut batch) = (
+                    Destination { group, slot, reads_here: false, path: Path::Log, share: 0 },
+                    RequestBatch::default(),
+                );
                 DataRequest::verbatim(None, &blocked.text, Class::Exchange).begin(to, Then::Block, queue, &mut batch);
                 actions.push(RedisAction::Submit(blocked.connection, batch));
             }

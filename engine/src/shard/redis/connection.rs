@@ -3,13 +3,15 @@
 use ringraft_access::ClusterRight;
 use ringraft_net::redis::commands::Class;
 use ringraft_net::redis::reply;
+use ringraft_net::wire::OperationRef;
 use ringraft_raft::GroupId;
 
 use super::data::{DataRequest, Destination};
 use super::port::{RedisPort, Responder};
 use super::session::RedisSession;
+use crate::group::Group;
 use crate::group::writes::COSTLY_BYTES;
-use crate::ports::clients::{ConnectionId, ReplyQueue, Then};
+use crate::ports::clients::{ConnectionId, Path, ReplyQueue, SHARE_MAX, Then};
 use crate::shard::admission::RequestBatch;
 
 /// What has become of a command.
@@ -23,6 +25,17 @@ pub(super) enum Next {
     WaitsForTick,
     /// It is answered, and the connection ends.
     Ends,
+}
+
+/// How a request keeps its place in the order of its pipeline.
+#[derive(Clone, Copy)]
+enum Order {
+    /// Its group keeps it in order.
+    Direct,
+    /// Its reply is made at once, and has about this many bytes.
+    Early(usize),
+    /// It goes into the log, with this part of the budget for replies.
+    Logged { share: usize, is_fenced: bool },
 }
 
 /// A connection, looked up once for all commands of a read.
@@ -81,30 +94,74 @@ impl Connection<'_> {
             Err(error) => return self.refuse(&error.to_string()),
         };
         let group = self.shard.group_of(slot);
-        let early_bytes = self.early_bytes(group, asked).filter(|_| then == Then::Reply);
-        if early_bytes.is_none() && self.queue.path(group.0, asked.class).is_none() {
+        let replica = self.shard.groups.get(group);
+        let cost_of = |operation| replica.map_or(0, |replica| replica.state.machine().cost_of(operation) as u64);
+        let cost_bytes = asked.operations.iter().map(cost_of).sum();
+        let early = self.early_bytes(group, asked).filter(|_| then == Then::Reply).map(Order::Early);
+        let Some(order) = early.or_else(|| self.order(group, asked, cost_bytes)) else {
             self.queue.reads_early |= asked.class == Class::Read;
             return Next::Waits;
-        }
+        };
         if let Some(next) = self.redirect(group, slot, self.session.reads_here && asked.class == Class::Read) {
             return next;
         }
-        let replica = self.shard.groups.get(group);
-        let cost_bytes = replica.map_or(0, |replica| replica.state.cost_bytes(&asked.operations));
         let under_way = self.batch.cost_bytes + replica.map_or(0, |replica| replica.writes.cost_bytes());
-        if under_way > 0 && under_way + cost_bytes > COSTLY_BYTES {
+        if under_way > 0 && under_way + cost_bytes.min(COSTLY_BYTES / 2) > COSTLY_BYTES {
             return Next::Waits; // the pipeline resumes when some commands finish
         }
         self.batch.cost_bytes += cost_bytes;
-        let Some(early_bytes) = early_bytes else { return self.begin(group, slot, asked, then) };
-        self.batch.early_bytes += early_bytes;
-        asked.begin(
-            Destination { group, slot, reads_here: false, is_early: true },
-            then,
-            &mut self.queue,
-            &mut self.batch,
-        );
+        let (path, share) = match order {
+            Order::Direct => (Path::Direct, 0),
+            Order::Early(bytes) => {
+                self.batch.early_bytes += bytes;
+                (Path::Early, 0)
+            }
+            Order::Logged { share, .. } => (Path::Log, share),
+        };
+        let reads_here = path == Path::Direct && self.reads_here(group, asked.class);
+        asked.begin(Destination { group, slot, reads_here, path, share }, then, &mut self.queue, &mut self.batch);
+        if let Order::Logged { is_fenced: true, .. } = order {
+            self.batch.fences.extend(std::iter::from_fn(|| self.queue.next_fence()).map(GroupId));
+            if self.queue.has_writes() {
+                self.shard.clients.fenced_until_tick = self.shard.ticks + 2;
+            }
+        }
         Next::Taken
+    }
+
+    /// The way of a request that is no early read; `None` if it must wait for earlier replies.
+    fn order(&self, group: GroupId, asked: &DataRequest<'_>, cost_bytes: u64) -> Option<Order> {
+        let path = self.queue.path(group.0, asked.class);
+        if asked.class == Class::Write {
+            return path.map(|_| Order::Logged { share: 0, is_fenced: false });
+        }
+        let wants_fence = if asked.class == Class::Read && !self.queue.has_writes() {
+            // Behind the fences of others no read is early, and each one would wait for a commit round of its own.
+            self.queue.reads_early && self.shard.ticks < self.shard.clients.fenced_until_tick
+        } else {
+            path.is_none()
+        };
+        let is_fenced = wants_fence && self.may_fence(group, asked.class);
+        let size = self.shard.groups.get(group).filter(|_| is_fenced || path == Some(Path::Log)).and_then(|replica| {
+            let own_bytes: usize = asked.operations.iter().map(OperationRef::payload_bytes).sum();
+            let growth_bytes = (replica.open_bytes() + self.batch.open_bytes() + cost_bytes) as usize + own_bytes;
+            asked.reply_size(replica.state.machine(), replica.state.clock_ms(self.shard.now), growth_bytes)
+        });
+        let (share, is_fenced) = match size.and_then(|size| size.share(self.shard.clients.outgoing_bytes_max())) {
+            Some(share) => (share, is_fenced),
+            None if path? == Path::Direct => return Some(Order::Direct),
+            None => (SHARE_MAX, false),
+        };
+        self.queue.has_share(share).then_some(Order::Logged { share, is_fenced })
+    }
+
+    /// Whether a request can go into the log behind those to other groups. A user's limit on bytes would not count its reply.
+    fn may_fence(&self, group: GroupId, class: Class) -> bool {
+        let is_ready = |group: &u32| self.shard.groups.get(GroupId(*group)).is_some_and(Group::may_fence);
+        self.queue.needed_fences(group.0, class).is_some_and(|others| others.iter().chain([&group.0]).all(is_ready))
+            && self.shard.has_credit
+            && !self.shard.clients.has_enough(self.id)
+            && self.shard.clients.caller(self.id).limits().is_none()
     }
 
     /// About the size of the reply, if this is a read that can take effect at once and whose reply has space to wait.
@@ -118,18 +175,16 @@ impl Connection<'_> {
         }
         let space_bytes = self.queue.space_for_early_reads()?;
         let replica = self.shard.groups.get(group)?;
-        if !replica.has_taken_over() || replica.state.last_applied() < replica.core().commit_index() {
+        if !replica.has_taken_over() || replica.state.last_applied() < replica.core().read_floor() {
             return None;
         }
-        let bytes = asked.reply_bytes(replica.state.machine(), replica.state.clock_ms(self.shard.now))?;
+        let bytes = asked.reply_size(replica.state.machine(), replica.state.clock_ms(self.shard.now), 0)?.bytes;
         (self.batch.early_bytes + bytes <= space_bytes).then_some(bytes)
     }
 
-    /// Adds the request for a command to the batch. The caller has checked that it may run now.
-    pub(super) fn begin(&mut self, group: GroupId, slot: u16, asked: &DataRequest<'_>, then: Then) -> Next {
-        let reads_here = asked.class == Class::Read && (self.session.reads_here || !self.shard.leads(group));
-        asked.begin(Destination { group, slot, reads_here, is_early: false }, then, &mut self.queue, &mut self.batch);
-        Next::Taken
+    /// Whether a request is a follower read.
+    pub(super) fn reads_here(&self, group: GroupId, class: Class) -> bool {
+        class == Class::Read && (self.session.reads_here || !self.shard.leads(group))
     }
 
     /// Handles a command for a group that is led elsewhere or has no leader. `None` if this shard serves it.

@@ -9,7 +9,7 @@ use ringraft_net::slots;
 use ringraft_net::wire::{Consistency, OperationRef};
 use ringraft_raft::GroupId;
 
-use crate::ports::clients::{OpenRequest, Path, ReplyQueue, Then};
+use crate::ports::clients::{OpenRequest, Path, ReplyQueue, ReplySize, Then};
 use crate::shard::admission::RequestBatch;
 use crate::state_machine::StateMachine;
 
@@ -32,8 +32,9 @@ pub(super) struct Destination {
     pub(super) slot: u16,
     /// It is a follower read.
     pub(super) reads_here: bool,
-    /// It takes [`Path::Early`].
-    pub(super) is_early: bool,
+    pub(super) path: Path,
+    /// Its part of the connection's budget for replies.
+    pub(super) share: usize,
 }
 
 /// The request that a command translates to.
@@ -51,48 +52,56 @@ impl<'a> DataRequest<'a> {
 
     /// The slot of the command's keys.
     pub(super) fn slot(&self) -> Result<u16, SlotError> {
-        if let Some(keyless) = self.operations.iter().find(|operation| operation.keys().next().is_none()) {
-            let OperationRef::Command { text, .. } = keyless else { return Err(SlotError::NoKey) };
-            return Err(SlotError::WrongCount(commands::wrong_count(text)));
+        let (mut found, mut differs) = (None, false);
+        for operation in &self.operations {
+            let mut slots = operation.keys().map(slots::slot);
+            let slot = slots.next().ok_or_else(|| match operation {
+                OperationRef::Command { text, .. } => SlotError::WrongCount(commands::wrong_count(text)),
+                _ => SlotError::NoKey,
+            })?;
+            differs |= *found.get_or_insert(slot) != slot || slots.any(|other| other != slot);
         }
-        let mut slots = self.operations.iter().flat_map(OperationRef::keys).map(slots::slot);
-        let first = slots.next().unwrap_or_default();
-        slots.all(|slot| slot == first).then_some(first).ok_or(SlotError::CrossSlot)
+        if differs { Err(SlotError::CrossSlot) } else { Ok(found.unwrap_or_default()) }
     }
 
-    /// About the most bytes that this read returns from `machine`. `None` if it would show a key that is due at `clock_ms`, or
-    /// if its values do not bound its reply.
-    pub(super) fn reply_bytes(&self, machine: &StateMachine, clock_ms: u64) -> Option<usize> {
+    /// What this request returns from `machine`, and if each value first grows by `growth_bytes`. `None` if it would show a key
+    /// that is due at `clock_ms`, or if its values do not bound its reply.
+    pub(super) fn reply_size(&self, machine: &StateMachine, clock_ms: u64, growth_bytes: usize) -> Option<ReplySize> {
         /// What surrounds a value, or stands in its place.
         const FRAMING_BYTES: usize = 32;
-        let of_one = |operation: &OperationRef<'_>| {
-            // Each word of a command may name the same member, and a random one may be drawn any number of times.
-            let copies = match operation {
-                OperationRef::Command { text, .. } => {
-                    match commands::parse(text).map(|(command, words)| (command.name, words.len()))? {
-                        ("hrandfield" | "srandmember" | "zrandmember", _) => return None,
-                        ("exists" | "type" | "ttl" | "pttl" | "strlen" | "hlen" | "llen" | "scard" | "zcard", _) => 0,
-                        (_, words) => words,
-                    }
-                }
-                _ => 1,
-            };
-            let values: Option<usize> = operation.keys().map(|key| machine.value_bytes_at(key, clock_ms)).sum();
-            Some(copies * values? + copies.max(1) * FRAMING_BYTES)
-        };
-        self.operations.iter().map(of_one).sum()
+        let mut size = ReplySize::default();
+        for operation in &self.operations {
+            let copies = if let OperationRef::Command { text, .. } = operation { copies_in_reply(text)? } else { 1 };
+            for key in operation.keys() {
+                let bytes = copies * machine.value_bytes_at(key, clock_ms)? + FRAMING_BYTES;
+                size.bytes += bytes;
+                size.bytes_max += bytes + copies * growth_bytes;
+            }
+            size.bytes += copies.saturating_sub(1) * FRAMING_BYTES;
+        }
+        Some(size)
     }
 
     /// Adds this request to `batch`, and reserves the place of its reply.
     pub(super) fn begin(&self, to: Destination, then: Then, queue: &mut ReplyQueue, batch: &mut RequestBatch) {
-        let (group, slot, class, answer) = (to.group.0, to.slot, self.class, self.answer);
-        let default = if class == Class::Read { Path::Direct } else { Path::Log };
-        // Several groups are asked at once for their keys.
-        let path = if to.is_early { Path::Early } else { queue.path(group, class).unwrap_or(default) };
+        let Destination { group: GroupId(group), slot, path, share, .. } = to;
+        let Self { class, answer, .. } = *self;
         let consistency = if to.reads_here { Consistency::Follower } else { Consistency::Linearizable };
         batch.push(&self.operations, consistency, path, |bytes| {
-            queue.begin(OpenRequest { group, class, path, bytes, slot, answer, then })
+            queue.begin(OpenRequest { group, class, path, bytes, share, slot, answer, then })
         });
+    }
+}
+
+/// How often a value can stand in the reply to a command. Each word may name the same member, and a random one may be drawn any
+/// number of times.
+fn copies_in_reply(text: &[u8]) -> Option<usize> {
+    let (command, words) = commands::parse(text)?;
+    match command.name {
+        "hrandfield" | "srandmember" | "zrandmember" => None,
+        "exists" | "type" | "ttl" | "pttl" | "strlen" | "hlen" | "llen" | "scard" | "zcard" => Some(0),
+        _ if command.class(words.clone()) == Class::Write => Some(0),
+        _ => Some(words.len()),
     }
 }
 

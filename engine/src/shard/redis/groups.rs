@@ -17,10 +17,10 @@ use ringraft_net::redis::{Words, reply};
 use ringraft_raft::GroupId;
 
 use super::connection::{Connection, Next};
-use super::data::DataRequest;
+use super::data::{DataRequest, Destination};
 use super::port::RedisPort;
 use crate::group::Group;
-use crate::ports::clients::{Merge, ScanCursor, Then};
+use crate::ports::clients::{Merge, Path, ScanCursor, Then};
 
 /// For this long after a leader change, all replicas of a group report its keys.
 const RECENT_US: u64 = 300_000_000;
@@ -107,5 +107,8 @@ fn choose(client: &mut Connection<'_>, groups: &[&Group], last: GroupId, keys: u
 }
 
 fn ask_group(client: &mut Connection<'_>, group: GroupId, text: &[u8], class: Class, then: Then) -> Next {
-    client.begin(group, 0, &DataRequest::verbatim(Some(group.0), text, class), then)
+    let path = if class == Class::Read { Path::Direct } else { Path::Log };
+    let to = Destination { group, slot: 0, reads_here: client.reads_here(group, class), path, share: 0 };
+    DataRequest::verbatim(Some(group.0), text, class).begin(to, then, &mut client.queue, &mut client.batch);
+    Next::Taken
 }

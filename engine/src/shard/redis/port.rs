@@ -40,6 +40,8 @@ pub(in crate::shard) struct RedisPort<'a> {
     pub(super) leaders: &'a Leaders,
     pub(super) peers: &'a Peers,
     pub(super) health: &'a HealthReport,
+    /// Neither memory nor disk space is short.
+    pub(super) has_credit: bool,
     pub(super) now: Now,
     pub(super) ticks: u64,
     pub(super) clients: &'a mut Clients,
@@ -68,6 +70,7 @@ impl<'a> RedisPort<'a> {
             leaders,
             peers,
             health,
+            has_credit: io.capacity.has_credit(0),
             now,
             ticks,
             clients,

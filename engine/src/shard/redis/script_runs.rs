@@ -72,8 +72,7 @@ impl ScriptRunner {
             && let Some(lane) = self.lanes.ready.pop_front()
         {
             let has_lost = self.lanes.first(lane).is_some_and(|call| call.losses > 0);
-            if let Some(replica) = replica_of(lane, shard).filter(|group| has_lost && group.writes.open().proposed > 0)
-            {
+            if let Some(replica) = replica_of(lane, shard).filter(|group| has_lost && !group.writes.are_settled()) {
                 actions.push(RedisAction::Pause(replica.id()));
                 pausing.push(lane);
             } else if let Some((slot, batch)) = self.run_lane(lane, clock, shard) {
@@ -91,7 +90,7 @@ impl ScriptRunner {
     pub(super) fn end_turn(&mut self, shard: &mut RedisPort<'_>) {
         self.answer(shard);
         let (ready, pausing) = (&self.lanes.ready, self.pausing);
-        let is_settled = |lane: &LaneId| replica_of(*lane, shard).is_none_or(|group| group.writes.open().proposed == 0);
+        let is_settled = |lane: &LaneId| replica_of(*lane, shard).is_none_or(|group| group.writes.are_settled());
         *shard.more_work |= ready.iter().take(pausing).any(is_settled) || ready.len() > pausing && self.time.is_left();
     }
 

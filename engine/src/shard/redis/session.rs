@@ -43,7 +43,7 @@ pub(super) struct RedisSession {
 }
 
 impl RedisSession {
-    /// Adds the keys of the latest `WATCH` to the watched ones, unless it has failed. The queue must be idle.
+    /// Adds the keys of the latest `WATCH` to the watched ones, unless it has failed. It must have its reply.
     pub(super) fn settle_watch(&mut self, queue: &mut ReplyQueue) {
         self.watched.extend(self.watching.drain(..).zip(std::mem::take(&mut queue.watch_versions)));
     }

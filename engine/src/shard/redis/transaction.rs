@@ -27,6 +27,7 @@ pub(super) fn control(client: &mut Connection<'_>, step: TransactionCommand, wor
             client.session.end_transaction();
             return client.reply(|out| reply::simple(out, "OK"));
         }
+        (TransactionCommand::Execute, true) if client.session.watching.is_empty() => return execute(client),
         (TransactionCommand::Execute, true) | (TransactionCommand::Watch, false) if !client.queue.is_idle() => {
             return Next::Waits; // the versions of watched keys may still be on their way
         }

@@ -1,19 +1,23 @@
-//! The reads of a Redis pipeline take effect in their order, also in different groups.
+//! A read of a Redis pipeline takes effect after all commands before it, also those of other groups.
 //!
-//! A value can be seen from the start of the call that wrote it, until any client has an answer from the entry that replaced it.
-//! Each read needs a moment in that period that is not before the pipeline was sent, nor before that of an earlier read.
+//! A write takes effect after the start of its call, and of every call that was answered from an earlier entry. Its value can be
+//! seen until any client has an answer from the entry that replaced it. Each read needs a moment in that period that is not
+//! before the pipeline was sent, nor before that of an earlier command.
 
 use std::collections::BTreeMap;
 
-use ringraft_net::wire::Operation;
+use ringraft_net::wire::{Consistency, Operation};
 
 use super::log_replay::Replayed;
-use super::staleness::fresh_answers;
+use super::staleness::{answer, fresh_answers};
 use super::watches::LoggedChanges;
 use super::{Checked, Violation};
 use crate::history::History;
 
-/// A `GET` for each key, and all that the node has sent back.
+/// The prefix of the keys that pipelines delete, each once.
+pub(crate) const DELETED: &str = "deleted-";
+
+/// A `GET` or `DEL` for each key, and all that the node has sent back.
 #[derive(Debug, Default)]
 pub(crate) struct Pipeline {
     pub(crate) keys: Vec<Vec<u8>>,
@@ -40,7 +44,7 @@ impl Pipeline {
             b"$-1" => Some(Ok(None)),
             [b'$', ..] => lines.next().map(|value| Ok(Some(value))),
             error @ [b'-', ..] => Some(Err(error)),
-            other => Some(Ok(Some(other))), // nobody has written that
+            other => Some(Ok(Some(other))), // the count of a `DEL`
         })
     }
 
@@ -74,6 +78,30 @@ pub(crate) fn check(pipelines: &[Pipeline], history: &History, logs: &BTreeMap<u
         }
     }
     let (answers, mut periods) = (fresh_answers(history), BTreeMap::new());
+    let fresh = history.calls.iter().filter(|call| call.consistency != Consistency::Stale);
+    let mut starts: Vec<_> =
+        fresh.filter_map(|call| answer(call).map(|(group, index, _)| (group, index, call.invoked))).collect();
+    starts.sort_unstable();
+    for place in 1..starts.len() {
+        if starts[place - 1].0 == starts[place].0 {
+            starts[place].2 = starts[place].2.max(starts[place - 1].2);
+        }
+    }
+    let missed_at_us = |group: u32, index: u64| {
+        let earlier = &starts[..starts.partition_point(|start| *start < (group, index, 0))];
+        earlier.last().filter(|start| start.0 == group).map_or(0, |start| start.2)
+    };
+    for (group, log) in logs {
+        for ((index, _), (operations, _)) in log.effects() {
+            if let [Operation::Delete { key }] = &operations[..]
+                && key.starts_with(DELETED.as_bytes())
+            {
+                let done =
+                    Period { value: Some(b":0".into()), from_us: missed_at_us(*group, *index), until_us: u64::MAX };
+                periods.insert(key.clone(), vec![done]);
+            }
+        }
+    }
     for change in logs.iter().flat_map(|(group, log)| LoggedChanges::of(*group, log).changes) {
         let answers = answers.get(&change.group).map_or(&[][..], Vec::as_slice);
         let known = answers.get(answers.partition_point(|(_, index)| *index < change.index));
@@ -82,6 +110,7 @@ pub(crate) fn check(pipelines: &[Pipeline], history: &History, logs: &BTreeMap<u
         last.until_us = known.map_or(u64::MAX, |(returned_us, _)| *returned_us);
         let from_us =
             last.from_us.max(change.value.as_ref().and_then(|value| invoked.get(value).copied()).unwrap_or(0));
+        let from_us = from_us.max(missed_at_us(change.group, change.index));
         periods.push(Period { value: change.value, from_us, until_us: u64::MAX });
     }
     pipelines.iter().try_for_each(|pipeline| pipeline.check(&periods))

@@ -16,7 +16,7 @@ use crate::history::{CallOutcome, ClientCall, History};
 type Answers = Vec<(u64, u64)>;
 
 /// Group, index and time of an answer.
-fn answer(call: &ClientCall) -> Option<(u32, u64, u64)> {
+pub(super) fn answer(call: &ClientCall) -> Option<(u32, u64, u64)> {
     let ended = call.ended.as_ref()?;
     match &ended.outcome {
         CallOutcome::Done { position, .. } => Some((position.group, position.index, ended.returned)),

@@ -1,6 +1,6 @@
 //! A Redis client that reads the hot keys in pipelines, each on a new connection to any shard.
 //!
-//! Invariant: it writes nothing. `checkers/pipelines.rs` judges its replies.
+//! Invariant: it changes nothing: its writes delete keys that never exist. `checkers/pipelines.rs` judges its replies.
 
 use std::collections::BTreeMap;
 
@@ -8,14 +8,14 @@ use ringraft_net::redis::reply;
 
 use super::{World, load};
 use crate::checkers::Checked;
-use crate::checkers::pipelines::Pipeline;
+use crate::checkers::pipelines::{DELETED, Pipeline};
 use crate::events::Event;
 use crate::network::{Delivery, LinkId, Party, Side};
 use crate::plan::RunPlan;
 use crate::random::Random;
 
 const STEP_US: u64 = 30_000;
-const READS: usize = 12;
+const COMMANDS: usize = 12;
 /// Beyond this, it gives up its oldest connection.
 const OPEN_MAX: usize = 8;
 
@@ -63,7 +63,12 @@ impl World {
         let acceptor = Party::Shard { node, incarnation: 0, shard };
         let (link, due) = self.network.dial(Party::Client { client: 1, generation: 0 }, acceptor, now_us);
         open.insert(link, all.len());
-        all.push(Pipeline { keys: (0..READS).map(|_| random.pick(&hot).clone()).collect(), ..Pipeline::default() });
+        let (number, write_percent) = (all.len(), [0, 30, 0, 30, 0, 0, 0][all.len() % 7]);
+        let draw = |place| match random.below(100) < write_percent {
+            true => format!("{DELETED}{number}-{place}").into_bytes(),
+            false => random.pick(&hot).clone(),
+        };
+        all.push(Pipeline { keys: (0..COMMANDS).map(draw).collect(), ..Pipeline::default() });
         self.due(due);
     }
 
@@ -73,13 +78,14 @@ impl World {
         match part {
             Delivery::Open | Delivery::Opened => {
                 pipeline.sent_us = now_us;
-                let bytes = pipeline.keys.iter().flat_map(|key| reply::command(&[b"GET", key])).collect();
+                let name = |key: &[u8]| if key.starts_with(DELETED.as_bytes()) { b"DEL" } else { b"GET" };
+                let bytes = pipeline.keys.iter().flat_map(|key| reply::command(&[name(key), key])).collect();
                 let due = self.network.send(link, Side::Dialer, bytes, now_us);
                 self.due(due);
             }
             Delivery::Bytes(bytes) => {
                 pipeline.received.extend(bytes);
-                if pipeline.replies().count() < READS {
+                if pipeline.replies().count() < COMMANDS {
                     return self.space_again(link, Side::Acceptor);
                 }
                 self.close_pipeline(link);
@@ -92,7 +98,7 @@ impl World {
     fn close_pipeline(&mut self, link: LinkId) {
         let closed = self.pipelines.open.remove(&link).map(|place| &self.pipelines.all[place]);
         let answered = closed.map_or(0, |pipeline| pipeline.replies().flatten().count());
-        self.note(format_args!("a pipeline ends with {answered} of {READS} keys read"));
+        self.note(format_args!("a pipeline ends with {answered} of {COMMANDS} commands done"));
         let due = self.network.leave(link, Side::Dialer, self.events.now_us());
         self.due(due);
     }

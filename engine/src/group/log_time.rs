@@ -10,6 +10,7 @@
 //! Invariants:
 //! - While a key has a time to live, the time advances by no more than monotonic clocks have counted. The one exception
 //!   is a leader that reaches no replica which kept running: it takes the gap from a majority of the wall clocks.
+//!   If those that kept running lack the last time on its disk, it takes only what both they and the wall clocks have counted.
 //! - A leader counts only when it has applied all earlier entries, and sets a new time before its first command. So a
 //!   reading of L is never younger than a time to live that began at L.
 
@@ -59,10 +60,12 @@ pub(super) struct LogTime {
     pub(super) moved_at: Index,
     /// The anchor is that by which this replica made the latest entries, so it holds for them after its leadership too.
     is_own: bool,
+    /// It has made or got entries since its start, so the last time need not be from its disk.
+    has_new_entries: bool,
     /// See [`LogTimeReading::has_run`].
     has_run: bool,
     /// The furthest reading of another replica, and the monotonic clock then, until a leader counts again. It may be of an
-    /// earlier time of the log than `log_ms`, so it cannot move the time. Only reads go by it.
+    /// earlier time of the log than `log_ms`, so alone it cannot move the time. Reads go by it.
     heard: Option<(u64, u64)>,
     /// The last term in which this replica counted.
     counts_in: Option<Term>,
@@ -117,6 +120,7 @@ impl LogTime {
     /// It gets any such entries, or a snapshot.
     pub(super) fn on_entries(&mut self, clock_us: u64) {
         self.made_us = clock_us;
+        self.has_new_entries = true;
         self.held_before = None;
         self.is_own = false;
         self.heard = None;
@@ -208,6 +212,9 @@ impl LogTime {
             }
             if let Some(clocks) = clocks.filter(|_| rules::takes_time_from_clocks(self.has_run)) {
                 now_ms = now_ms.max(resumed(clocks.earliest_ms));
+            } else if let Some(clocks) = clocks.filter(|_| !self.has_new_entries) {
+                let by_clocks_ms = resumed(clocks.earliest_ms).saturating_sub(CLOCKS_APART_MS);
+                now_ms = now_ms.max(by_clocks_ms.min(self.heard_ms(now.clock_us)));
             }
         }
         self.set(now_ms, now.clock_us);

@@ -17,7 +17,7 @@
 use super::rules;
 
 /// The log stays this many files short, so that it can give one back before the data has grown into it.
-const FILES_SHORT: i64 = 2;
+pub(crate) const FILES_SHORT: u32 = 2;
 /// While the volume allows it, a log keeps this many files beside its spare ones, so that it need not make them again.
 const FILES_KEPT_MIN: u32 = 4;
 /// The last part of a file that a log keeps for deletes, and for the entries with which a leader begins.
@@ -113,7 +113,7 @@ impl DiskLimits {
         let files_min = files_ready + 1;
         let usable_bytes = rules::usable_bytes(measured.volume_bytes);
         let left_bytes = usable_bytes.saturating_sub_unsigned(snapshot_bytes + largest_snapshot_bytes);
-        let files_fitting = (left_bytes / bytes_of(1) - FILES_SHORT).max(0);
+        let files_fitting = (left_bytes / bytes_of(1) - i64::from(FILES_SHORT)).max(0);
         let files_max = u32::try_from(files_fitting).unwrap_or(u32::MAX).max(files_min);
         let beside_log_bytes = (usable_bytes - bytes_of(files + 1)).max(0).unsigned_abs();
         Self {

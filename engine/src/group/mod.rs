@@ -88,6 +88,8 @@ pub(crate) struct Group {
     idle: bool,
     /// The applied index at which it has last asked for the removal of expired keys, in this tick.
     expired_at: Option<Index>,
+    /// When a member last took part in an election, or sent entries that found no space.
+    asked_us: Option<u64>,
 }
 
 impl Group {
@@ -116,6 +118,7 @@ impl Group {
             ready: Ready::default(),
             idle: false,
             expired_at: None,
+            asked_us: None,
         }
     }
 
@@ -213,6 +216,14 @@ impl Group {
         self.core().bytes_after(self.state.last_applied()) + self.writes.queued_bytes() + self.writes.cost_bytes()
     }
 
+    /// Whether the others have just shown that the group might go on, if this replica's log had space.
+    pub(crate) fn could_commit(&self, now_us: u64) -> bool {
+        let config = self.core().config();
+        let recent_us = u64::from(config.election_ticks_max) * config.tick_us;
+        self.core().membership().voters() == [config.id]
+            || self.asked_us.is_some_and(|at_us| now_us <= at_us + recent_us)
+    }
+
     /// Whether a turn has work to do here.
     pub(crate) fn wants_turn(&self) -> bool {
         !self.idle
@@ -239,8 +250,12 @@ impl Group {
     /// Takes a peer's message that carries no entries. A message that needs log space which is not there is dropped, as if
     /// the network had lost it.
     pub(crate) fn on_message<D: Disk>(&mut self, from: NodeId, message: Message, io: &mut Io<D>) {
-        let votes = matches!(message, Message::RequestVote { .. });
-        let changes_term = message.term() > self.core().term() && !matches!(message, Message::PreVote { .. });
+        // A pre-vote without the vote would make the candidate fill its own log with new terms.
+        let votes = matches!(message, Message::RequestVote { .. } | Message::PreVote { .. });
+        if votes || matches!(message, Message::PreVoteResponse { .. }) {
+            self.asked_us = Some(io.now_us);
+        }
+        let changes_term = message.term() > self.core().term();
         if (votes || changes_term) && !io.storage.wal.has_room_for_hard_state() {
             io.counters.messages_refused_full += 1;
             return;
@@ -275,6 +290,7 @@ impl Group {
         let requests = self.replication.check_records(append, records)?;
         if !io.storage.wal.has_room(records.len()) {
             io.counters.appends_refused_full += 1;
+            self.asked_us = Some(io.now_us);
             return Ok(()); // the leader sends them again
         }
         if self.stays_behind(append) {

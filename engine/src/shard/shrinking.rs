@@ -20,6 +20,7 @@ use ringraft_wal::{Disk, Stats, WalConfig};
 use super::health::HealthMonitor;
 use super::port::ShardPort;
 use super::sizes::{ENTRY_BYTES, GroupSizes, replay_excess_bytes};
+use crate::capacity::disk::FILES_SHORT;
 use crate::capacity::memory::working_bytes;
 use crate::group::Group;
 use crate::ports::settings::SnapshotSettings;
@@ -71,6 +72,10 @@ impl Shrinking {
     /// After a measurement: lets the log follow its volume and its data.
     pub(super) fn limit_log<D: Disk>(&self, sizes: &GroupSizes, shard: &mut ShardPort<'_, D>) {
         let (files_kept, files_max) = (self.files_kept(sizes, shard), shard.io.capacity.limits().disk.files_max);
+        let files_max = match awaits_commit(shard) {
+            true => (shard.io.storage.wal.stats().files + 1).clamp(files_max, files_max.saturating_add(FILES_SHORT)),
+            false => files_max,
+        };
         shard.io.storage.wal.limit_files(files_kept, files_max);
     }
 
@@ -153,6 +158,16 @@ impl Shrinking {
         }
         has_shrunk
     }
+}
+
+/// Whether the log is full, and begins with entries whose commit lacks only space: for a vote, or a new leader's first entry.
+/// No snapshot can free those, so the log may pass its limit. Any earlier, the other groups would fill that file too.
+fn awaits_commit<D: Disk>(shard: &ShardPort<'_, D>) -> bool {
+    let is_open = |(id, end)| {
+        let group = shard.groups.get(GroupId(id));
+        group.is_some_and(|group| group.core().commit_index() + 1 < end && group.could_commit(shard.io.now_us))
+    };
+    !shard.io.storage.has_space_to_lead() && shard.io.storage.wal.oldest_segment_groups().into_iter().any(is_open)
 }
 
 /// Takes the snapshots that lower the replay peak, or free the index of the log.

@@ -12,7 +12,7 @@ fn asked(solo: &mut Solo) -> Vec<u64> {
 
 /// Returns the round of a new read, and the nodes that are asked at once.
 fn read(solo: &mut Solo) -> (u64, Vec<u64>) {
-    (solo.core.read_index().unwrap().sequence, asked(solo))
+    (solo.core.read_index().expect("a leader").sequence, asked(solo))
 }
 
 /// A leader whose first round these followers have answered, in this order.

@@ -115,7 +115,9 @@ fn a_write_that_never_passes_and_one_failed_flush_end_the_node() {
         File::create(machine.folder.path().join("armed")).unwrap();
         assert!(!ringraft(&["put", "a", "b", "--timeout-ms=2000", "--endpoints", &machine.address]).status.success());
         let ended = eventually(START_PATIENCE, || node.0.try_wait().unwrap()).and_then(|ended| ended.code());
-        assert!(ended == Some(70) && machine.log().contains(operation), "{ended:?} {}", machine.log());
+        // The note that the log writes from time to time may meet the fault before the put does.
+        let is_named = [operation, "write wal.reach"].iter().any(|words| machine.log().contains(words));
+        assert!(ended == Some(70) && is_named, "{ended:?} {}", machine.log());
     }
 }
 

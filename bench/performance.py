@@ -2,11 +2,12 @@
 """Measures every figure of the manual with the current build, and rewrites the tables and plots that show them.
 
 It compares with the rivals that are installed (bench/rivals.sh): etcd, and Valkey or else Redis. Apart from the builds it
-takes at most 50 minutes; run nothing else meanwhile. If a measurement fails, no page is changed.
+takes at most an hour; run nothing else meanwhile. If a measurement fails, no page is changed.
 """
 
 import argparse
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -14,7 +15,7 @@ import sys
 import tempfile
 from pathlib import Path
 
-from figures import pages, size, tables
+from figures import matrix, pages, size, tables
 from figures.lab import CHECKOUT, WAL_BENCH, WAL_RIVAL, Failure, Lab
 
 PLOTS = ("sweep/latency.svg", "sweep/cpu.svg", "main/latency-over-time.svg")
@@ -28,36 +29,50 @@ def interrupt(*_: object) -> None:
     raise KeyboardInterrupt
 
 
-def build(benchmarks: list[list[str]]) -> Path:
+def build(binary: Path | None, benchmarks: list[list[str]]) -> Path:
     """Builds what is measured, and returns the binary."""
-    subprocess.run(["cargo", "build", "--release", "--locked"], cwd=CHECKOUT, check=True)
+    if binary is None:
+        subprocess.run(["cargo", "build", "--release", "--locked"], cwd=CHECKOUT, check=True)
     for program in benchmarks:  # a short run compiles each
         subprocess.run([*program, "--test"], cwd=CHECKOUT, check=True, stdout=subprocess.DEVNULL)
-    return CHECKOUT / os.environ.get("CARGO_TARGET_DIR", "target") / "release/ringraft"
+    return binary.resolve(strict=True) if binary else CHECKOUT / os.environ.get("CARGO_TARGET_DIR", "target") / "release/ringraft"
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--dir", type=Path, default=Path("/var/tmp"), help="a folder on the disk to measure (/var/tmp)")
     parser.add_argument("--check", action="store_true", help="one short round of each; print the tables, and change no page")
-    parser.add_argument("--comparison", action="store_true", help="only the comparison that the README shows, in 5 minutes")
+    parser.add_argument("--comparison", action="store_true", help="only print the comparison that the README shows, in 5 minutes")
+    parser.add_argument(
+        "--matrix", nargs="?", const="", metavar="PATTERN",
+        help="only print many loads beside Valkey, the worst first, in 10 minutes; or those that match a regular expression",
+    )
+    parser.add_argument("--binary", type=Path, help="measure this binary in place of the release build")
     parser.add_argument("--size", action="store_true", help="only the figures for millions of keys, which are left out otherwise")
     parser.add_argument("--release", type=Path, help="with --size: the binary of a release to compare with")
     arguments = parser.parse_args()
-    is_part = arguments.comparison or arguments.size
+    is_part = arguments.comparison or arguments.size or arguments.matrix is not None
+    try:
+        re.compile(arguments.matrix or "")
+    except re.error as error:
+        parser.error(f"--matrix: {error}")
     if not arguments.dir.is_dir():
         parser.error(f"{arguments.dir} is not a folder")
     for stop in STOPS:
         signal.signal(stop, interrupt)
 
-    binary = build([] if is_part else [WAL_BENCH, WAL_RIVAL])
+    binary = build(arguments.binary, [] if is_part else [WAL_BENCH, WAL_RIVAL])
     with tempfile.TemporaryDirectory(prefix="ringraft-", dir=arguments.dir.resolve()) as name:
         folder = Path(name)
         measure = tables.measure_comparison if arguments.comparison else tables.measure
         lab = Lab(binary, folder, arguments.check)
+        if arguments.matrix is not None:
+            with lab.rivals() as rivals:
+                print(matrix.as_table(matrix.measure(lab, rivals.get("valkey"), arguments.matrix)))
+            return
         blocks = size.measure(lab, arguments.release) if arguments.size else measure(lab)
         texts = pages.filled(blocks, are_all=not is_part)
-        if arguments.check:
+        if arguments.check or arguments.comparison:
             print("\n\n".join(blocks.values()))
             return
         for page, text in texts.items():

@@ -2,6 +2,7 @@
 """Runs one measurement and prints its figures as JSON, for `ringraft bench turns`.
 
     bench/probe.py redis-benchmark REQUESTS ARGUMENT...   its rate and latency, and its own CPU
+    bench/probe.py valkey-benchmark REQUESTS ARGUMENT...  the same
     bench/probe.py entries BINARY ENDPOINTS ARGUMENT...   `ringraft bench`, and the log entries per put
     bench/probe.py interrupts BINARY ARGUMENT...          `ringraft bench`, and the interrupts between cores per put
 """
@@ -14,6 +15,7 @@ import subprocess
 import sys
 import time
 from collections.abc import Callable
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -29,8 +31,8 @@ def bench(binary: str, *arguments: str) -> Report:
     return report
 
 
-def redis_benchmark(requests: str, *arguments: str) -> Report:
-    lines = output("redis-benchmark", "--csv", "-n", requests, *arguments).splitlines()
+def benchmark(program: str, requests: str, *arguments: str) -> Report:
+    lines = output(program, "--csv", "-n", requests, *arguments).splitlines()
     *_, row = csv.DictReader(line for line in lines if line.startswith('"'))
     used, rate = resource.getrusage(resource.RUSAGE_CHILDREN), float(row["rps"])
     cpu_s = (used.ru_utime + used.ru_stime) / int(requests)
@@ -64,7 +66,8 @@ def interrupts(binary: str, *arguments: str) -> Report:
     return report | {"interrupts": (loaded - first - idle) / report["operations"]}
 
 
-PROBES: dict[str, Callable[..., Report]] = {"redis-benchmark": redis_benchmark, "entries": entries, "interrupts": interrupts}
+PROBES: dict[str, Callable[..., Report]] = {"entries": entries, "interrupts": interrupts}
+PROBES |= {program: partial(benchmark, program) for program in ("redis-benchmark", "valkey-benchmark")}
 
 if len(sys.argv) < 4 or sys.argv[1] not in PROBES:
     sys.exit(__doc__)

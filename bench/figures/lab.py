@@ -15,12 +15,12 @@ from pathlib import Path
 from typing import Any
 
 CHECKOUT = Path(__file__).resolve().parents[2]
-WAL_BENCH = "cargo bench --quiet --locked -p ringraft-wal --bench device --".split()
+WAL_BENCH = "cargo run --quiet --locked --release --manifest-path bench/rivals/Cargo.toml --bin device --".split()
 WAL_RIVAL = "cargo run --quiet --locked --release --manifest-path bench/rivals/Cargo.toml --".split()
 PROBE = CHECKOUT / "bench/probe.py"
-LIMIT_SECONDS = 45 * 60
+LIMIT_SECONDS = 55 * 60
 # For a race that is closer than the noise of a round, which is about a tenth.
-CLOSE_ROUNDS = 35
+CLOSE_ROUNDS = 15
 
 Report = dict[str, Any]
 Command = Sequence[str | Path]
@@ -38,7 +38,12 @@ class Cluster:
 
     @property
     def flags(self) -> str:
-        return f"--endpoints {self.endpoints} --keep-keys"
+        credentials = self.folder / "tls/admin.json"
+        return f"--endpoints {self.endpoints} --keep-keys" + (f" --credentials {credentials}" if credentials.exists() else "")
+
+    @property
+    def segments(self) -> int:
+        return len(list(self.folder.glob("node-*/data/shard-*/*.segment")))
 
 
 @dataclass(frozen=True)
@@ -152,16 +157,28 @@ class Lab:
         if seconds and not self.is_check:
             self.bench(f"{system} --closed --clients 1024 --warmup 0s --duration {seconds}s")
 
+    def age(self, cluster: Cluster) -> None:
+        """A new log writes each of its files twice. This writes until the logs have stopped growing, and reuse their files."""
+        for _ in range(self.size(12, 0)):
+            before = cluster.segments
+            self.bench(f"{cluster.flags} --closed --clients 64 --warmup 0s --keys 100 --value-size 16384 --operations 10000")
+            if cluster.segments <= before:
+                return
+
     @contextmanager
-    def cluster(self, nodes: int, groups: int, warm_seconds: int, shards: int = 1, flags: str = "") -> Iterator[Cluster]:
-        """A running cluster. A new one writes each file of its log twice, so it gets full load before it is measured."""
+    def cluster(
+        self, nodes: int, groups: int, warm_seconds: int, shards: int = 1, flags: str = "", is_secure: bool = False
+    ) -> Iterator[Cluster]:
+        """A running cluster. With `warm_seconds` it has had full load, and its logs are aged."""
         folder = self.folder / f"cluster-{nodes}-{groups}-{time.monotonic_ns()}"
         try:
-            size = f"--nodes {nodes} --groups {groups} --shards {shards}"
+            size = f"--nodes {nodes} --groups {groups} --shards {shards} {'--secure' * is_secure}"
             shape = f"--json {size} --patience-seconds 120 -- --http-proxy on {flags}".split()
             told = self.json([self.binary, "cluster", "start", "--dir", folder, *shape])
             cluster = Cluster(folder, ",".join(told["endpoints"]), ",".join(told["http"]))
             self.warm(cluster.flags, warm_seconds)
+            if warm_seconds:
+                self.age(cluster)
             yield cluster
         finally:
             if (folder / "cluster.json").exists():

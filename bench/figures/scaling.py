@@ -15,7 +15,7 @@ SHARDS = (1, 2, 8, 32)
 RATE_PER_SHARD = 250
 SMALL_LOG = "--segment-bytes 32MiB --segment-pool 1"
 # The cores of a machine, and the shards that `ringraft cluster prepare` gives it.
-MACHINES = {8: 7, 32: 28}
+MACHINES = {8: 7}
 
 
 def redis_benchmark(lab: Lab, node: Cluster, name: str, address: str | None) -> str:
@@ -51,7 +51,7 @@ def machines(lab: Lab, together: Cluster, loads: dict[str, str]) -> str:
     rows = []
     with lab.cluster(3, 6, 5, flags="--spread-leaders on") as spread:
         for load, flags in loads.items():
-            runs = lab.in_turns({"on": f"{spread.flags} {flags}", "off": f"{together.flags} {flags}"}, 5)
+            runs = lab.in_turns({"on": f"{spread.flags} {flags}", "off": f"{together.flags} {flags}"}, 3)
             cost_us = busiest_node_us(runs["off"])
             rates = (number(float(f"{shards * 1e6 / cost_us:.2g}")) for shards in MACHINES.values())
             rows.append((load, number(cost_us), number(busiest_node_us(runs["on"])), *rates))

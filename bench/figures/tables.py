@@ -10,7 +10,7 @@ import time
 from contextlib import ExitStack
 from pathlib import Path
 
-from . import scaling
+from . import matrix, scaling
 from .lab import (
     CHECKOUT,
     CLOSE_ROUNDS,
@@ -39,8 +39,16 @@ LOADS = {
 REDIS_LOADS = {
     "Redis protocol: puts, 256 clients": "--clients 256",
     "Redis protocol: the same with a connection each": "--clients 256 --connections 256",
+    "Redis protocol: gets, 256 clients": "--clients 256 --read-percent 100 --keys 2000",
+    "Redis protocol: half gets, 256 clients": "--clients 256 --read-percent 50 --keys 2000",
 }
-HEADLINE_ROUNDS = 15
+LARGE_LOADS = {
+    "gets of 16 KiB, 64 clients": "--clients 64 --read-percent 100 --keys 100 --value-size 16384",
+    "puts of 16 KiB, 64 clients": "--clients 64 --keys 100 --value-size 16384",
+}
+DEFAULT = "three nodes, 6 groups"
+HEADLINE = {"puts": "", "gets": "--read-percent 100 --keys 2000", "half of each": "--read-percent 50 --keys 2000"}
+HEADLINE_ROUNDS = 11
 CLOSE = "puts, 256 clients with a connection each"
 SCALED = ("puts, 1,024 clients", CLOSE, "linearizable gets, 256 clients")
 WARM_SECONDS = 5
@@ -80,8 +88,8 @@ def measure(lab: Lab) -> dict[str, str]:
             clusters = {name: running.enter_context(lab.cluster(*shape, WARM_SECONDS)) for name, shape in SHAPES.items()}
             for name in rivals:
                 lab.warm(target(name, rivals), WARM_SECONDS)
-            runs = throughput(lab, clusters, rivals)
             blocks |= comparison(lab, clusters, rivals)
+            runs = throughput(lab, clusters, rivals)
             blocks["throughput"] = throughput_tables(lab, runs, rivals)
             name = "valkey" if "valkey" in rivals else "redis"
             blocks["redis-benchmark"] = scaling.redis_benchmark(lab, clusters["one node"], NAMES[name], rivals.get(name))
@@ -90,6 +98,7 @@ def measure(lab: Lab) -> dict[str, str]:
             blocks["machines"] = scaling.machines(lab, clusters["three nodes, 6 groups"], scaled)
             blocks["gateway"] = gateway(lab, clusters["three nodes, 1 group"], rivals)
             blocks["sweep"] = sweep(lab, clusters["three nodes, 1 group"], rivals)
+        blocks["matrix"] = matrix.summary(lab, rivals.get("valkey"))
         blocks["variants"] = variants(lab, rivals)
     blocks["fallback"] = fallback(lab)
     blocks["shards"] = scaling.shards(lab)
@@ -124,6 +133,10 @@ def throughput(lab: Lab, clusters: dict[str, Cluster], rivals: dict[str, str]) -
         lab.say(load)
         rounds = CLOSE_ROUNDS if load == CLOSE else 5
         runs[load] = lab.in_turns({name: f"{system} {closed(lab)} {flags}" for name, system in systems.items()}, rounds)
+    systems.pop("etcd", None)
+    for load, flags in LARGE_LOADS.items():
+        lab.say(load)
+        runs[load] = lab.in_turns({name: f"{system} {closed(lab)} {flags}" for name, system in systems.items()}, 5)
     systems = {name: f"{cluster.flags} --protocol redis" for name, cluster in clusters.items()}
     systems |= {name: target(name, rivals) for name in rivals.keys() - {"etcd"}}
     for load, flags in REDIS_LOADS.items():
@@ -138,7 +151,8 @@ def throughput_tables(lab: Lab, runs: dict[str, dict[str, Runs]], rivals: dict[s
     parts = [
         f"`ringraft bench --endpoints NODES --keep-keys {closed(lab)} --clients N`, 5 rounds, after {WARM_SECONDS} s of "
         "full load for each system. A rival has `--target NAME --NAME ADDRESSES` in place of `--endpoints`. As they say, "
-        "rows add `--connections 256`, `--read-percent 100 --keys 2000` or `--protocol redis`. Operations per second:",
+        "rows add `--connections 256`, `--read-percent N --keys 2000`, `--value-size 16384 --keys 100` or `--protocol redis`. "
+        "Operations per second:",
         table(("load", *(NAMES.get(name, name) for name in systems)), rates),
     ]
     # A single node does not promise what three nodes of etcd do.
@@ -164,13 +178,13 @@ def gateway(lab: Lab, cluster: Cluster, rivals: dict[str, str]) -> str:
         systems["etcd"] = target("etcd", rivals)
     compared = ("HTTP", "gRPC") if "etcd" in rivals else ()
     rows = []
-    for clients in (1, 64, 256):
-        load = f"{closed(lab)} --clients {clients} --connections {clients}"
+    for clients, connections in ((1, 1), (64, 64), (256, 256), (256, 8)):
+        load = f"{closed(lab)} --clients {clients} --connections {connections}"
         runs = lab.in_turns({name: f"{system} {load}" for name, system in systems.items()}, 3)
         rates = (number(runs[name].rate) for name in systems)
-        rows.append((str(clients), *rates, *(ratio(runs[name].over(runs["etcd"])) for name in compared)))
+        rows.append((str(clients), str(connections), *rates, *(ratio(runs[name].over(runs["etcd"])) for name in compared)))
     command = f"`ringraft bench --endpoints HTTP_ADDRESSES --keep-keys {closed(lab)} --protocol P --clients N --connections N`"
-    head = ("clients", *systems, *(f"{name} / etcd" for name in compared))
+    head = ("clients", "connections", *systems, *(f"{name} / etcd" for name in compared))
     return f"{command}, 3 rounds. Puts per second:\n\n{table(head, rows)}"
 
 
@@ -263,7 +277,7 @@ def wal(lab: Lab) -> str:
         engine.append((*shape, *rates, ratio(load["ratio"])))
     head = ("groups", "entries per batch", "bytes per entry", "ringraft", "raft-engine", "ratio")
     return (
-        f"`cargo bench -p ringraft-wal --bench device -- {short} --directory DIR --kibibytes N`. Batches per second:\n\n"
+        f"`cargo bench -p ringraft-engine --bench device -- {short} --directory DIR --kibibytes N`. Batches per second:\n\n"
         f"{table(('batch', 'ringraft', 'bare loop', 'ratio'), bare)}\n\n"
         f"`cargo run --release --manifest-path bench/rivals/Cargo.toml -- {short} --directory DIR`. Entries per second:\n\n"
         f"{table(head, engine)}"
@@ -356,22 +370,28 @@ def measure_comparison(lab: Lab) -> dict[str, str]:
 def comparison(lab: Lab, clusters: dict[str, Cluster], rivals: dict[str, str]) -> dict[str, str]:
     """The table of the README, and the same with its method. Its runs are long, so that rates and ratios agree."""
     lab.say("the comparison of the README")
-    load = f"--closed --clients 256 --warmup 500ms --duration {lab.size(3000, 200)}ms"
-    others = [name for name in ("valkey" if "valkey" in rivals else "redis", "etcd") if name in rivals]
-    systems = {name: cluster.flags for name, cluster in clusters.items()} | {name: target(name, rivals) for name in others}
-    runs = lab.in_turns({name: f"{system} {load}" for name, system in systems.items()}, HEADLINE_ROUNDS)
-    base = others[0] if others else "one node"
+    load = f"--closed --clients 256 --warmup 300ms --duration {lab.size(1500, 200)}ms"
+    systems = {name: cluster.flags for name, cluster in clusters.items()} | {name: target(name, rivals) for name in rivals}
+    base = next(iter(rivals), DEFAULT)
 
-    def over(name: str) -> str:
+    def over(runs: dict[str, Runs], name: str) -> str:
         return "1" if name == base else f"{runs[name].over(runs[base]):.2f} ({interval(*runs[name].interval_over(runs[base]))})"
 
-    head = ("256 clients", "puts/s", f"times {NAMES.get(base, base)} (95% interval)", "p99, ms", "CPU per put, us")
-    rows = [
-        (NAMES.get(name, f"ringraft, {name}"), number(of.rate), over(name), number(of.median("latency_us.p99") / 1000),
-         number(of.median("server_cpu_us_per_op")))
-        for name, of in runs.items()
-    ]
-    method = f"`ringraft bench --endpoints NODES --keep-keys {load}`, {HEADLINE_ROUNDS} rounds in turns."
-    local = lab.in_turns({"local": "--warmup 0s --duration 1s"}, 1)["local"]  # only a temporary cluster tells of the disk
-    measured_on = machine(lab, local, [runs[name].reports[0] for name in others])
-    return {"headline": table(head[:3], [row[:3] for row in rows]), "comparison": f"{method}\n\n{table(head, rows)}\n\n{measured_on}"}
+    headline, rows = [], []
+    for kind, flags in HEADLINE.items():
+        names = systems if kind == "puts" else (DEFAULT, *rivals)
+        runs = lab.in_turns({name: f"{systems[name]} {load} {flags}" for name in names}, HEADLINE_ROUNDS)
+        headline.append((kind, *(number(runs[name].rate) for name in (DEFAULT, *rivals)), over(runs, DEFAULT)))
+        for name, of in runs.items():
+            costs = (number(of.median("latency_us.p99") / 1000), number(of.median("server_cpu_us_per_op")))
+            rows.append((kind, NAMES.get(name, name), number(of.rate), over(runs, name), *costs))
+    times = f"times {NAMES.get(base, base)} (95% interval)"
+    method = (
+        f"`ringraft bench --endpoints NODES --keep-keys {load}`, {HEADLINE_ROUNDS} rounds in turns. "
+        "Loads with gets add `--read-percent N --keys 2000`."
+    )
+    head = ("256 clients", "system", "per second", times, "p99, ms", "CPU per operation, us")
+    return {
+        "headline": table(("256 clients, per second", "ringraft", *(NAMES[name] for name in rivals), times), headline),
+        "comparison": f"{method}\n\n{table(head, rows)}",
+    }

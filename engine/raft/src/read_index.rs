@@ -73,12 +73,17 @@ impl RaftCore {
         if let RoleState::Leader(leader) = &self.role { leader.reads.deadline_us } else { None }
     }
 
-    /// Makes all later reads of this term wait until `index` is committed. While the log ends before it, no round closes.
+    /// Makes all later reads of this term wait until `index` is committed. `Index::MAX` stands for the index of the next call.
     #[doc(hidden)]
     pub fn set_read_floor(&mut self, index: Index) {
-        if let RoleState::Leader(leader) = &mut self.role {
-            leader.reads.floor = index;
+        let RoleState::Leader(leader) = &mut self.role else { return };
+        leader.reads.floor = index;
+        let rounds = leader.reads.waiting.iter_mut().map(|round| &mut round.index);
+        let awaited = leader.peers.iter_mut().filter_map(|peer| peer.awaited_commit.as_mut());
+        for unknown in rounds.chain(awaited).filter(|awaited| **awaited == Index::MAX) {
+            *unknown = index.max(self.commit_index);
         }
+        self.confirm_reads();
     }
 
     /// The index that a read must see if it arrives at this leader now.
@@ -96,10 +101,19 @@ impl RaftCore {
         if leader.reads.deadline_us.take_if(|deadline_us| *deadline_us <= now_us).is_some() {
             leader.heartbeat_due |= leader.reads.raced_at.take().is_some();
         }
-        let must_wait =
-            leader.reads.is_held || leader.reads.deadline_us.is_some() || leader.reads.waiting.len() >= READ_ROUNDS_MAX;
-        if !leader.reads.open || must_wait || index > self.log.last().index {
+        if !leader.reads.open || leader.reads.deadline_us.is_some() {
             return;
+        }
+        let is_needed = leader.reads.is_needed;
+        if !is_needed && (leader.reads.is_held || index > self.log.last().index) {
+            return;
+        }
+        if leader.reads.waiting.len() >= READ_ROUNDS_MAX {
+            // If the last round waits only for its index, the new one answers its reads too.
+            let confirmed = rules::confirmed_read_round(leader, self.config.id, self.memberships.current());
+            if !is_needed || leader.reads.waiting.pop_back_if(|round| round.sequence <= confirmed).is_none() {
+                return;
+            }
         }
         let is_patient = self.read_patience_us > 0 && now_us > 0 && leader.reads.waiting.is_empty();
         leader.reads.deadline_us = is_patient.then_some(now_us + self.read_patience_us);
@@ -114,7 +128,7 @@ impl RaftCore {
                 peer.awaited_commit = Some(index);
             }
         }
-        leader.reads.open = false;
+        (leader.reads.open, leader.reads.is_needed) = (false, false);
         leader.reads.closed_sequence = rules::next_read_round(leader.reads.closed_sequence);
         let round = ReadRound { sequence: leader.reads.closed_sequence, index };
         leader.reads.waiting.push_back(round);

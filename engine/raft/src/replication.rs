@@ -118,7 +118,7 @@ impl RaftCore {
                 let next_round = leader.reads.closed_sequence + 1;
                 match peer.rejected(result, &self.log, now, self.commit_index, next_round) {
                     RefusalMeaning::Expected => {}
-                    RefusalMeaning::LossSuspected => leader.reads.open = true,
+                    RefusalMeaning::LossSuspected => leader.reads.need(),
                     RefusalMeaning::Lost(last) => {
                         self.outbox.losses.push(Loss { node: from, first: last_index.saturating_add(1), last });
                     }

@@ -80,10 +80,13 @@ pub(crate) struct ReadRounds {
     pub(crate) open: bool,
     /// The latest sequence handed to heartbeats.
     pub(crate) closed_sequence: u64,
-    /// Closed and unconfirmed.
+    /// Closed, and not yet both confirmed and committed.
     pub(crate) waiting: VecDeque<ReadRound>,
     /// The host lets no round close.
     pub(crate) is_held: bool,
+    /// A transfer or a suspected loss ends with the answer to the open round. The floor may wait for that, so the round waits
+    /// neither for the floor nor for the host.
+    pub(crate) is_needed: bool,
     /// No round gets a lower index.
     pub(crate) floor: Index,
     /// Until then the round in flight is the only one.
@@ -92,6 +95,13 @@ pub(crate) struct ReadRounds {
     pub(crate) raced_at: Option<u64>,
     /// A heartbeat to that quorum is due.
     pub(crate) asks_fastest: bool,
+}
+
+impl ReadRounds {
+    /// Opens a round for the core itself.
+    pub(crate) fn need(&mut self) {
+        (self.open, self.is_needed) = (true, true);
+    }
 }
 
 /// A closed round.

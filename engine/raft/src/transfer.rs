@@ -88,7 +88,7 @@ impl RaftCore {
         let Some(transfer) = leader.transfer.as_mut().filter(|transfer| transfer.sent_before.is_none()) else { return };
         if leader.peers.iter().any(|peer| peer.id == transfer.to && peer.counted(0) == last_index) {
             transfer.sent_before = Some(leader.reads.closed_sequence + 1);
-            leader.reads.open = true;
+            leader.reads.need();
             leader.timeout_now_sent = true;
             self.outbox.messages.push((transfer.to, Message::TimeoutNow { term }));
         }

@@ -1,7 +1,7 @@
 //! Whom a read round asks, and what it waits for.
 
-use crate::common::solo::{Solo, answer};
-use ringraft_raft::Message;
+use crate::common::solo::{Solo, answer, rejected};
+use ringraft_raft::{Message, NodeId};
 
 const PATIENCE_US: u64 = 100;
 
@@ -82,4 +82,49 @@ fn a_read_waits_until_its_floor_is_committed() {
     solo.flush();
     solo.accepted(2, index);
     assert_eq!(solo.ready().reads.iter().map(|read| read.index).collect::<Vec<_>>(), [index]);
+}
+
+#[test]
+fn a_floor_without_an_index_does_not_hide_that_a_transfer_is_declined() {
+    let mut solo = Solo::settled_leader(3, 5, &[]);
+    solo.core.set_read_floor(u64::MAX);
+    let (round, _) = read(&mut solo);
+    solo.core.hold_read_round(true);
+    solo.core.transfer_leadership(NodeId(2)).unwrap();
+    assert_eq!(asked(&mut solo), [2, 3]);
+    answer(&mut solo, 2, round);
+    assert_eq!((solo.core.transfer_target(), solo.ready().reads.len()), (None, 0));
+    let index = solo.core.propose(10).unwrap().index;
+    solo.core.set_read_floor(index);
+    assert_eq!(solo.ready().reads.len(), 0);
+    solo.flush();
+    solo.accepted(2, index);
+    assert_eq!(solo.ready().reads.iter().map(|read| read.index).collect::<Vec<_>>(), [index]);
+}
+
+#[test]
+fn rounds_that_wait_for_a_floor_do_not_hide_that_a_voter_has_lost_entries() {
+    for is_placed in [true, false] {
+        let mut solo = Solo::settled_leader(3, 5, &[1; 9]);
+        let index = solo.core.propose(10).unwrap().index;
+        solo.core.set_read_floor(index);
+        solo.flush();
+        let last = (0..4).map(|_| read(&mut solo).0).last().unwrap();
+        solo.core.set_read_floor(if is_placed { index } else { u64::MAX });
+        solo.core.unreachable(NodeId(3));
+        solo.tick(1);
+        answer(&mut solo, 3, last);
+        solo.ready();
+        let refusal = Message::AppendEntriesResponse { term: 5, result: rejected(10, 1, 1, 7) };
+        solo.step(3, refusal);
+        solo.ready();
+        solo.tick(2);
+        answer(&mut solo, 3, last + 1);
+        solo.ready();
+        solo.step(3, refusal);
+        assert_eq!(solo.ready().losses.len(), 1);
+        solo.core.set_read_floor(index);
+        solo.accepted(3, index);
+        assert_eq!(solo.ready().reads.last().map(|read| (read.context.sequence, read.index)), Some((last + 1, index)));
+    }
 }

@@ -435,9 +435,12 @@ impl<D: Disk> Shard<D> {
         let (open, can_flush) = (self.groups.open_writes(), self.io.storage.wal.can_submit());
         let plan = self.io.rounds.plan(self.io.now_us, open, can_flush);
         self.io.more_work |= plan.flushes_first;
-        self.io.read_deadline_us = self.groups.read_deadline_us().filter(|due_us| *due_us > self.io.now_us);
+        // The rounds that fences begin meanwhile do not put off this deadline, for which the other groups wait.
+        self.io
+            .read_deadline_us
+            .take_if(|due_us| *due_us <= self.io.now_us || self.groups.read_deadline_us().is_none());
         self.groups.turn(|group| group.turn(plan, &mut self.io));
-        self.io.read_deadline_us = self.groups.read_deadline_us();
+        self.io.read_deadline_us = self.io.read_deadline_us.or_else(|| self.groups.read_deadline_us());
         self.run_long_tasks(open.proposed > 0);
         self.run_redis(Redis::end_turn);
         self.io.peers.end_turn();

@@ -306,8 +306,7 @@ impl ReplyQueue {
         };
         let OpenRequest { path, slot, answer, then, .. } = request;
         // A read can be repeated, unless it might then see a later write.
-        let writes = |reply: &PendingReply| matches!(reply, PendingReply::Waits(other) if other.class != Class::Read && other.group == request.group);
-        let is_repeatable = matches!(outcome, OutcomeRef::OutcomeUnknown) && !self.places.range(place..).any(writes);
+        let is_repeatable = matches!(outcome, OutcomeRef::OutcomeUnknown) && self.counts_of(request.group).writes == 0;
         let outcome =
             if is_repeatable { &OutcomeRef::NotLeader { group: request.group, leader: None } } else { outcome };
         let is_unconfirmed = path == Path::Early && matches!(outcome, OutcomeRef::Done(_));

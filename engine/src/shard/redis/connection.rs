@@ -189,7 +189,7 @@ impl Connection<'_> {
 
     /// Handles a command for a group that is led elsewhere or has no leader. `None` if this shard serves it.
     pub(super) fn redirect(&mut self, group: GroupId, slot: u16, reads_here: bool) -> Option<Next> {
-        let since = self.session.leaderless.take_if(|(of, _)| *of == group).map(|(_, since)| since);
+        let own_wait = self.session.leaderless.take_if(|(of, _)| *of == group);
         Some(match self.shard.responder(group, reads_here) {
             Responder::Here => return None,
             Responder::At(address) => {
@@ -197,8 +197,10 @@ impl Connection<'_> {
                 self.refuse(&format!("MOVED {slot} {address}"))
             }
             Responder::Unknown => {
-                let since = since.unwrap_or(self.shard.ticks);
+                let other_wait = self.session.leaderless.filter(|_| self.shard.ticks < self.session.same_wait_until);
+                let since = own_wait.or(other_wait).map_or(self.shard.ticks, |(_, since)| since);
                 self.session.leaderless = Some((group, since));
+                self.session.same_wait_until = self.shard.ticks + 2;
                 if self.shard.ticks < since + 2 * u64::from(self.shard.settings.consensus.election_ticks_max) {
                     Next::WaitsForTick
                 } else if self.shard.health.free_space_bytes <= 0 {

@@ -32,6 +32,8 @@ pub(super) struct RedisSession {
     pub(super) name: Vec<u8>,
     /// The leaderless group that the client waits for, and the tick when the wait began.
     pub(super) leaderless: Option<(GroupId, u64)>,
+    /// Before this tick, a command for another leaderless group continues that wait. So a pipeline waits only once.
+    pub(super) same_wait_until: u64,
     /// The minimum length of the next command, in bytes.
     pub(super) needed_bytes: usize,
     /// The commands since `MULTI`.

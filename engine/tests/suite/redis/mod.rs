@@ -313,11 +313,12 @@ fn a_command_waits_for_the_next_leader() {
 #[test]
 fn nobody_waits_for_a_leader_for_ever_or_again_and_again() {
     let mut cluster = Cluster::new(3);
-    let (key, leader) = (key(0, 0), cluster.leader(0));
+    let leader = cluster.leader(0);
     let mut client = Client::new(&mut cluster, leader);
     (1..=3).filter(|node| *node != leader).for_each(|node| cluster.crash(node));
     cluster.tick(60);
-    client.send(&mut cluster, &command(&format!("SET {key} v")).repeat(10)).expect("it waits");
+    let pipeline = [0, 0, 1, 0, 1].map(|group| command(&format!("SET {} v", key(group, 0))));
+    client.send(&mut cluster, &pipeline.concat().repeat(2)).expect("it waits");
     let ticks = (1..1_000).find(|_| {
         client.tick(&mut cluster);
         client.replies.ends_with(b"\n") && client.received.filled().is_empty()

@@ -39,7 +39,7 @@ pub(super) struct LogGrowth {
 
 /// The state machine of a replica, and its progress through the log.
 pub(crate) struct AppliedState {
-    group: GroupId,
+    pub(super) group: GroupId,
     pub(super) machine: StateMachine,
     pub(crate) memory: MemoryGate,
     digests: Digests,

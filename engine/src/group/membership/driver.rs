@@ -204,6 +204,11 @@ fn around_repair(
 
 /// A future voter that has no space for the group. A learner may hold it already.
 fn without_space(target: &Target, members: &Membership, state: &AppliedState, peers: &Peers) -> Option<NodeId> {
+    // If all of them wait for memory, nobody could send them a smaller snapshot once this leader has left.
+    let is_starved = |node: &NodeId| peers.health.state_on(*node, state.group).is_some_and(|size| size.is_starved);
+    if target.voters().iter().all(is_starved) && !state.memory.is_closed() {
+        return target.voters().first().copied();
+    }
     let mut new = target.voters().iter().copied().filter(|node| !members.is_voter(*node));
     new.find(|node| {
         let sizes = (state.machine().data_bytes(), state.machine().snapshot_bytes());

@@ -128,7 +128,7 @@ impl RaftCore {
                 peer.awaited_commit = Some(index);
             }
         }
-        (leader.reads.open, leader.reads.is_needed) = (false, false);
+        (leader.reads.open, leader.reads.is_needed, leader.reads.is_held) = (false, false, false);
         leader.reads.closed_sequence = rules::next_read_round(leader.reads.closed_sequence);
         let round = ReadRound { sequence: leader.reads.closed_sequence, index };
         leader.reads.waiting.push_back(round);

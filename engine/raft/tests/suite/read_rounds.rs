@@ -100,6 +100,7 @@ fn a_floor_without_an_index_does_not_hide_that_a_transfer_is_declined() {
     solo.flush();
     solo.accepted(2, index);
     assert_eq!(solo.ready().reads.iter().map(|read| read.index).collect::<Vec<_>>(), [index]);
+    assert_eq!(read(&mut solo).1, [2, 3], "a hold ends with its round");
 }
 
 #[test]

@@ -1,11 +1,10 @@
 #!/usr/bin/env bash
 # Builds the Debian package and prints its path: tools/scripts/package.sh
-# It packs the binary that RINGRAFT names, else the release build of this tree. Needs dpkg-dev.
+# It packs the binary that RINGRAFT names, else that of optimize.sh. Needs dpkg-dev.
 # DEBFULLNAME and DEBEMAIL name its maintainer.
 set -euo pipefail
-# shellcheck source=tools/scripts/common.sh
-source "$(dirname "${BASH_SOURCE[0]}")/common.sh"
-binary=$(realpath "$(command -v "$RINGRAFT")")
+binary=${RINGRAFT:-$("$(dirname "${BASH_SOURCE[0]}")/optimize.sh")}
+binary=$(realpath "$(command -v "$binary")")
 tools=$(realpath "$(dirname "${BASH_SOURCE[0]}")/..")
 output=$(realpath -m "${CARGO_TARGET_DIR:-$tools/../target}/debian")
 

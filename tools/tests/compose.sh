@@ -52,8 +52,10 @@ make_rust() {
     if [ -n "$binary" ]; then
         cp "$binary" "$to/usr/local/bin/built"
         # The build context must not have brought a build folder along.
-        printf '#!/bin/sh -e\nmkdir target\ninstall -D /usr/local/bin/built target/release/ringraft\n' >"$to/usr/local/bin/cargo"
-        chmod 755 "$to/usr/local/bin/cargo"
+        # shellcheck disable=SC2016 # the stand-in expands it
+        printf '#!/bin/sh -e\n[ "$(ls target)" = dist ]\ninstall /usr/local/bin/built target/dist/ringraft\n' >"$to/usr/local/bin/cargo"
+        printf '#!/bin/sh\n' >"$to/usr/local/bin/rustc"
+        chmod 755 "$to/usr/local/bin/"{cargo,rustc}
     else
         cp -a "$(rustc --print sysroot)"/{bin,lib} "$to/usr/local"
         mkdir -p "$to/root/.cargo" "$to/debs"

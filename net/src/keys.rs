@@ -1,5 +1,10 @@
 //! Bounds of key ranges. Keys are ordered byte by byte.
 
+/// When a key with this suffix expires, the leader deletes the key without it, unless that was written later. So a key can
+/// end with a time that is renewed, and yet keep its version.
+#[doc(hidden)]
+pub const LEASE_SUFFIX: &[u8] = b":ringraft-lease";
+
 /// The smallest key after all keys that begin with `prefix`; empty if there is none.
 #[must_use]
 pub fn prefix_end(prefix: &[u8]) -> Vec<u8> {

@@ -29,6 +29,14 @@ pub mod tokio;
 mod ttl;
 pub mod watch;
 
+/// What only the other crates of this repository use. It is no part of the promise.
+#[doc(hidden)]
+pub mod internal {
+    pub use super::core::listing::{ListStep, Listing};
+    pub use super::core::lock::{Holder, KeyWatch, Reply, Waiter, WaiterStep};
+    pub use super::tokio::lock::lock_clock_us;
+}
+
 pub use self::address::{Address, addresses, listed};
 pub use self::core::{Action, ClusterInfo, Completion, ConnectionId, Core, CoreStatistics, Results, Submission};
 pub use self::errors::{AdminError, ConnectionError, ExplainedError};

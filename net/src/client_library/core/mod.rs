@@ -7,6 +7,8 @@
 //! | [`Conversation`] | which answer belongs to a call to one chosen shard |
 //! | [`LeaderSearch`] | which node gets an admin call |
 //! | [`Watcher`] | which replica a watch asks, and where it resumes |
+//! | `listing` | how the present keys and their changes fit together |
+//! | `lock` | when a lock is asked for, renewed and given up |
 //!
 //! A driver resolves names and owns the sockets. After every call that may have changed a [`Core`], it must:
 //! 1. call [`Core::poll_action`] until `None`, open and close sockets, and report [`Core::connected`] and
@@ -28,6 +30,8 @@ mod conversation;
 mod dispatch;
 mod incoming;
 mod info;
+pub(crate) mod listing;
+pub(crate) mod lock;
 pub(super) mod protocol;
 mod routing;
 mod session;

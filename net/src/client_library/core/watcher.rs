@@ -193,7 +193,9 @@ impl Watcher {
     }
 
     /// Leaves out all other groups, if one is given.
-    pub(crate) fn only(mut self, group: Option<u32>) -> Self {
+    #[doc(hidden)]
+    #[must_use]
+    pub fn only(mut self, group: Option<u32>) -> Self {
         let others = (0..).zip(&mut self.groups).filter(|(number, _)| group.is_some_and(|group| group != *number));
         others.for_each(|(_, other)| other.retry_at_us = u64::MAX);
         self

@@ -139,7 +139,7 @@ fn reply(result: &OperationResult) -> Result<Value, ClientError> {
     reply.ok_or_else(|| unexpected(result))
 }
 
-pub(super) fn failed(value: &Value) -> ClientError {
+fn failed(value: &Value) -> ClientError {
     let message = if let Value::Error(text) = value { text.clone() } else { format!("answered {value:?}") };
     ClientError::BadRequest { message }
 }

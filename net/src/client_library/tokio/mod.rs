@@ -15,7 +15,7 @@ mod admin;
 mod commands;
 mod driver;
 mod list_watch;
-mod lock;
+pub(crate) mod lock;
 mod operations;
 mod page_space;
 mod ranges;
@@ -26,10 +26,11 @@ mod watch_links;
 
 pub use self::admin::Connector;
 pub use self::list_watch::ListWatch;
-pub use self::lock::{Lock, token_key};
+pub use self::lock::Lock;
 pub use self::ranges::VersionCompared;
 pub use self::shard::ShardConnection;
 pub use self::watch::WatchStream;
+pub use crate::client_library::core::lock::token_key;
 
 use std::{fmt::Debug, future::poll_fn, io, net::SocketAddr, sync::Arc, task::Poll, time::Duration};
 

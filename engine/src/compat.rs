@@ -9,7 +9,8 @@ use ringraft_wal::{Disk, Recovered, ValidConfig};
 
 pub use crate::config::ForeignFlags as DocumentFlags;
 use crate::config::{NodeConfig, ValidNodeConfig};
-use crate::host::restore::{RestoreError, Restored, restore_with_users};
+use crate::host::restore::first_index::SinceBackup;
+use crate::host::restore::{RestoreError, Restored, RestoredUsers, restore_above};
 use crate::host::{HostError, try_executors};
 use crate::metrics::NodeSample;
 use crate::metrics::added::WholeSample;
@@ -42,6 +43,19 @@ pub const REPLICATION_FACTOR_DEFAULT: u32 = 3;
 /// The reason why io_uring cannot be used, with the remedy.
 pub fn try_io_uring() -> Result<(), HostError> {
     try_executors(&NodeConfig::default(), async || Ok(()))
+}
+
+/// Creates the first node of a new cluster, and says what became of the users and roles. Together, the backups must contain
+/// each group exactly once. `tell` receives the progress in the current file: bytes read and total bytes.
+///
+/// # Errors
+/// [`RestoreError`]
+pub fn restore_with_users(
+    config: &ValidNodeConfig,
+    backups: &[PathBuf],
+    tell: impl FnMut(u64, u64),
+) -> Result<(Restored, RestoredUsers), RestoreError> {
+    restore_above(config, backups, SinceBackup::now(0), tell).map(|(restored, users, _)| (restored, users))
 }
 
 /// Like [`restore_with_users`], but does not say what became of the users and roles.

@@ -6,5 +6,6 @@ pub use crate::data_dir::{Carry, Files, Layout, NewShard, ShardFolders, Step, Ta
 pub use crate::host::bare_log::BareLog;
 pub use crate::host::environment::check_cores;
 pub use crate::host::reshard::change_shards;
+pub use crate::host::restore::first_index::SinceBackup;
 pub use crate::ports::settings::Tuning;
 pub use crate::shard::board::saving::Save;

@@ -5,12 +5,14 @@
 //!             the file RESTORING exists until everything is durable
 //! ```
 //! Invariants:
-//! - Keys keep their versions, and new versions are higher than any in the backup. So a version that a client still
-//!   holds never matches a different value.
+//! - Keys keep their versions, and new versions are far higher than any in the backup (`first_index.rs`). So a version that a
+//!   client still holds does not match a different value.
 //! - Of the cluster's own keys, only the users and roles are restored. Enforced ones need `tls = require`, without which
 //!   no node can tell who a user is. Sessions are not restored.
 //! - Memory use does not grow with the backup.
 //! - No node starts from an interrupted restore.
+
+pub(crate) mod first_index;
 
 use std::fs::{self, File};
 use std::io::{self, Read, Write};
@@ -19,12 +21,14 @@ use std::path::{Path, PathBuf};
 use ringraft_access::Access;
 use ringraft_net::slots;
 use ringraft_net::tls::Mode;
+use ringraft_net::wire::items::version_at;
 use ringraft_raft::{EntryId, GroupId, NodeId};
 use ringraft_wal::internal::Carried;
 use ringraft_wal::{SnapshotMark, SnapshotName};
 
+use self::first_index::SinceBackup;
 use super::new_log::{NewLog, on_executor};
-pub use crate::compat::restore;
+pub use crate::compat::{restore, restore_with_users};
 use crate::config::ValidNodeConfig;
 use crate::data_dir::disk::{self, OnDisk};
 use crate::data_dir::layout::{ACCESS, RESTORING};
@@ -41,8 +45,6 @@ use crate::topology::CONTROL_GROUP;
 const READ_BYTES: usize = 1 << 20;
 /// Total memory for the unfinished chunks of all new groups.
 const CHUNKS_BYTES_MAX: u32 = 64 << 20;
-/// Entries that the old cluster may have written after the backup: some days' worth at the highest rate.
-const INDEX_GAP: u64 = 1 << 30;
 
 /// What was restored.
 #[derive(Clone, Debug)]
@@ -191,15 +193,17 @@ fn io_error(path: &Path) -> impl FnOnce(io::Error) -> RestoreError + '_ {
 
 /// Creates the first node of a new cluster. Together, the backups must contain each group exactly once. `tell` receives
 /// the progress in the current file: bytes read and total bytes.
-/// Also says what became of the users and roles.
+/// Also says what became of the users and roles, and the version above which the new ones begin.
 ///
 /// # Errors
 /// [`RestoreError`]
-pub fn restore_with_users(
+#[doc(hidden)]
+pub fn restore_above(
     config: &ValidNodeConfig,
     backups: &[PathBuf],
+    since: SinceBackup,
     mut tell: impl FnMut(u64, u64),
-) -> Result<(Restored, RestoredUsers), RestoreError> {
+) -> Result<(Restored, RestoredUsers, u64), RestoreError> {
     if config.peers.0.len() != 1 {
         return Err(RestoreError::Peers);
     }
@@ -210,7 +214,7 @@ pub fn restore_with_users(
     // Without the lock, a second restore would delete the files that a running one is writing.
     let lock = File::open(data_dir).map_err(io_error(data_dir))?;
     lock.try_lock().map_err(|_| RestoreError::Busy { path: data_dir.to_owned() })?;
-    let restored = copy_alone(config, folders, backups, &mut tell);
+    let restored = copy_alone(config, folders, backups, since, &mut tell);
     if restored.is_err() {
         for (folder, _) in folders.into_iter().zip(made).filter(|(_, was_made)| *was_made) {
             let _ = fs::remove_dir(folder); // unless somebody else's files are in it
@@ -233,8 +237,9 @@ fn copy_alone(
     config: &ValidNodeConfig,
     folders: [&Path; 2],
     backups: &[PathBuf],
+    since: SinceBackup,
     tell: &mut impl FnMut(u64, u64),
-) -> Result<(Restored, RestoredUsers), RestoreError> {
+) -> Result<(Restored, RestoredUsers, u64), RestoreError> {
     let [wal_dir, data_dir] = folders;
     let steps = |task| next_steps(task, &config.layout(), &OnDisk);
     let perform = |step: &Step| disk::perform(step).map_err(io_error(data_dir));
@@ -250,7 +255,7 @@ fn copy_alone(
     for step in steps(Task::Restore) {
         match step {
             Step::CopyBackup => {
-                restored = Some(copy(config, backups, tell).or_else(|error| undo(true).and(Err(error)))?);
+                restored = Some(copy(config, backups, since, tell).or_else(|error| undo(true).and(Err(error)))?);
             }
             step => perform(&step)?,
         }
@@ -262,14 +267,15 @@ fn copy_alone(
 fn copy(
     config: &ValidNodeConfig,
     backups: &[PathBuf],
+    since: SinceBackup,
     tell: &mut impl FnMut(u64, u64),
-) -> Result<(Restored, RestoredUsers), RestoreError> {
+) -> Result<(Restored, RestoredUsers, u64), RestoreError> {
     for path in backups {
         if !fs::metadata(path).map_err(io_error(path))?.is_file() {
             return Err(RestoreError::NoFile { path: path.clone() });
         }
     }
-    let (plan, head) = RestorePlan::read(config, backups, LogOffsets::default(), tell)?;
+    let (plan, head) = RestorePlan::read(config, backups, since, LogOffsets::default(), tell)?;
     let own = config.cluster_id.to_string();
     if head.cluster_id == own {
         return Err(RestoreError::SameCluster(own));
@@ -286,7 +292,7 @@ fn copy(
     }
     finish_creation(&config.data_dir)?;
     drop(identity);
-    Ok((Restored { backup: head, keys: plan.keys }, plan.users))
+    Ok((Restored { backup: head, keys: plan.keys }, plan.users, version_at(plan.last.index, 0)))
 }
 
 /// The entries of a directory, except `lost+found`.
@@ -301,7 +307,8 @@ fn contents(folder: &Path) -> Result<Vec<PathBuf>, RestoreError> {
     Ok(paths.into_iter().filter(|path| !path.ends_with("lost+found")).collect())
 }
 
-/// Reads the backups; `each` gets the keys that users have written, and the document of users and roles.
+/// Reads the backups; `each` gets the keys that users have written, and the document of users and roles. Returns the
+/// head with the earliest time, and the highest term and index.
 fn read(
     backups: &[PathBuf],
     offsets: &mut LogOffsets,
@@ -311,7 +318,8 @@ fn read(
     let (mut first, mut lasts, mut given) = (None, Vec::new(), Vec::new());
     for path in backups {
         let (head, groups) = read_one(path, offsets, tell, &mut each)?;
-        let first: &BackupHead = first.get_or_insert(head.clone());
+        let first: &mut BackupHead = first.get_or_insert(head.clone());
+        first.begun_s = first.begun_s.min(head.begun_s);
         if (&head.cluster_id, head.groups) != (&first.cluster_id, first.groups) {
             return Err(RestoreError::Stranger { path: path.clone() });
         }
@@ -335,12 +343,11 @@ fn read(
     if let Some(group) = lasts.iter().position(|last| *last == EntryId::ZERO) {
         return Err(RestoreError::Incomplete { group: group as u32 });
     }
-    // Start above every index of the old logs, including entries written after the backup, so versions keep rising.
     let last = lasts.iter().fold(EntryId { term: 1, index: 1 }, |highest, last| EntryId {
         term: highest.term.max(last.term),
         index: highest.index.max(last.index),
     });
-    Ok((first.expect("there is a backup"), EntryId { index: last.index + INDEX_GAP, ..last }))
+    Ok((first.expect("there is a backup"), last))
 }
 
 fn read_one(
@@ -387,6 +394,8 @@ struct RestorePlan {
     /// The number of keys that users have written.
     keys: u64,
     users: RestoredUsers,
+    /// The highest term and index of the backups.
+    highest: EntryId,
     /// The last entry of every new snapshot. All logs start after it.
     last: EntryId,
     offsets: LogOffsets,
@@ -396,13 +405,14 @@ impl RestorePlan {
     fn read(
         config: &ValidNodeConfig,
         backups: &[PathBuf],
+        since: SinceBackup,
         mut offsets: LogOffsets,
         tell: &mut impl FnMut(u64, u64),
     ) -> Result<(Self, BackupHead), RestoreError> {
         let mut groups = vec![KeysDigest::default(); config.groups as usize];
         let (mut keys, mut users) = (0, RestoredUsers::Absent);
         let is_first = offsets.is_empty();
-        let (head, last) = read(backups, &mut offsets, tell, |key| {
+        let (head, highest) = read(backups, &mut offsets, tell, |key| {
             let Some(group) = group_for(&key, config) else {
                 users = RestoredUsers::Dropped;
                 return Ok(());
@@ -423,9 +433,10 @@ impl RestorePlan {
             Ok(())
         })?;
         if is_first && !offsets.is_empty() {
-            return Self::read(config, backups, offsets, tell); // some keys came before their offset
+            return Self::read(config, backups, since, offsets, tell); // some keys came before their offset
         }
-        Ok((Self { groups, keys, users, last, offsets }, head))
+        let last = EntryId { index: since.first_index(highest.index, head.begun_s), ..highest };
+        Ok((Self { groups, keys, users, highest, last, offsets }, head))
     }
 
     /// Writes the snapshot of each group. Returns the marks to append to the logs.
@@ -436,13 +447,13 @@ impl RestorePlan {
         tell: &mut impl FnMut(u64, u64),
     ) -> Result<Vec<(u32, SnapshotMark)>, RestoreError> {
         let mut copies = self.begin(config)?;
-        let (_, last) = read(backups, &mut self.offsets.clone(), tell, |key| {
+        let (_, highest) = read(backups, &mut self.offsets.clone(), tell, |key| {
             let Some(copy) = group_for(&key, config).map(|group| &mut copies[group]) else { return Ok(()) };
             copy.digest.add(&key);
             copy.writer.push(key.record, &mut |chunk| copy.chunks.extend_from_slice(chunk));
             if copy.chunks.is_empty() { Ok(()) } else { copy.write() }
         })?;
-        if last != self.last || copies.iter().zip(&self.groups).any(|(copy, planned)| copy.digest != *planned) {
+        if highest != self.highest || copies.iter().zip(&self.groups).any(|(copy, planned)| copy.digest != *planned) {
             return Err(RestoreError::Changed);
         }
         (0..).zip(copies).map(|(group, copy)| copy.finish(self.last).map(|mark| (group, mark))).collect()

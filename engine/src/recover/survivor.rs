@@ -7,6 +7,7 @@
 
 use std::collections::BTreeMap;
 use std::io;
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use ringraft_raft::{EntryId, GroupId, Membership, NodeId};
@@ -39,6 +40,8 @@ pub struct Survivor {
     directory: PathBuf,
     config: NodeConfig,
     states: BTreeMap<u32, StateMachine>,
+    /// When its logs were last written, in seconds since 1970.
+    written_s: Option<u64>,
     _identity: NodeIdentity,
 }
 
@@ -79,7 +82,9 @@ impl Survivor {
         (report.epoch, report.removed) = (known.epoch(), known.removed().to_vec());
         let mut states = BTreeMap::new();
         let initial = if identity.joined() { Vec::new() } else { founders.memberships() };
+        let mut written_s = None;
         for (shard, folder, groups) in logs(&layout, &config) {
+            written_s = written_s.max(last_write_s(&folder));
             match Shard::read(&folder, &groups, &config, identity.node(), shard, &initial) {
                 Ok(found) => {
                     report.damage.extend(found.damage);
@@ -91,7 +96,7 @@ impl Survivor {
             }
         }
         report.replicas.sort_by_key(|replica| replica.group);
-        Ok(Self { report, directory: data_directory.to_owned(), config, states, _identity: identity })
+        Ok(Self { report, directory: data_directory.to_owned(), config, states, written_s, _identity: identity })
     }
 
     /// Writes a backup with the groups that the plan assigns to this node, and all other groups empty. No node can
@@ -116,6 +121,8 @@ impl Survivor {
         let (cluster_id, groups) = (plan.cluster_id.clone(), self.config.groups);
         let nodes = plan.survivors.keys().copied().collect();
         let part = Some(BackupPart { plan: plan.own_digest(), node, nodes });
+        // A restore goes by the age of the data, which a repeated export must not reset.
+        let begun_s = begun_s.min(self.written_s.unwrap_or(begun_s));
         write(&BackupHead { cluster_id, groups, begun_s, release, part }.encode())?;
         for (group, source) in (0..).zip(&plan.groups) {
             let id = GroupId(group);
@@ -173,6 +180,13 @@ fn logs(layout: &Layout, config: &NodeConfig) -> Vec<(u16, PathBuf, Vec<u32>)> {
         logs.extend((0..).zip(carry.sources).filter_map(|(shard, folder)| Some((shard, folder?, groups.clone()))));
     }
     logs
+}
+
+/// When a segment in this folder was last written, in seconds since 1970.
+fn last_write_s(folder: &Path) -> Option<u64> {
+    let files = folder.read_dir().ok()?.flatten().map(|entry| entry.path());
+    let segments = files.filter(|path| path.extension().is_some_and(|extension| extension == "segment"));
+    segments.filter_map(|path| u64::try_from(path.metadata().ok()?.mtime()).ok()).max()
 }
 
 /// The cluster's initial topology, with placeholder addresses.

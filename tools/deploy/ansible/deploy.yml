@@ -107,7 +107,9 @@
 
         - name: Create the node from them
           ansible.builtin.command:
-            argv: "{{ ringraft_as_service + ['ringraft', 'restore', '--config', ringraft_config] + copies }}"
+            argv: "{{ ringraft_as_service + ['ringraft', 'restore', '--config', ringraft_config] + floor + copies }}"
+          vars:
+            floor: "{{ ['--versions-above=' ~ ringraft_versions_above] if ringraft_versions_above is defined else [] }}"
           changed_when: true
 
         - name: Remove the copies

@@ -9,11 +9,14 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::thread;
 use std::time::Duration;
 
+use ringraft_client::Options;
+use ringraft_client::blocking::BlockingClient;
+use ringraft_client::watch::{WatchFrom, WatchMessage};
 use ringraft_net::slots::group_of_key;
-use ringraft_tools::local_cluster::{Http, Shape};
+use ringraft_tools::local_cluster::{ClusterFile, Http, Shape};
 
 use crate::client::Session;
-use crate::harness::{TestCluster, binary, eventually, folder, ringraft, shape, text};
+use crate::harness::{SMALL_LOG, TestCluster, binary, eventually, folder, ringraft, shape, text};
 use crate::http;
 use crate::local_cluster::ClusterIn;
 use crate::users::Secured;
@@ -109,6 +112,31 @@ fn a_backup_under_load_is_restored_to_another_cluster() {
         );
     }
     drop(stopped);
+}
+
+#[test]
+fn each_restore_of_one_backup_gives_higher_tokens() {
+    let (place, old) = (folder(), TestCluster::start(&shape(1)));
+    let file = place.path().join("night.backup").display().to_string();
+    does(&["backup", "--to", &file, "--endpoints", &old.address(1)]);
+    let mut highest = 1_u64 << 16;
+    for (name, floor) in [("first", 0), ("second", 0), ("third", 1_u64 << 52)] {
+        let folder = place.path().join(name).display().to_string();
+        let _stopped = Stopped(&folder);
+        let mut start = Command::new(binary());
+        start.args(["cluster", "start", "--dir", &folder, "--nodes=1", "--restore", &file, "--"]).args(SMALL_LOG);
+        let started = start.env("RINGRAFT_VERSIONS_ABOVE", floor.to_string()).output().unwrap();
+        assert!(started.status.success(), "{started:?}");
+        let endpoints = ClusterFile::read(Path::new(&folder)).unwrap().endpoints();
+        let client = BlockingClient::connect(&endpoints, Options::default()).unwrap();
+        let first = client.watch("job", WatchFrom::Index(highest >> 16)).unwrap().next();
+        assert!(matches!(first, Some(Ok(WatchMessage::Compacted { .. }))), "{name}: {first:?}");
+        for _ in 0..5 {
+            let token = client.lock("job", "me", PATIENCE, PATIENCE).unwrap().unwrap().token();
+            assert!(highest.max(floor) < token && token < 1 << 53, "{name}: {token} after {highest}");
+            highest = token;
+        }
+    }
 }
 
 /// Stops a cluster that was started from the command line, when dropped.

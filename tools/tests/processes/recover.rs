@@ -89,9 +89,12 @@ fn survivors_of_a_lost_majority_give_a_new_cluster() {
     let backups = SURVIVORS.map(|node| disaster.path(&format!("{node}.backup")));
     for (node, backup) in SURVIVORS.iter().zip(&backups) {
         for again in ["", ".again"] {
+            std::thread::sleep(std::time::Duration::from_secs(u64::from(!again.is_empty())));
             let to = format!("{backup}{again}");
             does(&["recover", "backup", &disaster.data(*node), "--plan", &disaster.path("plan"), "--to", &to]);
         }
+        let head = |path: &str| fs::read(path).expect("a backup")[..4_096].to_vec();
+        assert!(head(backup) == head(&format!("{backup}.again")), "a second export is no younger");
         assert!(does(&["backup", "verify", backup]).contains(" of 6 groups"), "each gives a part");
     }
     let started = disaster.cluster.start_node(1).is_ok() && disaster.cluster.wait_gone(1, START_PATIENCE);

@@ -8,6 +8,7 @@ use clap::Args;
 use ringraft_access::Document;
 use ringraft_engine::config::{NodeArgs, NodeConfig, NodeConfigError, ValidNodeConfig};
 use ringraft_engine::host::restore::{self, RestoredUsers};
+use ringraft_engine::internal::SinceBackup;
 
 use super::node::{exit_code, load};
 use crate::command::shared::permissions::keep_files_private;
@@ -21,7 +22,8 @@ Examples:
   ringraft join --data-dir /var/lib/ringraft/data --address 10.0.0.2:7100 --seed 10.0.0.1:7100
 
 Then start the node, and let others join it. The new cluster needs an id of its own. It can have other groups, shards and nodes than the old one; without --groups it has as many groups, but at least one for each shard. Keys keep their versions, and \
-new versions are higher. Sessions are not restored. Users and roles are; if their rights were on, that needs tls = require.";
+new versions are higher: the more so, the older the backup is. If another backup was restored since this one was made, give \
+--versions-above. Sessions are not restored. Users and roles are; if their rights were on, that needs tls = require.";
 
 const DROPPED: &str = "\
 WARNING: THE RESTORED KEYS ARE NOT PROTECTED. In the backup, users have limited rights. This node does not require TLS, so it \
@@ -39,6 +41,10 @@ pub(crate) struct Restore {
     /// The backup, from `ringraft backup`; or all backups that `ringraft recover backup` has made.
     #[arg(required = true, value_name = "BACKUP")]
     backups: Vec<PathBuf>,
+    /// The highest version or fencing token that you know any earlier cluster has given. New ones begin far above it
+    /// [default: go by the backup and its age].
+    #[arg(long, value_name = "VERSION", env = "RINGRAFT_VERSIONS_ABOVE", value_parser = clap::value_parser!(u64).range(..=1 << 62))]
+    versions_above: Option<u64>,
     #[command(flatten)]
     node: NodeArgs,
 }
@@ -66,15 +72,17 @@ pub(crate) fn run(arguments: &Restore) -> ExitCode {
     };
     let (folder, groups) = (config.data_dir.clone(), config.groups);
     let mut reported_at = Instant::now();
-    let restored = restore::restore_with_users(&config, &arguments.backups, |bytes, all| {
+    let since = SinceBackup::now(arguments.versions_above.unwrap_or(0));
+    let restored = restore::restore_above(&config, &arguments.backups, since, |bytes, all| {
         if reported_at.elapsed() >= REPORT_EVERY {
             reported_at = Instant::now();
             eprintln!("ringraft: {} of {} MiB", bytes >> 20, all >> 20);
         }
     });
     match restored {
-        Ok((restored, users)) => {
+        Ok((restored, users, version)) => {
             tell_of(&users);
+            tell_of_versions(version, since.now_ms / 1_000 < restored.backup.begun_s);
             let keys = restored.keys;
             println!("{keys} keys in {groups} groups are in {}: start the node without --init", folder.display());
             ExitCode::SUCCESS
@@ -83,6 +91,22 @@ pub(crate) fn run(arguments: &Restore) -> ExitCode {
             eprintln!("ringraft: not restored: {error}");
             exit_code(error.exit_code())
         }
+    }
+}
+
+/// Says above which version the new ones begin, and what may be wrong with it.
+fn tell_of_versions(version: u64, is_clock_behind: bool) {
+    eprintln!("ringraft: new versions and fencing tokens are above {version}");
+    if is_clock_behind {
+        eprintln!(
+            "ringraft: warning: by this machine's clock, the backup is from the future. If it was restored before, tokens can \
+             repeat: set the clock or give --versions-above, and restore it again"
+        );
+    }
+    if version > 7 << 50 {
+        eprintln!(
+            "ringraft: warning: versions are near or above 2^53, from where JavaScript and jq round the numbers of JSON"
+        );
     }
 }
 

@@ -151,6 +151,8 @@ mutants! {
     NewLeaderOverdraws, "new-leader-overdraws", "a replica without memory wins an election, and passes its budget before the other voters have answered";
     ZonesIgnored, "zones-ignored", "a zone may hold the majority of a group, although there are three";
     StateFreedAtOnce, "state-freed-at-once", "a state that is replaced or dropped is freed in one turn";
+    TimeCountsFromArrival, "time-counts-from-arrival", "a follower that was paused loses that time, and moves all absolute times when it leads";
+    SmallCorrectionIgnored, "small-correction-ignored", "a small correction of the wall clocks is not recorded, and a restart takes it from every lock";
 }
 
 const NONE: u32 = u32::MAX;

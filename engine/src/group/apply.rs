@@ -280,7 +280,7 @@ impl AppliedState {
         });
         applied.map_err(|error| Fatal::Unreadable { group, index: id.index, error: error.to_string() })?;
         if self.machine.now_ms() > log_ms {
-            self.log_time.moved_at = id.index;
+            self.log_time.moved_at = id;
         }
         if !is_ours {
             let outcome = OutcomeRef::NotLeader { group, leader: None };

@@ -13,9 +13,10 @@
 //!   If those that kept running lack the last time on its disk, it takes only what both they and the wall clocks have counted.
 //! - A leader counts only when it has applied all earlier entries, and sets a new time before its first command. So a
 //!   reading of L is never younger than a time to live that began at L.
+//! - With each command, the log has an offset by which the wall clocks give no later time than the leader's.
 
 use ringraft_net::internal::{LogTimeReading, STANDING_SINCE};
-use ringraft_raft::{GroupId, Index, NodeId, RaftCore, Role, Term};
+use ringraft_raft::{EntryId, GroupId, Index, NodeId, RaftCore, Role, Term};
 
 use super::rules;
 use crate::ports::health::{CLOCKS_APART_MS, VoterClocks};
@@ -25,6 +26,39 @@ use crate::state_machine::{Offsets, StateMachine};
 
 /// A new leader waits this long at most for readings and clocks. Another node may need a second to link to it again.
 const PATIENCE_US: u64 = 2_000_000;
+
+/// A time that is lost at an election never comes back, so a leader takes some trouble to lose no more than this.
+const LOSS_MS: u64 = 10;
+/// Two clocks that are read in whole milliseconds differ by this much.
+const ROUNDING_MS: u64 = 1;
+/// A leader's times that are late for so long mean that its clock has stood still, or has changed its rate.
+const LATE_MS_MAX: u64 = 4_000;
+
+/// The last time of a leader that has arrived without delay. It dates the later ones, which may have waited in a socket.
+#[derive(Clone, Copy, Debug, Default)]
+struct Timely {
+    term: Term,
+    slower_ppm: u64,
+    /// The time, and the monotonic clock at its arrival.
+    reading: Option<(u64, u64)>,
+}
+
+impl Timely {
+    /// The best anchor that follows from a time of the leader of `term`, which has arrived at `at_us`.
+    fn anchor(&mut self, term: Term, time_ms: u64, at_us: u64) -> (u64, u64) {
+        if term != self.term {
+            return (time_ms, at_us);
+        }
+        if let Some((known_ms, known_us)) = self.reading {
+            let Some(since_ms) = time_ms.checked_sub(known_ms) else { return (known_ms, known_us) };
+            let since_us = (since_ms.min(LATE_MS_MAX) + ROUNDING_MS) * (1_000_000 + self.slower_ppm) / 1_000;
+            if since_ms < LATE_MS_MAX && known_us + since_us + LOSS_MS * 500 < at_us {
+                return (time_ms, rules::time_was_made_by(at_us, known_us + since_us));
+            }
+        }
+        *self.reading.insert((time_ms, at_us))
+    }
+}
 
 /// The question of a new leader.
 #[derive(Clone, Debug)]
@@ -57,7 +91,8 @@ pub(super) struct LogTime {
     /// A new leader's entries may come before the last time of the old one is applied. That time is no younger for it.
     held_before: Option<HeldBefore>,
     /// The last applied entry that has moved the time.
-    pub(super) moved_at: Index,
+    pub(super) moved_at: EntryId,
+    timely: Timely,
     /// The anchor is that by which this replica made the latest entries, so it holds for them after its leadership too.
     is_own: bool,
     /// It has made or got entries since its start, so the last time need not be from its disk.
@@ -134,8 +169,9 @@ impl LogTime {
         if log_ms > self.log_ms && clock_us > 0 {
             self.log_ms = log_ms;
             if !self.is_counting(core) && !self.is_own {
-                let held = self.held_before.filter(|held| self.moved_at <= held.last_index);
-                self.set(log_ms, held.map_or(self.made_us, |held| held.made_us));
+                let held = self.held_before.filter(|held| self.moved_at.index <= held.last_index);
+                let made_us = held.map_or(self.made_us, |held| held.made_us);
+                (self.anchor_ms, self.anchor_us) = self.timely.anchor(self.moved_at.term, log_ms, made_us);
             }
         }
     }
@@ -155,7 +191,14 @@ impl LogTime {
     }
 
     /// Takes the reading of another replica. That of a leader may also lower this one, so that they do not drift apart.
-    pub(super) fn on_reading(&mut self, from: NodeId, told: &LogTimeReading, core: &RaftCore, clock_us: u64) {
+    pub(super) fn on_reading(
+        &mut self,
+        from: NodeId,
+        told: &LogTimeReading,
+        core: &RaftCore,
+        peers: &Peers,
+        clock_us: u64,
+    ) {
         if self.is_counting(core) {
             return;
         }
@@ -166,6 +209,11 @@ impl LogTime {
             self.log_ms = told.log_ms;
             self.is_own = false;
             self.set(told.now_ms.max(told.log_ms), clock_us);
+            if told.is_counting && core.leader() == Some(from) {
+                let reading = self.timely.reading.filter(|_| self.timely.term == core.term());
+                self.timely = Timely { term: core.term(), slower_ppm: peers.health.slower_ppm(from), reading };
+                (self.anchor_ms, self.anchor_us) = self.timely.anchor(core.term(), self.anchor_ms, clock_us);
+            }
         }
         self.has_run |= told.has_run;
         if told.is_counting {
@@ -206,15 +254,14 @@ impl LogTime {
         } else {
             let resumed = |ms: u64| ms.saturating_add_signed(machine.offsets().resume_ms);
             // The clocks may save the question, but cannot move the time.
-            let is_in_step = clocks.is_some_and(|clocks| resumed(clocks.latest_ms).abs_diff(now_ms) <= CLOCKS_APART_MS);
+            let is_in_step = clocks.is_some_and(|clocks| resumed(clocks.latest_ms).abs_diff(now_ms) <= LOSS_MS);
             if !(self.has_run && is_in_step) && self.asks(group, core, clocks.is_some(), peers, now.clock_us) {
                 return false;
             }
             if let Some(clocks) = clocks.filter(|_| rules::takes_time_from_clocks(self.has_run)) {
                 now_ms = now_ms.max(resumed(clocks.earliest_ms));
             } else if let Some(clocks) = clocks.filter(|_| !self.has_new_entries) {
-                let by_clocks_ms = resumed(clocks.earliest_ms).saturating_sub(CLOCKS_APART_MS);
-                now_ms = now_ms.max(by_clocks_ms.min(self.heard_ms(now.clock_us)));
+                now_ms = now_ms.max(resumed(clocks.earliest_ms).min(self.heard_ms(now.clock_us)));
             }
         }
         self.set(now_ms, now.clock_us);
@@ -272,6 +319,7 @@ pub(super) fn new_offsets(
     recorded: Offsets,
     now_ms: u64,
     clocks: Option<VoterClocks>,
+    has_commands: bool,
     may_be_behind: impl FnOnce() -> bool,
 ) -> Option<Offsets> {
     let Some(clocks) = clocks else {
@@ -288,8 +336,14 @@ pub(super) fn new_offsets(
         found_ms => found_ms,
     };
     let found_ms = offset(clocks.latest_ms);
-    let still_fits = absolute_ms == recorded.absolute_ms && found_ms.abs_diff(recorded.resume_ms) <= CLOCKS_APART_MS;
-    let resume_ms = if still_fits { recorded.resume_ms } else { near(absolute_ms, found_ms) };
+    // Without commands, a slow message is not worth an entry: only a change that the clocks prove is.
+    let proven_ms = offset(clocks.earliest_ms).min(found_ms.saturating_add_unsigned(CLOCKS_APART_MS));
+    let highest_ms = if has_commands { found_ms } else { proven_ms.max(found_ms) };
+    let lowest_ms = found_ms.saturating_sub_unsigned(LOSS_MS);
+    let fits = |kept_ms: &i64| {
+        *kept_ms >= lowest_ms && rules::gains_nothing(*kept_ms, highest_ms.saturating_add_unsigned(ROUNDING_MS))
+    };
+    let resume_ms = [recorded.resume_ms, absolute_ms].into_iter().find(fits).unwrap_or(found_ms);
     Some(Offsets { absolute_ms, resume_ms }).filter(|wanted| *wanted != recorded)
 }
 
@@ -302,7 +356,10 @@ mod tests {
         const NOW_MS: u64 = 1_000_000;
         // Recorded offsets, the bounds of the clocks less the time of the log, whether it may be behind, new offsets.
         for (recorded, (earliest, latest), may_be_behind, expected) in [
-            ((0, 0), (-200, 200), true, None),
+            ((0, 0), (-200, 1), true, None),
+            // A small correction moves no absolute time, and a restart must not gain it.
+            ((0, 0), (240, 240), true, Some((0, -240))),
+            ((0, -240), (0, 0), true, Some((0, 0))),
             ((0, 0), (-5_000, -5_000), true, Some((5_000, 5_000))),
             ((5_000, 5_000), (-2_000, -2_000), true, Some((2_000, 2_000))),
             ((5_000, 5_000), (10, 10), true, Some((0, 0))),
@@ -316,7 +373,7 @@ mod tests {
             let offsets = |(absolute_ms, resume_ms)| Offsets { absolute_ms, resume_ms };
             let [earliest_ms, latest_ms] = [earliest, latest].map(|off_ms| NOW_MS.strict_add_signed(off_ms));
             let clocks = Some(VoterClocks { earliest_ms, latest_ms, best_ms: earliest_ms });
-            let found = new_offsets(offsets(recorded), NOW_MS, clocks, || may_be_behind);
+            let found = new_offsets(offsets(recorded), NOW_MS, clocks, true, || may_be_behind);
             assert_eq!(found, expected.map(offsets), "{recorded:?}, {earliest} to {latest}");
         }
     }

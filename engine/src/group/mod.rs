@@ -334,7 +334,7 @@ impl Group {
 
     /// Takes another replica's reading of the log time.
     pub(crate) fn on_log_time<D: Disk>(&mut self, from: NodeId, reading: &LogTimeReading, io: &mut Io<D>) {
-        self.state.log_time.on_reading(from, reading, &self.replication.core, io.now_us);
+        self.state.log_time.on_reading(from, reading, &self.replication.core, &io.peers, io.now_us);
         if reading.is_question {
             self.tell_log_time(from, &mut io.peers, io.now_us);
         }

@@ -9,6 +9,7 @@
 //! - An entry is applied only when it is committed, and its replies leave only after that.
 
 use ringraft_net::internal::STANDING_SINCE;
+use ringraft_net::wire::OperationRef;
 use ringraft_raft::{Index, Membership, Ready, Role};
 use ringraft_wal::{Disk, SnapshotMark};
 
@@ -20,7 +21,7 @@ use super::membership::driver::{MembershipAction, epoch_write};
 use super::replication::EntrySize;
 use super::rules::{self, WriteStage};
 use super::snapshots::receive::Installed;
-use super::writes::LogFull;
+use super::writes::{LogFull, Proposal};
 use crate::background::{Pace, Task};
 use crate::ports::clients::Requester;
 use crate::ports::io::Io;
@@ -152,9 +153,13 @@ impl Group {
             self.state.log_time.catch_up(clocks, io.now_us);
         }
         let may_be_behind = || self.all_understand(STANDING_SINCE, &io.peers);
-        if let Some(offsets) =
-            new_offsets(self.state.machine.offsets(), self.state.clock_ms(io.now()), clocks, may_be_behind)
-        {
+        if let Some(offsets) = new_offsets(
+            self.state.machine.offsets(),
+            self.state.clock_ms(io.now()),
+            clocks,
+            self.writes.wants_time(),
+            may_be_behind,
+        ) {
             self.writes.queue_offsets(offsets, io.now_us);
         }
         let (machine, clock_ms) = (self.state.machine(), self.state.clock_ms(io.now()));
@@ -358,7 +363,8 @@ impl Group {
         self.watches.tick(self.is_current(), &mut io.clients);
         self.tick_members(io);
 
-        let keys_will_expire = self.is_leader() && self.state.machine.next_due_ms().is_some();
+        let has_unleased = self.delete_unleased(io.now_us);
+        let keys_will_expire = self.is_leader() && (has_unleased || self.state.machine.next_due_ms().is_some());
         self.idle = self.replication.is_idle(&io.storage)
             && self.leadership.is_idle(self.core())
             && self.reads.are_idle()
@@ -369,6 +375,20 @@ impl Group {
             && !self.is_starved()
             && !keys_will_expire
             && !self.wants_turn();
+    }
+
+    /// Lets a leader delete one key that has outlived its lease. Returns whether there is any.
+    fn delete_unleased(&mut self, now_us: u64) -> bool {
+        let may_write = self.has_taken_over();
+        let Some((key, version)) = self.state.machine.next_unleased() else { return false };
+        if may_write && !self.writes.contains(Requester::LEASES) {
+            self.writes.push(Proposal::own(
+                OperationRef::CompareVersion { key, version, value: None },
+                Requester::LEASES,
+                now_us,
+            ));
+        }
+        true
     }
 
     fn tick_snapshots<D: Disk>(&mut self, io: &mut Io<D>) {

@@ -91,6 +91,14 @@ pub(crate) fn time_for_log(clock_ms: u64, counted_ms: u64) -> u64 {
     sound::time_for_log(clock_ms, counted_ms).max(if is_active(Mutant::ClocksDriveLog) { clock_ms } else { 0 })
 }
 
+pub(crate) fn time_was_made_by(arrived_us: u64, implied_us: u64) -> u64 {
+    if is_active(Mutant::TimeCountsFromArrival) { arrived_us } else { sound::time_was_made_by(arrived_us, implied_us) }
+}
+
+pub(crate) fn gains_nothing(recorded_ms: i64, true_ms: i64) -> bool {
+    sound::gains_nothing(recorded_ms, true_ms + if is_active(Mutant::SmallCorrectionIgnored) { 250 } else { 0 })
+}
+
 pub(crate) fn takes_time_from_clocks(has_run: bool) -> bool {
     is_active(Mutant::ClocksAtEveryElection) || sound::takes_time_from_clocks(has_run)
 }

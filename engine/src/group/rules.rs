@@ -125,6 +125,18 @@ pub(crate) fn time_for_log(_clock_ms: u64, counted_ms: u64) -> u64 {
     counted_ms
 }
 
+/// A time of the log was made before it arrived, and no later than the earlier times of its leader imply.
+#[inline]
+pub(crate) fn time_was_made_by(arrived_us: u64, implied_us: u64) -> u64 {
+    arrived_us.min(implied_us)
+}
+
+/// If the log's offset from the wall clocks is above the true one, a restart of all replicas takes that from every lock.
+#[inline]
+pub(crate) fn gains_nothing(recorded_ms: i64, true_ms: i64) -> bool {
+    recorded_ms <= true_ms
+}
+
 /// The wall clocks only fill a gap in which no replica ran.
 pub(crate) fn takes_time_from_clocks(has_run: bool) -> bool {
     !has_run

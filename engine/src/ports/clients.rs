@@ -85,6 +85,9 @@ impl Requester {
 
     /// The internal requester for the entry in which a leader records how far the time of the log is ahead.
     pub(crate) const AHEAD: Self = Self { correlation: 4, ..Self::NOBODY };
+
+    /// The internal requester for the deletion of a key that has outlived its lease.
+    pub(crate) const LEASES: Self = Self { correlation: 5, ..Self::NOBODY };
 }
 
 /// A read that is ready to be answered, but is held until its connection has space.

@@ -23,6 +23,8 @@ const IN_TOUCH_US: u64 = 1_500_000;
 const CLOCK_US: u64 = 20_000_000;
 /// The delay that is assumed for a frame without an echo.
 const DELAY_US: u64 = 1_000_000;
+/// Until it is measured, one monotonic clock may run this much slower than another, in parts per million.
+const SLOWER_PPM_MAX: u64 = 250_000;
 /// The bounds are computed again after this time, if this node's clock is outside them.
 const BOUNDS_US: u64 = 10_000;
 
@@ -32,6 +34,8 @@ struct PeerHealth {
     at_us: u64,
     /// Its link has not broken since.
     is_linked: bool,
+    /// See [`HealthReports::slower_ppm`].
+    slower_ppm: u64,
 }
 
 impl PeerHealth {
@@ -81,8 +85,20 @@ pub(crate) struct HealthReports {
 
 impl HealthReports {
     pub(crate) fn record(&mut self, from: NodeId, report: HealthReport) {
-        self.latest.insert(from, PeerHealth { report, at_us: self.now_us, is_linked: true });
+        let before = self.latest.get(&from).filter(|before| before.is_linked && before.report.echo_us > 0);
+        let slower_ppm = before.map_or(SLOWER_PPM_MAX, |before| {
+            // The time between its two reports by its own clock, and the most that this can have been by ours.
+            let its_us = report.sent_us.saturating_sub(before.report.sent_us);
+            let more_us = self.now_us.saturating_sub(before.report.echo_us).saturating_sub(its_us);
+            more_us.saturating_mul(1_000_000).checked_div(its_us).unwrap_or(u64::MAX).min(before.slower_ppm)
+        });
+        self.latest.insert(from, PeerHealth { report, at_us: self.now_us, is_linked: true, slower_ppm });
         self.bounds = None;
+    }
+
+    /// How much longer a time of the monotonic clock of `node` is by this node's, at most, in parts per million.
+    pub(crate) fn slower_ppm(&self, node: NodeId) -> u64 {
+        self.latest.get(&node).map_or(SLOWER_PPM_MAX, |peer| peer.slower_ppm)
     }
 
     pub(crate) fn record_sizes(&mut self, from: NodeId, sizes: StateSizes) {

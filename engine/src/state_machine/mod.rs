@@ -385,6 +385,11 @@ impl StateMachine {
         self.store.next_due_ms()
     }
 
+    /// A key that has outlived its lease, and its version.
+    pub(crate) fn next_unleased(&mut self) -> Option<(&[u8], u64)> {
+        self.store.next_unleased()
+    }
+
     /// The time of the log, in milliseconds since 1970; 0 if none was set.
     #[inline]
     #[must_use]

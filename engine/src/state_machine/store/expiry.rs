@@ -8,7 +8,9 @@
 //!   due   (time, key) (time, key) | (time, key) ...       the first ones are absent, and go first
 //! ```
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, VecDeque};
+
+use ringraft_net::keys::LEASE_SUFFIX;
 
 use super::{MOVE_BYTES, Store};
 use crate::state_machine::AHEAD_KEY;
@@ -20,11 +22,15 @@ pub(in super::super) const REMOVED_MAX: usize = 1_024;
 pub(crate) const REMOVAL_BYTES: u64 = REMOVED_MAX as u64 * MOVE_BYTES;
 /// A time update also stops after removing this many bytes, because a running snapshot copies each item first.
 pub(in super::super) const REMOVED_BYTES_MAX: u64 = 4 << 20;
+/// A leader of protocol 8 deletes no key whose lease has ended, so its followers need a bound.
+const UNLEASED_MAX: usize = 1 << 14;
 
 /// The keys that expire, in the order of their times.
 #[derive(Debug, Default)]
 pub(super) struct Due {
     pub(super) keys: BTreeSet<(u64, Box<[u8]>)>,
+    /// The keys whose leases have expired, with their versions. This is no part of the state: a leader deletes them by entries.
+    unleased: VecDeque<(Box<[u8]>, u64)>,
 }
 
 impl Due {
@@ -83,8 +89,22 @@ impl Store {
     pub(in super::super) fn remove_due(&mut self) -> Option<Box<[u8]>> {
         self.next_due_ms().filter(|expires_ms| *expires_ms <= self.now_ms)?;
         let (_, key) = self.due.keys.pop_first()?;
-        self.take_undated(&key);
+        let lease = self.take_undated(&key);
+        if let Some((leased, lease)) = key.strip_suffix(LEASE_SUFFIX).zip(lease)
+            && (1..=lease.version()).contains(&self.version(leased))
+            && self.due.unleased.len() < UNLEASED_MAX
+        {
+            self.due.unleased.push_back((leased.into(), self.version(leased)));
+        }
         Some(key)
+    }
+
+    /// A key that has outlived its lease, and its version.
+    pub(in super::super) fn next_unleased(&mut self) -> Option<(&[u8], u64)> {
+        while self.due.unleased.front().is_some_and(|(key, version)| self.version(key) != *version) {
+            self.due.unleased.pop_front();
+        }
+        self.due.unleased.front().map(|(key, version)| (&**key, *version))
     }
 
     /// Whether a key is live now but will have expired at `unix_ms`.
@@ -131,6 +151,22 @@ mod tests {
         store.tell_time(1_000);
         assert_eq!((store.get(b"a"), store.expiring()), (Some(&b"1"[..]), 0));
         assert_eq!(store.hash(), store.recompute_hash());
+    }
+
+    #[test]
+    fn a_key_outlives_its_lease_only_if_it_was_written_later() {
+        let mut store = Store::new();
+        for (key, version) in [(b"a", 6), (b"b", 5), (b"c", 4)] {
+            store.put(key, b"", version);
+            store.set(&[key, LEASE_SUFFIX].concat(), expiring(b"", 100), 5);
+        }
+        store.tell_time(100);
+        assert_eq!(std::iter::from_fn(|| store.remove_due()).count(), 3);
+        assert_eq!(store.next_unleased(), Some((&b"b"[..], 5)));
+        store.put(b"b", b"", 7);
+        assert_eq!(store.next_unleased(), Some((&b"c"[..], 4)));
+        store.delete(b"c");
+        assert_eq!(store.next_unleased(), None);
     }
 
     proptest! {

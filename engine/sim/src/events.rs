@@ -59,7 +59,7 @@ pub(crate) enum Event {
     Users,
     /// The tenant puts or deletes a value.
     Tenant,
-    /// The watchers look at their timers.
+    /// The watchers and lockers look at their timers.
     Watchers,
     /// The Redis client begins another pipeline.
     Pipelines,

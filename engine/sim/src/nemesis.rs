@@ -115,6 +115,10 @@ pub(crate) enum FaultAction {
         target: FaultTarget,
         for_us: u64,
     },
+    PauseFollowers {
+        group: u32,
+        for_us: u64,
+    },
     Stop {
         target: FaultTarget,
         down_us: u64,
@@ -246,6 +250,7 @@ impl FaultAction {
     pub(crate) fn hinders_for_us(&self) -> Option<u64> {
         match *self {
             Self::Pause { for_us, .. }
+            | Self::PauseFollowers { for_us, .. }
             | Self::Cut { for_us, .. }
             | Self::CorruptBytes { for_us, .. }
             | Self::Stall { for_us, .. }
@@ -315,7 +320,8 @@ pub(crate) fn script_of_shortage(plan: &RunPlan) -> Vec<(u64, FaultAction)> {
     }
 }
 
-/// Kills a leader, or all nodes, at some of the moments at which clocks are set. Chance alone would seldom do that.
+/// Kills a leader, or all nodes, at some of the moments at which clocks are set, or while followers are paused.
+/// Chance alone would seldom do that.
 pub(crate) fn script_of_clocks(plan: &RunPlan) -> Vec<(u64, FaultAction)> {
     let (random, ending) = (&mut Random::stream(plan.seed, "kills at settings"), ProcessEnding::Killed);
     let has_locks = plan.commands_per_million > 0 && plan.resources.shortage.is_none();
@@ -328,7 +334,23 @@ pub(crate) fn script_of_clocks(plan: &RunPlan) -> Vec<(u64, FaultAction)> {
             _ => None,
         }
     });
-    kills.filter(|(at_us, _)| *at_us < plan.faults_until_us).collect()
+    let mut script: Vec<_> = kills.collect();
+    if has_locks && plan.has_right_clocks() {
+        let (group, for_us) = (random.below(u64::from(plan.groups)) as u32, random.between(400_000, 4_000_000));
+        script.extend(failover_in_a_pause(plan.faults_from_us + random.below(5_000_000), group, for_us));
+    }
+    script.retain(|(at_us, _)| *at_us < plan.faults_until_us);
+    script
+}
+
+/// The followers get the last entries of their leader only long after its death.
+pub(crate) fn failover_in_a_pause(at_us: u64, group: u32, for_us: u64) -> [(u64, FaultAction); 2] {
+    let kill = FaultAction::Crash {
+        target: FaultTarget::Leader(group),
+        ending: ProcessEnding::Killed,
+        down_us: for_us + 2_000_000,
+    };
+    [(at_us, FaultAction::PauseFollowers { group, for_us }), (at_us + 200_000, kill)]
 }
 
 /// Draws one action of a class.

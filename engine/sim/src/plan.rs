@@ -324,6 +324,11 @@ impl RunPlan {
         (100 * (slowest - fastest)).div_ceil(slowest) as u32
     }
 
+    /// Whether no clock is set or drifts.
+    pub(crate) fn has_right_clocks(&self) -> bool {
+        self.calendar.is_right() && self.node_tick_us.iter().all(|tick_us| *tick_us == self.tick_us)
+    }
+
     /// The true length of an interval on the slowest clock, in percent, rounded up.
     pub(crate) fn slowest_clock_percent(&self) -> u64 {
         let slowest = self.node_tick_us.iter().max().copied().unwrap_or(self.tick_us);

@@ -17,7 +17,9 @@ use crate::checkers::excused::Excused;
 use crate::checkers::log_replay::{self, Replayed};
 use crate::checkers::staleness;
 use crate::checkers::watches::LoggedChanges;
-use crate::checkers::{Checked, Violation, catch_up, commands, disk_logs, leaders, locks, pipelines};
+use crate::checkers::{
+    Checked, Violation, catch_up, commands, disk_logs, holders, leaders, listings, locks, pipelines,
+};
 use crate::events::Event;
 use crate::history::CallOutcome;
 use crate::linearizability;
@@ -93,6 +95,7 @@ fn phases(world: &mut World, script: &[(u64, FaultAction)]) -> Checked {
     world.settle()?;
     converge(world, false)?;
     probe(world)?;
+    world.end_of_lockers()?;
     converge(world, true)?;
     end_of_watches(world)?;
     world.checkers.compare(&world.nodes)?;
@@ -112,7 +115,7 @@ fn begin(world: &mut World, script: &[(u64, FaultAction)]) {
     if world.plan.has_pipelines() {
         world.events.at(0, Event::Pipelines);
     }
-    if !world.watchers.is_empty() {
+    if !world.watchers.is_empty() || !world.lockers.is_empty() {
         world.events.at(0, Event::Watchers);
     }
     world.clear_handicap();
@@ -197,7 +200,7 @@ fn end_of_calls(world: &mut World) -> Checked {
 
 /// Checks the watches against the log, and waits until they have all of it.
 fn end_of_watches(world: &mut World) -> Checked {
-    if world.watchers.is_empty() {
+    if !world.plan.has_watchers() {
         return Ok(());
     }
     let (until_us, mut logs) = (world.now_us() + CONVERGE_US, BTreeMap::new());
@@ -206,7 +209,13 @@ fn end_of_watches(world: &mut World) -> Checked {
         logs.insert(group, LoggedChanges::of(group, &replayed));
     }
     loop {
-        let lacks: Vec<_> = world.watchers.values().map(|own| own.record.check(&logs)).collect::<Result<_, _>>()?;
+        let mut lacks = Vec::new();
+        for own in world.watchers.values() {
+            lacks.push(own.record.check(&logs)?);
+            if let Some(listing) = &own.listing {
+                lacks.push(listings::check(&own.record.prefix, &listing.messages, &logs)?);
+            }
+        }
         let Some(lacks) = lacks.into_iter().flatten().next() else { return converge(world, true) };
         if world.now_us() >= until_us {
             return Err(Violation::new("a watch goes on", lacks));
@@ -370,7 +379,11 @@ fn compare(world: &mut World) -> Checked {
     }
     log_replay::compare(&world.history, &logs)?;
     commands::check(&world.commands.calls, &logs)?;
-    locks::check(&world.commands.calls, &logs, &world.plan, &world.checkers.chronicle)?;
+    let judge = locks::Judge { plan: &world.plan, chronicle: &world.checkers.chronicle };
+    locks::check(&world.commands.calls, &logs, &judge)?;
+    locks::check_absolute_times(&logs, &judge)?;
+    let attempts: Vec<_> = world.lockers.values().flat_map(|locker| &locker.attempts).collect();
+    holders::check(&attempts, &logs, &judge)?;
     compare_reads(world, &logs)?;
     pipelines::check(&world.pipelines.all, &world.history, &logs)?;
     staleness::check(&world.history, &world.bounded, world.plan.slowest_clock_percent())?;

@@ -7,7 +7,7 @@
 use crate::checkers::Violation;
 use crate::checkers::excused::Excused;
 use crate::disk::{BlockDamage, ProcessEnding};
-use crate::nemesis::{Cut, FaultAction, FaultTarget, Hazard, OperatorTask, Trap};
+use crate::nemesis::{Cut, FaultAction, FaultTarget, Hazard, OperatorTask, Trap, failover_in_a_pause};
 use crate::plan::{Calendar, FarNode, Handicap, Handicapped, RunPlan, Tenancy};
 use crate::run::{self, RunOutcome};
 use crate::runner::caught;
@@ -135,6 +135,13 @@ fn wrong_clocks(seed: u64) -> RunPlan {
     plan.calendar = Calendar::set_together(&[(0, hour_ms), (4 * SECOND_US, 0), (40 * SECOND_US, hour_ms)]);
     (plan.snapshots.log_bytes, plan.snapshots.log_entries, plan.snapshots.segments) = (1 << 30, 1 << 30, 1 << 10);
     (plan.commands_per_million, plan.faults_until_us) = (900_000, 50 * SECOND_US);
+    plan
+}
+
+/// Locks are taken all the time in one group, while all clocks are set as `settings` say.
+fn with_locks(seed: u64, settings: &[(u64, i64)]) -> RunPlan {
+    let mut plan = RunPlan { calendar: Calendar::set_together(settings), groups: 1, ..wrong_clocks(seed) };
+    (plan.load.pause_us, plan.faults_until_us) = (15 * MILLISECOND_US, 26 * SECOND_US);
     plan
 }
 
@@ -492,6 +499,20 @@ pub const SCENARIOS: &[Scenario] = &[
         wrong_clocks,
         restarts_under_wrong_clocks,
         "all clocks jump by an hour, back and forth; nodes restart together and one by one",
+    ),
+    scenario(
+        "failovers-in-pauses",
+        60,
+        |seed| with_locks(seed, &[]),
+        || [5, 12, 19].into_iter().flat_map(|at_s| failover_in_a_pause(at_s * SECOND_US, 0, 1_500_000)).collect(),
+        "leaders die while their followers stand still; absolute times must not move",
+    ),
+    scenario(
+        "restart-after-a-correction",
+        80,
+        |seed| with_locks(seed, &[(10 * SECOND_US, 240)]),
+        || vec![at(16, FaultAction::CrashAll { ending: ProcessEnding::Killed, down_us: 100_000 })],
+        "all clocks are corrected a little, and later all nodes restart; no lock may end early",
     ),
     scenario(
         "distant-leader",

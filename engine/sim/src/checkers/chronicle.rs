@@ -24,8 +24,10 @@ pub(super) struct Election {
 /// What hinders nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Cause {
-    /// Messages are late or lost, or a process stands still.
+    /// Messages are late or lost.
     Network,
+    /// A process stands still. Most checkers count that as a fault of the network.
+    Pause,
     /// A disk is slow, or a node truly lacks memory or space.
     Resources,
     /// Nodes have different numbers of shards.
@@ -62,7 +64,27 @@ impl Chronicle {
 
     /// Whether a hindrance with this cause has lasted into the time since `from_us`.
     pub(super) fn was_hindered(&self, by: Cause, from_us: u64) -> bool {
-        self.hindrances.iter().any(|(cause, _, end)| *cause == by && from_us <= *end)
+        let is_meant = |cause: Cause| cause == by || (cause, by) == (Cause::Pause, Cause::Network);
+        self.hindrances.iter().any(|(cause, _, end)| is_meant(*cause) && from_us <= *end)
+    }
+
+    /// The begin of the first hindrance that lasts into the time since `from_us`, or the first end of a process since then.
+    pub(super) fn next_trouble_us(&self, from_us: u64) -> u64 {
+        let hindrances = self.hindrances.iter().filter(|(.., end)| from_us <= *end).map(|(_, begin, _)| *begin);
+        hindrances
+            .chain(self.ends.iter().map(|(_, at_us)| *at_us).filter(|at_us| from_us <= *at_us))
+            .fold(u64::MAX, u64::min)
+    }
+
+    /// Whether a new leader may be unable to learn how much time has passed: by more than pauses of the other nodes.
+    pub(super) fn may_lose_time(&self, election: &Election) -> bool {
+        let earlier =
+            self.elections.iter().filter(|other| other.group == election.group && other.at_us < election.at_us);
+        let Some(_) = earlier.map(|other| other.at_us).max() else { return false };
+        let (from_us, until_us) = (election.at_us.saturating_sub(RECOVERY_US), election.at_us + RECOVERY_US);
+        self.hindrances
+            .iter()
+            .any(|(cause, begin, end)| *cause != Cause::Pause && *begin <= until_us && from_us <= *end)
     }
 
     pub(crate) fn process_ends(&mut self, node: usize, now_us: u64) {

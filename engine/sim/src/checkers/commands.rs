@@ -58,8 +58,9 @@ pub(crate) fn check(calls: &[ClientCall], logs: &BTreeMap<u32, Replayed>) -> Che
 fn check_named(calls: &[ClientCall], logs: &BTreeMap<u32, Replayed>) -> Checked {
     let mut done: BTreeMap<&[u8], Vec<(u64, &OperationResult)>> = BTreeMap::new();
     for ((index, position), (operations, results)) in logs.values().flat_map(|log| log.effects()) {
-        if let ([_, once], [result @ OperationResult::Reply(_), _]) = (&operations[..], &results[..]) {
-            let name = words(once)[2];
+        if let ([_, once], [result @ OperationResult::Reply(_), _]) = (&operations[..], &results[..])
+            && let [b"ONCE", _, name, ..] = words(once)[..]
+        {
             done.entry(name).or_default().push((items::version_at(*index, *position), result));
         }
     }

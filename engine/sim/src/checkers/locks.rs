@@ -11,6 +11,7 @@ use std::collections::BTreeMap;
 
 use ringraft_net::redis::Value;
 use ringraft_net::slots;
+use ringraft_net::wire::Operation;
 
 use super::chronicle::{Chronicle, Election};
 use super::command_model::{number, words};
@@ -18,12 +19,12 @@ use super::commands::answered;
 use super::log_replay::Replayed;
 use super::{Checked, Violation};
 use crate::history::ClientCall;
-use crate::plan::RunPlan;
+use crate::plan::{Calendar, RunPlan};
 
 /// A new leader may lose this much time without noticing.
 const ELECTION_MS: u64 = 600;
-/// Wall clocks count as equal within 250 ms, on both sides of a restart, and a reading of one is a second old.
-const CLOCKS_MS: u64 = 800;
+/// With right clocks, it loses no more than this and two round trips.
+const LOST_MS: u64 = 50;
 /// Replicas have told each other the time of their log within this.
 const TELL_US: u64 = 3_000_000;
 /// A node uses the reading of another node's wall clock for this long at most.
@@ -31,20 +32,15 @@ const READING_US: u64 = 25_000_000;
 
 /// A lock that was granted.
 #[derive(Clone, Copy, Debug)]
-struct Grant {
-    group: u32,
-    asked_us: u64,
-    answered_us: u64,
-    length_ms: u64,
+pub(super) struct Grant {
+    pub(super) group: u32,
+    pub(super) asked_us: u64,
+    pub(super) answered_us: u64,
+    pub(super) length_ms: u64,
 }
 
 /// Checks every answer that shows whether a lock was free.
-pub(crate) fn check(
-    calls: &[ClientCall],
-    logs: &BTreeMap<u32, Replayed>,
-    plan: &RunPlan,
-    chronicle: &Chronicle,
-) -> Checked {
+pub(crate) fn check(calls: &[ClientCall], logs: &BTreeMap<u32, Replayed>, judge: &Judge<'_>) -> Checked {
     let mut grants = BTreeMap::new(); // by key and value
     for (call, answered_us, position, found) in answered(calls) {
         if let [b"SET", key, value, .., length_ms] = words(&call.operations[0])[..]
@@ -55,10 +51,9 @@ pub(crate) fn check(
                 .insert((key, value), Grant { group: position.group, asked_us: call.invoked, answered_us, length_ms });
         }
     }
-    let judge = Judge { plan, chronicle };
     for (call, returned_us, position, found) in answered(calls) {
         let words = words(&call.operations[0]);
-        let Some(log) = logs.get(&slots::group_of_key(words[1], plan.groups)) else { continue };
+        let Some(log) = logs.get(&slots::group_of_key(words[1], judge.plan.groups)) else { continue };
         let mut writes = log.command_model.writes.get(words[1]).into_iter().flatten();
         // A read sees its whole entry, and a write the requests before it.
         let seen = (position.index, if words[0] == b"GET" { u32::MAX } else { position.position });
@@ -78,18 +73,56 @@ pub(crate) fn check(
     Ok(())
 }
 
-struct Judge<'a> {
-    plan: &'a RunPlan,
-    chronicle: &'a Chronicle,
+/// With right clocks, the offset by which a log translates absolute times stays within what its elections may have lost.
+pub(crate) fn check_absolute_times(logs: &BTreeMap<u32, Replayed>, Judge { plan, chronicle }: &Judge<'_>) -> Checked {
+    let loss_ms = LOST_MS + 4 * (plan.latency.min_us + plan.latency.jitter_us) / 1_000;
+    for (group, log) in logs.iter().filter(|_| plan.has_right_clocks()) {
+        let mut now_ms = 0;
+        for (at, (operations, _)) in log.effects() {
+            let moved_ms = match &operations[..] {
+                [Operation::Clock { unix_ms }] => {
+                    now_ms = *unix_ms;
+                    continue;
+                }
+                [Operation::Put { key, value }] if key == b"\0ringraft/ahead" => {
+                    value.as_chunks().0.iter().take(2).copied().map(u64::from_le_bytes).sum::<u64>()
+                }
+                _ => continue,
+            };
+            let until_us = Calendar::true_us(now_ms + moved_ms) + TELL_US / 10;
+            let elections =
+                chronicle.elections.iter().filter(|election| election.group == *group && election.at_us <= until_us);
+            let is_excused = elections.clone().any(|election| chronicle.may_lose_time(election));
+            if !is_excused && moved_ms > elections.count() as u64 * loss_ms {
+                let seen = format!("group {group} has moved them by {moved_ms} ms at {at:?}, before {until_us} us");
+                return Err(Violation::new("with right clocks, absolute times stay", seen));
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Knows what really happened.
+pub(crate) struct Judge<'a> {
+    pub(crate) plan: &'a RunPlan,
+    pub(crate) chronicle: &'a Chronicle,
 }
 
 impl Judge<'_> {
     fn is_early(&self, grant: &Grant, free_us: u64) -> bool {
         let fastest_tick_us = self.plan.node_tick_us.iter().copied().fold(self.plan.tick_us, u64::min);
         let counted_ms = (free_us - grant.asked_us) * self.plan.tick_us / fastest_tick_us / 1_000 + 2;
+        counted_ms + self.gained_ms(grant, free_us) < grant.length_ms
+    }
+
+    /// Whether wall clocks that jumped may have ended the lock by then.
+    pub(super) fn excuses(&self, grant: &Grant, free_us: u64) -> bool {
+        self.gained_ms(grant, free_us) > 0 && !self.is_early(grant, free_us)
+    }
+
+    fn gained_ms(&self, grant: &Grant, free_us: u64) -> u64 {
         let by_clocks = self.elections(grant, free_us).filter(|election| !self.is_witnessed(grant, election));
-        let gained_ms = by_clocks.map(|_| self.majority_gains_ms(grant, free_us) + CLOCKS_MS).sum::<u64>();
-        counted_ms + gained_ms < grant.length_ms
+        by_clocks.map(|_| self.majority_gains_ms(grant, free_us)).sum()
     }
 
     fn is_late(&self, grant: &Grant, held_us: u64, returned_us: u64) -> bool {
@@ -99,10 +132,11 @@ impl Judge<'_> {
             if let Some(until_us) = self.hindered_until_us(grant, election) {
                 from_us = from_us.max(until_us).max(election.at_us + TELL_US);
             } else if !self.is_witnessed(grant, election) {
-                let (least, most): (Vec<i64>, Vec<i64>) = self.off_ranges_ms(grant, returned_us).unzip();
+                let (least, most): (Vec<i64>, Vec<i64>) =
+                    self.off_ranges_ms(grant.asked_us.saturating_sub(READING_US), returned_us).unzip();
                 let apart_ms =
                     most.iter().max().zip(least.iter().min()).map_or(0, |(most, least)| most.abs_diff(*least));
-                lost_ms += (CLOCKS_MS + apart_ms).min((election.at_us + TELL_US - grant.asked_us) / 1_000);
+                lost_ms += apart_ms.min((election.at_us + TELL_US - grant.asked_us) / 1_000);
             }
         }
         let counted_ms = held_us.saturating_sub(from_us) / 10 / self.plan.slowest_clock_percent();
@@ -130,8 +164,7 @@ impl Judge<'_> {
         election.members.iter().any(is_witness) && self.hindered_until_us(grant, election).is_none()
     }
 
-    fn off_ranges_ms(&self, grant: &Grant, until_us: u64) -> impl Iterator<Item = (i64, i64)> {
-        let from_us = grant.asked_us.saturating_sub(READING_US);
+    fn off_ranges_ms(&self, from_us: u64, until_us: u64) -> impl Iterator<Item = (i64, i64)> {
         (0..self.plan.nodes).map(move |node| self.plan.calendar.off_range_ms(node, from_us, until_us))
     }
 
@@ -139,7 +172,11 @@ impl Judge<'_> {
     fn majority_gains_ms(&self, grant: &Grant, until_us: u64) -> u64 {
         let floor = self.plan.members.as_ref().map_or(usize::MAX, |members| members.floor);
         let voters = self.plan.founders.min(floor).min(self.plan.replication_factor as usize);
-        let (mut least, mut most): (Vec<i64>, Vec<i64>) = self.off_ranges_ms(grant, until_us).unzip();
+        // The log has recorded what the clocks did until shortly before the first trouble.
+        let known_us = grant.asked_us.saturating_sub(READING_US);
+        let elected_us = self.elections(grant, until_us).map(|election| election.at_us).fold(until_us, u64::min);
+        let from_us = self.chronicle.next_trouble_us(known_us).min(elected_us).saturating_sub(TELL_US).max(known_us);
+        let (mut least, mut most): (Vec<i64>, Vec<i64>) = self.off_ranges_ms(from_us, until_us).unzip();
         least.sort_unstable();
         most.sort_unstable();
         (most[most.len() - 1 - voters / 2] - least[voters / 2]).max(0).unsigned_abs()

@@ -5,7 +5,7 @@
 //! Invariants checked: an acknowledged call is at the position in its reply and gives that reply. A call reported as
 //! failed had no effect. No call took effect twice. The final values match the log.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use ringraft_engine::limits::Limits;
 use ringraft_engine::payload;
@@ -15,6 +15,7 @@ use ringraft_raft::{GroupId, Index};
 
 use super::archive::Archived;
 use super::command_model::CommandModel;
+use super::holders::LOCK_PREFIX;
 use super::{Checked, Violation};
 use crate::history::{CallOutcome, ClientCall, Ended, History};
 
@@ -50,6 +51,7 @@ pub(crate) fn replay(group: u32, entries: &[Archived], limits: Limits) -> Result
     let (values, writes, effects) = (Values::new(), BTreeMap::new(), BTreeMap::new());
     let mut replayed =
         Replayed { hashes, values, writes, flush: None, command_model: CommandModel::default(), effects };
+    let mut lock_keys = BTreeSet::new(); // `holders.rs` has their model
     for (index, entry) in (1..).zip(entries) {
         let payload = entry.payload();
         let mut outcomes = Vec::new();
@@ -82,7 +84,10 @@ pub(crate) fn replay(group: u32, entries: &[Archived], limits: Limits) -> Result
                 keys.iter().for_each(|key| replayed.writes.entry(key.clone()).or_default().push((index, None)));
                 replayed.flush = Some((at, keys));
             }
-            if !replayed.command_model.apply(&operations, &results, at)? {
+            let keys: Vec<_> = request.operations().flat_map(|operation| operation.keys()).collect();
+            if keys.first().is_some_and(|key| key.starts_with(LOCK_PREFIX.as_bytes())) {
+                lock_keys.extend(keys);
+            } else if !replayed.command_model.apply(&operations, &results, at)? {
                 apply_plainly(&mut replayed.values, &operations, &results, at)?;
                 replayed.note_writes(&operations, at.index);
             }
@@ -97,7 +102,8 @@ pub(crate) fn replay(group: u32, entries: &[Archived], limits: Limits) -> Result
         }
     }
     let keys = replayed.values.keys().filter(|key| !key.starts_with(RESERVED)).count()
-        + replayed.command_model.values().count();
+        + replayed.command_model.values().count()
+        + lock_keys.iter().filter(|key| machine.get(key).is_some()).count();
     if machine.key_count() != keys {
         let text = format!("group {group}: {} keys, a plain map has {keys}", machine.key_count());
         return Err(Violation::new("the state machine applies the log", text));

@@ -32,7 +32,9 @@
 //! | a slow, distant, flapping or drained node does not lead | `leaders` | after the faults |
 //! | every replica catches up while the load goes on | `catch_up` | after the faults |
 //! | commands take effect as they are answered | `commands` | end |
-//! | a lock lasts its length in true time | `locks` | end |
+//! | a lock lasts its length in true time; with right clocks, absolute times stay | `locks` | end |
+//! | a lock has one holder, waiters take turns, and only the newest token writes | `holders` | end |
+//! | a listing and the changes after it fit together | `listings` | end |
 //! | the disks hold the committed entries, from their bases on | `disk_logs` | end |
 //! | acknowledged writes survive, refused ones have no effect, none applies twice | `log_replay` | end |
 //! | a watch reports every change of its keys, and loses none to other keys | `watches` | end |
@@ -58,9 +60,11 @@ pub(crate) mod disk_logs;
 pub(crate) mod durability;
 mod election_safety;
 pub(crate) mod excused;
+pub(crate) mod holders;
 mod leader_completeness;
 pub(crate) mod leaders;
 mod leases;
+pub(crate) mod listings;
 pub(crate) mod locks;
 mod log_matching;
 pub(crate) mod log_replay;

@@ -50,6 +50,11 @@ pub(crate) struct LoggedChanges {
 }
 
 impl LoggedChanges {
+    /// Whether such a change would be among them.
+    pub(super) fn covers(&self, change: &Change) -> bool {
+        change.index <= self.last_index && !self.command_keys.contains(&change.key)
+    }
+
     pub(crate) fn of(group: u32, log: &Replayed) -> Self {
         let mut changes = Vec::new();
         for (&(index, position), (operations, results)) in log.effects() {

@@ -72,6 +72,16 @@ impl Calendar {
         self.is_restless || !self.settings.is_empty()
     }
 
+    /// Whether the clocks show true time, as far as NTP sees to that.
+    pub(super) fn is_right(&self) -> bool {
+        !self.jumps() && self.apart_ms <= 20
+    }
+
+    /// The moment at which a right clock shows this.
+    pub(crate) fn true_us(unix_ms: u64) -> u64 {
+        unix_ms.saturating_sub(START_MS) * MILLISECOND_US
+    }
+
     /// How far a node's clock is ahead of true time.
     fn off_ms(&self, node: usize, now_us: u64) -> i64 {
         let jump = if self.is_restless { now_us / JUMP_US } else { 0 };

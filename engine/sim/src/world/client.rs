@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use ringraft_client::internal::Reply;
 use ringraft_client::{Action, Address, ClientError, ConnectionId, Core, Options, Submission};
 use ringraft_net::wire::{self, Operation, OperationRef};
 
@@ -20,6 +21,9 @@ use crate::events::Event;
 use crate::history::{CallOutcome, ClientCall, Ended};
 use crate::network::{Delivery, LinkId, Party, Side};
 use crate::plan::{self, RunPlan};
+
+/// The tag of the request of a client's locker or listing. It is in no history.
+const OF_PART: u64 = 1 << 61;
 
 /// One client.
 pub(crate) struct SimClient {
@@ -223,12 +227,41 @@ impl World {
         self.pump(client)
     }
 
+    /// Submits the request of the client's locker or listing.
+    pub(crate) fn ask_for_part(&mut self, client: usize, operations: &[Operation]) -> Checked {
+        let now_us = self.now_us();
+        let Freshness { consistency, max_staleness_ms } = Freshness::LINEARIZABLE;
+        let operations = &operations.iter().map(Operation::as_operation_ref).collect::<Vec<_>>();
+        let submission = Submission { tag: OF_PART, operations, consistency, max_staleness_ms, deadline_us: None };
+        match self.clients[client].core.submit(&submission, now_us) {
+            Ok(()) => self.pump(client),
+            Err(error) => self.reply_to_part(client, Err(error)),
+        }
+    }
+
+    fn reply_to_part(&mut self, client: usize, reply: Reply) -> Checked {
+        if let Err(ClientError::BadRequest { message }) = reply {
+            return Err(Violation::new("clients ask what is allowed", message));
+        }
+        if let Some(locker) = self.lockers.get_mut(&client) {
+            locker.on_reply(reply, self.events.now_us());
+        } else if let Some(listing) = self.watchers.get_mut(&client).and_then(|own| own.listing.as_mut()) {
+            listing.on_reply(reply)?;
+        }
+        Ok(())
+    }
+
     /// Records the outcomes of completed calls.
     fn completed(&mut self, client: usize) -> Checked {
         let now_us = self.now_us();
         let place = &mut self.clients[client];
+        let mut of_part = None;
         while let Some(completion) = place.core.next_completion() {
             let (tag, position) = (completion.tag, completion.position);
+            if tag == OF_PART {
+                of_part = Some(completion.result.map(|results| (position, results.into_owned())));
+                continue;
+            }
             let error = completion.result.as_ref().err().map(ToString::to_string).unwrap_or_default();
             let lacks_space = error.contains(wire::OUT_OF_MEMORY) || error.contains(wire::DISK_FULL);
             let outcome = match completion.result {
@@ -275,7 +308,7 @@ impl World {
                 self.users.check(call)?;
             }
         }
-        Ok(())
+        of_part.map_or(Ok(()), |reply| self.reply_to_part(client, reply))
     }
 
     /// Restarts the client's process. The outcomes of its pending calls stay unknown.
@@ -294,7 +327,8 @@ impl World {
         }
         let generation = self.clients[client].generation;
         self.events.after(1_000, Event::ClientAsk { client, generation });
-        Ok(())
+        self.lockers.get_mut(&client).into_iter().for_each(|locker| locker.end(now_us));
+        self.reply_to_part(client, Err(ClientError::Closed { outcome_unknown: true }))
     }
 }
 

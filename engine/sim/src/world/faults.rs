@@ -105,7 +105,11 @@ impl World {
                     | FaultAction::Full { .. }
                     | FaultAction::FullEverywhere { .. }
             );
-            let cause = if is_of_disk { Cause::Resources } else { Cause::Network };
+            let cause = match action {
+                FaultAction::Pause { .. } | FaultAction::PauseFollowers { .. } => Cause::Pause,
+                _ if is_of_disk => Cause::Resources,
+                _ => Cause::Network,
+            };
             self.checkers.chronicle.hinder(cause, self.events.now_us(), for_us);
         }
         match action {
@@ -126,6 +130,10 @@ impl World {
             FaultAction::Pause { target, for_us } => {
                 let node = self.aim(target);
                 self.pause(node, for_us);
+            }
+            FaultAction::PauseFollowers { group, for_us } => {
+                let leader = self.aim(FaultTarget::Leader(group));
+                (0..self.plan.nodes).filter(|node| *node != leader).for_each(|node| self.pause(node, for_us));
             }
             FaultAction::Stop { target, down_us } => {
                 let node = self.aim(target);

@@ -19,7 +19,9 @@ mod founders;
 mod handicap;
 mod host;
 mod lies;
+mod listings;
 pub(crate) mod load;
+mod lockers;
 mod maintenance;
 mod operator;
 mod peers;
@@ -37,6 +39,7 @@ use std::sync::Arc;
 
 use self::client::SimClient;
 use self::commands::Commands;
+use self::lockers::Locker;
 use self::operator::Operator;
 use self::pipelines::Pipelines;
 use self::tenant::Tenant;
@@ -90,6 +93,7 @@ pub(crate) struct World {
     pub(crate) clients: Vec<SimClient>,
     /// By client.
     pub(crate) watchers: BTreeMap<usize, SimWatcher>,
+    pub(crate) lockers: BTreeMap<usize, Locker>,
     pub(crate) pipelines: Pipelines,
     pub(crate) history: History,
     pub(crate) commands: Commands,
@@ -128,6 +132,7 @@ impl World {
             nodes: nodes.collect(),
             clients,
             watchers: watchers::draw(&plan),
+            lockers: lockers::draw(&plan),
             pipelines: Pipelines::new(&plan),
             history: History::default(),
             commands: Commands::new(&plan),

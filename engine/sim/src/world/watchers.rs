@@ -6,10 +6,12 @@ use std::collections::BTreeMap;
 
 use ringraft_client::Address;
 use ringraft_client::core::{Conversation, WatchAction, WatchLinkId, Watcher};
+use ringraft_client::internal::KeyWatch;
 use ringraft_client::watch::WatchFrom;
 use ringraft_net::wire::{WatchEnd, WatchEvent, WatchRequest};
 
 use super::World;
+use super::listings::SimListing;
 use super::users::GUEST;
 use crate::checkers::watches::{EndedWatch, WatchRecord};
 use crate::checkers::{Checked, Violation};
@@ -43,6 +45,20 @@ pub(crate) struct SimWatcher {
     from: WatchFrom,
     links: BTreeMap<LinkId, SimWatchLink>,
     pub(crate) record: WatchRecord,
+    pub(crate) listing: Option<SimListing>,
+    /// It serves a locker, which takes its messages.
+    pub(crate) only: Option<KeyWatch>,
+}
+
+impl SimWatcher {
+    fn new(prefix: Vec<u8>, from: WatchFrom) -> Self {
+        let record = WatchRecord { prefix, ..WatchRecord::default() };
+        Self { watcher: None, begins_us: 0, from, links: BTreeMap::new(), record, listing: None, only: None }
+    }
+
+    pub(crate) fn of_key(watch: KeyWatch) -> Self {
+        Self { only: Some(watch.clone()), ..Self::new(watch.key, WatchFrom::Index(watch.index)) }
+    }
 }
 
 impl RunPlan {
@@ -57,10 +73,11 @@ pub(crate) fn draw(plan: &RunPlan) -> BTreeMap<usize, SimWatcher> {
     let random = &mut Random::stream(plan.seed, "watchers");
     let clients = (0..plan.load.clients).filter(|client| plan.has_watchers() && !(plan.users && *client == GUEST));
     let watcher = |client| {
-        let record = WatchRecord { prefix: random.pick(&PREFIXES).as_bytes().to_vec(), ..WatchRecord::default() };
+        let prefix = random.pick(&PREFIXES).as_bytes().to_vec();
         let from = random.pick(&[WatchFrom::Now, WatchFrom::Index(1)]).clone();
         let begins_us = random.below(plan.faults_until_us / 2);
-        (client, SimWatcher { watcher: None, begins_us, from, links: BTreeMap::new(), record })
+        let listing = (from == WatchFrom::Now).then(|| SimListing::new(prefix.clone(), plan.groups));
+        (client, SimWatcher { begins_us, listing, ..SimWatcher::new(prefix, from) })
     };
     clients.take(4).map(watcher).collect()
 }
@@ -74,17 +91,28 @@ impl World {
     pub(crate) fn watchers_step(&mut self) -> Checked {
         let now_us = self.now_us();
         self.events.after(STEP_US, Event::Watchers);
+        (0..self.plan.load.clients).try_for_each(|client| self.drive_locker(client))?;
         for client in self.watchers.keys().copied().collect::<Vec<_>>() {
             let (Some(own), core) = (self.watchers.get_mut(&client), &self.clients[client].core) else { continue };
             if own.watcher.is_none() && now_us >= own.begins_us && core.is_ready() {
-                own.watcher = Some(Watcher::new(core.info(), own.record.prefix.clone(), &own.from, now_us));
+                let watcher = Watcher::new(core.info(), own.record.prefix.clone(), &own.from, now_us);
+                own.watcher = Some(watcher.only(own.only.as_ref().map(|watch| watch.group)));
             }
             let is_late =
                 |link: &SimWatchLink| link.greeting.as_ref().is_some_and(|(at_us, _)| now_us > at_us + CONNECT_US);
             let late: Vec<LinkId> = own.links.iter().filter(|(_, link)| is_late(link)).map(|(link, _)| *link).collect();
             late.into_iter().try_for_each(|link| self.close_watch_link(client, link))?;
             self.drive_watcher(client)?;
+            self.drive_listing(client)?;
         }
+        Ok(())
+    }
+
+    /// Ends the watch of a client, and may begin another.
+    pub(crate) fn replace_watcher(&mut self, client: usize, watcher: Option<SimWatcher>) -> Checked {
+        let mut links = self.watchers.remove(&client).into_iter().flat_map(|old| old.links.into_keys());
+        links.try_for_each(|link| self.close_watch_link(client, link))?;
+        self.watchers.extend(watcher.map(|watcher| (client, watcher)));
         Ok(())
     }
 

@@ -79,7 +79,7 @@ def held(value):
         yield token, lambda: run("SET", "{test}x", 1), is_held
 
 def take_away():
-    client.delete("{test}lock")
+    client.flushall()
 """
 
 

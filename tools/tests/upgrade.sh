@@ -53,6 +53,23 @@ print(",".join(node["addresses"][0] for node in json.load(open(sys.argv[1]))["no
 locks() { python3 "$(dirname "${BASH_SOURCE[0]}")/upgrade_locks.py" "$endpoints" "$folder/locks.json" "$1"; }
 locks take
 
+# A client of each release holds a lock during all steps, and one of the other release waits for it.
+holders=()
+hold() { # hold NAME HOLDER WAITER
+    local file=$folder/$1
+    # shellcheck disable=SC2016 # the inner shell expands them
+    "$2" lock "$1" --endpoints "$endpoints" -- \
+        sh -c 'touch "$0.held"; until [ -e "$1" ]; do sleep 0.1; done; touch "$0.done"' "$file" "$folder/rolled" &
+    holders+=($!)
+    until [ -e "$file.held" ]; do kill -0 $!; sleep 0.1; done
+    "$3" lock "$1" --endpoints "$endpoints" --wait-ms 600000 -- test -e "$file.done" &
+    holders+=($!)
+}
+if "$before" lock --help >/dev/null 2>&1; then
+    hold old "$before" "$after"
+    hold new "$after" "$before"
+fi
+
 # Clients of both releases run during all steps.
 loads=()
 for binary in "$before" "$after"; do
@@ -79,6 +96,9 @@ fi
 touch "$folder/rolled"
 for number in "${!loads[@]}"; do
     wait "${loads[$number]}" || { cat "$folder/load-$number.json"; echo "operations failed during the upgrade" >&2; exit 1; }
+done
+for pid in "${holders[@]}"; do
+    wait "$pid" || { echo 'a lock was lost during the upgrade, or had two holders' >&2; exit 1; }
 done
 
 locks check

@@ -203,6 +203,12 @@ pub(crate) fn check_variables() {
 
 /// Runs the command. Errors go to standard error with their chain of causes.
 pub(crate) fn run(cli: Cli) -> ExitCode {
+    let is_node = match &cli.command {
+        CliCommand::Node(node) => node.members.is_none(),
+        CliCommand::Join(join) => !join.makes_a_change(),
+        _ => false,
+    };
+    shared::signals::set_defaults(is_node.then_some(0));
     let named = env::var_os(shared::variables::CREDENTIALS).filter(|path| !path.is_empty()).map(PathBuf::from);
     if let Some(Err(error)) = cli.credentials.or(named).as_deref().map(credentials::take) {
         return report(Err(error));

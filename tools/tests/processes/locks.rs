@@ -11,8 +11,11 @@ use ringraft_tools::local_cluster::Shape;
 use rustix::process::{Pid, Signal, kill_process};
 use tokio::time::timeout;
 
+use crate::backup::listed;
 use crate::harness::{START_PATIENCE, TestCluster, binary, eventually, ringraft, shape, text};
+use crate::users::Secured;
 
+const WAITERS: &[u8] = b"job:token{job}:waiters";
 const LONG: Duration = Duration::from_secs(600);
 
 fn start() -> TestCluster {
@@ -83,6 +86,105 @@ async fn a_holder_is_told_of_a_loss_and_never_touches_the_next_holder() {
     (1..=3).for_each(|id| cluster.start_node(id).unwrap());
     let third = take(&client, LONG).await;
     assert!(third.token() > second.token() && !second.is_held() && !writes(&client, second.check()).await);
+}
+
+/// Waits until a command gives this number.
+async fn becomes(client: &Client, words: &[&[u8]], number: i64) {
+    let reached = async {
+        while client.command(words).await.expect("an answer").value != Value::Integer(number) {
+            tokio::time::sleep(Duration::from_millis(5)).await;
+        }
+    };
+    timeout(START_PATIENCE, reached).await.expect("that number");
+}
+
+#[tokio::test]
+async fn waiters_take_turns_in_their_order_and_leave_no_key() {
+    let cluster = TestCluster::start(&shape(1));
+    let client = connect(&cluster).await;
+    let first = take(&client, LONG).await;
+    let mut waiters = Vec::new();
+    for count in 1..=30 {
+        let own = client.clone();
+        waiters.push(tokio::spawn(async move { take(&own, LONG).await.token() }));
+        becomes(&client, &[b"LLEN", WAITERS], count).await;
+    }
+    assert!(str::from_utf8(&client.get(WAITERS).await.unwrap().value.unwrap()).is_ok(), "older clients decode it");
+    waiters.drain(3..6).for_each(|waiter| waiter.abort());
+    assert!(client.lock("job", "me", LONG, Duration::from_millis(200)).await.unwrap().is_none());
+    becomes(&client, &[b"LLEN", WAITERS], 27).await;
+    client.command(&[b"LPUSH", WAITERS, b"dead", b"dead too"]).await.unwrap();
+
+    let proposed = async || {
+        let status: serde_json::Value = serde_json::from_str(&client.status(1, 0).await.unwrap()).unwrap();
+        status["counters"]["requests_proposed"].as_u64().unwrap()
+    };
+    let before = proposed().await;
+    assert!(first.release().await.unwrap());
+    let again = take(&client, LONG).await;
+    let writes = proposed().await - before;
+    assert!(writes <= 8 * 28, "{writes}");
+    let mut tokens = Vec::new();
+    for waiter in waiters {
+        tokens.push(waiter.await.unwrap());
+    }
+    assert!(tokens.iter().chain([&again.token()]).is_sorted(), "who comes back at once is last: {tokens:?}");
+    assert!(again.release().await.unwrap());
+    assert_eq!(listed(&cluster.address(1)), [].into());
+}
+
+#[tokio::test]
+async fn neither_a_dead_waiter_nor_a_long_name_keeps_a_free_lock_from_anybody() {
+    let cluster = TestCluster::start(&shape(1));
+    let client = connect(&cluster).await;
+    client.command(&[b"RPUSH", WAITERS, b"dead"]).await.unwrap();
+    client.put("job:token{job}:waiter:dead", "").await.unwrap();
+    assert!(client.lock("job", "me", LONG, Duration::ZERO).await.unwrap().is_some());
+
+    let longest = "x".repeat(2_044);
+    let first = client.lock(&*longest, "me", LONG, Duration::ZERO).await.unwrap().unwrap();
+    assert!(client.lock(&*longest, "me", LONG, Duration::from_millis(200)).await.unwrap().is_none());
+    let (second, _) = tokio::join!(client.lock(&*longest, "me", LONG, START_PATIENCE), first.release());
+    assert!(second.unwrap().is_some());
+}
+
+#[test]
+fn a_waiter_outlasts_an_outage_and_a_killed_holder_leaves_no_key() {
+    let mut cluster = TestCluster::start(&shape(1));
+    let endpoints = cluster.address(1);
+    let (mut killed, _) = holder(&endpoints, &["--ttl-ms", "2000"], "echo held; exec sleep 600");
+    killed.kill().unwrap();
+    assert_eq!(exit_code(&mut killed), None);
+    cluster.kill(1).unwrap();
+    let words = ["lock", "other", "--endpoints", &endpoints, "--timeout-ms", "1000"];
+    assert_eq!(ringraft(&[&words[..], &["--wait-ms", "0", "--", "true"]].concat()).status.code(), Some(1));
+    let mut waiter = Command::new(binary()).args(words).args(["--", "true"]).stderr(Stdio::piped()).spawn().unwrap();
+    let said = BufReader::new(waiter.stderr.take().unwrap()).lines().next().unwrap().unwrap();
+    assert!(said.contains("still waiting"), "{said}");
+    cluster.start_node(1).unwrap();
+    assert_eq!(exit_code(&mut waiter), Some(0));
+    eventually(START_PATIENCE, || listed(&endpoints).is_empty().then_some(())).expect("no key is left");
+}
+
+#[test]
+fn who_could_not_renew_a_lock_does_not_get_it() {
+    let secured = Secured::start();
+    secured.certificate("blind");
+    for line in [
+        "access user admin --role admin",
+        "access role blind --write job",
+        "access user blind --role blind",
+        "access on",
+    ] {
+        secured.allows("admin", line);
+    }
+    secured.denies("blind", "get job", "may not");
+    let credentials = secured.certificates.join("blind.json").display().to_string();
+    let endpoints = secured.cluster.address(1);
+    let output =
+        ringraft(&["lock", "job", "--endpoints", &endpoints, "--credentials", &credentials, "--", "echo", "ran"]);
+    assert_eq!((output.status.code(), text(&output).as_str()), (Some(1), ""));
+    assert!(String::from_utf8_lossy(&output.stderr).contains("may not read and write"), "{output:?}");
 }
 
 #[tokio::test]

@@ -29,6 +29,7 @@ mod load;
 mod load_report;
 mod load_targets;
 mod local_cluster;
+mod lock_command;
 mod locks;
 mod machines;
 mod many_connections;

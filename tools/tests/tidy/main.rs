@@ -19,7 +19,7 @@ use std::sync::LazyLock;
 use source::SourceFile;
 
 /// Files that may hold `unsafe` code; each documents why.
-const UNSAFE_FILES: [&str; 11] = [
+const UNSAFE_FILES: [&str; 13] = [
     "bench/src/watch/real_time.rs",
     "engine/heap/src/lib.rs",
     "engine/heap/src/names.rs",
@@ -30,7 +30,9 @@ const UNSAFE_FILES: [&str; 11] = [
     "net/src/checksum.rs",
     "net/src/connection.rs",
     "net/src/glommio.rs",
+    "tools/src/command/client/lock/child.rs",
     "tools/src/command/client/lock/job.rs",
+    "tools/src/command/shared/signals.rs",
 ];
 /// The layers of the engine, from the top. Each module imports only from lower layers.
 const ENGINE_LAYERS: [&[&str]; 13] = [

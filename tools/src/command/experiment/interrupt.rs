@@ -17,5 +17,6 @@ pub(super) fn stop_flag() -> Result<Arc<AtomicBool>> {
         let set_up = flag::register_conditional_shutdown(signal, INTERRUPTED_EXIT_CODE, Arc::clone(&stop));
         set_up.and_then(|_| flag::register(signal, Arc::clone(&stop))).context("cannot set up a signal handler")?;
     }
+    crate::command::shared::signals::are_handled();
     Ok(stop)
 }

@@ -188,6 +188,7 @@ pub(crate) fn serve(
             return exit_code(exit::CANNOT_START);
         }
     };
+    crate::command::shared::signals::are_handled();
     let ended = host(node.config, tls, reload, &observer);
     let code = match ended {
         Ok(()) => ExitCode::SUCCESS,

@@ -6,9 +6,9 @@ use std::path::PathBuf;
 use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result, anyhow, bail};
+use anyhow::{Context, Result, anyhow};
 use clap::Args;
-use ringraft_client::tokio::Client;
+use ringraft_client::tokio::{Client, ConnectError};
 use ringraft_client::{ClientError, Options, addresses};
 use ringraft_net::wire::{Consistency, Operation, OperationResult, Position, Topology, items};
 use ringraft_tools::local_cluster::ClusterFile;
@@ -193,12 +193,11 @@ pub(crate) async fn connect(target: &ClusterArgs) -> Result<Client> {
         ..Options::default()
     };
     // The greeting has used some of the time. Otherwise the client gives up first, and knows the cause.
-    match timeout_at((deadline + LAST_WORDS).into(), Client::connect(&endpoints, options)).await {
-        Ok(connected) => connected.context("not done"),
-        Err(_) => {
-            bail!("not done: no node of the cluster answered within {:?}: {}", target.timeout(), endpoints.join(", "))
-        }
-    }
+    let connected = timeout_at((deadline + LAST_WORDS).into(), Client::connect(&endpoints, options)).await;
+    let silence = || Some(format!("no answer from {}", endpoints.join(", ")));
+    connected
+        .unwrap_or_else(|_| Err(ConnectError::NoAnswer { within: target.timeout(), problem: silence() }))
+        .context("not done")
 }
 
 /// Sends one operation with the given consistency.

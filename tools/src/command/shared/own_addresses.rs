@@ -1,19 +1,14 @@
 //! Waits until the machine has the node's addresses.
 //!
 //! After a power outage, a node may start before its network and its name server. The wait happens once, before any
-//! part of the node starts. SIGTERM and SIGINT end it, even for PID 1 in a container, where the kernel's default action
-//! does not apply.
+//! part of the node starts.
 
 use std::io;
 use std::net::{SocketAddr, TcpListener, ToSocketAddrs, UdpSocket};
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
 
 use ringraft_engine::config::ValidNodeConfig;
-use signal_hook::consts::{SIGINT, SIGTERM};
-use signal_hook::flag;
 use tracing::{info, warn};
 
 const PAUSE: Duration = Duration::from_millis(200);
@@ -35,15 +30,6 @@ pub(crate) fn of(config: &ValidNodeConfig) -> Vec<(&'static str, String)> {
 
 /// Returns when all of the node's listen addresses resolve and belong to this machine.
 pub(crate) fn wait(config: &ValidNodeConfig) {
-    let is_waiting = Arc::new(AtomicBool::new(true));
-    if std::process::id() == 1 {
-        for signal in [SIGTERM, SIGINT] {
-            // The node installs its own signal handlers later.
-            if let Err(error) = flag::register_conditional_shutdown(signal, 0, Arc::clone(&is_waiting)) {
-                warn!(%error, "signals do not end this process while it waits for its addresses");
-            }
-        }
-    }
     for (setting, address) in of(config) {
         let mut next_line = None;
         while let Err(problem) = check(&address) {
@@ -60,7 +46,6 @@ pub(crate) fn wait(config: &ValidNodeConfig) {
             info!(setting, address, "the address is there");
         }
     }
-    is_waiting.store(false, Ordering::Relaxed);
 }
 
 /// Binds as a shard does. Any other way fails for a minute after a node has stopped there.

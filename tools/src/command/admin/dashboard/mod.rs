@@ -9,12 +9,15 @@
 mod model;
 mod view;
 
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc::{self, Receiver};
 use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
 use clap::Args;
+use libc::{SIGINT, SIGTERM};
 use ratatui::Terminal;
 use ratatui::backend::TestBackend;
 use ratatui::crossterm::event::{self, Event, KeyCode, KeyEvent, KeyEventKind, KeyModifiers};
@@ -25,6 +28,7 @@ use self::model::{Model, StatusSample};
 use self::view::ViewSelection;
 use crate::command::shared::client::ClusterArgs;
 use crate::command::shared::outcome::{CommandOutcome, SUCCESS};
+use crate::command::shared::signals;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -60,9 +64,19 @@ pub(crate) fn run(arguments: &Dashboard) -> Result<CommandOutcome> {
         return once(arguments, &addresses);
     }
     let samples = observe(arguments.target.endpoints()?, addresses, Duration::from_millis(arguments.interval_ms));
+    // A signal must not leave the terminal in raw mode.
+    let caught = Arc::new(AtomicUsize::new(0));
+    for signal in [SIGTERM, SIGINT].into_iter().filter(|signal| signals::Inherited::get().is_fatal(*signal)) {
+        signal_hook::flag::register_usize(signal, Arc::clone(&caught), signal as usize)?;
+    }
+    signals::are_handled();
     let mut terminal = ratatui::try_init().context("cannot use the terminal; `--once` prints a frame as text")?;
-    let ended = show(&mut terminal, &samples);
+    let ended = show(&mut terminal, &samples, &caught);
+    drop(terminal);
     ratatui::restore();
+    if let signal @ 1.. = caught.load(Ordering::Relaxed) {
+        signals::die_of(signal as i32);
+    }
     ended.map(|()| SUCCESS)
 }
 
@@ -113,10 +127,10 @@ fn observe(endpoints: Vec<String>, mut addresses: Vec<String>, interval: Duratio
     samples
 }
 
-fn show(terminal: &mut ratatui::DefaultTerminal, samples: &Receiver<StatusSample>) -> Result<()> {
+fn show(terminal: &mut ratatui::DefaultTerminal, samples: &Receiver<StatusSample>, caught: &AtomicUsize) -> Result<()> {
     let (mut choice, mut newest) = (ViewSelection::default(), None::<StatusSample>);
     let mut model = None::<Model>;
-    loop {
+    while caught.load(Ordering::Relaxed) == 0 {
         if let Ok(sample) = samples.try_recv()
             && !choice.paused
         {
@@ -134,9 +148,10 @@ fn show(terminal: &mut ratatui::DefaultTerminal, samples: &Receiver<StatusSample
             && key.kind != KeyEventKind::Release
             && !press(key, &mut choice)
         {
-            return Ok(());
+            break;
         }
     }
+    Ok(())
 }
 
 /// Handles a key press. Returns `false` to quit.

@@ -5,75 +5,118 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
-use std::os::unix::process::CommandExt;
-use std::process::Command;
-use std::{fs, io};
+use std::os::unix::process::{CommandExt, ExitStatusExt};
+use std::process::{Command, ExitStatus};
+use std::str::FromStr;
+use std::time::Duration;
+use std::{fs, io, thread};
 
-use rustix::process::{self, Pid, Signal, WaitOptions};
+use libc::{SIGKILL, SIGTERM};
+use ringraft_client::internal::lock_clock_us;
+use rustix::process::{self, Signal, WaitOptions};
 
-/// A running command.
+use crate::command::shared::signals::{self, Inherited};
+
+/// How often the processes and the clock are looked at.
+pub(super) const CHECK_INTERVAL: Duration = Duration::from_millis(10);
+/// A process that outlives SIGKILL for this long is reported.
+const KILL_US: u64 = 3_000_000;
+
+/// The processes that descend from this one.
 pub(super) struct Job {
-    command: Pid,
-    exit_code: Option<u8>,
+    /// The command, while it runs.
+    pub(super) command: Option<i32>,
+    pub(super) status: Option<ExitStatus>,
+    /// Those that were there before, as after `exec` in a shell.
+    strangers: BTreeSet<i32>,
 }
 
 impl Job {
-    /// `words` are the program and its arguments. Call it on the main thread: the command is killed when this thread ends.
-    #[allow(unsafe_code, reason = "std has no safe way to set the signal for a parent's death")]
-    pub(super) fn start(words: &[OsString], variables: [(&str, String); 2]) -> io::Result<Self> {
+    /// A job without processes.
+    pub(super) fn new() -> io::Result<Self> {
         process::set_child_subreaper(Some(process::getpid()))?;
+        let mut job = Self { command: None, status: None, strangers: BTreeSet::new() };
+        if job.reap() {
+            job.strangers = job.processes();
+        }
+        Ok(job)
+    }
+
+    /// `words` are the program and its arguments. Unless it changes its user, the command is killed when this thread ends.
+    #[allow(unsafe_code, reason = "std has no safe way to set the signals of a child")]
+    pub(super) fn start(&mut self, words: &[OsString], variables: [(&str, String); 2]) -> io::Result<()> {
         let mut command = Command::new(&words[0]);
         command.args(&words[1..]).envs(variables);
-        // SAFETY: between fork and exec the closure makes one system call. It allocates nothing and takes no lock.
-        unsafe { command.pre_exec(|| Ok(process::set_parent_process_death_signal(Some(Signal::KILL))?)) };
-        Ok(Self { command: Pid::from_child(&command.spawn()?), exit_code: None })
+        let inherited = Inherited::get();
+        // SAFETY: between fork and exec the closure only makes system calls. It allocates nothing and takes no lock.
+        unsafe {
+            command.pre_exec(|| {
+                inherited.restore();
+                Ok(process::set_parent_process_death_signal(Some(Signal::KILL))?)
+            })
+        };
+        self.command = Some(command.spawn()?.id().cast_signed());
+        Ok(())
     }
 
     /// Collects the processes that have ended. Returns whether any is left.
     pub(super) fn reap(&mut self) -> bool {
         loop {
             match process::wait(WaitOptions::NOHANG) {
-                Ok(Some((pid, status))) if pid == self.command => {
-                    let code = status.exit_status().or(status.terminating_signal().map(|signal| 128 + signal));
-                    self.exit_code = code.map(|code| code as u8);
+                Ok(Some((pid, status))) if self.command == Some(pid.as_raw_pid()) => {
+                    self.command = None;
+                    self.status = Some(ExitStatus::from_raw(status.as_raw()));
                 }
                 Ok(Some(_)) => {}
-                Ok(None) => return true,
+                Ok(None) => return self.strangers.is_empty() || !self.processes().is_empty(),
                 Err(_) => return false,
             }
         }
     }
 
-    /// The exit code of the command as a shell gives it, once it was collected.
-    pub(super) fn exit_code(&self) -> Option<u8> {
-        self.exit_code
+    /// Sends a signal to all processes. Returns `false` if that is not allowed for one of them.
+    pub(super) fn signal(&self, signal: i32) -> bool {
+        self.processes().into_iter().filter(|pid| !signals::send(*pid, signal)).count() == 0
     }
 
-    /// Sends a signal to all processes.
-    pub(super) fn signal(&self, signal: Signal) {
-        self.processes().into_iter().filter_map(Pid::from_raw).for_each(|pid| _ = process::kill_process(pid, signal));
-    }
-
-    /// Kills all processes, also those that they start meanwhile.
-    pub(super) fn kill(&self) {
-        let mut killed = BTreeSet::new();
-        while !killed.is_superset(&self.processes()) {
-            killed.extend(self.processes());
-            self.signal(Signal::KILL);
+    /// Asks all processes to end, and waits for them until `until_us`.
+    pub(super) fn terminate(&mut self, until_us: u64) {
+        self.signal(SIGTERM);
+        while self.reap() && lock_clock_us() < until_us {
+            thread::sleep(CHECK_INTERVAL);
         }
     }
 
-    fn processes(&self) -> BTreeSet<i32> {
+    /// Kills all processes, also those that they start meanwhile. Returns whether they have ended, and else names them.
+    pub(super) fn kill(&mut self) -> bool {
+        let until_us = lock_clock_us() + KILL_US;
+        while self.reap() {
+            let cause = if self.signal(SIGKILL) { "they have outlived SIGKILL" } else { "this user may not kill them" };
+            if lock_clock_us() >= until_us {
+                let pids = Vec::from_iter(self.processes());
+                eprintln!("ringraft: processes of the command still run without the lock, because {cause}: {pids:?}");
+                return false;
+            }
+            thread::sleep(CHECK_INTERVAL);
+        }
+        true
+    }
+
+    pub(super) fn processes(&self) -> BTreeSet<i32> {
+        let own = process::getpid().as_raw_pid();
+        // The `/proc` of another namespace has other ids.
+        let is_ours = fs::read_link("/proc/self").is_ok_and(|pid| pid.as_os_str() == own.to_string().as_str());
         let mut children = BTreeMap::<i32, Vec<i32>>::new();
-        for entry in fs::read_dir("/proc").into_iter().flatten().flatten() {
-            let Some(pid) = entry.file_name().to_str().and_then(|name| name.parse().ok()) else { continue };
-            if let Some(parent) = fs::read(entry.path().join("stat")).ok().and_then(|stat| parent_in(&stat)) {
+        for entry in fs::read_dir("/proc").into_iter().filter(|_| is_ours).flatten().flatten() {
+            let pid = entry.file_name().to_str().and_then(|name| name.parse().ok());
+            let Some(pid) = pid.filter(|pid| !self.strangers.contains(pid)) else { continue };
+            if let Some(parent) = fs::read(entry.path().join("stat")).ok().and_then(|stat| field_of(&stat, 4)) {
                 children.entry(parent).or_default().push(pid);
             }
         }
         // The command is among them even where `/proc` is hidden.
-        let mut found = BTreeSet::from_iter(self.exit_code.is_none().then_some(self.command.as_raw_pid()));
-        let mut parents = vec![process::getpid().as_raw_pid()];
+        let mut found = BTreeSet::from_iter(self.command);
+        let mut parents = vec![own];
         while let Some(parent) = parents.pop() {
             let own = children.remove(&parent).unwrap_or_default();
             found.extend(&own);
@@ -83,19 +126,10 @@ impl Job {
     }
 }
 
-/// Whether this process ignores a signal.
-pub(super) fn is_ignored(signal: Signal) -> bool {
-    let status = fs::read("/proc/self/status").unwrap_or_default();
-    let mask = String::from_utf8_lossy(&status)
-        .lines()
-        .find_map(|line| u64::from_str_radix(line.strip_prefix("SigIgn:")?.trim(), 16).ok());
-    mask.is_some_and(|mask| mask & (1 << (signal.as_raw() - 1)) != 0)
-}
-
-/// The parent in `/proc/PID/stat`: `PID (NAME) STATE PARENT ...`, where the name may have any bytes.
-fn parent_in(stat: &[u8]) -> Option<i32> {
+/// A field of `/proc/PID/stat`, by its number in proc(5): `PID (NAME) STATE PARENT ...`, where the name may have any bytes.
+pub(super) fn field_of<T: FromStr>(stat: &[u8], number: usize) -> Option<T> {
     let rest = &stat[stat.iter().rposition(|byte| *byte == b')')? + 1..];
-    std::str::from_utf8(rest).ok()?.split_whitespace().nth(1)?.parse().ok()
+    std::str::from_utf8(rest).ok()?.split_whitespace().nth(number - 3)?.parse().ok()
 }
 
 #[cfg(test)]
@@ -107,7 +141,7 @@ mod tests {
     proptest! {
         #[test]
         fn the_parent_is_found_whatever_a_process_is_called(name in prop::collection::vec(any::<u8>(), 0..16)) {
-            prop_assert_eq!(parent_in(&[b"7 (", &name[..], b") 1 2) S 42 7 7"].concat()), Some(42));
+            prop_assert_eq!(field_of(&[b"7 (", &name[..], b") 1 2) S 42 7 7"].concat(), 4), Some(42));
         }
     }
 }

@@ -1,28 +1,38 @@
 //! `ringraft lock`: runs a command while it holds a lock.
 //!
-//! Invariant: unless this process is paused, the command has ended before anybody else can have the lock. The lock is lost
-//! a fifth of its time before it expires, and the command gets half of that to stop.
+//! ```text
+//!   ringraft lock ── "held until ...", signals ──▶ lock-supervisor ──▶ the command ──▶ its processes
+//!         └── "have you got this signal too?" ──▶ lock-witness
+//! ```
+//! Invariant: the work has ended before anybody else can have the lock. The lock is lost a fifth of its time before it
+//! expires, and the command gets half of that to stop. If this process or the supervisor dies or stands still, the other one
+//! ends the work.
 
+mod child;
 mod job;
+mod relay;
+mod supervisor;
 
 use std::ffi::OsString;
-use std::io::{self, ErrorKind, IsTerminal};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::thread;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result};
-use clap::{Args, value_parser};
+use anyhow::{Context, Result, anyhow};
+use clap::{Args, ValueEnum, value_parser};
 use ringraft_client::Value;
-use ringraft_client::tokio::{Client, Lock, token_key};
-use rustix::process::Signal;
+use ringraft_client::tokio::{Client, ConnectError, Lock, token_key};
 use serde_json::json;
-use tokio::time::{sleep, timeout};
+use tokio::sync::watch;
+use tokio::time::sleep;
 
+use self::child::Child;
 use self::job::Job;
+use self::relay::LockStage;
+use self::supervisor::{Ending, Order};
 use crate::command::shared::client::{self, ClusterArgs};
 use crate::command::shared::outcome::{COMPARE_FAILED, CommandOutcome, LOCK_LOST, Usage};
-use crate::command::shared::variables::{LOCK_NAME, LOCK_TOKEN};
+use crate::command::shared::signals;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -33,18 +43,33 @@ Examples:
 The command gets the lock's name in RINGRAFT_LOCK_NAME, and its fencing token in RINGRAFT_LOCK_TOKEN. The token is higher than \
 that of every earlier holder. `put`, `cas` and `delete` with --lock and --token write only while it is the newest.
 
-The lock is given back when the command ends, so the command must wait for its own background processes.
+Waiters get the lock in the order of their arrival, and also wait while the cluster is down. They need the rights to read, write \
+and watch the keys that begin with NAME.
 
-If the lock is lost, the command and the processes that it has started get SIGTERM, and SIGKILL after a tenth of --ttl-ms. \
-SIGTERM, SIGINT and SIGHUP are passed on to them, and the lock is held until they have ended; on a terminal, SIGINT is left to Ctrl-C, which reaches them all. If this process is killed, so \
-is the command, but not the processes that it has started.
+The lock is given back when the command exits, so the command must wait for its own background processes. After a signal it is held \
+until those have ended too; they get SIGTERM if nothing has asked them to end. Every signal reaches the command once; see --signals.
+
+If the lock is lost, or this process is stopped for too long, the command and the processes that it has started get SIGTERM, and \
+SIGKILL after a tenth of --ttl-ms. If this process is killed, so are they. Its child `lock-supervisor` sees to both.
+
+Work can still outlast the lock, and then only the token protects you: if this user may not kill it (sudo); if another program \
+runs it (docker, ssh); if /proc does not show it; if the supervisor is killed or stopped together with this process; for a moment \
+after the machine was suspended; and after a virtual machine was paused with its clock.
 
 The exit code is that of the command, or 128 plus the signal that ended it. Else it is 4 if somebody else still has the lock \
 after --wait-ms, 6 if the lock was lost, 126 or 127 if the command cannot be run or is not found, and 1 for other failures.";
 
-/// How often the processes of the command are looked at.
-const CHECK_INTERVAL: Duration = Duration::from_millis(10);
-const FORWARDED: [Signal; 3] = [Signal::TERM, Signal::INT, Signal::HUP];
+/// The pause between two attempts to reach the cluster.
+const CONNECT_PAUSE: Duration = Duration::from_millis(200);
+
+/// Who gets SIGTERM, SIGINT and SIGHUP.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+enum SignalScope {
+    /// The command and all processes that it has started: for a script.
+    All,
+    /// Only the command: for a server that tells its workers itself. If a signal ends it, this process dies of that too.
+    Command,
+}
 
 /// Waits for a lock, runs a command while it holds it, and gives it back.
 #[derive(Debug, Args)]
@@ -60,94 +85,168 @@ pub(crate) struct RunLocked {
     /// election.
     #[arg(long, value_name = "MS", default_value_t = 10_000, value_parser = value_parser!(u64).range(500..=86_400_000))]
     ttl_ms: u64,
-    /// Give up if somebody else has the lock for this many milliseconds [default: wait for good].
+    /// Give up if somebody else has the lock, or the cluster is down, for this many milliseconds [default: wait for good].
     #[arg(long, value_name = "MS")]
     wait_ms: Option<u64>,
     /// The value of the key while the lock is held [default: the host's name and this process's id].
     #[arg(long, allow_hyphen_values = true)]
     value: Option<String>,
+    /// Who gets a SIGTERM, SIGINT or SIGHUP that is sent to this process. Other signals go only to the command.
+    #[arg(long, value_name = "WHO", value_enum, default_value_t = SignalScope::All)]
+    signals: SignalScope,
     /// The command and its arguments.
     #[arg(last = true, required = true, value_name = "COMMAND")]
     command: Vec<OsString>,
 }
 
+impl RunLocked {
+    /// The time between SIGTERM and SIGKILL.
+    fn grace_us(&self) -> u64 {
+        self.ttl_ms * 100
+    }
+}
+
+/// The processes of one run.
+struct Family {
+    witness: Child,
+    supervisor: Child,
+    stage: watch::Sender<LockStage>,
+}
+
 pub(crate) fn run(arguments: &RunLocked) -> Result<CommandOutcome> {
-    let RunLocked { target, name, .. } = arguments;
-    token_key(name.as_bytes()).map_err(Usage::of)?;
-    client::with_client(target, async |client| {
-        let Some(lock) = take(&client, arguments).await? else {
-            eprintln!("ringraft: somebody else has the lock {name:?}");
-            return Ok(COMPARE_FAILED);
-        };
-        if target.json {
-            println!("{}", json!({ "lock": name, "token": lock.token() }));
+    token_key(arguments.name.as_bytes()).map_err(Usage::of)?;
+    relay::taken().block();
+    let mut orphans = Job::new().context("cannot adopt processes")?;
+    let witness = Child::fork("lock-witness", relay::witness).context("cannot start a process")?;
+    let supervisor = Child::fork("lock-supervisor", |parent| supervisor::run(arguments, parent));
+    let supervisor = supervisor.context("cannot start a process")?;
+    let family = Arc::new(Family { witness, supervisor, stage: watch::Sender::new(LockStage::Waiting) });
+    let shared = Arc::clone(&family);
+    thread::Builder::new().spawn(move || relay::run(&shared)).context("cannot start a thread")?;
+    let ending = client::runtime()?.block_on(async {
+        let Some(lock) = take(arguments, &family).await? else { return Ok(None) };
+        let ending = hold(arguments, &lock, &family, &mut orphans).await;
+        anyhow::Ok(Some(give_back(&arguments.name, lock, ending).await))
+    });
+    family.witness.end();
+    family.supervisor.end();
+    if let LockStage::Cancelled(signal) = *family.stage.borrow() {
+        signals::die_of(signal);
+    }
+    Ok(match ending? {
+        Some(Ending::Code(code)) => CommandOutcome::passed_on(code),
+        Some(Ending::Signal(signal)) => signals::die_of(signal),
+        Some(Ending::Lost | Ending::StillRunning) => LOCK_LOST,
+        None => {
+            eprintln!("ringraft: somebody else has the lock {:?}", arguments.name);
+            COMPARE_FAILED
         }
-        let outcome = run_command(arguments, &lock).await;
-        match lock.release().await {
-            Ok(false) if outcome.as_ref().is_ok_and(|outcome| *outcome != LOCK_LOST) => {
-                eprintln!("ringraft: the lock {name:?} was lost before the command ended");
-                return Ok(LOCK_LOST);
-            }
-            Ok(_) => {}
-            Err(error) => {
-                eprintln!("ringraft: warning: cannot give the lock {name:?} back, so it will expire: {error}");
-            }
-        }
-        outcome
     })
 }
 
-async fn take(client: &Client, arguments: &RunLocked) -> Result<Option<Lock>> {
+/// Waits for the cluster and for the lock, until `--wait-ms` or a signal ends that.
+async fn take(arguments: &RunLocked, family: &Family) -> Result<Option<Lock>> {
+    let began = Instant::now();
+    let patience = || arguments.wait_ms.map_or(Duration::MAX, Duration::from_millis).saturating_sub(began.elapsed());
+    let cancelled = async || _ = family.stage.subscribe().wait_for(|stage| *stage != LockStage::Waiting).await;
+    let client = tokio::select! {
+        client = connect(arguments, patience) => client?,
+        () = cancelled() => return Ok(None),
+    };
     let own = || format!("{}:{}", rustix::system::uname().nodename().to_string_lossy(), std::process::id());
-    let (value, ttl) = (arguments.value.clone().unwrap_or_else(own), Duration::from_millis(arguments.ttl_ms));
-    let patience = arguments.wait_ms.map_or(Duration::MAX, Duration::from_millis);
-    let ttl_of_key = client.command(&[b"PTTL", arguments.name.as_bytes()]).await;
-    if ttl_of_key.is_ok_and(|answer| answer.value == Value::Integer(-1)) {
-        eprintln!(
-            "ringraft: warning: the key {:?} exists and has no time to live, so the lock is free only when it is deleted",
-            arguments.name
-        );
-    }
-    let lock = client.explained(client.lock(arguments.name.clone(), value, ttl, patience).await).await;
+    let value = arguments.value.clone().unwrap_or_else(own);
+    let times = (Duration::from_millis(arguments.ttl_ms), patience());
+    let lock = client.lock_unless(arguments.name.clone().into(), value.into(), times, cancelled()).await;
     // The command has not run, whatever became of the request.
-    lock.map_err(|error| anyhow::anyhow!("cannot take the lock {:?}: {error}", arguments.name))
+    client.explained(lock).await.map_err(|error| anyhow!("cannot take the lock {:?}: {error}", arguments.name))
 }
 
-async fn run_command(arguments: &RunLocked, lock: &Lock) -> Result<CommandOutcome> {
-    let signal = Arc::new(AtomicUsize::new(0));
-    // What `nohup` or a shell has set to be ignored stays so, also for the command.
-    for (number, forwarded) in (1..).zip(FORWARDED).filter(|(_, signal)| !job::is_ignored(*signal)) {
-        let handler = signal_hook::flag::register_usize(forwarded.as_raw(), Arc::clone(&signal), number);
-        handler.context("cannot set up a signal handler")?;
-    }
-    let variables = [(LOCK_NAME, arguments.name.clone()), (LOCK_TOKEN, lock.token().to_string())];
-    let mut job = match Job::start(&arguments.command, variables) {
-        Ok(job) => job,
-        Err(error) => {
-            eprintln!("ringraft: cannot run {:?}: {error}", arguments.command[0]);
-            return Ok(CommandOutcome::passed_on(if error.kind() == ErrorKind::NotFound { 127 } else { 126 }));
+async fn connect(RunLocked { target, name, .. }: &RunLocked, patience: impl Fn() -> Duration) -> Result<Client> {
+    let mut has_warned = false;
+    let client = loop {
+        match client::connect(target).await {
+            Err(error)
+                if matches!(error.downcast_ref(), Some(ConnectError::NoAnswer { .. } | ConnectError::Resolve(_)))
+                    && !patience().is_zero() =>
+            {
+                if !std::mem::replace(&mut has_warned, true) {
+                    let cause = error.chain().nth(1).unwrap_or(&*error);
+                    eprintln!("ringraft: warning: still waiting for the lock {name:?}: {cause}");
+                }
+                sleep(CONNECT_PAUSE).await;
+            }
+            client => break client?,
         }
     };
-    let mut is_stopping = false;
-    while timeout(CHECK_INTERVAL, lock.lost()).await.is_err() {
-        if let Some(forwarded) = signal.swap(0, Ordering::Relaxed).checked_sub(1).map(|place| FORWARDED[place]) {
-            is_stopping = true;
-            // A terminal sends its ^C to the command too.
-            if forwarded != Signal::INT || !io::stdin().is_terminal() {
-                job.signal(forwarded);
-            }
+    if client.command(&[b"PTTL", name.as_bytes()]).await.is_ok_and(|answer| answer.value == Value::Integer(-1)) {
+        eprintln!(
+            "ringraft: warning: the key {name:?} exists and has no time to live, so the lock is free only when it is deleted"
+        );
+    }
+    Ok(client)
+}
+
+/// Lets the supervisor run the command, and tells it of each renewal.
+async fn hold(arguments: &RunLocked, lock: &Lock, family: &Arc<Family>, orphans: &mut Job) -> Ending {
+    if arguments.target.json {
+        println!("{}", json!({ "lock": arguments.name, "token": lock.token() }));
+    }
+    let channel = &family.supervisor.channel;
+    let mut held_until = lock.held_until_us();
+    family.stage.send_modify(|stage| {
+        if *stage == LockStage::Waiting {
+            channel.send(&Order::Start { token: lock.token(), until_us: *held_until.borrow() });
+            *stage = LockStage::Running;
         }
-        let is_any_left = job.reap();
-        if let Some(code) = job.exit_code().filter(|_| !(is_stopping && is_any_left)) {
-            return Ok(CommandOutcome::passed_on(code));
+    });
+    if let LockStage::Cancelled(signal) = *family.stage.borrow() {
+        return Ending::Signal(signal);
+    }
+    let shared = Arc::clone(family);
+    let report = tokio::task::spawn_blocking(move || shared.supervisor.channel.next());
+    let renewals = async {
+        while held_until.changed().await.is_ok() && lock.is_held() {
+            channel.send(&Order::HeldUntil(*held_until.borrow()));
+        }
+    };
+    let overdue = async {
+        tokio::select! {
+            () = renewals => {}
+            () = lock.lost() => {}
+        }
+        channel.send(&Order::HeldUntil(*lock.held_until_us().borrow()));
+        sleep(Duration::from_micros(arguments.grace_us() * 3 / 2)).await;
+    };
+    let ending = tokio::select! {
+        biased;
+        report = report => match report {
+            Ok(Ok(ending)) => return ending,
+            _ => Ending::Code(128 + libc::SIGKILL as u8),
+        },
+        () = overdue => Ending::Lost,
+    };
+    let has_ended = orphans.kill();
+    if let Ending::Code(_) = ending {
+        eprintln!("ringraft: the supervisor of the command was killed");
+    }
+    if has_ended { ending } else { Ending::StillRunning }
+}
+
+async fn give_back(name: &str, lock: Lock, ending: Ending) -> Ending {
+    match ending {
+        Ending::Lost => eprintln!("ringraft: the lock {name:?} was lost, so the command was ended"),
+        Ending::StillRunning => eprintln!("ringraft: the lock {name:?} was lost"),
+        Ending::Code(_) | Ending::Signal(_) => {}
+    }
+    match (lock.release().await, ending) {
+        (Ok(false), Ending::Code(_) | Ending::Signal(_)) => {
+            eprintln!("ringraft: the lock {name:?} was lost before the command ended");
+            return Ending::Lost;
+        }
+        (Ok(_), _) => {}
+        (Err(error), _) => {
+            eprintln!("ringraft: warning: cannot give the lock {name:?} back, so it will expire: {error}")
         }
     }
-    job.signal(Signal::TERM);
-    let deadline = Instant::now() + Duration::from_millis(arguments.ttl_ms / 10);
-    while job.reap() && Instant::now() < deadline {
-        sleep(CHECK_INTERVAL).await;
-    }
-    job.kill();
-    eprintln!("ringraft: the lock {:?} was lost, so the command was ended", arguments.name);
-    Ok(LOCK_LOST)
+    ending
 }

@@ -1,0 +1,89 @@
+//! The thread that takes the signals of `ringraft lock`.
+//!
+//! A signal for the whole process group, such as Ctrl-C, reaches the command by itself, and must not be passed on too. The
+//! kernel does not say which kind a signal is. So a *witness* stays in the group: a process that only tells what it has got.
+
+use std::thread;
+use std::time::Duration;
+
+use libc::{SIGCHLD, SIGCONT, SIGTSTP, SIGTTIN, SIGTTOU};
+use ringraft_client::internal::lock_clock_us;
+
+use super::Family;
+use super::child::Channel;
+use super::supervisor::Order;
+use crate::command::shared::signals::{self, Inherited, SignalSet};
+
+/// systemd sends a signal to one process after the other. The witness waits so long for its own.
+const SPREAD: Duration = Duration::from_millis(20);
+/// The longest wait for the witness, or for a waiter to leave its queue.
+const PATIENCE: Duration = Duration::from_secs(1);
+
+/// How far `ringraft lock` has come.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum LockStage {
+    Waiting,
+    /// This signal has ended the wait.
+    Cancelled(i32),
+    Running,
+}
+
+/// The signals that the thread takes. A terminal stops the whole group with the other two.
+pub(super) fn taken() -> SignalSet {
+    SignalSet::all_but(&[SIGTTIN, SIGTTOU])
+}
+
+/// The job of the witness: it says for each signal that it is asked about whether it has got it.
+pub(super) fn witness(parent: &Channel) {
+    _ = rustix::process::set_parent_process_death_signal(Some(rustix::process::Signal::KILL)); // it may be stopped then
+    while let Ok(signal) = parent.next() {
+        parent.send(&SignalSet::of([signal]).take(SPREAD).is_some());
+    }
+}
+
+/// Passes signals on while the command runs. Before that, they do what they do to any program.
+pub(super) fn run(family @ Family { supervisor, stage, .. }: &Family) {
+    loop {
+        let Some((signal, _)) = taken().take(Duration::from_secs(3_600)) else { continue };
+        match signal {
+            SIGCHLD => {
+                // The supervisor asks so whether any signal is unreported.
+                let asked_us = lock_clock_us();
+                while let Some((signal, _)) = SignalSet::all_but(&[SIGCHLD]).take(Duration::ZERO) {
+                    handle(signal, family);
+                }
+                if *stage.borrow() == LockStage::Running {
+                    supervisor.channel.send(&Order::ReportedUntil(asked_us));
+                }
+            }
+            signal => handle(signal, family),
+        }
+    }
+}
+
+fn handle(signal: i32, Family { witness, supervisor, stage }: &Family) {
+    let at_us = lock_clock_us();
+    let is_cancelled = stage.send_if_modified(|stage| {
+        let cancels = *stage == LockStage::Waiting && Inherited::get().is_fatal(signal);
+        if cancels {
+            *stage = LockStage::Cancelled(signal);
+        }
+        cancels
+    });
+    if is_cancelled {
+        thread::sleep(PATIENCE);
+        signals::die_of(signal);
+    }
+    while let Ok(Some(_late)) = witness.channel.receive::<bool>(Duration::ZERO) {}
+    witness.channel.send(&signal);
+    let is_for_group = matches!(witness.channel.receive(PATIENCE), Ok(Some(true)));
+    if signal == SIGTSTP && SignalSet::pending().contains(SIGCONT) {
+        return;
+    }
+    if *stage.borrow() == LockStage::Running {
+        supervisor.channel.send(&Order::Signal { signal, is_for_group, at_us });
+    }
+    if signal == SIGTSTP {
+        signals::suffer(signal);
+    }
+}

@@ -1,0 +1,166 @@
+//! What this process has inherited about signals, and the calls for them that the standard library lacks.
+
+#![allow(unsafe_code, reason = "rustix has no calls for signals that may be used beside the C library")]
+
+use std::mem::zeroed;
+use std::ptr::{null, null_mut};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, LazyLock, OnceLock};
+use std::time::Duration;
+
+use libc::{SIG_DFL, SIG_IGN, SIGCHLD, SIGINT, SIGPIPE, SIGTERM};
+use rustix::process::{DumpableBehavior, set_dumpable_behavior};
+use rustix::thread::{disable_transparent_huge_pages, transparent_huge_pages_are_disabled};
+
+/// A set of signals.
+#[derive(Clone, Copy)]
+pub(crate) struct SignalSet(libc::sigset_t);
+
+// SAFETY, for all calls here: zeros are valid values of these C types, and each pointer is to a live value or may be null.
+impl SignalSet {
+    pub(crate) fn of(signals: impl IntoIterator<Item = i32>) -> Self {
+        let mut set = unsafe { zeroed() };
+        signals.into_iter().for_each(|signal| _ = unsafe { libc::sigaddset(&mut set, signal) });
+        Self(set)
+    }
+
+    pub(crate) fn all_but(others: &[i32]) -> Self {
+        Self::of((1..=libc::SIGRTMAX()).filter(|signal| !others.contains(signal)))
+    }
+
+    /// Those that have arrived, and are blocked.
+    pub(crate) fn pending() -> Self {
+        let mut set = Self::of([]);
+        unsafe { libc::sigpending(&mut set.0) };
+        set
+    }
+
+    pub(crate) fn contains(&self, signal: i32) -> bool {
+        unsafe { libc::sigismember(&self.0, signal) == 1 }
+    }
+
+    /// Blocks exactly these, in this thread and in those that it starts.
+    pub(crate) fn block(&self) {
+        self.mask(libc::SIG_SETMASK);
+    }
+
+    /// Returns the earlier mask.
+    fn mask(&self, how: i32) -> Self {
+        let mut before = Self::of([]);
+        unsafe { libc::pthread_sigmask(how, &self.0, &mut before.0) };
+        before
+    }
+
+    /// Takes one of these blocked signals. Returns it with the id of its sender.
+    pub(crate) fn take(&self, within: Duration) -> Option<(i32, i32)> {
+        let mut time: libc::timespec = unsafe { zeroed() };
+        (time.tv_sec, time.tv_nsec) = (within.as_secs() as _, within.subsec_nanos().into());
+        let mut info = unsafe { zeroed() };
+        let signal = unsafe { libc::sigtimedwait(&self.0, &mut info, &time) };
+        (signal > 0).then(|| (signal, unsafe { info.si_pid() }))
+    }
+}
+
+/// What the caller has set, and this program changes for itself.
+pub(crate) struct Inherited {
+    ignored: SignalSet,
+    blocked: SignalSet,
+    has_no_huge_pages: bool,
+}
+
+/// The C library calls this before `main`, and so before Rust begins to ignore SIGPIPE.
+#[used]
+#[unsafe(link_section = ".init_array")]
+static NOTE_INHERITED: extern "C" fn() = {
+    extern "C" fn note() {
+        Inherited::get();
+    }
+    note
+};
+
+impl Inherited {
+    pub(crate) fn get() -> &'static Self {
+        static INHERITED: OnceLock<Inherited> = OnceLock::new();
+        // SAFETY: without a new action, the call only fills in the old one.
+        let is_ignored = |signal: &i32| unsafe {
+            let mut action: libc::sigaction = zeroed();
+            libc::sigaction(*signal, null(), &mut action) == 0 && action.sa_sigaction == SIG_IGN
+        };
+        INHERITED.get_or_init(|| Self {
+            ignored: SignalSet::of((1..=libc::SIGRTMAX()).filter(is_ignored)),
+            blocked: SignalSet::of([]).mask(libc::SIG_BLOCK),
+            has_no_huge_pages: transparent_huge_pages_are_disabled().unwrap_or(false),
+        })
+    }
+
+    /// Whether the signal ends a program of this caller that does not handle it.
+    pub(crate) fn is_fatal(&self, signal: i32) -> bool {
+        use libc::{SIGCONT, SIGTSTP, SIGURG, SIGWINCH};
+        let is_harmless = [SIGCHLD, SIGCONT, SIGTSTP, SIGURG, SIGWINCH].contains(&signal);
+        !(is_harmless || self.ignored.contains(signal) || self.blocked.contains(signal))
+    }
+
+    /// Sets all of it again. It allocates nothing and takes no lock.
+    pub(crate) fn restore(&self) {
+        for signal in [SIGPIPE, SIGCHLD] {
+            set_ignored(signal, self.ignored.contains(signal));
+        }
+        _ = disable_transparent_huge_pages(self.has_no_huge_pages);
+        self.blocked.block();
+    }
+}
+
+fn set_ignored(signal: i32, is_ignored: bool) {
+    // SAFETY: neither action runs any code.
+    unsafe {
+        let mut action: libc::sigaction = zeroed();
+        action.sa_sigaction = if is_ignored { SIG_IGN } else { SIG_DFL };
+        libc::sigaction(signal, &action, null_mut());
+    }
+}
+
+/// Sends any signal, also a real-time one. Returns `false` if that is not allowed.
+pub(crate) fn send(pid: i32, signal: i32) -> bool {
+    // SAFETY: the call takes only numbers.
+    unsafe { libc::kill(pid, signal) == 0 || *libc::__errno_location() != libc::EPERM }
+}
+
+/// The process group of a process, or with 0 of this one. It is 0 if the group is from outside a container.
+pub(crate) fn group_of(pid: i32) -> i32 {
+    // SAFETY: the call takes only a number.
+    unsafe { libc::getpgid(pid) }
+}
+
+/// Lets a blocked signal do to this process what it usually does.
+pub(crate) fn suffer(signal: i32) {
+    let before = SignalSet::of([signal]).mask(libc::SIG_UNBLOCK);
+    _ = signal_hook::low_level::raise(signal);
+    before.block();
+}
+
+/// Ends this process by a signal, without a core file. Process 1 cannot end so, and exits as a shell would report it.
+pub(crate) fn die_of(signal: i32) -> ! {
+    _ = set_dumpable_behavior(DumpableBehavior::NotDumpable);
+    set_ignored(signal, false);
+    suffer(signal);
+    signal_hook::low_level::exit(128 + signal)
+}
+
+static ARE_UNHANDLED: LazyLock<Arc<AtomicBool>> = LazyLock::new(|| Arc::new(AtomicBool::new(true)));
+
+/// Makes a command independent of where it runs. With SIGCHLD ignored it could not wait for its children, and process 1 of a
+/// container gets no signal that it has no handler for. There it exits with `code`, or with 128 plus the signal.
+pub(crate) fn set_defaults(code: Option<i32>) {
+    set_ignored(SIGCHLD, false);
+    for signal in [SIGTERM, SIGINT] {
+        if std::process::id() == 1 && Inherited::get().is_fatal(signal) {
+            let code = code.unwrap_or(128 + signal);
+            _ = signal_hook::flag::register_conditional_shutdown(signal, code, Arc::clone(&ARE_UNHANDLED));
+        }
+    }
+}
+
+/// Says that the command now has its own handlers for SIGTERM and SIGINT.
+pub(crate) fn are_handled() {
+    ARE_UNHANDLED.store(false, Ordering::Relaxed);
+}

@@ -1,7 +1,7 @@
 //! Bounds of key ranges. Keys are ordered byte by byte.
 
-/// When a key with this suffix expires, the leader deletes the key without it, unless that was written later. So a key can
-/// end with a time that is renewed, and yet keep its version.
+/// The lease of a lock is its token key with this suffix. When it expires, the leader deletes the token key, unless that was
+/// written later. A time to live of its own could not be renewed, because that would change the token.
 #[doc(hidden)]
 pub const LEASE_SUFFIX: &[u8] = b":ringraft-lease";
 

@@ -31,32 +31,44 @@ const PATIENCE_US: u64 = 2_000_000;
 const LOSS_MS: u64 = 10;
 /// Two clocks that are read in whole milliseconds differ by this much.
 const ROUNDING_MS: u64 = 1;
-/// A leader's times that are late for so long mean that its clock has stood still, or has changed its rate.
-const LATE_MS_MAX: u64 = 4_000;
+/// A time dates those that follow it within this span.
+const DATED_MS: u64 = 4_000;
 
-/// The last time of a leader that has arrived without delay. It dates the later ones, which may have waited in a socket.
+/// A time of a leader, as it has reached this replica.
+#[derive(Clone, Copy, Debug)]
+struct Arrival {
+    time_ms: u64,
+    at_us: u64,
+    /// For how long the shard had stood still by then.
+    stalled_us: u64,
+}
+
+/// The last time of a leader that has arrived without delay. It dates those that have waited while this shard stood still.
+/// No other delay counts, because it looks the same as a pause of the leader's clock.
 #[derive(Clone, Copy, Debug, Default)]
 struct Timely {
     term: Term,
     slower_ppm: u64,
-    /// The time, and the monotonic clock at its arrival.
-    reading: Option<(u64, u64)>,
+    known: Option<Arrival>,
 }
 
 impl Timely {
-    /// The best anchor that follows from a time of the leader of `term`, which has arrived at `at_us`.
-    fn anchor(&mut self, term: Term, time_ms: u64, at_us: u64) -> (u64, u64) {
+    /// The best anchor that follows from a time of the leader of `term`.
+    fn anchor(&mut self, term: Term, new: Arrival) -> (u64, u64) {
         if term != self.term {
-            return (time_ms, at_us);
+            return (new.time_ms, new.at_us);
         }
-        if let Some((known_ms, known_us)) = self.reading {
-            let Some(since_ms) = time_ms.checked_sub(known_ms) else { return (known_ms, known_us) };
-            let since_us = (since_ms.min(LATE_MS_MAX) + ROUNDING_MS) * (1_000_000 + self.slower_ppm) / 1_000;
-            if since_ms < LATE_MS_MAX && known_us + since_us + LOSS_MS * 500 < at_us {
-                return (time_ms, rules::time_was_made_by(at_us, known_us + since_us));
+        if let Some(known) = self.known {
+            let Some(since_ms) = new.time_ms.checked_sub(known.time_ms) else { return (known.time_ms, known.at_us) };
+            let since_us = (since_ms.min(DATED_MS) + ROUNDING_MS) * (1_000_000 + self.slower_ppm) / 1_000;
+            let made_us =
+                (known.at_us + since_us).max(new.at_us.saturating_sub(new.stalled_us.saturating_sub(known.stalled_us)));
+            if since_ms < DATED_MS && made_us + LOSS_MS * 1_000 < new.at_us {
+                return (new.time_ms, rules::time_was_made_by(new.at_us, made_us));
             }
         }
-        *self.reading.insert((time_ms, at_us))
+        self.known = Some(new);
+        (new.time_ms, new.at_us)
     }
 }
 
@@ -105,6 +117,8 @@ pub(super) struct LogTime {
     /// The last term in which this replica counted.
     counts_in: Option<Term>,
     question: Option<Box<Question>>,
+    /// The second of the monotonic clock in which offsets last got an entry of their own.
+    recorded_s: u64,
 }
 
 impl LogTime {
@@ -162,7 +176,7 @@ impl LogTime {
     }
 
     /// Follows the applied state, whose time is `log_ms`. Its entry may have waited for a commit through a whole election.
-    pub(super) fn follow(&mut self, log_ms: u64, core: &RaftCore, clock_us: u64) {
+    pub(super) fn follow(&mut self, log_ms: u64, core: &RaftCore, peers: &Peers, clock_us: u64) {
         if self.made_us == 0 {
             self.made_us = clock_us; // the entries of the disk
         }
@@ -171,7 +185,9 @@ impl LogTime {
             if !self.is_counting(core) && !self.is_own {
                 let held = self.held_before.filter(|held| self.moved_at.index <= held.last_index);
                 let made_us = held.map_or(self.made_us, |held| held.made_us);
-                (self.anchor_ms, self.anchor_us) = self.timely.anchor(self.moved_at.term, log_ms, made_us);
+                let stalled_us = peers.health.stalled_until(made_us);
+                let arrival = Arrival { time_ms: log_ms, at_us: made_us, stalled_us };
+                (self.anchor_ms, self.anchor_us) = self.timely.anchor(self.moved_at.term, arrival);
             }
         }
     }
@@ -210,9 +226,14 @@ impl LogTime {
             self.is_own = false;
             self.set(told.now_ms.max(told.log_ms), clock_us);
             if told.is_counting && core.leader() == Some(from) {
-                let reading = self.timely.reading.filter(|_| self.timely.term == core.term());
-                self.timely = Timely { term: core.term(), slower_ppm: peers.health.slower_ppm(from), reading };
-                (self.anchor_ms, self.anchor_us) = self.timely.anchor(core.term(), self.anchor_ms, clock_us);
+                let known = self.timely.known.filter(|_| self.timely.term == core.term());
+                self.timely = Timely { term: core.term(), slower_ppm: peers.health.slower_ppm(from), known };
+                let arrival = Arrival {
+                    time_ms: self.anchor_ms,
+                    at_us: clock_us,
+                    stalled_us: peers.health.stalled_until(clock_us),
+                };
+                (self.anchor_ms, self.anchor_us) = self.timely.anchor(core.term(), arrival);
             }
         }
         self.has_run |= told.has_run;
@@ -300,6 +321,12 @@ impl LogTime {
         true
     }
 
+    /// Whether new offsets get an entry although no command needs them. A clock that is slewed causes one in a second.
+    pub(super) fn records_alone(&mut self, recorded: Offsets, new: Offsets, clock_us: u64) -> bool {
+        std::mem::replace(&mut self.recorded_s, clock_us / 1_000_000) != self.recorded_s
+            || recorded.resume_ms.abs_diff(new.resume_ms) > CLOCKS_APART_MS
+    }
+
     /// Moves the time up to the clocks. The leader calls it only while no time to live runs or is proposed.
     pub(super) fn catch_up(&mut self, clocks: VoterClocks, clock_us: u64) {
         if clocks.best_ms > self.counted_ms(clock_us) {
@@ -352,6 +379,15 @@ mod tests {
     use super::*;
 
     #[test]
+    fn a_late_time_is_dated_back_only_as_far_as_this_shard_has_stood_still() {
+        for (stalled_us, made_us) in [(0, 3_000_000), (500_000, 2_500_000), (2_000_000, 1_110_000)] {
+            let known = Some(Arrival { time_ms: 7_000, at_us: 1_000_000, stalled_us: 0 });
+            let late = Arrival { time_ms: 7_099, at_us: 3_000_000, stalled_us };
+            assert_eq!(Timely { term: 1, slower_ppm: 100_000, known }.anchor(1, late), (7_099, made_us));
+        }
+    }
+
+    #[test]
     fn the_offsets_follow_what_a_majority_of_the_clocks_proves() {
         const NOW_MS: u64 = 1_000_000;
         // Recorded offsets, the bounds of the clocks less the time of the log, whether it may be behind, new offsets.
@@ -362,7 +398,7 @@ mod tests {
             ((0, -240), (0, 0), true, Some((0, 0))),
             ((0, 0), (-5_000, -5_000), true, Some((5_000, 5_000))),
             ((5_000, 5_000), (-2_000, -2_000), true, Some((2_000, 2_000))),
-            ((5_000, 5_000), (10, 10), true, Some((0, 0))),
+            ((5_000, 5_000), (10, 10), true, Some((0, -10))),
             ((0, 0), (5_000, 5_000), true, Some((-5_000, -5_000))),
             ((0, 0), (5_000, 5_000), false, Some((0, -5_000))),
             ((0, -5_000), (5_000, 5_000), false, None),

@@ -153,13 +153,10 @@ impl Group {
             self.state.log_time.catch_up(clocks, io.now_us);
         }
         let may_be_behind = || self.all_understand(STANDING_SINCE, &io.peers);
-        if let Some(offsets) = new_offsets(
-            self.state.machine.offsets(),
-            self.state.clock_ms(io.now()),
-            clocks,
-            self.writes.wants_time(),
-            may_be_behind,
-        ) {
+        let (recorded, has_commands) = (self.state.machine.offsets(), self.writes.wants_time());
+        if let Some(offsets) = new_offsets(recorded, self.state.clock_ms(io.now()), clocks, has_commands, may_be_behind)
+            && (has_commands || self.state.log_time.records_alone(recorded, offsets, io.now_us))
+        {
             self.writes.queue_offsets(offsets, io.now_us);
         }
         let (machine, clock_ms) = (self.state.machine(), self.state.clock_ms(io.now()));
@@ -196,7 +193,7 @@ impl Group {
         let (id, core) = (self.id(), &self.replication.core);
         let may_start = core.role() == Role::Leader && rules::may_decide(self.state.has_caught_up());
         let AppliedState { log_time, machine, .. } = &mut self.state;
-        log_time.follow(machine.now_ms(), core, io.now_us);
+        log_time.follow(machine.now_ms(), core, &io.peers, io.now_us);
         if may_start && !log_time.is_counting(core) {
             let now = io.now();
             io.more_work |= log_time.start(id, core, machine, &mut io.peers, now);

@@ -8,6 +8,7 @@
 //! the earlier one counts, because a key must not expire early. A slow link only widens the bounds.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use ringraft_net::internal::{HealthReport, StateSize, StateSizes};
 use ringraft_raft::{GroupId, NodeId};
@@ -25,6 +26,8 @@ const CLOCK_US: u64 = 20_000_000;
 const DELAY_US: u64 = 1_000_000;
 /// Until it is measured, one monotonic clock may run this much slower than another, in parts per million.
 const SLOWER_PPM_MAX: u64 = 250_000;
+/// A shard that has no event for this long has stood still.
+const STALL_US: u64 = 50_000;
 /// The bounds are computed again after this time, if this node's clock is outside them.
 const BOUNDS_US: u64 = 10_000;
 
@@ -77,6 +80,9 @@ pub(crate) struct HealthReports {
     latest: BTreeMap<NodeId, PeerHealth>,
     sizes: BTreeMap<NodeId, StateSizes>,
     now_us: u64,
+    /// For how long this shard has stood still in all, and its last such period.
+    stalled_us: u64,
+    last_stall_us: Range<u64>,
     /// This node's wall clock.
     own_ms: u64,
     /// When the bounds of the agreed time were computed, and what they were then.
@@ -94,6 +100,11 @@ impl HealthReports {
         });
         self.latest.insert(from, PeerHealth { report, at_us: self.now_us, is_linked: true, slower_ppm });
         self.bounds = None;
+    }
+
+    /// For how long this shard has stood still until a recent moment, so that messages may have waited for it.
+    pub(crate) fn stalled_until(&self, at_us: u64) -> u64 {
+        self.stalled_us - self.last_stall_us.end.saturating_sub(at_us.max(self.last_stall_us.start))
     }
 
     /// How much longer a time of the monotonic clock of `node` is by this node's, at most, in parts per million.
@@ -156,6 +167,10 @@ impl HealthReports {
     /// Takes this node's clocks, and returns the agreed time.
     #[inline]
     pub(crate) fn observe(&mut self, now_us: u64, own_ms: u64) -> u64 {
+        if now_us > self.now_us + STALL_US {
+            self.stalled_us += now_us - self.now_us;
+            self.last_stall_us = self.now_us..now_us;
+        }
         (self.now_us, self.own_ms) = (now_us, own_ms);
         let agreed = |(at_us, clocks): (u64, MajorityClocks)| {
             let MajorityClocks { earliest_min_ms, latest_min_ms, latest_max_ms } = clocks;

@@ -91,6 +91,7 @@ impl Store {
         let (_, key) = self.due.keys.pop_first()?;
         let lease = self.take_undated(&key);
         if let Some((leased, lease)) = key.strip_suffix(LEASE_SUFFIX).zip(lease)
+            && leased.windows(6).any(|word| word == b":token")
             && (1..=lease.version()).contains(&self.version(leased))
             && self.due.unleased.len() < UNLEASED_MAX
         {
@@ -156,16 +157,16 @@ mod tests {
     #[test]
     fn a_key_outlives_its_lease_only_if_it_was_written_later() {
         let mut store = Store::new();
-        for (key, version) in [(b"a", 6), (b"b", 5), (b"c", 4)] {
+        for (key, version) in [(b"a:token", 6), (b"b:token", 5), (b"c:token", 4), (b"d:other", 4)] {
             store.put(key, b"", version);
             store.set(&[key, LEASE_SUFFIX].concat(), expiring(b"", 100), 5);
         }
         store.tell_time(100);
-        assert_eq!(std::iter::from_fn(|| store.remove_due()).count(), 3);
-        assert_eq!(store.next_unleased(), Some((&b"b"[..], 5)));
-        store.put(b"b", b"", 7);
-        assert_eq!(store.next_unleased(), Some((&b"c"[..], 4)));
-        store.delete(b"c");
+        assert_eq!(std::iter::from_fn(|| store.remove_due()).count(), 4);
+        assert_eq!(store.next_unleased(), Some((&b"b:token"[..], 5)));
+        store.put(b"b:token", b"", 7);
+        assert_eq!(store.next_unleased(), Some((&b"c:token"[..], 4)));
+        store.delete(b"c:token");
         assert_eq!(store.next_unleased(), None);
     }
 

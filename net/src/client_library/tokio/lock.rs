@@ -109,7 +109,7 @@ impl Lock {
 impl Client {
     /// Takes the lock `name`. If somebody else has it, waits for up to `patience`, and then returns `None`: zero tries
     /// once, and [`Duration::MAX`] waits for good. Waiters get the lock in the order of their arrival. One that dies holds up
-    /// the others for its `ttl`, but for 3 to 10 s.
+    /// the others for its `ttl`: at least 3 s and at most 10 s.
     ///
     /// While the lock is held, the key `name` has `value`. So an election is a lock whose value names the leader.
     /// If the holder dies, or this call loses its answer just as it wins, the lock is free again after `ttl`.

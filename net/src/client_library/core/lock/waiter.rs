@@ -21,7 +21,7 @@ use crate::wire::{Operation, OperationResult, Position};
 const PLACE_MIN_US: u64 = 3_000_000;
 const PLACE_MAX_US: u64 = 10_000_000;
 /// The first waiter renews the list, which must outlast its death.
-const LIST_US: u64 = 2 * PLACE_MAX_US;
+const LIST_US: u64 = 3 * PLACE_MAX_US;
 /// Whoever finds the lock free at its deadline leaves it to earlier waiters for this long. They may be dead.
 const YIELD_US: u64 = 500_000;
 
@@ -127,8 +127,8 @@ impl Waiter {
         let list = &[&self.holder.token_key[..], b":waiters"].concat();
         let own_key = &self.key_of(&self.id);
         let unlist = |id: &[u8]| command(&[b"LREM", list, b"1", id]);
-        let leave = || [unlist(&self.id), command(&[b"DEL", own_key])];
         let keep_list = || command(&[b"PEXPIRE", list, &milliseconds(LIST_US)]);
+        let leave = || [unlist(&self.id), command(&[b"DEL", own_key]), keep_list()];
         let keep_own = || command(&[b"SET", own_key, b"", b"PX", &milliseconds(self.place_us())]);
         let exists = || command(&[b"EXISTS", &self.awaited()]);
         WaiterStep::Request(match self.phase {
@@ -137,14 +137,14 @@ impl Waiter {
                 request.extend((self.uses_queue && !self.is_next).then(|| check(list, 0)));
                 request.extend(self.holder.claim());
                 if self.uses_queue && self.has_joined {
-                    request.extend(leave().into_iter().chain([keep_list()]));
+                    request.extend(leave());
                 }
                 request
             }
             Join => vec![keep_own(), unlist(&self.id), command(&[b"RPUSH", list, &self.id]), keep_list()],
             Look if self.uses_queue => vec![exists(), command(&[b"LRANGE", list, b"0", b"-1"])],
             Look => vec![exists()],
-            Remove => vec![check(&self.awaited(), 0), unlist(self.before.as_deref().unwrap_or_default())],
+            Remove => vec![check(&self.awaited(), 0), unlist(self.before.as_deref().unwrap_or_default()), keep_list()],
             Stay => {
                 let request = [exists(), command(&[b"LPOS", list, &self.id]), keep_own()];
                 request.into_iter().chain(self.is_next.then(keep_list)).collect()

@@ -78,9 +78,9 @@ impl Chronicle {
 
     /// Whether a new leader may be unable to learn how much time has passed: by more than pauses of the other nodes.
     pub(super) fn may_lose_time(&self, election: &Election) -> bool {
-        let earlier =
-            self.elections.iter().filter(|other| other.group == election.group && other.at_us < election.at_us);
-        let Some(_) = earlier.map(|other| other.at_us).max() else { return false };
+        if !self.elections.iter().any(|other| other.group == election.group && other.at_us < election.at_us) {
+            return false;
+        }
         let (from_us, until_us) = (election.at_us.saturating_sub(RECOVERY_US), election.at_us + RECOVERY_US);
         self.hindrances
             .iter()

@@ -32,7 +32,7 @@ impl CommandWrite {
 pub(crate) struct CommandModel {
     now_ms: u64,
     /// Entry index and resulting time of each clock operation.
-    times: Vec<(Index, u64)>,
+    pub(super) times: Vec<(Index, u64)>,
     pub(super) writes: BTreeMap<Vec<u8>, Vec<CommandWrite>>,
     /// The names of the named writes that were applied.
     names: BTreeSet<Vec<u8>>,

@@ -13,11 +13,8 @@ use ringraft_net::wire::{Operation, OperationResult};
 
 use super::command_model::{number, words};
 use super::locks::{Grant, Judge};
-use super::log_replay::Replayed;
+use super::log_replay::{LOCK_PREFIX, Replayed};
 use super::{Checked, Violation};
-
-/// All keys of these locks begin so.
-pub(crate) const LOCK_PREFIX: &str = "{lock-";
 
 /// By a request that it sent at `asked_us`, a client believed for this period that it had the lock.
 #[derive(Clone, Copy, Debug)]

@@ -49,6 +49,7 @@ pub(crate) fn check(
     let is_behind = |(key, history): (&&[u8], &Vec<&Change>)| {
         seen.get(key).map_or(history[history.len() - 1].value.is_some(), |count| *count < history.len())
     };
-    let lacks = !is_complete || histories.iter().any(is_behind);
-    Ok(lacks.then(|| format!("the listing of \"{}\" lacks keys or changes", prefix.escape_ascii())))
+    let key = histories.iter().find(|history| is_behind(*history)).map(|(key, _)| key.escape_ascii().to_string());
+    let lacks = if is_complete { key } else { Some(format!("its end, after {} messages", messages.len())) };
+    Ok(lacks.map(|lacks| format!("the listing of \"{}\" lacks {lacks}", prefix.escape_ascii())))
 }

@@ -21,6 +21,7 @@ use super::{Checked, Violation};
 use crate::history::ClientCall;
 use crate::plan::{Calendar, RunPlan};
 
+const OFFSETS_KEY: &[u8] = b"\0ringraft/ahead";
 /// A new leader may lose this much time without noticing.
 const ELECTION_MS: u64 = 600;
 /// With right clocks, it loses no more than this and two round trips.
@@ -77,25 +78,32 @@ pub(crate) fn check(calls: &[ClientCall], logs: &BTreeMap<u32, Replayed>, judge:
 pub(crate) fn check_absolute_times(logs: &BTreeMap<u32, Replayed>, Judge { plan, chronicle }: &Judge<'_>) -> Checked {
     let loss_ms = LOST_MS + 4 * (plan.latency.min_us + plan.latency.jitter_us) / 1_000;
     for (group, log) in logs.iter().filter(|_| plan.has_right_clocks()) {
-        let mut now_ms = 0;
-        for (at, (operations, _)) in log.effects() {
-            let moved_ms = match &operations[..] {
-                [Operation::Clock { unix_ms }] => {
-                    now_ms = *unix_ms;
-                    continue;
-                }
-                [Operation::Put { key, value }] if key == b"\0ringraft/ahead" => {
+        // The last offset, and when it was written at the earliest.
+        let (mut before_ms, mut from_us) = (0, 0);
+        for (&(index, _), (operations, _)) in log.effects() {
+            let offset_ms = match &operations[..] {
+                [Operation::Put { key, value }] if key == OFFSETS_KEY => {
                     value.as_chunks().0.iter().take(2).copied().map(u64::from_le_bytes).sum::<u64>()
                 }
+                [Operation::Delete { key }] if key == OFFSETS_KEY => 0,
                 _ => continue,
             };
-            let until_us = Calendar::true_us(now_ms + moved_ms) + TELL_US / 10;
-            let elections =
-                chronicle.elections.iter().filter(|election| election.group == *group && election.at_us <= until_us);
+            let times = &log.command_model.times;
+            let (earlier, later) = times.split_at(times.partition_point(|(at, _)| *at < index));
+            let until_us = later.first().map_or(u64::MAX, |(_, ms)| Calendar::true_us(ms + offset_ms) + TELL_US / 10);
+            let is_between =
+                |election: &&Election| election.group == *group && (from_us..=until_us).contains(&election.at_us);
+            let elections = chronicle.elections.iter().filter(is_between);
             let is_excused = elections.clone().any(|election| chronicle.may_lose_time(election));
-            if !is_excused && moved_ms > elections.count() as u64 * loss_ms {
-                let seen = format!("group {group} has moved them by {moved_ms} ms at {at:?}, before {until_us} us");
+            if !is_excused && offset_ms > before_ms + elections.count() as u64 * loss_ms {
+                let seen = format!(
+                    "group {group} moves them from {before_ms} to {offset_ms} ms in entry {index}, before {until_us} us"
+                );
                 return Err(Violation::new("with right clocks, absolute times stay", seen));
+            }
+            if offset_ms != before_ms {
+                from_us = earlier.last().map_or(0, |(_, ms)| Calendar::true_us(ms + before_ms));
+                before_ms = offset_ms;
             }
         }
     }

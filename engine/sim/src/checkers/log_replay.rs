@@ -15,9 +15,11 @@ use ringraft_raft::{GroupId, Index};
 
 use super::archive::Archived;
 use super::command_model::CommandModel;
-use super::holders::LOCK_PREFIX;
 use super::{Checked, Violation};
 use crate::history::{CallOutcome, ClientCall, Ended, History};
+
+/// All keys of locks with tokens begin so.
+pub(crate) const LOCK_PREFIX: &str = "{lock-";
 
 /// The values at the end of a replayed log.
 pub(crate) type Values = BTreeMap<Vec<u8>, Vec<u8>>;

@@ -9,7 +9,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use ringraft_client::internal::Reply;
-use ringraft_client::{Action, Address, ClientError, ConnectionId, Core, Options, Submission};
+use ringraft_client::{Action, Address, ClientError, ConnectionId, Core, Limits, Options, Submission};
 use ringraft_net::wire::{self, Operation, OperationRef};
 
 use super::World;
@@ -64,7 +64,8 @@ fn new_core(plan: &RunPlan, client: usize, generation: u32) -> Core {
         session_window_max: plan.limits.session_window_max as usize,
         request_timeout: Duration::from_micros(plan.load.request_timeout_us),
         seed: plan.seed ^ (client as u64 + 1) << 8 ^ u64::from(generation),
-        limits: plan.limits.client(),
+        // A page of a listing may be larger than a request.
+        limits: Limits { frame_bytes_max: 2 * plan.limits.client().frame_bytes_max, ..plan.limits.client() },
         ..Options::default()
     };
     Core::new(options).expect("the plan keeps the bounds of the client's options")

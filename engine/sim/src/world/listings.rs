@@ -1,13 +1,16 @@
 //! Read, then watch: the production [`Listing`] on the watch of a simulated client.
 //!
-//! It keeps only a few keys of each page, so a listing takes many reads. `checkers/listings.rs` judges the record.
+//! Its pages are short, and it drops the end of some, so a listing takes many reads. `checkers/listings.rs` judges the record.
 
 use ringraft_client::internal::{ListStep, Listing, Reply};
 use ringraft_client::watch::ListWatchMessage;
-use ringraft_net::wire::OperationResult;
+use ringraft_net::wire::{Operation, OperationResult};
 
 use super::World;
 use crate::checkers::{Checked, Violation};
+
+/// So a page fits into the small buffers of a plan.
+const PAGE_KEYS: u32 = 3;
 
 /// The listing of one watch.
 pub(crate) struct SimListing {
@@ -30,7 +33,7 @@ impl SimListing {
         {
             let page = self.listing.on_page(at.index, items, *more);
             let page = page.map_err(|error| Violation::new("a watch goes on", error.to_string()))?;
-            let kept = page.len().div_ceil(2).max(8);
+            let kept = PAGE_KEYS as usize - at.index as usize % 2;
             self.messages.extend(page.into_iter().take(kept).map(|pair| self.listing.tell(pair)));
         }
         Ok(())
@@ -44,7 +47,10 @@ impl World {
         let Some(own) = watcher.listing.as_mut().filter(|own| !own.is_reading) else { return Ok(()) };
         loop {
             match own.listing.step() {
-                ListStep::Read(range) => {
+                ListStep::Read(mut range) => {
+                    if let Operation::Range { limit, .. } = &mut range {
+                        *limit = PAGE_KEYS;
+                    }
                     own.is_reading = true;
                     return self.ask_for_part(client, &[range]);
                 }

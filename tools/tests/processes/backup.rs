@@ -123,10 +123,8 @@ fn each_restore_of_one_backup_gives_higher_tokens() {
     for (name, floor) in [("first", 0), ("second", 0), ("third", 1_u64 << 52)] {
         let folder = place.path().join(name).display().to_string();
         let _stopped = Stopped(&folder);
-        let mut start = Command::new(binary());
-        start.args(["cluster", "start", "--dir", &folder, "--nodes=1", "--restore", &file, "--"]).args(SMALL_LOG);
-        let started = start.env("RINGRAFT_VERSIONS_ABOVE", floor.to_string()).output().unwrap();
-        assert!(started.status.success(), "{started:?}");
+        let start = ["cluster", "start", "--dir", &folder, "--nodes=1", "--restore", &file];
+        does(&[&start[..], &["--versions-above", &floor.to_string(), "--"], &SMALL_LOG].concat());
         let endpoints = ClusterFile::read(Path::new(&folder)).unwrap().endpoints();
         let client = BlockingClient::connect(&endpoints, Options::default()).unwrap();
         let first = client.watch("job", WatchFrom::Index(highest >> 16)).unwrap().next();

@@ -15,7 +15,19 @@ import sys
 import termios
 import time
 from pathlib import Path
-from signal import SIGCHLD, SIGCONT, SIGHUP, SIGINT, SIGKILL, SIGPIPE, SIGQUIT, SIGSTOP, SIGTERM, SIGTSTP, SIGUSR1
+from signal import (
+    SIGCHLD,
+    SIGCONT,
+    SIGHUP,
+    SIGINT,
+    SIGKILL,
+    SIGPIPE,
+    SIGQUIT,
+    SIGSTOP,
+    SIGTERM,
+    SIGTSTP,
+    SIGUSR1,
+)
 
 BINARY, os.environ["RINGRAFT_ENDPOINTS"], CASE = sys.argv[1:]
 PATIENCE_S = 60
@@ -220,13 +232,17 @@ def holder(before="", **options):
 def endings():
     """However lock ends or stands still, the next holder finds none of the work."""
     cases = [("process", number) for number in (SIGTERM, SIGHUP, SIGQUIT, SIGUSR1, signal.SIGALRM, SIGKILL, SIGSTOP)]
-    for how, number in [*cases, ("group", SIGTERM), ("group", SIGKILL), ("group", SIGSTOP), ("typed", SIGQUIT)]:
+    for how, number in [*cases, ("group", SIGTERM), ("group", SIGKILL), ("group", SIGSTOP), ("typed", SIGQUIT), ("typed", SIGINT)]:
         with holder() as (process, _, passes_on):
             send(process, how, number)
             passes_on()
     with holder() as (process, supervisor, passes_on):
         assert b"ringraft" not in Path(f"/proc/{supervisor}/cmdline").read_bytes(), "pkill -f must spare it"
         os.kill(supervisor, SIGKILL)
+        passes_on()
+    with holder() as (process, _, passes_on):
+        for pid in [*children(process.pid), process.pid]:  # as `kill $(pidof ringraft)` does
+            os.kill(pid, SIGTERM)
         passes_on()
     with holder() as (process, _, passes_on):
         os.kill(process.work[0], SIGKILL)

@@ -286,3 +286,20 @@ fn the_command_ends_with_its_lock_and_with_its_holder() {
     let (mut next, said) = holder(&endpoints, &["--wait-ms", "30000"], "echo next");
     assert_eq!((said.as_str(), exit_code(&mut next)), ("next", Some(0)), "the lock expires, and the waiter is woken");
 }
+
+#[test]
+fn the_clock_of_locks_is_the_uptime() {
+    let uptime_s =
+        || std::fs::read_to_string("/proc/uptime").unwrap().split('.').next().unwrap().parse::<u64>().unwrap();
+    let (before_s, clock_s) = (uptime_s(), ringraft_client::internal::lock_clock_us() / 1_000_000);
+    assert!(before_s <= clock_s, "{before_s} {clock_s}");
+}
+
+#[test]
+#[ignore = "needs root and time namespaces"]
+fn the_clock_of_locks_counts_a_suspend() {
+    let mut test = Command::new("unshare");
+    test.args(["--time", "--boottime=86400", "--fork"]).arg(std::env::current_exe().unwrap());
+    let output = test.arg("the_clock_of_locks_is_the_uptime").output().unwrap();
+    assert!(text(&output).contains("ok. 1 passed"), "{output:?}");
+}

@@ -119,6 +119,9 @@ pub(crate) struct Start {
     /// recover backup` has made.
     #[arg(long, value_name = "FILE")]
     restore: Vec<PathBuf>,
+    /// With --restore: new versions and fencing tokens begin far above this one, as with `ringraft restore`.
+    #[arg(long, value_name = "VERSION", requires = "restore")]
+    versions_above: Option<u64>,
     /// Port of the first node; the other nodes use the next ports [default: free ports].
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..))]
     port: Option<u16>,
@@ -250,7 +253,7 @@ fn open_or_create(arguments: &Start, http: Http) -> Result<LocalCluster> {
         } else if cluster.is_restored() {
             cluster.forget_unfinished()?;
         } else {
-            cluster.restore(&arguments.restore)?;
+            cluster.restore_above(&arguments.restore, arguments.versions_above)?;
         }
         cluster
     } else {
@@ -271,7 +274,7 @@ fn open_or_create(arguments: &Start, http: Http) -> Result<LocalCluster> {
         } else {
             let mut cluster =
                 LocalCluster::create_for_restore(&arguments.dir, &own_binary()?, Lifetime::Detached, &shape)?;
-            cluster.restore(&arguments.restore)?;
+            cluster.restore_above(&arguments.restore, arguments.versions_above)?;
             cluster
         }
     })

@@ -43,7 +43,7 @@ pub(crate) struct Restore {
     backups: Vec<PathBuf>,
     /// The highest version or fencing token that you know any earlier cluster has given. New ones begin far above it
     /// [default: go by the backup and its age].
-    #[arg(long, value_name = "VERSION", env = "RINGRAFT_VERSIONS_ABOVE", value_parser = clap::value_parser!(u64).range(..=1 << 62))]
+    #[arg(long, value_name = "VERSION", value_parser = clap::value_parser!(u64).range(..=1 << 62))]
     versions_above: Option<u64>,
     #[command(flatten)]
     node: NodeArgs,

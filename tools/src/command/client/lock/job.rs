@@ -11,7 +11,7 @@ use std::str::FromStr;
 use std::time::Duration;
 use std::{fs, io, thread};
 
-use libc::{SIGKILL, SIGTERM};
+use libc::{SIGCONT, SIGKILL, SIGTERM};
 use ringraft_client::internal::lock_clock_us;
 use rustix::process::{self, Signal, WaitOptions};
 
@@ -82,6 +82,9 @@ impl Job {
     /// Asks all processes to end, and waits for them until `until_us`.
     pub(super) fn terminate(&mut self, until_us: u64) {
         self.signal(SIGTERM);
+        if lock_clock_us() < until_us {
+            self.signal(SIGCONT);
+        }
         while self.reap() && lock_clock_us() < until_us {
             thread::sleep(CHECK_INTERVAL);
         }
@@ -124,6 +127,12 @@ impl Job {
         }
         found
     }
+}
+
+/// Whether a process ignores one of the signals up to 31.
+pub(super) fn ignores(pid: i32, signal: i32) -> bool {
+    let mask = fs::read(format!("/proc/{pid}/stat")).ok().and_then(|stat| field_of::<u64>(&stat, 33));
+    mask.is_some_and(|mask| mask >> (signal - 1) & 1 == 1)
 }
 
 /// A field of `/proc/PID/stat`, by its number in proc(5): `PID (NAME) STATE PARENT ...`, where the name may have any bytes.

@@ -33,6 +33,7 @@ use self::supervisor::{Ending, Order};
 use crate::command::shared::client::{self, ClusterArgs};
 use crate::command::shared::outcome::{COMPARE_FAILED, CommandOutcome, LOCK_LOST, Usage};
 use crate::command::shared::signals;
+use crate::command::shared::variables::LOCK_NAME;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -47,7 +48,7 @@ Waiters get the lock in the order of their arrival, and also wait while the clus
 and watch the keys that begin with NAME.
 
 The lock is given back when the command exits, so the command must wait for its own background processes. After a signal it is held \
-until those have ended too; they get SIGTERM if nothing has asked them to end. Every signal reaches the command once; see --signals.
+until those have ended too; if the command has failed, they get SIGTERM. Every signal reaches the command once; see --signals.
 
 If the lock is lost, or this process is stopped for too long, the command and the processes that it has started get SIGTERM, and \
 SIGKILL after a tenth of --ttl-ms. If this process is killed, so are they. Its child `lock-supervisor` sees to both.
@@ -85,7 +86,8 @@ pub(crate) struct RunLocked {
     /// election.
     #[arg(long, value_name = "MS", default_value_t = 10_000, value_parser = value_parser!(u64).range(500..=86_400_000))]
     ttl_ms: u64,
-    /// Give up if somebody else has the lock, or the cluster is down, for this many milliseconds [default: wait for good].
+    /// Give up if somebody else has the lock, or the cluster is down, for this many milliseconds. A request that is
+    /// under way then still gets its --timeout-ms [default: wait for good].
     #[arg(long, value_name = "MS")]
     wait_ms: Option<u64>,
     /// The value of the key while the lock is held [default: the host's name and this process's id].
@@ -115,6 +117,9 @@ struct Family {
 
 pub(crate) fn run(arguments: &RunLocked) -> Result<CommandOutcome> {
     token_key(arguments.name.as_bytes()).map_err(Usage::of)?;
+    if std::env::var_os(LOCK_NAME).is_some_and(|outer| outer == *arguments.name) {
+        eprintln!("ringraft: warning: this already runs under a lock {:?}, so it may wait for itself", arguments.name);
+    }
     relay::taken().block();
     let mut orphans = Job::new().context("cannot adopt processes")?;
     let witness = Child::fork("lock-witness", relay::witness).context("cannot start a process")?;
@@ -225,6 +230,14 @@ async fn hold(arguments: &RunLocked, lock: &Lock, family: &Arc<Family>, orphans:
         },
         () = overdue => Ending::Lost,
     };
+    // What this user may not kill keeps the lock.
+    family.witness.end();
+    if !orphans.signal(0) {
+        orphans.signal(libc::SIGTERM);
+        while orphans.reap() && lock.is_held() {
+            sleep(job::CHECK_INTERVAL).await;
+        }
+    }
     let has_ended = orphans.kill();
     if let Ending::Code(_) = ending {
         eprintln!("ringraft: the supervisor of the command was killed");
@@ -235,7 +248,11 @@ async fn hold(arguments: &RunLocked, lock: &Lock, family: &Arc<Family>, orphans:
 async fn give_back(name: &str, lock: Lock, ending: Ending) -> Ending {
     match ending {
         Ending::Lost => eprintln!("ringraft: the lock {name:?} was lost, so the command was ended"),
-        Ending::StillRunning => eprintln!("ringraft: the lock {name:?} was lost"),
+        Ending::StillRunning => {
+            eprintln!("ringraft: the lock {name:?} is lost");
+            std::mem::forget(lock); // a release would let the next holder begin even sooner
+            return ending;
+        }
         Ending::Code(_) | Ending::Signal(_) => {}
     }
     match (lock.release().await, ending) {
@@ -245,7 +262,7 @@ async fn give_back(name: &str, lock: Lock, ending: Ending) -> Ending {
         }
         (Ok(_), _) => {}
         (Err(error), _) => {
-            eprintln!("ringraft: warning: cannot give the lock {name:?} back, so it will expire: {error}")
+            eprintln!("ringraft: warning: cannot give the lock {name:?} back, so it will expire: {error}");
         }
     }
     ending

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use libc::{SIGCHLD, SIGCONT, SIGTSTP, SIGTTIN, SIGTTOU};
 use ringraft_client::internal::lock_clock_us;
+use rustix::process::{self, Signal, WaitOptions};
 
 use super::Family;
 use super::child::Channel;
@@ -33,35 +34,36 @@ pub(super) fn taken() -> SignalSet {
     SignalSet::all_but(&[SIGTTIN, SIGTTOU])
 }
 
-/// The job of the witness: it says for each signal that it is asked about whether it has got it.
+/// The job of the witness: it says for each signal that it is asked about whether it has got it from that sender.
 pub(super) fn witness(parent: &Channel) {
-    _ = rustix::process::set_parent_process_death_signal(Some(rustix::process::Signal::KILL)); // it may be stopped then
-    while let Ok(signal) = parent.next() {
-        parent.send(&SignalSet::of([signal]).take(SPREAD).is_some());
+    _ = process::set_parent_process_death_signal(Some(Signal::KILL)); // it may be stopped then
+    while let Ok((signal, sender)) = parent.next() {
+        parent.send(&SignalSet::of([signal]).take(SPREAD).is_some_and(|got| got == (signal, sender)));
     }
 }
 
 /// Passes signals on while the command runs. Before that, they do what they do to any program.
 pub(super) fn run(family @ Family { supervisor, stage, .. }: &Family) {
     loop {
-        let Some((signal, _)) = taken().take(Duration::from_secs(3_600)) else { continue };
+        let Some((signal, sender)) = taken().take(Duration::from_secs(3_600)) else { continue };
         match signal {
             SIGCHLD => {
+                while std::process::id() == 1 && matches!(process::wait(WaitOptions::NOHANG), Ok(Some(_))) {}
                 // The supervisor asks so whether any signal is unreported.
                 let asked_us = lock_clock_us();
-                while let Some((signal, _)) = SignalSet::all_but(&[SIGCHLD]).take(Duration::ZERO) {
-                    handle(signal, family);
+                while let Some((signal, sender)) = SignalSet::all_but(&[SIGCHLD]).take(Duration::ZERO) {
+                    handle(signal, sender, family);
                 }
                 if *stage.borrow() == LockStage::Running {
                     supervisor.channel.send(&Order::ReportedUntil(asked_us));
                 }
             }
-            signal => handle(signal, family),
+            signal => handle(signal, sender, family),
         }
     }
 }
 
-fn handle(signal: i32, Family { witness, supervisor, stage }: &Family) {
+fn handle(signal: i32, sender: i32, Family { witness, supervisor, stage }: &Family) {
     let at_us = lock_clock_us();
     let is_cancelled = stage.send_if_modified(|stage| {
         let cancels = *stage == LockStage::Waiting && Inherited::get().is_fatal(signal);
@@ -75,7 +77,7 @@ fn handle(signal: i32, Family { witness, supervisor, stage }: &Family) {
         signals::die_of(signal);
     }
     while let Ok(Some(_late)) = witness.channel.receive::<bool>(Duration::ZERO) {}
-    witness.channel.send(&signal);
+    witness.channel.send(&(signal, sender));
     let is_for_group = matches!(witness.channel.receive(PATIENCE), Ok(Some(true)));
     if signal == SIGTSTP && SignalSet::pending().contains(SIGCONT) {
         return;

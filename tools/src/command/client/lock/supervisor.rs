@@ -3,6 +3,7 @@
 //! Invariant: it never blocks on its parent, and has left the process group. So it outlasts whatever kills or stops
 //! the parent, alone or with its group.
 
+use std::fs;
 use std::io::{self, ErrorKind};
 use std::os::unix::process::ExitStatusExt;
 use std::process::ExitStatus;
@@ -14,7 +15,7 @@ use rustix::process::{getppid, setsid};
 use serde::{Deserialize, Serialize};
 
 use super::child::{Channel, Gone};
-use super::job::{CHECK_INTERVAL, Job};
+use super::job::{CHECK_INTERVAL, Job, ignores};
 use super::{RunLocked, SignalScope};
 use crate::command::shared::signals::{self, Inherited, SignalSet};
 use crate::command::shared::variables::{LOCK_NAME, LOCK_TOKEN};
@@ -60,8 +61,8 @@ struct Supervisor<'a> {
     reported_us: u64,
     /// A signal has come that may have cut the command short, before it has waited for its processes.
     is_interrupted: bool,
-    /// All processes have had a signal that asks them to end.
-    are_all_told: bool,
+    /// The latest signal, if it has asked all processes to end.
+    told_to_all: Option<i32>,
     /// The latest signal of which the parent dies if the command does.
     shared_signal: Option<i32>,
 }
@@ -97,13 +98,20 @@ impl<'a> Supervisor<'a> {
             ended_us: None,
             reported_us: 0,
             is_interrupted: false,
-            are_all_told: false,
+            told_to_all: None,
             shared_signal: None,
         })
     }
 
     fn supervise(mut self, parent: &Channel) -> Ending {
         let all = SignalSet::all_but(&[]);
+        // Signals from outside that are pending were for the group, which this process has just left.
+        while let Some((signal, sender)) = all.take(Duration::ZERO) {
+            if self.job.command == Some(sender) {
+                self.on_own_signal(signal, sender);
+            }
+        }
+        let mut is_rest_told = false;
         loop {
             let is_parent_gone = self.obey(parent, Duration::ZERO).is_err();
             if is_parent_gone || lock_clock_us() >= self.until_us {
@@ -118,17 +126,37 @@ impl<'a> Supervisor<'a> {
                 if !(is_any_left && (self.is_interrupted || status.signal().is_some())) {
                     return self.ending(status);
                 }
-                if !std::mem::replace(&mut self.are_all_told, true) {
-                    self.job.signal(SIGTERM);
+                if !std::mem::replace(&mut is_rest_told, true) {
+                    self.tell_rest(status);
                 }
             }
-            // With `kill $PPID`, a script means `ringraft lock`.
-            if let Some((signal, sender)) = all.take(CHECK_INTERVAL)
-                && signal != SIGCHLD
-                && self.job.processes().contains(&sender)
-            {
-                self.pass_on(signal, false);
+            if let Some((signal, sender)) = all.take(CHECK_INTERVAL) {
+                self.on_own_signal(signal, sender);
             }
+        }
+    }
+
+    /// A signal for this process is meant for the command, as with `kill $PPID` or `pidof`. But systemd tells each process itself.
+    fn on_own_signal(&mut self, signal: i32, sender: i32) {
+        let is_of_systemd = || fs::read(format!("/proc/{sender}/comm")).is_ok_and(|name| name == b"systemd\n");
+        if signal != SIGCHLD && sender.cast_unsigned() != std::process::id() && !is_of_systemd() {
+            self.pass_on(signal, false);
+        }
+    }
+
+    /// Asks the processes that a failed command has left to end, unless they are ending already.
+    fn tell_rest(&self, status: ExitStatus) {
+        // A SIGHUP that the command has survived was a reload.
+        let told = self.told_to_all.filter(|signal| *signal != SIGHUP || status.signal() == Some(SIGHUP));
+        let rest = self.job.processes();
+        if status.success() && told.is_none() {
+            eprintln!(
+                "ringraft: the command has exited after a signal; the lock is held until its processes end: {rest:?}"
+            );
+            return;
+        }
+        for pid in rest.into_iter().filter(|pid| told.is_none_or(|signal| ignores(*pid, signal))) {
+            signals::send(pid, SIGTERM);
         }
     }
 
@@ -171,7 +199,7 @@ impl<'a> Supervisor<'a> {
         }
         if is_fatal {
             self.is_interrupted = true;
-            self.are_all_told = is_for_all || (asks_to_end && is_for_group);
+            self.told_to_all = (is_for_all || (asks_to_end && is_for_group)).then_some(signal);
             self.shared_signal = (!is_for_all).then_some(signal);
         }
     }

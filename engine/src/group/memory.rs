@@ -45,6 +45,8 @@ pub(crate) struct MemoryGate {
     starved_ticks: u64,
     /// The latest of those ticks in which it has led without a break.
     pub(crate) led_ticks: u64,
+    /// The latest of those in which it has heard a majority, and no voter could take over.
+    pub(crate) alone_ticks: u64,
     /// The entries up to this one may pass the budget.
     overdraws_until: Index,
 }
@@ -139,7 +141,7 @@ impl MemoryGate {
 
     /// The replica has applied all that it knows to be committed.
     pub(super) fn on_caught_up(&mut self) {
-        (self.starved_ticks, self.overdraws_until) = (0, 0);
+        (self.starved_ticks, self.alone_ticks, self.overdraws_until) = (0, 0, 0);
     }
 }
 

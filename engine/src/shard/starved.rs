@@ -63,7 +63,10 @@ pub(super) fn tick<D: Disk>(
             // The time that it has waited as a follower does not count: a new leader does not know its voters yet.
             let led_ticks = group.state.memory.led_ticks.min(group.state.memory.starved_ticks());
             let until = lead_on(group, led_ticks >= shard.settings.reports(HANDOVER_REPORTS), shard.io);
-            if rules::has_led_enough(led_ticks, patience_ticks) { until } else { 0 }
+            // A voter that has just restarted may be able in a moment.
+            group.state.memory.alone_ticks =
+                if until > 0 { led_ticks.min(group.state.memory.alone_ticks + 1) } else { 0 };
+            if rules::has_led_enough(group.state.memory.alone_ticks, patience_ticks) { until } else { 0 }
         } else if group
             .core()
             .leader()

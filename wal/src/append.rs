@@ -110,6 +110,32 @@ impl<D: Disk> Wal<D> {
         Ok(self.install(group, term, index, location))
     }
 
+    /// The most bytes that [`Wal::rewrite`] takes: those of one record, for which any new batch has space.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn rewrite_bytes_max(&self) -> usize {
+        self.config.record_bytes_max
+    }
+
+    /// Appends the last entries of a group again, as they were read. They share one batch, so a crash loses none of them.
+    #[doc(hidden)]
+    pub fn rewrite(&mut self, mut records: &[u8], disk: &mut D) -> Result<(), WalError> {
+        let first = record::header(records);
+        self.check_order(first.group, first.index)?;
+        self.make_space_for_entry(records.len(), disk)?;
+        let range = self.entry_range(first.group);
+        while !records.is_empty() {
+            let (bytes, rest) = records.split_at(record::padded_record_length(records));
+            let RecordHeader { group, term, index, .. } = record::header(bytes);
+            let location = self.open.as_mut().expect("space was made").push_record(bytes);
+            self.install(group, term, index, location);
+            records = rest;
+        }
+        assert!(self.entry_range(first.group) == range, "a rewrite has changed which entries there are");
+        self.segments.release_dead();
+        Ok(())
+    }
+
     /// Appends a group's current term and vote.
     ///
     /// # Errors

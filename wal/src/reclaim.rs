@@ -5,8 +5,8 @@
 //! Invariants: only entries that a snapshot mark covers are reclaimed; a file is reused only when a batch after that
 //! mark is durable; reclaiming is recorded only in memory and in batch headers, so the host reclaims again after a
 //! restart.
-//! Live entries are never moved. A slow group keeps the oldest segment in use until the host takes a snapshot of the
-//! group.
+//! The log moves no live entry by itself. A slow group keeps the oldest segment in use until the host takes a snapshot of
+//! the group, or rewrites its entries.
 //! Only the last file can be removed, because `wal.meta` holds just their number. So a log with too many files writes to
 //! those with low numbers.
 

@@ -24,6 +24,7 @@ mod rules;
 pub(crate) mod snapshots;
 pub(crate) mod stats;
 pub(crate) mod status;
+mod tail;
 pub(crate) mod watches;
 pub(crate) mod writes;
 
@@ -43,6 +44,7 @@ use self::replication::Replication;
 use self::snapshots::Snapshots;
 use self::stats::ReplicaStats;
 use self::status::Inspector;
+use self::tail::TailMover;
 use self::watches::Watches;
 use self::writes::Writes;
 use crate::limits::Limits;
@@ -82,6 +84,7 @@ pub(crate) struct Group {
     pub(crate) members: MembershipDriver,
     pub(crate) leadership: Leadership,
     pub(crate) stats: ReplicaStats,
+    tail: TailMover,
     /// The output of the core. Its vectors are reused.
     ready: Ready,
     /// Nothing has happened since the last full tick, and only the core counts ticks.
@@ -117,6 +120,7 @@ impl Group {
             stats: ReplicaStats::default(),
             ready: Ready::default(),
             idle: false,
+            tail: TailMover::default(),
             expired_at: None,
             asked_us: None,
         }
@@ -454,6 +458,15 @@ impl Group {
                 self.advance(Input::Nothing, io);
             }
             ReadOwner::Apply => {}
+            ReadOwner::Tail => self.tail.on_read(ticket, records, &self.replication.core, &mut io.storage),
+        }
+    }
+
+    /// Its entries before `end` keep a segment in use. Moves those that no snapshot can free.
+    pub(crate) fn move_tail<D: Disk>(&mut self, end: Index, io: &mut Io<D>) {
+        // Moved entries would no longer count as committed after a restart.
+        if self.core().commit_index() >= self.replication.committed_before {
+            self.tail.begin(self.id(), end, &self.replication.core, &mut io.storage);
         }
     }
 

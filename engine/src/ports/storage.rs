@@ -20,6 +20,8 @@ pub(crate) enum ReadOwner {
     Apply,
     /// The entries are to be sent to this follower.
     Follower(NodeId),
+    /// The entries are to be moved to the end of the log.
+    Tail,
 }
 
 /// The part of a replica that works on a snapshot file.

@@ -2,7 +2,7 @@
 //!
 //! | when | what |
 //! |---|---|
-//! | the log is longer than the settings allow, or has half of the files that it should keep | the groups in its oldest segment take snapshots |
+//! | the log is longer than the settings allow, or has half of the files that it should keep | the groups in its oldest segment take snapshots, or move the entries that they cannot commit |
 //! | the log has too many files or a damaged one, or the disk is full | they also cut their logs up to their newest snapshots |
 //! | the next snapshot has no space | all groups do that, which removes their older snapshots; it waits for that |
 //! | the data has shrunk by half, or at all while space is short | all groups take a snapshot, and files of the log are removed |
@@ -109,6 +109,9 @@ impl Shrinking {
         {
             for (group, end) in shard.io.storage.wal.oldest_segment_groups() {
                 let Some(group) = shard.groups.get_mut(GroupId(group)) else { continue };
+                if shard.settings.is_report_due(shard.ticks) {
+                    group.move_tail(end, shard.io);
+                }
                 let applied = group.state.last_applied();
                 if is_urgent {
                     group.snapshots.release(applied.min(end - 1));

@@ -4,7 +4,7 @@ use ringraft_wal::record::RecordError;
 use ringraft_wal::{Appended, BatchSize, EntryBytes, FileNumber, RecordPlace, Stats, WalConfig, WalError};
 
 use crate::common::operations::io_error;
-use crate::common::{BLOCK, Log, config, read, small};
+use crate::common::{BLOCK, Log, config, read, read_all, small};
 use crate::reference::bytes::Record;
 use crate::reference::recover_with_both;
 
@@ -301,5 +301,23 @@ fn an_error_is_retryable_exactly_if_the_same_call_succeeds_once_the_disk_has_cau
         let error = call(&mut log).unwrap();
         log.flush();
         assert_eq!(error.is_retryable(), call(&mut log).is_none(), "{error}");
+    }
+}
+
+#[test]
+fn rewritten_entries_share_a_batch_however_full_the_open_one_is() {
+    for others in 0..40 {
+        let mut log = Log::new(config());
+        log.flushed_entries(1, 1, 4, if others % 3 == 0 { BLOCK * 3 / 2 } else { 100 });
+        let records = read_all(&mut log, 1);
+        (1..=others).for_each(|index| _ = log.entry(2, 1, index, 100));
+        log.wal.rewrite(&records, &mut log.disk).unwrap();
+        log.submit();
+        while log.wal.in_flight() > 0 {
+            log.finish(0);
+            let (mut reopened, _) = Log::open(config(), log.crashed()).unwrap();
+            assert_eq!(read_all(&mut reopened, 1), records, "behind {others} others");
+            log.submit();
+        }
     }
 }

@@ -1,0 +1,74 @@
+//! Moves the uncommitted entries of a replica without a leader to the end of its shard's log.
+//!
+//! No snapshot can free them, and segments are freed oldest first. So a group that lacks a majority would let the log grow
+//! until the other groups of its shard have no space.
+//! Invariant: the entries stay the same. All of them move in one batch, or none does, because the first replaces the others.
+
+use ringraft_raft::{GroupId, Index, RaftCore};
+use ringraft_wal::{Disk, ReadTicket, record};
+
+use crate::ports::storage::{ReadOwner, Storage};
+
+/// The entries that are being read for a move.
+#[derive(Debug, Default)]
+pub(crate) struct TailMover {
+    read: Option<ReadTicket>,
+    records: Vec<u8>,
+}
+
+fn can_move<D: Disk>(core: &RaftCore, storage: &Storage<D>) -> bool {
+    let bytes = core.uncommitted_bytes() as usize;
+    core.leader().is_none()
+        && core.durable_index() == core.last().index
+        && bytes <= storage.wal.rewrite_bytes_max()
+        && storage.wal.has_room(bytes)
+}
+
+impl TailMover {
+    /// Begins a move, if the entries before `end` are in the way and some of them may never be committed.
+    pub(super) fn begin<D: Disk>(&mut self, group: GroupId, end: Index, core: &RaftCore, storage: &mut Storage<D>) {
+        let first = core.commit_index() + 1;
+        if self.read.is_none() && first < end && can_move(core, storage) {
+            self.read_on(group, first, Vec::new(), storage);
+        }
+    }
+
+    fn read_on<D: Disk>(&mut self, group: GroupId, next: Index, records: Vec<u8>, storage: &mut Storage<D>) {
+        let bytes_max = storage.wal.rewrite_bytes_max();
+        self.read = storage.read_entries(ReadOwner::Tail, group, next, bytes_max).ok();
+        self.records = self.read.map_or_else(Vec::new, |_| records);
+    }
+
+    /// Takes records that were read, and writes them when it has all. There are none if they were replaced, or are damaged.
+    pub(super) fn on_read<D: Disk>(
+        &mut self,
+        ticket: ReadTicket,
+        read: &[u8],
+        core: &RaftCore,
+        storage: &mut Storage<D>,
+    ) {
+        if self.read.take_if(|own| *own == ticket).is_none() {
+            return;
+        }
+        let mut records = std::mem::take(&mut self.records);
+        if read.is_empty() || !can_move(core, storage) {
+            return;
+        }
+        records.extend(read);
+        let mut rest = &records[..];
+        let mut next = core.commit_index() + 1;
+        while !rest.is_empty() {
+            let header = record::header(rest);
+            if header.index != next || core.term_at(next) != Some(header.term) {
+                return; // a leader has come meanwhile
+            }
+            rest = &rest[record::padded_record_length(rest)..];
+            next += 1;
+        }
+        if next <= core.last().index {
+            self.read_on(GroupId(record::header(&records).group), next, records, storage);
+        } else {
+            _ = storage.wal.rewrite(&records, &mut storage.disk); // or at a later tick
+        }
+    }
+}

@@ -5,7 +5,7 @@
 //! - A token is the version at which the log gave the lock to its holder, and only the newest one writes.
 //! - Before its deadline, nobody takes a lock ahead of a waiter that came earlier and has not left or died.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use ringraft_net::slots::{group_of_key, hash_tag};
 use ringraft_net::wire::items::version_at;
@@ -70,6 +70,8 @@ pub(crate) fn check(attempts: &[&Attempt], logs: &BTreeMap<u32, Replayed>, judge
 #[derive(Default)]
 struct LockModel<'a> {
     token: u64,
+    /// Whoever has joined and was not removed, dead or alive.
+    listed: BTreeSet<&'a [u8]>,
     /// The waiters in the order of their arrival, each with the time of the log at which it counts as dead.
     waiters: Vec<(&'a [u8], u64)>,
 }
@@ -116,8 +118,8 @@ fn follow<'a>(attempts: &[&Attempt], log: &'a Replayed) -> Result<BTreeMap<u64, 
                         format!("{operations:?} in entry {index}"),
                     ));
                 }
-                [b"RPUSH", _, own] => {
-                    lock.waiters.retain(|(id, _)| *id != own);
+                [b"LREM", _, _, id] => _ = lock.listed.remove(id),
+                [b"RPUSH", _, own] if lock.listed.insert(own) => {
                     lock.waiters.push((own, now_ms + number(first[4]).unsigned_abs()));
                 }
                 [b"SET", key, b"", b"PX", ms] => {

@@ -7,6 +7,8 @@
 //! ```
 //! Invariants:
 //! - A waiter watches one key: that of the waiter before it, or the lock if there is none. So a release wakes one.
+//! - Nobody moves back in the list, or two could wait for each other. A request to join may arrive twice or late, so an id
+//!   can stand there twice: its first place counts.
 //! - The queue only decides who tries next. Whatever happens to it, there is one holder.
 
 use super::holder::Holder;
@@ -126,10 +128,11 @@ impl Waiter {
         let command = Operation::command;
         let list = &[&self.holder.token_key[..], b":waiters"].concat();
         let own_key = &self.key_of(&self.id);
-        let unlist = |id: &[u8]| command(&[b"LREM", list, b"1", id]);
+        let unlist = |id: &[u8]| command(&[b"LREM", list, b"0", id]);
         let keep_list = || command(&[b"PEXPIRE", list, &milliseconds(LIST_US)]);
         let leave = || [unlist(&self.id), command(&[b"DEL", own_key]), keep_list()];
         let keep_own = || command(&[b"SET", own_key, b"", b"PX", &milliseconds(self.place_us())]);
+        let place_of = |id: &[u8]| command(&[b"LPOS", list, id]);
         let exists = || command(&[b"EXISTS", &self.awaited()]);
         WaiterStep::Request(match self.phase {
             Take => {
@@ -141,12 +144,13 @@ impl Waiter {
                 }
                 request
             }
-            Join => vec![keep_own(), unlist(&self.id), command(&[b"RPUSH", list, &self.id]), keep_list()],
+            Join => vec![keep_own(), command(&[b"RPUSH", list, &self.id]), keep_list()],
             Look if self.uses_queue => vec![exists(), command(&[b"LRANGE", list, b"0", b"-1"])],
             Look => vec![exists()],
             Remove => vec![check(&self.awaited(), 0), unlist(self.before.as_deref().unwrap_or_default()), keep_list()],
             Stay => {
-                let request = [exists(), command(&[b"LPOS", list, &self.id]), keep_own()];
+                let request =
+                    [exists(), place_of(self.before.as_ref().unwrap_or(&self.id)), place_of(&self.id), keep_own()];
                 request.into_iter().chain(self.is_next.then(keep_list)).collect()
             }
             Confirm => self.holder.renewal(),
@@ -188,7 +192,7 @@ impl Waiter {
             }
             (Join | Stay, Ok((_, values, _))) => {
                 self.stay_us = (self.sent_us + self.place_us() / 2).max(now_us + self.place_us() / 4);
-                let is_behind_another = matches!(values[..], [Value::Integer(1), Value::Integer(1..), _]);
+                let is_behind_another = matches!(values[..], [Value::Integer(1), Value::Integer(other), Value::Integer(own), _] if other + 1 == own);
                 if is_behind_another && self.watch.is_some() { Wait } else { Look }
             }
             (Look, Ok((at, values, _))) => self.on_look(at, &values),

@@ -76,15 +76,13 @@ impl Chronicle {
             .fold(u64::MAX, u64::min)
     }
 
-    /// Whether a new leader may be unable to learn how much time has passed: by more than pauses of the other nodes.
-    pub(super) fn may_lose_time(&self, election: &Election) -> bool {
-        if !self.elections.iter().any(|other| other.group == election.group && other.at_us < election.at_us) {
-            return false;
-        }
-        let (from_us, until_us) = (election.at_us.saturating_sub(RECOVERY_US), election.at_us + RECOVERY_US);
-        self.hindrances
-            .iter()
-            .any(|(cause, begin, end)| *cause != Cause::Pause && *begin <= until_us && from_us <= *end)
+    /// Whether a new leader may be unable to learn how much time has passed since `logged_us`, the last time in its log.
+    /// Pauses are no reason for that while a replica keeps running.
+    pub(super) fn may_lose_time(&self, election: &Election, logged_us: u64) -> bool {
+        let is_witnessed = election.members.iter().any(|(_, since_us)| *since_us <= logged_us);
+        self.hindrances.iter().any(|(cause, begin, end)| {
+            (*cause != Cause::Pause || !is_witnessed) && *begin <= election.at_us + RECOVERY_US && logged_us <= *end
+        })
     }
 
     pub(crate) fn process_ends(&mut self, node: usize, now_us: u64) {

@@ -94,7 +94,17 @@ pub(crate) fn check_absolute_times(logs: &BTreeMap<u32, Replayed>, Judge { plan,
             let is_between =
                 |election: &&Election| election.group == *group && (from_us..=until_us).contains(&election.at_us);
             let elections = chronicle.elections.iter().filter(is_between);
-            let is_excused = elections.clone().any(|election| chronicle.may_lose_time(election));
+            let is_excused = offset_ms > before_ms
+                && elections.clone().any(|election| {
+                    let logged_us = earlier
+                        .iter()
+                        .map(|(_, ms)| Calendar::true_us(ms + offset_ms))
+                        .rfind(|at_us| *at_us + TELL_US / 10 < election.at_us);
+                    chronicle.may_lose_time(
+                        election,
+                        logged_us.unwrap_or(0).saturating_sub(offset_ms.abs_diff(before_ms) * 1_000),
+                    )
+                });
             if !is_excused && offset_ms > before_ms + elections.count() as u64 * loss_ms {
                 let seen = format!(
                     "group {group} moves them from {before_ms} to {offset_ms} ms in entry {index}, before {until_us} us"

@@ -408,7 +408,7 @@ impl<D: Disk> Shard<D> {
         match (&read.result, self.groups.get_mut(GroupId(read.group)), owner) {
             (Ok(records), Some(group), Some(owner)) => group.on_log_read(owner, read.ticket, records, &mut self.io),
             (Err(_), Some(group), Some(owner @ ReadOwner::Tail)) => {
-                group.on_log_read(owner, read.ticket, &[], &mut self.io)
+                group.on_log_read(owner, read.ticket, &[], &mut self.io);
             }
             (Ok(_), ..) => {}
             // The state has what the follower lacks, so it gets a snapshot.

@@ -10,7 +10,7 @@
 //! redis ──── Redis commands and replies           keys ──── bounds of key ranges
 //! pending ── connections in their handshake       text ──── files that people save, as text
 //! client_library ── the client                    compat ── what only releases need
-//! status ─── the JSON of a shard's status, as programs read it
+//! status_report ── the JSON of a shard's status   status ── excerpts of it
 //! ```
 //!
 //! Invariants: `frame`, `wire`, `handshake` and `link` use no I/O, clock or ambient randomness. Bytes from a socket
@@ -44,6 +44,7 @@ mod shared_settings;
 pub mod slots;
 pub mod socket;
 mod status;
+mod status_report;
 pub mod text;
 pub mod tls;
 pub mod wire;

@@ -1,9 +1,8 @@
-//! A shard's status as programs read it from its JSON. Keys without a field here are skipped without being stored.
+//! The excerpts of a shard's status that releases export. `status_report.rs` has the whole of it.
 
 use std::collections::BTreeMap;
 
-use serde::Deserialize;
-use serde::de::IgnoredAny;
+use serde::{Deserialize, Serialize};
 
 /// A replica on the node that was asked.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
@@ -40,7 +39,7 @@ pub struct ReplicaView {
 }
 
 /// A member's replication progress, as known to its leader.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FollowerView {
     /// The node.
     pub node: u64,
@@ -51,7 +50,7 @@ pub struct FollowerView {
 }
 
 /// A group that has no replica on the node that was asked.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ElsewhereView {
     /// The group.
     pub group: u32,
@@ -80,55 +79,6 @@ pub struct NodeView {
     pub grpc_address: String,
 }
 
-/// The status of one shard.
-#[derive(Clone, Debug, Default, Deserialize)]
-pub struct ShardView {
-    /// Its node.
-    #[serde(default)]
-    pub node: u64,
-    /// Its number on that node.
-    #[serde(default)]
-    pub shard: u16,
-    /// The node's own clock.
-    pub now_us: u64,
-    /// The replicas that live there.
-    pub groups: Vec<ReplicaView>,
-    /// Its groups that have no replica there.
-    #[serde(default)]
-    pub elsewhere: Vec<ElsewhereView>,
-    /// The other nodes; empty except in shard 0.
-    #[serde(default)]
-    pub nodes: Vec<NodeView>,
-    /// The epoch of the topology that it acts on.
-    #[serde(default)]
-    pub topology_epoch: u64,
-    /// The CPU time of the node; nodes of protocol 6 do not say it.
-    pub process_cpu_us: Option<u64>,
-    /// Its log.
-    #[serde(default)]
-    pub wal: LogView,
-    /// What its machine withholds, such as io_uring.
-    #[serde(default)]
-    pub caveats: Vec<String>,
-    /// For how long each kind of background work has been under way.
-    #[serde(default)]
-    pub background_us: std::collections::BTreeMap<String, u64>,
-    /// Whether its disk stands still.
-    pub disk_stalled: bool,
-    /// Whether its disk is slow.
-    #[serde(default)]
-    pub disk_slow: bool,
-    /// Present while the node repairs itself.
-    #[serde(default)]
-    pub repair: Option<IgnoredAny>,
-    /// The node's HTTP address; empty if it has none.
-    #[serde(default)]
-    pub http_address: String,
-    /// The node's gRPC address; empty if it has none.
-    #[serde(default)]
-    pub grpc_address: String,
-}
-
 /// One line for each caveat, with the nodes that have it.
 pub fn caveat_lines<'a>(caveats: impl IntoIterator<Item = (u64, &'a str)>) -> Vec<String> {
     let mut by_text: BTreeMap<&str, Vec<String>> = BTreeMap::new();
@@ -137,12 +87,4 @@ pub fn caveat_lines<'a>(caveats: impl IntoIterator<Item = (u64, &'a str)>) -> Ve
     }
     let name = |nodes: &[String]| if nodes.len() == 1 { "node" } else { "nodes" };
     by_text.iter().map(|(text, nodes)| format!("{} {}: {text}", name(nodes), nodes.join(", "))).collect()
-}
-
-/// The log of a shard.
-#[derive(Clone, Copy, Debug, Default, Deserialize)]
-pub struct LogView {
-    /// Flushes since the start.
-    #[serde(default)]
-    pub flushes: u64,
 }

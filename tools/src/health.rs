@@ -4,10 +4,9 @@
 //! the second.
 //! Invariant: missing information counts as a problem.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use ringraft_net::wire::Topology;
-use serde_json::Value;
 
 use crate::resharding::Resharding;
 use crate::status::{ClusterStatus, GroupStatus};
@@ -69,20 +68,17 @@ fn of_nodes(topology: &Topology, status: &ClusterStatus, without: Option<u64>) -
             problems.push(format!("{name} does not answer: {}", silent.error));
         }
     }
-    let listed = |nodes: Vec<u64>, what: &str| -> Vec<String> {
+    let listed = |nodes: BTreeSet<u64>, what: &str| -> Vec<String> {
         nodes.into_iter().filter(counts).map(|node| format!("node {node} {what}")).collect()
     };
-    problems.extend(listed(status.doubled_nodes().into_iter().collect(), "runs twice"));
+    problems.extend(listed(status.doubled_nodes(), "runs twice"));
     problems.extend(listed(status.newcomers().into_keys().collect(), "is new and waits for other nodes"));
-    problems.extend(listed(status.joining_nodes().into_iter().collect(), "is still joining"));
-    problems.extend(listed(status.nodes_with("stopping").into_iter().collect(), "is stopping"));
-    problems.extend(listed(status.full_nodes().into_iter().collect(), "has a full disk"));
-    problems.extend(listed(status.nodes_with("disk_stalled").into_iter().collect(), "has a disk that does not answer"));
-    let with = |key: &str, holds: fn(&Value) -> bool| {
-        status.shards.iter().filter(|shard| shard.rest.get(key).is_some_and(holds)).map(|shard| shard.node).collect()
-    };
-    problems.extend(listed(with("repair", Value::is_object), "repairs a damaged log"));
-    problems.extend(listed(with("damaged_files", |files| files.get(0).is_some()), "replaces a damaged file"));
+    problems.extend(listed(status.joining_nodes(), "is still joining"));
+    problems.extend(listed(status.nodes_where(|shard| shard.stopping), "is stopping"));
+    problems.extend(listed(status.full_nodes(), "has a full disk"));
+    problems.extend(listed(status.nodes_where(|shard| shard.disk_stalled), "has a disk that does not answer"));
+    problems.extend(listed(status.nodes_where(|shard| shard.repair.is_some()), "repairs a damaged log"));
+    problems.extend(listed(status.nodes_where(|shard| !shard.damaged_files.is_empty()), "replaces a damaged file"));
     problems.dedup();
     problems
 }
@@ -96,21 +92,18 @@ fn of_group(
 ) -> Vec<String> {
     let are_alike = |one, other| resharding.is_none_or(|change| change.are_alike(one, other));
     let is_halved = |(node, replica): (u64, &GroupStatus)| {
-        let voters = nodes(replica, "voters");
-        resharding.is_some()
-            && !voters.is_empty()
-            && 2 * voters.iter().filter(|voter| are_alike(node, **voter)).count() == voters.len()
+        let voters = replica.report().voters;
+        !voters.is_empty() && 2 * voters.iter().filter(|voter| are_alike(node, **voter)).count() == voters.len()
     };
-    if status.replicas(group).any(is_halved) {
+    if resharding.is_some() && status.replicas(group).any(is_halved) {
         return Vec::new(); // it has no majority until the next node has restarted
     }
     let leader = status.leaders().get(&group).map(|(node, _)| *node);
     let leader = leader.and_then(|leader| status.replicas(group).find(|(node, _)| *node == leader));
     let Some((leading, leader)) = leader else { return vec!["no leader serves requests".to_owned()] };
-    let [voters, outgoing, learners] = ["voters", "outgoing", "learners"].map(|name| nodes(leader, name));
-    let is_changing = !outgoing.is_empty()
-        || leader.rest.get("change").and_then(Value::as_str).is_none_or(|change| !matches!(change, "idle" | "settled"));
-    if is_changing {
+    let leader = leader.report();
+    let (voters, learners) = (&leader.voters, &leader.learners);
+    if leader.is_changing() {
         return vec!["its members are being changed".to_owned()];
     }
     let mut problems = Vec::new();
@@ -120,7 +113,7 @@ fn of_group(
         problems.push(format!("without node {node} it has no majority, since {} of its members vote", voters.len()));
     }
     for member in
-        voters.iter().chain(&learners).filter(|member| Some(**member) != without && are_alike(leading, **member))
+        voters.iter().chain(learners).filter(|member| Some(**member) != without && are_alike(leading, **member))
     {
         let replica = status.replicas(group).find(|(node, _)| node == member);
         let follows = |replica: &GroupStatus| (replica.term, replica.leader) == (leader.term, Some(leading));
@@ -134,15 +127,10 @@ fn of_group(
     problems
 }
 
-fn nodes(replica: &GroupStatus, name: &str) -> Vec<u64> {
-    let listed = replica.rest.get(name).and_then(Value::as_array);
-    listed.into_iter().flatten().filter_map(Value::as_u64).collect()
-}
-
 #[cfg(test)]
 mod tests {
     use ringraft_net::wire::NodeInfo;
-    use serde_json::json;
+    use serde_json::{Value, json};
 
     use super::*;
 

@@ -44,16 +44,13 @@ pub struct Recommendation {
 /// The nodes that answered, in the order of their ids.
 #[must_use]
 pub fn nodes(status: &ClusterStatus) -> Vec<NodeProtection> {
-    let reported = status.shards.iter().filter(|shard| shard.shard == 0).map(|shard| {
-        let number = |name: &str| shard.rest.get(name).and_then(serde_json::Value::as_u64).unwrap_or(0);
-        NodeProtection {
-            node: shard.node,
-            tls: shard.rest.get("tls").and_then(serde_json::Value::as_str).unwrap_or(MODES[0]).to_owned(),
-            certificate_ends_s: number("certificate_ends_s"),
-            plain_connections: number("plain_connections"),
-            plain_connections_ever: number("plain_connections_ever"),
-            access_enforced: shard.rest.get("access_enforced").is_some_and(|enforced| enforced == true),
-        }
+    let reported = status.reports().filter(|shard| shard.shard == 0).map(|shard| NodeProtection {
+        node: shard.node,
+        tls: if shard.tls.is_empty() { MODES[0].to_owned() } else { shard.tls },
+        certificate_ends_s: shard.certificate_ends_s,
+        plain_connections: shard.plain_connections,
+        plain_connections_ever: shard.plain_connections_ever,
+        access_enforced: shard.access_enforced,
     });
     let mut nodes: Vec<NodeProtection> = reported.collect();
     nodes.sort_by_key(|node| node.node);

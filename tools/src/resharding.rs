@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
+use ringraft_net::internal::ShardReport;
 use ringraft_net::wire::Topology;
-use serde_json::Value;
 
-use crate::status::{self, ClusterStatus, ShardStatus};
+use crate::status::{self, ClusterStatus};
 
 /// A change that is under way. The lists have only nodes that answer.
 #[derive(Debug)]
@@ -29,29 +29,23 @@ impl Resharding {
     /// `None` if no change is under way.
     #[must_use]
     pub fn of(status: &ClusterStatus) -> Option<Self> {
-        let number = |shard: &ShardStatus, key: &str| shard.rest.get(key).and_then(Value::as_u64);
-        let firsts = || status.shards.iter().filter(|shard| shard.shard == 0);
-        let newest =
-            firsts().max_by_key(|shard| (number(shard, "topology_epoch"), number(shard, "next_shards").is_none()))?;
-        let shards = number(newest, "next_shards").or_else(|| Some(addresses(newest)?.len() as u64))?;
-        let has_them = |shard: &&ShardStatus| addresses(shard).is_none_or(|own| own.len() as u64 == shards);
-        let unchanged = || firsts().filter(|shard| !has_them(shard));
+        let firsts: Vec<ShardReport> = status.reports().filter(|shard| shard.shard == 0).collect();
+        let newest = firsts.iter().max_by_key(|shard| (shard.topology_epoch, shard.next_shards.is_none()))?;
+        let own = |shard: &ShardReport| u16::try_from(shard.shard_addresses.len()).ok().filter(|count| *count > 0);
+        let shards = newest.next_shards.or(own(newest))?;
+        let has_them = |shard: &&ShardReport| own(shard).is_none_or(|own| own == shards);
+        let unchanged = || firsts.iter().filter(|shard| !has_them(shard));
+        let is_unaware = |shard: &&ShardReport| shard.shards_at_next_start.or(shard.next_shards) != Some(shards);
+        let is_asking = |shard: ShardReport| shard.repair.is_some_and(|repair| repair.stage == "asking");
         let change = Self {
-            shards: u16::try_from(shards).ok()?,
-            changed: firsts().filter(has_them).map(|shard| shard.node).collect(),
+            shards,
+            changed: firsts.iter().filter(has_them).map(|shard| shard.node).collect(),
             unchanged: unchanged().map(|shard| shard.node).collect(),
-            unaware: unchanged()
-                .filter(|shard| number(shard, "shards_at_next_start").or(number(shard, "next_shards")) != Some(shards))
-                .map(|shard| shard.node)
-                .collect(),
-            has_ended: number(newest, "next_shards").is_none(),
-            is_degraded: !status.unreachable.is_empty()
-                || status
-                    .shards
-                    .iter()
-                    .any(|shard| shard.rest.get("repair").is_some_and(|repair| repair["stage"] == "asking")),
+            unaware: unchanged().filter(is_unaware).map(|shard| shard.node).collect(),
+            has_ended: newest.next_shards.is_none(),
+            is_degraded: !status.unreachable.is_empty() || status.reports().any(is_asking),
         };
-        let is_under_way = number(newest, "next_shards").is_some() || !change.unchanged.is_empty();
+        let is_under_way = !change.has_ended || !change.unchanged.is_empty();
         Some(change).filter(|_| is_under_way && status.clusters().len() <= 1)
     }
 
@@ -97,17 +91,13 @@ impl fmt::Display for Resharding {
     }
 }
 
-/// The addresses of the shards of a node, if it tells them. One that is not a member yet does not.
-fn addresses(shard: &ShardStatus) -> Option<Vec<String>> {
-    serde_json::from_value(shard.rest.get("shard_addresses")?.clone()).ok().filter(|own: &Vec<String>| !own.is_empty())
-}
-
 /// Gives each node of `topology` the shards that it says it has: the node that showed it knew only its own number.
 /// Returns whether anything has changed.
 pub fn correct(topology: &mut Topology, status: &ClusterStatus) -> bool {
     let mut has_changed = false;
     for node in &mut topology.nodes {
-        let told = status.shards.iter().find(|shard| shard.node == node.node).and_then(addresses);
+        let told =
+            status.shards.iter().find(|shard| shard.node == node.node).map(|shard| shard.report().shard_addresses);
         if let Some(own) = told.filter(|own| own.len() != node.addresses.len() && own.first() == node.addresses.first())
         {
             (node.addresses, has_changed) = (own, true);

@@ -6,6 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::thread;
 
 use anyhow::{Context, Result, bail};
+use ringraft_net::internal::{ReplicaReport, ShardReport, StatusRefusal};
+use serde::de::value::MapDeserializer;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -53,18 +55,33 @@ pub struct GroupStatus {
     pub rest: BTreeMap<String, Value>,
 }
 
+/// Reads the fields that a frozen type keeps by name. [`shard`] has checked their types.
+fn typed<'a, T: Deserialize<'a> + Default>(rest: &'a BTreeMap<String, Value>) -> T {
+    T::deserialize(MapDeserializer::new(rest.iter().map(|(key, value)| (key.as_str(), value)))).unwrap_or_default()
+}
+
+impl ShardStatus {
+    /// All fields but `groups`, with their types.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn report(&self) -> ShardReport {
+        ShardReport { node: self.node, shard: self.shard, ..typed(&self.rest) }
+    }
+}
+
 impl GroupStatus {
+    /// All fields, with their types.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn report(&self) -> ReplicaReport {
+        serde_json::to_value(self).and_then(serde_json::from_value).unwrap_or_default()
+    }
+
     /// A leader that has applied an entry of its own term: it takes writes and reads.
     #[must_use]
     pub fn is_serving_leader(&self) -> bool {
         self.role == "leader" && self.serving
     }
-}
-
-/// The reply of a shard that refuses to report its status.
-#[derive(Deserialize)]
-struct StatusRefusal {
-    error: String,
 }
 
 /// A shard that did not answer.
@@ -86,6 +103,18 @@ pub struct ClusterStatus {
 }
 
 impl ClusterStatus {
+    /// The [report](ShardStatus::report) of each shard.
+    #[doc(hidden)]
+    pub fn reports(&self) -> impl Iterator<Item = ShardReport> + Clone {
+        self.shards.iter().map(ShardStatus::report)
+    }
+
+    /// The nodes with a shard of which this holds.
+    #[doc(hidden)]
+    pub fn nodes_where(&self, holds: impl Fn(&ShardReport) -> bool) -> BTreeSet<u64> {
+        self.reports().filter(holds).map(|shard| shard.node).collect()
+    }
+
     /// The serving leader of each group, as (node, term). If a deposed leader still claims to lead, the highest term
     /// wins.
     #[must_use]
@@ -113,84 +142,51 @@ impl ClusterStatus {
         all.filter(move |(_, status)| status.group == group)
     }
 
-    /// The clusters that these nodes belong to, by id; more than one if an old cluster runs beside a recovered one.
-    #[must_use]
-    pub fn clusters(&self) -> BTreeMap<&str, BTreeSet<u64>> {
-        let mut clusters: BTreeMap<&str, BTreeSet<u64>> = BTreeMap::new();
-        for shard in &self.shards {
-            if let Some(id) = shard.rest.get("cluster_id").and_then(Value::as_str) {
-                clusters.entry(id).or_default().insert(shard.node);
-            }
-        }
-        clusters
-    }
-
     /// Nodes whose id is used by more than one process, according to their peers.
     #[must_use]
     pub fn doubled_nodes(&self) -> BTreeSet<u64> {
-        let reported = self.shards.iter().filter_map(|shard| shard.rest.get("doubled_nodes")?.as_array());
-        reported.flatten().filter_map(Value::as_u64).collect()
+        self.reports().flat_map(|shard| shard.doubled_nodes).collect()
     }
 
     /// New nodes that take no part yet, each with the nodes that it has not met.
     #[must_use]
     pub fn newcomers(&self) -> BTreeMap<u64, Vec<u64>> {
-        let missing = |shard: &ShardStatus| {
-            let reported = shard.rest.get("missing_founders")?.as_array()?;
-            let nodes: Vec<u64> = reported.iter().filter_map(Value::as_u64).collect();
-            (!nodes.is_empty()).then_some((shard.node, nodes))
-        };
-        self.shards.iter().filter_map(missing).collect()
+        self.reports()
+            .map(|shard| (shard.node, shard.missing_founders))
+            .filter(|(_, missing)| !missing.is_empty())
+            .collect()
     }
 
     /// Nodes whose disk has no space for more data.
     #[must_use]
     pub fn full_nodes(&self) -> BTreeSet<u64> {
-        let is_full = |shard: &&ShardStatus| shard.rest.get("wal").is_some_and(|wal| wal["full"] == true);
-        self.shards.iter().filter(is_full).map(|shard| shard.node).collect()
-    }
-
-    /// The nodes of which a shard reports `true` under this key, such as `drained` or `needs_operator`.
-    #[must_use]
-    pub fn nodes_with(&self, key: &str) -> BTreeSet<u64> {
-        let says_so = |shard: &&ShardStatus| shard.rest.get(key) == Some(&Value::Bool(true));
-        self.shards.iter().filter(says_so).map(|shard| shard.node).collect()
+        self.nodes_where(|shard| shard.wal.full)
     }
 
     /// The nodes that are still getting their first data.
     #[must_use]
     pub fn joining_nodes(&self) -> BTreeSet<u64> {
-        let reported = self.shards.iter().filter_map(|shard| shard.rest.get("joining_nodes")?.as_array());
-        reported.flatten().filter_map(Value::as_u64).collect()
+        self.reports().flat_map(|shard| shard.joining_nodes).collect()
     }
 
     /// The groups that have fewer voters than they should, each with both numbers.
     #[must_use]
     pub fn groups_short_of_voters(&self) -> BTreeMap<u32, (u64, u64)> {
-        let led = self.shards.iter().flat_map(|shard| shard.groups.iter().map(move |group| (shard, group)));
-        let counted = led.filter(|(_, group)| group.is_serving_leader()).filter_map(|(shard, group)| {
-            let voters = group.rest.get("voters")?.as_array()?.len() as u64;
-            Some((group.group, (voters, shard.rest.get("voters_wanted")?.as_u64()?)))
+        let counted = self.shards.iter().flat_map(|shard| {
+            let (led, wanted) =
+                (shard.groups.iter().filter(|group| group.is_serving_leader()), shard.report().voters_wanted);
+            led.map(move |group| (group.group, (group.report().voters.len() as u64, wanted)))
         });
         counted.filter(|(_, (voters, wanted))| voters < wanted).collect()
-    }
-
-    /// What the nodes warn of, each text once per node.
-    #[must_use]
-    pub fn warnings(&self) -> BTreeSet<(u64, &str)> {
-        self.texts("warnings")
     }
 
     /// What the machines withhold from the nodes, one line each.
     #[doc(hidden)]
     #[must_use]
     pub fn caveats(&self) -> Vec<String> {
-        ringraft_net::internal::caveat_lines(self.texts("caveats"))
-    }
-
-    fn texts(&self, key: &str) -> BTreeSet<(u64, &str)> {
-        let listed = self.shards.iter().filter_map(|shard| Some((shard.node, shard.rest.get(key)?.as_array()?)));
-        listed.flat_map(|(node, texts)| texts.iter().filter_map(move |text| Some((node, text.as_str()?)))).collect()
+        let of_shard = |shard: ShardReport| shard.caveats.into_iter().map(move |text| (shard.node, text));
+        let caveats: BTreeSet<_> = self.reports().flat_map(of_shard).collect();
+        ringraft_net::internal::caveat_lines(caveats.iter().map(|(node, text)| (*node, text.as_str())))
     }
 
     /// The acknowledged entries that nodes have lost, as reported by them or their leaders: one sentence per node and
@@ -198,10 +194,9 @@ impl ClusterStatus {
     #[must_use]
     pub fn losses(&self) -> Vec<String> {
         let mut lost: BTreeMap<(u64, u64), (u64, u64)> = BTreeMap::new();
-        for loss in self.shards.iter().filter_map(|shard| shard.rest.get("losses")?.as_array()).flatten() {
-            let number = |name: &str| loss.get(name).and_then(Value::as_u64).unwrap_or(0);
-            let (first, last) = (number("first_index"), number("last_index"));
-            let known = lost.entry((number("node"), number("group"))).or_insert((first, last));
+        for loss in self.reports().flat_map(|shard| shard.losses) {
+            let (first, last) = (loss.first_index, loss.last_index);
+            let known = lost.entry((loss.node, loss.group.into())).or_insert((first, last));
             *known = (known.0.min(first), known.1.max(last));
         }
         let reported = lost.into_iter().map(|((node, group), (first, last))| {
@@ -228,6 +223,35 @@ impl ClusterStatus {
     }
 }
 
+// The signatures of these are frozen, and take a key or borrow from `rest`. No other code reads a status by name.
+impl ClusterStatus {
+    /// The clusters that these nodes belong to, by id; more than one if an old cluster runs beside a recovered one.
+    #[must_use]
+    pub fn clusters(&self) -> BTreeMap<&str, BTreeSet<u64>> {
+        let mut clusters: BTreeMap<&str, BTreeSet<u64>> = BTreeMap::new();
+        for shard in &self.shards {
+            if let Some(id) = shard.rest.get("cluster_id").and_then(Value::as_str) {
+                clusters.entry(id).or_default().insert(shard.node);
+            }
+        }
+        clusters
+    }
+
+    /// The nodes of which a shard reports `true` under this key, such as `drained` or `needs_operator`.
+    #[must_use]
+    pub fn nodes_with(&self, key: &str) -> BTreeSet<u64> {
+        let says_so = |shard: &&ShardStatus| shard.rest.get(key) == Some(&Value::Bool(true));
+        self.shards.iter().filter(says_so).map(|shard| shard.node).collect()
+    }
+
+    /// What the nodes warn of, each text once per node.
+    #[must_use]
+    pub fn warnings(&self) -> BTreeSet<(u64, &str)> {
+        let listed = self.shards.iter().filter_map(|shard| Some((shard.node, shard.rest.get("warnings")?.as_array()?)));
+        listed.flat_map(|(node, texts)| texts.iter().filter_map(move |text| Some((node, text.as_str()?)))).collect()
+    }
+}
+
 /// Asks one shard.
 ///
 /// # Errors
@@ -235,10 +259,11 @@ impl ClusterStatus {
 pub fn shard(address: &str) -> Result<ShardStatus> {
     let (mut connection, _) = admin::connect(address)?;
     let text = connection.status()?;
-    if let Ok(StatusRefusal { error }) = serde_json::from_str(&text) {
-        bail!("{error}");
+    if let Ok(refusal) = serde_json::from_str::<StatusRefusal>(&text) {
+        bail!(refusal);
     }
-    serde_json::from_str(&text).with_context(|| format!("{address} answered with a status this version does not know"))
+    let status = serde_json::from_str::<ShardReport>(&text).and_then(|_| serde_json::from_str(&text));
+    status.with_context(|| format!("{address} answered with a status this version does not know"))
 }
 
 /// Asks all shards at once.

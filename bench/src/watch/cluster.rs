@@ -21,7 +21,7 @@ use crate::clock::{Clock, MonotonicClock};
 use crate::watch::nodes::NodeNews;
 use crate::watch::system::ServerProcess;
 use ringraft_client::blocking::ShardConnection;
-use ringraft_net::internal::ShardView;
+use ringraft_net::internal::ShardReport;
 use ringraft_net::tls::Tls;
 use ringraft_net::wire::Topology;
 
@@ -90,9 +90,9 @@ pub fn watch(
 pub(crate) fn flushes_by_node(addresses: &[String], tls: &Tls) -> BTreeMap<u64, u64> {
     let ask = |address: &str| {
         let (mut connection, _) = ShardConnection::open(address, tls, PATIENCE).ok()?;
-        serde_json::from_str::<ShardView>(&connection.status().ok()?).ok()
+        serde_json::from_str::<ShardReport>(&connection.status().ok()?).ok()
     };
-    let shards: Option<Vec<ShardView>> = thread::scope(|scope| {
+    let shards: Option<Vec<ShardReport>> = thread::scope(|scope| {
         let asked: Vec<_> = addresses.iter().map(|address| scope.spawn(|| ask(address))).collect();
         asked.into_iter().map(|thread| thread.join().ok()?).collect()
     });

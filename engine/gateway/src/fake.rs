@@ -168,6 +168,7 @@ impl Fake {
 fn status(leader: u64) -> String {
     let role = if leader == NODE { "leader" } else { "follower" };
     let text = json!({
+        "node": NODE,
         "now_us": 1,
         "disk_stalled": false,
         "groups": [{

@@ -16,7 +16,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, PoisonError, RwLock};
 use std::time::{Duration, Instant, SystemTime};
 
-pub(crate) use ringraft_net::internal::ShardView;
+pub(crate) use ringraft_net::internal::ShardReport;
 pub(crate) use ringraft_net::{ElsewhereView, FollowerView, NodeView, ReplicaView};
 use tokio::sync::{Mutex, OwnedMutexGuard};
 use tokio::task::JoinHandle;
@@ -58,7 +58,7 @@ pub struct ClusterView {
 
 impl ClusterView {
     /// Builds a view from the status of a node's shards.
-    pub(crate) fn of(node: u64, groups: u32, shards: Vec<ShardView>) -> Self {
+    pub(crate) fn of(node: u64, groups: u32, shards: Vec<ShardReport>) -> Self {
         let mut view = Self { node, groups, shards: shards.len() as u16, ..Self::default() };
         for shard in shards {
             if view.nodes.is_empty() {
@@ -71,12 +71,12 @@ impl ClusterView {
                     grpc_address: shard.grpc_address,
                 };
                 view.nodes.insert(node, own);
-                view.nodes.extend(shard.nodes.into_iter().map(|node| (node.node, node)));
+                view.nodes.extend(shard.nodes.into_iter().map(|node| (node.node, node.into())));
             }
             view.disk_stalled |= shard.disk_stalled;
             view.disk_slow |= shard.disk_slow;
             view.repairing |= shard.repair.is_some();
-            view.replicas.extend(shard.groups.into_iter().map(|replica| (replica.group, replica)));
+            view.replicas.extend(shard.groups.into_iter().map(|replica| (replica.group, replica.into())));
             view.elsewhere.extend(shard.elsewhere.into_iter().map(|group| (group.group, group)));
         }
         view
@@ -224,7 +224,7 @@ impl Views {
         *kept = Some(links);
         let mut shards = Vec::with_capacity(texts.len());
         for text in texts {
-            let view = serde_json::from_str::<ShardView>(&text).ok()?;
+            let view = serde_json::from_str::<ShardReport>(&text).ok()?;
             if let Some(began) = SystemTime::now().checked_sub(Duration::from_micros(view.now_us)) {
                 let mut known = self.clock_began.write().unwrap_or_else(PoisonError::into_inner);
                 *known = Some(estimate(*known, began, at.elapsed()));

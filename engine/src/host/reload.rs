@@ -100,17 +100,29 @@ impl Reloader {
         }
         let live = outcome.is_ok().then(|| self.current.live());
         let mut board = node.board();
+        let unapplied = Arc::make_mut(&mut board.unapplied);
+        unapplied.problem = match &outcome {
+            Ok(Reloaded { changed, restart }) => {
+                unapplied.settings.clone_from(restart);
+                changed.iter().find(|(key, _)| key == RELOAD_WARNING).map(|(_, warning)| warning.clone())
+            }
+            Err(problem) => Some(format!("its new configuration is not in force. Correct it, and reload: {problem}")),
+        };
         board.tuning = Some(self.current.tuning());
         board.zone.clone_from(&self.current.added().zone.0);
         board.reloaded(asked.unwrap_or(0), live, outcome);
     }
 
-    /// Puts the memory budget on the board, now and then and after a reload.
+    /// Puts the memory budget on the board, now and then and after a reload, and notices a new binary.
     pub(super) fn follow_budget(&mut self, node: &NodeContext) {
         if self.budget_at.is_none_or(|at| at.elapsed() > BUDGET_PERIOD) {
             let budget_bytes = self.current.memory_budget_bytes();
             if std::mem::replace(&mut node.board().resources_mut().memory_budget_bytes, budget_bytes) != budget_bytes {
                 info!(budget_bytes, "the memory budget has changed");
+            }
+            // The kernel appends this to the name of a program whose file was replaced (proc(5)).
+            if std::env::current_exe().is_ok_and(|path| path.to_string_lossy().ends_with(" (deleted)")) {
+                Arc::make_mut(&mut node.board().unapplied).has_new_program = true;
             }
             self.budget_at = Some(Instant::now());
         }

@@ -88,6 +88,23 @@ pub struct Reloaded {
     pub restart: Vec<String>,
 }
 
+/// In what a running node differs from its files.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Unapplied {
+    /// The settings whose new values wait for a restart.
+    pub(crate) settings: Vec<String>,
+    /// The binary on the disk is not the one that runs.
+    pub(crate) has_new_program: bool,
+    /// What is wrong with the configuration that was read last.
+    pub(crate) problem: Option<String>,
+}
+
+impl Unapplied {
+    pub(super) fn needs_restart(&self) -> Vec<String> {
+        self.settings.iter().cloned().chain(self.has_new_program.then(|| String::from("program"))).collect()
+    }
+}
+
 /// Reload requests, and the result of the latest reload.
 #[derive(Clone, Debug, Default)]
 struct Reloading {
@@ -171,6 +188,7 @@ pub struct NodeBoard {
     life: NodeLife,
     transitions: VecDeque<Transition>,
     reloading: Reloading,
+    pub(crate) unapplied: Arc<Unapplied>,
     /// Replaces that of every shard, once the configuration was reloaded.
     pub(crate) tuning: Option<Tuning>,
     /// The setting `zone`.
@@ -213,6 +231,7 @@ impl NodeBoard {
             life: NodeLife::default(),
             transitions: VecDeque::new(),
             reloading: Reloading::default(),
+            unapplied: Arc::default(),
             tuning: None,
             zone: String::new(),
             is_drained: false,

@@ -13,7 +13,7 @@ use std::sync::Arc;
 use ringraft_net::wire::{AdminRefusal, AdminReply};
 use ringraft_wal::Disk;
 
-use super::board::{NodeBoard, Reloaded};
+use super::board::{NodeBoard, Reloaded, Unapplied};
 use super::port::ShardPort;
 use crate::ports::clients::Requester;
 use crate::ports::settings::LiveSettings;
@@ -21,10 +21,13 @@ use crate::ports::settings::LiveSettings;
 /// A shard's state for configuration reloads.
 #[derive(Debug, Default)]
 pub(super) struct Reloads {
+    pub(super) unapplied: Arc<Unapplied>,
     taken: Option<Arc<LiveSettings>>,
     /// The requesters, each with its request number once the board has assigned one.
     requesters: Vec<(Requester, Option<u64>)>,
 }
+
+const TOPIC: &str = "configuration";
 
 /// Limit on pending reload requests per shard.
 const REQUESTERS_MAX: usize = 64;
@@ -40,6 +43,14 @@ impl Reloads {
         Ok(())
     }
 
+    fn warning(&self) -> Option<String> {
+        let waiting = Some(self.unapplied.needs_restart().join(", ")).filter(|names| !names.is_empty());
+        self.unapplied
+            .problem
+            .clone()
+            .or_else(|| Some(format!("changed, but not in force until the node restarts: {}", waiting?)))
+    }
+
     /// Applies new settings and answers operators, after a tick. Returns the new settings, if there are any.
     pub(super) fn exchange<D: Disk>(
         &mut self,
@@ -51,6 +62,13 @@ impl Reloads {
             match board.reload_outcome(asked) {
                 Some(outcome) => shard.io.reply_admin(requester, &reply(&outcome)),
                 None => self.requesters.push((requester, Some(asked))),
+            }
+        }
+        self.unapplied = Arc::clone(&board.unapplied);
+        if shard.settings.shard == 0 {
+            match self.warning() {
+                Some(text) => shard.io.warnings.state(TOPIC, text),
+                None => shard.io.warnings.end(TOPIC),
             }
         }
         let live = board.live().filter(|live| !self.taken.as_ref().is_some_and(|taken| Arc::ptr_eq(taken, live)))?;

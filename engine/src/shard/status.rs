@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use ringraft_net::FollowerView;
+use ringraft_net::internal::{ReplicaReport, ShardReport, StatusRefusal, TargetReport};
 use ringraft_wal::Disk;
-use serde_json::{Map, Value};
 
 use super::control::{ElsewhereStatus, NodeStatus};
 use super::{RepairStatus, Shard, scrub};
-use crate::metrics::added::AllCounters;
 use crate::metrics::counters::{Counters, LatencyStatus, RoomStatus, WalStatus};
 use crate::ports::losses::LossStatus;
 pub use crate::ports::views::{FollowerStatus, GroupStatus};
@@ -82,50 +82,6 @@ pub struct ShardStatus {
     pub commit_latency: LatencyStatus,
     /// The write-ahead log.
     pub wal: WalStatus,
-}
-
-/// What a client gets. [`ShardStatus`] is frozen, so every new key is a field here.
-#[derive(serde::Serialize)]
-struct HostedStatus {
-    /// The keys of the [`ShardStatus`], without those that stand below.
-    #[serde(flatten)]
-    shard: Map<String, Value>,
-    groups: Vec<GroupStatus>,
-    counters: AllCounters,
-    /// The CPU time of the node's process since its start, all shards together.
-    process_cpu_us: Option<u64>,
-    /// See [`Shard::is_slow`].
-    slow: bool,
-    /// An operator has told the node to lead no group, and a restart keeps that.
-    drained: bool,
-    /// The node was told to stop.
-    stopping: bool,
-    /// See [`Shard::needs_operator`].
-    needs_operator: bool,
-    /// The nodes that are getting their first data.
-    joining_nodes: Vec<u64>,
-    /// The voters that every group has at least, once it is where it should be.
-    voters_wanted: usize,
-    /// The addresses of this node's shards.
-    shard_addresses: Vec<String>,
-    /// The number of shards that the cluster is changing to, if it is.
-    next_shards: Option<u16>,
-    /// The number that the data directory has recorded for the next start.
-    shards_at_next_start: u16,
-    /// The connections since the start whose clients would not follow such a change.
-    old_clients: u64,
-    /// The zone of this node in the topology.
-    zone: Option<String>,
-    /// On shard 0: the groups that have no majority without a zone, by zone.
-    stopped_by_zones: BTreeMap<String, Vec<u32>>,
-    /// The groups that this shard leads by the choice of an operator.
-    pinned_groups: Vec<u32>,
-    /// `io_uring` or `epoll`.
-    io_backend: &'static str,
-    /// What the machine withholds from this shard, with the remedies. Unlike warnings, they last until a restart.
-    caveats: Vec<String>,
-    /// For how long each kind of background work has been under way, if at all.
-    background_us: BTreeMap<&'static str, u64>,
 }
 
 impl<D: Disk> Shard<D> {
@@ -280,35 +236,36 @@ impl<D: Disk> Shard<D> {
         }
     }
 
+    /// What a client gets. [`ShardStatus`] is frozen, so every new key is a field of [`ShardReport`].
     pub(super) fn status_json(&self) -> String {
         let mut frozen = self.status();
         let groups = std::mem::take(&mut frozen.groups); // a thousand of them would be slow as a `Value`
-        let Ok(Value::Object(mut shard)) = serde_json::to_value(frozen) else { unreachable!("a struct is an object") };
-        shard.retain(|key, _| !["groups", "counters"].contains(&key.as_str()));
         let process_cpu_us = self.cpu_clock.map(|read| read());
         let (topology, nodes) = (&self.settings.topology, self.settings.topology.nodes().iter());
         let staying = nodes.clone().filter(|node| node.is_placeable()).count();
-        let status = HostedStatus {
-            shard,
-            groups,
-            counters: self.counters(),
+        let status = ShardReport {
+            groups: groups.into_iter().map(replica_report).collect(),
+            counters: recast(&self.counters()),
+            release: env!("CARGO_PKG_VERSION").to_owned(),
+            needs_restart: Some(self.reloads.unapplied.needs_restart()),
             process_cpu_us,
             slow: self.is_slow(),
             drained: self.control.is_drain_saved,
             stopping: self.control.is_stopping,
             needs_operator: self.needs_operator(),
             joining_nodes: nodes.filter(|node| node.state == NodeState::Joining).map(|node| node.id.0).collect(),
-            voters_wanted: staying.min(topology.replication_factor() as usize).min(CONTROL_VOTERS_MAX),
+            voters_wanted: staying.min(topology.replication_factor() as usize).min(CONTROL_VOTERS_MAX) as u64,
             shard_addresses: topology.node(self.settings.node).map(|node| node.addresses.clone()).unwrap_or_default(),
             next_shards: topology.next_shards(),
-            shards_at_next_start: self.control.saved_shards,
-            old_clients: self.old_clients,
+            shards_at_next_start: Some(self.control.saved_shards),
+            old_clients: Some(self.old_clients),
             pinned_groups: self.groups.pinned(),
-            io_backend: self.io_backend,
+            io_backend: self.io_backend.to_owned(),
             caveats: self.caveats.clone(),
-            background_us: self.io.background.named_times_us().collect(),
+            background_us: self.io.background.named_times_us().map(|(task, us)| (task.to_owned(), us)).collect(),
             zone: topology.zone(self.settings.node).map(str::to_owned),
             stopped_by_zones: if self.settings.shard == 0 { topology.stopped_by_zones() } else { BTreeMap::new() },
+            ..recast(&frozen)
         };
         serde_json::to_string(&status).unwrap_or_else(|error| error_json(&error.to_string()))
     }
@@ -322,5 +279,40 @@ impl<D: Disk> Shard<D> {
 
 /// The JSON that is sent instead of a status that cannot be provided.
 pub(super) fn error_json(message: &str) -> String {
-    serde_json::json!({ "error": message }).to_string()
+    serde_json::json!(StatusRefusal { error: message.to_owned() }).to_string()
+}
+
+/// Converts a frozen type to the report that has all its keys.
+fn recast<T: serde::de::DeserializeOwned>(frozen: &impl serde::Serialize) -> T {
+    serde_json::to_value(frozen).and_then(serde_json::from_value).expect("the fields have the same types")
+}
+
+fn replica_report(status: GroupStatus) -> ReplicaReport {
+    let follower = |FollowerStatus { node, match_index, next_index }| FollowerView { node, match_index, next_index };
+    ReplicaReport {
+        group: status.group,
+        role: status.role.to_owned(),
+        term: status.term,
+        leader: status.leader,
+        leader_since_us: status.leader_since_us,
+        serving: status.serving,
+        commit_index: status.commit_index,
+        last_applied: status.last_applied,
+        first_index: status.first_index,
+        last_index: status.last_index,
+        durable_index: status.durable_index,
+        snapshot_index: status.snapshot_index,
+        keys: status.keys,
+        sessions: status.sessions,
+        state_hash: status.state_hash,
+        waiting: status.waiting as u64,
+        elections: status.elections,
+        voters: status.voters,
+        outgoing: status.outgoing,
+        learners: status.learners,
+        membership_index: status.membership_index,
+        target: status.target.map(|target| TargetReport { voters: target.voters, learners: target.learners }),
+        change: status.change.to_owned(),
+        followers: status.followers.into_iter().map(follower).collect(),
+    }
 }

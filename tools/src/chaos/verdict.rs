@@ -115,13 +115,7 @@ fn differing(status: &ClusterStatus, group: u32) -> Result<()> {
 fn are_equal(status: &ClusterStatus, group: u32) -> bool {
     let states: Vec<_> =
         status.replicas(group).map(|(_, replica)| (replica.last_applied, replica.last_index)).collect();
-    let members = |replica: &GroupStatus| {
-        ["voters", "learners"]
-            .iter()
-            .filter_map(|name| replica.rest.get(*name)?.as_array())
-            .map(Vec::len)
-            .sum::<usize>()
-    };
+    let members = |replica: &GroupStatus| replica.report().voters.len() + replica.report().learners.len();
     status.replicas(group).map(|(_, replica)| members(replica)).max() == Some(states.len())
         && states.iter().all(|state| *state == states[0] && state.0 == state.1)
 }

@@ -9,7 +9,7 @@ use crate::source::SourceFile;
 
 /// Checks that `known` lists exactly the fields of serialized structs, one `Struct.field` per line.
 pub(crate) fn json_keys_stay(files: &[SourceFile], known: &str) -> Vec<String> {
-    let shown = files.iter().filter(|file| !file.path.starts_with("net/"));
+    let shown = files.iter().filter(|file| !file.path.starts_with("net/") || file.path.starts_with("net/src/status"));
     let found: BTreeSet<String> = shown.flat_map(|file| file.serialized.clone()).collect();
     let known: BTreeSet<String> = known.lines().map(String::from).collect();
     let gone = known.difference(&found).map(|name| {

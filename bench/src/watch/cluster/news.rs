@@ -6,8 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::watch::nodes::{EventKind, NodeNews};
-use ringraft_net::ReplicaView;
-use ringraft_net::internal::ShardView;
+use ringraft_net::internal::{ReplicaReport, ShardReport};
 use ringraft_net::wire::Topology;
 
 /// A node is silent if an answer takes this much longer than its fastest.
@@ -134,7 +133,7 @@ impl News {
     }
 
     /// Takes the status of a shard.
-    pub(super) fn status(&mut self, at_ns: u64, status: &ShardView) {
+    pub(super) fn status(&mut self, at_ns: u64, status: &ShardReport) {
         let Some(node) = self.nodes.get_mut(&status.node) else { return };
         let polled_ns = node.shards.insert(status.shard, (at_ns, status.wal.flushes)).map(|(polled_ns, _)| polled_ns);
         node.used = node.used.max(Some((at_ns, status.process_cpu_us)));
@@ -216,7 +215,7 @@ impl WatchedNode {
 
 impl WatchedGroup {
     /// Takes the members from the leader's replica. Returns what has happened to which node.
-    fn changes(&mut self, replica: &ReplicaView) -> Vec<(Fact, u64)> {
+    fn changes(&mut self, replica: &ReplicaReport) -> Vec<(Fact, u64)> {
         let voters = replica.voters.iter().map(|id| (*id, true));
         let now: BTreeMap<u64, bool> = replica.learners.iter().map(|id| (*id, false)).chain(voters).collect();
         let mut changes = Vec::new();
@@ -244,7 +243,7 @@ fn silence(node: u64, at_ns: u64, length_ns: u64, ending: &str) -> NodeNews {
 
 #[cfg(test)]
 mod tests {
-    use ringraft_net::internal::LogView;
+    use ringraft_net::internal::WalReport;
     use ringraft_net::wire::NodeInfo;
 
     use super::*;
@@ -263,15 +262,15 @@ mod tests {
         news
     }
 
-    fn led(leader: u64, term: u64, since_ms: u64) -> ReplicaView {
+    fn led(leader: u64, term: u64, since_ms: u64) -> ReplicaReport {
         let leader_since_us = Some(since_ms * 1_000);
-        ReplicaView { term, leader: Some(leader), leader_since_us, voters: vec![1, 2, 3], ..ReplicaView::default() }
+        ReplicaReport { term, leader: Some(leader), leader_since_us, voters: vec![1, 2, 3], ..ReplicaReport::default() }
     }
 
     /// A node reports this replica for each of `groups` groups.
-    fn report(news: &mut News, at_ms: u64, node: u64, groups: u32, replica: &ReplicaView) {
-        let groups = (0..groups).map(|group| ReplicaView { group, ..replica.clone() }).collect();
-        news.status(at_ms * MS, &ShardView { node, now_us: at_ms * 1_000, groups, ..ShardView::default() });
+    fn report(news: &mut News, at_ms: u64, node: u64, groups: u32, replica: &ReplicaReport) {
+        let groups = (0..groups).map(|group| ReplicaReport { group, ..replica.clone() }).collect();
+        news.status(at_ms * MS, &ShardReport { node, now_us: at_ms * 1_000, groups, ..ShardReport::default() });
     }
 
     fn events(news: Vec<NodeNews>) -> Vec<String> {
@@ -288,7 +287,7 @@ mod tests {
     fn the_first_look_is_no_event_even_if_a_node_lags() {
         let mut news = started();
         report(&mut news, 1_010, 3, 1, &led(3, 1, 100));
-        report(&mut news, 1_020, 1, 1, &ReplicaView { snapshot_index: 70, ..led(1, 2, 900) });
+        report(&mut news, 1_020, 1, 1, &ReplicaReport { snapshot_index: 70, ..led(1, 2, 900) });
         news.answer(1, 1_000 * MS, 1_900 * MS);
         assert_eq!(events(news.finish(2_000 * MS)), [""; 0]);
     }
@@ -310,7 +309,7 @@ mod tests {
         let mut news = started();
         report(&mut news, 1_100, 2, 120, &led(1, 1, 0));
         report(&mut news, 1_200, 2, 50, &led(2, 2, 1_150));
-        report(&mut news, 1_300, 2, 120, &ReplicaView { snapshot_index: 9, ..led(2, 2, 1_250) });
+        report(&mut news, 1_300, 2, 120, &ReplicaReport { snapshot_index: 9, ..led(2, 2, 1_250) });
         let expected = ["1150: node 2 leads 120 more groups", "1200: node 2 has a new snapshot of 120 groups"];
         assert_eq!(events(news.finish(1_300 * MS)), expected);
     }
@@ -320,7 +319,7 @@ mod tests {
         let mut news = started();
         for (at_ms, time_us) in [(1_000, 7), (1_500, 7), (2_000, 8), (2_500, 9)] {
             let background_us = [(String::from("sorting_keys"), time_us)].into();
-            news.status(at_ms * MS, &ShardView { node: 2, background_us, ..ShardView::default() });
+            news.status(at_ms * MS, &ShardReport { node: 2, background_us, ..ShardReport::default() });
             assert_eq!(events(news.take_ready(at_ms * MS)), [""; 0]);
         }
         assert_eq!(events(news.take_ready(3_500 * MS)), ["1500: sorting keys"]);
@@ -362,7 +361,7 @@ mod tests {
     #[test]
     fn the_members_of_a_group_are_those_of_its_leader() {
         let mut news = started();
-        let members = |voters: &[u64], learners: &[u64]| ReplicaView {
+        let members = |voters: &[u64], learners: &[u64]| ReplicaReport {
             voters: voters.to_vec(),
             learners: learners.to_vec(),
             ..led(1, 1, 0)
@@ -379,12 +378,12 @@ mod tests {
     #[test]
     fn what_a_node_used_is_told_when_all_its_shards_have_answered_anew() {
         let mut news = started();
-        let status = |shard, flushes, cpu_us| ShardView {
+        let status = |shard, flushes, cpu_us| ShardReport {
             node: 1,
             shard,
             process_cpu_us: Some(cpu_us),
-            wal: LogView { flushes },
-            ..ShardView::default()
+            wal: WalReport { flushes, ..WalReport::default() },
+            ..ShardReport::default()
         };
         news.status(5, &status(0, 10, 70));
         assert_eq!(news.take_ready(5), []);

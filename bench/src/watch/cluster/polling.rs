@@ -17,7 +17,7 @@ use std::time::Duration;
 
 use crate::clock::{Clock, MonotonicClock};
 use ringraft_client::blocking::ShardConnection;
-use ringraft_net::internal::ShardView;
+use ringraft_net::internal::ShardReport;
 use ringraft_net::limits::ENTRY_TIMES_MAX;
 use ringraft_net::tls::Tls;
 use ringraft_net::wire::{AdminReply, AdminRequest, EntryTimes, Topology, Welcome};
@@ -52,7 +52,7 @@ pub(super) enum Received {
     },
     Status {
         at_ns: u64,
-        status: ShardView,
+        status: Box<ShardReport>,
     },
     /// The entries that are new or have changed.
     Times {
@@ -187,7 +187,7 @@ impl PolledShard {
     /// Passes a status on, and returns the epoch of its topology.
     fn take_status(&mut self, text: &str, step_ns: u64) -> Option<u64> {
         let at_ns = self.poller.clock.now();
-        let Ok(status) = serde_json::from_str::<ShardView>(text) else {
+        let Ok(status) = serde_json::from_str::<Box<ShardReport>>(text) else {
             // The user lacks the right, which all three requests need. Asking again would fill the node's audit log.
             self.pace.is_refused = true;
             return None;

@@ -17,7 +17,7 @@ use super::status::{self, Problem};
 use crate::errors::{Code, Failure};
 use crate::operator::Operator;
 use crate::state::GatewayState;
-use crate::view::{ReplicaView, ShardView};
+use crate::view::{ReplicaView, ShardReport};
 
 /// The fields of the topology document (`engine/src/topology`) that are needed here.
 #[derive(Debug, Deserialize)]
@@ -92,13 +92,13 @@ pub(super) async fn status(state: &GatewayState) -> Result<GetClusterStatusRespo
         (0..topology.groups).map(|group| (group, Vec::new())).collect();
     while let Some(joined) = asked.join_next().await {
         let (node, shard, answer) = joined.map_err(|error| Status::internal(error.to_string()))?;
-        let Some(view) = answer.ok().and_then(|text| serde_json::from_str::<ShardView>(&text).ok()) else { continue };
+        let Some(view) = answer.ok().and_then(|text| serde_json::from_str::<ShardReport>(&text).ok()) else { continue };
         if let Some(status) = nodes.get_mut(&node).filter(|_| shard == 0) {
             status.live = true;
             (status.http_address, status.grpc_address) = (view.http_address, view.grpc_address);
         }
-        for replica in &view.groups {
-            replicas.entry(replica.group).or_default().push(replica_status(node, replica));
+        for replica in view.groups {
+            replicas.entry(replica.group).or_default().push(replica_status(node, &replica.into()));
         }
     }
     Ok(GetClusterStatusResponse {

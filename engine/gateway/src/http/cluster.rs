@@ -20,7 +20,7 @@ use super::query::Query;
 use crate::callers::CallerState;
 use crate::errors::{Code, Failure};
 use crate::state::GatewayState;
-use crate::view::{ClusterView, FollowerView, ReplicaView, ShardView};
+use crate::view::{ClusterView, FollowerView, ReplicaView, ShardReport};
 
 /// The group that includes every node. It represents the cluster in fields that assume a single group.
 const FIRST_GROUP: u32 = 0;
@@ -155,8 +155,8 @@ async fn leaders_replica(state: &GatewayState, leader: Option<u64>, topology: &T
     let shard = slots::shard_of_group(FIRST_GROUP, topology.shards);
     let operator = state.operator(ClusterRight::Status).ok()?;
     let text = operator.status(node.addresses.get(usize::from(shard))?).await.ok()?;
-    let shard: ShardView = serde_json::from_str(&text).ok()?;
-    shard.groups.into_iter().find(|replica| replica.group == FIRST_GROUP && replica.role == "leader")
+    let mut replicas = serde_json::from_str::<ShardReport>(&text).ok()?.groups.into_iter().map(ReplicaView::from);
+    replicas.find(|replica| replica.group == FIRST_GROUP && replica.role == "leader")
 }
 
 pub(super) async fn nodes(CallerState(state): CallerState, uri: Uri) -> HandlerResult {

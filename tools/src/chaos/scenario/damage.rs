@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use ringraft_engine::exit;
-use serde_json::Value;
+use ringraft_net::internal::ShardReport;
 
 use crate::chaos::stage::{ChaosStage, PATIENCE};
 
@@ -43,7 +43,7 @@ pub(super) fn by_command(stage: &mut ChaosStage<'_>) -> Result<()> {
     }
     stage.note(format!("node {damaged} waits for node {away}, also after a kill"));
     stage.start_each(&[damaged, away])?;
-    wait_for(stage, damaged, "repairs")?;
+    wait_for(stage, damaged, Healing::Repair)?;
     prove_whole(stage, damaged)
 }
 
@@ -52,12 +52,12 @@ pub(super) fn by_itself(stage: &mut ChaosStage<'_>) -> Result<()> {
     stage.console()?.write(0, KEYS, VALUE_BYTES)?;
     let node = stage.leader()?;
     let has_snapshot = |stage: &mut ChaosStage<'_>| {
-        stage.ask(&[node]).replicas(0).any(|(_, replica)| replica.rest["snapshot_index"] != 0)
+        stage.ask(&[node]).replicas(0).any(|(_, replica)| replica.report().snapshot_index != 0)
     };
     stage.wait("a snapshot", PATIENCE, |stage| Ok(has_snapshot(stage).then_some(())))?;
     damage(stage, node, "segment")?;
     damage(stage, node, "snapshot")?;
-    wait_for(stage, node, "damages_found")?;
+    wait_for(stage, node, Healing::NewFile)?;
     stage.stop_in_order(node)?;
     stage.start(node)?;
     stage.serve()?;
@@ -66,7 +66,7 @@ pub(super) fn by_itself(stage: &mut ChaosStage<'_>) -> Result<()> {
     stage.kill(node)?;
     damage(stage, node, "segment")?;
     stage.start(node)?;
-    wait_for(stage, node, "repairs")?;
+    wait_for(stage, node, Healing::Repair)?;
     stage.kill(node)?;
     damage(stage, node, "segment")?;
     stage.start(node)?;
@@ -74,7 +74,7 @@ pub(super) fn by_itself(stage: &mut ChaosStage<'_>) -> Result<()> {
     ensure!(stage.cluster.log_tail(node).contains("repair_pause_ms"), "node {node} does not say why it stops");
     stage.cluster.add_arguments(node, &["--repair-pause-ms=0"])?;
     stage.start(node)?;
-    wait_for(stage, node, "repairs")?;
+    wait_for(stage, node, Healing::Repair)?;
     prove_whole(stage, node)
 }
 
@@ -101,19 +101,26 @@ fn damage(stage: &mut ChaosStage<'_>, node: u64, ending: &str) -> Result<()> {
     Ok(())
 }
 
-/// Waits until a counter of shard 0 has grown, and the shard has read its files back without a finding.
-fn wait_for(stage: &mut ChaosStage<'_>, node: u64, counter: &str) -> Result<()> {
+/// How a node gets rid of a damage.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Healing {
+    Repair,
+    NewFile,
+}
+
+/// Waits until shard 0 has repaired itself, or has found a damage and then read its files back without a finding.
+fn wait_for(stage: &mut ChaosStage<'_>, node: u64, healing: Healing) -> Result<()> {
     let mut healed_at = None;
     stage.wait(&format!("node {node} to heal"), 2 * PATIENCE, |stage| {
         let status = stage.ask(&[node]);
         let Some(shard) = status.shards.iter().find(|shard| shard.shard == 0) else { return Ok(None) };
-        let count = |name: &str| shard.rest["counters"][name].as_u64().unwrap_or(0);
-        let is_healed = count(counter) > 0 && shard.rest["damaged_files"] == Value::Array(Vec::new());
-        healed_at = is_healed.then(|| healed_at.unwrap_or(count("scrubs")));
-        Ok(healed_at.filter(|scrubs| counter == "repairs" || count("scrubs") > scrubs + 1))
+        let ShardReport { counters, damaged_files, .. } = shard.report();
+        let count = if healing == Healing::Repair { counters.repairs } else { counters.damages_found };
+        healed_at = (count > 0 && damaged_files.is_empty()).then(|| healed_at.unwrap_or(counters.scrubs));
+        Ok(healed_at.filter(|scrubs| healing == Healing::Repair || counters.scrubs > scrubs + 1))
     })?;
     ensure!(!folder(stage, node, "shard-0.damaged").exists(), "node {node} has kept its damaged log");
-    stage.note(format!("node {node} is healed ({counter})"));
+    stage.note(format!("node {node} is healed ({healing:?})"));
     Ok(())
 }
 

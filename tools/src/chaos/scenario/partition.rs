@@ -5,7 +5,6 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
-use serde_json::json;
 
 use crate::chaos::network::NetworkMember;
 use crate::chaos::stage::{ChaosStage, ELECTION_PATIENCE};
@@ -137,9 +136,8 @@ pub(super) fn zones(stage: &mut ChaosStage<'_>) -> Result<()> {
     let (ids, groups) = (stage.ids(), stage.cluster.file().groups);
     stage.wait("the groups to move into the zones", MOVES, |stage| {
         let status = stage.ask(&ids);
-        let is_safe =
-            |shard: &ShardStatus| shard.rest["zone"].is_string() && shard.rest["stopped_by_zones"] == json!({});
-        let is_settled = |replica: &GroupStatus| replica.role != "leader" || replica.rest["change"] == "settled";
+        let is_safe = |shard: &ShardStatus| shard.report().zone.is_some() && shard.report().stopped_by_zones.is_empty();
+        let is_settled = |replica: &GroupStatus| replica.role != "leader" || replica.report().change == "settled";
         let has_moved = status.shards.iter().all(|shard| is_safe(shard) && shard.groups.iter().all(is_settled));
         Ok((has_moved && status.groups_without_leader(groups).is_empty()).then_some(()))
     })?;

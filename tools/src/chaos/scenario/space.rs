@@ -5,8 +5,8 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
+use ringraft_net::internal::RoomReport;
 use ringraft_net::wire::{DISK_FULL, OUT_OF_MEMORY};
-use serde_json::Value;
 
 use crate::chaos::protocols::{KeyAction, KeyAnswer, Protocol, ProtocolClient};
 use crate::chaos::stage::{ChaosStage, PATIENCE};
@@ -26,11 +26,11 @@ struct Flood {
 }
 
 pub(super) fn memory(stage: &mut ChaosStage<'_>) -> Result<()> {
-    flood(stage, AT_MEMORY, "memory_room_bytes")
+    flood(stage, AT_MEMORY, |room| room.memory_room_bytes)
 }
 
 pub(super) fn disks(stage: &mut ChaosStage<'_>) -> Result<()> {
-    flood(stage, AT_DISKS, "disk_room_bytes")
+    flood(stage, AT_DISKS, |room| room.disk_room_bytes)
 }
 
 /// Node 3 has the least memory, and follows.
@@ -39,11 +39,11 @@ pub(super) fn smaller_follower(stage: &mut ChaosStage<'_>) -> Result<()> {
     stage.wait_for_leader_among(&[1, 2])?;
     stage.start(3)?;
     stage.serve()?;
-    flood(stage, Flood { cause: "out of memory: node 3 ", ..AT_MEMORY }, "memory_room_bytes")
+    flood(stage, Flood { cause: "out of memory: node 3 ", ..AT_MEMORY }, |room| room.memory_room_bytes)
 }
 
 /// Through each protocol in turn: writes ten times what fits, reads meanwhile, deletes, and writes again.
-fn flood(stage: &mut ChaosStage<'_>, flood: Flood, space: &str) -> Result<()> {
+fn flood(stage: &mut ChaosStage<'_>, flood: Flood, space: fn(RoomReport) -> Option<u64>) -> Result<()> {
     let space_bytes = stage.ids().into_iter().map(|node| figure(stage, node, space)).min().unwrap_or(0);
     let (count, value) = (10 * space_bytes / flood.value_bytes as u64, vec![b'v'; flood.value_bytes]);
     for protocol in [Protocol::Native, Protocol::Redis, Protocol::Http, Protocol::Grpc] {
@@ -89,28 +89,27 @@ fn flood(stage: &mut ChaosStage<'_>, flood: Flood, space: &str) -> Result<()> {
 pub(super) fn snapshot(stage: &mut ChaosStage<'_>) -> Result<()> {
     let leader = stage.leader()?;
     let (follower, console) = (stage.others(&[leader])[0], stage.console()?);
-    let budget_bytes = figure(stage, follower, "memory_budget_bytes");
+    let budget_bytes = figure(stage, follower, |room| Some(room.memory_budget_bytes));
     let mut values = 0;
-    while figure(stage, follower, "memory_bytes") < budget_bytes / 5 * 4 {
+    while figure(stage, follower, |room| Some(room.memory_bytes)) < budget_bytes / 5 * 4 {
         console.write(values, 16, VALUE_BYTES).context("below 80% of the budget")?;
         values += 16;
     }
-    let used = figure(stage, follower, "memory_bytes");
+    let used = figure(stage, follower, |room| Some(room.memory_bytes));
     stage.note(format!("node {follower} uses {} of {} MiB for {values} values", used >> 20, budget_bytes >> 20));
     let left_at = stage.ask(&[follower]).replicas(0).map(|(_, replica)| replica.last_index).max().unwrap_or(0);
     stage.kill(follower)?;
     stage.wait("the leader to drop its old entries", 3 * PATIENCE, |stage| {
         console.write(0, 256, VALUE_BYTES)?;
         let status = stage.ask(&[leader]);
-        let first = status.replicas(0).find_map(|(_, replica)| replica.rest.get("first_index")?.as_u64());
+        let first = status.replicas(0).next().map(|(_, replica)| replica.report().first_index);
         Ok(first.filter(|first| *first > left_at))
     })?;
     stage.note("the leader has dropped the entries that it lacks");
     stage.start(follower)?;
     stage.wait("the follower to install a snapshot", PATIENCE, |stage| {
         let status = stage.ask(&[follower]);
-        let has_installed =
-            status.shards.iter().any(|shard| shard.rest["counters"]["snapshots_installed"].as_u64() > Some(0));
+        let has_installed = status.reports().any(|shard| shard.counters.snapshots_installed > 0);
         Ok(status.replicas(0).any(|(_, replica)| replica.serving && has_installed).then_some(()))
     })?;
     stage.note(format!("node {follower} has returned by a snapshot"));
@@ -130,9 +129,8 @@ pub(super) fn overwrite(stage: &mut ChaosStage<'_>) -> Result<()> {
 }
 
 /// A figure of a node's space; 0 if it does not answer.
-fn figure(stage: &ChaosStage<'_>, node: u64, name: &str) -> u64 {
-    let status = stage.ask(&[node]);
-    status.shards.first().and_then(|shard| shard.rest.get("room")?.get(name)).and_then(Value::as_u64).unwrap_or(0)
+fn figure(stage: &ChaosStage<'_>, node: u64, of: fn(RoomReport) -> Option<u64>) -> u64 {
+    stage.ask(&[node]).reports().next().and_then(|shard| of(shard.room?)).unwrap_or(0)
 }
 
 /// Asks until the node is not too busy.

@@ -15,7 +15,7 @@ use ringraft_access::{AccessRole, ClusterRight, Document, KeyRight, User, UserLi
 use ringraft_net::wire::{AdminRefusal, AdminReply, AdminRequest};
 use ringraft_tools::admin::{self, MayBeMade};
 use ringraft_tools::protection::date;
-use ringraft_tools::status::{self, ShardStatus};
+use ringraft_tools::status;
 use serde_json::json;
 
 use self::token::SetToken;
@@ -221,8 +221,7 @@ fn check_certificates(target: &ClusterArgs) -> Result<()> {
     if let Some(silent) = status.unreachable.first() {
         bail!("{} does not tell whether it asks for certificates: {}", silent.address, silent.error);
     }
-    let is_open = |shard: &&ShardStatus| shard.rest.get("tls").is_none_or(|tls| tls != "require");
-    let open: BTreeSet<u64> = status.shards.iter().filter(is_open).map(|shard| shard.node).collect();
+    let open = status.nodes_where(|shard| shard.tls != "require");
     ensure!(
         open.is_empty(),
         "connections without a certificate are still possible: set tls = require on the nodes {open:?}, step by \
@@ -335,10 +334,8 @@ fn wait_for(target: &ClusterArgs, epoch: u64, deadline: Instant) -> Vec<String> 
     let started = Instant::now();
     loop {
         let status = status::cluster(&addresses);
-        let is_behind = |shard: &&ShardStatus| {
-            shard.rest.get("access_epoch").and_then(serde_json::Value::as_u64).is_none_or(|known| known < epoch)
-        };
-        let behind = status.shards.iter().filter(is_behind).map(|shard| format!("node {}", shard.node));
+        let behind =
+            status.nodes_where(|shard| shard.access_epoch < epoch).into_iter().map(|node| format!("node {node}"));
         let silent = status.unreachable.iter().map(|silent| silent.address.clone());
         let behind: BTreeSet<String> = behind.chain(silent).collect();
         let is_waited_for = behind.len() > status.unreachable.len() || started.elapsed() < SILENT_PATIENCE;

@@ -59,7 +59,8 @@ pub(super) fn run(&Drain { node, undo, ref target }: &Drain) -> Result<CommandOu
     }
     let (is_stored, led) = loop {
         let status = status::cluster(&addresses);
-        let is_stored = status.unreachable.is_empty() && status.nodes_with("drained").contains(&node) != undo;
+        let is_stored =
+            status.unreachable.is_empty() && status.nodes_where(|shard| shard.drained).contains(&node) != undo;
         let led = led_groups(&status);
         if (is_stored && (undo || led.is_empty())) || Instant::now() >= deadline {
             break (is_stored, led);

@@ -9,8 +9,10 @@ use std::time::{Duration, Instant};
 use anyhow::Result;
 use clap::{Args, Subcommand};
 use ringraft_engine::topology::{CONTROL_GROUP, NodeRecord, NodeState, Topology};
+use ringraft_net::internal::ShardReport;
 use ringraft_net::wire::AdminRequest;
 use ringraft_tools::admin::{self, Changed, Goal, TopologyPoller};
+use ringraft_tools::status;
 use serde_json::{Value, json};
 
 use super::change::{WaitArgs, refused, shard_addresses};
@@ -78,7 +80,7 @@ impl MembersCommand {
     }
 }
 
-/// Shows the nodes of a cluster, their states, and how many groups are assigned to each.
+/// Shows the nodes of a cluster, with their states, groups and versions, and whether they need a restart.
 #[derive(Debug, Args)]
 #[command(after_help = LIST_EXAMPLES)]
 pub(crate) struct ListNodes {
@@ -175,17 +177,24 @@ fn list(target: &ClusterArgs) -> Result<CommandOutcome> {
     let topology = &watch.look()?.topology;
     let down = down(topology);
     let outcome = CommandOutcome::of(down.is_empty());
+    let up = topology.nodes().iter().filter(|node| !down.contains(&node.id.0));
+    let firsts: Vec<String> = up.filter_map(|node| node.addresses.first().cloned()).collect();
+    let reports: Vec<ShardReport> = status::cluster(&firsts).reports().collect();
     if target.json {
         let mut object = document(topology);
         for node in object["nodes"].as_array_mut().into_iter().flatten() {
-            node["down"] = json!(node["id"].as_u64().is_some_and(|id| down.contains(&id)));
+            let id = node["id"].as_u64().unwrap_or(0);
+            node["down"] = json!(down.contains(&id));
+            node["version"] = json!(version(&reports, id));
+            node["needs_restart"] = json!(needs_restart(&reports, id));
         }
         println!("{}", serde_json::to_string_pretty(&object)?);
         return Ok(outcome);
     }
     let has_zones = topology.nodes().iter().any(|node| topology.zone(node.id).is_some());
     let head = ["node", "state", "addresses", "groups", "votes in group 0"];
-    let mut table = table::headed(head.into_iter().chain(has_zones.then_some("zone")));
+    let mut table =
+        table::headed(head.into_iter().chain(has_zones.then_some("zone")).chain(["version", "needs a restart"]));
     for node in topology.nodes() {
         let (id, state) = (node.id.0, state_name(node.state));
         let state = if down.contains(&id) { format!("{state}, down") } else { state.to_owned() };
@@ -193,11 +202,28 @@ fn list(target: &ClusterArgs) -> Result<CommandOutcome> {
         let votes = if topology.replicas(CONTROL_GROUP).contains(&node.id) { "yes" } else { "no" };
         let zone = has_zones.then(|| topology.zone(node.id).unwrap_or("-").to_owned());
         let row = [id.to_string(), state, node.addresses.join(","), groups, votes.to_owned()];
-        table.add_row(row.into_iter().chain(zone).collect::<Vec<_>>());
+        let restart =
+            needs_restart(&reports, id).map(|names| if names.is_empty() { "no".into() } else { names.join(", ") });
+        let running = [version(&reports, id), restart].map(|known| known.unwrap_or_else(|| "?".into()));
+        table.add_row(row.into_iter().chain(zone).chain(running).collect::<Vec<_>>());
     }
     println!("{table}");
     println!("epoch {}, {} group(s)", topology.epoch(), topology.groups());
     Ok(outcome)
+}
+
+/// The version of a node. Up to 0.1.1, only its peers report it.
+fn version(reports: &[ShardReport], id: u64) -> Option<String> {
+    let own = reports.iter().map(|shard| (shard.node, &shard.release));
+    let of_peers = reports.iter().flat_map(|shard| &shard.nodes).map(|peer| (peer.node, &peer.release));
+    own.chain(of_peers).find(|(node, release)| *node == id && !release.is_empty()).map(|(_, release)| release.clone())
+}
+
+/// What a restart of a node would put in force, if that is known.
+fn needs_restart(reports: &[ShardReport], id: u64) -> Option<Vec<String>> {
+    let own = reports.iter().find(|shard| shard.node == id)?;
+    let shards = own.next_shards.filter(|shards| usize::from(*shards) != own.shard_addresses.len());
+    Some(own.needs_restart.clone()?.into_iter().chain(shards.map(|_| String::from("shards"))).collect())
 }
 
 /// The nodes with at least one shard that does not answer.

@@ -115,9 +115,7 @@ fn wait(address: &str, wanted: &str, patience: Duration) -> bool {
 /// The instance of a node's data directory, as any node knows it.
 fn instance(addresses: &[String], node: u64) -> Result<u64> {
     let status = status::cluster(addresses);
-    let reported =
-        |shard: &status::ShardStatus| shard.rest.get("instances")?.get(node.to_string())?.as_str()?.parse().ok();
-    let instance = status.shards.iter().find_map(reported);
+    let instance = status.reports().find_map(|shard| shard.instances.get(&node)?.parse().ok());
     instance.with_context(|| {
         format!("none of the nodes that answer knows the data directory of node {node}: start node {node} once, where it was or at its new address")
     })

@@ -101,11 +101,11 @@ pub(super) fn run(&Shards { shards, ref target, .. }: &Shards) -> Result<Command
 }
 
 fn has_old_node(status: &ClusterStatus) -> bool {
-    status.shards.iter().any(|shard| !shard.rest.contains_key("next_shards"))
+    status.reports().any(|shard| shard.old_clients.is_none())
 }
 
 fn warnings(status: &ClusterStatus, groups: u32, shards: u16) -> Vec<String> {
-    let old_clients: u64 = status.shards.iter().filter_map(|shard| shard.rest.get("old_clients")?.as_u64()).sum();
+    let old_clients: u64 = status.reports().filter_map(|shard| shard.old_clients).sum();
     let of_clients = (old_clients > 0).then(|| {
         format!(
             "native clients of an older release have connected {old_clients} time(s) since the nodes started. They do not \

@@ -9,8 +9,7 @@ use ringraft_net::wire::Topology;
 use ringraft_tools::admin;
 use ringraft_tools::greeting::SeveralClusters;
 use ringraft_tools::resharding::{self, Resharding};
-use ringraft_tools::status::{self, ClusterStatus, ShardStatus};
-use serde_json::Value;
+use ringraft_tools::status::{self, ClusterStatus};
 
 use super::tls;
 use crate::command::shared::client::ClusterArgs;
@@ -59,7 +58,7 @@ fn observe(target: &ClusterArgs) -> Result<ClusterStatus> {
         status = ask(&topology);
     }
     let nodes = topology.nodes;
-    status.shards.dedup_by_key(|shard| (shard.node, shard.shard, shard.rest.get("cluster_id").cloned())); // two names of one address
+    status.shards.dedup_by_key(|shard| (shard.node, shard.shard, shard.report().cluster_id)); // two names of one address
     if status.clusters().len() > 1 {
         return Ok(status); // the same id is another node there
     }
@@ -116,11 +115,11 @@ pub(crate) fn print(status: &ClusterStatus, as_json: bool) -> Result<CommandOutc
                 "node {node}: its disk is full. Free some space: it soon takes no more writes, and cannot become a leader"
             );
         }
-        for node in status.nodes_with("drained") {
+        for node in status.nodes_where(|shard| shard.drained) {
             println!("node {node} is drained: `ringraft node drain {node} --undo` lets it lead again");
         }
         pins(status).chain(status.caveats()).for_each(|line| println!("{line}"));
-        for node in status.nodes_with("stopping") {
+        for node in status.nodes_where(|shard| shard.stopping) {
             println!("node {node} is stopping");
         }
         for node in status.joining_nodes() {
@@ -147,18 +146,18 @@ pub(crate) fn print(status: &ClusterStatus, as_json: bool) -> Result<CommandOutc
 /// A line for each node that reports its memory: how much it uses, and how much the data may still grow.
 fn spaces(status: &ClusterStatus) -> impl Iterator<Item = String> {
     status.shards.chunk_by(|one, other| one.node == other.node).filter_map(|shards| {
-        let bytes = |shard: &ShardStatus, name: &str| shard.rest.get("room")?[name].as_u64();
-        let mib = |name| bytes(&shards[0], name).map(|bytes| bytes >> 20);
-        let (used, budget, space) = (mib("memory_bytes")?, mib("memory_budget_bytes")?, mib("memory_room_bytes")?);
-        let disk = shards.iter().map(|shard| bytes(shard, "disk_room_bytes")).sum::<Option<u64>>();
+        let room = shards[0].report().room?;
+        let [used, budget, space] =
+            [room.memory_bytes, room.memory_budget_bytes, room.memory_room_bytes?].map(|bytes| bytes >> 20);
+        let disk = shards.iter().map(|shard| shard.report().room?.disk_room_bytes).sum::<Option<u64>>();
         let disk = disk.map(|bytes| format!(", and by {} MiB on the disk", bytes >> 20)).unwrap_or_default();
         let node = shards[0].node;
         Some(format!("node {node} uses {used} of {budget} MiB of memory; data can grow by {space} MiB there{disk}"))
     })
 }
 
-fn named<'a>(groups: impl Iterator<Item = &'a Value>) -> String {
-    let groups: Vec<String> = groups.map(Value::to_string).collect();
+fn named(groups: impl Iterator<Item = u32>) -> String {
+    let groups: Vec<String> = groups.map(|group| group.to_string()).collect();
     match groups.len().saturating_sub(GROUPS_NAMED_MAX) {
         0 => groups.join(", "),
         more => format!("{} and {more} more", groups[..GROUPS_NAMED_MAX].join(", ")),
@@ -168,7 +167,7 @@ fn named<'a>(groups: impl Iterator<Item = &'a Value>) -> String {
 /// A line for each node that an operator has chosen to lead groups.
 fn pins(status: &ClusterStatus) -> impl Iterator<Item = String> {
     status.shards.chunk_by(|one, other| one.node == other.node).filter_map(|shards| {
-        let groups = named(shards.iter().filter_map(|shard| shard.rest.get("pinned_groups")?.as_array()).flatten());
+        let groups = named(shards.iter().flat_map(|shard| shard.report().pinned_groups));
         let node = shards[0].node;
         (!groups.is_empty()).then(|| {
             format!(
@@ -180,11 +179,9 @@ fn pins(status: &ClusterStatus) -> impl Iterator<Item = String> {
 
 /// A line for each zone whose loss would stop groups, by the newest topology.
 fn zone_risks(status: &ClusterStatus) -> impl Iterator<Item = String> {
-    let firsts = status.shards.iter().filter(|shard| shard.shard == 0);
-    let newest = firsts.max_by_key(|shard| shard.rest.get("topology_epoch").and_then(Value::as_u64));
-    let zones = newest.and_then(|shard| shard.rest.get("stopped_by_zones")?.as_object());
-    zones.into_iter().flatten().map(|(zone, groups)| {
-        let named = named(groups.as_array().into_iter().flatten());
+    let newest = status.reports().filter(|shard| shard.shard == 0).max_by_key(|shard| shard.topology_epoch);
+    newest.into_iter().flat_map(|shard| shard.stopped_by_zones).map(|(zone, groups)| {
+        let named = named(groups.into_iter());
         format!("if zone {zone} fails, group {named} would stop: a group is safe only with replicas in three zones")
     })
 }
@@ -216,7 +213,7 @@ pub(crate) fn is_whole(status: &ClusterStatus) -> bool {
         && status.doubled_nodes().is_empty()
         && status.newcomers().is_empty()
         && status.full_nodes().is_empty()
-        && status.nodes_with("needs_operator").is_empty()
+        && status.nodes_where(|shard| shard.needs_operator).is_empty()
         && status.groups_short_of_voters().is_empty()
         && Resharding::of(status).is_none_or(|change| !change.has_ended)
         && groups.count() > 0

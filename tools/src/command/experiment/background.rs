@@ -147,13 +147,8 @@ fn look(testbed: &Testbed<'_>) -> ClusterStatus {
     status::cluster(&testbed.cluster.file().addresses())
 }
 
-fn snapshot_indexes(status: &ClusterStatus) -> Vec<Option<u64>> {
-    status
-        .shards
-        .iter()
-        .flat_map(|shard| &shard.groups)
-        .map(|group| group.rest.get("snapshot_index")?.as_u64())
-        .collect()
+fn snapshot_indexes(status: &ClusterStatus) -> Vec<u64> {
+    status.shards.iter().flat_map(|shard| &shard.groups).map(|group| group.report().snapshot_index).collect()
 }
 
 /// The keys of all groups, with those that have expired and are not removed yet.

@@ -10,7 +10,7 @@ use ringraft_engine::host::restore;
 use ringraft_tools::admin::TopologyPoller;
 use ringraft_tools::local_cluster::{ClusterFile, Http, Lifetime, LocalCluster, Shape};
 use ringraft_tools::status::{self, ClusterStatus, GroupStatus, ShardStatus};
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::prepare::{self, Prepare};
 use crate::command::admin::status as status_command;
@@ -325,9 +325,7 @@ fn start(arguments: &Start) -> Result<CommandOutcome> {
 /// node that all its peers refuse still answers.
 fn wait_until_linked(cluster: &mut LocalCluster, patience: Duration) -> Result<ClusterStatus> {
     let (deadline, has_peers) = (Instant::now() + patience, cluster.file().nodes.len() > 1);
-    let is_alone = |shard: &&ShardStatus| {
-        has_peers && shard.shard == 0 && shard.rest.get("peers_connected").is_some_and(|peers| *peers == json!([]))
-    };
+    let is_alone = |shard: &&ShardStatus| has_peers && shard.shard == 0 && shard.report().peers_connected.is_empty();
     loop {
         let status = cluster.wait_until_serving(patience)?;
         let Some(&ShardStatus { node, .. }) = status.shards.iter().find(is_alone) else { return Ok(status) };
@@ -347,7 +345,7 @@ fn wait_for_replicas(cluster: &LocalCluster) -> Result<()> {
     let shared = TopologyPoller::new(&file.endpoints()).look()?.shared.clone();
     let factor = shared.iter().find(|(key, _)| key == "replication_factor").and_then(|(_, value)| value.parse().ok());
     let wanted = factor.unwrap_or(1).min(file.nodes.len());
-    let voters = |group: &GroupStatus| group.rest.get("voters").and_then(Value::as_array).map_or(0, Vec::len);
+    let voters = |group: &GroupStatus| group.report().voters.len();
     let mut reported = None;
     loop {
         let status = status::cluster(&file.addresses());

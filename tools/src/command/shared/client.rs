@@ -86,7 +86,7 @@ impl ClusterArgs {
         }
         let mut topology = self.topology()?;
         let first = self.endpoints()?.first().and_then(|address| ringraft_tools::status::shard(address).ok());
-        if first.is_some_and(|shard| shard.rest.get("next_shards").is_some_and(serde_json::Value::is_u64)) {
+        if first.is_some_and(|shard| shard.report().next_shards.is_some()) {
             ringraft_tools::resharding::status(&mut topology);
         }
         Ok(topology.nodes.into_iter().flat_map(|node| node.addresses).collect())

@@ -5,8 +5,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use ringraft_net::FollowerView;
+use ringraft_net::internal::{LatencyTotals, ShardReport};
 use ringraft_tools::status::{ClusterStatus, GroupStatus, ShardStatus};
-use serde_json::Value;
 
 /// One sample of the cluster's status.
 #[derive(Clone, Debug)]
@@ -108,63 +109,52 @@ impl Model {
 }
 
 fn node_row(node: u64, shards: &[&ShardStatus], leads: usize, before: Option<&StatusSample>, at: Duration) -> NodeRow {
-    let difference = |path: &[&str]| {
+    let reports: Vec<ShardReport> = shards.iter().map(|shard| shard.report()).collect();
+    let difference = |count: &dyn Fn(&ShardReport) -> Option<u64>| {
         let before = before.filter(|_| !shards.is_empty())?;
-        let mut difference = 0_u64;
-        for shard in shards {
+        let of_shard = |shard: &ShardReport| {
             let same = before.status.shards.iter().find(|old| (old.node, old.shard) == (shard.node, shard.shard))?;
-            // A count that decreased means that the node restarted.
-            difference += number(shard, path)?.checked_sub(number(same, path)?)?;
-        }
-        Some(difference)
+            count(shard)?.checked_sub(count(&same.report())?) // a count that decreased means that the node restarted
+        };
+        reports.iter().map(of_shard).sum::<Option<u64>>()
     };
-    let rate = |path: &[&str]| {
+    let rate = |count: fn(&ShardReport) -> u64| {
         let seconds = at.checked_sub(before?.at)?.as_secs_f64();
-        (seconds > 0.0).then_some(difference(path)? as f64 / seconds)
+        (seconds > 0.0).then_some(difference(&|shard| Some(count(shard)))? as f64 / seconds)
     };
-    let latency = |path: &[&str]| {
-        let part = |name| [path, &[name]].concat();
-        let (sum_us, count) = (difference(&part("sum_us")), difference(&part("count")));
+    let latency = |of: fn(&ShardReport) -> Option<LatencyTotals>| {
+        let (sum_us, count) =
+            (difference(&|shard| Some(of(shard)?.sum_us)), difference(&|shard| Some(of(shard)?.count)));
         let mean_us = count.filter(|count| *count > 0).and_then(|count| Some(sum_us? as f64 / count as f64));
-        LatencyFigures { mean_us, max_us: shards.iter().filter_map(|shard| number(shard, &part("max_us"))).max() }
+        LatencyFigures { mean_us, max_us: reports.iter().filter_map(of).map(|totals| totals.max_us).max() }
     };
-    let flag = |path: &[&str]| shards.iter().any(|shard| at_path(shard, path).and_then(Value::as_bool) == Some(true));
     let disk = if shards.is_empty() {
         "-"
-    } else if flag(&["disk_stalled"]) {
+    } else if reports.iter().any(|shard| shard.disk_stalled) {
         "stalled"
-    } else if flag(&["wal", "full"]) {
+    } else if reports.iter().any(|shard| shard.wal.full) {
         "full"
     } else {
         "ok"
     };
-    let mib = |name| Some(number(shards.first()?, &["room", name])? >> 20);
+    let room = reports.first().and_then(|shard| shard.room);
     let groups = || shards.iter().flat_map(|shard| &shard.groups);
     NodeRow {
         node,
         shards: shards.len(),
         replicas: groups().count(),
         leads,
-        clients: shards.iter().filter_map(|shard| number(shard, &["clients"])).sum(),
-        writes: rate(&["counters", "requests_proposed"]),
-        reads: rate(&["counters", "reads"]),
-        flushes: rate(&["wal", "flushes"]),
-        bytes: rate(&["wal", "bytes_written"]),
-        flush: latency(&["wal", "flush_latency"]),
-        commit: latency(&["commit_latency"]),
-        waiting: groups().filter_map(|group| group.rest.get("waiting").and_then(Value::as_u64)).sum(),
-        memory_mib: mib("memory_bytes").zip(mib("memory_budget_bytes")),
+        clients: reports.iter().map(|shard| shard.clients).sum(),
+        writes: rate(|shard| shard.counters.requests_proposed),
+        reads: rate(|shard| shard.counters.reads),
+        flushes: rate(|shard| shard.wal.flushes),
+        bytes: rate(|shard| shard.wal.bytes_written),
+        flush: latency(|shard| shard.wal.flush_latency),
+        commit: latency(|shard| shard.commit_latency),
+        waiting: groups().map(|group| group.report().waiting).sum(),
+        memory_mib: room.map(|room| (room.memory_bytes >> 20, room.memory_budget_bytes >> 20)),
         disk,
     }
-}
-
-fn at_path<'a>(shard: &'a ShardStatus, path: &[&str]) -> Option<&'a Value> {
-    let (first, rest) = path.split_first()?;
-    rest.iter().try_fold(shard.rest.get(*first)?, |value, key| value.get(key))
-}
-
-fn number(shard: &ShardStatus, path: &[&str]) -> Option<u64> {
-    at_path(shard, path).and_then(Value::as_u64)
 }
 
 fn group_row(group: u32, replicas: &[(u64, &GroupStatus)], leader: Option<(u64, u64)>) -> GroupRow {
@@ -177,13 +167,10 @@ fn group_row(group: u32, replicas: &[(u64, &GroupStatus)], leader: Option<(u64, 
         "pre_candidate" => 'P',
         _ => 'F',
     };
-    let followers = leading.and_then(|(_, leader)| leader.rest.get("followers")?.as_array());
-    let last = of_newest(|replica| replica.last_index);
-    let lag = |follower: &Value| {
-        let matched = follower.get("match_index")?.as_u64()?;
-        Some((follower.get("node")?.as_u64()?, (matched > 0).then(|| last.saturating_sub(matched))))
+    let report = leading.map(|(_, leader)| leader.report()).unwrap_or_default();
+    let lag = |&FollowerView { node, match_index, .. }| {
+        (node, (match_index > 0).then(|| report.last_index.saturating_sub(match_index)))
     };
-    let change = leading.and_then(|(_, leader)| leader.rest.get("change")?.as_str()).unwrap_or_default();
     GroupRow {
         group,
         leader,
@@ -191,8 +178,8 @@ fn group_row(group: u32, replicas: &[(u64, &GroupStatus)], leader: Option<(u64, 
         applied: of_newest(|replica| replica.last_applied),
         keys: of_newest(|replica| replica.keys),
         roles: replicas.iter().map(|(node, replica)| (*node, role(replica))).collect(),
-        lags: followers.into_iter().flatten().filter_map(lag).collect(),
-        change: if matches!(change, "idle" | "settled") { String::new() } else { change.to_owned() },
+        lags: report.followers.iter().map(lag).collect(),
+        change: if report.is_changing() { report.change } else { String::new() },
     }
 }
 

@@ -1,0 +1,257 @@
+//! The status of a shard as JSON. The shard writes these types, and every reader parses them.
+//!
+//! Invariant: a key that an older release lacks gets its default, so a new field needs a default that is true of such a node.
+//! The fields without a comment are explained at `ShardStatus` of the engine, which is frozen.
+#![allow(missing_docs)]
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use crate::status::{ElsewhereView, FollowerView, NodeView, ReplicaView};
+
+/// The state of one shard.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct ShardReport {
+    pub node: u64,
+    pub shard: u16,
+    pub cluster_id: String,
+    pub now_us: u64,
+    pub groups: Vec<ReplicaReport>,
+    pub counters: CounterReport,
+    pub peer_messages_dropped: u64,
+    pub topology_epoch: u64,
+    pub nodes: Vec<PeerNodeReport>,
+    pub elsewhere: Vec<ElsewhereView>,
+    pub http_address: String,
+    pub grpc_address: String,
+    pub tls: String,
+    pub certificate_ends_s: u64,
+    pub plain_connections: u64,
+    pub plain_connections_ever: u64,
+    pub access_epoch: u64,
+    pub access_enforced: bool,
+    pub peers_connected: Vec<u64>,
+    pub doubled_nodes: Vec<u64>,
+    pub missing_founders: Vec<u64>,
+    pub instances: BTreeMap<u64, String>,
+    pub losses: Vec<LossReport>,
+    pub clients: u64,
+    pub disk_stalled: bool,
+    pub disk_slow: bool,
+    pub room: Option<RoomReport>,
+    pub damaged_files: Vec<String>,
+    pub repair: Option<RepairProgress>,
+    pub warnings: Vec<String>,
+    pub commit_latency: Option<LatencyTotals>,
+    pub wal: WalReport,
+    /// The node's version; empty up to 0.1.1.
+    pub release: String,
+    /// The settings whose new values wait for a restart, and `program` if the binary was replaced.
+    pub needs_restart: Option<Vec<String>>,
+    /// The CPU time of the node's process since its start, all shards together.
+    pub process_cpu_us: Option<u64>,
+    /// Its disk and network together are far slower than those of the other nodes.
+    pub slow: bool,
+    /// An operator has told the node to lead no group, and a restart keeps that.
+    pub drained: bool,
+    /// The node was told to stop.
+    pub stopping: bool,
+    /// One of its warnings keeps a replica from getting back until an operator acts.
+    pub needs_operator: bool,
+    /// The nodes that are getting their first data.
+    pub joining_nodes: Vec<u64>,
+    /// The voters that every group has at least, once it is where it should be.
+    pub voters_wanted: u64,
+    /// The addresses of this node's shards; empty while it is no member.
+    pub shard_addresses: Vec<String>,
+    /// The number of shards that the cluster is changing to, if it is.
+    pub next_shards: Option<u16>,
+    /// The number that the data directory has recorded for the next start.
+    pub shards_at_next_start: Option<u16>,
+    /// The connections so far whose clients would not follow such a change; `None` if the node cannot change.
+    pub old_clients: Option<u64>,
+    /// The zone of this node in the topology.
+    pub zone: Option<String>,
+    /// On shard 0: the groups that have no majority without a zone, by zone.
+    pub stopped_by_zones: BTreeMap<String, Vec<u32>>,
+    /// The groups that this shard leads by the choice of an operator.
+    pub pinned_groups: Vec<u32>,
+    /// `io_uring` or `epoll`.
+    pub io_backend: String,
+    /// What the machine withholds from this shard, with the remedies. Unlike warnings, they last until a restart.
+    pub caveats: Vec<String>,
+    /// For how long each kind of background work has been under way, if at all.
+    pub background_us: BTreeMap<String, u64>,
+    /// A [`StatusRefusal`] has a text here, so it does not parse as a status.
+    #[serde(skip_serializing)]
+    pub error: (),
+}
+
+/// What a shard sends in place of its status to a user who may not see that.
+#[derive(Debug, Serialize, Deserialize, thiserror::Error)]
+#[error("{error}")]
+#[serde(deny_unknown_fields)]
+pub struct StatusRefusal {
+    pub error: String,
+}
+
+/// The state of one replica.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct ReplicaReport {
+    pub group: u32,
+    pub role: String,
+    pub term: u64,
+    pub leader: Option<u64>,
+    pub leader_since_us: Option<u64>,
+    pub serving: bool,
+    pub commit_index: u64,
+    pub last_applied: u64,
+    pub first_index: u64,
+    pub last_index: u64,
+    pub durable_index: u64,
+    pub snapshot_index: u64,
+    pub keys: u64,
+    pub sessions: u64,
+    pub state_hash: String,
+    pub waiting: u64,
+    pub elections: u64,
+    pub voters: Vec<u64>,
+    pub outgoing: Vec<u64>,
+    pub learners: Vec<u64>,
+    pub membership_index: u64,
+    pub target: Option<TargetReport>,
+    pub change: String,
+    pub followers: Vec<FollowerView>,
+}
+
+impl ReplicaReport {
+    /// Whether its members are being changed, or may be.
+    #[must_use]
+    pub fn is_changing(&self) -> bool {
+        !self.outgoing.is_empty() || !matches!(self.change.as_str(), "idle" | "settled")
+    }
+}
+
+/// The members that a group should have.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct TargetReport {
+    pub voters: Vec<u64>,
+    pub learners: Vec<u64>,
+}
+
+/// Another node, by its latest report.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct PeerNodeReport {
+    pub node: u64,
+    pub alive: bool,
+    pub epoch: u64,
+    pub release: String,
+    pub requests_per_second: u64,
+    pub leader_priority: u32,
+    pub http_address: String,
+    pub grpc_address: String,
+}
+
+/// Counts since the shard started.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct CounterReport {
+    pub requests_proposed: u64,
+    pub reads: u64,
+    pub snapshots_installed: u64,
+    pub scrubs: u64,
+    pub damages_found: u64,
+    pub repairs: u64,
+    /// Those that only people read.
+    #[serde(flatten)]
+    pub others: BTreeMap<String, u64>,
+}
+
+/// Entries that a node had acknowledged and does not hold any more.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct LossReport {
+    pub group: u32,
+    pub node: u64,
+    pub first_index: u64,
+    pub last_index: u64,
+}
+
+/// The memory and disk space of a shard and its node, and their clocks.
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct RoomReport {
+    pub memory_bytes: u64,
+    pub memory_budget_bytes: u64,
+    pub memory_room_bytes: Option<u64>,
+    pub data_bytes: u64,
+    pub disk_room_bytes: Option<u64>,
+    pub clock_off_ms: i64,
+    pub log_time_ahead_ms: u64,
+}
+
+/// The progress of a repair.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct RepairProgress {
+    pub stage: String,
+    pub waits_for: Vec<u64>,
+    pub groups_left: Vec<u32>,
+}
+
+/// A latency since the start.
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct LatencyTotals {
+    pub count: u64,
+    pub sum_us: u64,
+    pub max_us: u64,
+}
+
+/// The state of a shard's WAL.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct WalReport {
+    pub durable_sequence: u64,
+    pub flushes: u64,
+    pub flush_latency: Option<LatencyTotals>,
+    pub bytes_written: u64,
+    pub record_bytes: u64,
+    pub segments: u64,
+    pub pool_free: u64,
+    pub full: bool,
+    pub pool_empty: u64,
+}
+
+impl From<ReplicaReport> for ReplicaView {
+    fn from(replica: ReplicaReport) -> Self {
+        Self {
+            group: replica.group,
+            role: replica.role,
+            term: replica.term,
+            leader: replica.leader,
+            leader_since_us: replica.leader_since_us,
+            serving: replica.serving,
+            commit_index: replica.commit_index,
+            last_applied: replica.last_applied,
+            last_index: replica.last_index,
+            keys: replica.keys,
+            voters: replica.voters,
+            learners: replica.learners,
+            snapshot_index: replica.snapshot_index,
+            followers: replica.followers,
+        }
+    }
+}
+
+impl From<PeerNodeReport> for NodeView {
+    fn from(report: PeerNodeReport) -> Self {
+        let PeerNodeReport { node, alive, release, requests_per_second, http_address, grpc_address, .. } = report;
+        Self { node, alive, release, requests_per_second, http_address, grpc_address }
+    }
+}

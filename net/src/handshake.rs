@@ -178,14 +178,14 @@ impl<'a> Acceptor<'a> {
         }
     }
 
-    /// The protocol version of a peer that knows this very data directory, and would be accepted but for its settings.
+    /// The `Hello` of a peer that knows this very data directory, and would be accepted but for its settings.
     #[doc(hidden)]
     #[must_use]
-    pub fn protocol_of_acquaintance(&self, bytes: &[u8]) -> Option<u16> {
+    pub fn acquaintance(&self, bytes: &[u8]) -> Option<wire::Hello> {
         let hello = wire::view_hello(frame::parse(bytes, &Limits::HANDSHAKE).ok()??.head).ok()?;
         let identity = &Identity { config_digest: hello.config_digest, ..self.identity.clone() };
         let introduction = Acceptor { identity, ..*self }.read(bytes).ok()??.introduction?;
-        (introduction.expects == identity.introduction.instance).then_some(hello.protocol)
+        (introduction.expects == identity.introduction.instance).then_some(hello)
     }
 
     fn read(&self, bytes: &[u8]) -> Result<Option<Accepted>, HandshakeError> {
@@ -371,7 +371,7 @@ impl Dialer {
 
     /// Lets a client say that it follows a change of the number of shards.
     pub(crate) fn following_shards(mut self) -> Self {
-        self.hello.config_digest = wire::resharding::FOLLOWS_SHARDS;
+        self.hello.config_digest = wire::command::FOLLOWS_SHARDS;
         self
     }
 

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::time::SystemTime;
 
-use ringraft_net::internal::{ALL_GROUPS, UNPIN, requested_shards};
+use ringraft_net::internal::AdminCommand;
 use ringraft_net::tls::token_of_name;
 use ringraft_net::wire::AdminRequest;
 use serde::Serialize;
@@ -93,18 +93,24 @@ pub fn identity(caller: &Caller, names: &[String]) -> String {
 /// Describes an admin request; `None` if it only reads and needs no audit line.
 #[must_use]
 pub fn change(request: &AdminRequest) -> Option<String> {
+    Some(match AdminCommand::of(request.clone(), |_| false) {
+        AdminCommand::Drain => String::from("drain this node"),
+        AdminCommand::Undrain(_) => String::from("let this node lead again"),
+        AdminCommand::Unpin(group) => format!("let the cluster choose the leader of group {group}"),
+        AdminCommand::BeginResharding(shards) => format!("change the number of shards to {shards}"),
+        AdminCommand::EndResharding => String::from("end the change of the number of shards"),
+        AdminCommand::Plain(request) => return plain_change(&request),
+    })
+}
+
+fn plain_change(request: &AdminRequest) -> Option<String> {
     Some(match request {
         AdminRequest::Topology | AdminRequest::Times | AdminRequest::Access => return None,
         AdminRequest::ReadSnapshot { index: 1.., offset: 1.., .. } => return None, // only the first read is audited
         AdminRequest::ReadSnapshot { group, .. } => format!("make a backup of group {group}"),
-        AdminRequest::Transfer { group: ALL_GROUPS, to: 0 } => String::from("drain this node"),
-        AdminRequest::Transfer { group: ALL_GROUPS, .. } => String::from("let this node lead again"),
-        AdminRequest::Transfer { group, to: UNPIN } => format!("let the cluster choose the leader of group {group}"),
         AdminRequest::Transfer { group, to: 0 } => format!("move the leadership of group {group}"),
         AdminRequest::Transfer { group, to } => format!("move the leadership of group {group} to node {to}"),
         AdminRequest::Snapshot { group } => format!("take a snapshot of group {group}"),
-        _ if requested_shards(request) == Some(0) => String::from("end the change of the number of shards"),
-        _ if let Some(shards) = requested_shards(request) => format!("change the number of shards to {shards}"),
         AdminRequest::AddNode { node, addresses, .. } => format!("add node {node} at {}", addresses.join(",")),
         AdminRequest::RemoveNode { node } => format!("remove node {node}"),
         AdminRequest::ReplaceNode { old, node, .. } => format!("replace node {old} by node {node}"),

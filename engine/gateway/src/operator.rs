@@ -199,6 +199,14 @@ impl Operator {
     }
 }
 
+/// What an operator should know of a request that was accepted.
+pub(crate) fn warning(request: &AdminRequest) -> Option<String> {
+    let (AdminRequest::AddNode { addresses, .. } | AdminRequest::ReplaceNode { addresses, .. }) = request else {
+        return None;
+    };
+    ringraft_net::internal::wildcard_problem(addresses)
+}
+
 fn lost(problem: &str) -> Failure {
     Failure::new(Code::OutcomeUnknown, format!("{problem}: it may have been or may yet be done; asking again is safe"))
 }

@@ -238,14 +238,17 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
                 if let HandshakeError::WantsOther { .. } = &error {
                     board.with(known_otherwise);
                 }
-                let protocol = acceptor.protocol_of_acquaintance(received.filled());
-                if self.local.shard == 0 && protocol >= Some(BULLETIN_SINCE) {
+                let known = acceptor.acquaintance(received.filled());
+                if self.local.shard == 0 && known.as_ref().is_some_and(|hello| hello.protocol >= BULLETIN_SINCE) {
                     let length = self.shard.bulletin().append_frame(answer);
                     answer.rotate_right(length); // the dialer reads nothing behind a refusal
                 }
                 // During a change of the number of shards, peers are expected to differ. The side that dials says how.
                 let differs =
                     matches!(&error, HandshakeError::Mismatch(refused) if refused.code == RefusalCode::Config);
+                if let Some(hello) = known {
+                    self.shard.note_unlinked(NodeId(hello.node), differs);
+                }
                 if !differs || self.shard.topology().next_shards().is_none() {
                     self.tell_refused(connection.from, error.to_string());
                 }

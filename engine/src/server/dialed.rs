@@ -354,6 +354,9 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         if is_news {
             sender.last_reason.clone_from(&why.reason);
         }
+        if is_known {
+            self.shard.note_unlinked(id.node, why.code == Some(RefusalCode::Config));
+        }
         match why.code.filter(|_| is_known) {
             Some(RefusalCode::Removed) => self.shard.refused_as_removed(id.node),
             Some(RefusalCode::OtherDirectory) => known_otherwise(board),

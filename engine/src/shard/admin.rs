@@ -1,7 +1,8 @@
 //! Checks and audits an operator's request, and gives it to the part that handles it.
 
 use ringraft_access::{ClusterRight, change};
-use ringraft_net::internal::{ALL_GROUPS, UNPIN, requested_shards};
+use ringraft_net::internal::AdminCommand::{self, Plain};
+use ringraft_net::internal::drain_reply;
 use ringraft_net::slots;
 use ringraft_net::wire::{AdminRefusal, AdminReply, AdminRequest};
 use ringraft_raft::{GroupId, NodeId};
@@ -33,26 +34,30 @@ pub(super) fn take<D: Disk>(
     shard: &mut ShardPort<'_, D>,
 ) -> Result<(), AdminReply> {
     allow(&request, requester.connection, &mut shard.io.clients, shard.io.now_us)?;
-    let change = match request {
-        AdminRequest::Access => return control.ask_users(None, requester, shard),
-        AdminRequest::SetAccess { text } => return control.ask_users(Some(text), requester, shard),
-        AdminRequest::Transfer { group: ALL_GROUPS, to } if to == 0 || to == shard.settings.node.0 => {
-            control.drain_request = Some(to == 0);
-            return Err(AdminReply::Transferred { group: ALL_GROUPS, leader: to, term: 0 });
+    let own = shard.settings.node.0;
+    let change = match AdminCommand::of(request, |node| shard.settings.topology.node(NodeId(node)).is_some()) {
+        AdminCommand::Undrain(node) if node != own => {
+            let message = format!("this is node {own}, and only node {node} can undo its drain");
+            return Err(AdminReply::Refused { code: AdminRefusal::UnknownGroup, message });
         }
-        AdminRequest::Transfer { group, to: UNPIN } if shard.settings.topology.node(NodeId(UNPIN)).is_none() => {
-            return ask_replica(group, control, shard, |replica, _| Err(replica.unpin()));
+        command @ (AdminCommand::Drain | AdminCommand::Undrain(_)) => {
+            return Err(drain_reply(own, *control.drain_request.insert(command == AdminCommand::Drain)));
         }
-        AdminRequest::Transfer { group, to }
+        AdminCommand::Unpin(group) => return ask_replica(group, control, shard, |replica, _| Err(replica.unpin())),
+        AdminCommand::BeginResharding(shards) => TopologyChange::BeginResharding { shards },
+        AdminCommand::EndResharding => TopologyChange::EndResharding,
+        Plain(AdminRequest::Access) => return control.ask_users(None, requester, shard),
+        Plain(AdminRequest::SetAccess { text }) => return control.ask_users(Some(text), requester, shard),
+        Plain(AdminRequest::Transfer { group, to })
             if group < shard.settings.groups && to != 0 && shard.settings.topology.node(NodeId(to)).is_none() =>
         {
             let message = format!("the cluster has no node {to}");
             return Err(AdminReply::Refused { code: AdminRefusal::UnknownNode, message });
         }
-        AdminRequest::Transfer { group, to } => {
+        Plain(AdminRequest::Transfer { group, to }) => {
             return ask_replica(group, control, shard, |replica, io| replica.transfer(to, requester, io));
         }
-        AdminRequest::Snapshot { group } => {
+        Plain(AdminRequest::Snapshot { group }) => {
             return ask_replica(group, control, shard, |replica, io| {
                 replica.snapshots.request(
                     Purpose::Operator { timeout_ms },
@@ -62,7 +67,7 @@ pub(super) fn take<D: Disk>(
                 )
             });
         }
-        AdminRequest::ReadSnapshot { group, index, offset } => {
+        Plain(AdminRequest::ReadSnapshot { group, index, offset }) => {
             return ask_replica(group, control, shard, |replica, io| match index {
                 0 => replica.snapshots.request(
                     Purpose::Backup { needed: offset },
@@ -73,21 +78,19 @@ pub(super) fn take<D: Disk>(
                 _ => replica.snapshots.read_backup(index, offset, requester, &mut io.snapshot_port()),
             });
         }
-        AdminRequest::Topology => return Err(topology_reply(shard.settings)),
-        AdminRequest::Reload => return reloads.ask(requester),
-        AdminRequest::Times => {
+        Plain(AdminRequest::Topology) => return Err(topology_reply(shard.settings)),
+        Plain(AdminRequest::Reload) => return reloads.ask(requester),
+        Plain(AdminRequest::Times) => {
             return Err(AdminReply::Times {
                 node: shard.settings.node.0,
                 entries: shard.io.metrics.timeline.entries(),
             });
         }
-        _ if requested_shards(&request) == Some(0) => TopologyChange::EndResharding,
-        _ if let Some(shards) = requested_shards(&request) => TopologyChange::BeginResharding { shards },
-        AdminRequest::AddNode { node, addresses, instance } => {
+        Plain(AdminRequest::AddNode { node, addresses, instance }) => {
             TopologyChange::Add { node: NodeId(node), addresses, instance }
         }
-        AdminRequest::RemoveNode { node } => TopologyChange::Remove { node: NodeId(node) },
-        AdminRequest::ReplaceNode { old, node, addresses, instance } => {
+        Plain(AdminRequest::RemoveNode { node }) => TopologyChange::Remove { node: NodeId(node) },
+        Plain(AdminRequest::ReplaceNode { old, node, addresses, instance }) => {
             TopologyChange::Replace { old: NodeId(old), node: NodeId(node), addresses, instance }
         }
     };

@@ -153,6 +153,13 @@ impl<D: Disk> Shard<D> {
         self.control.refused_by.extend(self.settings.topology.node(by).map(|_| by));
     }
 
+    /// Records whether a link to a node has failed because that runs with other shared settings.
+    pub(crate) fn note_unlinked(&mut self, node: NodeId, differs: bool) {
+        let differing = &mut self.control.lead.differing;
+        differing.remove(&node);
+        differing.extend(self.settings.topology.node(node).filter(|_| differs).map(|_| node));
+    }
+
     /// The rights that this shard enforces.
     #[must_use]
     pub fn access(&self) -> &Access {

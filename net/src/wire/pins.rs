@@ -10,9 +10,6 @@ pub(super) const PINS: u32 = 9;
 /// The protocol version that has [`Pins`].
 pub const PINS_SINCE: u16 = 9;
 
-/// The `to` of an `AdminRequest::Transfer` that lifts the pin of its group. No new node may have this id.
-pub const UNPIN: u64 = u64::MAX;
-
 /// A leader sends this to its chosen successor before it hands over. Shard 0 sends those of its own node with each report.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Pins {

@@ -17,10 +17,6 @@ pub const STANDING_SINCE: u16 = 8;
 /// The bytes of snapshot chunks that a receiver of this version keeps while it writes an earlier one.
 pub const SNAPSHOT_WINDOW_BYTES: u64 = 4 << 20;
 
-/// The `group` of an `AdminRequest::Transfer` that drains the node which receives it (`to` is 0), or undoes that (`to`
-/// is that node).
-pub const ALL_GROUPS: u32 = u32::MAX;
-
 /// How well a shard could lead. The receiver answers with its own at once, which measures the round trip.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Archive, Serialize, Deserialize)]
 pub struct Standing {

@@ -29,6 +29,18 @@ pub(super) fn view_zone(head: &[u8]) -> Result<String, WireError> {
     name.map(str::to_owned).ok_or(WireError { type_name: "zone", bytes: head.len() })
 }
 
+/// What looks like a mistake in the zones of these nodes. A node without a zone has an empty one.
+pub fn zone_doubts(nodes: &[(u64, &str)]) -> impl Iterator<Item = String> + use<> {
+    let zones = || nodes.iter().map(|(_, zone)| *zone).filter(|zone| !zone.is_empty());
+    let of_case = zones().find_map(|one| {
+        let other = zones().find(|other| *other != one && other.eq_ignore_ascii_case(one))?;
+        Some(format!("{one} and {other} count as two zones: if they are one, spell them alike"))
+    });
+    let without = nodes.iter().find(|(_, zone)| zone.is_empty()).filter(|_| zones().next().is_some());
+    let rule = "Zones begin to count only when every node has one: set its `zone`";
+    of_case.into_iter().chain(without.map(|(node, _)| format!("node {node} has no zone, and others have. {rule}")))
+}
+
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;

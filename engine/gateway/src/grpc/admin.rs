@@ -3,7 +3,7 @@
 //! Invariant: a change is answered once committed; a refusal becomes an error with the cluster's own message.
 
 use ringraft_access::ClusterRight;
-use ringraft_net::internal::UNPIN;
+use ringraft_net::internal::{AdminCommand, shard_addresses};
 use ringraft_net::wire::{AdminReply, AdminRequest};
 use tokio::time::timeout;
 use tonic::{Request, Response, Status};
@@ -19,7 +19,7 @@ use super::generated::admin::{
 use super::status::{self, Problem};
 use crate::callers::asked;
 use crate::errors::{Code, Failure};
-use crate::operator::Operator;
+use crate::operator::{Operator, warning};
 use crate::state::GatewayState;
 
 /// The group whose leader decides about nodes.
@@ -61,7 +61,7 @@ impl AdminApi {
     async fn change<T>(&self, message: &Request<T>, asked: &AdminRequest) -> Result<ChangedNodes, Status> {
         match self.ask(message, CONTROL_GROUP, ClusterRight::Nodes, asked).await? {
             AdminReply::Topology { text, shared } => {
-                Ok(ChangedNodes { topology: TopologyDocument::of(&text)?, shared })
+                Ok(ChangedNodes { topology: TopologyDocument::of(&text)?, shared, warning: warning(asked) })
             }
             other => Err(unexpected(&other)),
         }
@@ -72,7 +72,7 @@ impl AdminApi {
         let state = self.state(message, ClusterRight::Nodes)?;
         let shards =
             state.operator(ClusterRight::Nodes).map_err(status::of)?.topology().await.map_err(status::of)?.shards;
-        shard_addresses(given, shards).map_err(status::bad_request)
+        shard_addresses(&given, shards).map_err(status::bad_request)
     }
 }
 
@@ -110,13 +110,16 @@ impl AdminService for AdminApi {
         let addresses = self.addresses(&message, vec![address]).await?;
         let change = self.change(&message, &AdminRequest::AddNode { node: id, addresses, instance }).await?;
         let info = self.state.info().await.map_err(|error| Status::from(Problem::from(error)))?;
-        Ok(Response::new(JoinResponse {
-            id,
-            cluster_id: ringraft_net::hex(&info.cluster),
-            epoch: change.topology.epoch,
-            shared_settings: change.shared.into_iter().collect(),
-            nodes: change.topology.nodes.into_iter().map(TopologyNode::into_status).collect(),
-        }))
+        Ok(with_warning(
+            change.warning,
+            JoinResponse {
+                id,
+                cluster_id: ringraft_net::hex(&info.cluster),
+                epoch: change.topology.epoch,
+                shared_settings: change.shared.into_iter().collect(),
+                nodes: change.topology.nodes.into_iter().map(TopologyNode::into_status).collect(),
+            },
+        ))
     }
 
     async fn remove_node(&self, message: Request<RemoveNodeRequest>) -> Result<Response<ChangeResponse>, Status> {
@@ -138,8 +141,8 @@ impl AdminService for AdminApi {
         if undo && to != 0 {
             return Err(Status::invalid_argument("give either `to` or `undo`"));
         }
-        let to = if undo { UNPIN } else { to };
-        match self.ask(&message, group, ClusterRight::Operate, &AdminRequest::Transfer { group, to }).await? {
+        let request = if undo { AdminCommand::Unpin(group).request() } else { AdminRequest::Transfer { group, to } };
+        match self.ask(&message, group, ClusterRight::Operate, &request).await? {
             AdminReply::Transferred { group, leader, term } => {
                 Ok(Response::new(TransferLeadershipResponse { group, leader_id: leader, term }))
             }
@@ -179,13 +182,22 @@ async fn leader(operator: &Operator, group: u32) -> Result<u64, Status> {
 struct ChangedNodes {
     topology: TopologyDocument,
     shared: Vec<(String, String)>,
+    warning: Option<String>,
 }
 
 impl ChangedNodes {
     fn into_response(self) -> Response<ChangeResponse> {
         let nodes = self.topology.nodes.into_iter().map(TopologyNode::into_status).collect();
-        Response::new(ChangeResponse { epoch: self.topology.epoch, nodes })
+        with_warning(self.warning, ChangeResponse { epoch: self.topology.epoch, nodes })
     }
+}
+
+fn with_warning<T>(warning: Option<String>, message: T) -> Response<T> {
+    let mut response = Response::new(message);
+    if let Some(warning) = warning.and_then(|text| text.parse().ok()) {
+        response.metadata_mut().insert("ringraft-warning", warning);
+    }
+    response
 }
 
 fn unexpected(reply: &AdminReply) -> Status {
@@ -199,26 +211,6 @@ fn node_number(name: &str) -> Result<u64, String> {
         Ok(number) if number > 0 => Ok(number),
         _ => Err(format!("{name:?} is no node: a number from 1 on is wanted, alone or at the end of a name")),
     }
-}
-
-/// The address of each shard: either all are given, or they use consecutive ports from the first.
-fn shard_addresses(given: Vec<String>, shards: u16) -> Result<Vec<String>, String> {
-    let parsed: Option<Vec<(&str, u16)>> = given.iter().map(|address| host_and_port(address)).collect();
-    match parsed.as_deref() {
-        Some(&[(host, port)]) if u32::from(port) + u32::from(shards) <= 1 << 16 => {
-            Ok((0..shards).map(|shard| format!("{host}:{}", port + shard)).collect())
-        }
-        Some(&[(_, port)]) => Err(format!("port {port} leaves no ports for {shards} shards")),
-        Some(all) if all.len() == usize::from(shards) => Ok(given),
-        Some(all) => Err(format!("{} addresses were given, nodes of this cluster have {shards} shards", all.len())),
-        None => Err(format!("{given:?}: host:port is wanted")),
-    }
-}
-
-fn host_and_port(address: &str) -> Option<(&str, u16)> {
-    let (host, port) = address.rsplit_once(':')?;
-    let port = port.parse().ok().filter(|port| *port > 0)?;
-    (!host.is_empty()).then_some((host, port))
 }
 
 #[cfg(test)]
@@ -263,7 +255,8 @@ mod tests {
 
     #[test]
     fn addresses_of_shards() {
-        let of = |given: &[&str], shards| shard_addresses(given.iter().copied().map(String::from).collect(), shards);
+        let of =
+            |given: &[&str], shards| shard_addresses(&Vec::from_iter(given.iter().copied().map(String::from)), shards);
         assert_eq!(of(&["a:7100"], 2).unwrap(), ["a:7100", "a:7101"]);
         assert_eq!(of(&["[::1]:7100"], 1).unwrap(), ["[::1]:7100"]);
         assert_eq!(of(&["a:1", "b:2"], 2).unwrap(), ["a:1", "b:2"]);

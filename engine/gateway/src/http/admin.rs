@@ -9,7 +9,7 @@ use axum::body::Body;
 use axum::extract::Path;
 use axum::http::{Request, StatusCode, Uri};
 use ringraft_access::ClusterRight;
-use ringraft_net::internal::UNPIN;
+use ringraft_net::internal::{AdminCommand, shard_addresses};
 use ringraft_net::wire::{AdminReply, AdminRequest};
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -19,6 +19,7 @@ use super::query::Query;
 use super::{body, cluster};
 use crate::callers::CallerState;
 use crate::errors::{Code, Failure};
+use crate::operator::warning;
 use crate::state::GatewayState;
 
 /// The group that decides which nodes there are.
@@ -101,7 +102,11 @@ async fn change(state: &GatewayState, node: u64, request: AdminRequest) -> Handl
     match state.operate(ClusterRight::Nodes, &request)?.ask_leader(CONTROL_GROUP, &request, patience).await? {
         AdminReply::Topology { text, .. } => {
             let topology: Value = serde_json::from_str(&text).unwrap_or(Value::Null);
-            Ok(json_with(StatusCode::ACCEPTED, &json!({ "id": node, "accepted": true, "topology": topology })))
+            let mut body = json!({ "id": node, "accepted": true, "topology": topology });
+            if let Some(warning) = warning(&request) {
+                body["warning"] = warning.into();
+            }
+            Ok(json_with(StatusCode::ACCEPTED, &body))
         }
         other => Err(unexpected(&other)),
     }
@@ -114,13 +119,7 @@ fn addresses(first: Option<String>, all: Option<Vec<String>>, shards: u16) -> Re
             let message = format!("{} addresses for {shards} shards: give one for each", all.len());
             Err(Failure::bad_request(message))
         }
-        (Some(first), None) => {
-            let problem = || Failure::bad_request(format!("address {first:?} is not host:port"));
-            let (host, port) = first.rsplit_once(':').ok_or_else(problem)?;
-            let port: u16 = port.parse().map_err(|_| problem())?;
-            let last = port.checked_add(shards.saturating_sub(1)).filter(|_| port > 0 && !host.is_empty());
-            Ok((port..=last.ok_or_else(problem)?).map(|port| format!("{host}:{port}")).collect())
-        }
+        (Some(first), None) => shard_addresses(&[first], shards).map_err(Failure::bad_request),
         (None, None) => Err(Failure::bad_request("the body has no \"address\"")),
         (Some(_), Some(_)) => Err(Failure::bad_request("address and addresses exclude each other")),
     }
@@ -142,14 +141,12 @@ pub(super) async fn transfer(CallerState(state): CallerState, request: Request<B
     Query::of(request.uri(), &[])?;
     let wanted: TransferBody = read(&state, request).await?;
     let group = wanted.group.unwrap_or(CONTROL_GROUP);
-    let to = match (wanted.to, wanted.undo) {
+    let request = match (wanted.to, wanted.undo) {
         (Some(_), true) => return Err(Failure::bad_request("give either `to` or `undo`")),
-        (Some(to), false) => to.id()?,
-        (None, true) => UNPIN,
-        (None, false) => 0,
+        (None, true) => AdminCommand::Unpin(group).request(),
+        (to, false) => AdminRequest::Transfer { group, to: to.map_or(Ok(0), |to| to.id())? },
     };
     let patience = state.settings().request_timeout;
-    let request = AdminRequest::Transfer { group, to };
     match state.operate(ClusterRight::Operate, &request)?.ask_leader(group, &request, patience).await? {
         AdminReply::Transferred { group, leader, term } => {
             Ok(json_ok(&json!({ "group": group, "leaderId": leader, "term": term })))

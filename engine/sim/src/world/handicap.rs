@@ -1,7 +1,6 @@
 //! Applies the handicap of a plan, and the distance of a far node.
 
-use ringraft_net::internal::ALL_GROUPS;
-use ringraft_net::wire::AdminRequest;
+use ringraft_net::internal::AdminCommand;
 
 use super::World;
 use crate::checkers::Checked;
@@ -30,7 +29,7 @@ impl World {
     pub(crate) fn end_handicap(&mut self) {
         self.clear_handicap();
         if let Some(Handicapped { handicap: Handicap::Drained, node: Some(node), .. }) = self.plan.handicapped.take() {
-            self.ask_as_operator(node, 0, &AdminRequest::Transfer { group: ALL_GROUPS, to: node as u64 + 1 });
+            self.ask_as_operator(node, 0, &AdminCommand::Undrain(node as u64 + 1).request());
         }
     }
 
@@ -47,7 +46,7 @@ impl World {
                     self.act(FaultAction::Cut { cut: Cut::Isolate(FaultTarget::Node(node)), for_us: AWAY_US })?;
                 }
                 Handicap::Drained => {
-                    self.ask_as_operator(node, 0, &AdminRequest::Transfer { group: ALL_GROUPS, to: 0 });
+                    self.ask_as_operator(node, 0, &AdminCommand::Drain.request());
                 }
             }
         }

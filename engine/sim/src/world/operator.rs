@@ -20,7 +20,7 @@ use ringraft_engine::shard::Shard;
 use ringraft_engine::topology::Topology;
 use ringraft_net::buffer::ReceiveBuffer;
 use ringraft_net::frame::{self, FrameKind};
-use ringraft_net::internal::shards_request;
+use ringraft_net::internal::AdminCommand;
 use ringraft_net::limits::Limits;
 use ringraft_net::wire::{self, AdminRefusal, AdminReply, AdminRequest};
 use ringraft_raft::Role;
@@ -281,7 +281,8 @@ impl World {
                 addresses: addresses(new),
                 instance: self.nodes[new].instance,
             },
-            Job::Reshard { shards } => shards_request(shards),
+            Job::Reshard { shards: 0 } => AdminCommand::EndResharding.request(),
+            Job::Reshard { shards } => AdminCommand::BeginResharding(shards).request(),
             Job::Remove { old } => AdminRequest::RemoveNode { node: number(old) },
             Job::Replace { old, new } => AdminRequest::ReplaceNode {
                 old: number(old),

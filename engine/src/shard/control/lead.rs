@@ -14,9 +14,9 @@
 //!
 //! The next leader needs none of this state.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use ringraft_net::internal::STANDING_SINCE;
+use ringraft_net::internal::{STANDING_SINCE, wildcard_problem, zone_doubts};
 use ringraft_net::wire::{AdminRefusal, AdminReply, OperationRef, TransferWish};
 use ringraft_raft::{NodeId, ReadContext};
 use ringraft_wal::Disk;
@@ -27,13 +27,14 @@ use crate::group::Group;
 use crate::group::writes::Proposal;
 use crate::ports::clients::Requester;
 use crate::ports::fatal::Fatal;
+use crate::ports::warnings::Warnings;
 use crate::shard::board::{LedGroup, NodeBoard};
 use crate::shard::introductions::Introductions;
 use crate::shard::port::ShardPort;
 use crate::shard::settings::ShardSettings;
 use crate::state_machine::TOPOLOGY_KEY;
 use crate::topology::{
-    Balance, CONTROL_GROUP, ChangeError, GroupReport, LeaderRules, PlanBounds, Topology, plan_around, unrest,
+    Balance, CONTROL_GROUP, ChangeError, GroupReport, LeaderRules, LiveNode, PlanBounds, Topology, plan_around, unrest,
 };
 
 /// Limits on concurrent group moves, and on leadership transfers per plan.
@@ -44,6 +45,10 @@ const WRITE_REPORTS: u64 = 4;
 
 /// Timeout for an operator's change, in report intervals.
 const CHANGE_REPORTS: u64 = 10;
+
+/// For this many report intervals, the end of a change of the number of shards waits for a node with another number to
+/// turn out stopped. Each node is dialed again within that time.
+const DIFFERING_REPORTS: u64 = 2;
 
 /// Limit on pending operator changes.
 const CHANGES_MAX: usize = 16;
@@ -103,6 +108,8 @@ pub(in crate::shard) struct Lead {
     write: Option<TopologyWrite>,
     /// At its last plan, this leader found the cluster fit for a change of the number of shards, or else why not.
     fitness: Option<Result<(), String>>,
+    /// The nodes that ran with other shared settings, such as `shards`, at the last attempt to link.
+    pub(in crate::shard) differing: BTreeSet<NodeId>,
 }
 
 /// A topology write in flight.
@@ -182,13 +189,20 @@ impl Lead {
         if self.stored.is_none() {
             return self.write_topology(&topology, shard); // a brand-new cluster
         }
-        if let Some(next) = self.changes.front().and_then(|first| first.change.apply(&topology).ok().flatten()) {
+        let first = self.changes.front().filter(|first| self.stranded_by(first, &topology).is_none());
+        if let Some(next) = first.and_then(|first| first.change.apply(&topology).ok().flatten()) {
             self.changes.front_mut().into_iter().for_each(|first| first.is_written = true);
             return self.write_topology(&next, shard);
         }
         if shard.settings.is_report_due(shard.ticks) {
             self.plan_step(board, gossip, shard);
         }
+    }
+
+    /// A running node that this change would cut off.
+    fn stranded_by(&self, pending: &PendingChange, topology: &Topology) -> Option<NodeId> {
+        let ends = pending.change == TopologyChange::EndResharding && !pending.is_written;
+        self.differing.iter().copied().find(|node| ends && topology.node(*node).is_some())
     }
 
     /// Allows the next write once the pending one is applied, superseded or lost. A write that is in the log but not
@@ -211,16 +225,23 @@ impl Lead {
     /// Answers the operators whose change is in effect, was refused, or timed out.
     fn settle_changes<D: Disk>(&mut self, shard: &mut ShardPort<'_, D>) {
         let topology = shard.settings.topology.clone();
-        let seen = self.read_at;
+        let (seen, own) = (self.read_at, shard.settings.node);
         for mut pending in std::mem::take(&mut self.changes) {
             pending.ticks_left = pending.ticks_left.saturating_sub(1);
             let control = shard.groups.get_mut(CONTROL_GROUP);
             let is_followed = control.is_some_and(|replica| replica.confirm_state(&mut pending.since, seen, shard.io));
             let is_known = is_followed && self.stored.is_some();
+            let has_waited = pending.ticks_left <= shard.settings.reports(CHANGE_REPORTS - DIFFERING_REPORTS);
             let reply = match pending.change.apply(&topology) {
                 Ok(None) if is_known => topology_reply(shard.settings),
                 Err(error) if is_known => {
                     AdminReply::Refused { code: AdminRefusal::NotAllowed, message: error.to_string() }
+                }
+                Ok(Some(_)) if has_waited && let Some(node) = self.stranded_by(&pending, &topology) => {
+                    let message = format!(
+                        "the running nodes must have the same number first, but the shards of nodes {own} and {node} differ"
+                    );
+                    AdminReply::Refused { code: AdminRefusal::NotAllowed, message }
                 }
                 _ if pending.ticks_left == 0 => {
                     let message =
@@ -276,9 +297,15 @@ impl Lead {
         let (topology, peers) = (&shard.settings.topology, &shard.io.peers);
         let older = shard.settings.others().find(|node| !peers.understands(*node, STANDING_SINCE));
         let told = gossip.zones().chain([(shard.settings.node, board.zone.as_str())]);
+        let zones: BTreeMap<NodeId, &str> = told.collect();
+        warn_of_doubts(topology, &zones, &alive, &mut shard.io.warnings);
         // The first zones count together: a part of them would move groups to nodes whose zone is only not known yet.
         let is_whole = |next: &Topology| next.nodes().iter().all(|node| next.zone(node.id).is_some());
-        let zoned = topology.with_zones(told).ok().flatten().filter(|next| topology.format() > 1 || is_whole(next));
+        let zoned = topology
+            .with_zones(zones.into_iter())
+            .ok()
+            .flatten()
+            .filter(|next| topology.format() > 1 || is_whole(next));
         let older = older.map(|node| format!("node {} runs an older release", node.0));
         self.fitness = Some(unrest(topology, &reports, &alive).or(older).map_or(Ok(()), Err));
         if let Some(next) = zoned.or(planned.next) {
@@ -299,6 +326,21 @@ impl Lead {
         write_control_key(write, Requester::NOBODY, shard);
         let ticks_left = shard.settings.reports(WRITE_REPORTS);
         self.write = Some(TopologyWrite { before, ticks_left });
+    }
+}
+
+/// Warns of addresses and zones that cannot mean what they say, by whatever way they came into the cluster.
+fn warn_of_doubts(topology: &Topology, zones: &BTreeMap<NodeId, &str>, alive: &[LiveNode], warnings: &mut Warnings) {
+    let nodes = topology.nodes();
+    if nodes.len() > 1
+        && let Some((node, problem)) = nodes.iter().find_map(|node| Some((node.id, wildcard_problem(&node.addresses)?)))
+    {
+        warnings.state("addresses", format!("{problem}, with `ringraft node move {node}`, or remove that node"));
+    }
+    let zones: Vec<_> =
+        alive.iter().map(|live| (live.node.0, zones.get(&live.node).copied().unwrap_or_default())).collect();
+    if let Some(doubt) = zone_doubts(&zones).next() {
+        warnings.state("zones", doubt);
     }
 }
 

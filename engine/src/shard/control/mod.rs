@@ -110,6 +110,7 @@ impl Control {
         self.gossip.relinked(node);
         self.leaders.on_link(!shard.io.peers.was_linked(node), shard.ticks, shard.settings);
         self.refused_by.remove(&node);
+        self.lead.differing.remove(&node);
     }
 
     /// Whether the topologies reported by other nodes have changed.

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use ringraft_engine::internal::Tuning;
-use ringraft_net::internal::{ALL_GROUPS, UNPIN};
+use ringraft_net::internal::AdminCommand;
 use ringraft_net::wire::{AdminReply, AdminRequest};
 use ringraft_raft::{GroupId, NodeId};
 
@@ -113,16 +113,16 @@ fn the_choice_of_an_operator_holds_and_the_other_groups_come_to_rest() {
 #[test]
 fn a_pin_ends_when_it_is_lifted_or_its_node_fails_is_drained_or_leaves() {
     let endings: [fn(&mut TestCluster, u64); 4] = [
-        |cluster, node| assert_eq!(transfer(cluster, 2, UNPIN), node),
+        |cluster, node| assert_eq!(transfer(cluster, 2, u64::MAX), node), // lifts the pin
         |cluster, node| {
             cluster.crash(node);
             cluster.start(node);
         },
         |cluster, node| {
-            cluster.administrate(node, 0, &AdminRequest::Transfer { group: ALL_GROUPS, to: 0 });
+            cluster.administrate(node, 0, &AdminCommand::Drain.request());
             cluster.tick(100);
             assert_ne!(cluster.leader(2), node);
-            cluster.administrate(node, 0, &AdminRequest::Transfer { group: ALL_GROUPS, to: node });
+            cluster.administrate(node, 0, &AdminCommand::Undrain(node).request());
         },
         |cluster, node| {
             grow(cluster, &[4]);

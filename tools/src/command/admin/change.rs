@@ -1,13 +1,14 @@
 //! Shared code of the membership commands: addresses, timeouts, and reporting a refusal.
 
-use std::net::IpAddr;
-
-use anyhow::{Result, bail, ensure};
+use anyhow::Result;
 use clap::Args;
 use ringraft_client::addresses;
+use ringraft_net::internal::{self, StatusRefusal, wildcard_problem};
 use ringraft_net::wire::{AdminRefusal, AdminReply};
+use ringraft_tools::status;
 use serde_json::json;
 
+use crate::command::shared::client::ClusterArgs;
 use crate::command::shared::outcome::{CommandOutcome, FAILURE, OUTCOME_UNKNOWN, Usage};
 
 /// How long a change is waited for.
@@ -24,22 +25,19 @@ pub(crate) struct WaitArgs {
 /// The address of each shard: either listed explicitly, or on consecutive ports from a single address.
 pub(crate) fn shard_addresses(given: &[String], shards: u16) -> Result<Vec<String>> {
     let given = addresses(given).map_err(Usage::of)?;
-    if let [first] = &given[..] {
-        let parts = first.rsplit_once(':').and_then(|(host, port)| Some((host, port.parse::<u16>().ok()?)));
-        let Some((host, port)) = parts.filter(|(host, port)| !host.is_empty() && *port > 0) else {
-            bail!("{first:?} is not an address: write host:port");
-        };
-        let is_any = host.trim_matches(['[', ']']).parse::<IpAddr>().is_ok_and(|ip| ip.is_unspecified());
-        ensure!(!is_any, "other nodes cannot connect to {first}: give the address of the machine that they reach");
-        ensure!(u32::from(port) + u32::from(shards) <= 1 << 16, "{first} leaves no ports for {shards} shards");
-        return Ok((0..shards).map(|shard| format!("{host}:{}", port + shard)).collect());
+    wildcard_problem(&given).map_or_else(|| internal::shard_addresses(&given, shards), Err).map_err(anyhow::Error::msg)
+}
+
+/// Ends a command whose change was accepted, if its user may not see what becomes of that.
+pub(super) fn unconfirmed(target: &ClusterArgs) -> Option<CommandOutcome> {
+    let refusal: StatusRefusal = status::shard(target.endpoints().ok()?.first()?).err()?.downcast().ok()?;
+    let message = format!("the change is accepted, but not known to be complete: {refusal}");
+    if target.json {
+        println!("{}", json!({ "accepted": true, "complete": false, "message": message }));
+    } else {
+        eprintln!("ringraft: {message}");
     }
-    let count = given.len();
-    ensure!(
-        count == usize::from(shards),
-        "{count} addresses were given, but nodes of this cluster have {shards} shards"
-    );
-    given.iter().map(|address| Ok(shard_addresses(std::slice::from_ref(address), 1)?.remove(0))).collect()
+    Some(OUTCOME_UNKNOWN)
 }
 
 /// Prints why a change was not made.

@@ -9,7 +9,7 @@ use ringraft_engine::host::reload::RELOAD_WARNING;
 use ringraft_engine::identity::{IdentityError, NodeIdentity};
 use ringraft_net::internal::{MESSAGE_CHARS_MAX, excerpt};
 use ringraft_net::wire::{AdminReply, AdminRequest};
-use ringraft_tools::admin::{self, TopologyPoller};
+use ringraft_tools::admin;
 use serde_json::{Value, json};
 
 use crate::command::shared::client::ClusterArgs;
@@ -226,9 +226,8 @@ fn show(arguments: &ShowConfig) -> Result<CommandOutcome> {
 
 fn reload(arguments: &Reload) -> Result<CommandOutcome> {
     let target = &arguments.target;
-    let mut watch = TopologyPoller::new(&target.endpoints()?);
-    let topology = &watch.look()?.topology;
-    let nodes = topology.nodes().iter().filter(|node| arguments.node.is_none_or(|asked| asked == node.id.0));
+    let topology = target.topology()?;
+    let nodes = topology.nodes.iter().filter(|node| arguments.node.is_none_or(|asked| asked == node.node));
     let (mut rows, mut outcome) = (Vec::new(), SUCCESS);
     for node in nodes {
         let address = node.addresses.first().map_or("", String::as_str);
@@ -239,11 +238,11 @@ fn reload(arguments: &Reload) -> Result<CommandOutcome> {
                     changed.into_iter().partition(|(key, _)| key == RELOAD_WARNING);
                 let warnings: Vec<String> = warnings.into_iter().map(|(_, warning)| warning).collect();
                 let changed: Vec<String> = changed.into_iter().map(|(key, value)| format!("{key} = {value}")).collect();
-                json!({ "node": node.id.0, "changed": changed, "needs_restart": restart, "warnings": warnings })
+                json!({ "node": node.node, "changed": changed, "needs_restart": restart, "warnings": warnings })
             }
-            Ok(AdminReply::Refused { message, .. }) => json!({ "node": node.id.0, "error": message }),
-            Ok(other) => json!({ "node": node.id.0, "error": format!("answered with {other:?}") }),
-            Err(error) => json!({ "node": node.id.0, "error": format!("{error:#}") }),
+            Ok(AdminReply::Refused { message, .. }) => json!({ "node": node.node, "error": message }),
+            Ok(other) => json!({ "node": node.node, "error": format!("answered with {other:?}") }),
+            Err(error) => json!({ "node": node.node, "error": format!("{error:#}") }),
         };
         if row.get("error").is_some() {
             outcome = FAILURE;

@@ -7,13 +7,13 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
 use clap::Args;
-use ringraft_net::internal::ALL_GROUPS;
-use ringraft_net::wire::{AdminRefusal, AdminReply, AdminRequest};
+use ringraft_net::internal::AdminCommand;
+use ringraft_net::wire::{AdminRefusal, AdminReply};
 use ringraft_tools::admin;
 use ringraft_tools::status::{self, ClusterStatus};
 use serde_json::json;
 
-use super::change::refused;
+use super::change::{refused, unconfirmed};
 use crate::command::shared::client::ClusterArgs;
 use crate::command::shared::outcome::{CommandOutcome, Usage};
 
@@ -47,7 +47,7 @@ pub(super) fn run(&Drain { node, undo, ref target }: &Drain) -> Result<CommandOu
     let known = target.topology()?.nodes.into_iter().find(|known| known.node == node);
     let known = known.ok_or_else(|| Usage::of(format!("the cluster has no node {node}")))?;
     let addresses = admin::own_addresses(&known).with_context(|| format!("node {node} does not answer"))?;
-    let request = AdminRequest::Transfer { group: ALL_GROUPS, to: if undo { node } else { 0 } };
+    let request = if undo { AdminCommand::Undrain(node) } else { AdminCommand::Drain }.request();
     let first = addresses.first().with_context(|| format!("node {node} has no address"))?;
     match admin::ask_node(first, &request, target.timeout()).with_context(|| format!("node {node} does not answer"))? {
         AdminReply::Transferred { .. } => {}
@@ -56,6 +56,9 @@ pub(super) fn run(&Drain { node, undo, ref target }: &Drain) -> Result<CommandOu
         }
         reply @ AdminReply::Refused { .. } => return Ok(refused(&reply, target.json)),
         other => bail!("node {node} answered with {other:?}"),
+    }
+    if let Some(outcome) = unconfirmed(target) {
+        return Ok(outcome);
     }
     let (is_stored, led) = loop {
         let status = status::cluster(&addresses);

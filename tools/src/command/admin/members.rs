@@ -15,7 +15,7 @@ use ringraft_tools::admin::{self, Changed, Goal, TopologyPoller};
 use ringraft_tools::status;
 use serde_json::{Value, json};
 
-use super::change::{WaitArgs, refused, shard_addresses};
+use super::change::{WaitArgs, refused, shard_addresses, unconfirmed};
 use super::drain::{self, Drain};
 use super::relocate::{self, Move};
 use super::shards::{self, Shards};
@@ -273,6 +273,11 @@ fn change(target: &ClusterArgs, waiting: &WaitArgs, request: &AdminRequest) -> R
     let endpoints = target.endpoints()?;
     if let Changed::Refused(reply) = admin::change_nodes(&endpoints, request, Instant::now() + target.timeout())? {
         return Ok(refused(&reply, target.json));
+    }
+    if (target.json || !waiting.no_wait)
+        && let Some(outcome) = unconfirmed(target)
+    {
+        return Ok(if waiting.no_wait { SUCCESS } else { outcome });
     }
     let mut watch = TopologyPoller::new(&endpoints);
     if let AdminRequest::RemoveNode { node } = *request

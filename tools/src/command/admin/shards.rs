@@ -7,14 +7,14 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Result, bail, ensure};
 use clap::Args;
-use ringraft_net::internal::shards_request;
+use ringraft_net::internal::AdminCommand;
 use ringraft_net::wire::{AdminRefusal, AdminReply};
 use ringraft_tools::admin::{self, Changed};
 use ringraft_tools::resharding::{self, Resharding};
 use ringraft_tools::status::ClusterStatus;
 use serde_json::json;
 
-use super::change::refused;
+use super::change::{refused, unconfirmed};
 use crate::command::shared::client::ClusterArgs;
 use crate::command::shared::outcome::{CommandOutcome, SUCCESS, Usage};
 
@@ -52,11 +52,14 @@ pub(super) fn run(&Shards { shards, ref target, .. }: &Shards) -> Result<Command
     }
     let observe = || anyhow::Ok(resharding::status(&mut target.topology()?));
     let before = observe()?;
-    if let Some(change) = Resharding::of(&before).filter(|_| shards.is_none()) {
+    // The leader of group 0 refuses this, unless it runs 0.1.1.
+    let may_be_unguarded = shards.is_none() && before.reports().any(|shard| shard.release.is_empty());
+    if let Some(change) = Resharding::of(&before).filter(|_| may_be_unguarded) {
         let is_split = !change.changed.is_empty() && !change.unchanged.is_empty();
         ensure!(!is_split, "not done: the running nodes must have the same number first. {change}");
     }
-    let (request, deadline) = (shards_request(shards.unwrap_or(0)), Instant::now() + target.timeout());
+    let request = shards.map_or(AdminCommand::EndResharding, AdminCommand::BeginResharding).request();
+    let deadline = Instant::now() + target.timeout();
     // Halfway, group 0 may have no leader to ask.
     let is_recorded = Resharding::of(&before).is_some_and(|change| Some(change.shards) == shards);
     match if is_recorded { Changed::Accepted } else { admin::change_nodes(&target.endpoints()?, &request, deadline)? } {
@@ -65,6 +68,9 @@ pub(super) fn run(&Shards { shards, ref target, .. }: &Shards) -> Result<Command
             bail!("not done: a node runs a release that cannot change its number of shards: upgrade all nodes first")
         }
         Changed::Refused(reply) => return Ok(refused(&reply, target.json)),
+    }
+    if let Some(outcome) = unconfirmed(target) {
+        return Ok(outcome);
     }
     let deadline = Instant::now() + target.timeout();
     let change = loop {

@@ -7,7 +7,7 @@ use std::time::Instant;
 
 use anyhow::Result;
 use clap::Args;
-use ringraft_net::internal::UNPIN;
+use ringraft_net::internal::AdminCommand;
 use ringraft_net::wire::{AdminRefusal, AdminReply, AdminRequest, Topology};
 use ringraft_tools::admin;
 use serde_json::{Value, json};
@@ -80,7 +80,7 @@ impl TransferReport {
 
 pub(crate) fn run(arguments: &TransferLeader) -> Result<CommandOutcome> {
     let deadline = Instant::now() + arguments.target.timeout();
-    let to = if arguments.undo { UNPIN } else { arguments.to.unwrap_or(0) };
+    let to = (!arguments.undo).then(|| arguments.to.unwrap_or(0));
     let ending = match arguments.target.topology() {
         Ok(topology) => ask(topology, arguments.group, to, deadline),
         Err(error) => TransferReport::not_done(FAILURE, NO_ANSWER, format!("{error:#}"), true),
@@ -95,13 +95,15 @@ pub(crate) fn run(arguments: &TransferLeader) -> Result<CommandOutcome> {
     Ok(ending.outcome)
 }
 
-fn ask(topology: Topology, group: u32, to: u64, deadline: Instant) -> TransferReport {
+/// Without `to`, it lifts the pin of the group.
+fn ask(topology: Topology, group: u32, to: Option<u64>, deadline: Instant) -> TransferReport {
     if group >= topology.groups {
         let message = format!("there is no group {group}; groups are 0 to {}", topology.groups.saturating_sub(1));
         return TransferReport::not_done(FAILURE, &format!("{:?}", AdminRefusal::UnknownGroup), message, false);
     }
-    match admin::ask_leader(topology, group, &AdminRequest::Transfer { group, to }, deadline) {
-        Ok(Some(AdminReply::Refused { code: code @ AdminRefusal::UnknownNode, .. })) if to == UNPIN => {
+    let request = to.map_or(AdminCommand::Unpin(group).request(), |to| AdminRequest::Transfer { group, to });
+    match admin::ask_leader(topology, group, &request, deadline) {
+        Ok(Some(AdminReply::Refused { code: code @ AdminRefusal::UnknownNode, .. })) if to.is_none() => {
             let message = format!("the leader of group {group} runs a release that pins no groups");
             TransferReport::of(AdminReply::Refused { code, message })
         }
@@ -129,7 +131,7 @@ mod tests {
     #[test]
     fn every_ending_has_an_object() {
         for (group, error, retryable) in [(7, "UnknownGroup", false), (1, "NoLeader", true)] {
-            let ending = ask(topology(), group, 0, Instant::now());
+            let ending = ask(topology(), group, Some(0), Instant::now());
             assert_eq!((ending.outcome, &ending.object["error"]), (FAILURE, &json!(error)));
             assert_eq!(ending.object["retryable"], json!(retryable));
             assert!(ending.object["message"].as_str().is_some_and(|message| message.contains("group")), "{error}");

@@ -1,0 +1,134 @@
+//! What an operator's request means.
+//!
+//! `AdminRequest` and `Hello` are frozen, so newer commands travel as values that had no meaning before. Only this file
+//! knows those values.
+
+use std::net::IpAddr;
+
+use super::admin::{AdminReply, AdminRequest};
+
+/// The `config_digest` in the `Hello` of a client that follows a change of the number of shards. Older clients send 0.
+pub const FOLLOWS_SHARDS: u64 = 1;
+
+/// A group that no cluster has.
+const ALL_GROUPS: u32 = u32::MAX;
+/// An id that no new node may have.
+const UNPIN: u64 = u64::MAX;
+/// Stands in place of the address of node 0, which no cluster has.
+const SHARDS: &str = "shards";
+
+/// An operator's command.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum AdminCommand {
+    /// The receiving node leads no group from now on.
+    Drain,
+    /// The receiving node, which has this id, may lead again.
+    Undrain(u64),
+    /// The cluster may choose the leader of this group again.
+    Unpin(u32),
+    /// Begins the change to this number of shards, at least 1.
+    BeginResharding(u16),
+    /// Ends such a change without the nodes that are down.
+    EndResharding,
+    /// A request that means what it says.
+    Plain(AdminRequest),
+}
+
+impl AdminCommand {
+    /// Decodes a request. `is_node` says whether the cluster has a node, because an old one may have any id.
+    pub fn of(request: AdminRequest, is_node: impl Fn(u64) -> bool) -> Self {
+        match request {
+            AdminRequest::Transfer { group: ALL_GROUPS, to: 0 } => Self::Drain,
+            AdminRequest::Transfer { group: ALL_GROUPS, to } => Self::Undrain(to),
+            AdminRequest::Transfer { group, to: UNPIN } if !is_node(UNPIN) => Self::Unpin(group),
+            AdminRequest::AddNode { node: 0, addresses, instance: shards @ ..=0xffff } if addresses == [SHARDS] => {
+                if shards == 0 {
+                    Self::EndResharding
+                } else {
+                    Self::BeginResharding(shards as u16)
+                }
+            }
+            plain => Self::Plain(plain),
+        }
+    }
+
+    /// Encodes the command.
+    #[must_use]
+    pub fn request(self) -> AdminRequest {
+        let of_shards = |instance| AdminRequest::AddNode { node: 0, addresses: vec![String::from(SHARDS)], instance };
+        match self {
+            Self::Drain => AdminRequest::Transfer { group: ALL_GROUPS, to: 0 },
+            Self::Undrain(to) => AdminRequest::Transfer { group: ALL_GROUPS, to },
+            Self::Unpin(group) => AdminRequest::Transfer { group, to: UNPIN },
+            Self::BeginResharding(shards) => of_shards(shards.into()),
+            Self::EndResharding => of_shards(0),
+            Self::Plain(request) => request,
+        }
+    }
+}
+
+/// The reply of a node that has taken a drain, or its undoing.
+#[must_use]
+pub fn drain_reply(node: u64, is_drained: bool) -> AdminReply {
+    AdminReply::Transferred { group: ALL_GROUPS, leader: if is_drained { 0 } else { node }, term: 0 }
+}
+
+/// The address of each shard of a node: either all are given, or they have consecutive ports from the first.
+///
+/// # Errors
+/// What is wrong with them.
+pub fn shard_addresses(given: &[String], shards: u16) -> Result<Vec<String>, String> {
+    let parsed = given.iter().map(|at| split(at).ok_or_else(|| format!("{at:?} is not an address: write host:port")));
+    match parsed.collect::<Result<Vec<_>, _>>()?[..] {
+        [(host, port)] => match port.checked_add(shards.saturating_sub(1)) {
+            Some(last) => Ok((port..=last).map(|port| format!("{host}:{port}")).collect()),
+            None => Err(format!("{host}:{port} leaves no ports for {shards} shards")),
+        },
+        _ if given.len() == usize::from(shards) => Ok(given.to_vec()),
+        _ => Err(format!("{} addresses were given, but nodes of this cluster have {shards} shards", given.len())),
+    }
+}
+
+/// Says so if one of a node's addresses is a wildcard, which leads every machine to itself.
+#[must_use]
+pub fn wildcard_problem(addresses: &[String]) -> Option<String> {
+    let ip = |address| split(address)?.0.trim_matches(['[', ']']).parse::<IpAddr>().ok();
+    let address = addresses.iter().find(|address| ip(address).is_some_and(|ip| ip.to_canonical().is_unspecified()))?;
+    Some(format!("other nodes cannot connect to {address}: give the address of the machine that they reach"))
+}
+
+fn split(address: &str) -> Option<(&str, u16)> {
+    let (host, port) = address.rsplit_once(':').filter(|(host, _)| !host.is_empty())?;
+    Some((host, port.parse().ok().filter(|port| *port > 0)?))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn commands_travel_as_the_releases_expect() {
+        let of_shards = |instance| AdminRequest::AddNode { node: 0, addresses: vec!["shards".into()], instance };
+        for (command, request) in [
+            (AdminCommand::Drain, AdminRequest::Transfer { group: u32::MAX, to: 0 }),
+            (AdminCommand::Undrain(2), AdminRequest::Transfer { group: u32::MAX, to: 2 }),
+            (AdminCommand::Unpin(3), AdminRequest::Transfer { group: 3, to: u64::MAX }),
+            (AdminCommand::BeginResharding(4), of_shards(4)),
+            (AdminCommand::EndResharding, of_shards(0)),
+            (AdminCommand::Plain(of_shards(1 << 16)), of_shards(1 << 16)),
+        ] {
+            assert_eq!(command.clone().request(), request);
+            assert_eq!(AdminCommand::of(request, |_| false), command);
+        }
+        assert!(matches!(AdminCommand::of(AdminCommand::Unpin(3).request(), |_| true), AdminCommand::Plain(_)));
+    }
+
+    proptest::proptest! {
+        #[test]
+        fn every_shard_gets_an_address_or_none_does(given in proptest::collection::vec("a?:?(0|1|6553[3-6]|x)", 0..3), shards in 1..4_u16) {
+            if let Ok(all) = shard_addresses(&given, shards) {
+                assert!(all.len() == usize::from(shards) && all.starts_with(&given) && all.iter().all(|at| split(at).is_some()));
+            }
+        }
+    }
+}

@@ -156,6 +156,20 @@ impl Connection {
         socket::configure(&self.0.stream, options)
     }
 
+    /// Waits for the first bytes, and copies them without taking them from the socket. Returns their number.
+    ///
+    /// # Errors
+    /// An I/O error from the operating system.
+    #[doc(hidden)]
+    pub async fn peek(&self, bytes: &mut [u8]) -> io::Result<usize> {
+        loop {
+            match rustix::net::recv(&self.0.stream, &mut *bytes, RecvFlags::PEEK | RecvFlags::DONTWAIT) {
+                Err(Errno::AGAIN | Errno::INTR) => (self.0.wait)(self.0.stream.as_raw_fd(), Direction::Read).await,
+                peeked => return Ok(peeked?.0),
+            }
+        }
+    }
+
     /// Lends the descriptor of its socket.
     pub fn with_descriptor<T>(&self, act: impl FnOnce(BorrowedFd<'_>) -> T) -> T {
         act(self.0.stream.as_fd())

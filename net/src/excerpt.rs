@@ -32,6 +32,14 @@ fn escaped(characters: impl Iterator<Item = char>) -> String {
     shown
 }
 
+/// A word of a command that a message suggests, quoted for a shell if it needs that.
+#[must_use]
+pub fn shell_word(word: &str) -> String {
+    let is_plain =
+        !word.is_empty() && word.chars().all(|sign| sign.is_ascii_alphanumeric() || "-_=.,:/".contains(sign));
+    if is_plain { word.to_owned() } else { format!("'{}'", word.replace('\'', r"'\''")) }
+}
+
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;

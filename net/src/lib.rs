@@ -11,6 +11,7 @@
 //! pending ── connections in their handshake       text ──── files that people save, as text
 //! client_library ── the client                    compat ── what only releases need
 //! status_report ── the JSON of a shard's status   status ── excerpts of it
+//! protocols ── which one a client speaks, and refusals in each
 //! ```
 //!
 //! Invariants: `frame`, `wire`, `handshake` and `link` use no I/O, clock or ambient randomness. Bytes from a socket
@@ -37,6 +38,7 @@ pub mod keys;
 pub mod limits;
 pub mod link;
 pub mod pending;
+mod protocols;
 pub mod redis;
 #[cfg_attr(feature = "mutants", path = "planted.rs")]
 mod rules;

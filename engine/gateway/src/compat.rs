@@ -3,7 +3,7 @@
 use std::num::NonZero;
 
 use crate::running::{Launch, Running, StartError, launch};
-use crate::settings::{Settings, Sources};
+use crate::settings::{OwnNode, Settings, Sources};
 use crate::state::WATCHES_MAX;
 
 /// Starts the gateway on a thread of its own; returns when everything is bound.
@@ -19,7 +19,15 @@ pub fn start(settings: Settings, sources: Sources) -> Result<Running, StartError
 /// # Errors
 /// [`StartError`].
 pub fn start_on_threads(settings: Settings, sources: Sources, threads: NonZero<usize>) -> Result<Running, StartError> {
-    launch(Launch { settings, sources, threads, watches_max: WATCHES_MAX, stopping: std::sync::Arc::default() })
+    launch(Launch {
+        settings,
+        sources,
+        threads,
+        watches_max: WATCHES_MAX,
+        stopping: std::sync::Arc::default(),
+        node: OwnNode::default(),
+        from_shard: None,
+    })
 }
 
 /// Messages, clients and servers of the gRPC services. They get no new fields or calls: for those, generate code from

@@ -64,8 +64,8 @@ pub(crate) async fn serve(settings: &Settings, routes: Router) -> (String, watch
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap().to_string();
     let (stop, stopped) = watch::channel(false);
-    let mut listeners = Listeners::new(settings, stopped);
-    listeners.serve(listener, crate::gate::Entrance::new(routes));
+    let mut listeners = Listeners::new(settings, crate::settings::OwnNode::default(), stopped);
+    listeners.serve(crate::listen::Listener::Own(listener), crate::gate::Entrance::new(routes));
     tokio::spawn(listeners.run(Duration::ZERO));
     (address, stop)
 }

@@ -2,3 +2,4 @@
 
 pub use crate::grpc::generated::{admin, kv};
 pub use crate::running::{Launch, launch};
+pub use crate::settings::OwnNode;

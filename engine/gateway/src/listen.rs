@@ -24,12 +24,14 @@ use hyper::server::conn::{http1, http2};
 use hyper::service::Service;
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use hyper_util::server::graceful::{GracefulShutdown, Watcher};
+use ringraft_net::internal::{HTTP2_BEGIN, Opening};
 use ringraft_net::socket::{self, SocketOptions};
 use ringraft_net::tls::{FIRST_BYTE, Mode, Tls, explained};
+use ringraft_net::wire::RefusalCode;
 use rustix::net::{RecvFlags, recv};
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
+use tokio::io::{AsyncBufReadExt, AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
-use tokio::sync::watch;
+use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 use tokio_rustls::server::TlsStream;
@@ -41,7 +43,7 @@ use crate::callers::ClientIdentity;
 use crate::gate::{Answering, Entrance};
 use crate::origin::{AtLoopback, Secured};
 use crate::places::{ConnectionPlace, ConnectionPlaces, PlaceTicket};
-use crate::settings::Settings;
+use crate::settings::{OwnNode, Settings};
 use crate::state::ClientNames;
 use crate::unverified::UnverifiedClient;
 
@@ -51,17 +53,11 @@ const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 const PEEK_PAUSE: Duration = Duration::from_millis(10);
 /// The start of every HTTP/2 connection. We wait for all of it, because keep-alive pings only start after it.
 const HTTP2_PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
-/// This prefix identifies HTTP/2: no HTTP/1.1 method starts with it.
-const HTTP2_BEGIN: &[u8] = b"PRI ";
 /// Maximum size of a request head: the read buffer, or the decoded headers.
 const HEAD_BYTES_MAX: usize = 64 << 10;
 /// Maximum headers per request.
 const HEADERS_MAX: usize = 100;
-/// The response to plain HTTP when TLS is required.
-const TLS_REQUIRED: &[u8] =
-    b"HTTP/1.1 400 Bad Request\r\ncontent-type: text/plain\r\nconnection: close\r\ncontent-length: 45\r\n\r\n\
-    this node takes HTTPS only: ask for https://\n";
-/// After a failed TLS handshake: how long the client has to read the alert, and how much input is drained meanwhile.
+/// How long a client has to read a refusal or a TLS alert, and how much input is drained meanwhile.
 const LAST_WORDS: Duration = Duration::from_millis(200);
 const LAST_BYTES: u64 = 64 << 10;
 /// Maximum concurrent streams per HTTP/2 connection.
@@ -71,8 +67,37 @@ const PING_INTERVAL: Duration = Duration::from_secs(20);
 /// The connection is closed if a ping is unanswered for this long.
 const PING_TIMEOUT: Duration = Duration::from_secs(10);
 
+/// Where connections come from.
+pub(crate) enum Listener {
+    Own(TcpListener),
+    /// A shard listens at this address, and hands over those that speak HTTP.
+    OfShard(Option<SocketAddr>, mpsc::Receiver<std::net::TcpStream>),
+}
+
+impl Listener {
+    pub(crate) fn address(&self) -> Option<SocketAddr> {
+        match self {
+            Self::Own(listener) => listener.local_addr().ok(),
+            Self::OfShard(address, _) => *address,
+        }
+    }
+
+    async fn accept(&mut self) -> io::Result<(TcpStream, SocketAddr)> {
+        match self {
+            Self::Own(listener) => listener.accept().await,
+            Self::OfShard(_, handed) => loop {
+                let Some(stream) = handed.recv().await else { return std::future::pending().await };
+                let Ok(from) = stream.peer_addr() else { continue }; // already closed
+                stream.set_nonblocking(true)?;
+                return Ok((TcpStream::from_std(stream)?, from));
+            },
+        }
+    }
+}
+
 /// The listeners of a gateway and their connections.
 pub(crate) struct Listeners {
+    node: Arc<OwnNode>,
     places: Arc<ConnectionPlaces>,
     settings: Arc<Settings>,
     stopped: watch::Receiver<bool>,
@@ -81,8 +106,9 @@ pub(crate) struct Listeners {
 }
 
 impl Listeners {
-    pub(crate) fn new(settings: &Settings, stopped: watch::Receiver<bool>) -> Self {
+    pub(crate) fn new(settings: &Settings, node: OwnNode, stopped: watch::Receiver<bool>) -> Self {
         Self {
+            node: Arc::new(node),
             places: Arc::new(ConnectionPlaces::new(settings.connections_max)),
             settings: Arc::new(settings.clone()),
             stopped,
@@ -92,17 +118,18 @@ impl Listeners {
     }
 
     /// Serves these routes on a socket, from now on.
-    pub(crate) fn serve(&mut self, listener: TcpListener, routes: Entrance) {
+    pub(crate) fn serve(&mut self, listener: Listener, routes: Entrance) {
         self.serve_with(listener, routes, self.settings.tls.clone(), false);
     }
 
     /// Serves without TLS, whatever the TLS mode. For probes and monitoring, which see no stored data.
-    pub(crate) fn serve_plain(&mut self, listener: TcpListener, routes: Entrance) {
+    pub(crate) fn serve_plain(&mut self, listener: Listener, routes: Entrance) {
         self.serve_with(listener, routes, Tls::default(), true);
     }
 
-    fn serve_with(&mut self, listener: TcpListener, routes: Entrance, tls: Tls, for_watchers: bool) {
+    fn serve_with(&mut self, mut listener: Listener, routes: Entrance, tls: Tls, for_watchers: bool) {
         let acceptor = Acceptor {
+            node: Arc::clone(&self.node),
             for_watchers,
             places: Arc::clone(&self.places),
             settings: Arc::clone(&self.settings),
@@ -114,7 +141,7 @@ impl Listeners {
         let mut stopped = self.stopped.clone();
         self.accepting.spawn(async move {
             tokio::select! {
-                () = acceptor.accept(&listener) => {}
+                () = acceptor.accept(&mut listener) => {}
                 _ = stopped.wait_for(|stopped| *stopped) => {}
             }
         });
@@ -133,6 +160,7 @@ impl Listeners {
 }
 
 struct Acceptor {
+    node: Arc<OwnNode>,
     /// This listener needs no authentication, because it exposes no stored data.
     for_watchers: bool,
     places: Arc<ConnectionPlaces>,
@@ -144,7 +172,7 @@ struct Acceptor {
 }
 
 impl Acceptor {
-    async fn accept(&self, listener: &TcpListener) {
+    async fn accept(&self, listener: &mut Listener) {
         loop {
             let (stream, from) = match listener.accept().await {
                 Ok((stream, from)) => (stream, from.ip().to_canonical()),
@@ -160,12 +188,12 @@ impl Acceptor {
                 place.ticket().begin();
             }
             let (routes, watcher) = (self.routes.clone(), self.graceful.watcher());
-            let (settings, tls) = (Arc::clone(&self.settings), self.tls.clone());
+            let (settings, node, tls) = (Arc::clone(&self.settings), Arc::clone(&self.node), self.tls.clone());
             let (mut stopped, for_watchers) = (self.stopped.clone(), self.for_watchers);
             tokio::spawn(async move {
                 let ticket = place.ticket();
                 let begin = tokio::select! {
-                    begin = timeout(settings.head_timeout, begin(stream, &tls, &settings, &ticket)) => begin,
+                    begin = timeout(settings.head_timeout, begin(stream, &tls, &settings, &node, &ticket)) => begin,
                     () = place.is_displaced() => return,
                     _ = stopped.wait_for(|stopped| *stopped) => return,
                 };
@@ -211,41 +239,80 @@ enum Begun {
     Secured(Box<TlsStream<TcpStream>>, bool),
 }
 
-/// Detects a connection's protocol. If TLS is required, plain HTTP/1.1 clients get an error that says so.
-async fn begin(mut stream: TcpStream, tls: &Tls, settings: &Settings, ticket: &PlaceTicket) -> Result<Begun, AnyError> {
+/// Detects a connection's protocol, and refuses one that this listener does not serve.
+async fn begin(
+    mut stream: TcpStream,
+    tls: &Tls,
+    settings: &Settings,
+    node: &OwnNode,
+    ticket: &PlaceTicket,
+) -> Result<Begun, AnyError> {
     // Also let the kernel drop a client that stops reading, whatever kind of data is pending.
     let options =
         SocketOptions { keepalive: None, user_timeout: Some(settings.write_timeout), ..SocketOptions::default() };
     socket::configure(&stream.as_fd(), &options)?;
     socket::bound_unsent(&stream.as_fd(), unsent_bytes_max(settings))?;
-    let mut first = [0];
-    if stream.peek(&mut first).await? == 0 {
+    let mut first = [0; HTTP2_BEGIN.len()];
+    let count = stream.peek(&mut first).await?;
+    if count == 0 {
         return Err("it ended at once".into()); // a probe that only connects
     }
     ticket.begin();
     if tls.mode() == Mode::Off || first[0] != FIRST_BYTE {
+        let opening = Opening::of(&first[..count]);
+        send_to_shard(&mut stream, opening, node).await?;
         if tls.mode() == Mode::Require {
-            stream.write_all(TLS_REQUIRED).await?;
-            return Err("a client did not begin with TLS".into());
+            let opening = if opening == Opening::Http2 { opening } else { Opening::Http1 };
+            return Err(refuse(&mut stream, opening, "this node takes HTTPS only: ask for https://").await);
         }
         let is_http2 = begins_http2(&stream).await?;
         return Ok(Begun::Plain(stream, is_http2));
     }
     let acceptor = tls.http_acceptor().ok_or("TLS is off")?;
     let from = stream.peer_addr()?.ip();
-    let stream = match acceptor.accept(stream).into_fallible().await {
+    let mut stream = match acceptor.accept(stream).into_fallible().await {
         Ok(stream) => stream,
         Err((error, mut stream)) => {
             let error = explained(error);
             warn!(%from, %error, "refused an HTTPS connection");
-            // Closing with unread input would reset the connection and could discard the TLS alert.
-            stream.shutdown().await?;
-            let _ = timeout(LAST_WORDS, tokio::io::copy(&mut stream.take(LAST_BYTES), &mut tokio::io::sink())).await;
+            linger(&mut stream).await;
             return Err(error.into());
         }
     };
+    if stream.get_ref().1.alpn_protocol().is_none() {
+        let opening = Opening::of(stream.fill_buf().await?);
+        send_to_shard(&mut stream, opening, node).await?;
+    }
     let is_http2 = stream.get_ref().1.alpn_protocol() == Some(b"h2");
     Ok(Begun::Secured(Box::new(stream), is_http2))
+}
+
+/// Refuses a client that has taken this port for that of a shard.
+async fn send_to_shard(stream: &mut impl HttpSocket, opening: Opening, node: &OwnNode) -> Result<(), AnyError> {
+    if !matches!(opening, Opening::Native | Opening::Redis) {
+        return Ok(());
+    }
+    let address = node.address.as_deref().unwrap_or("the node's address in `peers`");
+    Err(refuse(
+        stream,
+        opening,
+        &format!("this port takes HTTP or gRPC. Clients of ringraft and of Redis connect to {address}"),
+    )
+    .await)
+}
+
+async fn refuse(stream: &mut impl HttpSocket, opening: Opening, message: &str) -> AnyError {
+    let mut refusal = Vec::new();
+    opening.append_refusal(RefusalCode::NotHello, message, &mut refusal);
+    _ = stream.write_all(&refusal).await;
+    linger(stream).await;
+    message.into()
+}
+
+/// Closing with unread input would reset the connection, and could discard what was written last.
+async fn linger(stream: &mut impl HttpSocket) {
+    _ = stream.shutdown().await;
+    _ = timeout(LAST_WORDS, tokio::io::copy(&mut stream.take(LAST_BYTES), &mut tokio::io::sink())).await;
 }
 
 /// The transport below HTTP: plain TCP or TLS.

@@ -5,7 +5,7 @@
 
 use std::future;
 use std::io;
-use std::net::SocketAddr;
+use std::net::{SocketAddr, TcpStream};
 use std::num::NonZero;
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, mpsc};
@@ -17,11 +17,12 @@ use ringraft_client::tokio::Client;
 use ringraft_client::{Options, OptionsError};
 use tokio::net::{TcpListener, TcpSocket, lookup_host};
 use tokio::runtime::Builder;
+use tokio::sync::mpsc::Receiver;
 use tokio::sync::watch;
 
 use crate::gate::Entrance;
-use crate::listen::Listeners;
-use crate::settings::{Settings, Sources};
+use crate::listen::{Listener, Listeners};
+use crate::settings::{OwnNode, Settings, Sources};
 use crate::state::GatewayState;
 use crate::telemetry::Spans;
 use crate::{gate, grpc, http};
@@ -126,14 +127,19 @@ pub struct Launch {
     pub watches_max: usize,
     /// Set when the node is told to stop. It is no longer ready then.
     pub stopping: Arc<AtomicBool>,
+    /// Its node.
+    pub node: OwnNode,
+    /// The connections to `http_address`, if the first of the endpoints listens there.
+    pub from_shard: Option<Receiver<TcpStream>>,
 }
 
 /// Starts the gateway on threads of its own; returns when everything is bound.
 ///
 /// # Errors
 /// [`StartError`].
-pub fn launch(Launch { settings, sources, threads, watches_max, stopping }: Launch) -> Result<Running, StartError> {
-    check(&settings)?;
+pub fn launch(given: Launch) -> Result<Running, StartError> {
+    let (settings, threads) = (&given.settings, given.threads);
+    check(settings)?;
     if !settings.pprof_address.is_empty() {
         ringraft_heap::start_sampling();
     }
@@ -143,7 +149,7 @@ pub fn launch(Launch { settings, sources, threads, watches_max, stopping }: Laun
     let mut builder = if threads.get() == 1 { Builder::new_current_thread() } else { Builder::new_multi_thread() };
     let serve = move || match builder.worker_threads(threads.get()).thread_name("gateway").enable_all().build() {
         Ok(runtime) => {
-            runtime.block_on(run(settings, sources, watches_max, stopping, stopped, &bound));
+            runtime.block_on(run(given, stopped, &bound));
             runtime.shutdown_timeout(LEFT_BEHIND_AFTER);
         }
         Err(error) => _ = bound.send(Err(StartError::Thread(error))),
@@ -183,14 +189,11 @@ fn client(settings: &Settings) -> Result<Client, OptionsError> {
 }
 
 async fn run(
-    settings: Settings,
-    sources: Sources,
-    watches_max: usize,
-    stopping: Arc<AtomicBool>,
+    Launch { settings, sources, watches_max, stopping, node, from_shard, .. }: Launch,
     stopped: watch::Receiver<bool>,
     bound: &mpsc::Sender<Result<Addresses, StartError>>,
 ) {
-    let listeners = Bound::all(&settings).await;
+    let listeners = Bound::all(&settings, from_shard).await;
     match listeners.and_then(|listeners| Ok((listeners, client(&settings)?, spans(&settings)?))) {
         Ok((listeners, client, spans)) => {
             let addresses = listeners.addresses();
@@ -198,7 +201,7 @@ async fn run(
             let _ = bound.send(Ok(addresses));
             tokio::select! {
                 () = end_watches(&state, stopped.clone()) => {}
-                () = serve(listeners, &state, spans.as_ref(), &sources, stopped) => {}
+                () = serve(listeners, node, &state, spans.as_ref(), &sources, stopped) => {}
                 () = watch_changes(spans.as_ref(), &sources) => {}
             }
             if let Some(spans) = spans {
@@ -230,6 +233,7 @@ async fn watch_changes(spans: Option<&Spans>, sources: &Sources) {
 
 async fn serve(
     bound: Bound,
+    node: OwnNode,
     state: &GatewayState,
     spans: Option<&Spans>,
     sources: &Sources,
@@ -243,7 +247,7 @@ async fn serve(
             None => Entrance::new(routes),
         }
     };
-    let mut listeners = Listeners::new(state.settings(), stopped);
+    let mut listeners = Listeners::new(state.settings(), node, stopped);
     if let Some(listener) = bound.http {
         let routes = http::router(state);
         // If gRPC has its own port, do not also serve it on the HTTP port.
@@ -264,16 +268,19 @@ async fn serve(
 
 /// Sockets that listen.
 struct Bound {
-    http: Option<TcpListener>,
-    grpc: Option<TcpListener>,
-    metrics: Option<TcpListener>,
-    pprof: Option<TcpListener>,
+    http: Option<Listener>,
+    grpc: Option<Listener>,
+    metrics: Option<Listener>,
+    pprof: Option<Listener>,
 }
 
 impl Bound {
-    async fn all(settings: &Settings) -> Result<Self, StartError> {
+    async fn all(settings: &Settings, from_shard: Option<Receiver<TcpStream>>) -> Result<Self, StartError> {
         Ok(Self {
-            http: bind("http_address", &settings.http_address).await?,
+            http: match from_shard {
+                Some(handed) => Some(Listener::OfShard(settings.endpoints.first().copied(), handed)),
+                None => bind("http_address", &settings.http_address).await?,
+            },
             grpc: bind("grpc_address", &settings.grpc_address).await?,
             metrics: bind("metrics_address", &settings.metrics_address).await?,
             pprof: bind("pprof_address", &settings.pprof_address).await?,
@@ -281,8 +288,7 @@ impl Bound {
     }
 
     fn addresses(&self) -> Addresses {
-        let address =
-            |listener: &Option<TcpListener>| listener.as_ref().and_then(|listener| listener.local_addr().ok());
+        let address = |listener: &Option<Listener>| listener.as_ref()?.address();
         Addresses {
             http: address(&self.http),
             grpc: address(&self.grpc),
@@ -297,7 +303,7 @@ impl Bound {
 const LISTEN_RETRIES: u32 = 20;
 const LISTEN_PAUSE: Duration = Duration::from_millis(100);
 
-async fn bind(setting: &'static str, address: &str) -> Result<Option<TcpListener>, StartError> {
+async fn bind(setting: &'static str, address: &str) -> Result<Option<Listener>, StartError> {
     if address.is_empty() {
         return Ok(None);
     }
@@ -309,7 +315,11 @@ async fn bind(setting: &'static str, address: &str) -> Result<Option<TcpListener
         }
         tokio::time::sleep(LISTEN_PAUSE).await;
     };
-    listener.map(Some).map_err(|error| StartError::Listen { setting, address: address.to_owned(), error })
+    listener.map(Listener::Own).map(Some).map_err(|error| StartError::Listen {
+        setting,
+        address: address.to_owned(),
+        error,
+    })
 }
 
 async fn listen(address: &str) -> io::Result<TcpListener> {

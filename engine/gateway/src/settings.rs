@@ -94,6 +94,13 @@ impl Settings {
     }
 }
 
+/// What the listeners need of the gateway's node.
+#[derive(Default)]
+pub struct OwnNode {
+    /// Where native and Redis clients reach it.
+    pub address: Option<String>,
+}
+
 /// Tracing settings.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Telemetry {

@@ -12,6 +12,7 @@
 
 use std::path::Path;
 
+use ringraft_net::internal::shell_word;
 use serde_json::{Map, Value};
 use xxhash_rust::xxh3::xxh3_128;
 
@@ -19,6 +20,7 @@ use super::NodeConfigError;
 use super::file::plain_text;
 use super::resolved::{Environment, Resolved};
 use super::values::node_number;
+use crate::address::Address;
 
 /// The foreign environment variable that holds the node's id.
 pub(super) const NODE_ID: &str = "APP_NODE_ID";
@@ -71,12 +73,6 @@ pub(super) fn take_environment(
             Form::Raft if value.trim() == "raft" => {}
             Form::Raft => return Err(foreign(name, "the environment", &format!("it must be `raft`, not `{value}`"))),
         }
-    }
-    if resolved.origins.get("listen").is_some_and(|origin| origin == "APP_GRPC_ADDR") {
-        resolved.warn(String::from(
-            "APP_GRPC_ADDR: clients, operators and peers use this address, with ringraft's own protocol; to serve gRPC, \
-             set grpc_address",
-        ));
     }
     Ok(())
 }
@@ -327,13 +323,25 @@ pub struct ForeignFlags {
 }
 
 impl ForeignFlags {
+    /// The `ringraft join` that does what `--join_addr` and the other flags ask for.
+    fn join_command(&self, seed: &str, resolved: &Resolved) -> String {
+        let is_local = Address::read(seed).is_ok_and(|seed| seed.is_loopback());
+        let (host, port) = (if is_local { "127.0.0.1" } else { "THIS_HOST" }, self.raft_port.unwrap_or(7_100));
+        let (mut own, mut of_node) = (format!("--seed {} --address {host}:{port}", shell_word(seed)), String::new());
+        let is_flag = |key: &str| resolved.origins.get(key).is_some_and(|origin| origin.starts_with("--"));
+        let given = resolved.values().into_iter().filter(|(key, _)| is_flag(key));
+        let data_dir = (!is_flag("data_dir")).then(|| ("data_dir", format!("data-{port}")));
+        for (key, value) in given.chain(data_dir).chain(self.port.map(|port| ("grpc_address", format!(":{port}")))) {
+            let flags = if matches!(key, "id" | "data_dir") { &mut own } else { &mut of_node };
+            *flags += &format!(" --{} {}", key.replace('_', "-"), shell_word(&value));
+        }
+        format!("ringraft join {own} --{of_node}")
+    }
+
     /// Applies the foreign flags. The native flags were applied before, and take precedence.
     pub(super) fn take(&self, resolved: &mut Resolved) -> Result<(), NodeConfigError> {
         if let Some(seed) = &self.join_addr {
-            let problem = format!(
-                "use another command to join: ringraft join --seed {seed} --address HOST:PORT --data-dir FOLDER; the seed \
-                 must be an address that speaks ringraft's own protocol, not HTTP or gRPC"
-            );
+            let problem = format!("another command joins a cluster: {}", self.join_command(seed, resolved));
             return Err(foreign("--join_addr", "a flag", &problem));
         }
         resolved.config.init |= self.bootstrap == Some(true);
@@ -351,6 +359,17 @@ impl ForeignFlags {
             resolved.set_founders(&own, "--raft_port")?;
         }
         Ok(())
+    }
+}
+
+/// Says so if `APP_GRPC_ADDR` does not serve what its name promises.
+pub(super) fn warn_without_grpc(resolved: &mut Resolved) {
+    let is_foreign = resolved.origins.get("listen").is_some_and(|origin| origin == "APP_GRPC_ADDR");
+    if let Some(own) = resolved.config.listen.as_ref().filter(|_| is_foreign && !resolved.config.shares_port()) {
+        let flag = format!("`--http-address {}`", own.of_shard(0));
+        resolved.warn(format!(
+            "APP_GRPC_ADDR serves ringraft's own protocol. Without TLS, {flag} adds gRPC and HTTP there"
+        ));
     }
 }
 

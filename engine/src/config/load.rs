@@ -84,6 +84,7 @@ impl NodeArgs {
             foreign::derive_cluster_id(&mut resolved)?;
         }
         resolved.complete_hosts()?;
+        foreign::warn_without_grpc(&mut resolved);
         stored::complete_shards(&mut resolved)?;
         stored::complete_groups(&mut resolved)?;
         if resolved.config.spin_before_park_us > 0 && resolved.config.cpus.0.is_empty() {

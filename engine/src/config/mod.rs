@@ -248,7 +248,8 @@ settings! {
         /// Addresses of nodes that have changed: this node connects to the new one in place of the old one. Needed only if all
         /// nodes of a cluster have moved. Then run `ringraft node move` for each node, and remove the setting.
         moved: Moved = "", "old=new, separated by commas; both are host:port", "RINGRAFT_MOVED", own;
-        /// Address that serves HTTP, and also gRPC unless grpc_address is set. Empty: none.
+        /// Address that serves HTTP, and also gRPC unless grpc_address is set. Empty: none. Without TLS it may be
+        /// the address on which the node listens, so that one port serves every protocol.
         http_address: Option<Address> = "", "host:port or empty", "RINGRAFT_HTTP_ADDRESS", own;
         /// Address that serves gRPC, if it should have a port of its own.
         grpc_address: Option<Address> = "", "host:port or empty", "RINGRAFT_GRPC_ADDRESS", own;

@@ -163,9 +163,18 @@ impl NodeConfig {
         })
     }
 
+    /// Whether shard 0 listens for the gateway too. With TLS it could not tell their clients apart by the first bytes.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn shares_port(&self) -> bool {
+        let spelled = |address: &Address| (address.host.replace("localhost", "127.0.0.1"), address.port);
+        let both = self.listen.as_ref().or(self.peers.0.get(&self.id)).zip(self.http_address.as_ref());
+        self.tls == Mode::Off && both.is_some_and(|(own, http)| spelled(own) == spelled(http))
+    }
+
     /// Checks that the ports for HTTP, gRPC, metrics and profiles differ from each other and from the shards' ports.
     fn check_services(&self) -> Result<(), NodeConfigError> {
-        let own = self.listen.as_ref().unwrap_or(&self.peers.0[&self.id]).port;
+        let first = self.listen.as_ref().unwrap_or(&self.peers.0[&self.id]);
         let given = [
             ("http_address", &self.http_address),
             ("grpc_address", &self.grpc_address),
@@ -174,9 +183,13 @@ impl NodeConfig {
         ];
         let mut taken = Vec::new();
         for (key, address) in given.into_iter().filter_map(|(key, address)| Some((key, address.as_ref()?))) {
-            let shards = own..=own.saturating_add(self.shards - 1);
-            relation(!shards.contains(&address.port), || {
-                format!("{key}: port {} is used by a shard of this node: choose another one", address.port)
+            let shards = first.port..=first.port.saturating_add(self.shards - 1);
+            relation(!shards.contains(&address.port) || key == "http_address" && self.shares_port(), || {
+                let rule = format!(
+                    "only http_address may be the node's own address, {}, and only with tls = off",
+                    first.of_shard(0)
+                );
+                format!("{key}: port {} is used by a shard of this node: choose another one ({rule})", address.port)
             })?;
             relation(!taken.contains(&address.port), || {
                 format!("{key}: port {} is taken by another address of this node: choose another one", address.port)

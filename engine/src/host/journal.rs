@@ -16,7 +16,7 @@ pub(super) fn with_priority(message: &[u8]) -> Vec<u8> {
     let mut words = message.split(|byte| *byte == b' ').filter(|word| !word.is_empty());
     let priority: &[u8] = match (words.next().unwrap_or_default(), words.next().unwrap_or_default()) {
         (b"ringraft:", b"warning:") | (_, b"WARN") => b"<4>",
-        (_, b"INFO") => b"<6>",
+        (b"ringraft:", b"note:") | (_, b"INFO") => b"<6>",
         (_, b"DEBUG" | b"TRACE") => b"<7>",
         _ => b"<3>", // also what has no level: a panic, or the reason for an exit
     };
@@ -36,6 +36,7 @@ mod tests {
             ("12:00Z DEBUG a\n", "<7>12:00Z DEBUG a\n"),
             ("thread 'a' panicked\n", "<3>thread 'a' panicked\n"),
             ("ringraft: warning: a\n", "<4>ringraft: warning: a\n"),
+            ("ringraft: note: a\n", "<6>ringraft: note: a\n"),
             ("ringraft: the log is damaged\n", "<3>ringraft: the log is damaged\n"),
         ] {
             assert_eq!(with_priority(message.as_bytes()), written.as_bytes(), "{message}");

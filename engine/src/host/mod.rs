@@ -317,6 +317,7 @@ struct NodeContext {
     stop: Arc<AtomicBool>,
     /// Set by a signal, `stop_delay_ms` before `stop`.
     stopping: Arc<AtomicBool>,
+    to_gateway: Option<observer::ToGateway>,
 }
 
 impl Board for &NodeContext {
@@ -395,6 +396,7 @@ impl NodeContext {
             board: Mutex::new(board),
             stop,
             stopping: observer.stopping(),
+            to_gateway: observer.to_gateway.clone(),
         })
     }
 

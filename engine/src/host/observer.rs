@@ -4,6 +4,8 @@
 //! Invariant: a reader blocks a shard only for the time it takes to copy a pointer and the counters of each shard.
 
 use std::fs;
+use std::net::TcpStream;
+use std::panic::RefUnwindSafe;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -20,6 +22,9 @@ use crate::metrics::exposition::render_whole;
 use crate::metrics::record::Transition;
 use crate::metrics::{NodeSample, ProcessSample};
 
+/// Takes a connection, unless too many wait already.
+pub(super) type ToGateway = Arc<dyn Fn(TcpStream) -> bool + Send + Sync + RefUnwindSafe>;
+
 /// A view of a node. It is created before the node runs, and attached to it at startup.
 #[derive(Clone, Default)]
 pub struct Observer {
@@ -30,6 +35,9 @@ pub struct Observer {
     /// Its owner starts the node again if it [asks for that](Self::is_restarting).
     #[doc(hidden)]
     pub can_restart: bool,
+    /// Gets the HTTP connections of shard 0, if the gateway shares its port.
+    #[doc(hidden)]
+    pub to_gateway: Option<ToGateway>,
 }
 
 impl Observer {

@@ -57,7 +57,7 @@ pub fn change_shards(config: &ValidNodeConfig, tell: impl Fn(&str)) -> Result<()
         for step in next {
             match step {
                 Step::Carry(carry) => {
-                    tell(&format!("the cluster changes to {} shard(s): writing new logs", carry.shards));
+                    tell(&format!("note: the cluster changes to {} shard(s): writing new logs", carry.shards));
                     if let Err(cause) = write_logs(config, carry.clone(), has_copies) {
                         let result = if carry.is_resumed { "old logs unread" } else { &format!("{shards} shard(s)") };
                         tell(&format!(
@@ -75,7 +75,7 @@ pub fn change_shards(config: &ValidNodeConfig, tell: impl Fn(&str)) -> Result<()
                         .iter()
                         .chain([&layout.data])
                         .try_for_each(|folder| identity::set_shards(folder, shards))?;
-                    tell(&format!("this node has {shards} shard(s) now"));
+                    tell(&format!("note: this node has {shards} shard(s) now"));
                 }
                 step => disk::perform(step).map_err(failed)?,
             }

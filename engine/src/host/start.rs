@@ -64,6 +64,7 @@ async fn run_shard(
     machine.tune(config.tuning());
     machine.cpu_clock = Some(super::clock::cpu_us);
     machine.io_backend = if fallback.is_some() { "epoll" } else { "io_uring" };
+    machine.listen_address = config.listen_address(0);
     machine.caveats = environment::caveats(config, shard, fallback.as_deref());
     machine.caveats.iter().for_each(|caveat| warn!(shard, "{caveat}"));
     let listener = listen(shard, config).await.map_err(start_error)?;

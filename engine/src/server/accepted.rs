@@ -17,12 +17,11 @@ use std::time::Duration;
 
 use ringraft_access::{AuditEvent, Caller, Refusal, identity};
 use ringraft_net::buffer::ReceiveBuffer;
-use ringraft_net::frame::MAGIC;
 use ringraft_net::handshake::{Acceptor, HandshakeError};
-use ringraft_net::internal::{BULLETIN_SINCE, FOLLOWS_SHARDS};
+use ringraft_net::internal::{BULLETIN_SINCE, FOLLOWS_SHARDS, Opening};
 use ringraft_net::redis;
 use ringraft_net::tls::{Proven, TokenError};
-use ringraft_net::wire::{Introduction, RefusalCode, Refused, Role as Who};
+use ringraft_net::wire::{Introduction, RefusalCode, Role as Who};
 use ringraft_raft::NodeId;
 use ringraft_wal::Disk;
 
@@ -54,7 +53,7 @@ pub struct AcceptedConnection<L> {
     /// It comes from this machine.
     is_here: bool,
     role: RemoteRole,
-    speaks_redis: bool,
+    opening: Opening,
     /// Commands wait behind a blocking one. The host must offer them again, also if no more bytes arrive.
     pub(crate) has_deferred: bool,
     proof: Proof,
@@ -144,12 +143,6 @@ pub enum AfterReceive {
     Over,
 }
 
-/// Whether the bytes look like typed text or HTTP instead of a frame.
-fn is_text(bytes: &[u8]) -> bool {
-    let is_letter = |byte: &u8| byte.is_ascii_graphic() || byte.is_ascii_whitespace();
-    bytes.first().is_some_and(|first| is_letter(first) && *first != MAGIC.to_le_bytes()[0])
-}
-
 impl<D: Disk, L: Clone> ShardServer<D, L> {
     /// Whether there is space for another connection. If not, it waits in the kernel's backlog. The limit covers
     /// clients, peers and unfinished handshakes.
@@ -181,7 +174,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
             from,
             is_here: to.to_canonical() == from,
             role: RemoteRole::Unknown,
-            speaks_redis: false,
+            opening: Opening::Unknown,
             has_deferred: false,
             freed_us: 0,
             proof: Proof::NotAsked,
@@ -217,16 +210,19 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         if !received.filled().is_empty() {
             self.limits.pending.begin(number);
         }
-        connection.speaks_redis = redis::begins(received.filled());
-        if let Err(refusal) = self.check_any_connection(connection) {
-            return self.refuse(connection, &refusal, answer);
-        }
-        if connection.speaks_redis {
-            return self.greet_client(connection, answer);
-        }
-        if is_text(received.filled()) {
-            connection.speaks_redis = true; // reply in a protocol that the client understands
-            return self.refuse(connection, &ConnectionRefusal::UnknownProtocol, answer);
+        connection.opening = Opening::of(received.filled());
+        match (connection.opening, self.check_any_connection(connection)) {
+            // Whatever else an HTTP client lacks here, it needs the right address first.
+            (
+                Opening::Http1 | Opening::Http2,
+                Ok(()) | Err(ConnectionRefusal::TlsRequired | ConnectionRefusal::Token(_)),
+            ) => {
+                return self.refuse(connection, &ConnectionRefusal::Http(self.shard.way_to_gateway()), answer);
+            }
+            (_, Err(refusal)) => return self.refuse(connection, &refusal, answer),
+            (Opening::Redis, _) => return self.greet_client(connection, answer),
+            (Opening::Text, _) => return self.refuse(connection, &ConnectionRefusal::UnknownProtocol, answer),
+            (Opening::Native | Opening::Unknown, _) => {}
         }
         let identity = board.with(|board| self.identity(board));
         let acceptor = Acceptor::new(&identity).proven(connection.proven()).sharing(self.shard.shared_settings());
@@ -296,15 +292,11 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
     ) -> Greeting {
         let (code, message) = (refusal.code(), refusal.to_string());
         answer.clear();
-        if connection.speaks_redis {
-            let first_word = match (&connection.proof, code) {
-                (Proof::Wrong(TokenError::Malformed | TokenError::Ended), _) => "WRONGPASS",
-                (_, RefusalCode::Credentials) => "NOAUTH",
-                _ => "ERR",
-            };
-            redis::reply::error(answer, &format!("{first_word} {message}"));
-        } else {
-            Refused { code, message: message.clone() }.append_frame(answer);
+        match (connection.opening, &connection.proof) {
+            (Opening::Redis, Proof::Wrong(TokenError::Malformed | TokenError::Ended)) => {
+                redis::reply::error(answer, &format!("WRONGPASS {message}"));
+            }
+            (opening, _) => opening.append_refusal(code, &message, answer),
         }
         if code == RefusalCode::Credentials && self.limits.refused.has_room() {
             let user = identity(&Caller::nobody(), &connection.names());
@@ -366,7 +358,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
             self.clients.resize_with(place + 1, || None);
         }
         self.clients[place] = Some(ClientSender::new(id, connection.link.clone(), connection.from));
-        if connection.speaks_redis {
+        if connection.opening == Opening::Redis {
             self.shard.clients().speak_redis(id);
         }
         self.shard.clients().came_from(id, connection.from);

@@ -13,6 +13,8 @@ pub(super) enum ConnectionRefusal {
     TlsRequired,
     #[error("this port takes the protocols of ringraft and of Redis, which sends commands as arrays of strings")]
     UnknownProtocol,
+    #[error("this port takes the protocols of ringraft and of Redis. {0}")]
+    Http(String),
     #[error(transparent)]
     Token(TokenError),
     #[error(transparent)]
@@ -36,7 +38,7 @@ impl ConnectionRefusal {
         match self {
             Self::Stopping | Self::Access(Refusal::NotKnown(_)) => RefusalCode::Stopping,
             Self::TlsRequired => RefusalCode::Protocol,
-            Self::UnknownProtocol => RefusalCode::NotHello,
+            Self::UnknownProtocol | Self::Http(_) => RefusalCode::NotHello,
             Self::Token(_) | Self::Access(_) => RefusalCode::Credentials,
             Self::TooManyOfAddress { .. } | Self::TooManyOfUser { .. } | Self::TooManyClients | Self::NoMemory => {
                 RefusalCode::TooManyConnections

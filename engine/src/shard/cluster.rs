@@ -4,11 +4,12 @@ use std::sync::Arc;
 
 use ringraft_access::Access;
 use ringraft_net::internal::Bulletin;
+use ringraft_net::tls::Mode;
 use ringraft_net::wire;
 use ringraft_raft::{EntryId, GroupId, NodeId};
 use ringraft_wal::Disk;
 
-use super::board::NodeBoard;
+use super::board::{NodeBoard, Services};
 use super::control::Contact;
 use super::port::port;
 use super::replicas::ReplicaError;
@@ -158,6 +159,21 @@ impl<D: Disk> Shard<D> {
         let differing = &mut self.control.lead.differing;
         differing.remove(&node);
         differing.extend(self.settings.topology.node(node).filter(|_| differs).map(|_| node));
+    }
+
+    /// Tells a client of HTTP or gRPC where this node serves it.
+    pub(crate) fn way_to_gateway(&self) -> String {
+        let Services { http, grpc } = &*self.control.services;
+        let scheme = if self.settings.security.tls == Mode::Off { "http" } else { "https" };
+        match (http.as_str(), grpc.as_str()) {
+            ("", "") if scheme == "http" => format!(
+                "For HTTP and gRPC, start the node with `--http-address {}`, or with another port",
+                self.listen_address
+            ),
+            ("", "") => String::from("For HTTP and gRPC, give the node an http_address"),
+            ("", _) => format!("gRPC is at {grpc}. For HTTP, give the node an http_address"),
+            _ => format!("HTTP is at {scheme}://{http}, and gRPC at {grpc}"),
+        }
     }
 
     /// The rights that this shard enforces.

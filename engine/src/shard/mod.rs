@@ -129,6 +129,8 @@ pub struct Shard<D: Disk> {
     /// Only for the status: how the host does its I/O, and what its machine withholds.
     pub(crate) io_backend: &'static str,
     pub(crate) caveats: Vec<String>,
+    /// Only for refusals: where the first shard of the node listens.
+    pub(crate) listen_address: String,
     /// Only for the status: the connections whose clients do not follow a change of the number of shards.
     pub(crate) old_clients: u64,
 }
@@ -189,6 +191,7 @@ impl<D: Disk> Shard<D> {
             cpu_clock: None,
             io_backend: "simulated",
             caveats: Vec::new(),
+            listen_address: String::new(),
             old_clients: 0,
             stopping: false,
             is_closed: false,

@@ -11,7 +11,7 @@ use std::time::{Duration, SystemTime};
 
 use futures_lite::future::{or, zip};
 use ringraft_net::buffer::ReceiveBuffer;
-use ringraft_net::internal::Connection;
+use ringraft_net::internal::{Connection, Opening};
 use ringraft_net::redis;
 use ringraft_net::socket::{self, SocketOptions};
 use ringraft_net::tls::{FIRST_BYTE, Mode, Token};
@@ -32,6 +32,8 @@ const CLOSING_PAUSE: Duration = Duration::from_millis(1);
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
 /// Time that a refused client gets to finish sending.
 const LAST_WORDS: Duration = Duration::from_millis(100);
+/// Time that a client which is refused at once gets to show its protocol.
+const FIRST_WORDS: Duration = Duration::from_millis(20);
 const HANDSHAKE_PATIENCE: Duration = Duration::from_secs(3);
 /// The same for a connection to a node that takes TLS. A client that is short of CPU and opens many connections works on
 /// all of them at once. If places are short, a slow handshake gives up its own earlier.
@@ -78,7 +80,7 @@ async fn welcome(host: Rc<ShardHost>, link: ConnectionHandle, mut connection: Ac
     let late = async {
         sleep(patience).await;
         is_late = true;
-        Ok(false)
+        Ok(Greeted::Refused)
     };
     let greeted = or(greet(&host, &link, &mut connection, &mut received), late).await;
     if is_late {
@@ -87,12 +89,13 @@ async fn welcome(host: Rc<ShardHost>, link: ConnectionHandle, mut connection: Ac
     let client = connection.client();
     let reading = async {
         match greeted {
-            Ok(true) => {
+            Ok(Greeted::Stays) => {
                 let _plain = (!link.stream().has_tls()).then(|| host.node.tls.count_plain());
                 let time_left = connection.proven().and_then(|proven| proven.time_left(SystemTime::now()));
                 or(host.serve(&link, &mut connection, received), sleep(time_left.unwrap_or(Duration::MAX))).await;
             }
-            Ok(false) => {} // the server has reported the reason
+            Ok(Greeted::HandedOver) => return host.server.borrow_mut().left(connection),
+            Ok(Greeted::Refused) => {} // the server has reported the reason
             Err(reason) => debug!(reason, "a connection ended during its handshake"),
         }
         host.server.borrow_mut().left(connection);
@@ -113,17 +116,42 @@ pub(super) async fn in_time<T>(handshake: impl Future<Output = Result<T, String>
     or(handshake, patience).await
 }
 
-/// Reads the first frames and answers them. Returns whether the connection stays open.
+/// How a handshake has ended.
+enum Greeted {
+    Stays,
+    Refused,
+    /// The gateway has the socket now, so it must not be shut down.
+    HandedOver,
+}
+
+/// Gives a connection to the gateway, if that shares this port and the client speaks HTTP. No byte is taken from it.
+async fn hand_over(host: &ShardHost, link: &ConnectionHandle) -> io::Result<bool> {
+    let Some(to_gateway) = host.node.to_gateway.as_ref().filter(|_| host.repair.shard == 0) else { return Ok(false) };
+    let mut first = [0; 128];
+    let count = link.stream().peek(&mut first).await?;
+    if !Opening::of(&first[..count]).is_http() {
+        return Ok(false);
+    }
+    while !to_gateway(link.stream().with_descriptor(|socket| socket.try_clone_to_owned())?.into()) {
+        sleep(FULL_PAUSE).await;
+    }
+    Ok(true)
+}
+
+/// Reads the first frames and answers them.
 async fn greet(
     host: &ShardHost,
     link: &ConnectionHandle,
     connection: &mut AcceptedConnection<ConnectionHandle>,
     received: &mut ReceiveBuffer,
-) -> Result<bool, String> {
+) -> Result<Greeted, String> {
     let (mut answer, mut is_begun) = (Vec::new(), false);
     loop {
         let greeting = host.server.borrow_mut().greet(connection, received, &mut &*host.node, now_us(), &mut answer);
         match greeting {
+            Greeting::Read if !is_begun && hand_over(host, link).await.map_err(|error| error.to_string())? => {
+                return Ok(Greeted::HandedOver);
+            }
             Greeting::Read => {
                 read_first(link, received).await?;
                 if !std::mem::replace(&mut is_begun, true) {
@@ -136,23 +164,28 @@ async fn greet(
                 sleep(HOUSEKEEPING_PAUSE).await;
             }
             // Send no refusal: a client that is about to start TLS could not read it.
-            Greeting::Refused if !is_begun && host.node.tls.mode() != Mode::Off => return Ok(false),
+            Greeting::Refused if !is_begun && host.node.tls.mode() != Mode::Off => return Ok(Greeted::Refused),
+            // The first bytes tell in which protocol to refuse.
+            Greeting::Refused if !is_begun && has_spoken(link, received).await => is_begun = true,
             Greeting::Stays | Greeting::Refused => {
                 link.stream().write_all(&answer).await.map_err(|error| error.to_string())?;
-                if greeting == Greeting::Refused && link.stream().has_tls() {
-                    // Closing a socket with unread bytes resets it and discards the refusal. The bytes that follow a
-                    // token may still be in flight.
-                    let _ = or(read_first(link, received), late_words()).await;
+                if greeting == Greeting::Stays {
+                    return Ok(Greeted::Stays);
                 }
-                return Ok(greeting == Greeting::Stays);
+                if link.stream().has_tls() || Opening::of(received.filled()).is_http() {
+                    // Closing a socket with unread bytes resets it and discards the refusal. A body, or the bytes that follow
+                    // a token, may still be in flight.
+                    or(discard(link), sleep(LAST_WORDS)).await;
+                }
+                return Ok(Greeted::Refused);
             }
         }
     }
 }
 
-async fn late_words() -> Result<(), String> {
-    sleep(LAST_WORDS).await;
-    Ok(())
+async fn has_spoken(link: &ConnectionHandle, received: &mut ReceiveBuffer) -> bool {
+    or(async { _ = read_first(link, received).await }, sleep(FIRST_WORDS)).await;
+    !received.filled().is_empty()
 }
 
 /// Authenticates the other side from its first bytes. Switches to TLS if they start a TLS handshake.
@@ -282,18 +315,18 @@ impl ShardHost {
         let stays_for = connection.stays_for();
         if !stays_for.is_zero() {
             // Let replies that precede a bad frame go out. Closing a socket with unread bytes would discard them.
-            or(discard(link), sleep(stays_for)).await;
+            or(async { _ = zip(discard(link), std::future::pending::<()>()).await }, sleep(stays_for)).await;
         }
     }
 }
 
-/// Reads and discards all input. Never returns.
+/// Reads and discards all input.
 async fn discard(link: &ConnectionHandle) {
     let mut received = ReceiveBuffer::new();
     while let Ok(1..) = link.stream().read_some(&mut received, READ_BYTES_MIN).await {
         received.clear();
+        futures_lite::future::yield_now().await;
     }
-    std::future::pending::<()>().await;
 }
 
 /// Reads from a client when its set tells that it has sent something. After a long read it tries at once, because that is

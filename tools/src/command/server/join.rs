@@ -25,14 +25,18 @@ use ringraft_engine::exit;
 use ringraft_engine::host::{self, standard_error};
 use ringraft_engine::identity::NodeIdentity;
 use ringraft_engine::topology::{NodeRecord, Topology};
+use ringraft_gateway::internal::admin::GetClusterStatusRequest;
+use ringraft_gateway::internal::admin::admin_service_client::AdminServiceClient;
 use ringraft_net::tls::Mode;
 use ringraft_net::wire::{AdminReply, AdminRequest};
 use ringraft_tools::admin::{self, Changed, MayBeMade, TopologyPoller, TopologyView};
 use ringraft_tools::credentials;
+use tonic::transport::Endpoint;
 
 use super::node::{self, Configured};
 use super::prepared::NewFile;
 use crate::command::admin::change::{refused, shard_addresses};
+use crate::command::shared::client::runtime;
 use crate::command::shared::outcome::Usage;
 use crate::command::shared::own_addresses;
 use crate::command::shared::permissions::keep_files_private;
@@ -75,7 +79,7 @@ pub(crate) struct Join {
     /// Zone of the new node, such as its rack.
     #[arg(long)]
     zone: Option<String>,
-    /// Addresses of one or more nodes of the cluster.
+    /// Addresses of one or more nodes of the cluster. Without TLS, their gRPC addresses do too.
     #[arg(long, value_name = "ADDRESSES", value_delimiter = ',', required = true, aliases = ["join-addr", "join_addr"])]
     seed: Vec<String>,
     /// Id of the new node; must never have been used in this cluster [default: the highest id ever used, plus one].
@@ -200,7 +204,14 @@ fn join(arguments: &Join, newcomer: &Newcomer, seeds: &[String]) -> Result<Resul
     let deadline = Instant::now() + Duration::from_secs(arguments.wait);
     let mut watch = TopologyPoller::new(&ringraft_tools::greeting::greet(seeds, None, admin::PATIENCE)?);
     loop {
-        let view = until(deadline, || watch.look().cloned()).context("cannot join")?;
+        let look = || {
+            watch.look().cloned().or_else(|error| {
+                let mut plain = seeds.iter().filter(|seed| credentials::tls(seed).mode() == Mode::Off);
+                watch = TopologyPoller::new(&plain.find_map(|seed| nodes_by_grpc(seed)).ok_or(error)?);
+                watch.look().cloned()
+            })
+        };
+        let view = until(deadline, look).context("cannot join")?;
         let addresses = shard_addresses(std::slice::from_ref(&newcomer.address), view.topology.shards())?;
         let made = NodeIdentity::node_in(&newcomer.data_dir)?;
         let id = newcomer.id.or(made).unwrap_or_else(|| view.unused_id());
@@ -229,6 +240,17 @@ fn join(arguments: &Join, newcomer: &Newcomer, seeds: &[String]) -> Result<Resul
         }
         eprintln!("ringraft: another node got the id {id}: trying the next one");
     }
+}
+
+/// The addresses of the nodes, if this is the gRPC address of one without TLS.
+fn nodes_by_grpc(seed: &str) -> Option<Vec<String>> {
+    let ask = async {
+        let channel = Endpoint::from_shared(format!("http://{seed}")).ok()?.connect().await.ok()?;
+        let status =
+            AdminServiceClient::new(channel).get_cluster_status(GetClusterStatusRequest::default()).await.ok()?;
+        Some(status.into_inner().nodes.into_iter().filter_map(|node| node.addresses.into_iter().next()).collect())
+    };
+    runtime().ok()?.block_on(async { tokio::time::timeout(admin::PATIENCE, ask).await.ok()? })
 }
 
 /// Whether this id was removed or belongs to another instance.

@@ -1,6 +1,7 @@
 //! Commands that run nodes or work directly on their data directories.
 
 pub(super) mod cluster;
+mod first_start;
 pub(super) mod format;
 pub(super) mod join;
 pub(super) mod node;

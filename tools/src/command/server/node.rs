@@ -22,7 +22,7 @@ use tracing_subscriber::filter::LevelFilter;
 use tracing_subscriber::prelude::*;
 use tracing_subscriber::{fmt, reload};
 
-use super::services;
+use super::{first_start, services};
 use crate::command::admin::members::MembersCommand;
 use crate::command::machine::cores;
 use crate::command::shared::own_addresses;
@@ -82,6 +82,14 @@ impl Configured {
 
 /// Runs the node that flags, environment and configuration file describe.
 pub(crate) fn run(arguments: &NodeCommand) -> ExitCode {
+    let code = start(arguments);
+    if let Some(command) = first_start::completed(&arguments.node, code) {
+        eprintln!("ringraft: to try it on this machine, run: {command}");
+    }
+    code
+}
+
+fn start(arguments: &NodeCommand) -> ExitCode {
     keep_files_private();
     if let Err(error) = standard_error::begin() {
         eprintln!("ringraft: cannot start a thread: {error}");
@@ -181,7 +189,7 @@ pub(crate) fn serve(
         }
     }
     own_addresses::wait(&node.config);
-    let services = match services::serve(&node.config, &tls, &observer) {
+    let services = match services::serve(&node.config, &tls, &mut observer) {
         Ok(services) => services,
         Err(error) => {
             eprintln!("ringraft: {error:#}");
@@ -204,7 +212,7 @@ pub(crate) fn serve(
 
 /// Replaces this process by a new start of the node. It keeps its process id, so a supervisor notices nothing.
 fn restart(words: &[OsString]) -> ExitCode {
-    eprintln!("ringraft: the cluster has another number of shards than this node: it starts again, to follow");
+    eprintln!("ringraft: note: the cluster has another number of shards than this node: it starts again, to follow");
     standard_error::finish();
     // After an upgrade, the path of the running program no longer exists.
     let program = std::env::current_exe().ok().filter(|path| path.exists()).unwrap_or_else(|| "/proc/self/exe".into());

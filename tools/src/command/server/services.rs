@@ -16,7 +16,7 @@ use ringraft_client::blocking::resolve_within;
 use ringraft_engine::address::Address;
 use ringraft_engine::config::{Switch, ValidNodeConfig};
 use ringraft_engine::host::{self, Observer};
-use ringraft_gateway::internal::{Launch, launch};
+use ringraft_gateway::internal::{Launch, OwnNode, launch};
 use ringraft_gateway::{Addresses, CpuProfile, ReplicaChange, Running, Settings, Sources, Telemetry};
 use ringraft_net::tls::Tls;
 use ringraft_tools::perf::{self, Process, RecordMode};
@@ -30,11 +30,13 @@ const BODY_TIMEOUT_MAX: Duration = Duration::from_secs(10);
 const LOOKUP_PATIENCE: Duration = Duration::from_millis(250);
 /// All threads of the gateway share one client of the cluster, whose single task cannot keep more of them busy.
 const THREADS_MAX: usize = 8;
+/// The most connections that a shard has handed over and the gateway has not taken. Further ones wait in the shard.
+const HANDED_MAX: usize = 16;
 /// Few connections do not lower the limit of watches below this.
 const GATEWAY_WATCHES_MIN: u32 = 256;
 
 /// Starts the configured services. Returns `None` if there are none.
-pub(crate) fn serve(config: &ValidNodeConfig, tls: &Tls, observer: &Observer) -> Result<Option<Running>> {
+pub(crate) fn serve(config: &ValidNodeConfig, tls: &Tls, observer: &mut Observer) -> Result<Option<Running>> {
     let settings = settings(config, tls)?;
     if !settings.is_on() {
         return Ok(None);
@@ -43,7 +45,13 @@ pub(crate) fn serve(config: &ValidNodeConfig, tls: &Tls, observer: &Observer) ->
     // HTTP/2 carries many watches on one connection, and each takes about the memory of a connection.
     let watches_max = config.watches_max.min(config.http_connections_max.max(GATEWAY_WATCHES_MIN)) as usize;
     let (sources, stopping) = (sources(observer), observer.stopping());
-    let running = launch(Launch { settings, sources, threads, watches_max, stopping })?;
+    let node = OwnNode { address: config.address(config.node(), 0) };
+    let from_shard = config.shares_port().then(|| {
+        let (sender, receiver) = tokio::sync::mpsc::channel(HANDED_MAX);
+        observer.to_gateway = Some(Arc::new(move |stream| sender.try_send(stream).is_ok()));
+        receiver
+    });
+    let running = launch(Launch { settings, sources, threads, watches_max, stopping, node, from_shard })?;
     let addresses = running.addresses();
     let Addresses { http, grpc, metrics, pprof } = addresses;
     tracing::info!(?http, ?grpc, ?metrics, ?pprof, threads, "the gateway listens");

@@ -18,7 +18,7 @@ const LINE_PAUSE: Duration = Duration::from_secs(30);
 /// The addresses on which a node listens, each with its setting.
 pub(crate) fn of(config: &ValidNodeConfig) -> Vec<(&'static str, String)> {
     let others = [
-        ("http_address", &config.http_address),
+        ("http_address", if config.shares_port() { &None } else { &config.http_address }),
         ("grpc_address", &config.grpc_address),
         ("metrics_address", &config.metrics_address),
         ("pprof_address", &config.pprof_address),

@@ -73,7 +73,7 @@ pub fn restore(
 /// All metrics of a node as text. Those that a [`NodeSample`] has no field for are 0.
 #[must_use]
 pub fn render(node: NodeSample) -> String {
-    render_whole(WholeSample { frozen: node, added: Vec::new() })
+    render_whole(WholeSample { frozen: node, ..WholeSample::default() })
 }
 
 impl<D: Disk, L: Clone> ShardServer<D, L> {

@@ -22,6 +22,7 @@ mod bodies;
 mod callers;
 mod commands;
 mod compat;
+mod counting;
 mod errors;
 #[cfg(test)]
 mod fake;

@@ -40,6 +40,7 @@ use tracing::{debug, warn};
 use crate::answers::ClientOutbox;
 use crate::bodies::http2_windows;
 use crate::callers::ClientIdentity;
+use crate::counting::CountedRequest;
 use crate::gate::{Answering, Entrance};
 use crate::origin::{AtLoopback, Secured};
 use crate::places::{ConnectionPlace, ConnectionPlaces, PlaceTicket};
@@ -197,7 +198,7 @@ impl Acceptor {
                     () = place.is_displaced() => return,
                     _ = stopped.wait_for(|stopped| *stopped) => return,
                 };
-                let admission = Admission { routes, watcher, place };
+                let admission = Admission { routes, watcher, place, node };
                 let served = match begin {
                     Ok(Ok(Begun::Plain(stream, is_http2))) => {
                         let _plain = tls.count_plain();
@@ -343,6 +344,7 @@ struct Admission {
     routes: Entrance,
     watcher: Watcher,
     place: ConnectionPlace,
+    node: Arc<OwnNode>,
 }
 
 async fn connection<S: HttpSocket>(
@@ -352,7 +354,7 @@ async fn connection<S: HttpSocket>(
     admission: Admission,
     settings: &Settings,
 ) -> Result<(), AnyError> {
-    let Admission { routes, watcher, mut place } = admission;
+    let Admission { routes, watcher, mut place, node } = admission;
     let at_loopback = AtLoopback::of(stream.local_address()?);
     let stream = TokioIo::new(stream);
     let connection = Arc::new(ClientOutbox::new(settings));
@@ -367,7 +369,8 @@ async fn connection<S: HttpSocket>(
         }
     };
     let ticket = Cell::new(Some(place.ticket()));
-    let service = OfConnection { routes, ticket, client, connection: Arc::clone(&connection), at_loopback, secured };
+    let service =
+        OfConnection { node, routes, ticket, client, connection: Arc::clone(&connection), at_loopback, secured };
     tokio::select! {
         served = serve(stream, is_http2, service, watcher, settings) => served,
         () = place.is_displaced() => Err("it has sent no request, and its place is needed".into()),
@@ -380,6 +383,7 @@ async fn connection<S: HttpSocket>(
 
 /// A service that attaches connection details to each request before routing it.
 struct OfConnection {
+    node: Arc<OwnNode>,
     routes: RefCell<Entrance>,
     /// The first request takes it.
     ticket: Cell<Option<PlaceTicket>>,
@@ -407,7 +411,10 @@ impl Service<Request<Incoming>> for OfConnection {
         if let Some(secured) = self.secured {
             request.extensions_mut().insert(secured);
         }
-        self.routes.borrow_mut().call(request.map(Body::new))
+        let counted = CountedRequest::of(&request, &self.node);
+        let answer = self.routes.borrow_mut().call(request.map(Body::new));
+        let Some(counted) = counted else { return answer };
+        Box::pin(async move { answer.await.inspect(|response| counted.answered(response)) })
     }
 }
 

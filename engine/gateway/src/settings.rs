@@ -10,6 +10,7 @@ use std::sync::atomic::AtomicBool;
 use std::time::{Duration, SystemTime};
 
 use ringraft_access::{Access, AuditEvent};
+use ringraft_net::internal::{RequestEnd, RequestProtocol, RequestTime};
 use ringraft_net::limits::CLIENT_FRAME_BYTES_MAX;
 use ringraft_net::tls::Tls;
 
@@ -94,11 +95,15 @@ impl Settings {
     }
 }
 
+type RecordRequest = Box<dyn Fn(RequestProtocol, RequestEnd, RequestTime) + Send + Sync>;
+
 /// What the listeners need of the gateway's node.
 #[derive(Default)]
 pub struct OwnNode {
     /// Where native and Redis clients reach it.
     pub address: Option<String>,
+    /// Gets each request for keys that has ended.
+    pub record: Option<RecordRequest>,
 }
 
 /// Tracing settings.

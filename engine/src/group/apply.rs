@@ -8,6 +8,7 @@
 //! - An entry is read in place, from the WAL's cache or from verified bytes off the disk.
 //! - The reply to a write carries the position of the request in the log and the term of that entry.
 
+use ringraft_net::internal::RequestTime;
 use ringraft_net::wire::{self, OutcomeRef, Position};
 use ringraft_raft::{EntryId, GroupId, Index, RaftCore, Role, Term};
 use ringraft_wal::{Disk, EntryBytes, ReadTicket, record};
@@ -56,7 +57,7 @@ pub(crate) struct AppliedState {
     recent_bytes: usize,
     pub(super) log_time: LogTime,
     /// The requesters of the entry that is being applied. The vector is reused.
-    requesters: Vec<Requester>,
+    requesters: Vec<(Requester, u64)>,
 }
 
 impl AppliedState {
@@ -272,9 +273,14 @@ impl AppliedState {
         let mut requesters = self.requesters.iter();
         let log_ms = self.machine.now_ms();
         let applied = self.machine.apply_entry(id.index, id.term, record::requests(bytes), |at, outcome| {
-            if is_ours && let Some(requester) = requesters.next() {
+            if is_ours && let Some((requester, arrived_us)) = requesters.next() {
                 // A repeated request is answered with the position of its first occurrence.
                 let term = if at.index == id.index { Some(id.term) } else { core.term_at(at.index) };
+                replies.count(
+                    *requester,
+                    &outcome,
+                    Some(RequestTime::Write(replies.now.clock_us.saturating_sub(*arrived_us))),
+                );
                 replies.written(*requester, at, term.unwrap_or(0), outcome);
             }
         });
@@ -284,7 +290,8 @@ impl AppliedState {
         }
         if !is_ours {
             let outcome = OutcomeRef::NotLeader { group, leader: None };
-            requesters.for_each(|requester| replies.reject(*requester, self.position(), Rejection::Replaced, outcome));
+            requesters
+                .for_each(|(requester, _)| replies.reject(*requester, self.position(), Rejection::Replaced, outcome));
         }
         replies.entry_applied(if let Waited::ForThis(proposed) = waited { Some(proposed) } else { None });
         capacity.note_claimed(self.machine.held_bytes().saturating_sub(held_bytes));

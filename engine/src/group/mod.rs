@@ -181,8 +181,14 @@ impl Group {
 
     /// Lends the reads what they need to reply to clients.
     pub(crate) fn read_server<'a, D: Disk>(&'a mut self, io: &'a mut Io<D>) -> ReadServer<'a> {
-        let replies = io.replies(&mut self.stats.tally);
-        ReadServer { reads: &mut self.reads, core: &mut self.replication.core, state: &mut self.state, replies }
+        let (arrived_us, replies) = (io.now_us, io.replies(&mut self.stats.tally));
+        ReadServer {
+            reads: &mut self.reads,
+            core: &mut self.replication.core,
+            state: &mut self.state,
+            replies,
+            arrived_us,
+        }
     }
 
     /// The stand-in that handles ticks and heartbeats, if this replica is idle.

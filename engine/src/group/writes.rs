@@ -183,7 +183,7 @@ impl Writes {
     /// Whether a write of this requester is open.
     pub(crate) fn contains(&self, requester: Requester) -> bool {
         self.proposals.queue.iter().any(|proposal| proposal.requester == requester)
-            || self.waiters.requests.contains(&requester)
+            || self.waiters.requests.iter().any(|(waiting, _)| *waiting == requester)
     }
 
     /// The bytes that the open commands will scan or write.
@@ -285,7 +285,7 @@ impl Writes {
                 let bytes = proposal.bytes();
                 wal.put(&request_prefix(bytes.len(), false));
                 wal.put(bytes);
-                self.waiters.push(proposal.requester, proposal.cost_bytes);
+                self.waiters.push(proposal.requester, proposal.arrived_us, proposal.cost_bytes);
             }
         });
     }
@@ -309,7 +309,11 @@ impl Writes {
     ) {
         let requesters = match stage {
             WriteStage::Queued => self.take_queued().collect(),
-            WriteStage::Proposed => rules::take_abandoned(&mut self.waiters).requests,
+            WriteStage::Proposed => rules::take_abandoned(&mut self.waiters)
+                .requests
+                .into_iter()
+                .map(|(requester, _)| requester)
+                .collect::<Vec<_>>(),
         };
         for requester in requesters {
             if rules::may_still_commit(stage) {
@@ -441,7 +445,8 @@ pub(super) enum Waited {
 #[derive(Debug, Default)]
 pub(super) struct Waiters {
     entries: VecDeque<EntryWaiters>,
-    requests: VecDeque<Requester>,
+    /// Each with the time at which its request arrived.
+    requests: VecDeque<(Requester, u64)>,
     /// How many of the requests are clock operations. No client waits for those.
     clock_operations: usize,
     /// The sum of the `cost_bytes` of the requests.
@@ -456,18 +461,18 @@ impl Waiters {
     }
 
     /// Adds the next request of the entry opened last.
-    fn push(&mut self, requester: Requester, cost_bytes: u32) {
+    fn push(&mut self, requester: Requester, arrived_us: u64, cost_bytes: u32) {
         if let Some(last) = self.entries.back_mut() {
             last.count += 1;
             last.cost_bytes += u64::from(cost_bytes);
             self.cost_bytes += u64::from(cost_bytes);
             self.clock_operations += usize::from(requester == Requester::TIME);
-            self.requests.push_back(requester);
+            self.requests.push_back((requester, arrived_us));
         }
     }
 
     /// Moves the requesters that wait for the index of `applied` into `out`, in the order of their requests.
-    pub(super) fn take(&mut self, applied: EntryId, out: &mut Vec<Requester>) -> Waited {
+    pub(super) fn take(&mut self, applied: EntryId, out: &mut Vec<(Requester, u64)>) -> Waited {
         out.clear();
         let Some(first) = self.entries.front() else { return Waited::Nobody };
         if first.id.index != applied.index {
@@ -478,7 +483,7 @@ impl Waiters {
         self.entries.pop_front();
         out.extend(self.requests.drain(..count as usize));
         // A clock operation is the first of its entry.
-        self.clock_operations -= usize::from(out.first() == Some(&Requester::TIME));
+        self.clock_operations -= usize::from(matches!(out.first(), Some((Requester::TIME, _))));
         if rules::is_same_entry(id, applied) { Waited::ForThis(proposed) } else { Waited::ForAnother }
     }
 
@@ -537,18 +542,18 @@ mod tests {
         let mut out = Vec::new();
         let [first, second] = [70, 80].map(|at_us| Proposed { at_us, number: at_us / 10 });
         waiters.open(EntryId { term: 1, index: 5 }, first);
-        waiters.push(requester(1), 5);
-        waiters.push(requester(2), 5);
+        waiters.push(requester(1), 0, 5);
+        waiters.push(requester(2), 0, 5);
         waiters.open(EntryId { term: 1, index: 6 }, second);
-        waiters.push(requester(3), 5);
+        waiters.push(requester(3), 0, 5);
         assert_eq!(waiters.take(EntryId { term: 1, index: 4 }, &mut out), Waited::Nobody);
         assert!(out.is_empty(), "nobody waits for index 4");
         assert_eq!(waiters.take(EntryId { term: 1, index: 5 }, &mut out), Waited::ForThis(first));
-        assert_eq!(out.iter().map(|requester| requester.correlation).collect::<Vec<_>>(), [1, 2]);
-        assert_eq!(waiters.requests, [requester(3)]);
+        assert_eq!(out.iter().map(|requester| requester.0.correlation).collect::<Vec<_>>(), [1, 2]);
+        assert_eq!(waiters.requests, [(requester(3), 0)]);
         let replaced = EntryId { term: 2, index: 6 };
         assert_eq!(waiters.take(replaced, &mut out), Waited::ForAnother, "another term took the index");
-        assert_eq!(out[0].correlation, 3);
+        assert_eq!(out[0].0.correlation, 3);
         assert_eq!(waiters.len(), 0);
     }
 }

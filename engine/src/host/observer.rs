@@ -7,10 +7,11 @@ use std::fs;
 use std::net::TcpStream;
 use std::panic::RefUnwindSafe;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use ringraft_access::{Access, AuditEvent};
+use ringraft_net::internal::{RequestEnd, RequestProtocol, RequestTime};
 use ringraft_net::tls::Mode;
 
 use super::NodeContext;
@@ -20,6 +21,7 @@ use crate::config::ValidNodeConfig;
 use crate::metrics::added::WholeSample;
 use crate::metrics::exposition::render_whole;
 use crate::metrics::record::Transition;
+use crate::metrics::requests::RequestStats;
 use crate::metrics::{NodeSample, ProcessSample};
 
 /// Takes a connection, unless too many wait already.
@@ -32,6 +34,8 @@ pub struct Observer {
     /// The access rights that apply until the node runs.
     access: Arc<Access>,
     stopping: Arc<AtomicBool>,
+    /// Those of the gateway.
+    requests: Arc<Mutex<RequestStats>>,
     /// Its owner starts the node again if it [asks for that](Self::is_restarting).
     #[doc(hidden)]
     pub can_restart: bool,
@@ -63,6 +67,12 @@ impl Observer {
         !self.stopping.load(Ordering::Relaxed) && self.node.get().is_some_and(|node| node.board().is_restarting())
     }
 
+    /// Counts a request of the gateway.
+    #[doc(hidden)]
+    pub fn record(&self, protocol: RequestProtocol, end: RequestEnd, time: RequestTime) {
+        self.requests.lock().unwrap_or_else(PoisonError::into_inner).record(protocol, end, Some(time));
+    }
+
     /// Attaches the running node.
     pub(super) fn attach(&self, node: &Arc<NodeContext>) {
         let _ = self.node.set(Arc::clone(node)); // one process runs one node
@@ -72,7 +82,10 @@ impl Observer {
     #[must_use]
     pub fn metrics(&self) -> String {
         let Some(node) = self.node.get() else {
-            return render_whole(WholeSample { frozen: NodeSample::new(Vec::new(), process()), added: Vec::new() });
+            return render_whole(WholeSample {
+                frozen: NodeSample::new(Vec::new(), process()),
+                ..WholeSample::default()
+            });
         };
         let certificate_ends_us = node.tls.keys().map_or(0, |keys| keys.expires().saturating_mul(1_000_000));
         let (plain_connections, plain_connections_ever) = node.tls.plain();
@@ -80,7 +93,9 @@ impl Observer {
         let board = node.board();
         let (samples, added) = (board.samples(), board.added_samples());
         drop(board);
-        render_whole(WholeSample { frozen: NodeSample::new(samples, process), added })
+        let mut requests = self.requests.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        added.iter().for_each(|shard| requests.add(&shard.requests));
+        render_whole(WholeSample { frozen: NodeSample::new(samples, process), added, requests })
     }
 
     /// The current access rights. Before the node runs, only nodes have rights, unless TLS is off.

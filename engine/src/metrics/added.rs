@@ -3,8 +3,10 @@
 //! Data path: additions.
 
 use std::ops::{Deref, DerefMut};
+use std::sync::Arc;
 
 use super::counters::Counters;
+use super::requests::RequestStats;
 use super::sample::NodeSample;
 use crate::background::TaskTimes;
 
@@ -45,14 +47,17 @@ pub(crate) struct AddedSample {
     /// When a backup has last read its final group here, in milliseconds since 1970, or 0.
     pub(crate) backup_ms: u64,
     pub(crate) background_us: TaskTimes,
+    pub(crate) requests: Arc<RequestStats>,
 }
 
 /// Everything that the metrics of a node are made of.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct WholeSample {
     pub(crate) frozen: NodeSample,
     /// One for each shard.
     pub(crate) added: Vec<AddedSample>,
+    /// Those of the shards and of the gateway.
+    pub(crate) requests: RequestStats,
 }
 
 impl WholeSample {

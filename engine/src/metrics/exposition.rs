@@ -1,7 +1,7 @@
 //! Renders samples as OpenMetrics text for Prometheus, using prometheus-client. It runs on the caller's thread.
 //!
 //! Invariant: every listed metric appears even before it has counted anything, but there are no series for groups and
-//! followers that do not exist. A node with more than `GROUPS_MAX` groups shows no per-group series.
+//! followers that do not exist. Only a bounded number of groups have series of their own.
 
 use std::fmt;
 
@@ -106,7 +106,13 @@ impl Family<'_, '_> {
                 let version = env!("CARGO_PKG_VERSION").to_owned();
                 self.labelled(&[("node", id.to_string()), ("version", version)], 1)
             }
-            Values::Histogram(histogram, low, high) => self.histogram(histogram(node), low, high),
+            Values::Histogram(histogram, low, high) => {
+                buckets(self.metric, &mut self.encoder, histogram(node), low, high)
+            }
+            Values::Requests => node.requests.counts().try_for_each(|(labels, count)| self.labelled(&labels, *count)),
+            Values::RequestLatencies(low, high) => node.requests.latencies().try_for_each(|(labels, histogram)| {
+                buckets(self.metric, &mut self.encoder.encode_family(&labels)?, histogram, low, high)
+            }),
         }
     }
 
@@ -121,15 +127,6 @@ impl Family<'_, '_> {
     fn plain(&mut self, value: u64) -> Result<(), fmt::Error> {
         number(self.metric, &mut self.encoder, value)
     }
-
-    fn histogram(&mut self, histogram: &Histogram, low: u64, high: u64) -> Result<(), fmt::Error> {
-        let scale = if self.metric.unit() == "seconds" { 1e6 } else { 1.0 };
-        let shown = |bound: Option<u64>| bound.map_or(f64::INFINITY, |bound| bound as f64 / scale);
-        let buckets: Vec<(f64, u64)> =
-            histogram.between(low, high).into_iter().map(|(bound, count)| (shown(bound), count)).collect();
-        let sum = histogram.sum() as f64 / scale;
-        self.encoder.encode_histogram::<NoLabelSet>(sum, histogram.count(), &buckets, None)
-    }
 }
 
 /// Writes one number: microseconds as seconds, anything else as it is.
@@ -142,4 +139,19 @@ fn number(metric: &Metric, encoder: &mut MetricEncoder<'_>, value: u64) -> Resul
         (_, true) => encoder.encode_gauge(&seconds),
         (_, false) => encoder.encode_gauge(&whole),
     }
+}
+
+fn buckets(
+    metric: &Metric,
+    encoder: &mut MetricEncoder<'_>,
+    histogram: &Histogram,
+    low: u64,
+    high: u64,
+) -> Result<(), fmt::Error> {
+    let scale = if metric.unit() == "seconds" { 1e6 } else { 1.0 };
+    let shown = |bound: Option<u64>| bound.map_or(f64::INFINITY, |bound| bound as f64 / scale);
+    let buckets: Vec<(f64, u64)> =
+        histogram.between(low, high).into_iter().map(|(bound, count)| (shown(bound), count)).collect();
+    let sum = histogram.sum() as f64 / scale;
+    encoder.encode_histogram::<NoLabelSet>(sum, histogram.count(), &buckets, None)
 }

@@ -37,6 +37,10 @@ pub(super) enum Values {
     States,
     /// A histogram, with the lowest and highest bucket to show.
     Histogram(fn(&WholeSample) -> &Histogram, u64, u64),
+    /// Requests by `protocol` and `outcome`.
+    Requests,
+    /// Their histograms by `protocol` and `kind`, with the lowest and highest bucket to show.
+    RequestLatencies(u64, u64),
     /// The value 1 with `node` and `version`.
     Info,
 }
@@ -67,7 +71,7 @@ impl Metric {
     #[must_use]
     pub fn kind(&self) -> MetricKind {
         match self.values {
-            Values::Histogram(..) => MetricKind::Histogram,
+            Values::Histogram(..) | Values::RequestLatencies(..) => MetricKind::Histogram,
             _ if self.name.ends_with("_total") => MetricKind::Counter,
             _ => MetricKind::Gauge,
         }
@@ -92,6 +96,8 @@ impl Metric {
             Values::Shards(_) => "`shard`",
             Values::Reasons(_) => "`reason`",
             Values::GroupReasons => "`group`, `reason`",
+            Values::Requests => "`protocol`, `outcome`",
+            Values::RequestLatencies(..) => "`protocol`, `kind`, `le`",
             Values::Tasks => "`task`",
             Values::States => "`state`",
             Values::Info => "`node`, `version`",
@@ -143,6 +149,9 @@ pub const METRICS: &[Metric] = &[
     metric("ringraft_keys", Node(|node| node.sums.keys), "Number of keys in all replicas, not counting keys that the cluster uses itself."),
     metric("ringraft_sessions", Node(|node| node.sums.sessions), "Number of client sessions in all replicas."),
 
+    metric("ringraft_requests_total", Values::Requests, "Requests for keys that this node has answered."),
+    metric("ringraft_request_latency_seconds", Values::RequestLatencies(TIME.0, TIME.1),
+        "Time from the arrival of a read or a write that was done until its reply is made."),
     metric("ringraft_proposed_entries_total", Node(|node| node.sum(|shard| shard.counters.entries_proposed)),
         "Entries that this node proposed as a leader."),
     metric("ringraft_proposed_requests_total", Node(|node| node.sum(|shard| shard.counters.requests_proposed)),

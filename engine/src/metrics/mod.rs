@@ -19,6 +19,7 @@ pub mod exposition;
 pub mod histogram;
 pub mod list;
 pub mod record;
+pub(crate) mod requests;
 pub mod sample;
 pub(crate) mod timeline;
 

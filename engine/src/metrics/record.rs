@@ -12,6 +12,7 @@ use ringraft_net::wire::Outcome;
 use ringraft_wal::BatchSize;
 
 use super::histogram::{Histogram, Maximum};
+use super::requests::RequestStats;
 use super::timeline::Timeline;
 
 /// Why a request was rejected.
@@ -216,6 +217,7 @@ pub(crate) struct Recorder {
     /// Totals of all replicas, including dropped ones.
     pub(crate) tally: Tally,
     pub(crate) latencies: Latencies,
+    pub(crate) requests: RequestStats,
     /// The most requests that waited in a single group.
     pub(crate) waiting: Maximum,
     pub(crate) timeline: Timeline,

@@ -10,8 +10,10 @@ use super::counters::{Counters, RoomStatus, WalStatus};
 use super::histogram::Maximum;
 use super::record::{Latencies, Rejection, ReplicaState, Tally};
 
-/// The most groups for which a node shows per-group series.
+/// The most groups for which a shard shows per-group series.
 pub const GROUPS_MAX: usize = 64;
+/// The same for a node. Each group has about 30 series.
+const NODE_GROUPS_MAX: usize = 256;
 
 /// A follower, as its leader here sees it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -210,14 +212,12 @@ impl NodeSample {
         node
     }
 
-    /// The replicas' samples, sorted by group; empty if there are too many to show.
+    /// The replicas' samples, sorted by group. Of very many, only the first are there.
     #[must_use]
     pub fn groups(&self) -> Vec<&GroupSample> {
-        if self.sums.groups() > GROUPS_MAX as u64 {
-            return Vec::new();
-        }
         let mut groups: Vec<_> = self.shards.iter().flat_map(|shard| &shard.groups).collect();
         groups.sort_unstable_by_key(|group| group.group);
+        groups.truncate(NODE_GROUPS_MAX);
         groups
     }
 

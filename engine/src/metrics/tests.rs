@@ -156,7 +156,7 @@ fn too_many_groups_are_shown_as_sums_and_the_worst() {
     has(&text, "ringraft_groups{state=\"leader\"} 65");
     has(&text, "ringraft_apply_lag_max_entries 2");
     has(&text, "raft_term_current 4");
-    assert!(!text.contains("{group="), "{text}");
+    assert!(text.contains("{group=\"63\"}") && !text.contains("{group=\"64\"}"), "{text}");
     let fewer = NodeSample::new(vec![shard(0, &groups[1..], &Recorder::default())], ProcessSample::default());
     assert!(render(fewer).contains("{group=\"64\"}"));
 }

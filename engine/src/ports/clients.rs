@@ -24,6 +24,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use ringraft_access::{Caller, Usages};
+use ringraft_net::internal::RequestProtocol;
 use ringraft_net::limits::CLIENT_FRAME_BYTES_MAX;
 use ringraft_net::wire::{OutcomeRef, ReplyRef};
 use ringraft_raft::GroupId;
@@ -98,6 +99,7 @@ pub(crate) struct HeldRead {
     pub(crate) request: Vec<u8>,
     /// The applied index when the read became ready. A replica that was recreated since may have a lower one.
     pub(crate) applied: u64,
+    pub(crate) arrived_us: u64,
 }
 
 #[derive(Debug, Default)]
@@ -122,6 +124,8 @@ struct ClientState {
     late: Vec<u8>,
     /// Present if the client speaks the Redis protocol.
     redis: Option<Box<ReplyQueue>>,
+    /// The same as a flag, which outlasts the connection.
+    is_redis: bool,
 }
 
 /// All client connections of a shard.
@@ -203,7 +207,7 @@ impl Clients {
         client.generation = client.generation.wrapping_add(1);
         client.open = true;
         client.overflowed = false;
-        client.redis = None;
+        (client.redis, client.is_redis) = (None, false);
         (client.names, client.caller, client.from) = (names, caller, None);
         Some(ConnectionId { slot, generation: client.generation })
     }
@@ -334,6 +338,12 @@ impl Clients {
         self.slice_bytes += bytes;
     }
 
+    /// The protocol of a client; `None` for a requester within the node.
+    #[inline]
+    pub(crate) fn protocol(&self, id: ConnectionId) -> Option<RequestProtocol> {
+        Some(if self.slots.get(id.slot as usize)?.is_redis { RequestProtocol::Redis } else { RequestProtocol::Native })
+    }
+
     /// Whether the connection is still open.
     pub(crate) fn is_open(&self, id: ConnectionId) -> bool {
         self.slots.get(id.slot as usize).is_some_and(|client| client.open && client.generation == id.generation)
@@ -374,7 +384,14 @@ impl Clients {
     }
 
     /// Holds a read until the next turn in which its connection has space. Returns `false` if too many are held already.
-    pub(crate) fn hold(&mut self, group: GroupId, applied: u64, requester: Requester, request: &[u8]) -> bool {
+    pub(crate) fn hold(
+        &mut self,
+        group: GroupId,
+        applied: u64,
+        requester: Requester,
+        request: &[u8],
+        arrived_us: u64,
+    ) -> bool {
         let bytes_max = self.outgoing_bytes_max;
         let Some(client) = self.find(requester.connection) else { return true };
         let bytes = client.held_bytes + request.len() + HELD_BYTES;
@@ -382,7 +399,7 @@ impl Clients {
             return false;
         }
         client.held_bytes = bytes;
-        client.held.push_back(HeldRead { group, requester, request: request.to_vec(), applied });
+        client.held.push_back(HeldRead { group, requester, request: request.to_vec(), applied, arrived_us });
         if !self.has_enough(requester.connection) {
             self.relieve(requester.connection);
         }

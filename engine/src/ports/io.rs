@@ -11,6 +11,7 @@
 //!
 //! Invariant: after a fatal error nothing more is sent or answered. The host ends the process.
 
+use ringraft_net::internal::RequestTime;
 use ringraft_net::wire::{self, OutcomeRef, Position};
 use ringraft_raft::{GroupId, NodeId, Term};
 use ringraft_wal::Disk;
@@ -113,13 +114,19 @@ impl<D: Disk> Io<D> {
     /// Refuses a request that no replica has taken.
     pub(crate) fn refuse(&mut self, requester: Requester, position: Position, outcome: wire::Outcome) {
         self.counters.replies += 1;
-        wire::Reply { position, outcome, term: 0 }.with_ref(|reply| self.clients.answer(requester, reply));
+        wire::Reply { position, outcome, term: 0 }.with_ref(|reply| {
+            self.metrics.requests.of_client(self.clients.protocol(requester.connection), &reply.outcome, None);
+            self.clients.answer(requester, reply);
+        });
     }
 
     /// Refuses a request at the next tick. This slows down a client that has to wait anyway.
     pub(crate) fn refuse_late(&mut self, requester: Requester, position: Position, outcome: wire::Outcome) {
         self.counters.replies += 1;
-        wire::Reply { position, outcome, term: 0 }.with_ref(|reply| self.clients.answer_late(requester, reply));
+        wire::Reply { position, outcome, term: 0 }.with_ref(|reply| {
+            self.metrics.requests.of_client(self.clients.protocol(requester.connection), &reply.outcome, None);
+            self.clients.answer_late(requester, reply);
+        });
     }
 
     /// Replies to an operator.
@@ -210,6 +217,12 @@ impl Replies<'_> {
         self.metrics.backed_up_ms.insert(group, self.now.unix_ms);
     }
 
+    /// Counts a request by its protocol. The callers of [`Self::written`] and [`Self::read`] do that, since they know its time.
+    #[inline]
+    pub(crate) fn count(&mut self, requester: Requester, outcome: &OutcomeRef<'_>, time: Option<RequestTime>) {
+        self.metrics.requests.of_client(self.clients.protocol(requester.connection), outcome, time);
+    }
+
     /// Replies to a write that was applied. `term` is the term of the entry at `position`.
     pub(crate) fn written(&mut self, requester: Requester, position: Position, term: Term, outcome: Applied<'_>) {
         self.counters.replies += 1;
@@ -239,6 +252,7 @@ impl Replies<'_> {
     /// Replies with an error, and does not count a rejection.
     pub(crate) fn error(&mut self, requester: Requester, position: Position, outcome: OutcomeRef<'_>) {
         self.counters.replies += 1;
+        self.count(requester, &outcome, None);
         self.clients.answer(requester, wire::ReplyRef { position, outcome, term: 0 });
     }
 
@@ -257,8 +271,7 @@ impl Replies<'_> {
     /// Rejects a request that its user has no right to make.
     pub(crate) fn deny(&mut self, requester: Requester, position: Position, outcome: wire::Outcome) {
         self.count_rejection(Rejection::Denied);
-        self.counters.replies += 1;
-        wire::Reply { position, outcome, term: 0 }.with_ref(|reply| self.clients.answer(requester, reply));
+        wire::Reply { position, outcome, term: 0 }.with_ref(|reply| self.error(requester, position, reply.outcome));
     }
 
     /// Replies that a write may or may not take effect.

@@ -247,10 +247,10 @@ impl<'a, D: Disk> Admission<'a, D> {
 
     /// Answers held reads whose connections have space again.
     pub(super) fn answer_held(&mut self) {
-        while let Some(HeldRead { group, requester, request, applied }) = self.io.clients.next_held() {
+        while let Some(HeldRead { group, requester, request, applied, arrived_us }) = self.io.clients.next_held() {
             match self.groups.get_mut(group) {
                 Some(replica) if replica.state.last_applied() >= applied => {
-                    replica.read_server(self.io).resume(&request, requester);
+                    replica.read_server(self.io).resume(&request, requester, arrived_us);
                 }
                 _ => {
                     let message = format!("this node no longer has a replica of group {group}; ask another node");

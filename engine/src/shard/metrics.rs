@@ -27,6 +27,7 @@ impl<D: Disk> Shard<D> {
             is_drained: self.fitness.is_drained,
             needs_operator: self.io.warnings.needs_operator(),
             unplanned_elections: self.io.metrics.unplanned_elections,
+            requests: self.io.metrics.requests.clone().into(),
             background_us: self.io.background.times_us,
             backup_ms: self.io.metrics.backed_up_ms.get(&final_group).copied().unwrap_or(0),
         }

@@ -103,8 +103,8 @@ impl Loaded {
         let node_arguments = ["--segment-bytes=32MiB", "--segment-pool=1"].map(String::from).to_vec();
         let shape = Shape {
             nodes: 3,
-            groups: 4,
-            shards: 2,
+            groups: 84, // as `cluster prepare` gives to machines of 16 cores
+            shards: 1,
             base_port: None,
             http: Http::Off,
             hosts: Vec::new(),
@@ -169,6 +169,9 @@ fn every_panel_shows_something_of_a_live_cluster() {
         _ => metric.name.to_owned(),
     });
     queries.extend(names.map(|name| (String::from("the list of metrics"), name)));
+    for alert in expressions_of_rules(&read("alerts.yml")) {
+        queries.extend(metrics_in(&alert).into_iter().map(|name| (format!("the alert `{alert}`"), name)));
+    }
     assert!(queries.len() > 100, "{}", queries.len());
     let deadline = Instant::now() + PATIENCE;
     loop {
@@ -182,7 +185,7 @@ fn every_panel_shows_something_of_a_live_cluster() {
     assert_eq!(prometheus.ask("sum(up)").expect("an answer"), [3.0]);
     assert_eq!(
         prometheus.ask("sum(ringraft_groups{state=\"leader\"})").expect("an answer"),
-        [4.0],
+        [84.0],
         "one leader per group"
     );
     assert_eq!(prometheus.ask("count(raft_state{group=\"\"})").expect("an answer"), [3.0], "the view of each node");

@@ -283,7 +283,7 @@ mod tests {
     fn a_round_confirms_itself_and_earlier_rounds_of_its_term() {
         let mut reads = Reads::new(GroupId(0), 7);
         for sequence in [1, 2] {
-            reads.queue.push(Lane::Leader, ReadWait::Quorum(round(2, sequence)), b"a", Requester::NOBODY);
+            reads.queue.push(Lane::Leader, ReadWait::Quorum(round(2, sequence)), b"a", Requester::NOBODY, 0);
         }
         confirm(&mut reads, round(2, 1), 10);
         confirm(&mut reads, round(1, 9), 5);
@@ -310,9 +310,9 @@ mod tests {
     fn a_response_confirms_only_the_reads_of_the_request_that_it_names() {
         let (mut reads, leader) = (Reads::new(GroupId(0), 7), NodeId(2));
         let id = |incarnation, number| ReadIndexId { incarnation, number };
-        reads.queue.push(Lane::Follower, reads.next_request(), b"before", Requester::NOBODY);
+        reads.queue.push(Lane::Follower, reads.next_request(), b"before", Requester::NOBODY, 0);
         (reads.last_sent, reads.in_flight) = (id(7, 1), Some(SentRequest { to: leader, at_us: 50, ticks_left: 9 }));
-        reads.queue.push(Lane::Follower, reads.next_request(), b"after", Requester::NOBODY);
+        reads.queue.push(Lane::Follower, reads.next_request(), b"after", Requester::NOBODY, 0);
         for (from, id) in [(leader, id(6, 1)), (leader, id(7, 0)), (NodeId(3), id(7, 1))] {
             assert_eq!(reads.on_response(from, id, Some(10), 9), Ok(false));
         }

@@ -54,15 +54,19 @@ pub(super) struct ReadBatch {
     pub(super) wait: ReadWait,
     /// The requests, back to back.
     bytes: Vec<u8>,
-    /// The requester and the length of each request.
-    reads: Vec<(Requester, u32)>,
+    /// The requester, the length and the time of arrival of each request.
+    reads: Vec<(Requester, u32, u64)>,
 }
 
 impl ReadBatch {
+    pub(super) fn arrived_us(&self, number: usize) -> u64 {
+        self.reads[number].2
+    }
+
     /// The requesters with their requests, in order of arrival.
     pub(super) fn requests(&self) -> impl ExactSizeIterator<Item = (Requester, &[u8])> {
         let mut rest = self.bytes.as_slice();
-        self.reads.iter().map(move |&(requester, length)| {
+        self.reads.iter().map(move |&(requester, length, _)| {
             let request;
             (request, rest) = rest.split_at(length as usize);
             (requester, request)
@@ -90,7 +94,7 @@ impl ReadQueue {
     }
 
     /// Adds a copy of a request at the end of `lane`.
-    pub(super) fn push(&mut self, lane: Lane, wait: ReadWait, request: &[u8], requester: Requester) {
+    pub(super) fn push(&mut self, lane: Lane, wait: ReadWait, request: &[u8], requester: Requester, arrived_us: u64) {
         let lane = &mut self.lanes[lane as usize];
         if lane.back().is_none_or(|batch| batch.wait != wait) {
             let (bytes, reads) = self.spare.pop().map(|spare| (spare.bytes, spare.reads)).unwrap_or_default();
@@ -98,7 +102,7 @@ impl ReadQueue {
         }
         if let Some(batch) = lane.back_mut() {
             batch.bytes.extend_from_slice(request);
-            batch.reads.push((requester, request.len() as u32));
+            batch.reads.push((requester, request.len() as u32, arrived_us));
             self.len += 1;
         }
     }
@@ -149,14 +153,14 @@ mod tests {
     #[test]
     fn reads_that_wait_for_the_same_event_share_a_batch() {
         let mut queue = ReadQueue::default();
-        queue.push(Lane::Follower, ReadWait::ReadIndex(1), b"a", requester(1));
-        queue.push(Lane::Follower, ReadWait::ReadIndex(1), b"bc", requester(2));
-        queue.push(Lane::Follower, ReadWait::ReadIndex(2), b"d", requester(3));
+        queue.push(Lane::Follower, ReadWait::ReadIndex(1), b"a", requester(1), 0);
+        queue.push(Lane::Follower, ReadWait::ReadIndex(1), b"bc", requester(2), 0);
+        queue.push(Lane::Follower, ReadWait::ReadIndex(2), b"d", requester(3), 0);
         let batch = queue.pop_oldest(Lane::Follower, |_| true).unwrap();
         assert_eq!(batch.requests().collect::<Vec<_>>(), [(requester(1), &b"a"[..]), (requester(2), b"bc")]);
         assert_eq!(queue.len(), 1);
         queue.recycle(batch);
-        queue.push(Lane::Follower, ReadWait::ReadIndex(3), b"e", requester(4));
+        queue.push(Lane::Follower, ReadWait::ReadIndex(3), b"e", requester(4), 0);
         let reused = queue.pop_newest(Lane::Follower, |wait| wait == ReadWait::ReadIndex(3)).unwrap();
         assert_eq!(reused.requests().collect::<Vec<_>>(), [(requester(4), &b"e"[..])]);
     }
@@ -164,9 +168,9 @@ mod tests {
     #[test]
     fn a_batch_delays_its_own_lane_and_no_other() {
         let mut queue = ReadQueue::default();
-        queue.push(Lane::Leader, ReadWait::Apply(9), b"a", requester(1));
-        queue.push(Lane::Leader, ReadWait::Apply(5), b"b", requester(2));
-        queue.push(Lane::Follower, ReadWait::Apply(5), b"c", requester(3));
+        queue.push(Lane::Leader, ReadWait::Apply(9), b"a", requester(1), 0);
+        queue.push(Lane::Leader, ReadWait::Apply(5), b"b", requester(2), 0);
+        queue.push(Lane::Follower, ReadWait::Apply(5), b"c", requester(3), 0);
         let is_over = |wait| wait == ReadWait::Apply(5);
         assert!(queue.pop_oldest(Lane::Leader, is_over).is_none());
         assert!(queue.pop_oldest(Lane::Follower, is_over).is_some());

@@ -10,6 +10,7 @@
 //!   response. Once confirmed, it no longer needs that leader. It times out if nothing is applied for an election timeout.
 //! - A read that fails is always safe to repeat.
 
+use ringraft_net::internal::RequestTime;
 use ringraft_net::wire::{self, ArchivedRequest, Consistency, OutcomeRef};
 use ringraft_raft::{RaftCore, ReadError, Role};
 
@@ -36,6 +37,8 @@ pub(crate) struct ReadServer<'a> {
     pub(in crate::group) core: &'a mut RaftCore,
     pub(in crate::group) state: &'a mut AppliedState,
     pub(in crate::group) replies: Replies<'a>,
+    /// When the read that is being handled has arrived.
+    pub(in crate::group) arrived_us: u64,
 }
 
 impl ReadServer<'_> {
@@ -57,7 +60,7 @@ impl ReadServer<'_> {
     /// Makes the reply to a read now. It leaves when a round that begins later is confirmed: then nobody else led at this
     /// moment. The caller has checked that the read floor is applied, and that no key of the read is due.
     pub(crate) fn take_early(&mut self, request: &[u8], requester: Requester) {
-        self.reply(request, requester);
+        self.reply(request, requester, None);
         self.await_quorum(REPLIED, requester);
     }
 
@@ -80,7 +83,7 @@ impl ReadServer<'_> {
         match self.core.read_index() {
             Ok(round) => {
                 self.core.hold_read_round(true); // until a turn begins the next one of the shard
-                self.reads.queue.push(Lane::Leader, ReadWait::Quorum(round), request, requester);
+                self.reads.queue.push(Lane::Leader, ReadWait::Quorum(round), request, requester, self.arrived_us);
             }
             Err(ReadError::NotReady) => self.refuse_not_caught_up(requester),
             Err(_) => self.replies.not_leader(requester, self.state.position(), self.core.leader()),
@@ -91,7 +94,7 @@ impl ReadServer<'_> {
         if self.core.role() == Role::Leader {
             self.await_quorum(request, requester);
         } else if self.core.leader().is_some() {
-            self.reads.queue.push(Lane::Follower, self.reads.next_request(), request, requester);
+            self.reads.queue.push(Lane::Follower, self.reads.next_request(), request, requester, self.arrived_us);
         } else {
             self.refuse_without_leader(requester);
         }
@@ -136,7 +139,7 @@ impl ReadServer<'_> {
                 if !is_ready {
                     this.refuse(requester, if until_ms <= log_ms { NOT_REMOVED_YET } else { NOT_EXPIRED_YET });
                 } else if this.passes_back_pressure(request, requester) {
-                    this.reply(request, requester);
+                    this.reply(request, requester, Some(this.time()));
                 }
             });
         }
@@ -152,9 +155,10 @@ impl ReadServer<'_> {
     /// Answers a read for which the state is recent enough.
     fn answer(&mut self, request: &[u8], requester: Requester) {
         if request == REPLIED {
+            self.replies.count(requester, &OutcomeRef::Done(&[]), Some(self.time()));
             self.replies.clients.confirm_read(requester);
         } else if self.passes_back_pressure(request, requester) {
-            self.resume(request, requester);
+            self.resume(request, requester, self.arrived_us);
         }
     }
 
@@ -170,7 +174,7 @@ impl ReadServer<'_> {
             return true;
         }
         self.replies.counters.replies_put_off += u64::from(is_full);
-        if !clients.hold(self.reads.group, self.state.last_applied(), requester, request) {
+        if !clients.hold(self.reads.group, self.state.last_applied(), requester, request, self.arrived_us) {
             let outcome = OutcomeRef::Overloaded { retry_after_us: RETRY_AFTER_US };
             self.replies.reject(requester, self.state.position(), Rejection::Overloaded, outcome);
         }
@@ -178,7 +182,8 @@ impl ReadServer<'_> {
     }
 
     /// Answers a read whose connection has space. If the read would show a due key, it first waits for the key to expire.
-    pub(crate) fn resume(&mut self, request: &[u8], requester: Requester) {
+    pub(crate) fn resume(&mut self, request: &[u8], requester: Requester, arrived_us: u64) {
+        self.arrived_us = arrived_us;
         let machine = self.state.machine();
         if machine.next_due_ms().is_some()
             && let Ok(view) = wire::view_request(request)
@@ -187,17 +192,22 @@ impl ReadServer<'_> {
         {
             let lane = if machine.needs_removal(view, until_ms) { Lane::Removal } else { Lane::Expiry };
             let wait = ReadWait::Expiry { until_ms, ticks_left: self.core.config().election_ticks_max };
-            return self.reads.queue.push(lane, wait, request, requester);
+            return self.reads.queue.push(lane, wait, request, requester, self.arrived_us);
         }
         if self.reads.queue.has(Lane::Expiry) && self.replies.clients.is_behind(requester) {
             let wait = ReadWait::Expiry { until_ms: 0, ticks_left: 0 }; // it only keeps its place in the pipeline
-            return self.reads.queue.push(Lane::Expiry, wait, request, requester);
+            return self.reads.queue.push(Lane::Expiry, wait, request, requester, self.arrived_us);
         }
-        self.reply(request, requester);
+        self.reply(request, requester, Some(self.time()));
+    }
+
+    fn time(&self) -> RequestTime {
+        RequestTime::Read(self.replies.now.clock_us.saturating_sub(self.arrived_us))
     }
 
     /// Replies from the current state. Only a range may still have to wait, until the keys are sorted.
-    fn reply(&mut self, request: &[u8], requester: Requester) {
+    /// An early read has no `time` yet, and is counted when it is confirmed.
+    fn reply(&mut self, request: &[u8], requester: Requester, time: Option<RequestTime>) {
         if self.state.machine().is_hollow() {
             return self.refuse_not_caught_up(requester);
         }
@@ -211,11 +221,16 @@ impl ReadServer<'_> {
             }
             Ok(view) if machine.wants_order(view) => {
                 self.state.machine.sort_for(view);
-                self.reads.queue.push(Lane::KeyOrder, ReadWait::KeyOrder, request, requester);
+                self.reads.queue.push(Lane::KeyOrder, ReadWait::KeyOrder, request, requester, self.arrived_us);
             }
             Ok(view) => {
                 let clock_ms = self.state.clock_ms(replies.now);
-                machine.read(view, clock_ms, |outcome| replies.read(requester, position, term, outcome));
+                machine.read(view, clock_ms, |outcome| {
+                    if time.is_some() {
+                        replies.count(requester, &outcome, time);
+                    }
+                    replies.read(requester, position, term, outcome);
+                });
                 replies.clients.note_work(machine.take_read_work());
             }
             Err(error) => {
@@ -290,6 +305,7 @@ impl ReadServer<'_> {
                 let next = ahead.by_ref().take(PREFETCH_KEYS_MAX).filter(|(_, request)| *request != REPLIED);
                 self.state.machine().prefetch(next.flat_map(|(_, request)| wire::view_request(request)));
             }
+            self.arrived_us = batch.arrived_us(number);
             handle(self, request, requester);
         }
         drop(ahead);

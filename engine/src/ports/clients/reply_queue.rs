@@ -376,6 +376,7 @@ impl Clients {
     /// A connection speaks the Redis protocol from now on.
     pub fn speak_redis(&mut self, id: ConnectionId) {
         self.put_queue(id, Box::default());
+        self.find(id).into_iter().for_each(|client| client.is_redis = true);
     }
 
     #[inline]

@@ -25,7 +25,7 @@ fn long_answers_are_spread_over_turns() {
     answer(&mut clients, greedy, SLICE_BYTES);
     assert!(clients.ended_slice() && clients.has_enough(greedy) && !clients.is_full(greedy));
     for connection in [greedy, other] {
-        assert!(clients.hold(GroupId(0), 1, Requester { connection, correlation: 7 }, b"read"));
+        assert!(clients.hold(GroupId(0), 1, Requester { connection, correlation: 7 }, b"read", 0));
     }
     assert!(clients.next_held().is_none() && clients.has_relieved(), "not in this turn, but soon");
     clients.begin_slice();
@@ -41,7 +41,8 @@ fn connections_take_turns_at_long_answers() {
     let many: Vec<_> = (0..3).map(|_| clients.open().expect("space")).collect();
     answer(&mut clients, many[0], SLICE_BYTES);
     for correlation in 0..2 {
-        many.iter().for_each(|id| _ = clients.hold(GroupId(0), 1, Requester { connection: *id, correlation }, b"read"));
+        many.iter()
+            .for_each(|id| _ = clients.hold(GroupId(0), 1, Requester { connection: *id, correlation }, b"read", 0));
     }
     assert!(clients.take_outgoing(many[0], &mut Vec::new()));
     let mut answered = Vec::new();
@@ -130,8 +131,11 @@ fn reads_wait_for_space_within_a_bound_and_end_with_their_connection() {
     let requester = |connection, correlation| Requester { connection, correlation };
     clients.outgoing(id).extend_from_slice(&[0; 200]);
     assert!(clients.is_full(id) && !clients.is_full(other));
-    assert!(clients.hold(GroupId(1), 0, requester(id, 1), b"a") && clients.hold(GroupId(2), 0, requester(id, 2), b"b"));
-    assert!(!clients.hold(GroupId(1), 0, requester(id, 3), &[0; 20]), "as many bytes wait as may");
+    assert!(
+        clients.hold(GroupId(1), 0, requester(id, 1), b"a", 0)
+            && clients.hold(GroupId(2), 0, requester(id, 2), b"b", 0)
+    );
+    assert!(!clients.hold(GroupId(1), 0, requester(id, 3), &[0; 20], 0), "as many bytes wait as may");
     assert!(clients.next_held().is_none() && !clients.has_relieved(), "nothing was taken yet");
     let mut bytes = Vec::new();
     assert!(clients.take_outgoing(id, &mut bytes) && clients.has_relieved());

@@ -1,6 +1,7 @@
 //! One Redis connection while its commands run: it answers them, or turns them into requests to a group.
 
 use ringraft_access::ClusterRight;
+use ringraft_net::internal::RequestEnd;
 use ringraft_net::redis::commands::Class;
 use ringraft_net::redis::reply;
 use ringraft_net::wire::OperationRef;
@@ -68,6 +69,11 @@ impl Connection<'_> {
 
     /// Replies with an error. If a transaction is open, none of its commands will be executed.
     pub(super) fn refuse(&mut self, text: &str) -> Next {
+        self.refuse_as(RequestEnd::Refused, text)
+    }
+
+    fn refuse_as(&mut self, end: RequestEnd, text: &str) -> Next {
+        self.shard.count(end, None);
         if let Some(transaction) = &mut self.session.transaction {
             transaction.is_broken = true;
         }
@@ -194,7 +200,7 @@ impl Connection<'_> {
             Responder::Here => return None,
             Responder::At(address) => {
                 self.shard.counters.moved += 1;
-                self.refuse(&format!("MOVED {slot} {address}"))
+                self.refuse_as(RequestEnd::Redirected, &format!("MOVED {slot} {address}"))
             }
             Responder::Unknown => {
                 let other_wait = self.session.leaderless.filter(|_| self.shard.ticks < self.session.same_wait_until);
@@ -204,12 +210,15 @@ impl Connection<'_> {
                 if self.shard.ticks < since + 2 * u64::from(self.shard.settings.consensus.election_ticks_max) {
                     Next::WaitsForTick
                 } else if self.shard.health.free_space_bytes <= 0 {
-                    self.refuse(&format!(
-                        "CLUSTERDOWN Hash slot not served: {}",
-                        crate::capacity::too_full_to_lead(self.shard.settings.node)
-                    ))
+                    self.refuse_as(
+                        RequestEnd::Failed,
+                        &format!(
+                            "CLUSTERDOWN Hash slot not served: {}",
+                            crate::capacity::too_full_to_lead(self.shard.settings.node)
+                        ),
+                    )
                 } else {
-                    self.refuse("CLUSTERDOWN Hash slot not served")
+                    self.refuse_as(RequestEnd::Failed, "CLUSTERDOWN Hash slot not served")
                 }
             }
         })

@@ -28,6 +28,7 @@ pub(super) struct ScriptCall {
     /// How many of them are keys.
     pub(super) keys: usize,
     pub(super) is_read_only: bool,
+    pub(super) arrived_us: u64,
     /// The length of the command and of the source.
     pub(super) bytes: usize,
     /// The result of the last run. The client receives it if that run takes effect.

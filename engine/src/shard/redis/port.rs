@@ -3,6 +3,7 @@
 //! It reads groups and routes, and writes only to clients and counters. It reaches neither the disk nor a peer.
 
 use ringraft_net::internal::HealthReport;
+use ringraft_net::internal::{RequestEnd, RequestProtocol, RequestTime};
 use ringraft_net::limits::Limits;
 use ringraft_net::slots;
 use ringraft_raft::{GroupId, NodeId};
@@ -12,6 +13,7 @@ use super::cluster;
 use crate::group::Group;
 use crate::metrics::added::AllCounters;
 use crate::metrics::record::Tally;
+use crate::metrics::requests::RequestStats;
 use crate::ports::clients::{Clients, ConnectionId, Requester};
 use crate::ports::io::Now;
 use crate::ports::peers::Peers;
@@ -47,6 +49,7 @@ pub(in crate::shard) struct RedisPort<'a> {
     pub(super) clients: &'a mut Clients,
     pub(super) counters: &'a mut AllCounters,
     pub(super) tally: &'a mut Tally,
+    requests: &'a mut RequestStats,
     pub(super) more_work: &'a mut bool,
 }
 
@@ -76,8 +79,14 @@ impl<'a> RedisPort<'a> {
             clients,
             counters,
             tally,
+            requests: &mut io.metrics.requests,
             more_work: &mut io.more_work,
         }
+    }
+
+    /// Counts a command that no group answers.
+    pub(super) fn count(&mut self, end: RequestEnd, time: Option<RequestTime>) {
+        self.requests.record(RequestProtocol::Redis, end, time);
     }
 
     pub(super) fn limits(&self) -> Limits {

@@ -10,6 +10,7 @@
 //! only then, because this node may no longer lead. It has the rights of its client. Other writes outrun it at most once,
 //! unless a key expires or the leader changes.
 
+use ringraft_net::internal::{RequestEnd, RequestTime};
 use ringraft_net::redis::{Value, commands, error_of, reply, respell};
 use ringraft_net::wire::{Consistency, Operation, OperationRef, Outcome, OutcomeRef};
 use ringraft_scripts::{Interpreter, Script};
@@ -177,6 +178,10 @@ impl ScriptRunner {
                 Value::List(results) if results.iter().any(is_error) => error(IN_PART),
                 _ => call.reply,
             };
+            let end =
+                if matches!(result, Value::Null | Value::Error(_)) { RequestEnd::Failed } else { RequestEnd::Done };
+            let kind = if call.is_read_only { RequestTime::Read } else { RequestTime::Write };
+            shard.count(end, Some(kind(shard.now.clock_us.saturating_sub(call.arrived_us))));
             if let Some(version) = shard.clients.end_wait(call.connection) {
                 reply::translated(shard.clients.ordered_outgoing(call.connection), &told, version);
             }
@@ -224,6 +229,7 @@ impl ScriptHost<'_, '_, '_> {
         dry_run.keep();
         let Err(retry_after_us) = taken else { return true };
         self.shard.tally.reject(Rejection::Limited);
+        self.shard.count(RequestEnd::Failed, None);
         self.shard.counters.replies += 1;
         let refusal = error(&error_of(&OutcomeRef::Overloaded { retry_after_us }, 0));
         if let Some(version) = self.shard.clients.end_wait(call.connection) {

@@ -108,6 +108,7 @@ impl ScriptCache {
         }
         let call = ScriptCall {
             connection: client.id,
+            arrived_us: client.shard.now.clock_us,
             bytes: words.text().len() + source.len(),
             source,
             words: words.from(3).map(<[u8]>::to_vec).collect(),

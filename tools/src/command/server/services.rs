@@ -45,7 +45,9 @@ pub(crate) fn serve(config: &ValidNodeConfig, tls: &Tls, observer: &mut Observer
     // HTTP/2 carries many watches on one connection, and each takes about the memory of a connection.
     let watches_max = config.watches_max.min(config.http_connections_max.max(GATEWAY_WATCHES_MIN)) as usize;
     let (sources, stopping) = (sources(observer), observer.stopping());
-    let node = OwnNode { address: config.address(config.node(), 0) };
+    let metrics = observer.clone();
+    let record = Box::new(move |protocol, end, time| metrics.record(protocol, end, time));
+    let node = OwnNode { address: config.address(config.node(), 0), record: Some(record) };
     let from_shard = config.shares_port().then(|| {
         let (sender, receiver) = tokio::sync::mpsc::channel(HANDED_MAX);
         observer.to_gateway = Some(Arc::new(move |stream| sender.try_send(stream).is_ok()));

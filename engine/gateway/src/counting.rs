@@ -1,0 +1,63 @@
+//! Reports each request for keys to the metrics of the node.
+//!
+//! Invariant: a request is counted once. If its client leaves before the response, it counts as failed.
+
+use std::sync::Arc;
+use std::time::Instant;
+
+use axum::http::{Method, Request};
+use axum::response::Response;
+use ringraft_net::internal::{RequestEnd, RequestProtocol, RequestTime};
+use tonic::Code;
+
+use crate::request_head::{BATCH, is_grpc, is_read, is_stream};
+use crate::settings::OwnNode;
+
+/// A request that is counted when this is dropped.
+pub(crate) struct CountedRequest {
+    node: Arc<OwnNode>,
+    protocol: RequestProtocol,
+    kind: fn(u64) -> RequestTime,
+    began: Instant,
+    end: RequestEnd,
+}
+
+impl CountedRequest {
+    /// `None` for watches, probes and the requests of operators.
+    pub(crate) fn of<B>(request: &Request<B>, node: &Arc<OwnNode>) -> Option<Self> {
+        let path = request.uri().path();
+        let is_for_keys = path.starts_with("/kv") && !is_stream(path) || [BATCH, "/commands"].contains(&path);
+        let reads = matches!(*request.method(), Method::GET | Method::HEAD) || is_read(path);
+        is_for_keys.then(|| Self {
+            node: Arc::clone(node),
+            protocol: if is_grpc(request.headers()) { RequestProtocol::Grpc } else { RequestProtocol::Http },
+            kind: if reads { RequestTime::Read } else { RequestTime::Write },
+            began: Instant::now(),
+            end: RequestEnd::Failed,
+        })
+    }
+
+    /// A gRPC call that fails has no message, so its status is among the headers.
+    pub(crate) fn answered(mut self, response: &Response) {
+        let code = response.headers().get("grpc-status").map(|code| Code::from_bytes(code.as_bytes()));
+        self.end = match (code, response.status().as_u16()) {
+            (Some(Code::Ok | Code::NotFound | Code::FailedPrecondition), _) | (None, 200..300 | 304 | 404 | 412) => {
+                RequestEnd::Done
+            }
+            (Some(Code::InvalidArgument | Code::Unauthenticated | Code::PermissionDenied | Code::Unimplemented), _) => {
+                RequestEnd::Refused
+            }
+            (Some(_), _) | (None, 429 | 500..) => RequestEnd::Failed,
+            (None, 300..400) => RequestEnd::Redirected,
+            (None, _) => RequestEnd::Refused,
+        };
+    }
+}
+
+impl Drop for CountedRequest {
+    fn drop(&mut self) {
+        if let Some(record) = &self.node.record {
+            record(self.protocol, self.end, (self.kind)(self.began.elapsed().as_micros() as u64));
+        }
+    }
+}

@@ -96,7 +96,7 @@ groups:
         expr: ringraft_certificate_expiry_seconds > 0 and ringraft_certificate_expiry_seconds - time() < 2592000
         labels: { severity: warning }
         annotations:
-          summary: "The certificate of {{ $labels.instance }} ends in less than 30 days. Renew it with `ringraft tls node --renew`, as tools/docs/security.md says."
+          summary: "The certificate of {{ $labels.instance }} ends in less than 30 days. Renew it with `ringraft tls renew`, as tools/docs/security.md says."
   # It reads a week of samples, so that it outlasts the restart of the node that sent the last backup.
   - name: ringraft-backups
     interval: 2m

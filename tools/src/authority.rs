@@ -5,11 +5,12 @@
 //! D/node-3.pem, .key, .json                 D/ada.pem, .key, .json   a user's, with the file for --credentials
 //! ```
 //! Invariants: a key file is readable only by its owner from the moment it is created. Existing files are overwritten
-//! only to renew a certificate.
+//! only to renew a certificate. In a prepared cluster, a certificate that is deployed exists once: in the directory of its
+//! owner, with a link here.
 
 use std::fs::{self, OpenOptions};
 use std::io::Write;
-use std::os::unix::fs::OpenOptionsExt;
+use std::os::unix::fs::{OpenOptionsExt, symlink};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
@@ -32,6 +33,10 @@ const AUTHORITY_DAYS: u32 = 3_650;
 pub const NODE_DAYS: u32 = 730;
 /// The usual validity of a user's certificate, in days.
 pub const USER_DAYS: u32 = 365;
+
+/// The user whose certificate the Prometheus of a prepared cluster shows.
+#[doc(hidden)]
+pub const SCRAPER: &str = "prometheus";
 
 /// `authority.json`.
 #[derive(Debug, Serialize, Deserialize)]
@@ -142,14 +147,16 @@ impl Authority {
             bail!("{wrong:?} is neither a host name nor an IP address");
         }
         let file = self.folder.join(format!("node-{id}.json"));
-        let hosts = if hosts.is_empty() && self.renews && self.folder.join(format!("node-{id}.pem")).exists() {
-            let text = text::read(&file, text::FILE_BYTES_MAX).with_context(|| {
-                format!("cannot read {}, which names the hosts of the old certificate: give --host", file.display())
-            })?;
-            serde_json::from_str::<NodeFile>(&text).with_context(|| format!("{} is damaged", file.display()))?.hosts
-        } else {
-            hosts.to_vec()
-        };
+        let hosts =
+            if hosts.is_empty() && self.renews && self.folder.join(format!("node-{id}.pem")).symlink_metadata().is_ok()
+            {
+                let text = text::read(&file, text::FILE_BYTES_MAX).with_context(|| {
+                    format!("cannot read {}, which names the hosts of the old certificate: give --host", file.display())
+                })?;
+                serde_json::from_str::<NodeFile>(&text).with_context(|| format!("{} is damaged", file.display()))?.hosts
+            } else {
+                hosts.to_vec()
+            };
         let mut names = vec![tls::name(cluster, Some(id)), tls::name(cluster, None)];
         for former in &self.former_cluster_ids {
             names.extend(ringraft_net::internal::successor_names(cluster, self::cluster(former)?));
@@ -206,9 +213,45 @@ impl Authority {
         valid_for(&mut parameters, days);
         let key = new_key()?;
         let certificate = parameters.signed_by(&key, &self.issuer)?;
-        write(&key_path, &key.serialize_pem(), self.renews)?;
-        write(&path, &certificate.pem(), self.renews)?;
+        self.write_for(owner, "key", &key.serialize_pem())?;
+        self.write_for(owner, "pem", &certificate.pem())?;
         Ok(path)
+    }
+
+    fn write_for(&self, owner: &str, extension: &str, text: &str) -> Result<()> {
+        let (name, home) = (format!("{owner}.{extension}"), Path::new("..").join(owner));
+        let (here, there) = (self.folder.join(&name), home.join(&name));
+        let is_deployed = (owner.starts_with("node-") || owner == SCRAPER) && self.folder.join("plan.json").exists();
+        if !is_deployed || !self.folder.join(home).is_dir() {
+            return write(&here, text, self.renews);
+        }
+        write(&self.folder.join(&there), text, self.renews)?;
+        _ = fs::remove_file(&here); // 0.1.1 kept a second copy
+        symlink(there, &here).with_context(|| format!("cannot make the link {}", here.display()))
+    }
+
+    /// Renews every certificate in its folder, and passes the path of each to `tell`. Without `days`, each gets the usual time.
+    ///
+    /// # Errors
+    /// When a file cannot be read or written. The certificates before it are renewed.
+    #[doc(hidden)]
+    pub fn renew_all(self, days: Option<u32>, tell: impl Fn(&Path)) -> Result<()> {
+        let mut paths = fs::read_dir(&self.folder)?.map(|entry| Ok(entry?.path())).collect::<Result<Vec<_>>>()?;
+        paths.retain(|path| {
+            path.extension().is_some_and(|end| end == "pem") && path.exists() && path.with_extension("json").exists()
+        });
+        paths.sort();
+        let this = self.renewing(true);
+        for path in paths {
+            let owner = path.file_stem().unwrap_or_default().to_string_lossy();
+            match owner.strip_prefix("node-").map(str::parse) {
+                Some(Ok(id)) => this.node(id, &[], days.unwrap_or(NODE_DAYS))?,
+                None if owner != "authority" && is_name(&owner) => this.user(&owner, days.unwrap_or(USER_DAYS))?,
+                _ => continue,
+            };
+            tell(&path);
+        }
+        Ok(())
     }
 }
 

@@ -43,6 +43,13 @@ Examples:
   ringraft tls user --dir ./tls ada
   ringraft put --credentials ./tls/ada.json --endpoints 10.0.0.1:7100 greeting hello";
 
+const RENEW_EXAMPLES: &str = "\
+Examples:
+  ringraft tls renew --dir ./prod/operator
+
+Then bring the files to the nodes and reload them, as the playbook deploy.yml does, and give the users theirs. The old \
+certificates work until they end.";
+
 const STATUS_EXAMPLES: &str = "\
 Examples:
   ringraft tls status --dir ./cluster
@@ -57,6 +64,7 @@ pub(crate) enum TlsCommand {
     Authority(Create),
     Node(NodeCertificate),
     User(User),
+    Renew(Renew),
     Status(Status),
 }
 
@@ -126,6 +134,18 @@ pub(crate) struct User {
     renew: bool,
 }
 
+/// Renews the certificates of all nodes and users that an authority has in its folder.
+#[derive(Debug, Args)]
+#[command(after_help = RENEW_EXAMPLES)]
+pub(crate) struct Renew {
+    /// Folder of the authority.
+    #[arg(long, value_name = "FOLDER")]
+    dir: PathBuf,
+    /// How many days they are valid [default: 730 for a node, 365 for a user].
+    #[arg(long, value_parser = clap::value_parser!(u32).range(1..=3_650))]
+    days: Option<u32>,
+}
+
 /// What the operator of this cluster should do next.
 pub(super) fn next_step(status: &ClusterStatus) -> Option<Recommendation> {
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
@@ -167,6 +187,9 @@ pub(crate) fn run(arguments: &TlsCommand) -> Result<CommandOutcome> {
     keep_files_private();
     let made = match arguments {
         TlsCommand::Status(arguments) => return show(arguments),
+        TlsCommand::Renew(Renew { dir, days }) => {
+            return Authority::open(dir)?.renew_all(*days, |path| println!("{}", path.display())).map(|()| SUCCESS);
+        }
         TlsCommand::Authority(Create { dir, cluster_id }) => {
             Authority::create(dir, cluster_id)?;
             dir.join("authority.pem")

@@ -1,4 +1,4 @@
-//! How many shards suit a machine, and on which of its cores they run.
+//! How many shards suit a machine.
 
 /// With fewer cores, other work is too likely to need the core that a shard is pinned to.
 pub(super) const PINNED_CORES_MIN: usize = 4;
@@ -10,13 +10,6 @@ const SHARDS_MAX: usize = 256;
 pub(crate) fn shards_for(cores: usize) -> u16 {
     let free = if cores < PINNED_CORES_MIN { 0 } else { cores.div_ceil(8) };
     (cores - free).clamp(1, SHARDS_MAX) as u16
-}
-
-/// The setting `cpus` for a machine whose layout is not known: its last cores, because the kernel prefers the first.
-/// `None` if the shards do better without.
-pub(crate) fn pinned(cores: u16, shards: u16) -> Option<String> {
-    let list = || (cores - shards..cores).map(|core| core.to_string()).collect::<Vec<_>>().join(",");
-    (usize::from(cores) >= PINNED_CORES_MIN && shards < cores).then(list)
 }
 
 /// What an operator should know if a node with these shards leaves cores unused.
@@ -39,6 +32,5 @@ mod tests {
         assert_eq!([1, 2, 3, 4, 8, 32, 1_024].map(shards_for), [1, 2, 3, 3, 7, 28, 256]);
         assert!((1..=1_024).all(|cores| unused(shards_for(cores), cores).is_none()));
         assert!(unused(1, 32).is_some_and(|text| text.contains("shards = 28") && text.contains("node shards")));
-        assert_eq!([pinned(8, 3), pinned(3, 2), pinned(4, 4)], [Some(String::from("5,6,7")), None, None]);
     }
 }

@@ -3,30 +3,35 @@
 //! ```text
 //! D/node-1/        node.toml, node-1.pem, node-1.key, authority.pem      for the first machine, and so on
 //! D/operator/      the authority, the credentials admin.json, plan.json, and steps.txt: what remains to do
-//! D/prometheus/    prometheus.yml, alerts.yml, and a certificate
-//! D/inventory.yml  for Ansible
+//! D/prometheus/    prometheus.yml, alerts.yml, a node-N.json for each target, and a certificate
+//! D/inventory.yml  for Ansible, with the operator's variables in D/group_vars
 //! ```
 //! Invariants: it connects to nothing, looks up no name and overwrites nothing. It checks every configuration before it
 //! writes the first file.
 
 mod files;
 mod host;
+mod insert;
 mod plan;
+mod present;
 mod steps;
 
-use std::fs::{self, File};
-use std::io::{self, Write};
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 use anyhow::{Context, Result};
 use clap::Args;
 use ringraft_engine::config::SETTINGS;
+use ringraft_net::internal::zone_doubts;
 use ringraft_net::text;
-use ringraft_tools::authority::{self, Authority, NODE_DAYS, USER_DAYS};
+use ringraft_tools::authority::{self, Authority, NODE_DAYS, SCRAPER, USER_DAYS};
+use serde_json::{Value, json};
 
-use self::files::SCRAPER;
 use self::host::Host;
+use self::insert::insert;
 use self::plan::{Plan, PreparedNode};
+use self::present::{PresentNode, differences};
 use self::steps::steps;
 use crate::command::admin::backup::verify;
 use crate::command::shared::outcome::{CommandOutcome, SUCCESS, Usage};
@@ -41,9 +46,8 @@ Examples:
   ringraft cluster prepare --dir ./prod --add --cores 32 10.0.0.4
   ringraft cluster prepare --dir ./next --restore today.backup --authority ./prod/operator --cores 32 10.0.0.1 10.0.0.2 10.0.0.3
 
-Every node gets as many shards as the smallest machine can run. With four cores or more, each shard is pinned to a core, \
-and one core in eight stays free for the kernel and HTTP. `ringraft node shards` changes the number later; give the \
-new one to --add.
+Every node gets as many shards as the smallest machine can run. With four cores or more, one in eight stays free for \
+the kernel and HTTP. `ringraft node shards` changes the number later.
 
 HOST@ZONE puts a machine into a zone, such as a rack. With three zones or more, every group survives the loss of one.";
 
@@ -54,6 +58,8 @@ const ADMIN: &str = "admin";
 const INVENTORY: &str = "inventory.yml";
 const SCRAPE: &str = "prometheus/prometheus.yml";
 const PLAN: &str = "operator/plan.json";
+/// An added node does not take these from the others: the plan decides them, or they depend on the machine.
+const CHOSEN: [&str; 7] = ["cluster_id", "shards", "tls", "tls_authorities", "open_network", "cpus", "listen"];
 
 /// Writes the files of a new cluster on several machines: a folder for each machine, and one for the operator.
 #[derive(Debug, Args)]
@@ -86,8 +92,8 @@ pub(crate) struct Prepare {
     /// Make no certificates: whoever can connect to a node can read and change all data.
     #[arg(long)]
     open: bool,
-    /// Write the files of further nodes for the cluster in --dir. They get the next ids, and the ports, folders and
-    /// settings of the first nodes. Settings behind `--`, such as `--data-dir`, replace those.
+    /// Write the files of further nodes for the cluster in --dir. They get the next ids, and the settings that
+    /// all other nodes have in their node.toml there. Settings behind `--`, such as `--data-dir`, replace those.
     #[arg(long, conflicts_with_all = ["port", "http_port", "data_dir", "config_dir", "open", "restore"])]
     add: bool,
     /// The new cluster begins with this backup: the first machine restores it, and the others join. Repeat the flag for
@@ -138,6 +144,7 @@ fn found(arguments: &Prepare, hosts: Vec<Host>) -> Result<String> {
     }
     let plan = Plan::new(arguments, &hosts, old_groups).map_err(Usage::of)?;
     let nodes = plan.nodes(hosts, 1).map_err(Usage::of)?;
+    warn(&[], &nodes);
     let preface = match (&old, old_groups) {
         (_, None) => "",
         (Some(_), _) => steps::UNDER_OLD_AUTHORITY,
@@ -145,8 +152,8 @@ fn found(arguments: &Prepare, hosts: Vec<Host>) -> Result<String> {
     };
     let steps = format!("{preface}{}", steps(dir, &plan, &nodes));
     let write = || {
-        let signer = write_common(dir, &plan, old.as_ref(), &nodes[0])?;
-        nodes.iter().try_for_each(|node| write_node(dir, &plan, signer.as_ref(), node))?;
+        let signer = write_common(dir, &plan, old.as_ref(), &nodes)?;
+        nodes.iter().try_for_each(|node| write_node(dir, signer.as_ref(), node))?;
         authority::write(&dir.join("operator/steps.txt"), &steps, false)
     };
     write().with_context(|| format!("the files in {} are not whole", dir.display()))?;
@@ -169,46 +176,84 @@ fn add(arguments: &Prepare, hosts: Vec<Host>) -> Result<String> {
         )
     })?;
     let mut plan: Plan = serde_json::from_str(&read).with_context(|| format!("{} is damaged", path.display()))?;
-    let is_shared = |given: &&String| {
-        let flag = given.split('=').next().and_then(|flag| flag.strip_prefix("--")).map(|flag| flag.replace('-', "_"));
-        SETTINGS.iter().any(|info| info.shared && flag.as_deref() == Some(info.key))
-    };
-    if let Some(given) = arguments.node_arguments.iter().find(is_shared) {
+    let key_of = |flag: &str| Some(flag.split('=').next()?.strip_prefix("--")?.replace('-', "_"));
+    let given = |key: &str| arguments.node_arguments.iter().find(|flag| key_of(flag).as_deref() == Some(key));
+    if let Some(given) = SETTINGS.iter().filter(|info| info.shared).find_map(|info| given(info.key)) {
         return Err(Usage::of(format_args!("{given} is the same on all nodes, so --add cannot change it")).into());
     }
-    let inventory = fs::read_to_string(dir.join(INVENTORY)).unwrap_or_default();
-    if let Some(at) = hosts.iter().map(|host| host.at(plan.port)).find(|at| inventory.contains(&format!("\"{at}\""))) {
-        let remedy = "to replace that node, delete its line there first";
-        return Err(Usage::of(format_args!("{INVENTORY} has a node at {at} already: {remedy}")).into());
-    }
-    plan.shards = arguments.shards.unwrap_or(plan.shards);
-    plan.node_arguments.extend_from_slice(&arguments.node_arguments);
-    let first_id = highest_id(dir)?.max(plan.endpoints.len() as u64) + 1;
-    let nodes = plan.nodes(hosts, first_id).map_err(Usage::of)?;
+    let first_id = ids_in(dir)?.chain(ids_in(&dir.join("operator"))?).fold(plan.endpoints.len() as u64, u64::max) + 1;
+    let present = present_nodes(dir, hosts.iter().map(|host| host.at(plan.port)))?;
+    plan.shards = arguments.shards.or_else(|| present::common(&present, "shards")?.parse().ok()).unwrap_or(plan.shards);
+    let configure = |(host, id): (Host, u64)| {
+        let with = |flags: &[String]| plan.node(host.clone(), id, &[flags, &arguments.node_arguments].concat());
+        let flag = |(key, value): (&str, Option<String>)| {
+            Some(format!("--{}={}", key.replace('_', "-"), value?)).filter(|_| !CHOSEN.contains(&key))
+        };
+        let flags: Vec<String> = differences(&present, &with(&[])?).into_iter().filter_map(flag).collect();
+        let mut node = with(&flags)?;
+        for (key, _) in differences(&present, &node).into_iter().filter(|(key, _)| given(key).is_none()) {
+            node.warnings.push(format!("other nodes have another value for {key}: check it in node-{id}/node.toml"));
+        }
+        Ok(node)
+    };
+    let nodes =
+        hosts.into_iter().zip(first_id..).map(configure).collect::<Result<Vec<_>, String>>().map_err(Usage::of)?;
+    warn(&present, &nodes);
     let signer = (!plan.open).then(|| Authority::open(&dir.join("operator"))).transpose()?;
-    nodes.iter().try_for_each(|node| write_node(dir, &plan, signer.as_ref(), node))?;
+    for node in &nodes {
+        write_node(dir, signer.as_ref(), node)?;
+        insert(&dir.join(INVENTORY), &files::inventory_line(&plan, node), insert::hosts);
+    }
     let steps = steps(dir, &plan, &nodes);
     authority::write(&dir.join(format!("operator/steps-{first_id}.txt")), &steps, true)?;
     Ok(steps)
 }
 
-/// The highest id of which there is a folder, a certificate or a note of the playbook.
-fn highest_id(dir: &Path) -> io::Result<u64> {
-    let entries = fs::read_dir(dir)?.chain(fs::read_dir(dir.join("operator"))?).flatten();
+/// The nodes that have a folder and are not deleted from the inventory. None may be at one of the `new` addresses.
+fn present_nodes(dir: &Path, mut new: impl Iterator<Item = String>) -> Result<Vec<PresentNode>> {
+    let text = text::read(&dir.join(INVENTORY), text::FILE_BYTES_MAX).unwrap_or_default();
+    let hosts = insert::parse(&text).and_then(|mut inventory| insert::hosts(&mut inventory)?.as_object().cloned());
+    let has = |key: &str, value: Value| hosts.as_ref().map(|hosts| hosts.values().any(|host| host[key] == value));
+    if let Some(at) =
+        new.find(|at| has("ringraft_address", json!(at)).unwrap_or_else(|| text.contains(&format!("\"{at}\""))))
+    {
+        let remedy = "to replace that node, delete its line there first";
+        return Err(Usage::of(format_args!("{INVENTORY} has a node at {at} already: {remedy}")).into());
+    }
+    let ids = ids_in(dir)?.filter(|id| has("ringraft_id", json!(id)) != Some(false));
+    Ok(ids.collect::<BTreeSet<_>>().into_iter().filter_map(|id| PresentNode::read(dir, id)).collect())
+}
+
+/// Prints what looks like a mistake in the new nodes.
+fn warn(present: &[PresentNode], nodes: &[PreparedNode]) {
+    let new = nodes.iter().map(|node| (node.config.id, node.config.added().zone.0.as_str()));
+    let zones: Vec<_> = present.iter().map(|node| (node.id, node.values["zone"].as_str())).chain(new).collect();
+    zone_doubts(&zones).for_each(|doubt| eprintln!("ringraft: warning: {doubt}"));
+    for node in nodes {
+        for warning in node.warnings.iter().chain(&node.host.login_doubt()) {
+            eprintln!("ringraft: warning: node {}: {warning}", node.config.id);
+        }
+    }
+}
+
+/// The ids of which there is a folder, a certificate or a note of the playbook.
+fn ids_in(dir: &Path) -> io::Result<impl Iterator<Item = u64> + use<>> {
     let id = |entry: fs::DirEntry| entry.path().file_stem()?.to_str()?.strip_prefix("node-")?.parse::<u32>().ok();
-    Ok(entries.filter_map(id).max().unwrap_or(0).into())
+    Ok(fs::read_dir(dir)?.flatten().filter_map(id).map(u64::from))
 }
 
 /// Writes what belongs to no node. Returns the authority, unless the cluster is open.
-fn write_common(dir: &Path, plan: &Plan, old: Option<&Authority>, first: &PreparedNode) -> Result<Option<Authority>> {
-    let [operator, prometheus] = ["operator", "prometheus"].map(|name| dir.join(name));
-    for folder in [&operator, &prometheus] {
+fn write_common(dir: &Path, plan: &Plan, old: Option<&Authority>, nodes: &[PreparedNode]) -> Result<Option<Authority>> {
+    let [operator, prometheus, variables] = ["operator", "prometheus", "group_vars"].map(|name| dir.join(name));
+    for folder in [&operator, &prometheus, &variables] {
         fs::create_dir_all(folder).with_context(|| format!("cannot make {}", folder.display()))?;
     }
-    let with_tls = files::scrapes_with_tls(plan, first);
+    let with_tls = files::scrapes_with_tls(plan, &nodes[0]);
     authority::write(&dir.join(".gitignore"), "# This folder holds secret keys.\n*\n", false)?;
     authority::write(&dir.join(PLAN), &serde_json::to_string_pretty(plan)?, false)?;
-    authority::write(&dir.join(INVENTORY), &files::inventory_head(plan), false)?;
+    let hosts: String = nodes.iter().map(|node| files::inventory_line(plan, node)).collect();
+    authority::write(&dir.join(INVENTORY), &(files::inventory_head(plan) + &hosts), false)?;
+    authority::write(&variables.join("ringraft.yml"), files::VARIABLES, false)?;
     authority::write(&dir.join(SCRAPE), &files::scrape_head(with_tls), false)?;
     authority::write(&prometheus.join("alerts.yml"), files::ALERTS, false)?;
     let signer = match old {
@@ -219,50 +264,33 @@ fn write_common(dir: &Path, plan: &Plan, old: Option<&Authority>, first: &Prepar
     signer.user(ADMIN, USER_DAYS)?;
     if with_tls {
         signer.user(SCRAPER, NODE_DAYS)?;
-        copy_certificate(dir, SCRAPER)?;
+        copy_authority(dir, SCRAPER)?;
     }
     Ok(Some(signer))
 }
 
-fn write_node(dir: &Path, plan: &Plan, signer: Option<&Authority>, node: &PreparedNode) -> Result<()> {
+fn write_node(dir: &Path, signer: Option<&Authority>, node: &PreparedNode) -> Result<()> {
     let name = format!("node-{}", node.config.id);
     let folder = dir.join(&name);
     fs::create_dir(&folder).with_context(|| format!("cannot make {}", folder.display()))?;
     authority::write(&folder.join("node.toml"), &node.text, false)?;
     if let Some(signer) = signer {
         signer.node(node.config.id, std::slice::from_ref(&node.host.name), NODE_DAYS)?;
-        copy_certificate(dir, &name)?;
+        copy_authority(dir, &name)?;
     }
-    append(&dir.join(INVENTORY), &files::inventory_line(plan, node))?;
-    append(&dir.join(SCRAPE), &files::scrape_line(node))
+    let Some(target) = files::target(node) else { return Ok(()) };
+    if text::read(&dir.join(SCRAPE), text::FILE_BYTES_MAX).is_ok_and(|scrape| scrape.contains(files::TARGETS)) {
+        let targets = json!([{ "targets": [target] }]);
+        return authority::write(&dir.join(format!("prometheus/{name}.json")), &format!("{targets}\n"), true);
+    }
+    insert(&dir.join(SCRAPE), &format!("- {target}"), insert::targets);
+    Ok(())
 }
 
-/// Copies a certificate, its key and the authority's certificate into the folder of their owner.
-fn copy_certificate(dir: &Path, owner: &str) -> Result<()> {
-    [format!("{owner}.pem"), format!("{owner}.key"), String::from("authority.pem")].iter().try_for_each(|file| {
-        let text = text::read(&dir.join("operator").join(file), text::FILE_BYTES_MAX)?;
-        authority::write(&dir.join(owner).join(file), &text, false)
-    })
-}
-
-/// Appends a line, unless the file has it. An editor may have dropped the last line break, or the operator moved the file.
-fn append(path: &Path, line: &str) -> Result<()> {
-    let append = || {
-        let text = fs::read_to_string(path)?;
-        if text.lines().any(|present| present.trim() == line.trim()) {
-            return Ok(());
-        }
-        let gap = if text.ends_with('\n') { "" } else { "\n" };
-        let mut file = File::options().append(true).open(path)?;
-        write!(file, "{gap}{line}").and_then(|()| file.sync_all())
-    };
-    match append() {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => {
-            eprintln!("ringraft: warning: {} is gone: add `{}` where you keep it", path.display(), line.trim());
-            Ok(())
-        }
-        appended => appended.with_context(|| format!("cannot append to {}", path.display())),
-    }
+/// Copies the authority's certificate into the folder of one who must trust it.
+fn copy_authority(dir: &Path, owner: &str) -> Result<()> {
+    let text = text::read(&dir.join("operator/authority.pem"), text::FILE_BYTES_MAX)?;
+    authority::write(&dir.join(owner).join("authority.pem"), &text, false)
 }
 
 #[cfg(test)]
@@ -285,13 +313,13 @@ mod tests {
     }
 
     #[test]
-    fn the_smallest_machine_decides_the_shards_and_each_has_its_own_cores() {
+    fn the_smallest_machine_decides_the_shards() {
         let given = arguments("--cores 32 10.0.0.1,FD00:0::2@a DB3.example.=8@Rack-b -- --log-level debug --groups 9");
         let (plan, nodes) = configure(&given).unwrap();
         let of = |place: usize| &nodes[place].config;
         assert!(nodes.iter().all(|node| node.config.cluster_digest() == of(0).cluster_digest()));
         assert_eq!((of(0).shards, of(0).groups, of(0).tls), (7, 9, Mode::Require));
-        assert_eq!([of(0).cpu(0), of(0).cpu(6), of(2).cpu(0)], [Some(25), Some(31), Some(1)]);
+        assert_eq!(of(0).cpu(0), None, "which numbers share a physical core is not known");
         assert_eq!(
             [0, 1, 2].map(|place| of(place).listen_address(6)),
             ["10.0.0.1:7106", "[fd00::2]:7106", "0.0.0.0:7106"]
@@ -317,7 +345,11 @@ mod tests {
         assert!(prepare("--add c=8").unwrap_err().to_string().contains("plan.json"));
         prepare("--port 7200 a=8 b=8 -- --wal-dir /wal/{{x}}").unwrap();
         Authority::open(&dir.join("operator")).unwrap().node(3, &[], 1).unwrap();
-        fs::write(dir.join(SCRAPE), fs::read_to_string(dir.join(SCRAPE)).unwrap().trim_end()).unwrap();
+        for id in [1, 2] {
+            let file = dir.join(format!("node-{id}/node.toml"));
+            let more = format!("memory_bytes_max = \"1GiB\"\nleader_priority = {}\n", id + 5);
+            fs::write(&file, fs::read_to_string(&file).unwrap() + &more).unwrap();
+        }
         assert!(prepare("--add c=4").unwrap_err().to_string().contains("7 shards"));
         assert!(
             prepare("--add c=16").unwrap().contains("join --config /etc/ringraft/node.toml --seed 'a:7200,b:7200'")
@@ -330,11 +362,21 @@ mod tests {
         let [first, added] = ["node-1/node.toml", "node-4/node.toml"].map(|file| {
             NodeArgs { config: Some(dir.join(file)), ..NodeArgs::default() }.resolve_file().unwrap().config
         });
-        assert_eq!((added.id, added.peers.0.len(), added.cpus.0[0]), (4, 1, 9));
+        assert_eq!(
+            (added.id, added.peers.0.len(), added.memory_bytes_max, added.leader_priority),
+            (4, 1, 1 << 30, NodeConfig::default().leader_priority)
+        );
         let common = |node: NodeConfig| (node.cluster_id, node.groups, node.shards, node.repair, node.wal_dir);
         assert_eq!(common(added), common(first));
         let read = |file| fs::read_to_string(dir.join(file)).unwrap();
-        assert!(read(SCRAPE).ends_with("- \"b:8080\"\n          - \"c:8080\"\n"), "{}", read(SCRAPE));
+        assert_eq!(read("prometheus/node-4.json"), "[{\"targets\":[\"c:8080\"]}]\n");
+        let (old, link) = (read("node-1/node-1.pem"), dir.join("operator/node-1.pem"));
+        fs::remove_file(&link).and_then(|()| fs::write(&link, &old)).unwrap(); // as 0.1.1 left it
+        let deployed = || ["node-1/node-1.pem", "node-4/node-4.key", "prometheus/prometheus.pem"].map(read);
+        let before = deployed();
+        Authority::open(&dir.join("operator")).unwrap().renew_all(None, |_| {}).unwrap();
+        assert!(before.iter().zip(deployed()).all(|(old, new)| *old != new));
+        assert_eq!(["operator/node-1.pem", "operator/node-4.key", "operator/prometheus.pem"].map(read), deployed());
         let line = read(INVENTORY).lines().last().unwrap().to_owned();
         assert!(line.contains("creation: join") && line.contains("[!unsafe \"/wal/{{x}}\"]"), "{line}");
     }
@@ -351,6 +393,7 @@ mod tests {
             ("a;reboot=4", "names no machine"),
             (",", "no machine is named"),
             ("a=4 b=4 A=4", "named twice"),
+            ("--cores 4 ada@10.0.0.1 ada@10.0.0.2", "-u ada"),
             ("--shards 5 a=8 b=4", "b has only 4 core(s)"),
             ("--port 8078 a=8", "used by a shard"),
             ("--port 65535 a=8", "is too high for"),

@@ -1,15 +1,18 @@
 //! The files for other programs: Ansible's inventory, and the configuration of Prometheus.
 //!
-//! Invariant: each ends with a line for each node, so that `--add` only appends.
+//! The inventory and the targets are generated. What operators set has files of its own, which `--add` leaves alone.
 
 use std::path::Path;
 
+use ringraft_tools::authority::SCRAPER;
 use serde_json::Value;
 
 use super::plan::{Creation, Plan, PreparedNode};
 
-/// The user whose certificate Prometheus shows.
-pub(super) const SCRAPER: &str = "prometheus";
+/// The pattern of the files that each have the address of one node.
+pub(super) const TARGETS: &str = "node-*.json";
+pub(super) const VARIABLES: &str =
+    "# Your own variables for the playbooks. ringraft never changes this file.\n# ansible_user: deploy\n";
 pub(super) const ALERTS: &str = include_str!("../../../../deploy/alerts.yml");
 
 /// A string in YAML, of which JSON is a part.
@@ -24,8 +27,8 @@ fn literal<'a>(paths: impl Iterator<Item = &'a Path>) -> String {
 
 pub(super) fn inventory_head(plan: &Plan) -> String {
     format!(
-        "# The machines of a cluster, for the playbooks of ringraft. Add your own variables, such as ansible_user, to `vars`.\n\
-         # `ringraft cluster prepare --add` appends to `hosts`. Delete the line of a node that has left.\n\
+        "# The machines of a cluster, for the playbooks of ringraft. Your own variables go to group_vars/ringraft.yml.\n\
+         # `ringraft cluster prepare --add` adds to `hosts`. Delete the line of a node that has left.\n\
          ringraft:\n  vars:\n    ringraft_config_dir: {}\n    ringraft_secured: {}\n    ringraft_backups: [{}]\n  hosts:\n",
         literal([Path::new(&plan.config_dir)].into_iter()),
         !plan.open,
@@ -70,14 +73,15 @@ pub(super) fn scrape_head(with_tls: bool) -> String {
     );
     format!(
         "# Prometheus for a ringraft cluster. The dashboards and alerts select the job by its name.\n\
-         # `ringraft cluster prepare --add` appends to `targets`. Delete the line of a node that has left.\n\
+         # `ringraft cluster prepare --add` writes a node-N.json beside this file. Delete that of a node that has left.\n\
          global: {{ scrape_interval: 5s, evaluation_interval: 5s }}\nrule_files: [alerts.yml]\n\
-         scrape_configs:\n  - job_name: ringraft\n{}    static_configs:\n      - targets:\n",
+         scrape_configs:\n  - job_name: ringraft\n{}    file_sd_configs:\n      - files: [{TARGETS}]\n",
         if with_tls { &tls } else { "" }
     )
 }
 
-pub(super) fn scrape_line(node: &PreparedNode) -> String {
+/// Where Prometheus gets the metrics of a node.
+pub(super) fn target(node: &PreparedNode) -> Option<Value> {
     let port = metrics_port(node).or(node.config.http_address.as_ref().map(|address| address.port));
-    port.map(|port| format!("          - {}\n", quoted(&node.host.at(port)))).unwrap_or_default()
+    port.map(|port| quoted(&node.host.at(port)))
 }

@@ -9,6 +9,7 @@ use ringraft_net::tls;
 use crate::command::shared::own_addresses;
 
 /// One machine of the list.
+#[derive(Clone)]
 pub(super) struct Host {
     /// A name in lower case, or an address without brackets.
     pub(super) name: String,
@@ -23,7 +24,9 @@ impl Host {
         let hosts: Vec<Self> = listed.map(|text| Self::read(text, cores)).collect::<Result<_, _>>()?;
         if let Some(twice) = hosts.iter().find(|host| hosts.iter().filter(|other| other.name == host.name).count() > 1)
         {
-            let remedy = "`ringraft cluster start` runs several nodes on one machine";
+            let remedy = twice
+                .login_doubt()
+                .unwrap_or_else(|| "`ringraft cluster start` runs several nodes on one machine".into());
             return Err(format!("{} is named twice, but a machine gets one node; {remedy}", twice.name));
         }
         if let Some(local) =
@@ -56,6 +59,13 @@ impl Host {
             format!("{text:?}: how many cores has it (1 to 1024)? Run `nproc` there, and give --cores or HOST=CORES")
         })?;
         Ok(Self { name: address.map_or(name, |address| address.to_string()), cores, zone: zone.map(str::to_owned) })
+    }
+
+    /// Says so if this looks like the USER@HOST of SSH.
+    pub(super) fn login_doubt(&self) -> Option<String> {
+        let (name, zone) = (&self.name, self.zone.as_ref()?);
+        let is_user = ["root", "ubuntu", "debian", "admin", "ec2-user", "deploy"].contains(&name.as_str());
+        (is_user || zone.parse::<IpAddr>().is_ok() || zone.contains('.') && !name.contains(['.', ':'])).then(|| format!("{name}@{zone} means the machine {name} in the zone {zone}. A user for SSH goes to the playbook: -u {name}"))
     }
 
     pub(super) fn at(&self, port: u16) -> String {

@@ -3,12 +3,12 @@
 use std::path::PathBuf;
 
 use clap::{Args, FromArgMatches};
-use ringraft_engine::config::{NodeArgs, NodeConfig, ValidNodeConfig, complete_file};
+use ringraft_engine::config::{NodeArgs, NodeConfig, Resolved, ValidNodeConfig, complete_file};
 use serde::{Deserialize, Serialize};
 
 use super::host::Host;
 use super::{Prepare, on_a_machine};
-use crate::command::machine::cores::{pinned, shards_for};
+use crate::command::machine::cores::shards_for;
 
 /// The choices of the first `cluster prepare`. They are kept, so that `--add` makes nodes like the first ones.
 #[derive(Debug, Serialize, Deserialize)]
@@ -44,6 +44,8 @@ pub(super) struct PreparedNode {
     pub(super) creation: Creation,
     pub(super) config: ValidNodeConfig,
     pub(super) text: String,
+    pub(super) warnings: Vec<String>,
+    pub(super) values: Vec<(&'static str, String)>,
 }
 
 impl Plan {
@@ -75,10 +77,11 @@ impl Plan {
 
     /// Configures a node for each machine. Those with ids above the first machines' join the cluster.
     pub(super) fn nodes(&self, hosts: Vec<Host>, first_id: u64) -> Result<Vec<PreparedNode>, String> {
-        hosts.into_iter().zip(first_id..).map(|(host, id)| self.node(host, id)).collect()
+        hosts.into_iter().zip(first_id..).map(|(host, id)| self.node(host, id, &[])).collect()
     }
 
-    fn node(&self, host: Host, id: u64) -> Result<PreparedNode, String> {
+    /// Configures one node. The flags in `more` override those of the plan.
+    pub(super) fn node(&self, host: Host, id: u64, more: &[String]) -> Result<PreparedNode, String> {
         let Self { cluster_id, shards, groups, config_dir, .. } = self;
         if *shards > host.cores {
             return Err(format!("every node has {shards} shards, but {} has only {} core(s)", host.name, host.cores));
@@ -99,7 +102,6 @@ impl Plan {
         ];
         let listen = Some(host.listens_at(self.port)).filter(|listen| *listen != host.at(self.port));
         chosen.extend(listen.map(|listen| format!("--listen={listen}")));
-        chosen.extend(pinned(host.cores, *shards).map(|cpus| format!("--cpus={cpus}")));
         let mut fixed = vec![
             format!("--id={id}"),
             format!("--cluster-id={cluster_id}"),
@@ -117,18 +119,25 @@ impl Plan {
                 format!("--tls-authorities={config_dir}/authority.pem"),
             ]);
         }
-        let (config, text) = settings(&[&chosen[..], &self.node_arguments, &fixed].concat())?;
+        let (config, text, resolved) = settings(&[&chosen[..], &self.node_arguments, more, &fixed].concat())?;
         let name = |flag: &str| flag.split('=').next().map(str::to_owned);
-        match self.node_arguments.iter().find(|given| fixed.iter().any(|flag| name(flag) == name(given))) {
+        match self.node_arguments.iter().chain(more).find(|given| fixed.iter().any(|flag| name(flag) == name(given))) {
             Some(given) => Err(format!("{given} cannot stand behind `--`: this command chooses it; see --help")),
-            None => host.check(&config).map(|()| PreparedNode { host, creation, config, text }),
+            None => host.check(&config).map(|()| PreparedNode {
+                host,
+                creation,
+                config,
+                text,
+                values: resolved.values(),
+                warnings: resolved.warnings,
+            }),
         }
     }
 }
 
 /// The configuration that flags of `ringraft node` give, and its file. A later flag wins, and the environment of this
 /// machine is not asked.
-fn settings(flags: &[String]) -> Result<(ValidNodeConfig, String), String> {
+fn settings(flags: &[String]) -> Result<(ValidNodeConfig, String, Resolved), String> {
     let text = |error: &dyn std::fmt::Display| error.to_string().trim_start_matches("error: ").to_owned();
     let command = NodeArgs::augment_args(clap::Command::new("node")).no_binary_name(true).args_override_self(true);
     let matches = command.mut_args(|flag| flag.env(None)).try_get_matches_from(flags).map_err(|error| text(&error))?;
@@ -139,7 +148,6 @@ fn settings(flags: &[String]) -> Result<(ValidNodeConfig, String), String> {
     for path in paths.into_iter().flatten().map(|path| path.to_string_lossy()) {
         on_a_machine(&path).map_err(|problem| format!("{path}: {problem}"))?;
     }
-    resolved.warnings.iter().for_each(|warning| eprintln!("ringraft: warning: node {}: {warning}", resolved.config.id));
     let file = complete_file(&resolved).map_err(|error| text(&error))?;
-    Ok((resolved.validate().map_err(|error| text(&error))?, file))
+    Ok((resolved.validate().map_err(|error| text(&error))?, file, resolved))
 }

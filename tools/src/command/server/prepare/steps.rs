@@ -4,8 +4,9 @@ use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 
 use ringraft_engine::host::locked_bytes;
+use ringraft_tools::authority::SCRAPER;
 
-use super::files::{SCRAPER, scrapes_with_tls};
+use super::files::scrapes_with_tls;
 use super::plan::{Creation, Plan, PreparedNode};
 use super::{ADMIN, CONFIG_DIR, INVENTORY, SCRAPE};
 
@@ -74,9 +75,12 @@ pub(super) fn steps(dir: &Path, plan: &Plan, nodes: &[PreparedNode]) -> String {
         here(dir, SCRAPE)
     );
     if nodes[0].creation == Creation::Join {
-        text.push_str("If it runs already, give it this file and let it reload (SIGHUP).\n");
+        text.push_str("If it runs already, give it the files of that folder and let it reload (SIGHUP).\n");
     } else if scrapes_with_tls(plan, &nodes[0]) {
         let _ = writeln!(text, "It is the user {SCRAPER}, who needs the right `--cluster status` while rights are on.");
+    }
+    if first.cpus.0.is_empty() && shards > 1 {
+        text.push_str("\nThe shards are not pinned. On a machine, `ringraft tune` proposes `cpus` from the layout of its cores.\n");
     }
     text.push_str(if plan.open {
         "\nThe cluster is open: whoever can connect to one of these ports can read and change all data.\n"

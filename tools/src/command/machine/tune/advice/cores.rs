@@ -74,6 +74,12 @@ pub(super) fn cpus(machine: &Machine, node: &TunedNode) -> Advice {
         let remedy = Remedy::new(better, why, command).taking(Requires::NodeRestart);
         return Advice::costly(CHECK, listed(&node.cpus), remedy);
     }
+    if let Ok(cores) = &proposed
+        && physical(machine, &node.cores()).len() < node.cpus.len()
+    {
+        let why = "some shards share a physical core (SMT) while another one is free";
+        return Advice::costly(CHECK, listed(&node.cpus), bind(listed(cores), why, cores));
+    }
     if !node.cpus.is_empty() {
         return Advice::good(CHECK, listed(&node.cpus));
     }

@@ -19,7 +19,7 @@ use super::change::{WaitArgs, refused, shard_addresses, unconfirmed};
 use super::drain::{self, Drain};
 use super::relocate::{self, Move};
 use super::shards::{self, Shards};
-use crate::command::shared::client::ClusterArgs;
+use crate::command::shared::client::{ClusterArgs, or_own_node};
 use crate::command::shared::outcome::{CommandOutcome, FAILURE, SUCCESS};
 use crate::command::shared::table;
 
@@ -82,7 +82,7 @@ impl MembersCommand {
 
 /// Shows the nodes of a cluster, with their states, groups and versions, and whether they need a restart.
 #[derive(Debug, Args)]
-#[command(after_help = LIST_EXAMPLES)]
+#[command(after_help = LIST_EXAMPLES, mut_arg("endpoints", or_own_node))]
 pub(crate) struct ListNodes {
     #[command(flatten)]
     target: ClusterArgs,

@@ -12,13 +12,14 @@ use ringraft_tools::resharding::{self, Resharding};
 use ringraft_tools::status::{self, ClusterStatus};
 
 use super::tls;
-use crate::command::shared::client::ClusterArgs;
+use crate::command::shared::client::{ClusterArgs, or_own_node};
 use crate::command::shared::outcome::{CommandOutcome, FAILURE, SUCCESS};
 use crate::command::shared::table;
 
 const EXAMPLES: &str = "\
 Examples:
   ringraft status --dir ./cluster
+  sudo ringraft status                      on the machine of a node
   ringraft status --endpoints 10.0.0.1:7100,10.0.0.2:7100 --json | jq '.shards[].groups[]'
 
 Exit code 1: a group has no leader that serves requests, a shard does not answer, a disk is full, the nodes belong to different clusters, a group has fewer copies than it should, or a replica cannot get back until you act. The lines below the table say what to do.";
@@ -28,7 +29,7 @@ const GROUPS_NAMED_MAX: usize = 24;
 
 /// Shows every replica: role, term, progress, state hash. Then the memory and disk space of each node, and its warnings.
 #[derive(Debug, Args)]
-#[command(after_help = EXAMPLES)]
+#[command(after_help = EXAMPLES, mut_arg("endpoints", or_own_node))]
 pub(crate) struct Status {
     #[command(flatten)]
     target: ClusterArgs,

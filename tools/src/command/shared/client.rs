@@ -2,14 +2,17 @@
 //!
 //! Invariant: an error says whether the operation may have taken effect.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, anyhow};
-use clap::Args;
+use clap::builder::Resettable;
+use clap::{Arg, Args, FromArgMatches};
 use ringraft_client::tokio::{Client, ConnectError};
 use ringraft_client::{ClientError, Options, addresses};
+use ringraft_engine::config::NodeArgs;
+use ringraft_net::tls::Mode;
 use ringraft_net::wire::{Consistency, Operation, OperationResult, Position, Topology, items};
 use ringraft_tools::local_cluster::ClusterFile;
 use ringraft_tools::{admin, credentials, greeting};
@@ -21,6 +24,9 @@ use crate::command::shared::outcome::Usage;
 
 /// How long after its deadline a client may still say why it has not connected.
 const LAST_WORDS: Duration = Duration::from_millis(500);
+
+/// The configuration of the package's service.
+const NODE_FILE: &str = "/etc/ringraft/node.toml";
 
 /// Where the cluster is and how to talk to it.
 #[derive(Debug, Args)]
@@ -53,6 +59,29 @@ fn cluster_id(text: &str) -> Result<[u8; 16], &'static str> {
     id.map(u128::to_be_bytes).ok_or("a cluster id has 32 hexadecimal digits")
 }
 
+/// Makes `--endpoints` optional, for a command that only looks.
+pub(crate) fn or_own_node(endpoints: Arg) -> Arg {
+    let help = format!(
+        "{} [default: the node in RINGRAFT_CONFIG or {NODE_FILE}]",
+        endpoints.get_help().cloned().unwrap_or_default()
+    );
+    endpoints.required_unless_present(Resettable::Reset).help(help)
+}
+
+/// The address that the node of this machine or container is configured with. It also takes that node's certificate.
+fn own_node() -> Result<Vec<String>> {
+    let mut node = NodeArgs::from_arg_matches(
+        &NodeArgs::augment_args(clap::Command::new("node")).try_get_matches_from(["node"])?,
+    )?;
+    node.config = node.config.or(Path::new(NODE_FILE).try_exists().unwrap_or(true).then(|| NODE_FILE.into()));
+    let config = node.resolve().context("cannot use the configuration of the node on this machine")?.config;
+    let own = config.peers.0.get(&config.id).context("no node is configured on this machine")?;
+    if let Some(file) = node.config.filter(|_| config.tls == Mode::Require) {
+        credentials::take(&file)?; // unless the user has given others
+    }
+    Ok(vec![own.of_shard(0)])
+}
+
 impl ClusterArgs {
     /// The initial addresses to connect to, those that answer first. They belong to one cluster.
     pub(crate) fn endpoints(&self) -> Result<Vec<String>> {
@@ -72,6 +101,10 @@ impl ClusterArgs {
     pub(crate) fn given_endpoints(&self) -> Result<Vec<String>> {
         match &self.dir {
             Some(directory) => Ok(ClusterFile::read(directory)?.endpoints()),
+            None if self.endpoints.is_empty() => own_node().map_err(|error| {
+                Usage::of(format!("give --endpoints or RINGRAFT_ENDPOINTS, or --dir of a local cluster: {error:#}"))
+                    .into()
+            }),
             None => addresses(&self.endpoints).map_err(|problem| {
                 Usage::of(format!("{problem}; give --endpoints or RINGRAFT_ENDPOINTS, or --dir of a local cluster"))
                     .into()

@@ -26,7 +26,7 @@ use ringraft_tools::status;
 
 use self::model::{Model, StatusSample};
 use self::view::ViewSelection;
-use crate::command::shared::client::ClusterArgs;
+use crate::command::shared::client::{ClusterArgs, or_own_node};
 use crate::command::shared::outcome::{CommandOutcome, SUCCESS};
 use crate::command::shared::signals;
 
@@ -43,7 +43,7 @@ Exit code 1 (only with --once): a group has no leader that serves requests, or a
 
 /// Shows a live dashboard: nodes, roles, terms, replication lag, request rates.
 #[derive(Debug, Args)]
-#[command(after_help = EXAMPLES)]
+#[command(after_help = EXAMPLES, mut_arg("endpoints", or_own_node))]
 pub(crate) struct Dashboard {
     #[command(flatten)]
     target: ClusterArgs,

@@ -167,3 +167,19 @@
       ansible.builtin.command:
         argv: "{{ ringraft_wait }}"
       changed_when: false
+
+    - name: Ask what the nodes warn of # noqa: run-once[task]
+      ansible.builtin.command:
+        argv: "{{ ['ringraft', 'status', '--json'] + ringraft_cluster }}"
+      register: ringraft_status
+      changed_when: false
+      failed_when: false
+      run_once: true
+
+    - name: Show it, such as settings that wait for restart.yml
+      vars:
+        shards: "{{ (ringraft_status.stdout | default('{}', true) | from_json).shards | default([]) }}"
+        warnings: "{{ shards | selectattr('node', 'eq', ringraft_id | int) | map(attribute='warnings') | flatten | unique }}"
+      ansible.builtin.debug:
+        msg: "{{ warnings }}"
+      when: warnings != []

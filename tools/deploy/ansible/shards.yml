@@ -7,6 +7,12 @@
   any_errors_fatal: true
   vars_files: [vars.yml]
   tasks:
+    - name: Require a real run
+      ansible.builtin.assert:
+        that: not ansible_check_mode
+        fail_msg: Only the cluster can judge the new number, so this playbook has no --check.
+        quiet: true
+
     - name: Tell the cluster # noqa: run-once[task]
       ansible.builtin.command:
         argv: "{{ ['ringraft', 'node', 'shards', ringraft_shards | mandatory | string, '--json', '--timeout-ms', '60000'] + ringraft_cluster }}"

@@ -9,3 +9,5 @@ ringraft_cluster: "{{ ['--endpoints', ringraft_endpoints] + (['--credentials', r
 ringraft_wait: "{{ ['ringraft', 'wait', '--healthy', '--timeout-ms', ringraft_wait_ms | default(600000) | string] + ringraft_cluster }}"
 # This file on the control machine says that the node was created. It outlives the node's disk.
 ringraft_note: "{{ inventory_dir }}/operator/node-{{ ringraft_id }}.created"
+# Why a node would not start, by the `report` of `config show` or `config check`. 0.1.1 has that only among its warnings.
+ringraft_obstacles: "{{ report.obstacles | default(report.warnings | select('search', 'would not start') | list) }}"

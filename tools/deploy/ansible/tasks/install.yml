@@ -53,39 +53,48 @@
   loop: "{{ ringraft_found.results | rejectattr('stat.exists') | map(attribute='item') | list }}"
   changed_when: true
 
+# No block of these playbooks has `always` or `rescue`: ansible-core 2.14 to 2.16 would ignore any_errors_fatal in it.
 - name: Try the configuration before it replaces one that works
-  vars:
-    trial: "{{ ringraft_config_dir }}/trial.toml"
+  when: ringraft_program.stat.exists or not ansible_check_mode
   block:
-    - name: Copy it
-      ansible.builtin.copy:
-        src: "{{ ringraft_source }}/node.toml"
-        dest: "{{ trial }}"
-        owner: ringraft
-        mode: "600"
-      changed_when: false
-
     - name: Let the program read it
       ansible.builtin.command:
-        argv: "{{ ringraft_as_service + ['ringraft', 'config', 'show', '--json', '--config', trial] }}"
+        # Only the user who has made a pipe can open it by name.
+        argv: "{{ ringraft_as_service + ['sh', '-c', 'cat | ringraft config show --json --config /dev/stdin'] }}"
+        stdin: "{{ lookup('ansible.builtin.file', ringraft_source ~ '/node.toml') }}"
       register: ringraft_shown
       changed_when: false
+      check_mode: false
 
     - name: Require that it fits the data directory
       vars:
-        shown: "{{ ringraft_shown.stdout | from_json }}"
-        misfits: "{{ shown.warnings | select('search', 'would not start') | list if ringraft_has_data else [] }}"
-        data_dir: "{{ (shown.settings | selectattr('key', 'eq', 'data_dir') | first).value }}"
+        report: "{{ ringraft_shown.stdout | from_json }}"
+        misfits: "{{ ringraft_obstacles if ringraft_has_data else [] }}"
+        data_dir: "{{ (report.settings | selectattr('key', 'eq', 'data_dir') | first).value }}"
       ansible.builtin.assert:
         that: misfits == [] and data_dir == ringraft_data_dir
         fail_msg: "{{ misfits | first | default('data_dir is ' ~ data_dir ~ ', but the inventory says ' ~ ringraft_data_dir) }}"
         quiet: true
-  always:
-    - name: Remove the copy
-      ansible.builtin.file:
-        path: "{{ trial }}"
-        state: absent
-      changed_when: false
+
+# 0.1.1 kept each certificate twice, and renewed only the copy that is not deployed.
+- name: Look at the node's certificate
+  ansible.builtin.slurp:
+    src: "{{ ringraft_config_dir }}/node-{{ ringraft_id }}.pem"
+  register: ringraft_certificate
+  failed_when: false
+
+- name: Never put an old certificate back
+  vars:
+    issued: "{{ inventory_dir }}/operator/node-{{ ringraft_id }}.pem"
+    deployed: "{{ ringraft_source }}/node-{{ ringraft_id }}.pem"
+    present: "{{ ringraft_certificate.content | default('') | b64decode | trim }}"
+  ansible.builtin.assert:
+    that: present == lookup('ansible.builtin.file', deployed) or present != lookup('ansible.builtin.file', issued)
+    fail_msg: >-
+      The node has {{ issued }}, which {{ deployed }} would replace. Run `ringraft tls renew --dir {{ inventory_dir }}/operator`,
+      or delete the first file if you want the second.
+    quiet: true
+  when: issued is exists and deployed is exists
 
 - name: Copy the configuration and the certificates
   ansible.builtin.copy:
@@ -120,8 +129,10 @@
 
 - name: Check the certificates too
   ansible.builtin.command:
-    argv: "{{ ringraft_as_service + ['ringraft', 'config', 'check', ringraft_config] }}"
+    argv: "{{ ringraft_as_service + ['ringraft', 'config', 'check', '--json', ringraft_config] }}"
   register: ringraft_checked
   changed_when: false
-  failed_when: ringraft_checked.rc | default(0) != 0 or 'would not start' in ringraft_checked.stderr | default('')
-  when: ringraft_has_data
+  vars:
+    report: "{{ ringraft_checked.stdout | from_json }}"
+  failed_when: ringraft_checked.rc != 0 or ringraft_obstacles != []
+  when: ringraft_has_data and not ansible_check_mode

@@ -3,3 +3,4 @@
     name: ringraft
     enabled: true
     state: started
+  when: ringraft_program.stat.exists or not ansible_check_mode

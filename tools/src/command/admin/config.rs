@@ -160,17 +160,20 @@ fn check(arguments: &Check) -> Result<CommandOutcome> {
         resolved.as_ref().map(|resolved| (resolved.config.missing(), resolved.warnings.clone())).unwrap_or_default();
     // The file may be meant for another machine, so this is no error.
     let valid = resolved.ok().and_then(|resolved| resolved.validate().ok());
-    warnings.extend(valid.iter().flat_map(|config| match config.tls_keys() {
-        Ok(keys) => keys.map(|keys| config.tls_warnings(&keys)).unwrap_or_default(),
-        Err(problem) => vec![format!("a node would not start here: {problem}")],
-    }));
+    let mut obstacles = Vec::new();
+    match valid.as_ref().map(|config| (config, config.tls_keys())) {
+        Some((config, Ok(Some(keys)))) => warnings.extend(config.tls_warnings(&keys)),
+        Some((_, Err(problem))) => obstacles.push(format!("a node would not start here: {problem}")),
+        _ => {}
+    }
     let misfit = valid.as_ref().and_then(misfit);
-    warnings.extend(misfit.clone());
+    obstacles.extend(misfit.clone());
+    warnings.extend_from_slice(&obstacles);
     let problem = checked.err().map(|error| error.to_string());
     if arguments.json {
         println!(
             "{}",
-            json!({ "valid": problem.is_none(), "error": problem, "missing": missing, "warnings": warnings })
+            json!({ "valid": problem.is_none(), "error": problem, "missing": missing, "warnings": warnings, "obstacles": obstacles })
         );
     } else {
         warnings.iter().for_each(|warning| eprintln!("ringraft: warning: {warning}"));
@@ -195,7 +198,8 @@ fn misfit(config: &ValidNodeConfig) -> Option<String> {
 
 fn show(arguments: &ShowConfig) -> Result<CommandOutcome> {
     let mut resolved = arguments.node.resolve()?;
-    resolved.warnings.extend(resolved.validate().ok().as_ref().and_then(misfit));
+    let obstacles = Vec::from_iter(resolved.validate().ok().as_ref().and_then(misfit));
+    resolved.warnings.extend_from_slice(&obstacles);
     let problem = resolved.validate().err().map(|error| error.to_string());
     let values = resolved.values();
     let origin = |key: &str| resolved.origins.get(key).map_or("default", String::as_str);
@@ -209,7 +213,10 @@ fn show(arguments: &ShowConfig) -> Result<CommandOutcome> {
         let settings: Vec<Value> = settings.collect();
         println!(
             "{:#}",
-            json!({ "settings": settings, "warnings": resolved.warnings, "valid": problem.is_none(), "error": problem })
+            json!({
+                "settings": settings, "warnings": resolved.warnings, "obstacles": obstacles, "valid": problem.is_none(),
+                "error": problem,
+            })
         );
     } else {
         let mut table = table::headed(["setting", "value", "from", "new value at"]);

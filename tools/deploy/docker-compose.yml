@@ -1,4 +1,5 @@
-# Five nodes with HTTP and gRPC at ports 8081 to 8085, Prometheus at 9090, Grafana at 3000 (admin / admin), for this machine alone:
+# Five nodes, with ringraft and Redis at ports 7101 to 7105, and HTTP and gRPC at 8081 to 8085.
+# Prometheus at 9090, Grafana at 3000 (admin / admin), for this machine alone:
 #   cd tools/deploy
 #   docker compose up --build
 #   RINGRAFT_TRACING_ENABLED=on docker compose --profile tracing up --build      with Jaeger at 16686 besides
@@ -28,13 +29,19 @@ x-node: &node
 
 x-environment: &environment
   RINGRAFT_CLUSTER_ID: 000102030405060708090a0b0c0d0e0f
-  RINGRAFT_PEERS: 1=node1:7100,2=node2:7100,3=node3:7100,4=node4:7100,5=node5:7100
+  # Clients are sent to these addresses. The host reaches those of containers, but cannot resolve their names.
+  RINGRAFT_PEERS: >-
+    1=${NODES_NET:-10.71.0}.11:7100,
+    2=${NODES_NET:-10.71.0}.12:7100,
+    3=${NODES_NET:-10.71.0}.13:7100,
+    4=${NODES_NET:-10.71.0}.14:7100,
+    5=${NODES_NET:-10.71.0}.15:7100
   RINGRAFT_GROUPS: "1" # on one machine, more leaders would only compete
   RINGRAFT_REPLICATION_FACTOR: "5"
   RINGRAFT_DATA_DIR: /data
   RINGRAFT_LISTEN: 0.0.0.0:7100
   RINGRAFT_HTTP_ADDRESS: 0.0.0.0:8080
-  RINGRAFT_HTTP_PROXY: "on" # else a follower redirects writes to nodeN:8080, which the host cannot resolve
+  RINGRAFT_HTTP_PROXY: "on" # every node takes writes, without a redirect
   RINGRAFT_OPEN_NETWORK: "on" # only these containers are in the network; to others the ports are open at loopback alone
   RINGRAFT_TRACING_ENABLED: "${RINGRAFT_TRACING_ENABLED:-off}"
   RINGRAFT_TRACING_ENDPOINT: jaeger:4317
@@ -58,27 +65,32 @@ services:
   node1:
     <<: *node
     environment: { <<: *environment, RINGRAFT_ID: "1" }
-    ports: ["127.0.0.1:8081:8080"]
+    networks: { default: { ipv4_address: "${NODES_NET:-10.71.0}.11" } }
+    ports: ["127.0.0.1:7101:7100", "127.0.0.1:8081:8080"]
     volumes: ["node1:/data"]
   node2:
     <<: *node
     environment: { <<: *environment, RINGRAFT_ID: "2" }
-    ports: ["127.0.0.1:8082:8080"]
+    networks: { default: { ipv4_address: "${NODES_NET:-10.71.0}.12" } }
+    ports: ["127.0.0.1:7102:7100", "127.0.0.1:8082:8080"]
     volumes: ["node2:/data"]
   node3:
     <<: *node
     environment: { <<: *environment, RINGRAFT_ID: "3" }
-    ports: ["127.0.0.1:8083:8080"]
+    networks: { default: { ipv4_address: "${NODES_NET:-10.71.0}.13" } }
+    ports: ["127.0.0.1:7103:7100", "127.0.0.1:8083:8080"]
     volumes: ["node3:/data"]
   node4:
     <<: *node
     environment: { <<: *environment, RINGRAFT_ID: "4" }
-    ports: ["127.0.0.1:8084:8080"]
+    networks: { default: { ipv4_address: "${NODES_NET:-10.71.0}.14" } }
+    ports: ["127.0.0.1:7104:7100", "127.0.0.1:8084:8080"]
     volumes: ["node4:/data"]
   node5:
     <<: *node
     environment: { <<: *environment, RINGRAFT_ID: "5" }
-    ports: ["127.0.0.1:8085:8080"]
+    networks: { default: { ipv4_address: "${NODES_NET:-10.71.0}.15" } }
+    ports: ["127.0.0.1:7105:7100", "127.0.0.1:8085:8080"]
     volumes: ["node5:/data"]
 
   prometheus:
@@ -103,6 +115,11 @@ services:
     image: jaegertracing/jaeger:2.8.0
     profiles: ["tracing"]
     ports: ["127.0.0.1:16686:16686"]
+
+networks:
+  default:
+    ipam:
+      config: [{ subnet: "${NODES_NET:-10.71.0}.0/24", ip_range: "${NODES_NET:-10.71.0}.128/25" }]
 
 volumes:
   node1:

@@ -110,6 +110,15 @@ for node in {1..5}; do
     put_by_grpc "$node"
     expect $((node % 5 + 1)) g "$node"
 done
+docker cp "$(container 1):/usr/local/bin/ringraft" "$work"
+from_host() { "$work/ringraft" "${@:2}" --endpoints "127.0.0.1:710$1"; }
+for node in {1..5}; do
+    from_host "$node" put native "$node" >/dev/null
+    [ "$(redis-cli -c -p "710$node" get native)" = "$node" ] || fail "redis-cli does not work at node $node"
+done
+[[ $(from_host 1 dashboard --once || echo SILENT) != *SILENT* ]] || fail 'the dashboard misses a node'
+from_host 2 bench --rate 200 --duration 1s --warmup 0s >/dev/null || fail 'bench does not work from the host'
+docker exec "$(container 3)" ringraft status >/dev/null || fail 'status does not find the node of its container'
 process=$(docker exec "$(container 1)" cat /proc/1/status)
 [[ $process == *$'Uid:\t7100\t'* && $process == *$'Seccomp:\t2'* ]] || fail "the node runs as root or unconfined: $process"
 ! docker exec "$(container 1)" unshare --user true 2>/dev/null || fail 'the profile allows new namespaces'

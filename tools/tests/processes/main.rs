@@ -48,6 +48,7 @@ mod released_data;
 mod repair;
 mod resharding;
 mod scripts;
+mod second_day;
 mod secured;
 mod service;
 mod silent_connections;

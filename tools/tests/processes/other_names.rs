@@ -105,3 +105,17 @@ api:
 "#;
     three_nodes_store_a_key("--config raft.yaml --node-id node$N", "raft.yaml", file);
 }
+
+#[test]
+#[ignore = "a long campaign that needs python3, curl and a network namespace: bash .ci/run campaigns"]
+fn campaign_of_quick_starts_finds_each_working_at_its_own_ports() {
+    let (_place, folder, mut python) = (place(), folder(), Command::new("unshare"));
+    python.args([
+        "--map-root-user",
+        "--net",
+        "python3",
+        concat!(env!("CARGO_MANIFEST_DIR"), "/tests/processes/quick_starts.py"),
+    ]);
+    let output = python.arg(binary()).current_dir(&folder).output().expect("unshare runs");
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+}

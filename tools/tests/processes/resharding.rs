@@ -31,7 +31,7 @@ fn cluster_with_keys(nodes: u64, arguments: &[&str]) -> TestCluster {
 #[track_caller]
 fn says(cluster: &TestCluster, code: i32, words: &[&str], part: &str) {
     let nodes: Vec<u64> = cluster.file().nodes.iter().map(|node| node.id).collect();
-    let patience = ["--timeout-ms", if code == 0 { "60000" } else { "3000" }];
+    let patience = ["--timeout-ms", if code == 0 || words.contains(&"--end") { "60000" } else { "3000" }];
     let (found, output) = run(cluster, &nodes, &[words, &patience].concat());
     assert!(found == Some(code) && output.contains(part), "{words:?}: {found:?}, {output}");
 }

@@ -1,0 +1,133 @@
+//! A node says what is not in force, which port a client needs, and what became of the requests of each protocol.
+
+#![allow(clippy::unwrap_used, reason = "a test may panic")]
+
+use std::fs;
+use std::io::{Read, Write};
+use std::process::{Command, Stdio};
+
+use ringraft_gateway::internal::kv::GetRequest;
+use ringraft_gateway::internal::kv::kv_service_client::KvServiceClient;
+use ringraft_net::redis::reply;
+use ringraft_tools::local_cluster::Shape;
+use ringraft_tools::ports;
+use serde_json::json;
+
+use crate::backup::{does, fails};
+use crate::harness::{SMALL_LOG, START_PATIENCE, binary, eventually, folder, place, ringraft, shape, text};
+use crate::http;
+use crate::machines::LoneNode;
+
+fn redis(address: &str, line: &str) -> String {
+    let (mut stream, mut bytes) = (http::connect(address), [0; 500]);
+    stream.write_all(&reply::command(&line.split(' ').map(str::as_bytes).collect::<Vec<_>>())).unwrap();
+    let count = stream.read(&mut bytes).unwrap();
+    String::from_utf8_lossy(&bytes[..count]).into_owned()
+}
+
+fn grpc_get(address: &str) -> String {
+    tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap().block_on(async {
+        let channel = tonic::transport::Endpoint::from_shared(format!("http://{address}")).unwrap().connect_lazy();
+        format!(
+            "{:?}",
+            KvServiceClient::new(channel).get(GetRequest { key: "a".into(), ..GetRequest::default() }).await
+        )
+    })
+}
+
+#[track_caller]
+fn comes(part: &str, look: impl Fn() -> String) {
+    assert!(eventually(START_PATIENCE, || look().contains(part).then_some(())).is_some(), "no {part} in {}", look());
+}
+
+#[test]
+fn one_port_serves_and_counts_every_protocol_and_a_changed_file_is_reported() {
+    let (_place, folder) = (place(), folder());
+    let (at, file) = (format!("127.0.0.1:{}", ports::free_run(1).unwrap()), folder.path().join("node.toml"));
+    let settings =
+        format!("id = 1\ncluster_id = '{:032}'\npeers = '1={at}'\nhttp_address = '{at}'\ndata_dir = 'd'\n", 1);
+    fs::write(&file, &settings).unwrap();
+    let on_node = |words: &[&str]| {
+        let mut command = Command::new(binary());
+        command.args(words).env("RINGRAFT_CONFIG", &file).current_dir(&folder);
+        command
+    };
+    let mut node = on_node(&["node", "--init", "--stop-on-stdin-end"]);
+    let _node = LoneNode(node.args(SMALL_LOG).stdin(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap());
+    does(&["wait", "--healthy", "--endpoints", &at, "--timeout-ms=60000"]);
+
+    assert_eq!(["SET a 1", "GET a"].map(|line| redis(&at, line)), ["+OK\r\n", "$1\r\n1\r\n"]);
+    assert!(redis(&at, "GET").starts_with("-ERR") && grpc_get(&at).starts_with("Ok"));
+    assert_eq!(["/kv/a", "/kv/b", "/kv/a?x=1"].map(|path| http::get(&at, path).status), [200, 404, 400]);
+    assert_eq!(does(&["get", "a", "--endpoints", &at]).trim(), "1");
+    let has = |series: String| comes(&series, || http::get(&at, "/metrics").text());
+    for (protocol, done, refused, reads) in
+        [("redis", 2, 1, 1), ("http", 2, 1, 2), ("grpc", 1, 0, 1), ("native", 4, 0, 4)]
+    {
+        has(format!("requests_total{{protocol=\"{protocol}\",outcome=\"done\"}} {done}\n"));
+        has(format!("requests_total{{protocol=\"{protocol}\",outcome=\"refused\"}} {refused}\n"));
+        has(format!("request_latency_seconds_count{{protocol=\"{protocol}\",kind=\"read\"}} {reads}\n"));
+    }
+
+    for (line, command, part) in [
+        ("stop_delay_ms = 1", "status", "until the node restarts: stop_delay_ms"),
+        ("no_such = 1", "status", "is not in force. Correct it"),
+        ("no_such = 1", "node list", "stop_delay_ms"),
+        ("", "node list --json", "\"needs_restart\": []"),
+        ("", "node list", env!("CARGO_PKG_VERSION")),
+    ] {
+        fs::write(&file, format!("{settings}{line}\n")).unwrap();
+        ringraft(&["config", "reload", "--endpoints", &at]);
+        comes(part, || text(&on_node(&line_of(command)).output().unwrap()));
+    }
+    assert_eq!(on_node(&["put", "a", "2"]).output().unwrap().status.code(), Some(2), "a change needs a named cluster");
+}
+
+fn line_of(line: &str) -> Vec<&str> {
+    line.split(' ').collect()
+}
+
+#[test]
+fn a_client_at_the_wrong_port_is_told_the_right_one() {
+    let cluster = http::cluster(&shape(1));
+    let (shard, gateway) = (cluster.address(1), http::http(&cluster, 1));
+    let long = http::call(&shard, "PUT /kv/a", &[], &[b'x'; 50_000]);
+    assert!(long.status == 400 && long.text().contains(&format!("http://{gateway}")), "{}", long.text());
+    comes(&gateway, || grpc_get(&shard));
+    comes(&shard, || redis(&gateway, "PING"));
+    comes(&shard, || fails(&["put", "a", "1", "--endpoints", &gateway, "--timeout-ms=500"]).1);
+
+    let added = http::send(
+        &gateway,
+        "POST /admin/nodes",
+        &json!({ "id": 2, "address": shard.replace("127.0.0.1", "0.0.0.0") }),
+    );
+    assert!(added.json()["warning"].as_str().is_some_and(|text| text.contains("cannot connect")), "{}", added.text());
+    comes("other nodes cannot connect to 0.0.0.0", || text(&ringraft(&["status", "--endpoints", &shard])));
+}
+
+#[test]
+fn with_tls_too_and_a_user_who_may_not_see_the_status_is_told_the_truth() {
+    let cluster = http::cluster(&Shape { secure: true, ..shape(1) });
+    let (shard, gateway) = (cluster.address(1), http::http(&cluster, 1));
+    let tls = cluster.data_directory(1).join("../../tls").display().to_string();
+    does(&["tls", "user", "--dir", &tls, "ops"]);
+    let run = |at: &str, line: &str| {
+        let output =
+            ringraft(&[line_of(line), vec!["--endpoints", at, "--credentials", &format!("{tls}/ops.json")]].concat());
+        format!("{:?} {}", output.status.code(), String::from_utf8_lossy(&output.stderr))
+    };
+    comes(&format!("https://{gateway}"), || http::get(&shard, "/").text());
+    comes(&shard, || run(&gateway, "get a --timeout-ms=500"));
+    for line in [
+        "user ops --role admin",
+        "on",
+        "role ops --cluster operate --cluster access",
+        "user admin --role admin",
+        "user ops --role ops",
+    ] {
+        comes("Some(0)", || run(&shard, &format!("access {line}")));
+    }
+    comes("Some(5) ringraft: the change is accepted", || run(&shard, "node drain 1"));
+    comes("Some(0)", || run(&shard, "config reload"));
+}

@@ -34,7 +34,7 @@ pub use self::{
 };
 
 mod chain;
-mod keys;
+pub(crate) mod keys;
 pub(crate) mod lineage;
 mod names;
 mod pem;

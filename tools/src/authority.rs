@@ -20,6 +20,7 @@ use rcgen::{
     Issuer, KeyPair, KeyUsagePurpose, PKCS_ECDSA_P256_SHA256,
 };
 use ringraft_access::{NAME_RULE, is_name};
+use ringraft_net::internal::is_of_other_authority;
 use ringraft_net::{text, tls};
 use serde::{Deserialize, Serialize};
 
@@ -218,11 +219,18 @@ impl Authority {
         Ok(path)
     }
 
+    /// The deployed certificate of `owner`, if another authority has issued it.
+    fn foreign(&self, owner: &str) -> Option<PathBuf> {
+        let identifier = CertificateParams::default().key_identifier(self.issuer.key());
+        Some(self.folder.join(format!("../{owner}/{owner}.pem")))
+            .filter(|path| is_of_other_authority(path, &identifier))
+    }
+
     fn write_for(&self, owner: &str, extension: &str, text: &str) -> Result<()> {
         let (name, home) = (format!("{owner}.{extension}"), Path::new("..").join(owner));
         let (here, there) = (self.folder.join(&name), home.join(&name));
         let is_deployed = (owner.starts_with("node-") || owner == SCRAPER) && self.folder.join("plan.json").exists();
-        if !is_deployed || !self.folder.join(home).is_dir() {
+        if !is_deployed || !self.folder.join(home).is_dir() || self.foreign(owner).is_some() {
             return write(&here, text, self.renews);
         }
         write(&self.folder.join(&there), text, self.renews)?;
@@ -237,13 +245,14 @@ impl Authority {
     #[doc(hidden)]
     pub fn renew_all(self, days: Option<u32>, tell: impl Fn(&Path)) -> Result<()> {
         let mut paths = fs::read_dir(&self.folder)?.map(|entry| Ok(entry?.path())).collect::<Result<Vec<_>>>()?;
-        paths.retain(|path| {
-            path.extension().is_some_and(|end| end == "pem") && path.exists() && path.with_extension("json").exists()
-        });
+        paths.retain(|path| path.extension().is_some_and(|end| end == "pem") && path.with_extension("json").exists());
         paths.sort();
         let this = self.renewing(true);
         for path in paths {
             let owner = path.file_stem().unwrap_or_default().to_string_lossy();
+            if let Some(foreign) = this.foreign(&owner) {
+                bail!("another authority has issued {}: renew it with that one", foreign.display());
+            }
             match owner.strip_prefix("node-").map(str::parse) {
                 Some(Ok(id)) => this.node(id, &[], days.unwrap_or(NODE_DAYS))?,
                 None if owner != "authority" && is_name(&owner) => this.user(&owner, days.unwrap_or(USER_DAYS))?,

@@ -132,7 +132,9 @@ impl Credentials {
 /// # Errors
 /// When the credentials cannot be used.
 pub fn take(path: &Path) -> Result<()> {
-    let _ = OWN.set(Used::read(path)?); // it is called once
+    if OWN.get().is_none() {
+        _ = OWN.set(Used::read(path)?);
+    }
     Ok(())
 }
 

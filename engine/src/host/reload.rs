@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-use ringraft_net::tls::{Keys, Tls};
+use ringraft_net::tls::Keys;
 use tracing::{info, warn};
 
 use super::{HostError, NodeContext};
@@ -89,7 +89,7 @@ impl Reloader {
         if !signalled && asked.is_none() {
             return;
         }
-        let outcome = self.reload(&node.tls);
+        let outcome = self.reload(node);
         match &outcome {
             Ok(Reloaded { changed, restart }) => {
                 info!(?changed, needs_restart = ?restart, "the configuration was read again");
@@ -100,10 +100,8 @@ impl Reloader {
         }
         let live = outcome.is_ok().then(|| self.current.live());
         let mut board = node.board();
-        let unapplied = Arc::make_mut(&mut board.unapplied);
-        unapplied.problem = match &outcome {
-            Ok(Reloaded { changed, restart }) => {
-                unapplied.settings.clone_from(restart);
+        Arc::make_mut(&mut board.unapplied).problem = match &outcome {
+            Ok(Reloaded { changed, .. }) => {
                 changed.iter().find(|(key, _)| key == RELOAD_WARNING).map(|(_, warning)| warning.clone())
             }
             Err(problem) => Some(format!("its new configuration is not in force. Correct it, and reload: {problem}")),
@@ -128,8 +126,8 @@ impl Reloader {
         }
     }
 
-    fn reload(&mut self, tls: &Tls) -> Result<Reloaded, String> {
-        let read = (self.source.read)()?;
+    fn reload(&mut self, node: &NodeContext) -> Result<Reloaded, String> {
+        let (tls, read) = (&node.tls, (self.source.read)()?);
         let (next, mut reloaded) = self.current.with_reloaded(&read).map_err(|error| error.to_string())?;
         if let Some(keys) = next.tls_keys()? {
             let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs();
@@ -168,6 +166,9 @@ impl Reloader {
             warn!("{warning}");
             reloaded.changed.push((String::from(RELOAD_WARNING), warning));
         }
+        // Unlike `reloaded`, this leaves out the limits that a smaller memory budget has just lowered.
+        let (_, left) = next.with_reloaded(&read).map_err(|error| error.to_string())?;
+        Arc::make_mut(&mut node.board().unapplied).settings = left.restart;
         (self.source.take)(&next);
         (self.current, self.budget_at) = (next, None);
         Ok(reloaded)

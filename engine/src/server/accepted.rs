@@ -54,6 +54,8 @@ pub struct AcceptedConnection<L> {
     is_here: bool,
     role: RemoteRole,
     opening: Opening,
+    /// Its address had too many connections. It stays refused while the host waits for its first bytes.
+    is_surplus: bool,
     /// Commands wait behind a blocking one. The host must offer them again, also if no more bytes arrive.
     pub(crate) has_deferred: bool,
     proof: Proof,
@@ -175,6 +177,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
             is_here: to.to_canonical() == from,
             role: RemoteRole::Unknown,
             opening: Opening::Unknown,
+            is_surplus: false,
             has_deferred: false,
             freed_us: 0,
             proof: Proof::NotAsked,
@@ -308,7 +311,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
     }
 
     /// The checks that hold for clients and peers alike.
-    fn check_any_connection(&self, connection: &AcceptedConnection<L>) -> Result<(), ConnectionRefusal> {
+    fn check_any_connection(&self, connection: &mut AcceptedConnection<L>) -> Result<(), ConnectionRefusal> {
         if self.is_stopping() {
             return Err(ConnectionRefusal::Stopping);
         }
@@ -319,7 +322,8 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         }
         let max = self.local.connections_per_address_max;
         let are_many = self.limits.by_address.of(connection.from) > max + HANDSHAKES_PER_ADDRESS_MAX;
-        if are_many && !self.is_of_cluster(connection) {
+        connection.is_surplus |= are_many && !self.is_of_cluster(connection);
+        if connection.is_surplus {
             return Err(ConnectionRefusal::TooManyOfAddress { max });
         }
         Ok(())

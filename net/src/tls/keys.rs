@@ -309,6 +309,13 @@ fn read_certificates(path: &Path, left_out: &mut Vec<String>) -> Result<Vec<Cert
     Ok(found)
 }
 
+/// Whether a file begins with a certificate that lacks this authority key identifier.
+#[must_use]
+pub fn is_of_other_authority(path: &Path, key_identifier: &[u8]) -> bool {
+    let chain = read_certificates(path, &mut Vec::new()).unwrap_or_default();
+    chain.first().is_some_and(|own| own.windows(key_identifier.len()).all(|part| part != key_identifier))
+}
+
 /// The authorities in a file, and their certificates.
 fn read_authorities(
     path: &Path,

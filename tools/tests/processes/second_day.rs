@@ -71,9 +71,9 @@ fn one_port_serves_and_counts_every_protocol_and_a_changed_file_is_reported() {
 
     for (line, command, part) in [
         ("stop_delay_ms = 1", "status", "until the node restarts: stop_delay_ms"),
-        ("no_such = 1", "status", "is not in force. Correct it"),
-        ("no_such = 1", "node list", "stop_delay_ms"),
-        ("", "node list --json", "\"needs_restart\": []"),
+        ("no_such = 1", &format!("status --endpoints {at}"), "is not in force. Correct it"),
+        ("no_such = 1", &format!("node list --endpoints {at}"), "stop_delay_ms"),
+        ("memory_bytes_max = '256MiB'", "node list --json", "\"needs_restart\": []"),
         ("", "node list", env!("CARGO_PKG_VERSION")),
     ] {
         fs::write(&file, format!("{settings}{line}\n")).unwrap();
@@ -130,4 +130,39 @@ fn with_tls_too_and_a_user_who_may_not_see_the_status_is_told_the_truth() {
     }
     comes("Some(5) ringraft: the change is accepted", || run(&shard, "node drain 1"));
     comes("Some(0)", || run(&shard, "config reload"));
+}
+
+#[test]
+fn an_added_node_listens_as_the_others_do() {
+    for (hosts, edit, has, lacks) in [
+        ("a.example,b.example,c.example", "", "\"192.0.2.4:8080", "0.0.0.0"),
+        ("192.0.2.1,192.0.2.2,192.0.2.3", "listen = '0.0.0.0:7100'\n", "\"0.0.0.0:7100", "0.0.0.0:8080"),
+    ] {
+        let folder = folder();
+        let file = |id: u64| folder.path().join(format!("node-{id}/node.toml"));
+        let prepare = ["cluster", "prepare", "--cores=1", "--dir", folder.path().to_str().unwrap()];
+        does(&[&prepare[..], &[hosts]].concat());
+        (1..=3).for_each(|id| fs::write(file(id), fs::read_to_string(file(id)).unwrap() + edit).unwrap());
+        does(&[&prepare[..], &["--add", "192.0.2.4"]].concat());
+        let added = fs::read_to_string(file(4)).unwrap();
+        assert!(added.contains(has) && !added.contains(lacks), "{added}");
+    }
+}
+
+#[test]
+fn a_renewal_replaces_only_certificates_of_its_own_authority() {
+    let folder = folder();
+    let path = |name: &str| folder.path().join(name).display().to_string();
+    for cluster in ["a", "b"] {
+        does(&["cluster", "prepare", "--cores=1", "--dir", &path(cluster), "192.0.2.1"]);
+    }
+    let (key, renew) =
+        (|| fs::read(path("a/node-1/node-1.key")).unwrap(), ["tls", "renew", "--dir", &path("a/operator")]);
+    let first = key();
+    does(&renew);
+    let second = key();
+    fs::copy(path("b/node-1/node-1.pem"), path("a/node-1/node-1.pem")).unwrap();
+    assert!(fails(&renew).1.contains("another authority"));
+    does(&["tls", "node", "--id=1", "--renew", "--dir", &path("a/operator")]);
+    assert!(first != second && second == key());
 }

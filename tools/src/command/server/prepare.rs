@@ -59,7 +59,7 @@ const INVENTORY: &str = "inventory.yml";
 const SCRAPE: &str = "prometheus/prometheus.yml";
 const PLAN: &str = "operator/plan.json";
 /// An added node does not take these from the others: the plan decides them, or they depend on the machine.
-const CHOSEN: [&str; 7] = ["cluster_id", "shards", "tls", "tls_authorities", "open_network", "cpus", "listen"];
+const CHOSEN: [&str; 6] = ["cluster_id", "shards", "tls", "tls_authorities", "open_network", "cpus"];
 
 /// Writes the files of a new cluster on several machines: a folder for each machine, and one for the operator.
 #[derive(Debug, Args)]
@@ -220,7 +220,9 @@ fn present_nodes(dir: &Path, mut new: impl Iterator<Item = String>) -> Result<Ve
         let remedy = "to replace that node, delete its line there first";
         return Err(Usage::of(format_args!("{INVENTORY} has a node at {at} already: {remedy}")).into());
     }
-    let ids = ids_in(dir)?.filter(|id| has("ringraft_id", json!(id)) != Some(false));
+    // An inventory that keeps ids elsewhere, or as text, does not tell which nodes are deleted.
+    let has_ids = hosts.iter().flatten().all(|(_, host)| host["ringraft_id"].is_u64());
+    let ids = ids_in(dir)?.filter(|id| !has_ids || has("ringraft_id", json!(id)) != Some(false));
     Ok(ids.collect::<BTreeSet<_>>().into_iter().filter_map(|id| PresentNode::read(dir, id)).collect())
 }
 

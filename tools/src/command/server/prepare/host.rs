@@ -98,7 +98,10 @@ impl Host {
 
     /// Many machines resolve their own name to a loopback address, so a node with a name listens on all addresses.
     pub(super) fn listens_at(&self, port: u16) -> String {
-        let is_address = self.name == "localhost" || self.name.parse::<IpAddr>().is_ok();
-        if is_address { self.at(port) } else { format!("0.0.0.0:{port}") }
+        if is_address(&self.name) { self.at(port) } else { format!("0.0.0.0:{port}") }
     }
+}
+
+pub(super) fn is_address(host: &str) -> bool {
+    host == "localhost" || host.parse::<IpAddr>().is_ok()
 }

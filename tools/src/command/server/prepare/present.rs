@@ -5,16 +5,16 @@ use std::path::Path;
 
 use ringraft_engine::config::NodeArgs;
 
+use super::host::is_address;
 use super::plan::PreparedNode;
 
 /// Every node has its own value for these.
 const OWN: [&str; 5] = ["id", "peers", "zone", "tls_certificate", "tls_key"];
-/// Stands for a node's own host in an address.
-const HOST: &str = "HOST:";
 
 /// The settings of a node, as its `node.toml` has them now.
 pub(super) struct PresentNode {
     pub(super) id: u64,
+    host: String,
     pub(super) values: BTreeMap<&'static str, String>,
 }
 
@@ -24,12 +24,21 @@ impl PresentNode {
         let arguments = NodeArgs { config: Some(dir.join(format!("node-{id}/node.toml"))), ..NodeArgs::default() };
         let warn = |error: &_| eprintln!("ringraft: warning: no settings are taken from node {id}: {error}");
         let resolved = arguments.resolve_file().inspect_err(warn).ok()?;
-        let own = resolved.config.peers.0.get(&id).map(|own| format!("{}:", own.host));
-        let general = |(key, value): (&'static str, String)| {
-            let port = own.as_ref().and_then(|own| value.strip_prefix(own)).filter(|_| key.ends_with("_address"));
-            (key, port.map(|port| format!("{HOST}{port}")).unwrap_or(value))
-        };
-        Some(Self { id, values: resolved.values().into_iter().map(general).collect() })
+        let host = resolved.config.peers.0.get(&id).map(|own| own.host.clone()).unwrap_or_default();
+        Some(Self { id, host, values: resolved.values().into_iter().collect() })
+    }
+
+    /// Its value of a setting, as a new node would have it in place of `planned`.
+    fn value_for(&self, new: &PreparedNode, key: &str, planned: &str) -> String {
+        let value = &self.values[key];
+        // A machine that is given by name listens on all its addresses.
+        let is_own =
+            |host: &str| host == self.host || host == "0.0.0.0" && !is_address(self.host.trim_matches(['[', ']']));
+        match value.rsplit_once(':').filter(|(host, _)| is_own(host)).and_then(|(_, port)| port.parse().ok()) {
+            port if key == "listen" && (port.is_some() || value.is_empty()) => planned.to_owned(),
+            Some(port) if key.ends_with("_address") && value != planned => new.host.listens_at(port),
+            _ => value.clone(),
+        }
     }
 }
 
@@ -41,17 +50,11 @@ pub(super) fn common<'a>(present: &'a [PresentNode], key: &str) -> Option<&'a st
 
 /// The settings in which one of the present nodes differs from a new one, each with the value for that node if they agree.
 pub(super) fn differences(present: &[PresentNode], new: &PreparedNode) -> Vec<(&'static str, Option<String>)> {
-    let for_new = |value: &String| match value.strip_prefix(HOST).and_then(|port| port.parse().ok()) {
-        Some(port) => new.host.listens_at(port),
-        None => value.clone(),
-    };
-    let differs = |(key, own): &(&'static str, String)| {
-        let mut values: BTreeSet<String> = present.iter().map(|node| for_new(&node.values[key])).collect();
-        // Whether a machine is given by name decides `listen`.
-        let is_usual =
-            |value: &String| value == own || *key == "listen" && (value.is_empty() || value.starts_with("0.0.0.0:"));
-        let is_same = OWN.contains(key) || values.iter().all(is_usual);
-        (!is_same).then(|| (*key, values.pop_first().filter(|_| values.is_empty())))
+    let differs = |(key, planned): &(&'static str, String)| {
+        let mut values: BTreeSet<String> = present.iter().map(|node| node.value_for(new, key, planned)).collect();
+        let is_same = OWN.contains(key) || values.iter().all(|value| value == planned);
+        let fits = |value: &String| *key != "listen" || value.starts_with("0.0.0.0:") || value.starts_with("[::]:");
+        (!is_same).then(|| (*key, values.pop_first().filter(|value| values.is_empty() && fits(value))))
     };
     new.values.iter().filter_map(differs).collect()
 }

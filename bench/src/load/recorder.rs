@@ -10,13 +10,17 @@ use hdrhistogram::Histogram;
 use crate::load::workload::{LoadKind, OperationKind};
 pub use crate::targets::operation::ErrorKind;
 
-pub(crate) const LATENCY_NS_MAX: u64 = 3_600_000_000_000;
+/// A histogram has room for this at first, so that recording does not allocate.
+const USUAL_NS_MAX: u64 = 3_600_000_000_000;
 const SIGNIFICANT_DIGITS: u8 = 3;
 
-/// An empty latency histogram.
+/// An empty latency histogram. It grows for any value.
 #[must_use]
 pub fn histogram() -> Histogram<u64> {
-    Histogram::new_with_bounds(1, LATENCY_NS_MAX, SIGNIFICANT_DIGITS).expect("constant bounds are valid")
+    let mut histogram =
+        Histogram::new_with_bounds(1, USUAL_NS_MAX, SIGNIFICANT_DIGITS).expect("constant bounds are valid");
+    histogram.auto(true);
+    histogram
 }
 
 /// Histograms of one kind of operation.
@@ -91,12 +95,12 @@ impl Recorder {
         match result {
             Ok(service_ns) => {
                 self.succeeded += 1;
-                self.kind_mut(kind).service.saturating_record(service_ns.max(1));
+                self.kind_mut(kind).service += service_ns.max(1);
             }
             Err(error) => self.errors[error as usize] += 1,
         }
         if result.err().is_none_or(|error| error.is_a_latency(response_ns)) {
-            self.kind_mut(kind).response.saturating_record(response_ns.max(1));
+            self.kind_mut(kind).response += response_ns.max(1);
         }
     }
 

@@ -8,7 +8,7 @@ use std::ops::Range;
 use hdrhistogram::Histogram;
 use serde::{Deserialize, Serialize};
 
-use crate::load::recorder::{LATENCY_NS_MAX, histogram};
+use crate::load::recorder::histogram;
 use crate::load::workload::LoadKind;
 
 /// The length of an interval at first.
@@ -30,7 +30,7 @@ pub(crate) struct Latencies {
 
 impl Latencies {
     pub(crate) fn add(&mut self, kind: LoadKind, latency_ns: u64, count: u32) {
-        let latency_ns = latency_ns.clamp(1, LATENCY_NS_MAX);
+        let latency_ns = latency_ns.max(1);
         let shift = (u64::BITS - latency_ns.leading_zeros()).saturating_sub(VALUE_BITS);
         self.counts.push(((kind as u32) << KIND_SHIFT | shift << VALUE_BITS | (latency_ns >> shift) as u32, count));
         if self.counts.len() > 2 * self.compacted + 8_192 {
@@ -53,7 +53,7 @@ impl Latencies {
         let mut histogram = histogram();
         for (key, count) in self.counts.iter().filter(|it| kind.is_none_or(|kind| it.0 >> KIND_SHIFT == kind as u32)) {
             let (shift, bits) = ((key % (1 << KIND_SHIFT)) >> VALUE_BITS, key % (1 << VALUE_BITS));
-            histogram.saturating_record_n(u64::from(bits) << shift, u64::from(*count));
+            histogram.record_n(u64::from(bits) << shift, u64::from(*count)).expect("it grows");
         }
         histogram
     }

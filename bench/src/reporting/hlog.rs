@@ -15,6 +15,8 @@ use crate::load::recorder::{Recorder, histogram};
 use crate::load::timeline::Timeline;
 use crate::load::workload::LoadKind;
 
+/// 13 days: far more than the longest run with the longest timeout.
+const LATENCY_NS_MAX: u64 = 1 << 50;
 const SERVICE: &str = "-service";
 
 /// The log of a system's windows; `total` has their sum.
@@ -86,8 +88,9 @@ fn decoded(text: &str) -> Option<Histogram<u64>> {
     let (head, ours) = (bytes.get(..40)?, histogram());
     let field =
         |at: usize, length: usize| head[at..at + length].iter().fold(0, |sum, byte| sum << 8 | u64::from(*byte));
-    let expected = [bytes.len() as u64 - 40, ours.sigfig().into(), ours.low(), ours.high()];
-    let is_ours = [field(4, 4), field(12, 4), field(16, 8), field(24, 8)] == expected;
+    let expected = [bytes.len() as u64 - 40, ours.sigfig().into(), ours.low()];
+    let is_ours =
+        [field(4, 4), field(12, 4), field(16, 8)] == expected && (ours.high()..LATENCY_NS_MAX).contains(&field(24, 8));
     is_ours.then(|| Deserializer::new().deserialize(&mut bytes.as_slice()).ok())?
 }
 

@@ -310,7 +310,7 @@ impl Costs<'_> {
 
     /// Steal as a share of all CPU time in `window_ns`.
     fn steal_percent(&self, window_ns: u64) -> Option<f64> {
-        let processors = std::thread::available_parallelism().map_or(1.0, |n| n.get() as f64);
+        let processors = crate::watch::system::processors();
         let stolen_us = self.delta(|sample| sample.machine_steal_us).filter(|_| window_ns > 0)?;
         Some(rounded(stolen_us as f64 * 100.0 / (window_ns as f64 / 1e3 * processors)))
     }

@@ -188,6 +188,9 @@ impl<'a> SystemRounds<'a> {
         let measured = self.measure(&team, &mut workers, begun);
         drop(steal_threads);
         let (round, collected) = measured.map_err(|source| self.failed(source))?;
+        if round.outcome.samples.len() >= SAMPLES_MAX {
+            self.warnings.push(format!("over_time and failover times cover only the first {SAMPLES_MAX} operations"));
+        }
         self.facts = workers[0].target.facts();
         self.facts.connections = workers.iter().map(|worker| worker.target.facts().connections).sum();
         if let Some(sessions) = self.facts.settings.get_mut("sessions") {

@@ -18,7 +18,7 @@ use crate::clock::{Clock, MonotonicClock};
 use crate::figures::{rounded, time};
 use crate::watch::nodes::{EventKind, RunEvent};
 use crate::watch::scratch::Scratch;
-use crate::watch::system::{steal_us, waited_for_processor_us};
+use crate::watch::system::{processors, steal_by_processor_us, steal_us, waited_for_processor_us};
 
 /// The sampling interval.
 const STEP: Duration = Duration::from_millis(100);
@@ -115,15 +115,16 @@ fn bare_report(mut flushes: Vec<u64>, elapsed: Duration, steal_percent: Option<f
     }
 }
 
-/// The time the disk takes to make one block durable. Excludes this thread's run-queue wait, and steal, which the
-/// kernel reports in steps of 10 ms.
+/// The time the disk takes to make one block durable. Excludes this thread's run-queue wait, and the steal of one
+/// processor, which the kernel reports in steps of 10 ms.
 fn flush_us(scratch: &Scratch, number: u64) -> std::io::Result<u64> {
-    let not_the_disk = || waited_for_processor_us() + steal_us().unwrap_or(0);
-    let before_us = not_the_disk();
+    let (waited_us, steal_before) = (waited_for_processor_us(), steal_by_processor_us());
     let took_us = scratch.flush(number)?.as_micros() as u64;
-    // Only slow flushes are corrected.
-    let excused_us = if took_us > STALL_US { not_the_disk().saturating_sub(before_us) } else { 0 };
-    Ok(took_us.saturating_sub(excused_us))
+    if took_us <= STALL_US {
+        return Ok(took_us);
+    }
+    let stolen = steal_by_processor_us().into_iter().zip(steal_before).map(|(now, before)| now.saturating_sub(before));
+    Ok(took_us.saturating_sub(waited_for_processor_us().saturating_sub(waited_us) + stolen.max().unwrap_or(0)))
 }
 
 /// Samples the machine until `edges` is closed. A message on it marks the start or end of the window, and triggers a
@@ -249,10 +250,6 @@ fn report_of(rounds: &[&Watched], before_load: Option<BareReport>, processors: f
         disk_stalled_percent: (all > 0).then(|| percent(stalled as f64, all as f64)),
         verdict: None,
     }
-}
-
-fn processors() -> f64 {
-    std::thread::available_parallelism().map_or(1.0, |number| number.get() as f64)
 }
 
 fn percent(part: f64, whole: f64) -> f64 {

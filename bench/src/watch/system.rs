@@ -18,6 +18,7 @@ use std::fs;
 use std::net::SocketAddr;
 use std::os::linux::fs::MetadataExt as _;
 use std::path::Path;
+use std::sync::LazyLock;
 
 /// A server process whose CPU, memory and writes are counted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -178,6 +179,19 @@ fn machine_ticks() -> Option<(u64, u64)> {
 #[must_use]
 pub fn steal_us() -> Option<u64> {
     machine_ticks().map(|(_, steal)| steal * tick_us())
+}
+
+/// The same for each processor.
+pub(crate) fn steal_by_processor_us() -> Vec<u64> {
+    let stat = fs::read_to_string("/proc/stat").unwrap_or_default();
+    let lines = stat.lines().filter(|line| line.starts_with("cpu")).skip(1);
+    lines.filter_map(|line| Some(line.split_ascii_whitespace().nth(8)?.parse::<u64>().ok()? * tick_us())).collect()
+}
+
+/// How many processors the machine's times are of. This process may be confined to fewer.
+pub(crate) fn processors() -> f64 {
+    static COUNT: LazyLock<usize> = LazyLock::new(|| steal_by_processor_us().len().max(1));
+    *COUNT as f64
 }
 
 /// How long the calling thread has waited for a processor since it began, µs: the second number of its `schedstat`.

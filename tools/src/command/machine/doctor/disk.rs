@@ -192,7 +192,7 @@ pub(super) fn majority_flush_p50_us(folder: &Path, nodes: u64, patience: Duratio
             }
             times.sort_unstable();
             let Some(majority) = times.get(nodes / 2) else { break };
-            histogram.saturating_record(majority.duration_since(before).as_micros() as u64);
+            histogram += majority.duration_since(before).as_micros() as u64;
             if failed.is_err() || start.elapsed() > patience {
                 break;
             }

@@ -15,7 +15,7 @@ use crate::load::progress;
 use crate::load::team::GeneratorReport;
 use crate::load::timeline::{Slice, Timeline};
 use crate::load::verification::{Verification, Verifier};
-use crate::watch::nodes::{EVENTS_MAX, EventKind, NodeNews, RunEvent, keep_important};
+use crate::watch::nodes::{EVENTS_MAX, EventKind, NodeNews, RunEvent, RunEvents};
 use crate::watch::steps::{AcknowledgedWrite, StepSums, Tracer};
 
 const SECOND_NS: u64 = 1_000_000_000;
@@ -27,7 +27,7 @@ pub(crate) type NodeUse = [Option<f64>; 2];
 pub(crate) struct Collected {
     pub(crate) timeline: Timeline,
     pub(crate) steps: StepSums,
-    pub(crate) events: Vec<RunEvent>,
+    pub(crate) events: RunEvents,
     /// What each node says that it used during the window.
     pub(crate) used: BTreeMap<u64, NodeUse>,
     /// What their machines withhold from the nodes.
@@ -54,7 +54,7 @@ pub(crate) struct Collector {
 /// What it keeps while it runs.
 #[derive(Default)]
 struct RoundTally {
-    events: Vec<RunEvent>,
+    events: RunEvents,
     used: BTreeMap<u64, NodeUse>,
     caveats: BTreeSet<(u64, String)>,
     /// The latest counters of each node, and their time.
@@ -63,15 +63,6 @@ struct RoundTally {
     second: (Slice, u64),
     /// Outstanding and unsent operations of each thread.
     threads: BTreeMap<usize, (usize, u64)>,
-}
-
-impl RoundTally {
-    fn add_event(&mut self, event: Option<RunEvent>) {
-        self.events.extend(event);
-        if self.events.len() > 2 * EVENTS_MAX {
-            keep_important(&mut self.events);
-        }
-    }
 }
 
 impl Collector {
@@ -90,7 +81,8 @@ impl Collector {
                 }
             }
         }
-        tally.events.retain(|event| event.at_s * 1e9 <= self.timeline.window_ns as f64);
+        self.timeline.stalls.tidy();
+        tally.events.listed.retain(|event| event.at_s * 1e9 <= self.timeline.window_ns as f64);
         let (verification, failed_writes) = self.verifier.map(Verifier::finish).unzip();
         Collected {
             timeline: self.timeline,
@@ -137,6 +129,8 @@ impl Collector {
         }
         add(interval, operation, count);
         interval.slowest = interval.slowest.max((ended_ns.saturating_sub(intended_ns), since_ns));
+        let wait = intended_ns.saturating_sub(self.window_start_ns) as f64 / 1e9..since_ns as f64 / 1e9;
+        self.timeline.stalls.note(wait, operation.error.map_or(0, |_| count.into()));
         if let (Some(tracer), Some(entry)) = (&mut self.tracer, operation.entry) {
             tracer.add_write(AcknowledgedWrite { intended_ns, sent_ns, ended_ns, entry }, count);
         }
@@ -149,10 +143,10 @@ impl Collector {
                     tracer.add_times(node, &entries);
                 }
             }
-            NodeNews::Event { at_ns, kind, text } => tally.add_event(self.event(at_ns, 0, kind, text)),
+            NodeNews::Event { at_ns, kind, text } => self.keep(self.event(at_ns, 0, kind, text), &mut tally.events),
             NodeNews::OfNode { at_ns, length_ns, node, kind, text } => {
                 let event = self.event(at_ns, length_ns, kind, text);
-                tally.add_event(event.map(|event| RunEvent { node: Some(node), ..event }));
+                self.keep(event.map(|event| RunEvent { node: Some(node), ..event }), &mut tally.events);
             }
             NodeNews::Caveat { node, text } => _ = tally.caveats.insert((node, text)),
             NodeNews::Used { at_ns, node, cpu_us, log_flushes } => {
@@ -169,6 +163,16 @@ impl Collector {
                     *sum = more.map(|more| sum.unwrap_or(0.0) + more as f64 * share).or(*sum);
                 }
             }
+        }
+    }
+
+    fn keep(&self, event: Option<RunEvent>, events: &mut RunEvents) {
+        events.listed.extend(event);
+        if events.listed.len() > 3 * EVENTS_MAX {
+            // The operations that the newest ones hold up may not have ended.
+            let newest = events.listed.split_off(2 * EVENTS_MAX);
+            events.keep(EVENTS_MAX, &self.timeline.stalls.spans());
+            events.listed.extend(newest);
         }
     }
 

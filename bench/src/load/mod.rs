@@ -11,6 +11,7 @@ pub mod recorder;
 pub mod samples;
 pub mod schedule;
 pub(crate) mod share;
+pub(crate) mod stalls;
 pub(crate) mod team;
 pub(crate) mod timeline;
 pub(crate) mod turns;

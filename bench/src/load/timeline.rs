@@ -9,6 +9,7 @@ use hdrhistogram::Histogram;
 use serde::{Deserialize, Serialize};
 
 use crate::load::recorder::histogram;
+use crate::load::stalls::Stalls;
 use crate::load::workload::LoadKind;
 
 /// The length of an interval at first.
@@ -84,17 +85,20 @@ impl Slice {
 }
 
 /// One window. Intervals behind its end hold the answers that came late.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Timeline {
     pub(crate) began_unix_ns: u64,
     pub(crate) window_ns: u64,
     pub(crate) interval_ns: u64,
     pub(crate) intervals: Vec<Slice>,
+    /// The files of a release have none.
+    #[serde(default)]
+    pub(crate) stalls: Stalls,
 }
 
 impl Timeline {
     pub(crate) fn new(began_unix_ns: u64, window_ns: u64) -> Self {
-        Self { began_unix_ns, window_ns, interval_ns: INTERVAL_NS, intervals: Vec::new() }
+        Self { began_unix_ns, window_ns, interval_ns: INTERVAL_NS, intervals: Vec::new(), stalls: Stalls::default() }
     }
 
     /// The interval of a time since the window began.
@@ -123,6 +127,10 @@ impl Timeline {
     pub(crate) fn merge(&mut self, other: &Self) {
         let later_ns = other.began_unix_ns - self.began_unix_ns;
         self.window_ns = self.window_ns.max(later_ns + other.window_ns);
+        // Both have seen the same stalls.
+        let unlisted = self.stalls.unlisted.max(other.stalls.unlisted);
+        self.stalls.add(&other.stalls, later_ns as f64 / 1e9);
+        self.stalls.unlisted = unlisted;
         for (number, interval) in (0..).zip(&other.intervals) {
             let slowest = (interval.slowest.0, interval.slowest.1.saturating_add(later_ns));
             let middle_ns = later_ns + number * other.interval_ns + other.interval_ns / 2;
@@ -141,6 +149,16 @@ pub(crate) struct Placed<'a> {
     pub(crate) is_whole: bool,
     /// When its slowest operation was due, and when that ended.
     pub(crate) wait: Range<f64>,
+}
+
+/// The stalls of a system's windows, on that axis.
+pub(crate) fn placed_stalls(windows: &[Timeline]) -> Stalls {
+    let (mut all, mut earlier_s) = (Stalls::default(), 0.0);
+    for window in windows {
+        all.add(&window.stalls, earlier_s);
+        earlier_s += window.window_ns as f64 / 1e9;
+    }
+    all
 }
 
 /// All intervals of a system's windows.

@@ -103,6 +103,7 @@ impl Mark {
         let to_s = event.at_s + event.length_s;
         match event.kind {
             EventKind::Steal => Self { colour: 0x5a_6675, opacity: 0.1, to_s, ..line },
+            EventKind::OtherPrograms => Self { colour: 0x5b_5f97, opacity: 0.1, to_s, ..line },
             EventKind::DiskStall => Self { colour: 0xe6_9f00, opacity: 0.25, to_s, ..line },
             _ => line,
         }

@@ -18,7 +18,8 @@ use super::story::Evidence;
 use super::{hgrm, hlog, pictures, report_page, table};
 use crate::load::recorder::Recorder;
 use crate::load::samples::OperationSample;
-use crate::load::timeline::{Timeline, placed};
+use crate::load::timeline::{Timeline, placed, placed_stalls};
+use crate::watch::nodes::EVENTS_MAX;
 use crate::watch::steps::StepSums;
 use crate::watch::system::DeviceNumber;
 
@@ -41,9 +42,12 @@ impl Recording {
     /// Completes the findings, and the system's verdict on the machine.
     pub(crate) fn conclude(&mut self, system: &mut SystemReport, steal_ordered_percent: Option<u8>) {
         self.findings.conclude(system, &self.total);
+        let noted = &placed_stalls(&self.windows);
+        self.findings.events.keep(EVENTS_MAX, &noted.spans());
         let (intervals, events) = (&placed(&self.windows), &self.findings.events);
-        let story = Evidence { system, intervals, events, steal_ordered_percent }.story();
+        let story = Evidence { system, intervals, noted, events, sums: events.sums(), steal_ordered_percent }.story();
         self.findings.verdict = story.sentences;
+        self.findings.disturbances = story.disturbances.into_iter().map(String::from).collect();
         self.findings.stalls_s = story.stalls_s;
         if let Some(machine) = &mut system.machine {
             machine.verdict = story.of_tail;
@@ -86,6 +90,13 @@ impl Ended {
         systems.map(|(system, it)| Plotted { system, total: &it.total, intervals: placed(&it.windows) }).collect()
     }
 
+    /// The report of `--json`.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn figures(&self) -> serde_json::Value {
+        serde_json::to_value(self.whole()).expect("a report has only string keys")
+    }
+
     /// The latencies of the first system.
     #[doc(hidden)]
     #[must_use]
@@ -109,7 +120,7 @@ impl Ended {
 
     /// A sentence for each condition that is met.
     fn met(&self, conditions: &[FailCondition]) -> Vec<String> {
-        let figures = serde_json::to_value(self.whole()).expect("a report has only string keys");
+        let figures = self.figures();
         let totals: Vec<&Recorder> = self.recordings.iter().map(|recording| &recording.total).collect();
         conditions.iter().filter_map(|condition| condition.met_by(&figures, &totals)).collect()
     }

@@ -11,7 +11,7 @@ use crate::load::verification::Verification;
 use crate::load::workload::{LoadKind, Mix};
 use crate::reporting::report::{BenchReport, Floor, KindReport, Ratio, RunFacts, SystemReport, kind_report};
 use crate::watch::host::HostFacts;
-use crate::watch::nodes::{RunEvent, keep_important};
+use crate::watch::nodes::RunEvents;
 
 /// A system keeps up with a rate if it answers this share of it.
 pub const KEEPS_UP: f64 = 0.95;
@@ -60,13 +60,17 @@ pub(crate) struct Findings {
     /// Compare-and-sets that found another value. They are no errors.
     pub(crate) conflicts: Option<u64>,
     pub(crate) generator: GeneratorReport,
-    pub(crate) events: Vec<RunEvent>,
+    #[serde(flatten)]
+    pub(crate) events: RunEvents,
     pub(crate) verification: Option<Verification>,
     /// Whether it reached the goal of the default run, whatever was asked for.
     pub(crate) goal_reached: bool,
     /// What happened, the most important first; empty for a calm run.
     #[serde(default)]
     pub(crate) verdict: Vec<String>,
+    /// What the machine did while the slowest operations waited, the largest cause first.
+    #[serde(default)]
+    pub(crate) disturbances: Vec<String>,
     /// From and to which second answers stalled.
     #[serde(default)]
     pub(crate) stalls_s: Vec<[f64; 2]>,
@@ -82,7 +86,7 @@ impl Findings {
         self.conflicts = self.compare_and_set.map(|_| total.conflicts);
         self.error_rate = system.errors as f64 / system.operations.max(1) as f64;
         self.generator.find_limit(system);
-        keep_important(&mut self.events);
+
         self.goal_reached = misses(system, true).is_empty();
     }
 

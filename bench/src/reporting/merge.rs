@@ -9,7 +9,7 @@ use ringraft_net::text;
 use thiserror::Error;
 
 use crate::figures::{LatencyPercentiles, rounded};
-use crate::load::timeline::{INTERVAL_NS, INTERVALS_MAX};
+use crate::load::timeline::{INTERVAL_NS, INTERVALS_MAX, Timeline};
 use crate::load::workload::LoadKind;
 use crate::reporting::ended::{Ended, REPORT, Recording};
 use crate::reporting::findings::Findings;
@@ -78,8 +78,11 @@ impl Generator {
         let mut recording =
             Recording { findings, ..serde_json::from_str(&text).map_err(|error| foreign(&path, error))? };
         let [window] = recording.windows.as_mut_slice() else { return Err(problem(&path, "it has not one window")) };
-        let is_possible =
-            (INTERVAL_NS..=WINDOW_NS_MAX).contains(&window.interval_ns) && window.intervals.len() <= INTERVALS_MAX;
+        let end_s = window.interval_ns as f64 / 1e9 * window.intervals.len() as f64 + 1.0;
+        let spans = window.stalls.listed.iter().flat_map(|stall| [&stall.span, &stall.longest]);
+        let is_possible = spans.into_iter().all(|span| [0.0, span.start, span.end, end_s].is_sorted())
+            && (INTERVAL_NS..=WINDOW_NS_MAX).contains(&window.interval_ns)
+            && window.intervals.len() <= INTERVALS_MAX;
         if !is_possible || !(1..=WINDOW_NS_MAX).contains(&window.window_ns) || window.began_unix_ns > u64::MAX / 2 {
             return Err(problem(&path, "its times are impossible"));
         }
@@ -87,7 +90,7 @@ impl Generator {
             (0.0..=window.window_ns as f64 / 1e9 + 1.0).contains(&event.at_s)
                 && (0.0..=WINDOW_NS_MAX as f64 / 1e9).contains(&event.length_s)
         };
-        if !recording.findings.events.iter().all(is_inside) {
+        if !recording.findings.events.listed.iter().all(is_inside) {
             return Err(problem(&folder.join(REPORT), "it has an event that is not in its window"));
         }
         let errors = window.intervals.iter().fold(0, |sum, interval| interval.errors.saturating_add(sum));
@@ -178,6 +181,8 @@ pub fn merge(paths: &[PathBuf]) -> Result<Ended, MergeError> {
         round.server_cpu_us_per_op = system.server_cpu_us_per_op;
     }
     recording.conclude(system, report.run.steal_ordered_percent);
+    let limit = all.iter().find_map(|it| it.recording.findings.generator.limit.clone());
+    recording.findings.generator.limit = limit.or(recording.findings.generator.limit);
     report.run.interrupted = all.iter().any(|it| it.report.run.interrupted);
     report.floor = None;
     let (devices, conditions, samples) = Default::default();
@@ -187,7 +192,7 @@ pub fn merge(paths: &[PathBuf]) -> Result<Ended, MergeError> {
 fn merged_recording(all: &[Generator]) -> Recording {
     let (first, mut sum) = (&all[0].recording, Recording::default());
     let interval_ns = all.iter().map(|it| it.recording.windows[0].interval_ns).fold(0, u64::max);
-    let mut window = crate::load::timeline::Timeline { interval_ns, intervals: Vec::new(), ..first.windows[0] };
+    let mut window = Timeline { interval_ns, ..Timeline::new(first.windows[0].began_unix_ns, 0) };
     (sum.findings.workload, sum.findings.value_bytes_max) = (first.findings.workload, first.findings.value_bytes_max);
     sum.findings.mix.clone_from(&first.findings.mix);
     let mut asked = all.iter().map(|it| it.recording.findings.asked_ops_s);
@@ -202,18 +207,31 @@ fn merged_recording(all: &[Generator]) -> Recording {
         generator.processes = generator.processes.saturating_add(findings.generator.processes);
         generator.threads = generator.threads.saturating_add(findings.generator.threads);
         let later_s = (windows[0].began_unix_ns - window.began_unix_ns) as f64 / 1e9;
-        let mut events: Vec<RunEvent> =
-            findings.events.iter().map(|it| RunEvent { at_s: rounded(it.at_s + later_s), ..it.clone() }).collect();
+        let mut events: Vec<RunEvent> = findings
+            .events
+            .listed
+            .iter()
+            .map(|it| RunEvent { at_s: rounded(it.at_s + later_s), ..it.clone() })
+            .collect();
         // Each generator saw the events of the cluster, a little earlier or later.
         events.retain(|new| {
             !sum.findings
                 .events
+                .listed
                 .iter()
                 .any(|old| old.kind == new.kind && old.node == new.node && (old.at_s - new.at_s).abs() < 0.5)
         });
-        sum.findings.events.extend(events);
+        sum.findings.events.listed.extend(events);
         if let Some(verification) = &findings.verification {
             sum.findings.verification.get_or_insert_default().merge(verification);
+        }
+    }
+    // Of each kind there were as many as the generator with the most has counted.
+    let listed = sum.findings.events.sums();
+    for (kind, (count, seconds)) in all.iter().flat_map(|it| it.recording.findings.events.sums()) {
+        if let Some(listed) = listed.get(&kind).filter(|listed| listed.0 < count) {
+            let unlisted = sum.findings.events.unlisted.entry(kind).or_default();
+            *unlisted = (unlisted.0.max(count - listed.0), unlisted.1.max(seconds - listed.1));
         }
     }
     sum.windows.push(window);

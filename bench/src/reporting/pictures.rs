@@ -40,7 +40,13 @@ impl Plotted<'_> {
 
     fn marks(&self) -> Vec<Mark> {
         let findings = self.system.findings;
-        findings.stalls_s.iter().copied().map(Mark::stall).chain(findings.events.iter().map(Mark::event)).collect()
+        findings
+            .stalls_s
+            .iter()
+            .copied()
+            .map(Mark::stall)
+            .chain(findings.events.listed.iter().map(Mark::event))
+            .collect()
     }
 
     /// Milliseconds over time. An interval without an answer is a gap if operations waited, which at a low rate they

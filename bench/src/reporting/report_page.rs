@@ -11,6 +11,8 @@ use crate::figures::{count, time};
 use crate::watch::nodes::EventKind;
 use crate::watch::steps;
 
+/// The most rows of events.
+const ROWS_MAX: usize = 100;
 const HINT: &str = "Point at a plot for its values. Drag to zoom all plots over time, and double-click to go back. \
     A click in a legend hides or shows a series.";
 
@@ -120,16 +122,16 @@ fn verdicts(report: &WholeReport<'_>, met: &[String]) -> Vec<Block> {
 
 /// What the nodes did, one row each. What the machine did is only counted; the plots show it.
 fn events(system: WholeSystem<'_>) -> Vec<Block> {
-    let (mut grid, all) = (Grid::new(["event", "second"]), &system.findings.events);
-    let of_machine = [EventKind::Steal, EventKind::DiskStall];
-    for event in all.iter().filter(|event| !of_machine.contains(&event.kind)) {
-        grid.row([event.text.clone(), format!("{:.2}", event.at_s)]);
-    }
-    let counted = of_machine.into_iter().filter_map(|kind| {
-        let lengths: Vec<f64> = all.iter().filter(|event| event.kind == kind).map(|event| event.length_s).collect();
-        let sum_s: f64 = lengths.iter().sum();
-        (!lengths.is_empty())
-            .then(|| Block::Note(format!("{} x {}, for {sum_s:.2} s in all", lengths.len(), kind.name())))
+    let (mut grid, mut shown) = (Grid::new(["event", "second"]), system.findings.events.clone());
+    let (all, of_machine) = (shown.sums(), [EventKind::Steal, EventKind::DiskStall, EventKind::OtherPrograms]);
+    shown.listed.retain(|event| !of_machine.contains(&event.kind));
+    shown.keep(ROWS_MAX, &system.findings.stalls_s.iter().map(|[from, to]| *from..*to).collect::<Vec<_>>());
+    shown.listed.iter().for_each(|event| grid.row([event.text.clone(), format!("{:.2}", event.at_s)]));
+    let counted = all.iter().filter(|sum| of_machine.contains(sum.0) || shown.unlisted.contains_key(sum.0));
+    let counted = counted.map(|(kind, (number, seconds))| {
+        let lasted = if *seconds > 0.0 { format!(", for {seconds:.2} s") } else { String::new() };
+        let some = if shown.unlisted.contains_key(kind) { "; only the most important are shown" } else { "" };
+        Block::Note(format!("{number} x {}{lasted} in all{some}", kind.name()))
     });
     let heading = (!all.is_empty()).then(|| Block::Heading(format!("Events of {}", system.report.target.name())));
     heading.into_iter().chain((!grid.rows.is_empty()).then_some(Block::Table(grid))).chain(counted).collect()

@@ -6,36 +6,43 @@
 //! |---|---|---|
 //! | a silent node | its silence begins with the stall | it lasts half of the longest wait |
 //! | an election | it ends within the stall | always |
-//! | steal, a slow flush | it overlaps the wait | it took a third of the wait; of steal, the mean of the run is deducted |
+//! | steal, other programs, a slow flush | it overlaps the wait | it took a third of the wait; of steal, the mean of the run is deducted |
 //! | background work | most of the slowest operations waited during it | they are twice as frequent then as otherwise |
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use super::findings::GOAL_P99_US;
 use super::report::SystemReport;
 use crate::figures::{count, rounded, time};
+use crate::load::stalls::{STALL_S, Stall, Stalls, length};
 use crate::load::timeline::Placed;
-use crate::watch::nodes::{EventKind, RunEvent};
+use crate::watch::nodes::{EventKind, EventSums, NODE_SLACK_S, RunEvent, RunEvents};
 use crate::watch::steps::slowest_waited_for;
 
-/// A wait is a stall if it is this long, and [`STALL_RATIO`] times the median latency of calm intervals.
-const STALL_S: f64 = 0.1;
+/// A wait is a stall if it lasts [`STALL_S`], and so many times the median latency of calm intervals.
 const STALL_RATIO: f64 = 10.0;
 /// More stalls are only counted.
 const STALLS_TOLD_MAX: usize = 3;
 /// The machine is sampled so often, so the time of steal is known no better.
 const SAMPLE_S: f64 = 0.1;
-/// The time of an event of the nodes may be off by so much.
-const NODE_SLACK_S: f64 = 0.3;
+/// The slowest operation of a longer interval says nothing about its other ones.
+const COARSE_S: f64 = 5.0;
 /// In a closed loop all operations queue, so the p99 counts as a tail only above this multiple of the median.
 const TAIL_RATIO: f64 = 3.0;
+
+const ORDERED: &str = "--steal took the cores";
+const STEAL: &str = "the host took processor time away (steal)";
+const PROGRAMS: &str = "other programs took the cores";
+const DISK: &str = "the bare disk stood still";
 
 /// What is known of one system.
 pub(super) struct Evidence<'a> {
     pub(super) system: &'a SystemReport,
     pub(super) intervals: &'a [Placed<'a>],
-    pub(super) events: &'a [RunEvent],
+    pub(super) noted: &'a Stalls,
+    pub(super) events: &'a RunEvents,
+    pub(super) sums: EventSums,
     /// The share of `--steal`, which the kernel does not count as steal.
     pub(super) steal_ordered_percent: Option<u8>,
 }
@@ -47,16 +54,22 @@ pub(super) struct Story {
     pub(super) stalls_s: Vec<[f64; 2]>,
     /// Whether the machine explains a long tail; `None` if there is none.
     pub(super) of_tail: Option<String>,
+    pub(super) disturbances: Vec<&'static str>,
 }
 
-/// A time in which some operation waited for long, or all failed, without a break.
-struct Stall {
-    span: Range<f64>,
-    longest: Range<f64>,
+/// What the machine did to the slowest 1% of the operations.
+struct Blame {
+    causes: Vec<&'static str>,
+    /// The share of them that it has delayed, if that is known.
+    share: Option<f64>,
+    waited: String,
 }
 
-fn length(span: &Range<f64>) -> f64 {
-    span.end - span.start
+/// The causes of at least some size, the largest first.
+fn largest(sizes: impl IntoIterator<Item = (&'static str, f64)>, least: f64) -> Vec<&'static str> {
+    let mut sizes: Vec<_> = sizes.into_iter().filter(|cause| cause.1 > 0.0 && cause.1 >= least).collect();
+    sizes.sort_by(|one, other| other.1.total_cmp(&one.1));
+    sizes.into_iter().map(|cause| cause.0).collect()
 }
 
 fn overlap(event: &RunEvent, from_s: f64, to_s: f64) -> f64 {
@@ -75,44 +88,63 @@ fn nodes_of(events: &[&RunEvent]) -> String {
 
 impl Evidence<'_> {
     pub(super) fn story(&self) -> Story {
-        let mut stalls = self.stalls();
+        let Stalls { listed: mut stalls, unlisted, .. } = self.stalls();
         let stalls_s = stalls.iter().map(|stall| [stall.span.start, stall.span.end].map(rounded)).collect();
         stalls.sort_by(|one, other| length(&other.longest).total_cmp(&length(&one.longest)));
         let mut sentences: Vec<String> =
             stalls.iter().take(STALLS_TOLD_MAX).map(|stall| self.of_stall(stall)).collect();
-        match stalls.len().saturating_sub(STALLS_TOLD_MAX) {
+        match unlisted.saturating_add(stalls.len().saturating_sub(STALLS_TOLD_MAX) as u64) {
             0 => {}
             1 => sentences.push("there was one more stall, a shorter one".to_owned()),
             more => sentences.push(format!("there were {more} shorter stalls")),
         }
-        let is_stalled = |interval: &Placed<'_>| stalls.iter().any(|stall| stall.span.contains(&interval.wait.start));
-        let is_told = self.share_of_tail(is_stalled) >= 0.5;
-        let of_tail = self.of_tail(is_told);
+        let is_stalled = |interval: &Placed<'_>| {
+            stalls.iter().any(|stall| stall.span.contains(&interval.wait.start.midpoint(interval.wait.end)))
+        };
+        let is_told = if self.is_coarse() {
+            self.system.latency_us.p99 / 1e6 >= self.stall_min_s()
+        } else {
+            self.share_of_tail(is_stalled) >= 0.5
+        };
+        let blame = if self.is_coarse() && !is_told { self.blame_by_time() } else { self.blame_by_waits() };
+        let of_tail = self.of_tail(is_told, &blame);
         sentences.extend(of_tail.clone().filter(|_| !is_told));
-        sentences.extend(self.of_background().filter(|_| self.has_tail() && !is_told));
-        Story { sentences, stalls_s, of_tail }
+        sentences.extend(self.of_background().filter(|_| self.has_tail() && !is_told && !self.is_coarse()));
+        Story { sentences, stalls_s, of_tail, disturbances: if self.has_tail() { blame.causes } else { Vec::new() } }
     }
 
-    /// In the order of time.
-    fn stalls(&self) -> Vec<Stall> {
+    fn interval_s(&self) -> f64 {
+        self.intervals.first().map_or(0.0, |first| length(&first.span))
+    }
+
+    fn is_coarse(&self) -> bool {
+        self.interval_s() > COARSE_S
+    }
+
+    fn stall_min_s(&self) -> f64 {
         let answered = self.intervals.iter().filter(|interval| interval.slice.achieved > 0);
         let mut medians: Vec<u64> = answered.map(|interval| interval.latencies.value_at_quantile(0.5)).collect();
         medians.sort_unstable();
         let calm_s = medians.get(medians.len() / 4).map_or(0.0, |ns| *ns as f64 / 1e9);
+        STALL_S.max(STALL_RATIO * calm_s)
+    }
+
+    /// In the order of time. An interval shows only one, so those that were noted are better once intervals have grown,
+    /// unless such waits are usual in this run.
+    fn stalls(&self) -> Stalls {
+        let least_s = self.stall_min_s();
+        if self.interval_s() > STALL_S && least_s <= STALL_S && !self.noted.listed.is_empty() {
+            return self.noted.clone();
+        }
         let waits = self.intervals.iter().map(|interval| interval.wait.clone()).chain(self.failures());
-        let mut waits: Vec<Range<f64>> =
-            waits.filter(|wait| length(wait) >= STALL_S.max(STALL_RATIO * calm_s)).collect();
-        waits.sort_by(|one, other| one.start.total_cmp(&other.start));
-        let mut stalls: Vec<Stall> = Vec::new();
-        for wait in waits {
-            match stalls.last_mut().filter(|last| wait.start < last.span.end) {
-                Some(last) => {
-                    last.span.end = last.span.end.max(wait.end);
-                    if length(&wait) > length(&last.longest) {
-                        last.longest = wait;
-                    }
-                }
-                None => stalls.push(Stall { span: wait.clone(), longest: wait }),
+        let mut stalls = Stalls::default();
+        stalls.listed = waits.filter(|wait| length(wait) >= least_s).map(Stall::of).collect();
+        stalls.tidy();
+        for Stall { span, latency_max_s, errors, has_gap, .. } in &mut stalls.listed {
+            for it in self.intervals.iter().filter(|it| it.span.end >= span.start && it.span.start <= span.end) {
+                *latency_max_s = latency_max_s.max(length(&it.wait));
+                *errors = errors.saturating_add(it.slice.errors);
+                *has_gap |= it.is_whole && it.slice.achieved == 0 && span.contains(&it.span.start);
             }
         }
         stalls
@@ -127,24 +159,12 @@ impl Evidence<'_> {
         })
     }
 
-    /// What the operations of a stall went through.
-    fn suffered(&self, stall: &Stall) -> String {
-        let inside =
-            || self.intervals.iter().filter(|it| it.span.end >= stall.span.start && it.span.start <= stall.span.end);
-        let waited = time(inside().map(|interval| length(&interval.wait)).fold(0.0, f64::max) * 1e6);
-        match inside().fold(0, |sum, interval| interval.slice.errors.saturating_add(sum)) {
-            0 => format!("operations waited up to {waited}"),
-            failed => format!("operations waited up to {waited} and {} failed", count(failed as f64)),
-        }
-    }
-
     fn of_stall(&self, stall: &Stall) -> String {
         let Range { start, end } = stall.span;
         let mut told = self.of_nodes(stall);
         let of_machine = self.of_machine(&stall.longest).join(" and ");
         if told.is_empty() {
-            let is_gap = |it: &Placed<'_>| it.is_whole && it.slice.achieved == 0 && stall.span.contains(&it.span.start);
-            let verb = if self.intervals.iter().any(is_gap) { "stalled" } else { "were late" };
+            let verb = if stall.has_gap { "stalled" } else { "were late" };
             told.push(format!("answers {verb} from {start:.1} s to {end:.1} s"));
         }
         let cause = match (of_machine.is_empty(), self.not_the_machine()) {
@@ -152,15 +172,21 @@ impl Evidence<'_> {
             (true, Some(not)) if self.of_nodes(stall).is_empty() => format!(", and {not} it"),
             (true, _) => String::new(),
         };
-        format!("{}: {}{cause}", told.join(", and "), self.suffered(stall))
+        let failed =
+            if stall.errors > 0 { format!(" and {} failed", count(stall.errors as f64)) } else { String::new() };
+        format!("{}: operations waited up to {}{failed}{cause}", told.join(", and "), time(stall.latency_max_s * 1e6))
     }
 
     fn events(&self, kind: EventKind) -> impl Iterator<Item = &RunEvent> {
-        self.events.iter().filter(move |event| event.kind == kind)
+        self.events.listed.iter().filter(move |event| event.kind == kind)
     }
 
     fn is_answered_after(&self, stall: &Stall) -> bool {
-        self.intervals.iter().any(|interval| interval.span.end >= stall.longest.end && interval.slice.achieved > 0)
+        stall.longest.end < self.intervals.last().map_or(0.0, |last| last.span.end)
+            && self
+                .intervals
+                .iter()
+                .any(|interval| interval.span.end >= stall.longest.end && interval.slice.achieved > 0)
     }
 
     /// The silences and elections that belong to a stall.
@@ -185,7 +211,7 @@ impl Evidence<'_> {
         went.into_iter().chain(took).chain(back).collect()
     }
 
-    /// What the machine did that accounts for a wait.
+    /// What the machine did that accounts for a wait, the largest cause first.
     fn of_machine(&self, wait: &Range<f64>) -> Vec<&'static str> {
         let (from_s, to_s) = (wait.start - SAMPLE_S, wait.end + SAMPLE_S);
         let stolen = |event: &RunEvent| overlap(event, from_s, to_s) * event.percent.unwrap_or(0.0) / 100.0;
@@ -194,12 +220,19 @@ impl Evidence<'_> {
         let stolen_s = self.events(EventKind::Steal).map(stolen).sum::<f64>() - usual_s;
         let ordered_s = 2.0 * SAMPLE_S * f64::from(self.steal_ordered_percent.unwrap_or(0)) / 100.0;
         let flushing_s = self.events(EventKind::DiskStall).map(|event| overlap(event, wait.start, wait.end)).sum();
-        let causes = [
-            (ordered_s, "--steal took the cores"),
-            (stolen_s, "the host took processor time away (steal)"),
-            (flushing_s, "the bare disk stood still"),
-        ];
-        causes.into_iter().filter(|cause| cause.0 > 0.0 && cause.0 >= length(wait) / 3.0).map(|cause| cause.1).collect()
+        let crowded_s = self.events(EventKind::OtherPrograms).map(stolen).sum::<f64>();
+        largest(
+            [(ORDERED, ordered_s), (STEAL, stolen_s), (PROGRAMS, crowded_s), (DISK, flushing_s)],
+            length(wait) / 3.0,
+        )
+    }
+
+    /// The share of the cores that such events took while they lasted.
+    fn share_of_cores(&self, kind: EventKind) -> f64 {
+        let add =
+            |sum: (f64, f64), it: &RunEvent| (sum.0 + it.length_s * it.percent.unwrap_or(0.0), sum.1 + it.length_s);
+        let (taken, length_s) = self.events(kind).fold((0.0, 0.0), add);
+        taken / 100.0 / length_s.max(SAMPLE_S)
     }
 
     /// The start of a clause that clears the machine; `None` if that was not watched.
@@ -249,24 +282,55 @@ impl Evidence<'_> {
         ))
     }
 
+    fn blame_by_waits(&self) -> Blame {
+        let all: BTreeSet<&str> = self.intervals.iter().flat_map(|it| self.of_machine(&it.wait)).collect();
+        let frequent =
+            all.into_iter().filter(|cause| self.share_of_tail(|it| self.of_machine(&it.wait).contains(cause)) >= 0.1);
+        let mut causes: Vec<&str> = frequent.collect();
+        causes.sort_by_cached_key(|cause| {
+            (self.share_of_tail(|it| self.of_machine(&it.wait).first() == Some(cause)) * -1e6) as i64
+        });
+        let share = self.share_of_tail(|it| !self.of_machine(&it.wait).is_empty());
+        let waited = format!("{:.0}% of the slowest operations waited while {}", share * 100.0, causes.join(", or "));
+        Blame { causes, share: Some(share), waited }
+    }
+
+    /// What lasts for 0.5% of the time can delay half of the slowest operations.
+    fn blame_by_time(&self) -> Blame {
+        let of = |kind| (100.0 * self.share_of_time(kind), self.share_of_cores(kind));
+        let sizes = BTreeMap::from([
+            (ORDERED, (self.steal_ordered_percent.map_or(0.0, f64::from), 1.0)),
+            (STEAL, of(EventKind::Steal)),
+            (PROGRAMS, of(EventKind::OtherPrograms)),
+            (DISK, (self.system.machine.as_ref().and_then(|machine| machine.disk_stalled_percent).unwrap_or(0.0), 1.0)),
+        ]);
+        let lasting = sizes.iter().filter(|(_, (percent, _))| *percent >= 0.5);
+        let causes = largest(lasting.map(|(cause, (percent, share))| (*cause, percent * share)), 0.0);
+        let each: Vec<String> =
+            causes.iter().map(|cause| format!("{cause} in {:.1}% of the time", sizes[cause].0)).collect();
+        Blame { causes, share: None, waited: each.join(", and ") }
+    }
+
+    fn share_of_time(&self, kind: EventKind) -> f64 {
+        self.sums.get(&kind).zip(self.intervals.last()).map_or(0.0, |(sum, last)| (sum.1 / last.span.end).min(1.0))
+    }
+
     /// The steps of the slowest puts are no cause if those puts waited for a stall, which `is_told` says.
-    fn of_tail(&self, is_told: bool) -> Option<String> {
+    fn of_tail(&self, is_told: bool, Blame { causes, share, waited }: &Blame) -> Option<String> {
         let latency = &self.system.latency_us;
         if !self.has_tail() {
             return None;
         }
         let p99 = time(latency.p99);
-        let causes: BTreeSet<&str> = self.intervals.iter().flat_map(|it| self.of_machine(&it.wait)).collect();
-        let is_frequent = |cause: &&str| self.share_of_tail(|it| self.of_machine(&it.wait).contains(cause)) >= 0.1;
-        let causes = causes.into_iter().filter(is_frequent).collect::<Vec<_>>().join(", or ");
-        let share = self.share_of_tail(|interval| !self.of_machine(&interval.wait).is_empty());
-        let waited = format!("{:.0}% of the slowest operations waited while {causes}", share * 100.0);
         // A few puts among many gets do not set the p99.
         let steps = self.system.steps.as_ref().filter(|steps| steps.writes as u64 >= latency.samples / 4 && !is_told);
         let step = steps.and_then(slowest_waited_for);
         let step = step.map(|step| format!("the slowest 1% of the puts waited longest for this: {step}"));
         let unexplained = match (causes.is_empty(), self.not_the_machine()) {
-            (false, _) if share >= 0.5 => return Some(format!("this machine can explain the p99 of {p99}: {waited}")),
+            (false, _) if share.is_none() => format!("this machine may have a part in the p99 of {p99}: {waited}"),
+            (false, _) if *share >= Some(0.5) => {
+                return Some(format!("this machine can explain the p99 of {p99}: {waited}"));
+            }
             (false, _) => format!("this machine explains only a part of the p99 of {p99}: {waited}"),
             (true, Some(not)) => format!("{not} the p99 of {p99}"),
             (true, None) => return step,

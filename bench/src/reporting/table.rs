@@ -1,6 +1,6 @@
 //! The report as text: a table with one column per system, notes below it, and the verdicts last.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
 pub use crate::compat::format;
@@ -8,7 +8,6 @@ use crate::figures::{LatencyPercentiles, count, time};
 use crate::reporting::findings::{WholeReport, WholeSystem};
 use crate::reporting::page::{Grid, printable};
 use crate::reporting::report::{NodeReport, SystemReport};
-use crate::watch::nodes::EventKind;
 use crate::watch::steps;
 
 /// More events than this are only counted.
@@ -193,13 +192,12 @@ pub(crate) fn warnings(system: WholeSystem<'_>) -> Vec<String> {
 }
 
 fn events(system: WholeSystem<'_>) -> Vec<String> {
-    let events = &system.findings.events;
+    let events = &system.findings.events.listed;
     if events.len() <= EVENTS_SHOWN_MAX {
         return named(system.report, events.iter().map(|event| format!("at {:.1} s {}", event.at_s, event.text)));
     }
-    let mut counts: BTreeMap<EventKind, usize> = BTreeMap::new();
-    events.iter().for_each(|event| *counts.entry(event.kind).or_default() += 1);
-    let counts: Vec<String> = counts.iter().map(|(kind, count)| format!("{count} x {}", kind.name())).collect();
+    let counts: Vec<String> =
+        system.findings.events.sums().iter().map(|(kind, (count, _))| format!("{count} x {}", kind.name())).collect();
     named(system.report, [format!("events: {}", counts.join(", "))])
 }
 

@@ -22,7 +22,7 @@ use crate::load::progress::{self, RunObserver};
 use crate::load::samples::SAMPLES_MAX;
 use crate::load::share::Share;
 use crate::load::team::{CommonWindow, TeamLoad, Worker, on_threads};
-use crate::load::timeline::{INTERVALS_MAX, Timeline};
+use crate::load::timeline::{INTERVALS_MAX, Timeline, placed_stalls};
 use crate::load::verification::{Verification, Verifier};
 use crate::load::workload::{Workload, WorkloadOptions};
 use crate::reporting::ended::Recording;
@@ -36,7 +36,7 @@ use crate::targets::ringraft_http::RingraftHttpTarget;
 use crate::targets::{LoadTarget, TargetError, TargetFacts};
 use crate::watch::cluster::Cluster;
 use crate::watch::machine::{self, BareReport, CountFlushes};
-use crate::watch::nodes::{RunEvent, WatchNodes, keep_important};
+use crate::watch::nodes::{EVENTS_MAX, WatchNodes};
 use crate::watch::scratch::Scratch;
 use crate::watch::steal::StealThreads;
 use crate::watch::steps::{self, Tracer};
@@ -285,8 +285,9 @@ impl<'a> SystemRounds<'a> {
                 scope.spawn(move || watch(*clock, is_over, &|news| drop(sender.send(ToCollector::News(news)))));
             }
             let (edge, edges) = mpsc::channel();
-            let is_local = !self.sampler.servers().is_empty();
-            let watching = is_local.then(|| scope.spawn(move || machine::watch(clock, scratch, count_flushes, &edges)));
+            let (is_local, sampler) = (!self.sampler.servers().is_empty(), &self.sampler);
+            let watching = is_local
+                .then(|| scope.spawn(move || machine::watch_beside(sampler, clock, scratch, count_flushes, &edges)));
             let mut observer = RunObserver::new(&self.sampler, String::new(), false);
             (observer.begun, observer.edge) = (Some(begun), Some(edge));
             let journal = |thread| Journal::new(sender.clone(), thread, self.args.more.verify);
@@ -340,9 +341,8 @@ impl<'a> SystemRounds<'a> {
         }
         let of_machine = round.watched.iter().flat_map(|watched| watched.events(round.outcome.window_start_ns));
         let earlier_s = windows.iter().map(|window| window.window_ns).sum::<u64>() as f64 / 1e9;
-        let events = collected.events.into_iter().chain(of_machine);
-        findings.events.extend(events.map(|event| RunEvent { at_s: rounded(earlier_s + event.at_s), ..event }));
-        keep_important(&mut findings.events);
+        collected.events.listed.extend(of_machine);
+        findings.events.add(collected.events, earlier_s);
         self.caveats.extend(collected.caveats);
         for (node, more) in collected.used {
             let sums = self.used.entry(node).or_insert([Some(0.0); 2]);
@@ -350,6 +350,7 @@ impl<'a> SystemRounds<'a> {
         }
         collected.timeline.window_ns = round.outcome.window_ns;
         windows.push(collected.timeline);
+        findings.events.keep(EVENTS_MAX, &placed_stalls(windows).spans());
         self.failed_writes = collected.failed_writes;
         self.rounds.push(round);
     }

@@ -1,4 +1,4 @@
-//! Measures how the machine disturbed a run: CPU steal and disk stalls.
+//! Measures how the machine disturbed a run: CPU steal, other programs and disk stalls.
 //!
 //! One thread samples ten times per second. It reads `/proc/stat`, and writes and flushes one block of a probe file
 //! next to the servers' data.
@@ -7,6 +7,7 @@
 //! could not be measured is absent.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::path::Path;
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::time::{Duration, Instant};
@@ -18,7 +19,7 @@ use crate::clock::{Clock, MonotonicClock};
 use crate::figures::{rounded, time};
 use crate::watch::nodes::{EventKind, RunEvent};
 use crate::watch::scratch::Scratch;
-use crate::watch::system::{processors, steal_by_processor_us, steal_us, waited_for_processor_us};
+use crate::watch::system::{Sampler, processors, steal_by_processor_us, steal_us, waited_for_processor_us};
 
 /// The sampling interval.
 const STEP: Duration = Duration::from_millis(100);
@@ -28,6 +29,10 @@ pub const STALL_US: u64 = 10_000;
 const FELT_PERCENT: f64 = 10.0;
 /// From this share on, steal is an event apart from the lighter steal around it.
 const HEAVY_PERCENT: f64 = 35.0;
+/// Other programs disturb a [`STEP`] if they take the first share of its CPU time while the second is in use. A smaller share
+/// may be the kernel's work for the servers.
+const FOREIGN_PERCENT: f64 = 35.0;
+const CROWDED_PERCENT: f64 = 75.0;
 /// How long the disk is probed before the load.
 const BEFORE: Duration = Duration::from_secs(1);
 /// Blocks of the file that is flushed.
@@ -79,6 +84,8 @@ pub struct Watched {
     pub(crate) steal: Vec<StealReading>,
     /// (timestamp in ns, flush duration in µs)
     pub(crate) flushes: Vec<(u64, u64)>,
+    /// When other programs disturbed, in ns, and their CPU time in µs.
+    pub(crate) crowded: Vec<(Range<u64>, f64)>,
     /// Flushes of the nodes' logs at the window's edges.
     pub log_flushes: Vec<BTreeMap<u64, u64>>,
 }
@@ -135,11 +142,28 @@ pub fn watch(
     count: Option<&CountFlushes<'_>>,
     edges: &Receiver<()>,
 ) -> Watched {
-    let mut seen = Watched::default();
+    watch_beside(&Sampler::new(&[]), clock, scratch, count, edges)
+}
+
+/// Also looks for programs other than these servers.
+pub(crate) fn watch_beside(
+    servers: &Sampler,
+    clock: &MonotonicClock,
+    scratch: Option<&Scratch>,
+    count: Option<&CountFlushes<'_>>,
+    edges: &Receiver<()>,
+) -> Watched {
+    let (mut seen, mut last) = (Watched::default(), None);
     loop {
         match edges.recv_timeout(STEP) {
             Ok(()) => seen.log_flushes.extend(count.map(|count| count())),
-            Err(RecvTimeoutError::Timeout) => seen.observe(clock, scratch),
+            Err(RecvTimeoutError::Timeout) => {
+                let now = servers.busy_and_foreign_us().map(|times| (clock.now(), times));
+                if let Some(((from_ns, before), (to_ns, after))) = std::mem::replace(&mut last, now).zip(now) {
+                    seen.note_programs(from_ns..to_ns, after[0] - before[0], after[1] - before[1]);
+                }
+                seen.observe(clock, scratch);
+            }
             Err(RecvTimeoutError::Disconnected) => return seen,
         }
     }
@@ -154,16 +178,25 @@ impl Watched {
         self.flushes.extend(flushed.map(|took_us| (at_ns, took_us)));
     }
 
+    fn note_programs(&mut self, step: Range<u64>, busy_us: f64, foreign_us: f64) {
+        if percent_of(&step, busy_us) >= CROWDED_PERCENT && percent_of(&step, foreign_us) >= FOREIGN_PERCENT {
+            let (earlier, earlier_us) =
+                self.crowded.pop_if(|last| last.0.end == step.start).unwrap_or((step.clone(), 0.0));
+            self.crowded.push((earlier.start..step.end, earlier_us + foreign_us));
+        }
+    }
+
     /// Keeps only the samples within the window.
     #[must_use]
     pub fn within(mut self, start_ns: u64, window_ns: u64) -> Self {
         let window = start_ns..start_ns.saturating_add(window_ns);
         self.steal.retain(|reading| window.contains(&reading.at_ns));
         self.flushes.retain(|(at_ns, _)| window.contains(at_ns));
+        self.crowded.retain(|(span, _)| span.start < window.end && window.start < span.end);
         self
     }
 
-    /// The disk stalls, and each stretch of steal that was felt, in a window that began at `start_ns`.
+    /// The disk stalls, and each stretch of steal or of other programs, in a window that began at `start_ns`.
     pub(crate) fn events(&self, start_ns: u64) -> Vec<RunEvent> {
         let stalls = self.flushes.iter().filter(|flush| flush.1 > STALL_US).map(|&(at_ns, took_us)| {
             let text = format!("a flush took {}", time(took_us as f64));
@@ -182,7 +215,18 @@ impl Watched {
                 ..RunEvent::new(begin.at_ns - start_ns, length_ns, EventKind::Steal, text)
             }
         });
-        stalls.chain(steals).collect()
+        let programs = self.crowded.iter().map(|(span, used_us)| {
+            let (percent, from_ns) = (percent_of(span, *used_us).min(100.0), span.start.max(start_ns));
+            let text = format!(
+                "other programs took {percent:.0}% of the processor time for {}",
+                time((span.end - from_ns) as f64 / 1e3)
+            );
+            RunEvent {
+                percent: Some(percent),
+                ..RunEvent::new(from_ns - start_ns, span.end - from_ns, EventKind::OtherPrograms, text)
+            }
+        });
+        stalls.chain(steals).chain(programs).collect()
     }
 
     /// Steal over a sliding one-second window.
@@ -250,6 +294,11 @@ fn report_of(rounds: &[&Watched], before_load: Option<BareReport>, processors: f
         disk_stalled_percent: (all > 0).then(|| percent(stalled as f64, all as f64)),
         verdict: None,
     }
+}
+
+/// A CPU time as a share of what all processors have in a span of nanoseconds.
+fn percent_of(span: &Range<u64>, used_us: f64) -> f64 {
+    percent(used_us * 1e3, (span.end - span.start) as f64 * processors())
 }
 
 fn percent(part: f64, whole: f64) -> f64 {

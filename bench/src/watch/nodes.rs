@@ -1,5 +1,7 @@
 //! What the nodes of a ringraft cluster say about themselves during a run.
 
+use std::collections::BTreeMap;
+use std::ops::Range;
 use std::sync::atomic::AtomicBool;
 
 use ringraft_net::wire::EntryTimes;
@@ -53,6 +55,8 @@ pub enum NodeNews {
 
 /// The most events of a system that are kept.
 pub(crate) const EVENTS_MAX: usize = 1_000;
+/// The time of an event of the nodes may be off by so much.
+pub(crate) const NODE_SLACK_S: f64 = 0.3;
 
 /// Something that happened during the measurement.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -65,7 +69,7 @@ pub(crate) struct RunEvent {
     #[serde(default)]
     pub(crate) length_s: f64,
     pub(crate) node: Option<u64>,
-    /// Of steal: the share of the processor time that was taken.
+    /// Of steal and other programs: the share of the processor time that was taken.
     pub(crate) percent: Option<f64>,
 }
 
@@ -77,16 +81,61 @@ impl RunEvent {
     }
 }
 
-/// Sorts events by time. Of too many it keeps silences, elections and changes of members first, and then what took
-/// most time from the machine.
-pub(crate) fn keep_important(events: &mut Vec<RunEvent>) {
-    let weight = |event: &RunEvent| match event.kind {
-        EventKind::SilentNode | EventKind::Election | EventKind::Members => f64::INFINITY,
-        _ => event.length_s * event.percent.unwrap_or(100.0),
-    };
-    events.sort_by(|one, other| weight(other).total_cmp(&weight(one)));
-    events.truncate(EVENTS_MAX);
-    events.sort_by(|one, other| one.at_s.total_cmp(&other.at_s));
+/// How many events there were of each kind, and their seconds together.
+pub(crate) type EventSums = BTreeMap<EventKind, (u64, f64)>;
+
+fn add_up(sums: &mut EventSums, more: impl IntoIterator<Item = (EventKind, (u64, f64))>) {
+    for (kind, (count, seconds)) in more {
+        let sum = sums.entry(kind).or_default();
+        *sum = (sum.0.saturating_add(count), rounded(sum.1 + seconds));
+    }
+}
+
+/// The events of a run. Of too many, those that matter least are only counted.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub(crate) struct RunEvents {
+    #[serde(rename = "events")]
+    pub(crate) listed: Vec<RunEvent>,
+    #[serde(rename = "events_unlisted", default)]
+    pub(crate) unlisted: EventSums,
+}
+
+impl RunEvents {
+    /// Of all events, listed or not.
+    pub(crate) fn sums(&self) -> EventSums {
+        let mut sums = self.unlisted.clone();
+        add_up(&mut sums, self.listed.iter().map(|event| (event.kind, (1, event.length_s))));
+        sums
+    }
+
+    /// Adds those of a round that began so much later.
+    pub(crate) fn add(&mut self, other: Self, later_s: f64) {
+        self.listed
+            .extend(other.listed.into_iter().map(|event| RunEvent { at_s: rounded(later_s + event.at_s), ..event }));
+        add_up(&mut self.unlisted, other.unlisted);
+    }
+
+    /// Keeps `most` in the order of time. The kinds share the list, so that a flood of one hides no other. Within
+    /// its kind, an event weighs as much as its own length and that of the longest stall at its time.
+    pub(crate) fn keep(&mut self, most: usize, stalls: &[Range<f64>]) {
+        let weight = |event: &RunEvent| {
+            let (from_s, to_s) = (event.at_s - NODE_SLACK_S, event.at_s + event.length_s + NODE_SLACK_S);
+            let near = stalls.iter().filter(|stall| stall.start <= to_s && from_s <= stall.end);
+            near.map(|stall| stall.end - stall.start).fold(0.0, f64::max)
+                + event.length_s * event.percent.unwrap_or(100.0) / 100.0
+        };
+        if self.listed.len() > most {
+            self.listed.sort_by_cached_key(|event| (-weight(event) * 1e6) as i64);
+            let mut counts = BTreeMap::new();
+            let rank =
+                |event: RunEvent| (*counts.entry(event.kind).and_modify(|count| *count += 1).or_insert(0), event);
+            let mut ranked: Vec<(usize, RunEvent)> = self.listed.drain(..).map(rank).collect();
+            ranked.sort_by_key(|it| it.0);
+            add_up(&mut self.unlisted, ranked.drain(most..).map(|(_, event)| (event.kind, (1, event.length_s))));
+            self.listed = ranked.into_iter().map(|it| it.1).collect();
+        }
+        self.listed.sort_by(|one, other| one.at_s.total_cmp(&other.at_s));
+    }
 }
 
 /// The kinds of events on the time axis.
@@ -108,6 +157,8 @@ pub enum EventKind {
     Steal,
     /// A node worked on a long task. The text of the event is the task.
     Background,
+    /// The cores were busy, much of it with programs other than the servers and the generator.
+    OtherPrograms,
 }
 
 impl EventKind {
@@ -122,6 +173,7 @@ impl EventKind {
             Self::DiskStall => "disk stall",
             Self::Steal => "steal",
             Self::Background => "background work",
+            Self::OtherPrograms => "other programs",
         }
     }
 }
@@ -136,7 +188,9 @@ mod tests {
         let mut events: Vec<RunEvent> = (0..2_000).map(|at_s| event(at_s, 20_000_000, EventKind::DiskStall)).collect();
         let late = [event(3_000, 900_000_000, EventKind::DiskStall), event(3_001, 0, EventKind::Election)];
         events.extend(late.clone());
-        keep_important(&mut events);
-        assert!(events.len() == EVENTS_MAX && events.ends_with(&late));
+        let mut events = RunEvents { listed: events, ..RunEvents::default() };
+        events.keep(EVENTS_MAX, &[]);
+        assert!(events.listed.len() == EVENTS_MAX && events.listed.ends_with(&late));
+        assert_eq!(events.sums()[&EventKind::DiskStall], (2_001, 40.9));
     }
 }

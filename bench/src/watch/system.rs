@@ -150,6 +150,15 @@ impl Sampler {
         }
     }
 
+    /// The time so far in which the processors were busy or stolen, and the part of it that neither the servers, the
+    /// generator nor the host had, µs.
+    pub(crate) fn busy_and_foreign_us(&self) -> Option<[f64; 2]> {
+        let (busy, stolen) = machine_ticks().filter(|_| !self.servers.is_empty())?;
+        let servers: u64 = self.servers.iter().map(|it| parse_cpu_ticks(&read(it.pid, "stat")?)).sum::<Option<_>>()?;
+        let us = |ticks: u64| (ticks * self.tick_us) as f64;
+        Some([us(busy + stolen), us(busy) - us(servers) - generator_cpu_us() as f64])
+    }
+
     fn device(&self) -> Option<DeviceCounters> {
         if self.devices.is_empty() {
             return None;

@@ -4,7 +4,7 @@ use super::*;
 use crate::figures::LatencyPercentiles;
 use crate::load::arguments::{BenchArgs, TargetName};
 use crate::load::recorder::Recorder;
-use crate::load::timeline::{INTERVALS_MAX, Timeline, placed};
+use crate::load::timeline::{INTERVALS_MAX, Timeline, placed, placed_stalls};
 use crate::load::workload::LoadKind;
 use crate::reporting::report::{Deployment, of_system};
 use crate::targets::TargetFacts;
@@ -53,6 +53,7 @@ impl MadeUp {
             *if failed.is_some() { &mut slice.errors } else { &mut slice.achieved } += 1;
             slice.latencies.add(LoadKind::Put, (ended - due) * MS, 1);
             slice.slowest = slice.slowest.max(((ended - due) * MS, ended * MS));
+            window.stalls.note(due as f64 / 1e3..ended as f64 / 1e3, failed.is_some().into());
             total.record(LoadKind::Put, Ok(1), (ended - due) * MS);
         }
         let (args, place) = (BenchArgs::defaults(), Deployment::default());
@@ -69,8 +70,11 @@ impl MadeUp {
         };
         let windows = [window];
         let Self { events, steal_ordered_percent, .. } = self;
+        let events = &RunEvents { listed: events.clone(), ..RunEvents::default() };
         Evidence {
             system: &system,
+            noted: &placed_stalls(&windows),
+            sums: events.sums(),
             intervals: &placed(&windows),
             events,
             steal_ordered_percent: *steal_ordered_percent,
@@ -185,4 +189,21 @@ fn the_background_task_that_fits_the_tail_is_named() {
     let both = said(vec![task("scrubbing", 0..9_000), task("sorting keys", 3_000..5_000)]);
     assert!(both.ends_with("background work: sorting keys on node 2"), "{both}");
     assert!(!said(vec![task("scrubbing", 6_000..9_000)]).contains("scrubbing"));
+}
+
+#[test]
+fn the_largest_cause_of_a_tail_comes_first() {
+    let programs = RunEvent { kind: EventKind::OtherPrograms, ..steal(40.0, 0..10_000) };
+    for (stolen, [first, second]) in [(20.0, [PROGRAMS, STEAL]), (60.0, [STEAL, PROGRAMS])] {
+        let pauses = (0..20).map(|turn| turn * 500..turn * 500 + 40).collect();
+        let run = MadeUp { pauses, events: vec![steal(stolen, 0..10_000), programs.clone()], ..MadeUp::default() };
+        run.says(
+            "this machine can explain",
+            &format!("100% of the slowest operations waited while {first}, or {second}"),
+        );
+        let long = MadeUp { intervals_max: Some(2), ..run };
+        long.says("this machine may have a part", &format!("{second} in 100.0% of the time"));
+        assert_eq!(long.story().disturbances, [first, second]);
+    }
+    MadeUp::paused(3_000..6_000, &[programs]).says("answers stalled", PROGRAMS);
 }

@@ -192,7 +192,8 @@ impl Workload {
             return (kind, key_number);
         }
         let drawn = self.chooser.draw(&mut self.random);
-        (kind, if self.blend.keys == KeyChoice::Latest { self.latest_key(drawn) } else { drawn })
+        let is_age = matches!(self.blend.keys, KeyChoice::Latest | KeyChoice::Exponential { .. });
+        (kind, if is_age { self.latest_key(drawn) } else { drawn })
     }
 
     fn inserted_key(&self, insert: u64) -> u64 {

@@ -1,4 +1,4 @@
-//! Workload files of YCSB: Java properties, with the names and defaults of its `CoreWorkload` and `Client`.
+//! Workload files of YCSB and go-ycsb: Java properties, with the names and defaults of its `CoreWorkload` and `Client`.
 //!
 //! Invariant: each property of a file has an effect, is named as ignored, or is refused.
 
@@ -21,6 +21,7 @@ const VALUE_BYTES_MAX: u32 = 1 << 20;
 const SCAN_KEYS_MAX: u32 = ringraft_net::limits::RANGE_KEYS_MAX as u32;
 /// The longest `--duration`.
 const SECONDS_MAX: u64 = 86_400;
+const EXPANSIONS_MAX: usize = 16;
 const PROPORTIONS: [(&str, LoadKind, f64); 5] = [
     ("readproportion", LoadKind::Get, 0.95),
     ("updateproportion", LoadKind::Put, 0.05),
@@ -28,6 +29,28 @@ const PROPORTIONS: [(&str, LoadKind, f64); 5] = [
     ("scanproportion", LoadKind::Scan, 0.0),
     ("readmodifywriteproportion", LoadKind::ReadModifyWrite, 0.0),
 ];
+
+/// Empties the lines that are comments. Unlike Java, the library reads escapes in them, such as the `\u` of a Windows path.
+fn without_comments(text: &str) -> String {
+    let mut is_continued = false;
+    let kept = |line: &str| {
+        let line = if !is_continued && line.trim_start().starts_with(['#', '!']) { "" } else { line };
+        is_continued = (line.len() - line.trim_end_matches('\\').len()) % 2 == 1;
+        format!("{line}\n")
+    };
+    text.lines().flat_map(|line| line.split('\r')).map(kept).collect()
+}
+
+/// Replaces `${name}` by that property, or else by that environment variable, as go-ycsb does.
+fn expanded(value: &str, properties: &BTreeMap<String, String>) -> String {
+    let once = |value: &String| {
+        let (before, rest) = value.split_once("${")?;
+        let (name, after) = rest.split_once('}')?;
+        let part = properties.get(name).cloned().or_else(|| std::env::var(name).ok())?;
+        (part.len() <= VALUE_CHARS_MAX).then(|| format!("{before}{part}{after}"))
+    };
+    std::iter::successors(Some(value.to_owned()), once).take(EXPANSIONS_MAX).last().unwrap_or_default()
+}
 
 /// The properties of a file that have had no effect yet.
 pub(crate) struct WorkloadFile(BTreeMap<String, String>);
@@ -38,11 +61,11 @@ impl WorkloadFile {
     }
 
     fn parse(text: &str) -> Result<Self, String> {
-        let mut properties = BTreeMap::new();
+        let (mut properties, text) = (BTreeMap::new(), without_comments(text));
         let mut lines = PropertiesIter::new_with_encoding(text.as_bytes(), encoding_rs::UTF_8);
         let read = lines.read_into(|name, value| _ = properties.insert(name, value.trim().to_owned()));
         read.map_err(|error| excerpt(error, VALUE_CHARS_MAX))?;
-        Ok(Self(properties))
+        Ok(Self(properties.iter().map(|(name, value)| (name.clone(), expanded(value, &properties))).collect()))
     }
 
     /// Sets the flags that the file has values for, except those that the user has `given`. Returns its operations.
@@ -51,10 +74,16 @@ impl WorkloadFile {
         if !names.clone().any(|name| self.0.contains_key(name)) {
             return Err(format!("it is no workload of YCSB: it has none of {}", names.collect::<Vec<_>>().join(", ")));
         }
-        if let Some(class) = self.0.remove("workload").filter(|class| !class.ends_with("CoreWorkload")) {
-            return Err(format!("workload is {}, and only CoreWorkload is known", excerpt(class, VALUE_CHARS_MAX)));
+        if let Some(class) =
+            self.0.remove("workload").filter(|class| !class.ends_with("CoreWorkload") && class != "core")
+        {
+            return Err(format!(
+                "workload is {}, and only CoreWorkload (in go-ycsb: core) is known",
+                excerpt(class, VALUE_CHARS_MAX)
+            ));
         }
-        if !given("keys") {
+        // Zero stands for a count from the command line.
+        if !given("keys") && self.0.get("recordcount").is_none_or(|count| count != "0") {
             args.keys = self.number("recordcount", 1..=KEYS_MAX)?.unwrap_or(args.keys);
         }
         if !given("value_size") {
@@ -122,14 +151,22 @@ impl WorkloadFile {
                 keys: self.number("hotspotdatafraction", 0.0..=1.0)?.unwrap_or(0.2),
                 operations: self.number("hotspotopnfraction", 0.0..=1.0)?.unwrap_or(0.8),
             },
+            Some("exponential") => {
+                let percent: f64 = self.number("exponential.percentile", 0.001..=99.999_999)?.unwrap_or(95.0);
+                let newest = self.number("exponential.frac", 1e-9..=1e3)?.unwrap_or(0.857_142_857_1);
+                KeyChoice::Exponential { decay: -(1.0 - percent / 100.0).ln() / newest }
+            }
             Some(other) => {
                 let other = excerpt(other, VALUE_CHARS_MAX);
                 return Err(format!(
-                    "requestdistribution is `{other}`: use uniform, zipfian, latest, hotspot or sequential"
+                    "requestdistribution is `{other}`: use uniform, zipfian, latest, exponential, hotspot or sequential"
                 ));
             }
         };
         let mut blend = Blend::new(&weights, keys);
+        if blend.share(LoadKind::Scan) == 0.0 {
+            self.0.retain(|name, _| !["minscanlength", "maxscanlength"].contains(&name.as_str()));
+        }
         let least = self.number("minscanlength", 1..=SCAN_KEYS_MAX)?.unwrap_or(1);
         blend.scan_keys = least..=self.number("maxscanlength", least..=SCAN_KEYS_MAX)?.unwrap_or(least.max(1_000));
         self.take_if("scanlengthdistribution", "uniform");
@@ -160,7 +197,14 @@ impl WorkloadFile {
         range: RangeInclusive<T>,
     ) -> Result<Option<T>, String> {
         let Some(text) = self.0.remove(name) else { return Ok(None) };
-        let number = text.parse().ok().filter(|number| range.contains(number));
+        // Java reads `0.5d` and `0.5f`.
+        let number = text
+            .strip_suffix(['d', 'D', 'f', 'F'])
+            .filter(|number| number.contains('.'))
+            .unwrap_or(&text)
+            .parse()
+            .ok()
+            .filter(|number| range.contains(number));
         number.map(Some).ok_or_else(|| {
             let text = excerpt(&text, VALUE_CHARS_MAX);
             format!("{name} is `{text}`, and must be a number from {} to {}", range.start(), range.end())
@@ -203,6 +247,21 @@ mod tests {
     }
 
     #[test]
+    fn what_the_tools_of_ycsb_accept_reads_like_a_clean_file() {
+        for text in [
+            "workload=core\nrecordcount=20\nreadproportion=0.15",
+            "# D:\\bench\\updates\\\r\nrecordcount=20\r ! \\u\rreadproportion=0.15",
+            "note=a\\\n#b\\\nworkload=other\nrecordcount=20\nreadproportion=.15d",
+            "n=2\nm=${n}\nrecordcount=${m}0\nreadproportion=15e-2\nmaxscanlength=100000",
+        ] {
+            let (args, blend, _) = applied(text, &[]).unwrap();
+            assert_eq!((args.keys, &*blend.description()), (20, "75% get, 25% put, uniform keys"), "{text}");
+        }
+        let (_, blend, ignored) = applied("recordcount=0\nrequestdistribution=exponential", &[]).unwrap();
+        assert!(matches!(blend.keys, KeyChoice::Exponential { decay: 3.49..3.5 }) && ignored == ["recordcount"]);
+    }
+
+    #[test]
     fn mistakes_are_named() {
         assert_eq!(
             applied("recordcount=1\nreadProporton=1", &[]).unwrap().2,
@@ -216,7 +275,7 @@ mod tests {
             ("workload=site.ycsb.workloads.TimeSeriesWorkload", "only CoreWorkload"),
             ("recordcount=1\nrequestdistribution=normal", "use uniform"),
             ("recordcount=1\nfieldcount=20000", "at most 1048576"),
-            ("recordcount=1\nminscanlength=9\nmaxscanlength=8", "from 9 to 4096"),
+            ("scanproportion=1\nminscanlength=9\nmaxscanlength=8", "from 9 to 4096"),
         ] {
             let error = applied(text, &[]).unwrap_err();
             assert!(error.contains(said), "{text}: {error}");
@@ -227,8 +286,22 @@ mod tests {
     fn any_text_is_refused_or_gives_a_load() {
         let names =
             ["recordcount", "readproportion", "updateproportion", "fieldcount", "fieldlength", "target", "é", "#"];
-        let values =
-            ["0", "1", "0.5", "-1", "4294967295", "1048576", "inf", "1e-320", "", "\\", "\\u12", "\\ud800", "\0"];
+        let values = [
+            "0",
+            "1",
+            "0.5",
+            "-1",
+            "4294967295",
+            "1048576",
+            "inf",
+            "1e-320",
+            "",
+            "\\",
+            "\\u12",
+            "\\ud800",
+            "${target}${target}",
+            "\0",
+        ];
         let mut random = SmallRng::seed_from_u64(1);
         let mut accepted = 0;
         for _ in 0..1_000 {

@@ -2,7 +2,7 @@
 
 use rand::rngs::SmallRng;
 use rand::{Rng, RngCore};
-use rand_distr::{Distribution as _, Zipf};
+use rand_distr::{Distribution as _, Exp1, Zipf};
 
 use super::values::{mix, scale};
 
@@ -23,6 +23,10 @@ pub(crate) enum KeyChoice {
     Ycsb,
     /// The newest key has the first zipfian rank.
     Latest,
+    /// The newest key is e to the power of `decay` times as frequent as the oldest.
+    Exponential {
+        decay: f64,
+    },
     /// The first keys, a share of all, get a share of the operations.
     Hotspot {
         keys: f64,
@@ -37,6 +41,7 @@ impl KeyChoice {
             Self::Uniform => "uniform keys".to_owned(),
             Self::Zipfian | Self::Ycsb => "zipfian keys".to_owned(),
             Self::Latest => "latest keys".to_owned(),
+            Self::Exponential { .. } => "exponential keys".to_owned(),
             Self::Hotspot { keys, operations } => {
                 format!("{:.1}% of them on {:.1}% of the keys", operations * 100.0, keys * 100.0)
             }
@@ -62,7 +67,7 @@ impl KeyChooser {
         Self { choice, keys, zipf, last: first + keys - 1 }
     }
 
-    /// The number of a key; for [`KeyChoice::Latest`], how many keys are newer.
+    /// The number of a key; for [`KeyChoice::Latest`] and [`KeyChoice::Exponential`], how many keys are newer.
     pub(super) fn draw(&mut self, random: &mut SmallRng) -> u64 {
         match self.choice {
             KeyChoice::Uniform => scale(random.next_u64(), self.keys),
@@ -72,6 +77,10 @@ impl KeyChooser {
                 let hot = ((self.keys as f64 * keys) as u64).clamp(1, self.keys);
                 let is_hot = hot == self.keys || random.random_bool(operations);
                 random.random_range(if is_hot { 0..hot } else { hot..self.keys })
+            }
+            // The distribution has no memory, so wrapping around is the same as drawing again, which YCSB does.
+            KeyChoice::Exponential { decay } => {
+                ((random.sample::<f64, _>(Exp1) / decay).fract() * self.keys as f64) as u64
             }
             KeyChoice::Sequential => {
                 self.last = (self.last + 1) % self.keys;

@@ -23,7 +23,7 @@ use super::compare::{self, Compare};
 use super::scenario::{self, Scenario};
 use super::suite::{self, Suite};
 use super::sweep::{self, Sweep};
-use super::testbed::{Testbed, measure_secured, once};
+use super::testbed::{self, Testbed, measure_secured, once};
 use super::turns::{self, Turns};
 use super::{idle, interrupt};
 use crate::command::machine::doctor;
@@ -149,7 +149,7 @@ pub(crate) fn run(arguments: &Bench) -> Result<CommandOutcome> {
     }
     let scenario = arguments.grow.then_some(Scenario::Grow).or(arguments.outage.then_some(Scenario::Outage));
     let scenario = scenario.or(arguments.background.then_some(Scenario::Background));
-    let load = &prepared(&arguments.load, scenario.is_some())?;
+    let load = &prepared(arguments, scenario.is_some())?;
     let start = || Testbed::start(arguments.dir.as_deref(), arguments.binary.as_deref(), &arguments.shape()?, &stop);
     if let Some(scenario) = scenario {
         scenario::prepare_output(scenario, load)?;
@@ -175,8 +175,8 @@ pub(crate) fn run(arguments: &Bench) -> Result<CommandOutcome> {
 
 /// Checks a load, and says what the user must know before it runs. An endless load is ended by its caller, whatever a
 /// workload file says.
-pub(super) fn prepared(load: &Arguments, is_endless: bool) -> Result<Arguments> {
-    let mut load = load.clone();
+pub(super) fn prepared(bench: &Bench, is_endless: bool) -> Result<Arguments> {
+    let mut load = bench.load.clone();
     load.given.extend(is_endless.then(|| "duration".to_owned()));
     load.prepare().map_err(Usage::of)?;
     ringraft_bench::check_rights(&load)?;
@@ -184,6 +184,13 @@ pub(super) fn prepared(load: &Arguments, is_endless: bool) -> Result<Arguments> 
         let warning =
             "this measures a temporary cluster, not that of RINGRAFT_ENDPOINTS; only --endpoints names a running one";
         load.warnings.push(warning.to_owned());
+    }
+    load.warnings.extend(testbed::other_cluster(bench.dir.as_deref()).filter(|_| load.needs_cluster()));
+    for rival in load.systems().into_iter().filter(|system| *system != TargetName::Ringraft) {
+        eprintln!(
+            "ringraft: the load writes keys that begin with {KEY_PREFIX} into {}. They stay there.",
+            rival.name()
+        );
     }
     load.warnings.iter().for_each(|warning| eprintln!("ringraft: {warning}"));
     Ok(load)
@@ -238,7 +245,7 @@ fn in_cluster_of_others(bench: &Arguments, stop: &AtomicBool) -> Result<(Ended, 
     let trouble =
         cleaned.context(format!("some keys of the load, which begin with {KEY_PREFIX}, are still there")).err();
     if let (Err(_), Some(trouble)) = (&ended, &trouble) {
-        eprintln!("ringraft: {trouble:#}");
+        eprintln!("ringraft: if the load has begun, {trouble:#}");
     }
     Ok((ended?, trouble))
 }

@@ -11,7 +11,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use anyhow::{Context, Result, ensure};
 use clap::Args;
 use ringraft_bench::figures::median;
-use ringraft_bench::internal::{Across, Block, Chart, Grid, Line, MedianRatio, Page, Tile, Tone, in_turns};
+use ringraft_bench::internal::{Across, Block, Chart, Grid, Line, MedianRatio, Page, Tile, Tone};
 use serde::Serialize;
 
 use super::reports::{self, System};
@@ -20,6 +20,8 @@ use super::reports::{self, System};
 const CHANCE_MAX: f64 = 0.1;
 /// Above this CPU steal, latencies say more about the host than about the builds.
 const STEAL_PERCENT: f64 = 5.0;
+/// With fewer, chance alone would often put all ratios on one side.
+const ROUNDS_MIN: usize = 5;
 const REPORT: &str = "compare.json";
 
 const EXAMPLES: &str = "\
@@ -43,7 +45,7 @@ pub(crate) struct Compare {
     #[arg(value_name = "NOW")]
     now: PathBuf,
     /// Number of rounds, at least 5; each runs both builds once. More rounds show smaller differences
-    #[arg(long, value_name = "N", default_value_t = 6, value_parser = clap::value_parser!(u32).range(5..=1_000))]
+    #[arg(long, value_name = "N", default_value_t = 6, value_parser = clap::value_parser!(u32).range(ROUNDS_MIN as i64..=1_000))]
     rounds: u32,
     /// Ignore differences of up to this many percent
     #[arg(long, value_name = "PERCENT", default_value_t = 3.0, value_parser = percent)]
@@ -136,13 +138,12 @@ pub(super) fn run(arguments: &Compare, stop: &AtomicBool) -> Result<bool> {
     if let Some(folder) = &arguments.output {
         reports::prepare_folder(folder, REPORT)?;
     }
-    let runs = in_turns(2, arguments.rounds, |round, build| {
+    let runs = reports::whole_rounds(2, arguments.rounds, |round, build| {
         let (binary, round) =
             ([&arguments.before, &arguments.now][build], format!("round {} of {}", round + 1, arguments.rounds));
-        let report = reports::run(binary, &arguments.bench_arguments);
-        ensure!(!stop.load(Ordering::Relaxed), "stopped in {round}");
+        let report = reports::run(binary, &arguments.bench_arguments, stop);
         let report = report.with_context(|| format!("{round}: {} bench failed", binary.display()))?;
-        let run = report.system;
+        let Some(run) = report.into_iter().flatten().next() else { return Ok(None) };
         ensure!(run.errors == 0, "{round}: {} bench failed: {} operations failed", binary.display(), run.errors);
         eprintln!(
             "{round}: {}: {:.0} operations/s, p99 {:.0} us",
@@ -150,7 +151,7 @@ pub(super) fn run(arguments: &Compare, stop: &AtomicBool) -> Result<bool> {
             run.achieved_ops_s,
             run.latency_us.p99
         );
-        Ok(run)
+        Ok(Some(run))
     })?;
     let comparison = compare(arguments, &std::iter::zip(runs[0].clone(), runs[1].clone()).collect::<Vec<_>>());
     let (as_json, page) = (serde_json::to_string_pretty(&comparison)?, page(&comparison));
@@ -159,7 +160,10 @@ pub(super) fn run(arguments: &Compare, stop: &AtomicBool) -> Result<bool> {
         reports::write(folder, "compare.html", &page.html())
     });
     println!("{}", if arguments.json { as_json } else { page.text() });
-    written.map(|()| comparison.figures.iter().all(|figure| figure.verdict != ComparisonVerdict::Worse))
+    written.map(|()| {
+        !stop.load(Ordering::Relaxed)
+            && comparison.figures.iter().all(|figure| figure.verdict != ComparisonVerdict::Worse)
+    })
 }
 
 fn compare(arguments: &Compare, rounds: &[(System, System)]) -> Comparison {
@@ -173,6 +177,10 @@ fn compare(arguments: &Compare, rounds: &[(System, System)]) -> Comparison {
     Comparison {
         warnings: runs
             .flat_map(|(build, run)| run.warnings.iter().map(move |text| format!("{build}: {text}")))
+            .chain(
+                (rounds.len() < arguments.rounds as usize)
+                    .then(|| format!("stopped early; a verdict needs {ROUNDS_MIN} rounds")),
+            )
             .collect(),
         before: arguments.before.clone(),
         now: arguments.now.clone(),
@@ -191,7 +199,7 @@ fn judge(figure: Figure, rounds: &[(f64, f64)], tolerance_percent: f64) -> Optio
     }
     let MedianRatio { ratio, ratio_low: low, ratio_high: high } =
         MedianRatio::of(rounds.iter().map(|(before, now)| (*now, *before)), CHANCE_MAX)?;
-    let is_large = (ratio - 1.0).abs() * 100.0 > tolerance_percent;
+    let is_large = rounds.len() >= ROUNDS_MIN && (ratio - 1.0).abs() * 100.0 > tolerance_percent;
     let verdict = match (low > 1.0, high < 1.0) {
         (true, _) if is_large && figure.more_is_better => ComparisonVerdict::Better,
         (_, true) if is_large && !figure.more_is_better => ComparisonVerdict::Better,

@@ -1,22 +1,21 @@
 //! Runs `ringraft bench` of any build as a child process and parses its report, and saves what is made of such reports.
 //!
-//! Invariant: only fields that every release writes are read.
+//! Invariants: only fields that every release writes are needed. A summary has the [`caveats`] of all its runs.
 
+use std::collections::BTreeSet;
 use std::fs;
+use std::os::unix::process::CommandExt;
 use std::path::Path;
-use std::process::{Command, Stdio};
+use std::process::{Command, Output};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Mutex, PoisonError};
 
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Context, Result, ensure};
+use ringraft_bench::internal::in_turns;
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 
-/// The results of the main system, and of its rivals under the same load.
-#[derive(Clone, Debug, Deserialize)]
-pub(super) struct ParsedReport {
-    #[serde(flatten)]
-    pub(super) system: System,
-    #[serde(default)]
-    pub(super) rivals: Vec<System>,
-}
+use super::interrupt;
 
 /// The figures of one system; names and units are those of `ringraft bench --json`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -29,6 +28,42 @@ pub(super) struct System {
     pub(super) steal_percent: Option<f64>,
     #[serde(default)]
     pub(super) warnings: Vec<String>,
+    #[serde(skip)]
+    pub(super) is_generator_bound: bool,
+}
+
+impl System {
+    /// Those of a report: the main one, and then its rivals.
+    pub(super) fn all_of(report: &Value) -> Result<Vec<Self>> {
+        let read = |system: &Value| {
+            let is_generator_bound = system["generator"]["limit"].is_string();
+            Ok(Self { warnings: own_caveats(system), is_generator_bound, ..Self::deserialize(system)? })
+        };
+        std::iter::once(report).chain(items(&report["rivals"])).map(read).collect()
+    }
+}
+
+fn items(array: &Value) -> impl Iterator<Item = &Value> {
+    array.as_array().into_iter().flatten()
+}
+
+/// They have no figures, so that those of many runs are said once.
+fn own_caveats(system: &Value) -> Vec<String> {
+    let texts = |key: &str| items(&system[key]).filter_map(Value::as_str);
+    let limit = system["generator"]["limit"].is_string().then_some("the generator was the limit");
+    let disturbances = texts("disturbances").map(|cause| format!("the machine was in the way: {cause}"));
+    texts("warnings").chain(limit).map(String::from).chain(disturbances).collect()
+}
+
+/// The reasons to read a report with care.
+pub(super) fn caveats(report: &Value) -> Vec<String> {
+    let mut all = own_caveats(report);
+    for rival in items(&report["rivals"]) {
+        all.extend(
+            own_caveats(rival).iter().map(|text| format!("{}: {text}", rival["target"].as_str().unwrap_or("a rival"))),
+        );
+    }
+    all
 }
 
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
@@ -37,20 +72,56 @@ pub(super) struct ParsedLatency {
     pub(super) p99: f64,
 }
 
-/// Runs `BINARY bench --json ARGUMENTS`. A run in which operations failed has a report, too.
-pub(super) fn run(binary: &Path, arguments: &[String]) -> Result<ParsedReport> {
-    // A name without a slash would be searched in PATH.
-    let binary = std::path::absolute(binary)?;
-    let mut command = Command::new(binary);
-    command.args(["bench", "--json"]).args(arguments).stdin(Stdio::null());
-    let output = command.output().context("it cannot be run")?;
-    let report: serde_json::Result<ParsedReport> = serde_json::from_slice(&output.stdout);
-    let is_explained =
-        |report: &ParsedReport| report.system.errors > 0 || report.rivals.iter().any(|rival| rival.errors > 0);
-    if !output.status.success() && !report.as_ref().is_ok_and(is_explained) {
-        bail!("{}: {}", output.status, String::from_utf8_lossy(&output.stderr).trim());
+/// Runs a command; `None` if it was stopped. Its notices, such as on keys that it leaves, are passed on once.
+pub(super) fn output(command: &mut Command, stop: &AtomicBool) -> Result<Option<Output>> {
+    static SAID: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
+    if stop.load(Ordering::Relaxed) {
+        return Ok(None);
     }
-    report.context("its report is not understood")
+    let output = interrupt::output(command)?;
+    // Without a report, the caller's error has them.
+    for line in String::from_utf8_lossy(&output.stderr)
+        .lines()
+        .filter(|_| !output.stdout.is_empty() || stop.load(Ordering::Relaxed))
+    {
+        if line.starts_with("ringraft: ") && SAID.lock().unwrap_or_else(PoisonError::into_inner).insert(line.to_owned())
+        {
+            eprintln!("{line}");
+        }
+    }
+    Ok(Some(output).filter(|_| !stop.load(Ordering::Relaxed)))
+}
+
+/// Runs `BINARY bench --json ARGUMENTS`; `None` if it was stopped. A run in which operations failed has a report, too.
+pub(super) fn run(binary: &Path, arguments: &[String], stop: &AtomicBool) -> Result<Option<Vec<System>>> {
+    // A name without a slash would be searched in PATH.
+    let mut command = Command::new(std::path::absolute(binary)?);
+    command.process_group(0); // a release that gets a signal twice does not clean up
+    let Some(output) = output(command.args(["bench", "--json"]).args(arguments), stop)? else { return Ok(None) };
+    let systems = serde_json::from_slice(&output.stdout).map_err(Into::into).and_then(|report| System::all_of(&report));
+    let is_explained = output.status.code() == Some(1) && systems.iter().flatten().any(|system| system.errors > 0);
+    ensure!(
+        output.status.success() || is_explained,
+        "{}: {}",
+        output.status,
+        String::from_utf8_lossy(&output.stderr).trim()
+    );
+    systems.map(Some).context("its report is not understood")
+}
+
+/// Takes turns until a run is stopped. Returns each rival's results of the rounds that are whole.
+pub(super) fn whole_rounds<T>(
+    rivals: usize,
+    rounds: u32,
+    mut run: impl FnMut(u32, usize) -> Result<Option<T>>,
+) -> Result<Vec<Vec<T>>> {
+    let mut goes_on = true;
+    let results = in_turns(rivals, rounds, |round, rival| {
+        if goes_on { run(round, rival).inspect(|result| goes_on = result.is_some()) } else { Ok(None) }
+    })?;
+    let whole = results.iter().map(|own| own.iter().flatten().count()).min().unwrap_or(0);
+    ensure!(whole > 0, "stopped in round 1 of {rounds}");
+    Ok(results.into_iter().map(|own| own.into_iter().flatten().take(whole).collect()).collect())
 }
 
 /// Makes a folder for results, unless it has this report already.
@@ -74,9 +145,13 @@ mod tests {
     fn a_report_is_read_as_bench_writes_it() {
         let system = r#""target": "ringraft", "achieved_ops_s": 9.5, "errors": 0,
             "latency_us": {"p50": 1.5, "p90": 2, "p99": 3.5}, "server_cpu_us_per_op": null, "steal_percent": 0.1"#;
-        let text = format!(r#"{{{system}, "run": {{}}, "rivals": [{{{system}}}]}}"#);
-        let ParsedReport { system, rivals, .. } = serde_json::from_str(&text).expect("a report");
+        let text = format!(
+            r#"{{{system}, "run": {{}}, "disturbances": ["x"], "rivals": [{{{system}, "generator": {{"limit": "busy"}}}}]}}"#
+        );
+        let report = serde_json::from_str(&text).expect("a report");
+        let [system, rival] = &System::all_of(&report).unwrap()[..] else { panic!("two systems") };
         assert_eq!((system.achieved_ops_s, system.latency_us.p99, system.server_cpu_us_per_op), (9.5, 3.5, None));
-        assert_eq!(rivals.len(), 1);
+        assert_eq!(rival.warnings, ["the generator was the limit"]);
+        assert_eq!(caveats(&report), ["the machine was in the way: x", "ringraft: the generator was the limit"]);
     }
 }

@@ -144,6 +144,7 @@ pub(super) fn run(scenario: Scenario, load: &Arguments, testbed: &mut Testbed<'_
     let (steps, mut load) = (scenario.steps(), load.clone());
     load.bench.warmup = BEFORE;
     let (mut phases, mut is_good, mut has_violation, mut outage) = (Vec::new(), true, false, None);
+    let mut warnings = testbed.caveats.clone();
     for (&step, output) in steps.iter().zip(outputs(scenario, &load)) {
         let (phase, ended) = match measured(&load, testbed, &mut outage, step) {
             // The steps that are done are still reported.
@@ -162,9 +163,11 @@ pub(super) fn run(scenario: Scenario, load: &Arguments, testbed: &mut Testbed<'_
             .into_iter()
             .chain(judged.err().into_iter().flatten())
             .for_each(|line| eprintln!("  {line}"));
+        let own = super::reports::caveats(&ended.figures()).into_iter().filter(|text| !testbed.caveats.contains(text));
+        warnings.extend(own.map(|text| format!("{}: {text}", phase.step)));
         phases.push(phase);
     }
-    print(&phases, &testbed.caveats, load.json)?;
+    print(&phases, &warnings, load.json)?;
     Ok(if has_violation { COMPARE_FAILED } else { CommandOutcome::of(phases.len() == steps.len() && is_good) })
 }
 

@@ -3,30 +3,37 @@
 //! Invariant: each rate has a run of its own, on a new temporary cluster unless `--endpoints` names one, so no rate suffers
 //! from the one before it.
 
-use std::collections::{BTreeMap, BTreeSet};
+mod curve;
+mod search;
+
+use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result};
 use clap::Args;
 use ringraft_bench::duration;
-use ringraft_bench::figures::{count, time};
-use ringraft_bench::internal::{Across, Block, Chart, Grid, KEEPS_UP, Line, Page, Tile, Tone};
-use serde::Serialize;
+use ringraft_bench::figures::time;
 
+use self::curve::{Curve, Point};
+use self::search::Showing;
 use super::reports::{self, System};
 use crate::command::shared::outcome::Usage;
 
 /// The flags of `ringraft bench` that name another system. Each takes one value.
 const RIVAL_FLAGS: [&str; 3] = ["--etcd", "--redis", "--valkey"];
-const LIMIT_COLOUR: u32 = 0xb3_141f;
-const REPORT: &str = "sweep.json";
+/// The window of a run of a search, unless it is given. The runs that confirm are so many times as long.
+const PROBE: Duration = Duration::from_secs(10);
+const LONGER: u32 = 3;
 
 const EXAMPLES: &str = "\
 Examples:
   ringraft bench sweep
       the curve of a temporary cluster, in rounds of 30 s
+  ringraft bench sweep --search -- --endpoints 10.0.0.1:7100
+      how much that cluster can take with a p99 of at most 10 ms
   ringraft bench sweep --rates 1000,10000,100000 --output results -- --duration 10s --nodes 5
       three rates for a cluster of five nodes; figures and plots go to the folder results
   ringraft bench sweep -- --duration 10s --redis 127.0.0.1:6379
@@ -40,8 +47,12 @@ Examples:
 pub(crate) struct Sweep {
     /// Operations per second, from low to high. The sweep ends early when no system keeps up
     #[arg(long, value_name = "N,..", value_delimiter = ',', value_parser = clap::value_parser!(u64).range(1..=10_000_000),
-        default_value = "1000,2000,5000,10000,20000,50000,100000,200000")]
+        default_value = "1000,2000,5000,10000,20000,50000,100000,200000", default_value_if("search", "true", "100,10000000"))]
     rates: Vec<u64>,
+    /// Search for the highest rate within --limit, in runs of 10s unless they get a --duration, and confirm it in a run
+    /// three times as long. With --rates, it stays between the lowest and the highest of those
+    #[arg(long)]
+    search: bool,
     /// The p99 that a system must keep, for example 10ms
     #[arg(long, value_name = "TIME", default_value = "10ms", value_parser = duration::parse)]
     limit: Duration,
@@ -59,194 +70,170 @@ pub(crate) struct Sweep {
     bench_arguments: Vec<String>,
 }
 
-#[derive(Clone, Debug, Serialize)]
-struct Point {
-    /// The offered rate, in operations per second.
-    rate: u64,
-    systems: Vec<System>,
-}
-
-impl Point {
-    fn keeps_up(&self, system: &System) -> bool {
-        system.errors == 0 && system.achieved_ops_s >= KEEPS_UP * self.rate as f64
-    }
-}
-
-#[derive(Debug, Serialize)]
-struct Curve<'a> {
-    bench_arguments: &'a [String],
-    p99_limit_us: u64,
-    /// The highest rate that each system sustains within the limit; absent if there is none.
-    highest_rate: BTreeMap<String, u64>,
-    points: Vec<Point>,
-}
-
 pub(super) fn run(arguments: &Sweep, stop: &AtomicBool) -> Result<()> {
-    if arguments.before.is_some() && arguments.bench_arguments.iter().any(|word| word.starts_with("--endpoints")) {
+    let bench_arguments = &arguments.bench_arguments;
+    if arguments.before.is_some() && bench_arguments.iter().any(|word| word.starts_with("--endpoints")) {
         return Err(Usage::of("with --before, each build starts its own cluster: leave out --endpoints").into());
     }
     if let Some(folder) = &arguments.output {
-        reports::prepare_folder(folder, REPORT)?;
+        reports::prepare_folder(folder, curve::REPORT)?;
     }
-    let binary = std::env::current_exe().context("cannot find the own binary")?;
-    let mut rates = arguments.rates.clone();
-    rates.sort_unstable();
-    rates.dedup();
-    let mut points = Vec::new();
-    for rate in rates {
+    let own = std::env::current_exe().context("cannot find the own binary")?;
+    let mut curve =
+        Curve { bench_arguments, p99_limit_us: arguments.limit.as_micros().try_into()?, ..Curve::default() };
+    let duration = arguments.search.then(|| probe_duration(bench_arguments)).transpose().map_err(Usage::of)?;
+    let mut loads = if arguments.search { each_system(bench_arguments) } else { vec![bench_arguments.clone()] }
+        .into_iter()
+        .map(|words| SweptLoad { binary: &own, words, suffix: "", stop })
+        .collect::<Vec<_>>();
+    if let Some(binary) = &arguments.before {
+        loads.push(SweptLoad { binary, words: split_flags(&loads[0].words, &RIVAL_FLAGS).0, suffix: ", before", stop });
+    }
+    let rates = Vec::from_iter(BTreeSet::from_iter(arguments.rates.iter().copied()));
+    let measured = match duration {
+        Some(duration) => search(&loads, rates[0]..=rates[rates.len() - 1], duration, &mut curve),
+        None => rise(&loads, &rates, &mut curve),
+    };
+    if curve.points.is_empty() {
+        return measured;
+    }
+    curve.interrupted = measured.is_err();
+    curve.conclude(duration.map(|duration| LONGER * duration));
+    let (as_json, text) = (serde_json::to_string_pretty(&curve)?, curve::page(&curve, None).text());
+    let written = arguments.output.as_ref().map_or(Ok(()), |folder| curve::write(folder, &curve, &as_json));
+    let ending = curve.verdict.as_ref().map(|verdict| format!("\n{}\n\n{verdict}", curve.bars()));
+    println!("{}", if arguments.json { as_json } else { text + &ending.unwrap_or_default() });
+    measured.and(written)
+}
+
+/// A command `bench` that lacks its rate.
+struct SweptLoad<'a> {
+    binary: &'a Path,
+    words: Vec<String>,
+    /// Follows the names of its systems.
+    suffix: &'static str,
+    stop: &'a AtomicBool,
+}
+
+impl SweptLoad<'_> {
+    fn run(&self, rate: u64, duration: Option<Duration>) -> Result<Vec<System>> {
+        let duration = duration.map(|duration| format!("--duration={}us", duration.as_micros()));
+        let words = [&[format!("--rate={rate}")], duration.as_slice(), &self.words].concat();
+        let systems = reports::run(self.binary, &words, self.stop)
+            .with_context(|| format!("the run of {} with {rate} operations/s failed", self.binary.display()))?
+            .with_context(|| format!("stopped at {rate} operations/s"))?;
+        Ok(systems.into_iter().map(|system| System { target: system.target + self.suffix, ..system }).collect())
+    }
+}
+
+/// Runs all systems at each rate, until none keeps up.
+fn rise(loads: &[SweptLoad<'_>], rates: &[u64], curve: &mut Curve<'_>) -> Result<()> {
+    for &rate in rates {
         eprintln!("{rate} operations/s ...");
-        let load = [[String::from("--rate"), rate.to_string()].as_slice(), &arguments.bench_arguments].concat();
-        let report =
-            reports::run(&binary, &load).with_context(|| format!("the run with {rate} operations/s failed"))?;
-        let mut systems = vec![report.system];
-        if let Some(before) = arguments.before.as_ref().filter(|_| !stop.load(Ordering::Relaxed)) {
-            let failed = || format!("the run of {} with {rate} operations/s failed", before.display());
-            let system = reports::run(before, &without_rivals(&load)).with_context(failed)?.system;
-            systems.push(System { target: format!("{}, before", system.target), ..system });
+        let mut point = Point { rate, confirms: false, systems: loads[0].run(rate, None)? };
+        if let Some(before) = loads.get(1) {
+            point.systems.splice(1..1, before.run(rate, None)?);
         }
-        ensure!(!stop.load(Ordering::Relaxed), "stopped at {rate} operations/s");
-        let point = Point { rate, systems: [systems, report.rivals].concat() };
-        let is_last = !point.systems.iter().any(|system| point.keeps_up(system));
-        points.push(point);
+        let is_last = point.systems.iter().all(|system| point.shows(system, curve.p99_limit_us) == Showing::Overloaded);
+        curve.points.push(point);
         if is_last {
             break;
         }
     }
-    let p99_limit_us = u64::try_from(arguments.limit.as_micros())?;
-    let highest_rate = highest(&points, p99_limit_us as f64);
-    let curve = Curve { bench_arguments: &arguments.bench_arguments, p99_limit_us, highest_rate, points };
-    let as_json = serde_json::to_string_pretty(&curve)?;
-    let page = page(&curve, arguments.limit);
-    let written = arguments.output.as_ref().map_or(Ok(()), |folder| write(folder, &curve, &as_json, &page));
-    println!("{}", if arguments.json { as_json } else { page.text() });
-    written
+    Ok(())
 }
 
-/// Removes the other systems from arguments of `ringraft bench`, so that they are measured only once at each rate.
-fn without_rivals(arguments: &[String]) -> Vec<String> {
-    let (mut words, mut kept) = (arguments.iter(), Vec::new());
-    while let Some(word) = words.next() {
-        match word.split_once('=') {
-            Some((flag, _)) if RIVAL_FLAGS.contains(&flag) => {}
-            None if RIVAL_FLAGS.contains(&word.as_str()) => _ = words.next(),
-            _ => kept.push(word.clone()),
+/// Searches for each system's rate. They take turns, and their longer runs come last, close together.
+fn search(
+    loads: &[SweptLoad<'_>],
+    rates: RangeInclusive<u64>,
+    duration: Duration,
+    curve: &mut Curve<'_>,
+) -> Result<()> {
+    let mut runs = vec![Vec::new(); loads.len()];
+    loop {
+        let probes: Vec<_> = runs.iter().map(|runs| search::next(&rates, runs)).collect();
+        let Some(confirms) = probes.iter().flatten().map(|probe| probe.confirms).min() else { return Ok(()) };
+        let duration = if confirms { LONGER * duration } else { duration };
+        for ((load, runs), probe) in loads.iter().zip(&mut runs).zip(probes) {
+            let Some(probe) = probe.filter(|probe| probe.confirms == confirms) else { continue };
+            let point = Point { rate: probe.rate, confirms, systems: load.run(probe.rate, Some(duration))? };
+            let system = &point.systems[0];
+            eprintln!(
+                "{}: {} operations/s for {duration:?}: p99 {}",
+                system.target,
+                probe.rate,
+                time(system.latency_us.p99)
+            );
+            runs.push((probe, point.shows(system, curve.p99_limit_us)));
+            curve.points.push(point);
         }
     }
-    kept
 }
 
-fn highest(points: &[Point], limit_us: f64) -> BTreeMap<String, u64> {
-    let mut highest = BTreeMap::new();
-    for point in points {
-        for system in point.systems.iter().filter(|system| point.keeps_up(system) && system.latency_us.p99 <= limit_us)
-        {
-            highest.insert(system.target.clone(), point.rate);
-        }
+fn probe_duration(words: &[String]) -> Result<Duration, String> {
+    match &split_flags(words, &["--duration", "--operations"]).1[..] {
+        [] => Ok(PROBE),
+        [("--duration", text)] => match duration::parse(text).map_err(|error| format!("--duration: {error}"))? {
+            long if long > Duration::from_secs(86_400) / LONGER => {
+                Err("with --search, --duration is at most 8h".to_owned())
+            }
+            duration => Ok(duration),
+        },
+        _ => Err("--search takes one --duration, and no --operations".to_owned()),
     }
-    highest
 }
 
-/// A plot with one line for each system.
-fn chart(points: &[Point], title: &str, y: &str, value: impl Fn(&System) -> Option<f64>) -> Chart {
-    let line = |(place, system): (usize, &System)| {
-        let values = points.iter().map(|point| Some((point.rate as f64, value(point.systems.get(place)?)?)));
-        Line::new(&system.target, Line::colour_of(&system.target), values.flatten().collect())
+/// For each system of a load, the arguments that measure only that one. They have no `--duration`.
+fn each_system(words: &[String]) -> Vec<Vec<String>> {
+    let (rest, target) = split_flags(&split_flags(words, &["--duration"]).0, &["--target"]);
+    let (rest, addresses) = split_flags(&rest, &RIVAL_FLAGS);
+    let mut names = vec![target.first().map_or("ringraft", |target| &target.1)];
+    for (flag, _) in &addresses {
+        names.extend(flag.strip_prefix("--").filter(|name| !names.contains(name)));
+    }
+    let alone = |name: &str| {
+        let own = addresses.iter().filter(|it| it.0[2..] == *name).map(|(flag, address)| format!("{flag}={address}"));
+        own.chain([format!("--target={name}")]).chain(rest.clone()).collect()
     };
-    let lines = points.first().into_iter().flat_map(|first| first.systems.iter().enumerate()).map(line).collect();
-    Chart { lines, ..Chart::new(title, Across::Rate, y) }
+    names.into_iter().map(alone).collect()
 }
 
-fn latency(points: &[Point]) -> Chart {
-    let mut tail = chart(points, "Latency at rising rates", "latency, ms", |system| Some(system.latency_us.p99 / 1e3));
-    let medians = chart(points, "", "", |system| Some(system.latency_us.p50 / 1e3)).lines;
-    tail.lines.iter_mut().for_each(|line| line.name += " p99");
-    tail.lines.extend(medians.into_iter().map(|line| Line { name: line.name + " p50", dash: 1, ..line }));
-    tail
-}
-
-fn cpu(points: &[Point]) -> Chart {
-    chart(points, "CPU of the servers at rising rates", "us per operation", |system| system.server_cpu_us_per_op)
-}
-
-fn write(folder: &Path, curve: &Curve<'_>, as_json: &str, page: &Page) -> Result<()> {
-    reports::write(folder, REPORT, &format!("{as_json}\n"))?;
-    reports::write(folder, "latency.svg", &latency(&curve.points).svg()?)?;
-    reports::write(folder, "cpu.svg", &cpu(&curve.points).svg()?)?;
-    reports::write(folder, "sweep.html", &page.html())
-}
-
-fn page(curve: &Curve<'_>, limit: Duration) -> Page {
-    let mut grid = Grid::new(["rate", "system", "answered/s", "errors", "p50", "p99", "server CPU, us/op", "steal"]);
-    for point in &curve.points {
-        for system in &point.systems {
-            let optional =
-                |value: Option<f64>, unit: &str| value.map_or(String::new(), |value| format!("{value:.1}{unit}"));
-            grid.row([
-                count(point.rate as f64),
-                system.target.clone(),
-                count(system.achieved_ops_s),
-                count(system.errors as f64),
-                time(system.latency_us.p50),
-                time(system.latency_us.p99),
-                optional(system.server_cpu_us_per_op, ""),
-                optional(system.steal_percent, "%"),
-            ]);
+/// The arguments of `ringraft bench` without some flags, and those flags with their values.
+fn split_flags(arguments: &[String], flags: &[&'static str]) -> (Vec<String>, Vec<(&'static str, String)>) {
+    let (mut words, mut kept, mut taken) = (arguments.iter().map(String::as_str), Vec::new(), Vec::new());
+    while let Some(word) = words.next() {
+        let (name, value) = word.split_once('=').map_or((word, None), |(name, value)| (name, Some(value)));
+        match flags.iter().find(|flag| **flag == name) {
+            Some(flag) => taken.push((*flag, value.or_else(|| words.next()).unwrap_or_default().to_owned())),
+            None if word == "--" => kept.extend([word].into_iter().chain(&mut words).map(String::from)),
+            None => kept.push(word.to_owned()),
         }
     }
-    let (mut tiles, mut verdicts) = (Vec::new(), Vec::new());
-    for name in curve.points.first().into_iter().flat_map(|point| &point.systems).map(|system| &system.target) {
-        let highest = curve.highest_rate.get(name);
-        let value = highest.map_or("-".to_owned(), |rate| count(*rate as f64));
-        let detail = format!("the highest rate with a p99 of at most {limit:?}");
-        tiles.push(Tile { name: format!("{name} ops/s"), value, detail, tone: Tone::Plain });
-        verdicts.push(Block::Note(match highest {
-            Some(rate) => format!("{name} answers {rate} operations/s with a p99 of at most {limit:?}."),
-            None => format!("{name} keeps a p99 of at most {limit:?} at none of these rates."),
-        }));
-    }
-    let mut blocks =
-        vec![Block::Note(format!("ringraft bench --rate N {}", curve.bench_arguments.join(" "))), Block::Tiles(tiles)];
-    let systems = curve.points.iter().flat_map(|point| &point.systems);
-    let warnings = systems.flat_map(|system| system.warnings.iter().map(|text| format!("{}: {text}", system.target)));
-    blocks.extend(BTreeSet::from_iter(warnings).into_iter().map(Block::Warning));
-    let mut latency = latency(&curve.points);
-    let level = curve.points.iter().map(|point| (point.rate as f64, limit.as_secs_f64() * 1e3));
-    latency.lines.push(Line { dash: 2, ..Line::new("limit", LIMIT_COLOUR, level.collect()) });
-    blocks.extend([latency.into(), cpu(&curve.points).into(), Block::Table(grid)]);
-    Page { title: "ringraft bench sweep", blocks: [blocks, verdicts].concat() }
+    (kept, taken)
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::reports::ParsedLatency;
     use super::*;
-
-    fn point(rate: u64, answered: f64, p99: f64) -> Point {
-        let system = System {
-            target: String::from("ringraft"),
-            achieved_ops_s: answered,
-            errors: 0,
-            latency_us: ParsedLatency { p50: 1.0, p99 },
-            server_cpu_us_per_op: (rate > 10).then_some(5.0),
-            steal_percent: None,
-            warnings: Vec::new(),
-        };
-        Point { rate, systems: vec![system] }
-    }
 
     #[test]
     fn the_earlier_build_gets_the_load_without_the_other_systems() {
         let arguments = ["--redis", "a:1", "--protocol", "redis", "--etcd=b:2", "--nodes=5"].map(String::from);
-        assert_eq!(without_rivals(&arguments), ["--protocol", "redis", "--nodes=5"]);
+        assert_eq!(split_flags(&arguments, &RIVAL_FLAGS).0, ["--protocol", "redis", "--nodes=5"]);
     }
 
     #[test]
-    fn the_highest_rate_is_answered_in_time_and_whole() {
-        let curve =
-            [point(10, 10.0, 900.0), point(20, 19.5, 1_000.0), point(40, 39.0, 1_100.0), point(80, 60.0, 900.0)];
-        assert_eq!(highest(&curve, 1_000.0), BTreeMap::from([(String::from("ringraft"), 20)]));
-        assert!(highest(&curve, 100.0).is_empty());
-        let cpu = cpu(&curve).lines;
-        assert_eq!(cpu[0].points, [(20.0, 5.0), (40.0, 5.0), (80.0, 5.0)]);
+    fn a_search_loads_each_system_alone() {
+        let each =
+            |line: &str| Vec::from_iter(each_system(&shlex::split(line).unwrap()).iter().map(|words| words.join(" ")));
+        assert_eq!(
+            each("--duration 1s --etcd a --etcd=b -- --redis"),
+            ["--target=ringraft -- --redis", "--etcd=a --etcd=b --target=etcd -- --redis"]
+        );
+        assert_eq!(
+            each("--redis r --target valkey --valkey v"),
+            ["--valkey=v --target=valkey", "--redis=r --target=redis"]
+        );
     }
 }

@@ -13,7 +13,7 @@ use ringraft_bench::clock::{Clock, MonotonicClock};
 use ringraft_bench::internal::{Arguments, Cluster, measure};
 use ringraft_bench::{Ended, Protocol, RunSignals, ServerProcess};
 use ringraft_tools::folder::real_folder;
-use ringraft_tools::local_cluster::{Lifetime, LocalCluster, Shape};
+use ringraft_tools::local_cluster::{ClusterFile, Lifetime, LocalCluster, Shape};
 use ringraft_tools::{credentials, status};
 use tempfile::TempDir;
 
@@ -159,6 +159,15 @@ impl<'a> Testbed<'a> {
     pub(super) fn leader(&self, addresses: &[String]) -> Result<u64> {
         self.wait("a leader", || status::cluster(addresses).leaders().get(&0).map(|(node, _)| *node))
     }
+}
+
+/// A warning if `--dir` has a cluster, which other commands would take that flag to mean.
+pub(super) fn other_cluster(dir: Option<&Path>) -> Option<String> {
+    let endpoints = ClusterFile::read(dir?).ok()?.endpoints().join(",");
+    Some(format!(
+        "this measures a temporary cluster, not the one in {}; `ringraft bench --endpoints {endpoints}` loads that",
+        dir?.display()
+    ))
 }
 
 /// Measures with the credentials that belong to the cluster.

@@ -1,15 +1,16 @@
 //! `ringraft bench turns`: compares any commands that print figures, as `compare` does with two builds.
 
 use std::collections::BTreeSet;
-use std::process::{Command, Stdio};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::process::{Command, Output};
+use std::sync::atomic::AtomicBool;
 
 use anyhow::{Context, Result, ensure};
 use clap::Args;
 use ringraft_bench::figures::median;
-use ringraft_bench::internal::{Grid, MedianRatio, in_turns};
+use ringraft_bench::internal::{Grid, MedianRatio};
 use serde_json::{Value, json};
 
+use super::reports;
 use crate::command::shared::outcome::Usage;
 
 /// How often an interval may miss the true median.
@@ -48,8 +49,7 @@ fn figure(report: &Value, path: &str) -> Option<f64> {
     report.pointer(&format!("/{}", path.replace('.', "/")))?.as_f64()
 }
 
-fn report_of(words: &[String], figures: &[String]) -> Result<Value> {
-    let output = Command::new(&words[0]).args(&words[1..]).stdin(Stdio::null()).output().context("it cannot be run")?;
+fn report_of(output: &Output, figures: &[String]) -> Result<Value> {
     ensure!(output.status.success(), "{}: {}", output.status, String::from_utf8_lossy(&output.stderr).trim());
     let printed = String::from_utf8_lossy(&output.stdout);
     let last = printed.trim_end().lines().last().unwrap_or_default();
@@ -66,18 +66,18 @@ pub(super) fn run(turns: &Turns, stop: &AtomicBool) -> Result<()> {
         words.ok_or_else(|| Usage::of(format!("the command `{command}` is empty, or has a quote that is not closed")))
     };
     let commands = turns.commands.iter().map(split).collect::<Result<Vec<_>, _>>()?;
-    let reports = in_turns(commands.len(), turns.rounds, |round, place| {
+    let reports = reports::whole_rounds(commands.len(), turns.rounds, |round, place| {
         let turn = format!("round {} of {}: {}", round + 1, turns.rounds, turns.commands[place]);
         eprintln!("{turn}");
-        let report = report_of(&commands[place], &turns.figure);
-        ensure!(!stop.load(Ordering::Relaxed), "stopped in {turn}");
-        report.context(turn)
+        let output = reports::output(Command::new(&commands[place][0]).args(&commands[place][1..]), stop);
+        output.and_then(|output| output.map(|output| report_of(&output, &turns.figure)).transpose()).context(turn)
     })?;
+    let rounds = reports[0].len() as u32;
     let (mut figures, mut text) = (json!({}), Vec::new());
     for path in &turns.figure {
         let of = |reports: &Vec<Value>| reports.iter().filter_map(|report| figure(report, path)).collect();
         let values: Vec<Vec<f64>> = reports.iter().map(of).collect();
-        let interval = if turns.rounds < ROUNDS_MIN { "range" } else { "95% interval" };
+        let interval = if rounds < ROUNDS_MIN { "range" } else { "95% interval" };
         let (mut grid, mut each) = (Grid::new([path, "median", "/ the first", interval]), Vec::new());
         for (command, own) in turns.commands.iter().zip(&values) {
             let over = |other: &Vec<f64>| MedianRatio::of(std::iter::zip(own.clone(), other.clone()), CHANCE_MAX);
@@ -92,11 +92,11 @@ pub(super) fn run(turns: &Turns, stop: &AtomicBool) -> Result<()> {
         text.push(grid.text());
     }
     for (command, reports) in turns.commands.iter().zip(&reports) {
-        let warnings = reports.iter().filter_map(|report| report["warnings"].as_array()).flatten();
-        let warnings: BTreeSet<&str> = warnings.filter_map(Value::as_str).collect();
+        let warnings: BTreeSet<String> = reports.iter().flat_map(reports::caveats).collect();
         text.extend(warnings.iter().map(|warning| format!("warning: {command}: {warning}")));
     }
     let all = json!({ "commands": turns.commands, "figures": figures, "reports": reports });
     println!("{}", if turns.json { all.to_string() } else { text.join("\n") });
+    ensure!(rounds == turns.rounds, "stopped after {rounds} of {} rounds", turns.rounds);
     Ok(())
 }

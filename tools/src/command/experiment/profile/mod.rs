@@ -28,7 +28,7 @@ use tempfile::TempDir;
 use self::costs::{Comparison, Costs, Per};
 use super::bench::{Bench, prepared};
 use super::interrupt;
-use super::reports::{self, ParsedLatency, System};
+use super::reports::{ParsedLatency, System};
 use super::testbed::{self, Testbed};
 use crate::command::shared::outcome::{CommandOutcome, SUCCESS, Usage};
 use crate::command::shared::table;
@@ -251,7 +251,7 @@ fn under_load(
     testbed.stop()?;
     let (mut ended, recording) = recorded?;
     ended.report.system.warnings.extend(caveats);
-    Ok((recording, serde_json::from_value::<reports::ParsedReport>(serde_json::to_value(&ended.report)?)?.system))
+    Ok((recording, System::all_of(&ended.figures())?.remove(0)))
 }
 
 /// Parses the arguments for `ringraft bench` into a load and, if given, its duration.
@@ -269,7 +269,7 @@ fn load(arguments: &[String]) -> Result<(Bench, Option<Duration>)> {
         );
     }
     let mut bench = Bench::from_arg_matches(&matches)?;
-    bench.load = prepared(&bench.load, true)?;
+    bench.load = prepared(&bench, true)?;
     let duration = is_given("duration").then_some(bench.load.duration);
     Ok((bench, duration))
 }
@@ -302,7 +302,10 @@ fn write(folder: &Path, report: &ProfileReport, stacks: &Stacks) -> Result<()> {
         fs::write(&path, text + "\n").with_context(|| format!("cannot write {}", path.display()))?;
     }
     draw(&folder.join("on-cpu.svg"), "Processor time", "samples", &on_cpu)?;
-    draw(&folder.join("off-cpu.svg"), "Time in which threads did not run", "us", &off_cpu)
+    // The other threads sleep until they get work, and would fill the graph.
+    let is_of_shard = |line: &String| line.split(';').nth(1).is_some_and(|thread| thread.starts_with("shard"));
+    let of_shards: Vec<String> = off_cpu.into_iter().filter(is_of_shard).collect();
+    draw(&folder.join("off-cpu.svg"), "Time in which the shards did not run", "us", &of_shards)
 }
 
 /// A flame graph of sorted lines.

@@ -31,7 +31,7 @@ use tracing_subscriber::fmt::time::{FormatTime, SystemTime};
 
 use self::section::Section;
 use super::reports::write;
-use super::testbed::Testbed;
+use super::testbed::{Testbed, other_cluster};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -163,6 +163,7 @@ struct SuiteReport {
     host: HostFacts,
     warnings: Vec<String>,
     sections: Vec<Section>,
+    is_whole: bool,
 }
 
 /// Caveats that apply to all figures.
@@ -185,15 +186,21 @@ pub(super) fn run(suite: &Suite, stop: &AtomicBool) -> Result<bool> {
         generated_utc: now_utc()?,
         command: std::env::args().collect::<Vec<_>>().join(" "),
         host: HostFacts::default(),
-        warnings: warnings(),
+        warnings: warnings().into_iter().chain(other_cluster(suite.dir.as_deref())).collect(),
         sections: Vec::new(),
+        is_whole: false,
     };
     for name in suite.chosen() {
         if stop.load(Ordering::Relaxed) {
             break;
         }
-        report.sections.push(one(name, suite, &mut report.warnings, stop)?);
+        match one(name, suite, &mut report.warnings, stop) {
+            Err(_) if stop.load(Ordering::Relaxed) => break,
+            section => report.sections.push(section?),
+        }
     }
+    report.is_whole = report.sections.len() == suite.chosen().len();
+    report.warnings.extend((!report.is_whole).then(|| "stopped early".to_owned()));
     ensure!(!report.sections.is_empty(), "stopped before anything was measured");
     report.host = report.sections[0].host.clone();
     let as_json = serde_json::to_string_pretty(&report.to_json())?;
@@ -215,7 +222,14 @@ fn one(name: Name, suite: &Suite, warnings: &mut Vec<String>, stop: &AtomicBool)
     warnings.extend_from_slice(&testbed.caveats);
     let section = name.run(suite, &mut testbed).with_context(|| format!("{label} gave no figures"))?;
     ensure!(!testbed.is_stopped(), "{label} was interrupted");
-    let blocks = section.all_blocks().into_iter().chain(testbed.caveats.iter().cloned().map(Block::Warning)).collect();
+    let own = section.caveats.iter().filter(|(_, text)| !testbed.caveats.contains(text));
+    let own: Vec<String> = own.map(|(load, text)| format!("{label}, {load}: {text}")).collect();
+    warnings.extend_from_slice(&own);
+    let blocks = section
+        .all_blocks()
+        .into_iter()
+        .chain(testbed.caveats.iter().cloned().chain(own).map(Block::Warning))
+        .collect();
     testbed.stop()?;
     write(&suite.out, &format!("{label}.txt"), &(Page { title: "", blocks }.text() + "\n"))?;
     Ok(section)
@@ -235,7 +249,7 @@ fn warnings() -> Vec<String> {
 
 impl SuiteReport {
     fn is_good(&self) -> bool {
-        self.sections.iter().all(|section| section.problems.is_empty())
+        self.is_whole && self.sections.iter().all(|section| section.problems.is_empty())
     }
 
     fn machine(&self) -> String {

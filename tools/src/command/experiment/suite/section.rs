@@ -7,6 +7,8 @@ use ringraft_bench::internal::{Block, Chart, Line, Mark, Tone};
 use ringraft_bench::samples;
 use serde_json::{Value, json};
 
+use crate::command::experiment::reports::caveats;
+
 /// An interval of `over_time` has about so many operations at least.
 const OPERATIONS_MIN: f64 = 100.0;
 
@@ -17,6 +19,8 @@ pub(super) struct Section {
     about: String,
     /// Failed checks.
     pub(super) problems: Vec<String>,
+    /// Those of its loads, each with the name of the load.
+    pub(super) caveats: Vec<(String, String)>,
     /// Its tables and plots.
     pub(super) blocks: Vec<Block>,
     /// Machine-readable figures.
@@ -27,7 +31,15 @@ pub(super) struct Section {
 
 impl Section {
     pub(super) fn new(name: &'static str, about: String) -> Self {
-        Self { name, about, problems: Vec::new(), blocks: Vec::new(), figures: json!({}), host: HostFacts::default() }
+        Self {
+            name,
+            about,
+            problems: Vec::new(),
+            caveats: Vec::new(),
+            blocks: Vec::new(),
+            figures: json!({}),
+            host: HostFacts::default(),
+        }
     }
 
     /// The figures, and whether all went well.
@@ -59,6 +71,7 @@ impl Section {
                 self.problems.push(format!("{name}: nothing was measured"));
             }
             lines.push(Line { dash, ..Line::by_percentile(name, Line::colour_of("ringraft"), &ended.latencies()) });
+            self.caveats.extend(caveats(&ended.figures()).into_iter().map(|text| ((*name).to_owned(), text)));
             self.host = ended.report.host.clone();
         }
         let mut grid = Ended::side_by_side(loads);

@@ -118,7 +118,7 @@ impl Authority {
         let path = folder.join("authority.json");
         let text = text::read(&path, text::FILE_BYTES_MAX).with_context(|| {
             format!(
-                "no authority at {}: cannot read {}; `ringraft tls authority` makes one",
+                "no authority at {}: cannot read {}; `ringraft tls authority` makes one, and a prepared cluster has it in `operator`",
                 folder.display(),
                 path.display()
             )

@@ -9,7 +9,9 @@ use ringraft_net::wire::RefusalCode;
 pub(super) enum ConnectionRefusal {
     #[error("this node is stopping")]
     Stopping,
-    #[error("this node takes TLS connections only: give a client --credentials, a node the setting tls = prefer")]
+    #[error(
+        "this node takes TLS connections only: give a client --credentials, a node the setting tls = prefer, redis-cli --tls"
+    )]
     TlsRequired,
     #[error("this port takes the protocols of ringraft and of Redis, which sends commands as arrays of strings")]
     UnknownProtocol,

@@ -209,6 +209,10 @@ fn list(target: &ClusterArgs) -> Result<CommandOutcome> {
     }
     println!("{table}");
     println!("epoch {}, {} group(s)", topology.epoch(), topology.groups());
+    // One of them may be that the node would not start again.
+    for shard in &reports {
+        shard.warnings.iter().for_each(|warning| eprintln!("ringraft: warning: node {}: {warning}", shard.node));
+    }
     Ok(outcome)
 }
 

@@ -188,7 +188,9 @@ pub(crate) fn run(arguments: &TlsCommand) -> Result<CommandOutcome> {
     let made = match arguments {
         TlsCommand::Status(arguments) => return show(arguments),
         TlsCommand::Renew(Renew { dir, days }) => {
-            return Authority::open(dir)?.renew_all(*days, |path| println!("{}", path.display())).map(|()| SUCCESS);
+            Authority::open(dir)?.renew_all(*days, |path| println!("{}", path.display()))?;
+            eprintln!("next: run deploy.yml, or copy the files to the nodes and reload them");
+            return Ok(SUCCESS);
         }
         TlsCommand::Authority(Create { dir, cluster_id }) => {
             Authority::create(dir, cluster_id)?;

@@ -65,7 +65,10 @@ impl Host {
     pub(super) fn login_doubt(&self) -> Option<String> {
         let (name, zone) = (&self.name, self.zone.as_ref()?);
         let is_user = ["root", "ubuntu", "debian", "admin", "ec2-user", "deploy"].contains(&name.as_str());
-        (is_user || zone.parse::<IpAddr>().is_ok() || zone.contains('.') && !name.contains(['.', ':'])).then(|| format!("{name}@{zone} means the machine {name} in the zone {zone}. A user for SSH goes to the playbook: -u {name}"))
+        let is_domain = zone.rsplit_once('.').is_some_and(|(_, top)| top.starts_with(char::is_alphabetic));
+        let remedy = format!("If {name} is a user for SSH, delete this node's files, and give the playbook -u {name}");
+        (is_user || zone.parse::<IpAddr>().is_ok() || is_domain && !name.contains(['.', ':']))
+            .then(|| format!("{name}@{zone} means the machine {name} in the zone {zone}. {remedy}"))
     }
 
     pub(super) fn at(&self, port: u16) -> String {

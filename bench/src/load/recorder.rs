@@ -1,7 +1,7 @@
 //! The measurements of a run: HDR histograms per kind of operation, and errors by kind.
 //!
 //! Two histograms per kind: *response* from the intended start, *service* from the send.
-//! Values are nanoseconds with three significant digits, up to an hour; about 250 KB per histogram, allocated once.
+//! Values are nanoseconds with three significant digits; about 250 KB per histogram, which grows only beyond an hour.
 
 use std::collections::BTreeMap;
 

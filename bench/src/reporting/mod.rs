@@ -19,3 +19,5 @@ pub mod report;
 mod report_page;
 mod story;
 pub mod table;
+#[cfg(test)]
+mod tests;

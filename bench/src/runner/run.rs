@@ -128,23 +128,27 @@ fn assemble(args: &Arguments, systems: &mut [SystemRounds<'_>], started_unix_s: 
         rivals,
         system,
         floor: None,
-        run: RunFacts {
-            version: env!("CARGO_PKG_VERSION"),
-            started_unix_s,
-            command: std::env::args().collect(),
-            keys: args.keys,
-            distribution: args.distribution,
-            read_percent: args.read_percent,
-            deletes: args.deletes,
-            seed: args.seed,
-            warmup_s: args.warmup.as_secs_f64(),
-            repeat: args.repeat,
-            preloaded: args.preloads(),
-            wake_us: args.wake.as_secs_f64() * 1e6,
-            steal_ordered_percent: args.steal,
-            steal_seed: args.steal.map(|_| args.steal_seed),
-            interrupted,
-        },
+        run: run_facts(args, started_unix_s, interrupted),
         host: host::facts(&devices),
+    }
+}
+
+pub(crate) fn run_facts(args: &BenchArgs, started_unix_s: u64, interrupted: bool) -> RunFacts {
+    RunFacts {
+        version: env!("CARGO_PKG_VERSION"),
+        started_unix_s,
+        command: std::env::args().collect(),
+        keys: args.keys,
+        distribution: args.distribution,
+        read_percent: args.read_percent,
+        deletes: args.deletes,
+        seed: args.seed,
+        warmup_s: args.warmup.as_secs_f64(),
+        repeat: args.repeat,
+        preloaded: args.preloads(),
+        wake_us: args.wake.as_secs_f64() * 1e6,
+        steal_ordered_percent: args.steal,
+        steal_seed: args.steal.map(|_| args.steal_seed),
+        interrupted,
     }
 }

@@ -385,4 +385,15 @@ mod tests {
         assert_eq!(seen.log_flushes, [BTreeMap::from([(1, 0)]), BTreeMap::from([(1, 1)])]);
         assert!(!seen.flushes.is_empty() && !seen.steal.is_empty());
     }
+
+    #[test]
+    fn other_programs_count_while_they_crowd_the_cores() {
+        let mut seen = Watched::default();
+        for (step, (busy, foreign)) in (0..).zip([(100.0, 10.0), (100.0, 90.0), (80.0, 50.0), (50.0, 45.0)]) {
+            let [busy_us, foreign_us] = [busy, foreign].map(|percent: f64| percent * 1e3 * processors());
+            seen.note_programs(step * 100_000_000..(step + 1) * 100_000_000, busy_us, foreign_us);
+        }
+        let texts: Vec<String> = seen.events(0).into_iter().map(|event| event.text).collect();
+        assert_eq!(texts, ["other programs took 70% of the processor time for 200.00 ms"]);
+    }
 }

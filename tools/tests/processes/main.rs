@@ -23,6 +23,7 @@ mod harness;
 mod http;
 mod input;
 mod insiders;
+mod instruments;
 mod joins;
 mod library;
 mod load;

@@ -165,7 +165,7 @@ fn a_hot_spot_gets_its_share_and_keys_in_order_get_equal_ones() {
     let counts = |keys| counts(Some(Blend::new(&[(LoadKind::Get, 1.0)], keys)));
     let hot: u32 = counts(KeyChoice::Hotspot { keys: 0.01, operations: 0.8 })[..1_000].iter().sum();
     assert!((798_000..802_000).contains(&hot), "{hot}");
-    let newest: u32 = counts(KeyChoice::Exponential { decay: 10.0 })[..10_000].iter().sum();
+    let newest: u32 = counts(KeyChoice::Exponential { decay: 100.0 })[..1_000].iter().sum();
     assert!(newest.abs_diff(632_150) < 3_000, "{newest}");
     assert!(counts(KeyChoice::Sequential).iter().all(|count| *count == 10));
 }

@@ -47,11 +47,12 @@ def main() -> None:
         "--matrix", nargs="?", const="", metavar="PATTERN",
         help="only print many loads beside Valkey, the worst first, in 10 minutes; or those that match a regular expression",
     )
+    parser.add_argument("--capacity", action="store_true", help="only the highest rate within 10 ms, in 3 minutes")
     parser.add_argument("--binary", type=Path, help="measure this binary in place of the release build")
     parser.add_argument("--size", action="store_true", help="only the figures for millions of keys, which are left out otherwise")
     parser.add_argument("--release", type=Path, help="with --size: the binary of a release to compare with")
     arguments = parser.parse_args()
-    is_part = arguments.comparison or arguments.size or arguments.matrix is not None
+    is_part = arguments.comparison or arguments.capacity or arguments.size or arguments.matrix is not None
     try:
         re.compile(arguments.matrix or "")
     except re.error as error:
@@ -65,6 +66,7 @@ def main() -> None:
     with tempfile.TemporaryDirectory(prefix="ringraft-", dir=arguments.dir.resolve()) as name:
         folder = Path(name)
         measure = tables.measure_comparison if arguments.comparison else tables.measure
+        measure = tables.measure_capacity if arguments.capacity else measure
         lab = Lab(binary, folder, arguments.check)
         if arguments.matrix is not None:
             with lab.rivals() as rivals:

@@ -97,6 +97,7 @@ def measure(lab: Lab) -> dict[str, str]:
             scaled = {load: f"{closed(lab)} {LOADS[load]}" for load in SCALED}
             blocks["machines"] = scaling.machines(lab, clusters["three nodes, 6 groups"], scaled)
             blocks["gateway"] = gateway(lab, clusters["three nodes, 1 group"], rivals)
+            blocks["capacity"] = capacity(lab, clusters["three nodes, 1 group"], rivals)
             blocks["sweep"] = sweep(lab, clusters["three nodes, 1 group"], rivals)
         blocks["matrix"] = matrix.summary(lab, rivals.get("valkey"))
         blocks["variants"] = variants(lab, rivals)
@@ -197,6 +198,25 @@ def sweep(lab: Lab, cluster: Cluster, rivals: dict[str, str]) -> str:
     output = lab.folder / "sweep"
     lab.run([lab.binary, "bench", "sweep", *rates, "--output", output, "--", *f"{systems} {load}".split()])
     return f"`ringraft bench sweep --output DIR -- --endpoints NODES --keep-keys {load} RIVAL`, one run for each point."
+
+
+def capacity(lab: Lab, cluster: Cluster, rivals: dict[str, str]) -> str:
+    lab.say("the highest rate within 10 ms")
+    load = f"--warmup 500ms --duration {lab.size(3000, 200)}ms --timeout 1s"
+    systems = " ".join([cluster.flags, *(f"--{name} {rivals[name]}" for name in rivals.keys() - {"etcd"})])
+    rates = ["--rates", "1000"] if lab.is_check else []
+    output = lab.folder / "search"
+    lab.run([lab.binary, "bench", "sweep", "--search", *rates, "--output", output, "--", *f"{systems} {load}".split()])
+    curve = json.loads((output / "sweep.json").read_text(encoding="utf-8"))
+    longer = [point["systems"][0] for point in curve["points"] if point["confirms"]]
+    caveats = sorted({f"In a longer run of {run['target']}, {text}." for run in longer for text in run["warnings"]})
+    verdict = " ".join([curve["verdict"], *caveats])
+    return f"`ringraft bench sweep --search -- --endpoints NODES --keep-keys {load} RIVAL`:\n\n> {verdict}"
+
+
+def measure_capacity(lab: Lab) -> dict[str, str]:
+    with lab.rivals() as rivals, lab.cluster(3, 1, WARM_SECONDS) as cluster:
+        return {"capacity": capacity(lab, cluster, rivals)}
 
 
 def variants(lab: Lab, rivals: dict[str, str]) -> str:

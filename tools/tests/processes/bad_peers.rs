@@ -132,7 +132,11 @@ fn who_types_or_speaks_http_is_answered_with_text() {
         stream.write_all(line.as_bytes()).expect("it is sent");
         let mut said = String::new();
         stream.read_to_string(&mut said).expect("an answer and the end");
-        assert!(said.starts_with("-ERR this port takes the protocols of ringraft and of Redis"), "{line}: {said}");
+        let head = if line.starts_with("GET") { "HTTP/1.1 400 " } else { "-ERR this port" };
+        assert!(
+            said.starts_with(head) && said.contains("this port takes the protocols of ringraft and of Redis"),
+            "{line}: {said}"
+        );
     }
 }
 

@@ -176,6 +176,14 @@ impl Introductions {
         other_founders.difference(let_in_by).copied().collect()
     }
 
+    /// The founders that this node would need again after a crash: those that are missing, or else all, until it participates.
+    pub(crate) fn awaited(&self) -> Vec<u64> {
+        match (&self.newcomer, self.missing()) {
+            (Some(newcomer), missing) if missing.is_empty() => newcomer.other_founders.iter().copied().collect(),
+            (_, missing) => missing,
+        }
+    }
+
     /// Ends the newcomer state. Call it only after the change is durable.
     pub fn take_part(&mut self) {
         self.newcomer = None;
@@ -254,6 +262,7 @@ mod tests {
         assert_eq!((again.missing(), again.to_keep(&topology(3))), (vec![3], None));
         again.let_in_by(3);
         assert!(again.missing().is_empty());
+        assert_eq!(again.awaited(), [2, 3], "the last admission is not durable");
     }
 
     #[test]

@@ -119,7 +119,7 @@ impl<D: Disk> Shard<D> {
                 .filter(|node| self.io.peers.is_connected(*node))
                 .map(|node| node.0)
                 .collect(),
-            missing_founders: self.founding.introductions().missing(),
+            missing_founders: self.founding.introductions().awaited(),
             instances: self.instances(),
             doubled_nodes: self.io.peers.doubles(self.io.now_us).map(|node| node.0).collect(),
             losses: self.io.losses.latest(),

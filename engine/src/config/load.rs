@@ -111,11 +111,14 @@ impl NodeArgs {
     /// See [`NodeArgs::load`].
     pub fn load_within(&self, open_files: u64) -> Result<(ValidNodeConfig, Vec<String>), NodeConfigError> {
         let mut resolved = self.resolve()?;
+        let asked = resolved.values();
         resolved.config.keep_within_memory(resolved.config.memory_budget_bytes());
         let lowered = resolved.config.keep_within(open_files);
         resolved.warnings.extend(lowered);
         resolved.warnings.extend(resolved.config.budget_warning());
-        Ok((resolved.validate()?, resolved.warnings))
+        let mut config = resolved.validate()?;
+        config.2 = asked;
+        Ok((config, resolved.warnings))
     }
 }
 

@@ -36,7 +36,12 @@ const RECORD_OVERHEAD_BYTES: usize = 4096;
 
 /// A checked configuration.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ValidNodeConfig(NodeConfig, AddedSettings);
+pub struct ValidNodeConfig(
+    NodeConfig,
+    AddedSettings,
+    /// The values that were asked for, if some may have been lowered to fit the machine.
+    pub(super) Vec<(&'static str, String)>,
+);
 
 impl std::ops::Deref for ValidNodeConfig {
     type Target = NodeConfig;
@@ -81,7 +86,7 @@ impl NodeConfig {
         self.check_required()?;
         self.check_addresses()?;
         self.check_relations()?;
-        let config = ValidNodeConfig(self, added);
+        let config = ValidNodeConfig(self, added, Vec::new());
         let moved = config.moved_addresses();
         relation(!moved.values().any(|new| moved.contains_key(new)), || {
             String::from(
@@ -501,7 +506,13 @@ impl ValidNodeConfig {
                 .map_err(|problem| NodeConfigError::value(key, &after, "the configuration", problem))?;
             reloaded.changed.push((key.to_owned(), after));
         }
-        Ok((next.validate()?, reloaded))
+        let Self(config, added, _) = next.validate()?;
+        Ok((Self(config, added, self.2.clone()), reloaded))
+    }
+
+    /// Whether a setting differs only because it follows from others, such as a cache from the memory budget.
+    pub(crate) fn asks_the_same(&self, new: &Self, key: &str) -> bool {
+        self.2.iter().any(|asked| asked.0 == key && new.2.contains(asked))
     }
 
     /// The configuration of every group's Raft core.

@@ -166,9 +166,8 @@ impl Reloader {
             warn!("{warning}");
             reloaded.changed.push((String::from(RELOAD_WARNING), warning));
         }
-        // Unlike `reloaded`, this leaves out the limits that a smaller memory budget has just lowered.
-        let (_, left) = next.with_reloaded(&read).map_err(|error| error.to_string())?;
-        Arc::make_mut(&mut node.board().unapplied).settings = left.restart;
+        let edited = reloaded.restart.iter().filter(|key| !next.asks_the_same(&read, key));
+        Arc::make_mut(&mut node.board().unapplied).settings = edited.cloned().collect();
         (self.source.take)(&next);
         (self.current, self.budget_at) = (next, None);
         Ok(reloaded)

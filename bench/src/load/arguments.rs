@@ -88,9 +88,9 @@ const EXAMPLES: &str = "Examples:
   ringraft bench --closed --clients 1 --operations 300
       300 puts, one after another
   ringraft bench --closed --read-percent 100 --read-consistency follower
-      linearizable gets, answered by all nodes
+      linearizable gets, served by all nodes
   ringraft bench --rate 50000 --distribution zipfian --read-percent 50 --output results
-      half of the operations are reads, some keys are hot; files go to the folder results
+      half of the operations are reads, some keys are hot; files go to the directory results
   ringraft bench --closed --etcd 127.0.0.1:2379,127.0.0.1:2381,127.0.0.1:2383 --redis 127.0.0.1:6379 --repeat 3
       the same load for ringraft, etcd and Redis, which take turns three times
   ringraft bench --protocol grpc --closed --clients 64 --connections 64 --etcd 127.0.0.1:2379
@@ -98,7 +98,7 @@ const EXAMPLES: &str = "Examples:
   ringraft bench --endpoints 10.0.0.1:7000,10.0.0.2:7000,10.0.0.3:7000 --json
       measures a running cluster; prints the report as JSON
   ringraft bench --workload a --verify --output results
-      YCSB's workload A; checks that the answers are linearizable; results/report.html has the plots
+      YCSB's workload A; checks that the replies are linearizable; results/report.html has the plots
   ringraft bench --workload workloads/workloadb --duration 30s
       the load of a workload file of YCSB
   ringraft bench --fail-if 'p99>10ms' --fail-if 'achieved<9900'
@@ -132,7 +132,7 @@ pub struct BenchArgs {
           value_parser = clap::value_parser!(u64).range(1..=10_000_000))]
     pub rate: u64,
 
-    /// Closed loop: each client sends its next operation when the last one is answered
+    /// Closed loop: each client sends its next operation when the last one has its reply
     #[arg(long, help_heading = "Load")]
     pub closed: bool,
 
@@ -175,7 +175,7 @@ pub struct BenchArgs {
     #[arg(long, value_name = "TIME", default_value = "3s", value_parser = duration::parse, help_heading = "Load")]
     pub warmup: Duration,
 
-    /// Deadline of each operation; at the end, how long to wait for the last answers
+    /// Deadline of each operation; at the end, how long to wait for the last replies
     #[arg(long, value_name = "TIME", default_value = "10s", value_parser = duration::parse, help_heading = "Load")]
     pub timeout: Duration,
 
@@ -264,7 +264,7 @@ pub struct BenchArgs {
     #[arg(long, help_heading = "Output")]
     pub json: bool,
 
-    /// Write report.html, report.json, the plots, and HdrHistogram's files (.hlog, .hgrm) to this folder
+    /// Write report.html, report.json, the plots, and HdrHistogram's files (.hlog, .hgrm) to this directory
     #[arg(long, value_name = "DIR", help_heading = "Output")]
     pub output: Option<PathBuf>,
 

@@ -38,7 +38,7 @@ pub struct RunArgs {
     #[arg(long, value_name = "BYTES", help_heading = "Data", value_parser = clap::value_parser!(u32).range(0..=1_048_576))]
     pub value_size_max: Option<u32>,
 
-    /// Check while measuring that the answers are linearizable, and read every key at the end. A violation gives exit
+    /// Check while measuring that the replies are linearizable, and read every key at the end. A violation gives exit
     /// code 4. Nobody else may write the keys of the load
     #[arg(long, help_heading = "Output", conflicts_with = "deletes")]
     pub verify: bool,

@@ -14,7 +14,7 @@ settings! {
         /// The Redis command KEYS is refused if it would have to look at more keys than this. The shard serves nobody
         /// else while it looks.
         redis_keys_max: u32 = 100_000, 0..=100_000, "keys", "RINGRAFT_REDIS_KEYS_MAX", own + reload;
-        /// After SIGTERM or SIGINT, the node serves on for this long while /readyz answers 503. Give a load balancer the
+        /// After SIGTERM or SIGINT, the node serves on for this long while /readyz returns 503. Give a load balancer the
         /// time that it needs to notice.
         stop_delay_ms: u64 = 0, 0..=30_000, "ms", "RINGRAFT_STOP_DELAY_MS", own;
     }

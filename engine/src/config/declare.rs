@@ -53,7 +53,7 @@ impl SettingInfo {
             ("log_level", ..) => "LEVEL",
             ("tracing_service_name", ..) => "NAME",
             ("tracing_sample_ratio", ..) => "SHARE",
-            ("data_dir" | "wal_dir", ..) => "FOLDER",
+            ("data_dir" | "wal_dir", ..) => "DIR",
             ("zone", ..) => "ZONE",
             (_, "text", "a path or empty") => "FILE",
             (_, "text", "host:port" | "host:port or empty") => "HOST:PORT",

@@ -149,10 +149,10 @@ settings! {
         operations_max: u32 = 1_024, 1..=1_024, "operations", "RINGRAFT_OPERATIONS_MAX", shared;
         /// Number of client sessions kept per group. If there are more, the session unused for longest is dropped.
         sessions_max: u32 = 10_000, 1..=1_000_000, "sessions", "RINGRAFT_SESSIONS_MAX", shared;
-        /// Number of answers kept per session, for retries. A client may run this many requests ahead of its oldest
-        /// unanswered one.
+        /// Number of replies kept per session, for retries. A client may run this many requests ahead of its oldest
+        /// one without a reply.
         session_window_max: u32 = 8_192, 1..=65_536, "requests", "RINGRAFT_SESSION_WINDOW_MAX", shared;
-        /// Memory for the answers kept in all sessions of a group.
+        /// Memory for the replies kept in all sessions of a group.
         sessions_bytes_max: u64 = 67_108_864, 1_048_576..=17_179_869_184, "bytes", "RINGRAFT_SESSIONS_BYTES_MAX", shared;
         /// Largest number of client connections per shard. The node lowers it if the limit of open files is too small.
         connections_max: u32 = 4_096, 1..=65_536, "connections", "RINGRAFT_CONNECTIONS_MAX", own + reload;
@@ -219,15 +219,15 @@ settings! {
         http_connections_max: u32 = 24_000, 1..=1_000_000, "connections", "RINGRAFT_HTTP_CONNECTIONS_MAX", own;
         /// Largest number of HTTP and gRPC requests at a time; further ones are refused as overloaded.
         http_requests_max: u32 = 4_096, 1..=32_768, "requests", "RINGRAFT_HTTP_REQUESTS_MAX", own;
-        /// Memory for HTTP and gRPC answers that clients have not read yet, for all connections together. A single
+        /// Memory for HTTP and gRPC replies that clients have not read yet, for all connections together. A single
         /// connection may use an eighth of it.
         http_answers_bytes_max: u64 = 67_108_864, 8_388_608..=68_719_476_736, "bytes", "RINGRAFT_HTTP_ANSWERS_BYTES_MAX", own;
-        /// The node closes an HTTP or gRPC connection when the client reads nothing of an answer for this long.
+        /// The node closes an HTTP or gRPC connection when the client reads nothing of a reply for this long.
         http_write_timeout_ms: u64 = 30_000, 10..=86_400_000, "milliseconds", "RINGRAFT_HTTP_WRITE_TIMEOUT_MS", own;
         /// The node closes an HTTP connection when the headers of the next request are not complete after this long. A
         /// body may take as long, but at most 10 s.
         http_head_timeout_ms: u64 = 60_000, 10..=86_400_000, "milliseconds", "RINGRAFT_HTTP_HEAD_TIMEOUT_MS", own;
-        /// Time limit of every gRPC call, even of one with a later deadline, and of HTTP requests without timeout_ms.
+        /// Timeout of every gRPC call, even of one with a later deadline, and of HTTP requests without timeout_ms.
         http_request_timeout_ms: u64 = 5_000, 10..=3_600_000, "milliseconds", "RINGRAFT_HTTP_REQUEST_TIMEOUT_MS", own;
         /// Time between two comparisons of the replicas' state hashes.
         digest_ms: u64 = 1_000, 10..=3_600_000, "milliseconds", "RINGRAFT_DIGEST_MS", own + reload;
@@ -258,7 +258,7 @@ settings! {
         /// Address that serves only profiles: /debug/pprof/heap, and /debug/pprof/profile, which runs perf. Let only
         /// operators reach this address. Empty: none.
         pprof_address: Option<Address> = "", "host:port or empty", "RINGRAFT_PPROF_ADDRESS", own;
-        /// What a follower does with an HTTP write. on: it passes the write on to the leader. off: it answers 307 and
+        /// What a follower does with an HTTP write. on: it passes the write on to the leader. off: it returns 307 and
         /// names the leader.
         http_proxy: Switch = "off", "off or on", "RINGRAFT_HTTP_PROXY", own;
         /// Whether to send traces of requests and of role changes to a collector, with OTLP over gRPC.
@@ -282,12 +282,12 @@ settings! {
         tls_certificate: Option<PathBuf> = "", "a path or empty", "RINGRAFT_TLS_CERTIFICATE", own + reload;
         /// File with the key of that certificate, in PEM. Only the user of the node may read it.
         tls_key: Option<PathBuf> = "", "a path or empty", "RINGRAFT_TLS_KEY", own + reload;
-        /// File with the certificates of the authorities that sign those of nodes and clients, in PEM.
+        /// File with the certificates of the CAs that sign those of nodes and clients, in PEM.
         tls_authorities: Option<PathBuf> = "", "a path or empty", "RINGRAFT_TLS_AUTHORITIES", own + reload;
         /// File for the audit log: a JSON line for each change of the cluster and of its users, with who asked for it, and for
         /// refused users. Empty: none.
         audit_file: Option<PathBuf> = "", "a path or empty", "RINGRAFT_AUDIT_FILE", own;
-        /// Whether a leader that holds a lease may answer lease reads without asking a majority. This is safe only if
+        /// Whether a leader that holds a lease may serve lease reads without asking a majority. This is safe only if
         /// the clocks of two nodes differ in rate by less than lease_drift_percent and keep running during every pause.
         /// Switch it off on all nodes before you lower tick_ms or election_ticks_min.
         lease_reads: Switch = "off", "off or on", "RINGRAFT_LEASE_READS", own;
@@ -298,7 +298,7 @@ settings! {
         /// unless fdatasync is clearly faster.
         flush_method: FlushMethod = "auto", "auto, fdatasync or dsync", "RINGRAFT_FLUSH_METHOD", own;
         /// What a start does with a damaged log. off: it stops with exit code 65, and waits for `ringraft repair`. auto: the
-        /// shard gives the log up, and gets its data from the other nodes.
+        /// shard discards the log, and gets its data from the other nodes.
         repair: Repair = "off", "off or auto", "RINGRAFT_REPAIR", own;
         /// CPU core of each shard. none: the kernel decides.
         cpus: Cpus = "none", "none, or one core number per shard: 0,1 and so on", "RINGRAFT_CPUS", own;

@@ -60,7 +60,7 @@ Examples:
   ringraft access on --dir ./cluster
   ringraft access on --endpoints 10.0.0.1:7100 --credentials ada.json
 
-Exit code 1: a node does not answer or has not set tls = require, or you could not change the users afterwards.";
+Exit code 1: a node does not reply or has not set tls = require, or you could not change the users afterwards.";
 
 const OFF_EXAMPLES: &str = "\
 Examples:
@@ -108,7 +108,7 @@ pub(crate) struct SetRole {
     #[arg(long, value_name = "PREFIX")]
     watch: Vec<String>,
     /// What the role allows with the cluster itself.
-    #[arg(long, value_name = "RIGHT", value_delimiter = ',')]
+    #[arg(long, value_name = "PERMISSION", value_delimiter = ',')]
     cluster: Vec<Right>,
     /// Remove the role.
     #[arg(long, conflicts_with_all = ["read", "write", "watch", "cluster"])]

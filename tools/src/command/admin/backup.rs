@@ -39,7 +39,7 @@ Examples:
   ringraft backup verify today.backup
   ringraft cluster start --dir ./restored --restore today.backup
 
-The cluster serves on. The user needs the right `backup` if users have rights. --timeout-ms bounds single answers, not all of it.";
+The cluster serves on. The user needs the permission `backup` if permissions are on. --timeout-ms bounds single replies, not all of it.";
 
 const VERIFY_EXAMPLES: &str = "\
 Examples:

@@ -57,7 +57,7 @@ Examples:
 
 `kill -HUP PID` does the same for one node, which reports the result in its log.
 
-Exit code 1: a node does not answer, or its new configuration is invalid; that node keeps the old one.";
+Exit code 1: a node does not reply, or its new configuration is invalid; that node keeps the old one.";
 
 /// Prints, checks, shows and reloads node configurations.
 #[derive(Debug, Subcommand)]

@@ -22,9 +22,9 @@ Examples:
   ringraft node drain 2 --endpoints 10.0.0.1:7100
   ringraft node drain 2 --undo --dir ./cluster
 
-The node keeps its replicas and its votes, and stays drained over restarts. It still leads a group if no other node can. With --json, a node that answers gives `node`, `drained` and `leads`.
+The node keeps its replicas and its votes, and stays drained over restarts. It still leads a group if no other node can. With --json, a node that replies gives `node`, `drained` and `leads`.
 
-Exit code 1: the node has refused or does not answer, or it is drained but still leads a group after --timeout-ms. Exit code 2: there is no such node.";
+Exit code 1: the node has refused or does not reply, or it is drained but still leads a group after --timeout-ms. Exit code 2: there is no such node.";
 
 const PAUSE: Duration = Duration::from_millis(100);
 

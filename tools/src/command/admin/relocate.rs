@@ -23,15 +23,15 @@ const EXAMPLES: &str = "\
 Examples:
   ringraft node move 3 --address 10.1.0.3:7100 --endpoints 10.0.0.1:7100
 
-Then stop the node, move its machine or its data, and start it with the new address in `peers`. The command waits until it answers \
+Then stop the node, move its machine or its data, and start it with the new address in `peers`. The command waits until it replies \
 there. tools/docs/operate.md, \"Move a node to another address\", also says what to do if all nodes move.
 
-Exit code 1: the cluster refused the new address, or the node does not answer there yet.";
+Exit code 1: the cluster refused the new address, or the node does not reply there yet.";
 
 /// The pause between attempts to reach the node.
 const PAUSE: Duration = Duration::from_millis(500);
 
-/// Gives a node a new address, and waits until it answers there.
+/// Gives a node a new address, and waits until it replies there.
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Move {

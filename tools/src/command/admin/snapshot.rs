@@ -23,7 +23,7 @@ Examples:
   ringraft snapshot --endpoints 10.0.0.1:7100 --group 3 --json
 
 Unless their snapshots are quick, the replicas of a group take them one after the other, which spares the clients.
-The time limit holds for each snapshot. A node that does not answer is not asked for the remaining groups.
+The timeout holds for each snapshot. A node that does not reply is not asked for the remaining groups.
 
 Exit code 1: some replicas took no snapshot; the others did.";
 

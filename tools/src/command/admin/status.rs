@@ -22,7 +22,7 @@ Examples:
   sudo ringraft status                      on the machine of a node
   ringraft status --endpoints 10.0.0.1:7100,10.0.0.2:7100 --json | jq '.shards[].groups[]'
 
-Exit code 1: a group has no leader that serves requests, a shard does not answer, a disk is full, the nodes belong to different clusters, a group has fewer copies than it should, or a replica cannot get back until you act. The lines below the table say what to do.";
+Exit code 1: a group has no leader that serves requests, a shard does not reply, a disk is full, the nodes belong to different clusters, a group has fewer copies than it should, or a replica cannot get back until you act. The lines below the table say what to do.";
 
 /// The most groups that one line names; `--json` has all.
 const GROUPS_NAMED_MAX: usize = 24;

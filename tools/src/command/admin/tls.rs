@@ -55,7 +55,7 @@ Examples:
   ringraft tls status --dir ./cluster
   ringraft tls status --credentials ./tls/ada.json --endpoints 10.0.0.1:7100 --json | jq -r .next_step
 
-Exit code 1: a node does not answer.";
+Exit code 1: a node does not reply.";
 
 /// Makes certificates for the nodes and users of a cluster, and shows how well a cluster is protected.
 #[derive(Debug, Subcommand)]
@@ -83,12 +83,12 @@ pub(crate) struct Status {
     target: ClusterArgs,
 }
 
-/// Makes the authority of a cluster, which signs the certificates of its nodes and users.
+/// Makes the certificate authority (CA) of a cluster, which signs the certificates of its nodes and users.
 #[derive(Debug, Args)]
 #[command(after_help = AUTHORITY_EXAMPLES)]
 pub(crate) struct Create {
-    /// Folder of the authority and of what it signs.
-    #[arg(long, value_name = "FOLDER")]
+    /// Directory of the CA and of what it signs.
+    #[arg(long, value_name = "DIR")]
     dir: PathBuf,
     /// Id of the cluster, as in the configuration of its nodes.
     #[arg(long, value_name = "ID")]
@@ -99,8 +99,8 @@ pub(crate) struct Create {
 #[derive(Debug, Args)]
 #[command(after_help = NODE_EXAMPLES)]
 pub(crate) struct NodeCertificate {
-    /// Folder of the authority.
-    #[arg(long, value_name = "FOLDER")]
+    /// Directory of the CA.
+    #[arg(long, value_name = "DIR")]
     dir: PathBuf,
     /// Id of the node.
     #[arg(long, value_parser = clap::value_parser!(u64).range(1..))]
@@ -121,8 +121,8 @@ pub(crate) struct NodeCertificate {
 #[derive(Debug, Args)]
 #[command(after_help = USER_EXAMPLES)]
 pub(crate) struct User {
-    /// Folder of the authority.
-    #[arg(long, value_name = "FOLDER")]
+    /// Directory of the CA.
+    #[arg(long, value_name = "DIR")]
     dir: PathBuf,
     /// Name of the user: lower-case letters, digits and dashes.
     name: String,
@@ -134,12 +134,12 @@ pub(crate) struct User {
     renew: bool,
 }
 
-/// Renews the certificates of all nodes and users that an authority has in its folder.
+/// Renews the certificates of all nodes and users that a CA has in its directory.
 #[derive(Debug, Args)]
 #[command(after_help = RENEW_EXAMPLES)]
 pub(crate) struct Renew {
-    /// Folder of the authority.
-    #[arg(long, value_name = "FOLDER")]
+    /// Directory of the CA.
+    #[arg(long, value_name = "DIR")]
     dir: PathBuf,
     /// How many days they are valid [default: 730 for a node, 365 for a user].
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..=3_650))]

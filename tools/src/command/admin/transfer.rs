@@ -26,7 +26,7 @@ The group is then pinned to its new leader: the cluster leaves it there until th
 space or memory, or is drained, or until --undo. A pin needs 0.1.2 or later on the old and the new leader.
 
 Exit code 1: the leadership was not handed over; the message says why. Exit code 5: the connection broke before the \
-answer came.";
+reply came.";
 
 /// The error code for when none of the given nodes answers.
 const NO_ANSWER: &str = "NoAnswer";

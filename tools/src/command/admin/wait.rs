@@ -24,7 +24,7 @@ A cluster of one or two nodes never stays healthy without one of them. While a c
 shards, --node allows the restart of a node that has the old number, although its groups may pause.
 
 Exit code 1: it was not so within --timeout-ms; the message says why. The command checks at least twice, and a check takes up \
-to 4 seconds while a node does not answer.";
+to 4 seconds while a node does not reply.";
 
 /// The polling interval. A replica that keeps up has applied the previous poll's commits by the next poll.
 const PAUSE: Duration = Duration::from_millis(300);

@@ -23,7 +23,7 @@ Examples:
 The version of a key grows with every write and is never reused. So --expected-version also notices when a key was \
 changed and then changed back.
 
-Without --ttl-ms or --keep-ttl the key stays for good, also if it had a time to live. For a lock, use `ringraft lock`.
+Without --ttl-ms or --keep-ttl the key stays for good, also if it had a TTL. For a lock, use `ringraft lock`.
 
 Exit code 4: the key has another value or version, which is printed.";
 

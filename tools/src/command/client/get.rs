@@ -33,8 +33,8 @@ pub(crate) struct Get {
     /// The key.
     key: String,
     /// How fresh the value must be: `linearizable` (the leader checks with a majority that it still leads), `lease`
-    /// (the leader answers alone while it holds a lease; see the setting lease_reads), `follower` (any replica answers,
-    /// after it has caught up with the leader), `stale` (any replica answers with what it has).
+    /// (the leader replies alone while it holds a lease; see the setting lease_reads), `follower` (any replica replies,
+    /// after it has caught up with the leader), `stale` (any replica replies with what it has).
     #[arg(long, value_name = "KIND", default_value = "linearizable")]
     consistency: Consistency,
     /// With --consistency stale: how old the value may be, in milliseconds

@@ -31,7 +31,7 @@ it begins again with `reset`.";
 /// Prints every change of keys that begin with a prefix.
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
-#[command(mut_arg("timeout_ms", |flag| flag.help("Time limit for connecting, in milliseconds. A running watch waits for the cluster however long it takes")))]
+#[command(mut_arg("timeout_ms", |flag| flag.help("Timeout for connecting, in milliseconds. A running watch waits for the cluster however long it takes")))]
 pub(crate) struct WatchKeys {
     #[command(flatten)]
     target: ClusterArgs,

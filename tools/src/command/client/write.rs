@@ -15,7 +15,7 @@ use crate::command::shared::outcome::{OldToken, Usage};
 /// The time to live of a key that is set.
 #[derive(Debug, Args)]
 pub(super) struct TtlArgs {
-    /// The key expires after this many milliseconds [default: it stays for good, also if it had a time to live].
+    /// The key expires after this many milliseconds [default: it stays for good, also if it had a TTL].
     #[arg(long, value_name = "MS", value_parser = value_parser!(u64).range(1..=100_000_000_000_000))]
     ttl_ms: Option<u64>,
     /// The key expires when it would have without this write.

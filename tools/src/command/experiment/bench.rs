@@ -41,9 +41,9 @@ pub(crate) struct Bench {
     further: Option<BenchCommand>,
     #[command(flatten)]
     pub(super) load: Arguments,
-    /// Where to create the folder of the temporary cluster; must be on a real disk [default: the temporary folder, or
-    /// the current folder if that one is in memory]
-    #[arg(long, value_name = "FOLDER", help_heading = "Local cluster", conflicts_with = "endpoints")]
+    /// Where to create the directory of the temporary cluster; must be on a real disk [default: the temporary
+    /// directory, or the current directory if that one is in memory]
+    #[arg(long, value_name = "DIR", help_heading = "Local cluster", conflicts_with = "endpoints")]
     pub(super) dir: Option<PathBuf>,
     /// Nodes of the temporary cluster
     #[arg(long, value_parser = ["1", "3", "5", "7"], default_value = "3", help_heading = "Local cluster")]
@@ -90,16 +90,16 @@ enum BenchCommand {
     Turns(Turns),
 }
 
-/// Makes one report from the --output folders of several generators that ran at the same time.
+/// Makes one report from the --output directories of several generators that ran at the same time.
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:
   ringraft bench merge first second --output both
       one report of two runs that were given the same --start-at and an --output each")]
 struct Merge {
-    /// The --output folder of each generator
-    #[arg(value_name = "FOLDER", required = true, num_args = 1..=1_000)]
+    /// The --output directory of each generator
+    #[arg(value_name = "DIR", required = true, num_args = 1..=1_000)]
     folders: Vec<PathBuf>,
-    /// Write the files of the merged report to this folder
+    /// Write the files of the merged report to this directory
     #[arg(long, value_name = "DIR")]
     output: Option<PathBuf>,
     /// Print the report as one JSON object

@@ -30,7 +30,7 @@ mount. A scenario that cannot run here is skipped, and the reason is printed.
 
 Exit code 0: every scenario passed or was skipped. Exit code 1: a scenario failed.";
 
-/// Kills, pauses and partitions real nodes under load, breaks their disks, and checks the answers that clients got.
+/// Kills, pauses and partitions real nodes under load, breaks their disks, and checks the replies that clients got.
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Chaos {
@@ -55,13 +55,13 @@ pub(crate) struct Chaos {
     /// Seed of the random choices; each further run of a scenario uses the next seed.
     #[arg(long, default_value_t = 1)]
     seed: u64,
-    /// Folder that keeps the steps, histories and logs of every run. Without it, only failed runs are kept, in a
-    /// temporary folder.
-    #[arg(long, value_name = "FOLDER")]
+    /// Directory that keeps the steps, histories and logs of every run. Without it, only failed runs are kept, in a
+    /// temporary directory.
+    #[arg(long, value_name = "DIR")]
     out: Option<PathBuf>,
-    /// Where to create the temporary folders of the nodes; must be on a real disk [default: the temporary folder, or
-    /// the current folder if that one is in memory].
-    #[arg(long, value_name = "FOLDER")]
+    /// Where to create the temporary directories of the nodes; must be on a real disk [default: the temporary
+    /// directory, or the current directory if that one is in memory].
+    #[arg(long, value_name = "DIR")]
     dir: Option<PathBuf>,
     /// Print one JSON object at the end; progress goes to standard error.
     #[arg(long)]

@@ -50,7 +50,7 @@ pub(crate) struct Compare {
     /// Ignore differences of up to this many percent
     #[arg(long, value_name = "PERCENT", default_value_t = 3.0, value_parser = percent)]
     tolerance: f64,
-    /// Write compare.html and compare.json to this folder
+    /// Write compare.html and compare.json to this directory
     #[arg(long, value_name = "DIR")]
     output: Option<PathBuf>,
     /// Print the comparison as one JSON object

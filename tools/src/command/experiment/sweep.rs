@@ -35,7 +35,7 @@ Examples:
   ringraft bench sweep --search -- --endpoints 10.0.0.1:7100
       how much that cluster can take with a p99 of at most 10 ms
   ringraft bench sweep --rates 1000,10000,100000 --output results -- --duration 10s --nodes 5
-      three rates for a cluster of five nodes; figures and plots go to the folder results
+      three rates for a cluster of five nodes; figures and plots go to the directory results
   ringraft bench sweep -- --duration 10s --redis 127.0.0.1:6379
       the same load for Redis, in the same table
   ringraft bench sweep --before old/ringraft -- --duration 10s
@@ -59,7 +59,7 @@ pub(crate) struct Sweep {
     /// Also measure this earlier build of ringraft at each rate, on a temporary cluster of its own
     #[arg(long, value_name = "BINARY")]
     before: Option<PathBuf>,
-    /// Write sweep.html, sweep.json, latency.svg and cpu.svg to this folder
+    /// Write sweep.html, sweep.json, latency.svg and cpu.svg to this directory
     #[arg(long, value_name = "DIR")]
     output: Option<PathBuf>,
     /// Print the report as one JSON object

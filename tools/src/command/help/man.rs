@@ -14,11 +14,12 @@ Examples:
   ringraft man ./man
   man ./man/ringraft-join.1";
 
-/// Writes a manual page for each command into a folder.
+/// Writes a manual page for each command into a directory.
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES, hide = true)]
 pub(crate) struct Man {
-    /// The folder; it is created if it is not there.
+    /// The directory; it is created if it is not there.
+    #[arg(value_name = "DIR")]
     folder: PathBuf,
 }
 

@@ -22,15 +22,15 @@ Loads a cluster, by default a temporary one of three nodes, and reports throughp
 Usage: ringraft bench [OPTIONS]
 
       --rate <N>                Operations per second [default: 10000]
-      --closed                  As fast as the clients get answers, in place of --rate
+      --closed                  As fast as the clients get replies, in place of --rate
       --clients <N>             Clients of --closed [default: 256]
       --duration <TIME>         How long to measure [default: 30s]
       --read-percent <PERCENT>  Share of gets; the others are puts [default: 0]
       --workload <NAME|FILE>    A workload of YCSB, from a to f
       --endpoints <ADDRESSES>   Measure this running cluster
       --etcd, --redis, --valkey <ADDRESSES>  Measure that system too
-      --verify                  Check that the answers are linearizable
-      --output <DIR>            Write report.html and other files to this folder
+      --verify                  Check that the replies are linearizable
+      --output <DIR>            Write report.html and other files to this directory
       --json                    Print the report as JSON
 
 Examples:

@@ -10,7 +10,7 @@ use ringraft_engine::config::{NodeArgs, NodeConfig, ValidNodeConfig};
 #[derive(Clone, Debug, Args)]
 pub(crate) struct NodeLocation {
     /// Data directory of the node (it need not exist).
-    #[arg(long, visible_alias = "dir", value_name = "FOLDER", default_value = ".")]
+    #[arg(long, visible_alias = "dir", value_name = "DIR", default_value = ".")]
     pub(crate) data_dir: PathBuf,
     /// Number of shards that the node will have.
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..=1024))]

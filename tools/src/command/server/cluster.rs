@@ -42,7 +42,7 @@ Examples:
   ringraft cluster status --dir ./cluster
   ringraft cluster status --dir ./cluster --json | jq '.shards[].groups[] | {group, role, term}'
 
-Exit code 1: a node does not answer, or a group has no leader that serves requests.";
+Exit code 1: a node does not reply, or a group has no leader that serves requests.";
 
 const LEADER_EXAMPLES: &str = "\
 Examples:
@@ -99,7 +99,7 @@ impl ClusterCommand {
 #[derive(Debug, Args)]
 #[command(after_help = START_EXAMPLES)]
 pub(crate) struct Start {
-    /// Folder of the cluster: holds cluster.json, and the data and log of every node.
+    /// Directory of the cluster: holds cluster.json, and the data and log of every node.
     #[arg(long)]
     dir: PathBuf,
     /// Number of nodes [default: 3, or as the cluster was created].
@@ -111,8 +111,8 @@ pub(crate) struct Start {
     /// Shards of each node, one core each [default: 1, or as the cluster was created].
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..=64))]
     shards: Option<u16>,
-    /// Secure the cluster when it is created: all connections use TLS, with certificates in FOLDER/tls. Commands with
-    /// --dir use them; others need --credentials FOLDER/tls/admin.json.
+    /// Secure the cluster when it is created: all connections use TLS, with certificates in DIR/tls. Commands with
+    /// --dir use them; others need --credentials DIR/tls/admin.json.
     #[arg(long)]
     secure: bool,
     /// Create the cluster with everything in a backup, from `ringraft backup`. Repeat the flag for each backup that `ringraft
@@ -129,7 +129,7 @@ pub(crate) struct Start {
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..))]
     http_port: Option<u16>,
     /// How long to wait for leaders, in seconds.
-    #[arg(long, default_value_t = 30, value_parser = clap::value_parser!(u64).range(0..=86_400))]
+    #[arg(long, value_name = "SECONDS", default_value_t = 30, value_parser = clap::value_parser!(u64).range(0..=86_400))]
     patience_seconds: u64,
     /// Print one JSON object instead of lines.
     #[arg(long)]
@@ -143,7 +143,7 @@ pub(crate) struct Start {
 #[derive(Debug, Args)]
 #[command(after_help = STATUS_EXAMPLES)]
 pub(crate) struct ShowReplicas {
-    /// Folder of the cluster.
+    /// Directory of the cluster.
     #[arg(long)]
     dir: PathBuf,
     /// Print one JSON object instead of a table.
@@ -155,7 +155,7 @@ pub(crate) struct ShowReplicas {
 #[derive(Debug, Args)]
 #[command(after_help = LEADER_EXAMPLES)]
 pub(crate) struct ShowLeaders {
-    /// Folder of the cluster.
+    /// Directory of the cluster.
     #[arg(long)]
     dir: PathBuf,
     /// Print one JSON array instead of lines.
@@ -167,7 +167,7 @@ pub(crate) struct ShowLeaders {
 #[derive(Debug, Args)]
 #[command(after_help = ADD_EXAMPLES)]
 pub(crate) struct Add {
-    /// Folder of the cluster.
+    /// Directory of the cluster.
     #[arg(long)]
     dir: PathBuf,
     /// Id of the node that the new one replaces; that node leaves the cluster.
@@ -181,13 +181,13 @@ pub(crate) struct Add {
     json: bool,
 }
 
-/// Removes a node from the cluster and stops its process; its folder stays.
+/// Removes a node from the cluster and stops its process; its directory stays.
 #[derive(Debug, Args)]
 #[command(after_help = REMOVE_EXAMPLES)]
 pub(crate) struct Remove {
     /// Id of the node.
     node: u64,
-    /// Folder of the cluster.
+    /// Directory of the cluster.
     #[arg(long)]
     dir: PathBuf,
     /// How long to wait until the change is complete, in seconds.
@@ -202,11 +202,11 @@ pub(crate) struct Remove {
 #[derive(Debug, Args)]
 #[command(after_help = STOP_EXAMPLES)]
 pub(crate) struct Stop {
-    /// Folder of the cluster.
+    /// Directory of the cluster.
     #[arg(long)]
     dir: PathBuf,
     /// How long to wait for nodes to stop before killing them, in seconds.
-    #[arg(long, default_value_t = 10, value_parser = clap::value_parser!(u64).range(0..=86_400))]
+    #[arg(long, value_name = "SECONDS", default_value_t = 10, value_parser = clap::value_parser!(u64).range(0..=86_400))]
     patience_seconds: u64,
     /// Print one JSON object instead of a line.
     #[arg(long)]

@@ -67,7 +67,7 @@ const PORT_PATIENCE: Duration = Duration::from_secs(2);
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Join {
     /// Data directory of the new node; must be empty or absent, or hold a node whose joining was interrupted.
-    #[arg(long, value_name = "FOLDER", aliases = ["raft-dir", "raft_dir"], required_unless_present = "config")]
+    #[arg(long, value_name = "DIR", aliases = ["raft-dir", "raft_dir"], required_unless_present = "config")]
     data_dir: Option<PathBuf>,
     /// Address at which the other nodes reach this one: `host:port` of its first shard; the other shards use the next
     /// ports.

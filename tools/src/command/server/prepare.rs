@@ -61,12 +61,12 @@ const PLAN: &str = "operator/plan.json";
 /// An added node does not take these from the others: the plan decides them, or they depend on the machine.
 const CHOSEN: [&str; 6] = ["cluster_id", "shards", "tls", "tls_authorities", "open_network", "cpus"];
 
-/// Writes the files of a new cluster on several machines: a folder for each machine, and one for the operator.
+/// Writes the files of a new cluster on several machines: a directory for each machine, and one for the operator.
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Prepare {
-    /// Folder for the files; must be empty or absent, except with --add.
-    #[arg(long, value_name = "FOLDER")]
+    /// Directory for the files; must be empty or absent, except with --add.
+    #[arg(long, value_name = "DIR")]
     dir: PathBuf,
     /// The machines, by the names or addresses at which nodes and clients reach them.
     #[arg(required = true, value_name = "HOST[=CORES][@ZONE]", value_delimiter = ',')]
@@ -84,10 +84,10 @@ pub(crate) struct Prepare {
     #[arg(long, default_value_t = 8_080, value_parser = clap::value_parser!(u16).range(1..))]
     http_port: u16,
     /// Data directory on each machine.
-    #[arg(long, value_name = "FOLDER", default_value = "/var/lib/ringraft/data", value_parser = on_a_machine)]
+    #[arg(long, value_name = "DIR", default_value = "/var/lib/ringraft/data", value_parser = on_a_machine)]
     data_dir: String,
-    /// Folder on each machine to which you will copy its files.
-    #[arg(long, value_name = "FOLDER", default_value = CONFIG_DIR, value_parser = on_a_machine)]
+    /// Directory on each machine to which you will copy its files.
+    #[arg(long, value_name = "DIR", default_value = CONFIG_DIR, value_parser = on_a_machine)]
     config_dir: String,
     /// Make no certificates: whoever can connect to a node can read and change all data.
     #[arg(long)]
@@ -100,9 +100,9 @@ pub(crate) struct Prepare {
     /// the backups of `ringraft recover backup`.
     #[arg(long, value_name = "BACKUP")]
     restore: Vec<PathBuf>,
-    /// Folder of the authority of the backup's cluster. Its clients then keep their certificates and tokens, and its nodes
+    /// Directory of the CA of the backup's cluster. Its clients then keep their certificates and tokens, and its nodes
     /// are refused.
-    #[arg(long, value_name = "FOLDER", requires = "restore", conflicts_with_all = ["open", "add"])]
+    #[arg(long, value_name = "DIR", requires = "restore", conflicts_with_all = ["open", "add"])]
     authority: Option<PathBuf>,
     /// More settings for every node; `ringraft node --help` lists them.
     #[arg(last = true, value_name = "NODE ARGUMENTS")]

@@ -71,7 +71,7 @@ struct Folders {
     /// Data directory of the node.
     data_dir: PathBuf,
     /// Directory of its write-ahead log, if the node had a wal_dir.
-    #[arg(long, value_name = "FOLDER")]
+    #[arg(long, value_name = "DIR")]
     wal_dir: Option<PathBuf>,
 }
 
@@ -99,7 +99,7 @@ pub(crate) struct MakePlan {
     /// Groups that no surviving node has. All their keys are lost.
     #[arg(long, value_name = "GROUPS", value_delimiter = ',')]
     without_group: Vec<u32>,
-    /// Do not check whether the lost nodes still answer: other programs have their addresses now.
+    /// Do not check whether the lost nodes still reply: other programs have their addresses now.
     #[arg(long)]
     addresses_reused: bool,
     /// File to write the plan to. The file must not exist.

@@ -23,9 +23,9 @@ pub(crate) struct Repair {
     /// Data directory of the node.
     data_dir: PathBuf,
     /// Directory of its write-ahead log, if the node has a wal_dir.
-    #[arg(long, value_name = "FOLDER")]
+    #[arg(long, value_name = "DIR")]
     wal_dir: Option<PathBuf>,
-    /// Give up these shards, even if their files are whole. Without it: all that are damaged.
+    /// Discard the logs of these shards, even if their files are whole. Without it: all that are damaged.
     #[arg(long, value_name = "SHARDS", value_delimiter = ',')]
     shard: Vec<u16>,
 }

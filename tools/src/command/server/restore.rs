@@ -23,7 +23,8 @@ Examples:
 
 Then start the node, and let others join it. The new cluster needs an id of its own. It can have other groups, shards and nodes than the old one; without --groups it has as many groups, but at least one for each shard. Keys keep their versions, and \
 new versions are higher: the more so, the older the backup is. If another backup was restored since this one was made, give \
---versions-above. Sessions are not restored. Users and roles are; if their rights were on, that needs tls = require.";
+--versions-above. Sessions are not restored. Users and roles are; if their permissions were on, that needs \
+tls = require.";
 
 const DROPPED: &str = "\
 WARNING: THE RESTORED KEYS ARE NOT PROTECTED. In the backup, users have limited rights. This node does not require TLS, so it \

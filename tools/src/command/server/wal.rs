@@ -44,11 +44,12 @@ pub(crate) enum Wal {
     Verify(Verify),
 }
 
-/// Shows the contents of the logs below a folder.
+/// Shows the contents of the logs below a directory.
 #[derive(Debug, Args)]
 #[command(after_help = INSPECT_EXAMPLES)]
 pub(crate) struct Inspect {
-    /// A node's data directory, or the folder of one log.
+    /// A node's data directory, or the directory of one log.
+    #[arg(value_name = "DIR")]
     folder: PathBuf,
     /// Show every batch.
     #[arg(long)]
@@ -67,11 +68,12 @@ pub(crate) struct Inspect {
     json: bool,
 }
 
-/// Checks the logs below a folder as a node does at its start, but snapshots only by their size.
+/// Checks the logs below a directory as a node does at its start, but snapshots only by their size.
 #[derive(Debug, Args)]
 #[command(after_help = VERIFY_EXAMPLES)]
 pub(crate) struct Verify {
-    /// A node's data directory, or the folder of one log.
+    /// A node's data directory, or the directory of one log.
+    #[arg(value_name = "DIR")]
     folder: PathBuf,
     /// Print one JSON object instead of lines.
     #[arg(long)]

@@ -35,14 +35,14 @@ pub(crate) struct ClusterArgs {
     #[arg(long, visible_alias = "addr", value_name = "ADDRESSES", value_delimiter = ',')]
     #[arg(env = "RINGRAFT_ENDPOINTS", required_unless_present = "dir")]
     endpoints: Vec<String>,
-    /// Folder of a cluster made by `ringraft cluster start`; overrides --endpoints.
-    #[arg(long, value_name = "FOLDER")]
+    /// Directory of a cluster made by `ringraft cluster start`; overrides --endpoints.
+    #[arg(long, value_name = "DIR")]
     pub(crate) dir: Option<PathBuf>,
     /// The cluster that is meant, 32 hexadecimal digits as `ringraft status --json` shows them. Endpoints of other clusters
     /// are skipped [default: that of the endpoints, which must agree].
     #[arg(long, value_name = "ID", value_parser = cluster_id)]
     cluster_id: Option<[u8; 16]>,
-    /// Time limit for the whole operation, retries included, in milliseconds.
+    /// Timeout for the whole operation, retries included, in milliseconds.
     #[arg(long, default_value_t = 5_000, value_parser = clap::value_parser!(u64).range(1..=600_000))]
     timeout_ms: u64,
     /// Print one JSON object instead of plain text.

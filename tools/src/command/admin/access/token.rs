@@ -42,8 +42,8 @@ pub(crate) struct SetToken {
     /// Name of the token, if the user has several.
     #[arg(long, default_value = "main")]
     name: String,
-    /// Folder for the files of the user: `USER.json` for --credentials, and `authority.pem`.
-    #[arg(long, value_name = "FOLDER", required_unless_present = "remove")]
+    /// Directory for the files of the user: `USER.json` for --credentials, and `authority.pem`.
+    #[arg(long, value_name = "DIR", required_unless_present = "remove")]
     to: Option<PathBuf>,
     /// Days until the token ends.
     #[arg(long, default_value_t = 365, value_parser = clap::value_parser!(u32).range(1..=3_650))]

@@ -39,7 +39,7 @@ Examples:
 
 Keys: q quits, the arrow keys (or j and k) select a group, space pauses.
 
-Exit code 1 (only with --once): a group has no leader that serves requests, or a shard does not answer.";
+Exit code 1 (only with --once): a group has no leader that serves requests, or a shard does not reply.";
 
 /// Shows a live dashboard: nodes, roles, terms, replication lag, request rates.
 #[derive(Debug, Args)]

@@ -51,7 +51,7 @@ Examples:
 Each line is a key, or a pair as `ringraft put-batch` reads it, whose value is ignored. With --format pairs a key \
 ends at the first `=`.
 
-The command prints `key<TAB>value` in the order in which answers arrive. A pair that does not fit on such a line, \
+The command prints `key<TAB>value` in the order in which replies arrive. A pair that does not fit on such a line, \
 for example because of a line break, is printed as a JSON object. With --json every line is an object with key, \
 found and value, and the last line is the summary. `ringraft put-batch` reads both forms.
 

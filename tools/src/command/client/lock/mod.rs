@@ -44,7 +44,7 @@ Examples:
 The command gets the lock's name in RINGRAFT_LOCK_NAME, and its fencing token in RINGRAFT_LOCK_TOKEN. The token is higher than \
 that of every earlier holder. `put`, `cas` and `delete` with --lock and --token write only while it is the newest.
 
-Waiters get the lock in the order of their arrival, and also wait while the cluster is down. They need the rights to read, write \
+Waiters get the lock in the order of their arrival, and also wait while the cluster is down. They need permission to read, write \
 and watch the keys that begin with NAME.
 
 The lock is given back when the command exits, so the command must wait for its own background processes. After a signal it is held \
@@ -68,14 +68,14 @@ const CONNECT_PAUSE: Duration = Duration::from_millis(200);
 enum SignalScope {
     /// The command and all processes that it has started: for a script.
     All,
-    /// Only the command: for a server that tells its workers itself. If a signal ends it, this process dies of that too.
+    /// Only the command: for a server that signals its workers itself. If a signal ends it, this process dies of that too.
     Command,
 }
 
 /// Waits for a lock, runs a command while it holds it, and gives it back.
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
-#[command(mut_arg("timeout_ms", |flag| flag.help("Time limit for each request to the cluster, in milliseconds")))]
+#[command(mut_arg("timeout_ms", |flag| flag.help("Timeout for each request to the cluster, in milliseconds")))]
 #[command(mut_arg("json", |flag| flag.help("Print the name and the token as one JSON object before the command runs")))]
 pub(crate) struct RunLocked {
     #[command(flatten)]

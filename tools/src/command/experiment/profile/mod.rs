@@ -74,7 +74,7 @@ Examples:
   ringraft profile
       a temporary cluster of three nodes under the default load, 10,000 puts/s
   ringraft profile --output busy -- --closed --clients 256
-      256 clients, each of which sends its next put when the last one is answered
+      256 clients, each of which sends its next put when the last one has its reply
   ringraft profile --binary old/ringraft --output before
   ringraft profile --baseline before --output now
       two builds under the same load, and the functions that cost more or less than before
@@ -83,14 +83,14 @@ Examples:
   ringraft profile --pid 4711
       any running node on this machine
 
-The folder of --output gets these files:
+The directory of --output gets these files:
   on-cpu.svg, off-cpu.svg        flame graphs for a browser: click to enlarge, Ctrl+F to search
   difference.svg                 with --baseline: red costs more, blue costs less
   on-cpu.folded, off-cpu.folded  the same stacks as text, for speedscope and other programs
   perf.data                      the recording, for `perf report`
   profile.json                   processor time of threads and functions
 
-The command needs `perf` and the right to use it: run it as root, or set kernel.perf_event_paranoid to -1.";
+The command needs `perf` and permission to use it: run it as root, or set kernel.perf_event_paranoid to -1.";
 
 /// Draws flame graphs of nodes: where they spend processor time, and what their threads wait for. Without --pid and --dir
 /// it starts a temporary cluster and loads it.
@@ -100,10 +100,10 @@ pub(crate) struct Profile {
     /// Process ids of running nodes on this machine
     #[arg(long, value_name = "PID,..", value_delimiter = ',', conflicts_with = "dir")]
     pid: Vec<u32>,
-    /// Folder of a running local cluster; all of its nodes are recorded
+    /// Directory of a running local cluster; all of its nodes are recorded
     #[arg(long, value_name = "DIR")]
     dir: Option<PathBuf>,
-    /// Folder of an earlier profile to compare with. Use the same load for both
+    /// Directory of an earlier profile to compare with. Use the same load for both
     #[arg(long, value_name = "DIR")]
     baseline: Option<PathBuf>,
     /// Another build of ringraft for the nodes of the temporary cluster [default: this one]
@@ -112,7 +112,7 @@ pub(crate) struct Profile {
     /// How long to record, at most 10m [default: the --duration after `--`, else 10s]
     #[arg(long, value_name = "TIME", value_parser = duration::parse)]
     duration: Option<Duration>,
-    /// Folder for the flame graphs and the other files
+    /// Directory for the flame graphs and the other files
     #[arg(long, value_name = "DIR", default_value = "profile")]
     output: PathBuf,
     /// Print the processor time of threads and functions as one JSON object

@@ -111,12 +111,12 @@ pub(crate) struct Suite {
     /// Nodes of each cluster
     #[arg(long, value_name = "N", default_value_t = 3, value_parser = clap::value_parser!(u64).range(3..=7))]
     nodes: u64,
-    /// Folder for NAME.txt, suite.json and suite.html
+    /// Directory for NAME.txt, suite.json and suite.html
     #[arg(long, value_name = "DIR", default_value = ".results/benchmark")]
     out: PathBuf,
-    /// Where to create the temporary clusters; must be on a real disk [default: the temporary folder, or the current
-    /// folder if that one is in memory]
-    #[arg(long, value_name = "FOLDER")]
+    /// Where to create the temporary clusters; must be on a real disk [default: the temporary directory, or the current
+    /// directory if that one is in memory]
+    #[arg(long, value_name = "DIR")]
     dir: Option<PathBuf>,
     /// Print suite.json instead of text
     #[arg(long)]

@@ -65,8 +65,8 @@ pub(crate) struct Tune {
     /// Print one JSON object instead of a table.
     #[arg(long)]
     json: bool,
-    /// Folder with the /sys and /proc of another machine.
-    #[arg(long, value_name = "FOLDER", default_value = "/", hide = true)]
+    /// Directory with the /sys and /proc of another machine.
+    #[arg(long, value_name = "DIR", default_value = "/", hide = true)]
     root: PathBuf,
 }
 

@@ -20,8 +20,10 @@ use crate::ports::peers::Peers;
 pub use crate::server as node;
 use crate::server::{AcceptedConnection, OutgoingBuffer, ShardServer};
 use crate::shard::board::{NodeBoard, Resources};
-use crate::shard::{Shard, ShardSettings, startup};
-pub use crate::shard::{reload as live, shutdown as life};
+pub use crate::shard::lifecycle::reload as live;
+pub use crate::shard::lifecycle::shutdown as life;
+use crate::shard::lifecycle::startup;
+use crate::shard::{Shard, ShardSettings};
 use crate::snapshot::Loaded;
 use crate::state_machine::{DryRun, StateMachine};
 

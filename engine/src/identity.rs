@@ -23,7 +23,7 @@ use crate::data_dir::Layout;
 use crate::data_dir::disk::{self, OnDisk};
 use crate::data_dir::layout::{self, IDENTITY as FILE, LOCK, RECOVERED, RESTORING};
 pub use crate::rules::creation_steps;
-use crate::shard::introductions::Kept;
+use crate::shard::lifecycle::introductions::Kept;
 use crate::topology::{NODE_ID_MAX, Topology};
 
 /// Files that an interrupted creation may leave behind, also under their temporary names.

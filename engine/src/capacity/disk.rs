@@ -4,7 +4,7 @@
 //!   the volume  | log files | the newest snapshot of each group | the next one | free space, twice | margin |
 //! ```
 //! The data needs its size once for its snapshots, and the largest group once more while it takes the next. So the data may
-//! grow by half of what is left. Until it does, the log may use that space, and older snapshots too (`shard/shrinking.rs`).
+//! grow by half of what is left. Until it does, the log may use that space, and older snapshots too (`shard/resources/shrinking.rs`).
 //!
 //! Example: a volume of 1,024 MiB keeps 32 as a margin. Snapshots of 200 MiB, of which the largest has 100, leave 692. A log
 //! needs two files of 64 MiB, so the data may grow by (692 - 128) / 2 = 282 MiB. Meanwhile the log may have 10 - 2 files.

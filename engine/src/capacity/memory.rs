@@ -6,7 +6,7 @@
 //!                            writes that add      the same, if the   they wait   replicas     never     the limit of the
 //!                            bytes are refused    allocator wastes               stay behind  passed    machine, by default
 //! ```
-//! Only a replica without any other way forward passes 35/32 (`shard/starved.rs`).
+//! Only a replica without any other way forward passes 35/32 (`shard/resources/starved.rs`).
 //!
 //! Three sizes of the data count, each against its own limit:
 //! - The *present data* decides what is refused. A replica that is behind counts with the size that others report.

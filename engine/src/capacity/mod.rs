@@ -1,10 +1,10 @@
 //! The capacity of a shard: how much its data may still grow in memory and on the disk, here and on its peers.
 //!
 //! ```text
-//!   shard/health.rs measures, once per tick ──> memory.rs, disk.rs: limits ──> Capacity ──> admission, replicas, snapshots
+//!   shard/resources/health.rs measures, once per tick ──> memory.rs, disk.rs: limits ──> Capacity ──> admission, replicas, snapshots
 //! ```
 //! Invariants:
-//! - Only `shard/health.rs` sets the limits. Between two ticks the others read them, and note what they have spent.
+//! - Only `shard/resources/health.rs` sets the limits. Between two ticks the others read them, and note what they have spent.
 //! - Capacity decides whether a request gets into a log, and when a replica applies an entry. It never decides what an
 //!   entry does, so replicas with different limits reach the same state.
 

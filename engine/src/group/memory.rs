@@ -3,8 +3,8 @@
 //! ```text
 //!   an entry adds bytes, and the node has none left ──> starved: it applies nothing
 //!     ├─ other groups shrink or take snapshots ───────> it goes on
-//!     ├─ the group's present state would fit ─────────> it asks the leader for a new snapshot       shard/starved.rs
-//!     └─ there is no other way ───────────────────────> it may pass the budget, within the machine  shard/starved.rs
+//!     ├─ the group's present state would fit ─────────> it asks the leader for a new snapshot       shard/resources/starved.rs
+//!     └─ there is no other way ───────────────────────> it may pass the budget, within the machine  shard/resources/starved.rs
 //! ```
 //! Invariant: `peak_bytes` is at least every size of the state since the newest durable snapshot.
 

@@ -30,8 +30,8 @@ use super::{HostError, NodeContext};
 use crate::ports::io::Now;
 use crate::ports::warnings::WarningLine;
 use crate::server::{HostCommand, Notice, OutgoingBuffer, ShardServer, SocketProbe, To};
-use crate::shard::changes::GroupChange;
-use crate::shard::shutdown::End;
+use crate::shard::lifecycle::shutdown::End;
+use crate::shard::observe::changes::GroupChange;
 
 /// One connection and the signals between its reader and its writer.
 #[derive(Clone)]

@@ -58,8 +58,8 @@ use crate::exit;
 use crate::identity::{NodeIdentity, instances};
 use crate::ports::fatal::Fatal;
 use crate::shard::board::{Board, NodeBoard};
-use crate::shard::introductions::Introductions;
-use crate::shard::shutdown::End;
+use crate::shard::lifecycle::introductions::Introductions;
+use crate::shard::lifecycle::shutdown::End;
 use crate::topology::Topology;
 use crate::topology::file::FileError;
 

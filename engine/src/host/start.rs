@@ -23,7 +23,7 @@ use super::{HostError, NodeContext, environment};
 use crate::config::ValidNodeConfig;
 use crate::exit;
 use crate::server::{Local, ShardServer};
-use crate::shard::shutdown::End;
+use crate::shard::lifecycle::shutdown::End;
 
 /// Polling interval for the stop flag during startup.
 const STOP_PAUSE: Duration = Duration::from_millis(50);

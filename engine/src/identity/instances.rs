@@ -1,6 +1,6 @@
 //! `instances.json` in the data directory: the instance of each node's data directory, including this node's.
 //!
-//! It decides which process may connect as which node; see `shard/introductions.rs`. A data directory of protocol 3
+//! It decides which process may connect as which node; see `shard/lifecycle/introductions.rs`. A data directory of protocol 3
 //! has no such file.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -14,7 +14,7 @@ use super::IdentityError;
 use crate::config::digest_of;
 use crate::data_dir::disk;
 use crate::data_dir::layout::INSTANCES as FILE;
-use crate::shard::introductions::Kept;
+use crate::shard::lifecycle::introductions::Kept;
 
 const FORMAT: u32 = 1;
 

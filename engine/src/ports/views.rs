@@ -1,6 +1,6 @@
 //! The reports on a replica, as plain values: for operators, for other nodes and for checkers.
 //!
-//! `group/status.rs` fills them in. The reports on a shard are in `shard/status.rs` and `shard/inspect.rs`.
+//! `group/status.rs` fills them in. The reports on a shard are in `shard/observe/status.rs` and `shard/observe/inspect.rs`.
 
 use ringraft_raft::{EntryId, HardState, Index, Membership, NodeId, Role, Term};
 

@@ -22,7 +22,7 @@ use crate::data_dir::{Carry, Layout};
 use crate::group::membership::encode::{self, membership_of};
 use crate::identity::{NodeIdentity, give_away, is_of_one_node};
 use crate::repair::read_file;
-use crate::shard::startup::{first_members, floor, is_held};
+use crate::shard::lifecycle::startup::{first_members, floor, is_held};
 use crate::snapshot::{
     BackupHead, BackupPart, ChunkBytes, ChunkWriter, FileHead, FileLoader, SnapshotMembers, load_group,
 };

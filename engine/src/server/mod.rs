@@ -41,9 +41,9 @@ use crate::ports::fatal::Fatal;
 use crate::ports::io::Now;
 use crate::shard::Shard;
 use crate::shard::board::NodeBoard;
-use crate::shard::changes::GroupChange;
 use crate::shard::control::Contact;
-use crate::shard::shutdown::End;
+use crate::shard::lifecycle::shutdown::End;
+use crate::shard::observe::changes::GroupChange;
 
 pub use self::accepted::{AcceptedConnection, AfterReceive, Greeting, Proof, READ_BYTES_MIN};
 pub use self::connection_limits::HANDSHAKES_MAX;

@@ -24,8 +24,8 @@ use ringraft_net::slots;
 use ringraft_raft::{GroupId, NodeId};
 
 use self::saving::Saved;
-use super::introductions::Introductions;
-use super::shutdown::NodeLife;
+use super::lifecycle::introductions::Introductions;
+use super::lifecycle::shutdown::NodeLife;
 use crate::capacity::disk::{ShardFiles, VolumeShare};
 use crate::capacity::memory::{MemoryUse, loadable_bytes};
 pub use crate::compat::Supply;

@@ -11,9 +11,10 @@ use ringraft_wal::Disk;
 
 use super::board::{NodeBoard, Services};
 use super::control::Contact;
+use super::lifecycle::replicas::ReplicaError;
 use super::port::port;
-use super::replicas::ReplicaError;
-use super::{Shard, Target, starved};
+use super::resources::starved;
+use super::{Shard, Target};
 use crate::group::leadership::LeaderChange;
 use crate::ports::clients::ConnectionId;
 use crate::topology::{CONTROL_GROUP, Topology};

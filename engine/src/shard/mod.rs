@@ -9,67 +9,49 @@
 //! `Shard` routes events to its parts, and decides in which order they run. A part owns its state, sees the shard
 //! only through a port (`port.rs`), and never calls `Shard`.
 
-mod admin;
-pub mod admission;
 pub mod board;
-mod buffers;
-pub mod changes;
-mod client_input;
-mod clocks;
 mod cluster;
 pub mod control;
-mod defragment;
 mod fitness;
-mod founding;
 mod groups;
-mod health;
-pub mod inspect;
-pub mod introductions;
+pub(crate) mod lifecycle;
 mod long_tasks;
-mod metrics;
+pub(crate) mod observe;
 mod peer_input;
 mod port;
 mod redis;
-pub mod reload;
 mod repair;
-mod replica_start;
-pub mod replicas;
-pub mod startup;
+mod requests;
+mod resources;
 
 #[cfg_attr(feature = "mutants", path = "planted.rs")]
 mod rules;
 mod scrub;
 mod settings;
-pub(crate) mod shrinking;
-pub mod shutdown;
-mod sizes;
-mod starved;
-pub mod status;
-mod stop;
-mod stragglers;
-mod watches;
 
 use ringraft_net::internal::StateSizes;
 use ringraft_raft::{GroupId, NodeId};
 use ringraft_wal::{Completed, Disk, DiskCompletion, Durable, ReadDone, ReadError, Wal};
 
-use self::buffers::RequestBuffers;
-use self::changes::{Changes, GroupChange};
-use self::clocks::ClockWatch;
 use self::control::Control;
-use self::defragment::Defragmenter;
 use self::fitness::Fitness;
-use self::founding::Founding;
 use self::groups::Groups;
-use self::health::HealthMonitor;
+use self::lifecycle::founding::Founding;
+use self::lifecycle::reload::Reloads;
+use self::lifecycle::replicas::Replicas;
+use self::observe::changes::{Changes, GroupChange};
+use self::observe::clocks::ClockWatch;
+use self::observe::stragglers::Stragglers;
 use self::port::port;
 use self::redis::Redis;
-use self::reload::Reloads;
 use self::repair::Repair;
-use self::replicas::Replicas;
+use self::requests::buffers::RequestBuffers;
+use self::requests::watches;
+use self::resources::defragment::Defragmenter;
+use self::resources::health::HealthMonitor;
+use self::resources::shrinking::Shrinking;
+use self::resources::{shrinking, starved};
 use self::scrub::Scrub;
-use self::shrinking::Shrinking;
-use self::stragglers::Stragglers;
 use crate::background::Background;
 use crate::capacity::Capacity;
 use crate::group::leadership::LeaderChange;
@@ -85,13 +67,16 @@ use crate::ports::storage::{FileOwner, ReadOwner, Storage};
 use crate::ports::warnings::Warnings;
 use crate::rounds::{RoundEvent, Rounds, flush_starts};
 
+pub use self::lifecycle::{introductions, reload, replicas, shutdown, startup};
+pub use self::observe::{changes, inspect, status};
+pub use self::requests::admission;
 pub use crate::compat::{life, live};
 pub use crate::group::membership::encode::ConfigurationError;
 pub use crate::group::membership::plan::{TARGET_NODES_MAX, Target, TargetError};
+/// Another name of [`startup`].
+pub use lifecycle::startup as restore;
 pub use repair::{RepairStatus, RepairStep};
 pub use settings::{FIRST_ELECTION_TICKS, SecuritySettings, ShardSettings, WatchSettings};
-/// Another name of [`startup`].
-pub use startup as restore;
 
 /// One shard of a node.
 pub struct Shard<D: Disk> {

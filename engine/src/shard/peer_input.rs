@@ -9,8 +9,9 @@ use ringraft_net::wire::{self, Heartbeat, HeartbeatAnswer, PeerBody, PeerMessage
 use ringraft_raft::{GroupId, Message, NodeId, QuiescedStep};
 use ringraft_wal::Disk;
 
+use super::Shard;
 use super::port::{ShardPort, port};
-use super::{Shard, starved};
+use super::resources::starved;
 use crate::group::Group;
 use crate::group::reads::ReadIndexId;
 use crate::ports::convert;

@@ -1,7 +1,7 @@
 //! Decides how much of the log is removed once snapshots cover it.
 //!
 //! The log is cut up to the second newest durable snapshot. So a damaged newest file leaves a way back. Only
-//! `shard/shrinking.rs` has it cut up to the newest one: for an idle group in a WAL that is too long, and to free the disk.
+//! `shard/resources/shrinking.rs` has it cut up to the newest one: for an idle group in a WAL that is too long, and to free the disk.
 //!
 //! ```text
 //!   log:  | ......... older snapshot | ......... newest snapshot | ......... now
@@ -9,7 +9,7 @@
 //! ```
 //! Invariant: the log is kept for a member only while the member answers, and only while that log is smaller than the
 //! snapshot that would replace it. Once a member has needed a snapshot, it is kept until that member has caught up, as far
-//! as disk and memory allow (`shard/shrinking.rs`).
+//! as disk and memory allow (`shard/resources/shrinking.rs`).
 
 use ringraft_raft::Index;
 use ringraft_wal::Disk;

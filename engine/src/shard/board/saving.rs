@@ -8,9 +8,9 @@ use ringraft_access::Access;
 
 use super::NodeBoard;
 use crate::data_dir::layout;
-use crate::shard::introductions::Kept;
+use crate::shard::lifecycle::introductions::Kept;
+use crate::shard::lifecycle::shutdown::End;
 use crate::shard::rules;
-use crate::shard::shutdown::End;
 use crate::topology::Topology;
 
 /// The new content of one file.

@@ -29,7 +29,7 @@ use crate::ports::clients::Requester;
 use crate::ports::fatal::Fatal;
 use crate::ports::warnings::Warnings;
 use crate::shard::board::{LedGroup, NodeBoard};
-use crate::shard::introductions::Introductions;
+use crate::shard::lifecycle::introductions::Introductions;
 use crate::shard::port::ShardPort;
 use crate::shard::settings::ShardSettings;
 use crate::state_machine::TOPOLOGY_KEY;

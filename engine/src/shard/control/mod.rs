@@ -42,7 +42,7 @@ use self::lead::Lead;
 use self::users::ShardUsers;
 use super::board::{NodeBoard, Protection, Services};
 use super::groups::Groups;
-use super::introductions::Introductions;
+use super::lifecycle::introductions::Introductions;
 use super::port::ShardPort;
 use super::settings::ShardSettings;
 use crate::group::Group;

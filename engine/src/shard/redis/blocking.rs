@@ -21,7 +21,7 @@ use super::data::{DataRequest, Destination};
 use super::port::{RedisAction, RedisPort};
 use crate::group::Group;
 use crate::ports::clients::{Awaits, ConnectionId, Path, Then};
-use crate::shard::admission::RequestBatch;
+use crate::shard::requests::admission::RequestBatch;
 
 /// Limit on blocked clients that retry at once for one key.
 const ASKED_MAX: usize = 64;

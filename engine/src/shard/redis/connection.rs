@@ -13,7 +13,7 @@ use super::session::RedisSession;
 use crate::group::Group;
 use crate::group::writes::COSTLY_BYTES;
 use crate::ports::clients::{ConnectionId, Path, ReplyQueue, SHARE_MAX, Then};
-use crate::shard::admission::RequestBatch;
+use crate::shard::requests::admission::RequestBatch;
 
 /// What has become of a command.
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -10,7 +10,7 @@ use ringraft_net::wire::{Consistency, OperationRef};
 use ringraft_raft::GroupId;
 
 use crate::ports::clients::{OpenRequest, Path, ReplyQueue, ReplySize, Then};
-use crate::shard::admission::RequestBatch;
+use crate::shard::requests::admission::RequestBatch;
 use crate::state_machine::StateMachine;
 
 /// Why a command has no slot. The text is its reply.

@@ -44,7 +44,7 @@ use self::scripts::ScriptCache;
 use self::server::Server;
 use self::session::Sessions;
 use self::table::{CommandAction, Here, TransactionCommand};
-use super::admission::RequestBatch;
+use super::requests::admission::RequestBatch;
 use crate::ports::clients::{Awaits, ConnectionId, Resume, Then};
 use crate::ports::protocol_error::ClientError;
 

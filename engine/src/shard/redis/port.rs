@@ -18,10 +18,10 @@ use crate::ports::clients::{Clients, ConnectionId, Requester};
 use crate::ports::io::Now;
 use crate::ports::peers::Peers;
 use crate::ports::settings::Tuning;
-use crate::shard::admission::RequestBatch;
 use crate::shard::control::Leaders;
 use crate::shard::groups::Groups;
 use crate::shard::port::ShardPort;
+use crate::shard::requests::admission::RequestBatch;
 use crate::shard::settings::ShardSettings;
 
 /// What the shard must do for the front end.

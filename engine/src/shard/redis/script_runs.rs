@@ -23,7 +23,7 @@ use super::time::ToldTime;
 use crate::group::Group;
 use crate::metrics::record::Rejection;
 use crate::ports::clients::{ConnectionId, Path, Requester};
-use crate::shard::admission::RequestBatch;
+use crate::shard::requests::admission::RequestBatch;
 use crate::state_machine::DryRun;
 
 /// A script fails after this many runs whose keys were changed concurrently.

@@ -9,8 +9,8 @@ use ringraft_net::wire::{GroupWitness, PROTOCOL_VERSION_BEFORE, RepairAnswer, Re
 use ringraft_raft::{GroupId, NodeId};
 use ringraft_wal::Disk;
 
+use crate::shard::lifecycle::replica_start::floor;
 use crate::shard::port::ShardPort;
-use crate::shard::replica_start::floor;
 
 /// The answers that wait for a batch of the log, one for each peer at most.
 #[derive(Debug, Default)]

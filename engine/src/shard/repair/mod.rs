@@ -24,8 +24,9 @@ use ringraft_wal::{Beginning, Disk, WalError};
 
 use self::answers::Answers;
 use self::inquiry::{Bound, Inquiry, NoBound};
+use super::lifecycle::replicas;
 use super::port::ShardPort;
-use super::{replicas, rules};
+use super::rules;
 use crate::data_dir::Task;
 use crate::ports::protocol_error::PeerError;
 use crate::ports::storage::Storage;

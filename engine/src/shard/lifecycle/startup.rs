@@ -9,13 +9,13 @@ use std::collections::BTreeMap;
 use ringraft_wal::internal::LOST;
 use ringraft_wal::{Disk, Recovered, RecoveredGroup, ValidConfig as ValidWalConfig, Wal};
 
-use super::groups::Groups;
-use super::port::port;
-use super::repair::Repair;
 pub use super::replica_start::RestoreError;
 use super::replica_start::make_group;
 pub(crate) use super::replica_start::{first_members, floor, is_held};
-use super::{RepairStep, Shard, ShardSettings};
+use crate::shard::groups::Groups;
+use crate::shard::port::port;
+use crate::shard::repair::Repair;
+use crate::shard::{RepairStep, Shard, ShardSettings};
 use crate::snapshot::Loaded;
 
 impl<D: Disk> Shard<D> {

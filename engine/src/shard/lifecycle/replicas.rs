@@ -15,14 +15,14 @@
 use ringraft_raft::{EntryId, GroupId};
 use ringraft_wal::{Beginning, Disk, RecoveredGroup, SnapshotName, WalError};
 
-use super::control::Leaders;
-use super::groups::Groups;
-use super::port::ShardPort;
 use super::replica_start::{floor, make_group};
-use super::rules;
 use crate::group::membership::plan::Target;
 use crate::ports::fatal::Fatal;
 use crate::ports::storage::Storage;
+use crate::shard::control::Leaders;
+use crate::shard::groups::Groups;
+use crate::shard::port::ShardPort;
+use crate::shard::rules;
 use crate::topology::CONTROL_GROUP;
 
 /// Why a replica was not created or dropped.
@@ -77,13 +77,13 @@ struct Dropped {
 
 /// Creates and drops the replicas of a shard.
 #[derive(Debug, Default)]
-pub(super) struct Replicas {
+pub(in crate::shard) struct Replicas {
     dropped: Vec<Dropped>,
 }
 
 impl Replicas {
     /// Updates targets and replicas to match the topology. Steps that fail now are retried in a later report interval.
-    pub(super) fn follow_topology<D: Disk>(
+    pub(in crate::shard) fn follow_topology<D: Disk>(
         &mut self,
         leaders: &Leaders,
         is_lost: impl Fn(GroupId) -> bool,
@@ -111,7 +111,11 @@ impl Replicas {
         }
     }
 
-    pub(super) fn create<D: Disk>(&mut self, group: u32, shard: &mut ShardPort<'_, D>) -> Result<(), ReplicaError> {
+    pub(in crate::shard) fn create<D: Disk>(
+        &mut self,
+        group: u32,
+        shard: &mut ShardPort<'_, D>,
+    ) -> Result<(), ReplicaError> {
         let id = GroupId(group);
         if !shard.groups.lives_here(id) {
             return Err(ReplicaError::NotHere(group));
@@ -129,7 +133,7 @@ impl Replicas {
         Ok(())
     }
 
-    pub(super) fn drop<D: Disk>(
+    pub(in crate::shard) fn drop<D: Disk>(
         &mut self,
         group: u32,
         proof: EntryId,
@@ -157,7 +161,7 @@ impl Replicas {
     }
 
     /// Schedules the removal of snapshot files that a crash left behind for groups without a replica.
-    pub(super) fn note_leftovers(&mut self, files: impl Iterator<Item = SnapshotName>, groups: &Groups) {
+    pub(in crate::shard) fn note_leftovers(&mut self, files: impl Iterator<Item = SnapshotName>, groups: &Groups) {
         for SnapshotName { group, index } in files {
             let id = GroupId(group);
             if !groups.lives_here(id) || groups.get(id).is_some() {
@@ -171,7 +175,7 @@ impl Replicas {
     }
 
     /// On each tick, removes one file of each replica whose drop is durable.
-    pub(super) fn tick<D: Disk>(&mut self, storage: &mut Storage<D>) {
+    pub(in crate::shard) fn tick<D: Disk>(&mut self, storage: &mut Storage<D>) {
         let durable = storage.wal.durable_sequence();
         self.dropped.retain_mut(|dropped| {
             if dropped.sequence > durable {
@@ -188,7 +192,7 @@ impl Replicas {
 }
 
 /// Starts a replica whose log has begun anew in the WAL batch `sequence`.
-pub(super) fn start_empty<D: Disk>(id: GroupId, sequence: u64, shard: &mut ShardPort<'_, D>) {
+pub(in crate::shard) fn start_empty<D: Disk>(id: GroupId, sequence: u64, shard: &mut ShardPort<'_, D>) {
     let (wal, mut found) = (&shard.io.storage.wal, RecoveredGroup::default());
     (found.hard_state, found.beginning) = (wal.hard_state(id.0), wal.beginning(id.0));
     match make_group(shard.settings, id, &found, None, Vec::new()) {

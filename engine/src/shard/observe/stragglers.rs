@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use ringraft_raft::{GroupId, Index, NodeId};
 use ringraft_wal::Disk;
 
-use super::port::ShardPort;
+use crate::shard::port::ShardPort;
 
 const TOPIC: &str = "members that lag";
 /// A member is reported after this many seconds.
@@ -41,11 +41,11 @@ impl Straggler {
 
 /// The members that are behind, by group.
 #[derive(Debug, Default)]
-pub(super) struct Stragglers(BTreeMap<(GroupId, NodeId), Straggler>);
+pub(in crate::shard) struct Stragglers(BTreeMap<(GroupId, NodeId), Straggler>);
 
 impl Stragglers {
     /// Once a second: warns of the member that is worst off.
-    pub(super) fn observe<D: Disk>(&mut self, shard: &mut ShardPort<'_, D>) {
+    pub(in crate::shard) fn observe<D: Disk>(&mut self, shard: &mut ShardPort<'_, D>) {
         let (before, mut worst) = (std::mem::take(&mut self.0), None);
         for group in shard.groups.iter().filter(|group| group.is_leader()) {
             let commit_index = group.core().commit_index();

@@ -6,11 +6,11 @@ use ringraft_raft::{
 };
 use ringraft_wal::{Beginning, RecoveredGroup, record};
 
-use super::rules;
-use super::settings::ShardSettings;
 use crate::group::membership::encode::{self, ConfigurationError, membership_of};
 use crate::group::memory::BeforeStart;
 use crate::group::{Group, GroupSettings};
+use crate::shard::rules;
+use crate::shard::settings::ShardSettings;
 use crate::snapshot::Loaded;
 use crate::state_machine::StateMachine;
 
@@ -40,7 +40,7 @@ pub(crate) fn is_held(initial: Option<&Membership>, node: NodeId, found: &Recove
 }
 
 /// Builds a replica from its recovered state.
-pub(super) fn make_group(
+pub(in crate::shard) fn make_group(
     settings: &ShardSettings,
     group: GroupId,
     found: &RecoveredGroup,

@@ -4,20 +4,20 @@
 
 use ringraft_wal::Disk;
 
-use super::{Shard, scrub};
 use crate::metrics::added::{AddedSample, AllCounters};
 use crate::metrics::sample::{GROUPS_MAX, GroupSums, ShardSample};
+use crate::shard::{Shard, scrub};
 
 impl<D: Disk> Shard<D> {
     /// The shard's counters, including those kept by the client connections.
-    pub(super) fn counters(&self) -> AllCounters {
+    pub(in crate::shard) fn counters(&self) -> AllCounters {
         let mut counters = self.io.counters;
         counters.clients_overflowed = self.io.clients.overflowed();
         counters
     }
 
     /// What [`Self::sample`] has no field for.
-    pub(super) fn added_sample(&self) -> AddedSample {
+    pub(in crate::shard) fn added_sample(&self) -> AddedSample {
         // A backup reads the groups in order, and gives up at the first that it cannot get.
         let final_group = self.settings.topology.groups().saturating_sub(1);
         AddedSample {

@@ -6,12 +6,12 @@ use ringraft_net::FollowerView;
 use ringraft_net::internal::{ReplicaReport, ShardReport, StatusRefusal, TargetReport};
 use ringraft_wal::Disk;
 
-use super::control::{ElsewhereStatus, NodeStatus};
-use super::{RepairStatus, Shard, scrub};
 use crate::metrics::counters::{Counters, LatencyStatus, RoomStatus, WalStatus};
 use crate::ports::losses::LossStatus;
 pub use crate::ports::views::{FollowerStatus, GroupStatus};
 use crate::ports::warnings::WarningLine;
+use crate::shard::control::{ElsewhereStatus, NodeStatus};
+use crate::shard::{RepairStatus, Shard, scrub};
 use crate::topology::{CONTROL_VOTERS_MAX, NodeState};
 
 /// The state of one shard.
@@ -221,7 +221,7 @@ impl<D: Disk> Shard<D> {
         self.io.losses.take_unreported()
     }
 
-    pub(super) fn wal_status(&self) -> WalStatus {
+    pub(in crate::shard) fn wal_status(&self) -> WalStatus {
         let (wal, stats) = (&self.io.storage.wal, self.io.storage.wal.stats());
         WalStatus {
             durable_sequence: wal.durable_sequence(),
@@ -237,7 +237,7 @@ impl<D: Disk> Shard<D> {
     }
 
     /// What a client gets. [`ShardStatus`] is frozen, so every new key is a field of [`ShardReport`].
-    pub(super) fn status_json(&self) -> String {
+    pub(in crate::shard) fn status_json(&self) -> String {
         let mut frozen = self.status();
         let groups = std::mem::take(&mut frozen.groups); // a thousand of them would be slow as a `Value`
         let process_cpu_us = self.cpu_clock.map(|read| read());
@@ -278,7 +278,7 @@ impl<D: Disk> Shard<D> {
 }
 
 /// The JSON that is sent instead of a status that cannot be provided.
-pub(super) fn error_json(message: &str) -> String {
+pub(in crate::shard) fn error_json(message: &str) -> String {
     serde_json::json!(StatusRefusal { error: message.to_owned() }).to_string()
 }
 

@@ -13,15 +13,15 @@ use std::sync::Arc;
 use ringraft_net::wire::{AdminRefusal, AdminReply};
 use ringraft_wal::Disk;
 
-use super::board::{NodeBoard, Reloaded, Unapplied};
-use super::port::ShardPort;
 use crate::ports::clients::Requester;
 use crate::ports::settings::LiveSettings;
+use crate::shard::board::{NodeBoard, Reloaded, Unapplied};
+use crate::shard::port::ShardPort;
 
 /// A shard's state for configuration reloads.
 #[derive(Debug, Default)]
-pub(super) struct Reloads {
-    pub(super) unapplied: Arc<Unapplied>,
+pub(in crate::shard) struct Reloads {
+    pub(in crate::shard) unapplied: Arc<Unapplied>,
     taken: Option<Arc<LiveSettings>>,
     /// The requesters, each with its request number once the board has assigned one.
     requesters: Vec<(Requester, Option<u64>)>,
@@ -34,7 +34,7 @@ const REQUESTERS_MAX: usize = 64;
 
 impl Reloads {
     /// Queues an operator's reload request. The error is the reply.
-    pub(super) fn ask(&mut self, requester: Requester) -> Result<(), AdminReply> {
+    pub(in crate::shard) fn ask(&mut self, requester: Requester) -> Result<(), AdminReply> {
         if self.requesters.len() >= REQUESTERS_MAX {
             let message = String::from("too many requests of this kind are waiting; try again later");
             return Err(AdminReply::Refused { code: AdminRefusal::Pending, message });
@@ -52,7 +52,7 @@ impl Reloads {
     }
 
     /// Applies new settings and answers operators, after a tick. Returns the new settings, if there are any.
-    pub(super) fn exchange<D: Disk>(
+    pub(in crate::shard) fn exchange<D: Disk>(
         &mut self,
         board: &mut NodeBoard,
         shard: &mut ShardPort<'_, D>,

@@ -14,7 +14,7 @@ const SPARE_BYTES_MAX: u64 = 32 << 20;
 
 /// The buffers of a shard that no connection owns.
 #[derive(Debug, Default)]
-pub(super) struct RequestBuffers {
+pub(in crate::shard) struct RequestBuffers {
     spare: Vec<Rc<ReceiveBuffer>>,
     spare_bytes: usize,
     held: Vec<Rc<ReceiveBuffer>>,
@@ -23,14 +23,14 @@ pub(super) struct RequestBuffers {
 
 impl RequestBuffers {
     /// An unshared buffer, reused if possible.
-    pub(super) fn take(&mut self, counters: &mut AllCounters) -> Rc<ReceiveBuffer> {
+    pub(in crate::shard) fn take(&mut self, counters: &mut AllCounters) -> Rc<ReceiveBuffer> {
         counters.buffers_allocated += u64::from(self.spare.is_empty());
         let spare = self.spare.pop().inspect(|buffer| self.spare_bytes -= buffer.capacity());
         spare.unwrap_or_else(|| Rc::new(ReceiveBuffer::new()))
     }
 
     /// Takes a buffer back after its requests were admitted. It is held for as long as writes refer to it.
-    pub(super) fn hold(&mut self, mut buffer: Rc<ReceiveBuffer>) {
+    pub(in crate::shard) fn hold(&mut self, mut buffer: Rc<ReceiveBuffer>) {
         if let Some(unused) = Rc::get_mut(&mut buffer) {
             unused.clear();
             self.spare_bytes += buffer.capacity();
@@ -42,17 +42,17 @@ impl RequestBuffers {
 
     /// The memory of the buffers that requests may refer to.
     #[inline]
-    pub(super) fn held_bytes(&self) -> u64 {
+    pub(in crate::shard) fn held_bytes(&self) -> u64 {
         self.held_bytes as u64
     }
 
     /// The memory of all buffers.
-    pub(super) fn bytes(&self) -> usize {
+    pub(in crate::shard) fn bytes(&self) -> usize {
         self.held_bytes + self.spare_bytes
     }
 
     /// Takes back the buffers that no request refers to any more. It keeps up to `spare_bytes_max` of them.
-    pub(super) fn reclaim(&mut self, spare_bytes_max: u64) {
+    pub(in crate::shard) fn reclaim(&mut self, spare_bytes_max: u64) {
         for mut buffer in self.held.extract_if(.., |buffer| Rc::strong_count(buffer) == 1) {
             Rc::get_mut(&mut buffer).into_iter().for_each(ReceiveBuffer::clear);
             self.held_bytes -= buffer.capacity();

@@ -18,11 +18,6 @@ use ringraft_raft::{GroupId, NodeId};
 use ringraft_wal::Disk;
 
 use super::buffers::RequestBuffers;
-use super::control::{Control, Leaders};
-use super::groups::Groups;
-use super::port::ShardPort;
-use super::rules;
-use super::settings::ShardSettings;
 use crate::capacity::{Shortage, too_full_to_lead};
 use crate::group::Group;
 use crate::group::writes::Proposal;
@@ -31,25 +26,30 @@ use crate::opening::{append_open_session, can_be_guessed};
 use crate::ports::clients::{ConnectionId, HeldRead, Path, Requester};
 use crate::ports::io::{Io, RETRY_AFTER_US};
 use crate::rounds::RoundEvent;
+use crate::shard::control::{Control, Leaders};
+use crate::shard::groups::Groups;
+use crate::shard::port::ShardPort;
+use crate::shard::rules;
+use crate::shard::settings::ShardSettings;
 use crate::state_machine::RESERVED;
 
 /// Requests that the shard has encoded for a client, stored back to back.
 #[derive(Default)]
-pub(super) struct RequestBatch {
+pub(in crate::shard) struct RequestBatch {
     bytes: Vec<u8>,
     /// Each request's end offset, correlation and path.
     requests: Vec<(usize, u32, Path)>,
     /// Bytes of values that these requests scan.
-    pub(super) cost_bytes: u64,
+    pub(in crate::shard) cost_bytes: u64,
     /// About the bytes of the replies to its early reads.
-    pub(super) early_bytes: usize,
+    pub(in crate::shard) early_bytes: usize,
     /// The groups that get a fence behind these requests.
-    pub(super) fences: Vec<GroupId>,
+    pub(in crate::shard) fences: Vec<GroupId>,
 }
 
 impl RequestBatch {
     /// Adds a request outside any session. `correlation` learns its length.
-    pub(super) fn push(
+    pub(in crate::shard) fn push(
         &mut self,
         operations: &[OperationRef<'_>],
         consistency: Consistency,
@@ -67,17 +67,17 @@ impl RequestBatch {
     }
 
     /// The most bytes that these requests can add to a value.
-    pub(super) fn open_bytes(&self) -> u64 {
+    pub(in crate::shard) fn open_bytes(&self) -> u64 {
         self.bytes.len() as u64 + self.cost_bytes
     }
 
-    pub(super) fn is_empty(&self) -> bool {
+    pub(in crate::shard) fn is_empty(&self) -> bool {
         self.requests.is_empty()
     }
 }
 
 /// The way of requests into their groups.
-pub(super) struct Admission<'a, D: Disk> {
+pub(in crate::shard) struct Admission<'a, D: Disk> {
     settings: &'a ShardSettings,
     groups: &'a mut Groups,
     io: &'a mut Io<D>,
@@ -89,14 +89,18 @@ pub(super) struct Admission<'a, D: Disk> {
 
 impl<'a, D: Disk> Admission<'a, D> {
     #[inline]
-    pub(super) fn new(shard: ShardPort<'a, D>, buffers: &'a mut RequestBuffers, control: &'a Control) -> Self {
+    pub(in crate::shard) fn new(
+        shard: ShardPort<'a, D>,
+        buffers: &'a mut RequestBuffers,
+        control: &'a Control,
+    ) -> Self {
         let ShardPort { settings, groups, io, stopping, .. } = shard;
         let (leaders, is_enforced) = (&control.leaders, control.users.access.is_enforced());
         Self { settings, groups, io, stopping, buffers, leaders, is_enforced }
     }
 
     /// Admits the requests of a batch. They share one buffer until they are in the log.
-    pub(super) fn submit(&mut self, connection: ConnectionId, batch: RequestBatch) {
+    pub(in crate::shard) fn submit(&mut self, connection: ConnectionId, batch: RequestBatch) {
         let mut buffer = self.buffers.take(&mut self.io.counters);
         Rc::get_mut(&mut buffer).expect("a spare buffer is not shared").extend(&batch.bytes);
         let mut start = 0;
@@ -114,7 +118,7 @@ impl<'a, D: Disk> Admission<'a, D> {
 
     /// Handles one client request. With [`Path::Log`], even a read goes into an entry, so that it is answered after the
     /// preceding writes.
-    pub(super) fn request(
+    pub(in crate::shard) fn request(
         &mut self,
         connection: ConnectionId,
         buffer: &Rc<ReceiveBuffer>,
@@ -246,7 +250,7 @@ impl<'a, D: Disk> Admission<'a, D> {
     }
 
     /// Answers held reads whose connections have space again.
-    pub(super) fn answer_held(&mut self) {
+    pub(in crate::shard) fn answer_held(&mut self) {
         while let Some(HeldRead { group, requester, request, applied, arrived_us }) = self.io.clients.next_held() {
             match self.groups.get_mut(group) {
                 Some(replica) if replica.state.last_applied() >= applied => {
@@ -374,7 +378,8 @@ fn stopping_outcome(settings: &ShardSettings, replica: &Group) -> Outcome {
 }
 
 /// The error message for a request on the cluster's reserved keys.
-pub(super) const RESERVED_MESSAGE: &str = "keys that begin with \\0ringraft/ are the cluster's own: choose another key";
+pub(in crate::shard) const RESERVED_MESSAGE: &str =
+    "keys that begin with \\0ringraft/ are the cluster's own: choose another key";
 
 /// Whether an operation addresses a reserved key. A range that merely spans reserved keys skips them.
 #[inline]

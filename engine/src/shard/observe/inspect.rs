@@ -5,9 +5,9 @@
 use ringraft_raft::{EntryId, GroupId, Index, Loss, Membership, Memberships, Term};
 use ringraft_wal::{Disk, EntryBytes, RecordPlace, record};
 
-use super::{ConfigurationError, Shard};
 use crate::group::membership::encode;
 use crate::ports::views::{GroupView, MembershipView};
+use crate::shard::{ConfigurationError, Shard};
 
 /// The cursors of a shard's log, as batch sequences.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -7,14 +7,14 @@ use ringraft_raft::NodeId;
 use ringraft_wal::Disk;
 
 use super::introductions::Introductions;
-use super::port::ShardPort;
-use super::settings::ShardSettings;
 use crate::group::Group;
 use crate::group::leadership::LeaderChange;
+use crate::shard::port::ShardPort;
+use crate::shard::settings::ShardSettings;
 
 /// The node's progress in founding the cluster.
 #[derive(Clone, Debug)]
-pub(super) struct Founding {
+pub(in crate::shard) struct Founding {
     /// The latest copy of the board's introductions.
     introductions: Introductions,
     /// At this tick the preferred node of a brand-new group stands for election.
@@ -23,22 +23,22 @@ pub(super) struct Founding {
 }
 
 impl Founding {
-    pub(super) fn new(settings: &ShardSettings) -> Self {
+    pub(in crate::shard) fn new(settings: &ShardSettings) -> Self {
         let election_ticks = u64::from(settings.first_election_ticks);
         Self { introductions: Introductions::default(), elections_tick: election_ticks, election_ticks }
     }
 
     /// See [`Introductions::is_newcomer`].
-    pub(super) fn is_newcomer(&self) -> bool {
+    pub(in crate::shard) fn is_newcomer(&self) -> bool {
         self.introductions.is_newcomer()
     }
 
     /// The nodes that have introduced themselves.
-    pub(super) fn introductions(&self) -> &Introductions {
+    pub(in crate::shard) fn introductions(&self) -> &Introductions {
         &self.introductions
     }
 
-    pub(super) fn follow(&mut self, introductions: &Introductions, ticks: u64) {
+    pub(in crate::shard) fn follow(&mut self, introductions: &Introductions, ticks: u64) {
         let was_newcomer = self.is_newcomer();
         self.introductions.clone_from(introductions);
         if was_newcomer && !self.is_newcomer() {
@@ -47,7 +47,7 @@ impl Founding {
     }
 
     /// Brand-new groups need not wait for a timeout.
-    pub(super) fn first_elections<D: Disk>(&self, shard: &mut ShardPort<'_, D>) {
+    pub(in crate::shard) fn first_elections<D: Disk>(&self, shard: &mut ShardPort<'_, D>) {
         if shard.ticks != self.elections_tick {
             return;
         }

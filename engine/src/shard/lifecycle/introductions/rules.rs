@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use ringraft_net::wire::Introduction;
 
-use crate::shard::introductions::{Introductions, Met};
+use super::{Introductions, Met};
 use crate::topology::Topology;
 
 /// A known node must come back with the same instance, or it has forgotten its votes and entries (Raft figure 2). An

@@ -2,9 +2,9 @@
 
 use ringraft_wal::Disk;
 
-use super::Shard;
 use crate::group::Group;
 use crate::group::leadership::LeaderChange;
+use crate::shard::Shard;
 
 impl<D: Disk> Shard<D> {
     /// Refuses new requests from now on and hands leadership over.
@@ -19,7 +19,7 @@ impl<D: Disk> Shard<D> {
     }
 
     /// On each tick of a stopping shard: asks the next voter of each group whose successor has declined or died.
-    pub(super) fn hand_over_to_stop(&mut self) {
+    pub(in crate::shard) fn hand_over_to_stop(&mut self) {
         if self.stopping && self.groups.iter().any(Group::is_leader) {
             self.groups.for_each(|group| group.change_leader(LeaderChange::HandOver, &mut self.io));
         }

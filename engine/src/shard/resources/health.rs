@@ -8,29 +8,29 @@ use ringraft_net::internal::HealthReport;
 use ringraft_raft::NodeId;
 use ringraft_wal::Disk;
 
-use super::board::NodeBoard;
 use super::defragment::Defragmenter;
-use super::fitness::Fitness;
-use super::port::ShardPort;
 use super::sizes::{ENTRY_BYTES, GroupSizes};
 use crate::capacity::disk::{DiskLimits, DiskMeasurement, VolumeShare};
 use crate::capacity::memory::{MemoryLimits, MemoryMeasurement, MemoryUse};
 use crate::capacity::{self, Capacity, TickLimits};
 use crate::ports::warnings::{OUTGROWN, SNAPSHOTS};
+use crate::shard::board::NodeBoard;
+use crate::shard::fitness::Fitness;
+use crate::shard::port::ShardPort;
 
 /// Report intervals for which writes wait for a shard. Then its disk counts as full, or its peers go on without its memory.
 const PATIENCE_REPORTS: u64 = 2;
 
 /// The measurements of a shard, and what it has told.
 #[derive(Debug)]
-pub(super) struct HealthMonitor {
-    pub(super) sizes: GroupSizes,
+pub(in crate::shard) struct HealthMonitor {
+    pub(in crate::shard) sizes: GroupSizes,
     /// The memory of all shards of the node.
-    pub(super) node: MemoryUse,
+    pub(in crate::shard) node: MemoryUse,
     /// The memory of the client connections, and the part of it in which requests and replies wait.
-    pub(super) connection_bytes: (u64, u64),
+    pub(in crate::shard) connection_bytes: (u64, u64),
     /// How far this node's wall clock is ahead of the agreed time.
-    pub(super) clock_off_ms: i64,
+    pub(in crate::shard) clock_off_ms: i64,
     /// The part of the volume that this shard has or may take, and whether a quota bounds it.
     volume: Option<VolumeShare>,
     is_under_quota: bool,
@@ -76,12 +76,12 @@ fn is_late<D: Disk>(fitted_at: u64, shard: &ShardPort<'_, D>) -> bool {
 
 impl HealthMonitor {
     /// Makes the next tick measure the groups, although no entry was applied.
-    pub(super) fn forget_sizes(&mut self) {
+    pub(in crate::shard) fn forget_sizes(&mut self) {
         self.measured_at = None;
     }
 
     /// After a tick: measures with the node's other shards, and sets the capacity for the next tick.
-    pub(super) fn exchange<D: Disk>(
+    pub(in crate::shard) fn exchange<D: Disk>(
         &mut self,
         board: &mut NodeBoard,
         request_bytes: usize,
@@ -217,7 +217,7 @@ impl HealthMonitor {
     }
 
     /// Sends this shard's health report to all peers.
-    pub(super) fn tell_all<D: Disk>(&mut self, fitness: &Fitness, shard: &mut ShardPort<'_, D>) {
+    pub(in crate::shard) fn tell_all<D: Disk>(&mut self, fitness: &Fitness, shard: &mut ShardPort<'_, D>) {
         fitness.describe(&mut self.report);
         self.told = self.report;
         for node in shard.io.peers.nodes().collect::<Vec<_>>() {
@@ -225,13 +225,18 @@ impl HealthMonitor {
         }
     }
 
-    pub(super) fn tell<D: Disk>(&self, node: NodeId, shard: &mut ShardPort<'_, D>) {
+    pub(in crate::shard) fn tell<D: Disk>(&self, node: NodeId, shard: &mut ShardPort<'_, D>) {
         let unix_ms = shard.io.unix_ms.saturating_add_signed(self.clock_off_ms);
         shard.io.peers.send_health(node, HealthReport { sent_us: shard.io.now_us, unix_ms, ..self.report });
     }
 
     /// Takes a peer's report. One without an echo is answered at once, so that the peer can trust this clock.
-    pub(super) fn on_report<D: Disk>(&self, from: NodeId, report: HealthReport, shard: &mut ShardPort<'_, D>) {
+    pub(in crate::shard) fn on_report<D: Disk>(
+        &self,
+        from: NodeId,
+        report: HealthReport,
+        shard: &mut ShardPort<'_, D>,
+    ) {
         shard.io.peers.health.record(from, report);
         if report.echo_us == 0 && report.sent_us > 0 {
             self.tell(from, shard);
@@ -240,7 +245,7 @@ impl HealthMonitor {
     }
 
     /// Once a second: tells the operator what is short.
-    pub(super) fn warn<D: Disk>(&self, shard: &mut ShardPort<'_, D>) {
+    pub(in crate::shard) fn warn<D: Disk>(&self, shard: &mut ShardPort<'_, D>) {
         let limits = *shard.io.capacity.limits();
         if limits.health.free_memory_bytes > 0 {
             shard.io.warnings.end(OUTGROWN);

@@ -8,9 +8,9 @@
 use ringraft_raft::{Index, Membership, NodeId, Term};
 use ringraft_wal::Disk;
 
-use super::port::ShardPort;
 use crate::group::Group;
 use crate::ports::io::Io;
+use crate::shard::port::ShardPort;
 
 /// Limit on changes reported per second.
 const REPORTED_MAX: usize = 16;
@@ -84,7 +84,7 @@ struct ReportedState {
 
 /// The last reported states, indexed by the group's position in the shard.
 #[derive(Debug, Default)]
-pub(super) struct Changes {
+pub(in crate::shard) struct Changes {
     reported: Vec<Option<ReportedState>>,
     /// Changes reported in the current second.
     reported_now: usize,
@@ -93,7 +93,7 @@ pub(super) struct Changes {
 
 impl Changes {
     /// Checks this tick's share of the groups, and returns their changes. Each group is checked once a second.
-    pub(super) fn take<D: Disk>(&mut self, shard: &ShardPort<'_, D>) -> Vec<GroupChange> {
+    pub(in crate::shard) fn take<D: Disk>(&mut self, shard: &ShardPort<'_, D>) -> Vec<GroupChange> {
         let (ticks, period) = (shard.ticks as usize, shard.settings.report_ticks.max(1) as usize);
         let Self { reported, reported_now, left_out } = self;
         let mut changes = Vec::new();

@@ -8,25 +8,25 @@ use ringraft_net::wire::{AdminRefusal, AdminReply, AdminRequest};
 use ringraft_raft::{GroupId, NodeId};
 use ringraft_wal::Disk;
 
-use super::control::{Control, TopologyChange, topology_reply};
-use super::introductions::Introductions;
-use super::port::ShardPort;
-use super::reload::Reloads;
 use crate::group::Group;
 use crate::group::snapshots::Purpose;
 use crate::ports::clients::{Clients, ConnectionId, Requester};
 use crate::ports::io::Io;
+use crate::shard::control::{Control, TopologyChange, topology_reply};
+use crate::shard::lifecycle::introductions::Introductions;
+use crate::shard::lifecycle::reload::Reloads;
+use crate::shard::port::ShardPort;
 
 /// A request, and who waits for it.
-pub(super) struct AdminCall {
-    pub(super) request: AdminRequest,
+pub(in crate::shard) struct AdminCall {
+    pub(in crate::shard) request: AdminRequest,
     /// 0 if the client has not told.
-    pub(super) timeout_ms: u64,
-    pub(super) requester: Requester,
+    pub(in crate::shard) timeout_ms: u64,
+    pub(in crate::shard) requester: Requester,
 }
 
 /// Takes a request. The error is a reply that is due at once; otherwise the part replies later.
-pub(super) fn take<D: Disk>(
+pub(in crate::shard) fn take<D: Disk>(
     AdminCall { request, timeout_ms, requester }: AdminCall,
     control: &mut Control,
     reloads: &mut Reloads,

@@ -4,7 +4,7 @@
 
 use ringraft_wal::Disk;
 
-use super::port::ShardPort;
+use crate::shard::port::ShardPort;
 
 /// A clock that is off by more than this is reported.
 const CLOCK_OFF_MS: u64 = 1_000;
@@ -13,14 +13,14 @@ const AHEAD_REPORTED_US: u64 = 3_600_000_000;
 
 /// How far the time of a log is ahead of the clocks, and behind them, at most.
 #[derive(Debug, Default)]
-pub(super) struct ClockWatch {
-    pub(super) ahead_ms: u64,
-    pub(super) behind_ms: u64,
+pub(in crate::shard) struct ClockWatch {
+    pub(in crate::shard) ahead_ms: u64,
+    pub(in crate::shard) behind_ms: u64,
 }
 
 impl ClockWatch {
     /// Once a second. This node's wall clock is `clock_off_ms` ahead of the agreed time.
-    pub(super) fn warn<D: Disk>(&mut self, clock_off_ms: i64, shard: &mut ShardPort<'_, D>) {
+    pub(in crate::shard) fn warn<D: Disk>(&mut self, clock_off_ms: i64, shard: &mut ShardPort<'_, D>) {
         let warnings = &mut shard.io.warnings;
         if clock_off_ms.unsigned_abs() > CLOCK_OFF_MS && shard.settings.shard == 0 {
             let side = if clock_off_ms > 0 { "ahead of" } else { "behind" };

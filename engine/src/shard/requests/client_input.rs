@@ -11,13 +11,15 @@ use ringraft_net::internal::admin_timeout_ms;
 use ringraft_net::wire;
 use ringraft_wal::Disk;
 
+use super::admin;
 use super::admission::Admission;
-use super::port::port;
-use super::redis::{Redis, RedisAction, RedisPort};
-use super::status::error_json;
-use super::{Shard, admin, watches};
+use super::watches;
 use crate::ports::clients::{ConnectionId, Path, Requester};
 use crate::ports::protocol_error::ClientError;
+use crate::shard::Shard;
+use crate::shard::observe::status::error_json;
+use crate::shard::port::port;
+use crate::shard::redis::{Redis, RedisAction, RedisPort};
 
 impl<D: Disk> Shard<D> {
     /// Processes the bytes that a client sent. It takes complete frames together with their buffer, and leaves an incomplete
@@ -104,7 +106,10 @@ impl<D: Disk> Shard<D> {
     }
 
     /// Lets the Redis front end take a step, and does what it asks for.
-    pub(super) fn run_redis(&mut self, step: impl FnOnce(&mut Redis, &mut RedisPort<'_>) -> Vec<RedisAction>) {
+    pub(in crate::shard) fn run_redis(
+        &mut self,
+        step: impl FnOnce(&mut Redis, &mut RedisPort<'_>) -> Vec<RedisAction>,
+    ) {
         for action in step(&mut self.redis, &mut RedisPort::new(port!(self), &self.control.leaders)) {
             self.carry_out(action);
         }
@@ -126,7 +131,7 @@ impl<D: Disk> Shard<D> {
     }
 
     #[inline]
-    pub(super) fn admission(&mut self) -> Admission<'_, D> {
+    pub(in crate::shard) fn admission(&mut self) -> Admission<'_, D> {
         Admission::new(port!(self), &mut self.buffers, &self.control)
     }
 }

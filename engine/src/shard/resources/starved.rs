@@ -16,12 +16,12 @@ use ringraft_raft::{GroupId, Index, NodeId};
 use ringraft_wal::Disk;
 
 use super::health::HealthMonitor;
-use super::port::ShardPort;
 use super::sizes::present_bytes;
 use crate::capacity::rules;
 use crate::group::Group;
 use crate::group::leadership::LeaderChange;
 use crate::ports::io::Io;
+use crate::shard::port::ShardPort;
 
 /// Report intervals for which a replica waits before it looks for another way.
 const PATIENCE_REPORTS: u64 = 1;
@@ -38,7 +38,7 @@ const TOPIC: &str = "catching up";
 
 /// After a tick. `is_defragmenting`: a pass has begun, and its result is not known yet.
 /// `budget_before` is the budget within which the node has last held its replicas.
-pub(super) fn tick<D: Disk>(
+pub(in crate::shard) fn tick<D: Disk>(
     health: &HealthMonitor,
     is_defragmenting: bool,
     budget_before: u64,
@@ -150,7 +150,7 @@ fn wants_snapshot<D: Disk>(group: &Group, shard: &ShardPort<'_, D>) -> bool {
 }
 
 /// Once a second: tells all peers the states of this shard's replicas, unless they are as `told` before.
-pub(super) fn tell_changes<D: Disk>(told: &mut StateSizes, shard: &mut ShardPort<'_, D>) {
+pub(in crate::shard) fn tell_changes<D: Disk>(told: &mut StateSizes, shard: &mut ShardPort<'_, D>) {
     let sizes = sizes(shard);
     let is_due = shard.ticks.is_multiple_of(shard.settings.reports(REPEAT_REPORTS));
     if sizes != *told || is_due || sizes.0.iter().any(|size| size.wants_snapshot) {
@@ -162,7 +162,7 @@ pub(super) fn tell_changes<D: Disk>(told: &mut StateSizes, shard: &mut ShardPort
 }
 
 /// Tells them to a peer that has a new link.
-pub(super) fn tell_sizes<D: Disk>(node: NodeId, shard: &mut ShardPort<'_, D>) {
+pub(in crate::shard) fn tell_sizes<D: Disk>(node: NodeId, shard: &mut ShardPort<'_, D>) {
     let sizes = sizes(shard);
     shard.io.peers.send_since(STANDING_SINCE, node, |out| sizes.append_frame(out));
 }
@@ -183,7 +183,7 @@ fn sizes<D: Disk>(shard: &ShardPort<'_, D>) -> StateSizes {
 }
 
 /// Takes the states of a peer's replicas.
-pub(super) fn on_sizes<D: Disk>(from: NodeId, sizes: StateSizes, shard: &mut ShardPort<'_, D>) {
+pub(in crate::shard) fn on_sizes<D: Disk>(from: NodeId, sizes: StateSizes, shard: &mut ShardPort<'_, D>) {
     for size in sizes.0.iter().filter(|size| size.wants_snapshot) {
         if let Some(group) = shard.groups.get_mut(GroupId(size.group)).filter(|group| group.is_leader()) {
             group.snapshots.on_wish(from, group.state.last_applied());

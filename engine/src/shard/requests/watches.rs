@@ -8,13 +8,13 @@ use ringraft_raft::GroupId;
 use ringraft_wal::Disk;
 
 use super::admission::RESERVED_MESSAGE;
-use super::port::ShardPort;
 use crate::group::watches::end_watch;
 use crate::ports::clients::Requester;
+use crate::shard::port::ShardPort;
 use crate::state_machine::RESERVED;
 
 /// Handles a client's request to watch the changes of a group.
-pub(super) fn watch<D: Disk>(requester: Requester, request: &WatchRequest, shard: &mut ShardPort<'_, D>) {
+pub(in crate::shard) fn watch<D: Disk>(requester: Requester, request: &WatchRequest, shard: &mut ShardPort<'_, D>) {
     let group = GroupId(request.group);
     let caller = shard.io.clients.caller(requester.connection);
     let (may_watch, is_dismissed) = (caller.check_watch(&request.prefix), caller.is_nobody());
@@ -46,7 +46,7 @@ pub(super) fn watch<D: Disk>(requester: Requester, request: &WatchRequest, shard
 }
 
 /// Once a second: sends away the watches of replicas that hear their leader but get no further, as with a stalled or full disk.
-pub(super) fn check_progress<D: Disk>(is_stalled: bool, shard: &mut ShardPort<'_, D>) {
+pub(in crate::shard) fn check_progress<D: Disk>(is_stalled: bool, shard: &mut ShardPort<'_, D>) {
     let stuck = shard.groups.iter().filter(|group| {
         let applied = group.state.last_applied();
         let is_behind = shard.io.peers.health.newest_state(group.id()).is_some_and(|newest| newest.applied > applied);
@@ -62,7 +62,7 @@ pub(super) fn check_progress<D: Disk>(is_stalled: bool, shard: &mut ShardPort<'_
 }
 
 /// Ends a watch, if there is one.
-pub(super) fn unwatch<D: Disk>(requester: Requester, shard: &mut ShardPort<'_, D>) {
+pub(in crate::shard) fn unwatch<D: Disk>(requester: Requester, shard: &mut ShardPort<'_, D>) {
     let group = shard.groups.iter().find(|group| group.watches.contains(requester)).map(|group| group.id());
     if let Some(replica) = group.and_then(|group| shard.groups.get_mut(group)) {
         replica.watches.remove(requester, &mut shard.io.clients);

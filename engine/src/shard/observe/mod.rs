@@ -1,0 +1,8 @@
+//! What a shard shows of itself: status, metrics, warnings and lines for the log. Nothing here affects its behaviour.
+
+pub mod changes;
+pub(super) mod clocks;
+pub mod inspect;
+pub(super) mod metrics;
+pub mod status;
+pub(super) mod stragglers;

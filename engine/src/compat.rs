@@ -9,8 +9,8 @@ use ringraft_wal::{Disk, Recovered, ValidConfig};
 
 pub use crate::config::ForeignFlags as DocumentFlags;
 use crate::config::{NodeConfig, ValidNodeConfig};
-use crate::host::restore::first_index::SinceBackup;
-use crate::host::restore::{RestoreError, Restored, RestoredUsers, restore_above};
+use crate::host::maintenance::restore::first_index::SinceBackup;
+use crate::host::maintenance::restore::{RestoreError, Restored, RestoredUsers, restore_above};
 use crate::host::{HostError, try_executors};
 use crate::metrics::NodeSample;
 use crate::metrics::added::WholeSample;

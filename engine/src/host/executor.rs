@@ -21,10 +21,10 @@ use ringraft_wal::glommio::{DiskCompletions, GlommioDisk};
 use tracing::{error, info, warn};
 
 pub(super) use self::accept::accept_forever;
-use super::clock::{now, now_us};
-use super::repair::HostRepair;
-use super::resources::ResidentMemory;
-use super::sharing::give_way;
+use super::machine::clock::{now, now_us};
+use super::machine::resources::ResidentMemory;
+use super::machine::sharing::give_way;
+use super::maintenance::repair::HostRepair;
 use super::waiting::{Signal, SocketSet, sleep, spawn, take_retry};
 use super::{HostError, NodeContext};
 use crate::ports::io::Now;

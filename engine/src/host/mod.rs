@@ -2,35 +2,20 @@
 //!
 //! `waiting` has the tasks of a shard and all that they wait for, and the rules that follow from glommio's faults.
 
-mod audit;
 pub(crate) mod bare_log;
-mod clock;
-pub(crate) mod environment;
 mod executor;
 mod housekeeping;
-mod journal;
-mod load;
+mod logging;
 mod lookup;
-mod new_log;
+pub(crate) mod machine;
+pub(crate) mod maintenance;
 mod observer;
-mod old_peers;
-mod open;
-mod quota;
 pub mod reload;
-mod repair;
-mod repeats;
-pub(crate) mod reshard;
-mod resources;
-pub mod restore;
-mod service;
-mod sharing;
-mod signals;
-pub mod standard_error;
-mod start;
+mod startup;
+mod supervision;
 mod threads;
 mod users;
 mod waiting;
-pub mod watchdog;
 
 use std::backtrace::{Backtrace, BacktraceStatus};
 use std::collections::BTreeMap;
@@ -47,9 +32,12 @@ use ringraft_net::tls::{Mode, Tls};
 use ringraft_raft::{Membership, NodeId};
 use tracing::{info, warn};
 
-use self::audit::AuditLog;
+use self::logging::audit::AuditLog;
+use self::machine::resources;
 use self::reload::{Reload, Reloader};
-use self::service::Service;
+use self::startup::{old_peers, start};
+use self::supervision::service::Service;
+use self::supervision::signals;
 use self::threads::ShardThreads;
 use crate::config::added::IoBackend;
 use crate::config::{NodeConfig, Switch, ValidNodeConfig};
@@ -63,8 +51,11 @@ use crate::shard::lifecycle::shutdown::End;
 use crate::topology::Topology;
 use crate::topology::file::FileError;
 
-pub use self::environment::{locked_bytes, on_all_cores, raise_limit, usable_cores};
+pub use self::logging::standard_error;
+pub use self::machine::environment::{locked_bytes, on_all_cores, raise_limit, usable_cores};
+pub use self::maintenance::restore;
 pub use self::observer::{Observer, RoleChange};
+pub use self::supervision::watchdog;
 pub use crate::compat::try_io_uring;
 
 /// Why a node ended other than by a graceful stop.

@@ -15,8 +15,8 @@ use ringraft_net::internal::{RequestEnd, RequestProtocol, RequestTime};
 use ringraft_net::tls::Mode;
 
 use super::NodeContext;
-use super::clock::now_us;
-use super::standard_error;
+use super::logging::standard_error;
+use super::machine::clock::now_us;
 use crate::config::ValidNodeConfig;
 use crate::metrics::added::WholeSample;
 use crate::metrics::exposition::render_whole;

@@ -10,7 +10,8 @@ use futures_lite::future::block_on;
 use rustix::process::Resource;
 use tracing::error;
 
-use super::{HostError, environment, waiting};
+use super::machine::environment;
+use super::{HostError, waiting};
 use crate::config::NodeConfig;
 use crate::config::added::IoBackend;
 

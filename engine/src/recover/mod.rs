@@ -6,7 +6,7 @@
 //! Invariants: a folder is not modified until its export begins. It is then marked first, so that its node never starts
 //! again. A plan is valid only while the folders match their reports. The plan flags every group that may lack
 //! acknowledged writes.
-//! This code never runs in a live node, so it may block. `host/restore.rs` creates a new cluster from the backups.
+//! This code never runs in a live node, so it may block. `host/maintenance/restore.rs` creates a new cluster from the backups.
 
 mod plan;
 mod report;

@@ -24,7 +24,7 @@ const UNSAFE_FILES: [&str; 13] = [
     "engine/heap/src/lib.rs",
     "engine/heap/src/names.rs",
     "engine/heap/src/purge.rs",
-    "engine/src/host/quota.rs",
+    "engine/src/host/machine/quota.rs",
     "engine/src/host/waiting/epoll.rs",
     "engine/src/host/waiting/ring.rs",
     "net/src/checksum.rs",

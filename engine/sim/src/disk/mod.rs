@@ -470,7 +470,7 @@ impl Medium {
         Ok(())
     }
 
-    /// Whether the folder has no log files (`has_log` in `engine/src/host/open.rs`).
+    /// Whether the folder has no log files (`has_log` in `engine/src/host/startup/open.rs`).
     pub(crate) fn is_empty(&self) -> bool {
         matches!(self.meta, MetaFile::Missing) && self.files.is_empty()
     }

@@ -18,7 +18,7 @@ use ringraft_net::tls::{FIRST_BYTE, Mode, Token};
 use tracing::{debug, warn};
 
 use super::{ConnectionHandle, ShardHost};
-use crate::host::clock::{now, now_us};
+use crate::host::machine::clock::{now, now_us};
 use crate::host::waiting::{Member, sleep, socket_ready, spawn};
 use crate::server::{AcceptedConnection, AfterReceive, Greeting, Proof, READ_BYTES_MIN, To};
 

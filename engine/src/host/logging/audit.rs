@@ -15,13 +15,13 @@ use std::time::SystemTime;
 use ringraft_access::AuditEvent;
 use tracing::{error, warn};
 
-use super::HostError;
 use crate::config::ValidNodeConfig;
+use crate::host::HostError;
 
 const LINES_MAX: usize = 16_384;
 
 /// The queue of lines for the housekeeping thread.
-pub(super) struct AuditLog {
+pub(in crate::host) struct AuditLog {
     file: Option<PathBuf>,
     node: u64,
     waiting: Mutex<AuditQueue>,
@@ -37,7 +37,7 @@ struct AuditQueue {
 impl AuditLog {
     /// # Errors
     /// The file cannot be written.
-    pub(super) fn new(config: &ValidNodeConfig) -> Result<Self, HostError> {
+    pub(in crate::host) fn new(config: &ValidNodeConfig) -> Result<Self, HostError> {
         if let Some(file) = &config.audit_file {
             append(file, "").map_err(|error| {
                 let reason = format!("{}: {error}", file.display());
@@ -52,7 +52,7 @@ impl AuditLog {
     }
 
     /// Queues a line for the event, or counts it as dropped if the queue is full.
-    pub(super) fn note(&self, event: &AuditEvent) {
+    pub(in crate::host) fn note(&self, event: &AuditEvent) {
         if self.file.is_none() {
             return;
         }
@@ -66,7 +66,7 @@ impl AuditLog {
     }
 
     /// Writes the queued lines at shutdown, and logs how many were lost.
-    pub(super) fn end(&self) {
+    pub(in crate::host) fn end(&self) {
         self.write();
         let lost = self.waiting().lines.len();
         if lost > 0 {
@@ -75,7 +75,7 @@ impl AuditLog {
     }
 
     /// Writes the queued lines. Runs on the housekeeping thread.
-    pub(super) fn write(&self) {
+    pub(in crate::host) fn write(&self) {
         let Some(file) = &self.file else { return };
         let lines = std::mem::take(&mut self.waiting().lines);
         if lines.is_empty() {

@@ -13,9 +13,9 @@ use ringraft_wal::internal::{ignored_flushes, lacks_direct_io};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use rustix::thread::{CpuSet, sched_getaffinity, sched_setaffinity};
 
-use super::{HostError, executor_builder, waiting};
 use crate::config::NodeConfig;
 use crate::data_dir::disk::OnDisk;
+use crate::host::{HostError, executor_builder, waiting};
 
 /// glommio builds no executor below this limit of locked memory, not even for root.
 const LOCKED_BYTES_MIN: u64 = 512 << 10;
@@ -79,7 +79,7 @@ fn check_core(core: usize, allowed: &CpuSet) -> Result<(), HostError> {
 }
 
 /// Binds this thread to a core.
-pub(super) fn pin(core: usize) -> io::Result<()> {
+pub(in crate::host) fn pin(core: usize) -> io::Result<()> {
     let mut wanted = CpuSet::new();
     wanted.set(core);
     Ok(sched_setaffinity(None, &wanted)?)
@@ -92,7 +92,7 @@ fn log_folder(config: &NodeConfig, shard: u16) -> Option<PathBuf> {
 }
 
 /// Says so if a log is on a disk without direct I/O, which glommio needs.
-pub(super) fn lack_of_direct_io(config: &NodeConfig) -> Option<String> {
+pub(in crate::host) fn lack_of_direct_io(config: &NodeConfig) -> Option<String> {
     let folder = (0..config.shards).filter_map(|shard| log_folder(config, shard)).find(|log| lacks_direct_io(log))?;
     let file_system = file_system_of(&folder);
     Some(format!(
@@ -102,7 +102,7 @@ pub(super) fn lack_of_direct_io(config: &NodeConfig) -> Option<String> {
 }
 
 /// What an operator, and the reader of a report, must know of the machine that a shard runs on.
-pub(super) fn caveats(config: &NodeConfig, shard: u16, fallback: Option<&str>) -> Vec<String> {
+pub(in crate::host) fn caveats(config: &NodeConfig, shard: u16, fallback: Option<&str>) -> Vec<String> {
     let fallback =
         fallback.map(|cause| format!("the slower fallback on epoll runs in place of io_uring. Cause: {cause}"));
     let flushes = log_folder(config, shard).and_then(|log| ignored_flushes(&log)).map(|file_system| {
@@ -115,14 +115,18 @@ pub(super) fn caveats(config: &NodeConfig, shard: u16, fallback: Option<&str>) -
 }
 
 /// The builder of an executor with the rings and buffers of a shard.
-pub(super) fn sized_builder(name: &str, cpu: Option<usize>, config: &NodeConfig) -> glommio::LocalExecutorBuilder {
+pub(in crate::host) fn sized_builder(
+    name: &str,
+    cpu: Option<usize>,
+    config: &NodeConfig,
+) -> glommio::LocalExecutorBuilder {
     executor_builder(name, cpu, Duration::from_micros(config.spin_before_park_us))
         .ring_depth(config.io_ring_depth as usize)
         .io_memory(config.io_memory_bytes as usize)
 }
 
 /// Explains why the executor of a shard could not be built.
-pub(super) fn not_built(shard: u16, config: &NodeConfig, error: &GlommioError<()>) -> HostError {
+pub(in crate::host) fn not_built(shard: u16, config: &NodeConfig, error: &GlommioError<()>) -> HostError {
     // glommio keeps only the text of these errors.
     let text = error.to_string();
     let lacks_memory =

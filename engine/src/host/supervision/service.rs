@@ -16,18 +16,18 @@ use std::time::Duration;
 
 use tracing::warn;
 
-use super::NodeContext;
+use crate::host::NodeContext;
 
 /// The service manager's address, if there is one, and the state reported to it.
 #[derive(Debug, Default)]
-pub(super) struct Service {
+pub(in crate::host) struct Service {
     address: Option<SocketAddr>,
     is_ready: bool,
     has_failed: bool,
 }
 
 impl Service {
-    pub(super) fn of_environment() -> Self {
+    pub(in crate::host) fn of_environment() -> Self {
         let name = env::var_os("NOTIFY_SOCKET").filter(|name| !name.is_empty());
         let address = name.map(|name| match name.as_bytes().strip_prefix(b"@") {
             Some(name) => SocketAddr::from_abstract_name(name),
@@ -42,7 +42,7 @@ impl Service {
     }
 
     /// Feeds the service manager's watchdog until the result is dropped. That stays armed if a node restarts by itself.
-    pub(super) fn keep_alive() -> Option<Sender<()>> {
+    pub(in crate::host) fn keep_alive() -> Option<Sender<()>> {
         let (address, (alive, dropped)) = (Self::of_environment().address?, mpsc::channel());
         let feed = move || {
             while dropped.recv_timeout(Duration::from_secs(1)) == Err(RecvTimeoutError::Timeout) {
@@ -53,7 +53,7 @@ impl Service {
     }
 
     /// Notifies the service manager after a watchdog round that found no stalled shard.
-    pub(super) fn round(&mut self, node: &NodeContext) {
+    pub(in crate::host) fn round(&mut self, node: &NodeContext) {
         let Some(address) = &self.address else { return };
         let listens = self.is_ready || node.shards_to_listen.load(Ordering::Relaxed) == 0;
         let state: &[u8] = if listens && !self.is_ready { b"READY=1\nWATCHDOG=1" } else { b"WATCHDOG=1" };

@@ -11,11 +11,12 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use super::{NodeContext, quota};
+use super::quota;
 use crate::capacity::disk::ShardFiles;
 use crate::config::ValidNodeConfig;
 use crate::config::memory::MemoryLimit;
 use crate::data_dir::disk::OnDisk;
+use crate::host::NodeContext;
 
 const ROUND: Duration = Duration::from_millis(250);
 /// The limit of a cgroup is looked up once in this many rounds.
@@ -28,7 +29,7 @@ const PAUSE_MAX: Duration = Duration::from_secs(5);
 ///
 /// # Errors
 /// It could not be started.
-pub(super) fn start(
+pub(in crate::host) fn start(
     node: Arc<NodeContext>,
     config: Arc<ValidNodeConfig>,
     done: Arc<AtomicBool>,
@@ -65,15 +66,15 @@ fn follow_cgroup(node: &NodeContext, limit: Option<&MemoryLimit>) {
 }
 
 /// The kernel's count of the process's pages. Reading it takes a few microseconds, and waits for nothing.
-pub(super) struct ResidentMemory(File);
+pub(in crate::host) struct ResidentMemory(File);
 
 impl ResidentMemory {
-    pub(super) fn open() -> Option<Self> {
+    pub(in crate::host) fn open() -> Option<Self> {
         File::open("/proc/self/statm").ok().map(Self)
     }
 
     /// The resident memory without the pages of files, which the kernel can take back (proc_pid_statm(5)).
-    pub(super) fn bytes(&self) -> Option<u64> {
+    pub(in crate::host) fn bytes(&self) -> Option<u64> {
         let mut text = [0; 128];
         let length = self.0.read_at(&mut text, 0).ok()?;
         let mut pages =

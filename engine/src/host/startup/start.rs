@@ -13,15 +13,16 @@ use std::time::Duration;
 use ringraft_wal::glommio::DiskCompletions;
 use tracing::{error, info, warn};
 
-use super::executor::{ShardHost, accept_forever};
-use super::lookup::Lookup;
 use super::open::Opening;
-use super::repair::HostRepair;
-use super::waiting::{Signal, ThisThread, in_glommio, sleep, spawn};
-use super::watchdog::TurnCounter;
-use super::{HostError, NodeContext, environment};
 use crate::config::ValidNodeConfig;
 use crate::exit;
+use crate::host::executor::{ShardHost, accept_forever};
+use crate::host::lookup::Lookup;
+use crate::host::machine::environment;
+use crate::host::maintenance::repair::HostRepair;
+use crate::host::supervision::watchdog::TurnCounter;
+use crate::host::waiting::{Signal, ThisThread, in_glommio, sleep, spawn};
+use crate::host::{HostError, NodeContext};
 use crate::server::{Local, ShardServer};
 use crate::shard::lifecycle::shutdown::End;
 
@@ -29,7 +30,7 @@ use crate::shard::lifecycle::shutdown::End;
 const STOP_PAUSE: Duration = Duration::from_millis(50);
 
 /// Runs one shard to its end, and then stops the node. `fallback` says why it has no io_uring.
-pub(super) async fn run(
+pub(in crate::host) async fn run(
     shard: u16,
     fallback: Option<String>,
     config: Arc<ValidNodeConfig>,
@@ -62,7 +63,7 @@ async fn run_shard(
     let Some(mut machine) = built else { return Ok(()) };
     machine.scrub_every(config.scrub_interval_ms.div_ceil(config.tick_ms));
     machine.tune(config.tuning());
-    machine.cpu_clock = Some(super::clock::cpu_us);
+    machine.cpu_clock = Some(crate::host::machine::clock::cpu_us);
     machine.io_backend = if fallback.is_some() { "epoll" } else { "io_uring" };
     machine.listen_address = config.listen_address(0);
     machine.caveats = environment::caveats(config, shard, fallback.as_deref());

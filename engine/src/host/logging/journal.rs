@@ -6,13 +6,13 @@ use std::env;
 use std::os::fd::AsFd;
 
 /// Whether this is the stream to the journal. The variable alone does not tell: a child inherits it, whatever its output.
-pub(super) fn is_at(output: impl AsFd) -> bool {
+pub(in crate::host) fn is_at(output: impl AsFd) -> bool {
     let own = rustix::fs::fstat(output).map(|own| format!("{}:{}", own.st_dev, own.st_ino));
     own.is_ok_and(|own| env::var("JOURNAL_STREAM") == Ok(own))
 }
 
 /// Puts the priority of a message before each of its lines.
-pub(super) fn with_priority(message: &[u8]) -> Vec<u8> {
+pub(in crate::host) fn with_priority(message: &[u8]) -> Vec<u8> {
     let mut words = message.split(|byte| *byte == b' ').filter(|word| !word.is_empty());
     let priority: &[u8] = match (words.next().unwrap_or_default(), words.next().unwrap_or_default()) {
         (b"ringraft:", b"warning:") | (_, b"WARN") => b"<4>",

@@ -18,14 +18,17 @@ use ringraft_wal::glommio::{
 use ringraft_wal::opening::OpenProgress;
 use tracing::{info, warn};
 
-use super::repair::HostRepair;
-use super::waiting::{ThisThread, sleep};
-use super::watchdog::TurnCounter;
-use super::{HostError, NodeContext, clock, load, sharing};
+use super::load;
 use crate::config::{FlushMethod as FlushSetting, ValidNodeConfig};
 use crate::data_dir::Task;
 use crate::data_dir::disk::{OnDisk, check_movable};
 use crate::exit;
+use crate::host::machine::clock;
+use crate::host::machine::sharing;
+use crate::host::maintenance::repair::HostRepair;
+use crate::host::supervision::watchdog::TurnCounter;
+use crate::host::waiting::{ThisThread, sleep};
+use crate::host::{HostError, NodeContext};
 use crate::identity::finish_creation;
 use crate::repair::{Unloaded, is_bad_block, is_damage};
 use crate::shard::{Shard, ShardSettings};
@@ -40,12 +43,12 @@ const TRIES_PER_LINE: u64 = 1_000;
 const OTHERS_PAUSE: Duration = Duration::from_millis(5);
 
 /// What a shard needs to open its folder.
-pub(super) struct Opening<'a> {
-    pub(super) shard: u16,
-    pub(super) config: &'a ValidNodeConfig,
-    pub(super) node: &'a NodeContext,
-    pub(super) completions: &'a DiskCompletions,
-    pub(super) counter: &'a TurnCounter,
+pub(in crate::host) struct Opening<'a> {
+    pub(in crate::host) shard: u16,
+    pub(in crate::host) config: &'a ValidNodeConfig,
+    pub(in crate::host) node: &'a NodeContext,
+    pub(in crate::host) completions: &'a DiskCompletions,
+    pub(in crate::host) counter: &'a TurnCounter,
 }
 
 /// Why a shard cannot run on its log.
@@ -57,7 +60,7 @@ enum Refusal {
 
 impl Opening<'_> {
     /// Returns `None` if the node is told to stop first.
-    pub(super) async fn build(&self, repair: &HostRepair) -> Result<Option<Shard<GlommioDisk>>, HostError> {
+    pub(in crate::host) async fn build(&self, repair: &HostRepair) -> Result<Option<Shard<GlommioDisk>>, HostError> {
         let folders = &repair.folders;
         repair.carry_out(Task::Open)?;
         if folders.is_given_up(&OnDisk) {
@@ -222,7 +225,7 @@ async fn all_logs_are_made(node: &NodeContext, counter: &TurnCounter) -> Result<
 }
 
 /// Whether any log file exists. Detecting damage is left to recovery.
-pub(super) fn has_log(directory: &Path) -> bool {
+pub(in crate::host) fn has_log(directory: &Path) -> bool {
     let Ok(mut entries) = std::fs::read_dir(directory) else { return false };
     entries.any(|entry| {
         entry.is_ok_and(|entry| {

@@ -9,19 +9,19 @@ use std::time::Instant;
 use ringraft_wal::Recovered;
 use tracing::{info, warn};
 
-use super::watchdog::TurnCounter;
 use crate::config::ValidNodeConfig;
+use crate::host::supervision::watchdog::TurnCounter;
 use crate::repair::{Unloaded, load_folder};
 use crate::snapshot::Loaded;
 
 /// Throughput for a log message.
-pub(super) fn gigabytes_per_second(bytes: u64, seconds: f64) -> f64 {
+pub(in crate::host) fn gigabytes_per_second(bytes: u64, seconds: f64) -> f64 {
     bytes as f64 / seconds.max(1e-9) / 1e9
 }
 
 /// Loads the snapshots that the marks in the recovered log name. If `stop` is set, it returns early with a meaningless
 /// result.
-pub(super) fn load_snapshots(
+pub(in crate::host) fn load_snapshots(
     shard: u16,
     config: &ValidNodeConfig,
     recovered: &Recovered,

@@ -13,7 +13,7 @@ use signal_hook::iterator::Signals;
 const SIGNALS: [i32; 2] = [SIGTERM, SIGINT];
 
 /// Lets a signal set `stopping` at once, and `stop` after the delay.
-pub(super) fn stop_after(delay: Duration, stopping: Arc<AtomicBool>, stop: Arc<AtomicBool>) -> io::Result<()> {
+pub(in crate::host) fn stop_after(delay: Duration, stopping: Arc<AtomicBool>, stop: Arc<AtomicBool>) -> io::Result<()> {
     let register = |flag: Arc<AtomicBool>| {
         SIGNALS.into_iter().try_for_each(|signal| flag::register(signal, Arc::clone(&flag)).map(drop))
     };

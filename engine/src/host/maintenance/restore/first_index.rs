@@ -26,7 +26,7 @@ impl SinceBackup {
     /// Reads the clock.
     #[must_use]
     pub fn now(version: u64) -> Self {
-        Self { now_ms: crate::host::clock::now().unix_ms, version }
+        Self { now_ms: crate::host::machine::clock::now().unix_ms, version }
     }
 
     /// The index for a backup that began at `begun_s`, and whose highest index is `last`.

@@ -10,17 +10,17 @@ use ringraft_wal::glommio::{DiskCompletions, FlushMethod, GlommioDisk, Opened};
 use ringraft_wal::internal::Carried;
 use ringraft_wal::{ValidConfig, Wal, WalError};
 
-use super::environment::lack_of_direct_io;
-use super::threads::ShardThreads;
-use super::waiting::{ThisThread, in_glommio, sleep};
 use crate::config::added::IoBackend;
 use crate::config::{Cpus, NodeConfig, ValidNodeConfig};
+use crate::host::machine::environment::lack_of_direct_io;
+use crate::host::threads::ShardThreads;
+use crate::host::waiting::{ThisThread, in_glommio, sleep};
 
 /// Polling interval for disk completions.
 const PAUSE: Duration = Duration::from_millis(1);
 
 /// Runs `work` on a thread like that of a shard, and waits for it.
-pub(super) fn on_executor<T: Send + 'static>(
+pub(in crate::host) fn on_executor<T: Send + 'static>(
     config: &ValidNodeConfig,
     work: impl AsyncFnOnce() -> Result<T, String> + Send + 'static,
 ) -> Result<T, String> {
@@ -41,13 +41,13 @@ pub(super) fn on_executor<T: Send + 'static>(
 }
 
 /// A log that is being written.
-pub(super) struct NewLog {
+pub(in crate::host) struct NewLog {
     wal: Wal<GlommioDisk>,
     disk: GlommioDisk,
 }
 
 impl NewLog {
-    pub(super) async fn create(directory: &Path, config: ValidConfig) -> Result<Self, String> {
+    pub(in crate::host) async fn create(directory: &Path, config: ValidConfig) -> Result<Self, String> {
         let completions = DiskCompletions::of_host(|| {}, &ThisThread);
         let opened =
             ringraft_wal::glommio::open(directory, &config, FlushMethod::Fdatasync, completions, &|_| {}).await;
@@ -56,7 +56,7 @@ impl NewLog {
     }
 
     /// See [`Wal::append_carried`].
-    pub(super) async fn append(&mut self, record: Carried, bytes: &[u8]) -> Result<(), String> {
+    pub(in crate::host) async fn append(&mut self, record: Carried, bytes: &[u8]) -> Result<(), String> {
         while let Err(error) = self.wal.append_carried(record, bytes, &mut self.disk) {
             if !error.is_retryable() || self.wal.stats().disk_full {
                 return Err(error.to_string());
@@ -67,7 +67,7 @@ impl NewLog {
     }
 
     /// Makes all records durable, and notes where the log ends. `uncommitted` is as in [`Wal::note_reach`].
-    pub(super) async fn finish(mut self, uncommitted: impl Iterator<Item = (u32, u64)>) -> Result<(), String> {
+    pub(in crate::host) async fn finish(mut self, uncommitted: impl Iterator<Item = (u32, u64)>) -> Result<(), String> {
         while self.wal.durable_sequence() < self.wal.accepted_sequence() || self.wal.is_making_segment() {
             self.let_disk_work().await.map_err(|error| error.to_string())?;
         }

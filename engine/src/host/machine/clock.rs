@@ -11,12 +11,12 @@ use rustix::time::{ClockId, clock_gettime};
 use crate::ports::io::Now;
 
 /// Microseconds since the machine was started.
-pub(super) fn now_us() -> u64 {
+pub(in crate::host) fn now_us() -> u64 {
     read_us(ClockId::Boottime) + 1
 }
 
 /// The CPU time that all threads of this process have used, in microseconds.
-pub(super) fn cpu_us() -> u64 {
+pub(in crate::host) fn cpu_us() -> u64 {
     read_us(ClockId::ProcessCPUTime)
 }
 
@@ -27,13 +27,13 @@ fn read_us(clock: ClockId) -> u64 {
 }
 
 /// Reads both this clock and the wall clock.
-pub(super) fn now() -> Now {
+pub(in crate::host) fn now() -> Now {
     let unix_ms = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_millis() as u64);
     Now { clock_us: now_us(), unix_ms }
 }
 
 /// Identifies this run of the process by its start time.
-pub(super) fn incarnation() -> u64 {
+pub(in crate::host) fn incarnation() -> u64 {
     SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_nanos() as u64)
 }
 

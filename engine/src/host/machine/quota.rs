@@ -14,7 +14,7 @@ const OF_GROUP: libc::c_int = 1;
 const BLOCK_BYTES: u64 = 1_024;
 
 /// The bytes that the quotas leave on the file system of `folder`; `None` if there is none. Root is not held to them.
-pub(super) fn bytes_left(folder: &Path) -> Option<u64> {
+pub(in crate::host) fn bytes_left(folder: &Path) -> Option<u64> {
     let (user, group) = (rustix::process::geteuid(), rustix::process::getegid());
     let folder = File::open(folder).ok().filter(|_| !user.is_root())?;
     let quotas = [(OF_USER, user.as_raw()), (OF_GROUP, group.as_raw())].map(|(kind, id)| quota(&folder, kind, id));

@@ -16,9 +16,9 @@ use ringraft_net::handshake::{Dialer, HandshakeError};
 
 use ringraft_wal::meta::{self, Meta};
 
-use super::{HostError, NodeContext};
 use crate::config::ValidNodeConfig;
 use crate::exit;
+use crate::host::{HostError, NodeContext};
 
 /// The only protocol version of the first release.
 const OLD_PROTOCOL: u16 = 3;
@@ -27,7 +27,7 @@ const NEXT_PROTOCOL: u16 = 6;
 const PATIENCE: Duration = Duration::from_secs(3);
 
 /// Fails if a log would be converted although a peer runs that release.
-pub(super) fn check(config: &ValidNodeConfig, node: &NodeContext) -> Result<(), HostError> {
+pub(in crate::host) fn check(config: &ValidNodeConfig, node: &NodeContext) -> Result<(), HostError> {
     let is_old = |shard: &u16| {
         let file = fs::read(config.layout().log(*shard).join(meta::FILE_NAME));
         file.is_ok_and(|file| Meta::decode(&file).is_ok_and(|meta| meta.salt.is_none())) // recovery reports errors

@@ -13,7 +13,7 @@ const DIFFERENT_MAX: usize = 512;
 const LINE_BYTES_MAX: usize = 1 << 10;
 
 #[derive(Default)]
-pub(super) struct Repeats {
+pub(in crate::host) struct Repeats {
     /// How often each line occurred, keyed by its text after the timestamp.
     seen: BTreeMap<Vec<u8>, u32>,
     /// The last suppressed line for each text.
@@ -22,7 +22,7 @@ pub(super) struct Repeats {
 
 impl Repeats {
     /// Whether this line is to be written.
-    pub(super) fn takes(&mut self, line: &[u8]) -> bool {
+    pub(in crate::host) fn takes(&mut self, line: &[u8]) -> bool {
         let text = behind_time(line);
         if line.len() > LINE_BYTES_MAX {
             return true;
@@ -41,12 +41,12 @@ impl Repeats {
     }
 
     /// Whether any line was suppressed in this round.
-    pub(super) fn are_left_out(&self) -> bool {
+    pub(in crate::host) fn are_left_out(&self) -> bool {
         !self.last.is_empty()
     }
 
     /// Starts a new round. Returns the summary lines of the old one.
-    pub(super) fn end_round(&mut self) -> Vec<Vec<u8>> {
+    pub(in crate::host) fn end_round(&mut self) -> Vec<Vec<u8>> {
         let seen = std::mem::take(&mut self.seen);
         let lines = std::mem::take(&mut self.last).into_iter().map(|(text, mut line)| {
             let count = seen.get(&text).map_or(0, |count| count - EQUAL_MAX);

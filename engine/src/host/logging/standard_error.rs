@@ -61,7 +61,7 @@ pub fn finish() {
 }
 
 /// Lines that were left out because standard error was not read fast enough.
-pub(super) fn left_out() -> u64 {
+pub(in crate::host) fn left_out() -> u64 {
     LINES.get().map_or(0, |lines| lines.counts.left_out.load(Ordering::Relaxed))
 }
 
@@ -301,9 +301,9 @@ mod tests {
         begin().unwrap();
         say(b"what was said before\n");
         if code == "71" {
-            super::super::hang(3, Duration::from_secs(10));
+            crate::host::hang(3, Duration::from_secs(10));
         }
-        super::super::end_on_panic();
+        crate::host::end_on_panic();
         panic!("a bug");
     }
 

@@ -9,18 +9,18 @@ use std::time::Duration;
 use ringraft_wal::glommio::GlommioDisk;
 use tracing::{error, info, warn};
 
-use super::HostError;
 use crate::config::{Repair, ValidNodeConfig};
 use crate::data_dir::disk::{self, OnDisk};
 use crate::data_dir::{Layout, ShardFolders, Step, Task, next_steps};
 use crate::exit;
+use crate::host::HostError;
 use crate::shard::{RepairStep, Shard};
 
 /// The repair of one shard.
-pub(super) struct HostRepair {
-    pub(super) shard: u16,
+pub(in crate::host) struct HostRepair {
+    pub(in crate::host) shard: u16,
     layout: Layout,
-    pub(super) folders: ShardFolders,
+    pub(in crate::host) folders: ShardFolders,
     /// The thread that removes the damaged log.
     discarding: RefCell<Option<JoinHandle<io::Result<()>>>>,
     /// That has failed, and the operator was told.
@@ -28,14 +28,14 @@ pub(super) struct HostRepair {
 }
 
 impl HostRepair {
-    pub(super) fn new(shard: u16, config: &ValidNodeConfig) -> Self {
+    pub(in crate::host) fn new(shard: u16, config: &ValidNodeConfig) -> Self {
         let layout = config.layout();
         let folders = layout.shard(shard, &OnDisk);
         Self { shard, layout, folders, discarding: RefCell::default(), is_stuck: Cell::new(false) }
     }
 
     /// Does all steps of a task for this shard.
-    pub(super) fn carry_out(&self, task: fn(u16) -> Task) -> Result<(), HostError> {
+    pub(in crate::host) fn carry_out(&self, task: fn(u16) -> Task) -> Result<(), HostError> {
         let steps = next_steps(task(self.shard), &self.layout, &OnDisk);
         steps.iter().try_for_each(disk::perform).map_err(|error| self.failed(&error))
     }
@@ -44,7 +44,12 @@ impl HostRepair {
     ///
     /// # Errors
     /// The node stops with `exit_code`, because it may not give the log up by itself.
-    pub(super) fn allow(&self, damage: &str, exit_code: i32, config: &ValidNodeConfig) -> Result<(), HostError> {
+    pub(in crate::host) fn allow(
+        &self,
+        damage: &str,
+        exit_code: i32,
+        config: &ValidNodeConfig,
+    ) -> Result<(), HostError> {
         let wal_dir = config.wal_dir.as_ref().map_or_else(String::new, |path| format!(" --wal-dir {}", path.display()));
         let command = format!("run `ringraft repair {}{wal_dir}` and start the node", config.data_dir.display());
         let recent =
@@ -64,7 +69,7 @@ impl HostRepair {
     }
 
     /// The error for a folder that a repair cannot use.
-    pub(super) fn failed(&self, error: &io::Error) -> HostError {
+    pub(in crate::host) fn failed(&self, error: &io::Error) -> HostError {
         if matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded) {
             return self.no_space(error);
         }
@@ -73,7 +78,7 @@ impl HostRepair {
     }
 
     /// The error for a disk that cannot even hold an empty log beside the damaged one.
-    pub(super) fn no_space(&self, error: &dyn std::fmt::Display) -> HostError {
+    pub(in crate::host) fn no_space(&self, error: &dyn std::fmt::Display) -> HostError {
         let reason = format!(
             "the repair has no space for its own files: {error}. Free a few MiB. If all other nodes are well, you may remove a segment file of \
              the damaged log in {}",
@@ -86,7 +91,7 @@ impl HostRepair {
     ///
     /// # Errors
     /// The node must stop.
-    pub(super) fn follow(&self, machine: &mut Shard<GlommioDisk>) -> Result<(), HostError> {
+    pub(in crate::host) fn follow(&self, machine: &mut Shard<GlommioDisk>) -> Result<(), HostError> {
         let (shard, folders) = (self.shard, &self.folders);
         let Some(asked) = machine.repair_step() else { return Ok(()) };
         if asked != RepairStep::ReplaceLog && self.is_discarding() {

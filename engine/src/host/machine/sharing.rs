@@ -46,7 +46,7 @@ impl Sharing {
 }
 
 /// Call it after each step of a start. It may block the thread for a few milliseconds.
-pub(super) fn give_way() {
+pub(in crate::host) fn give_way() {
     let mut sharing = SHARING.get();
     let pause_us = sharing.pause_us(now_us(), || run_queue_us().unwrap_or(0));
     if pause_us > 0 {

@@ -10,7 +10,7 @@
 
 use crate::disk::Disk;
 use crate::error::WalError;
-use crate::record::{Beginning, HardState, SnapshotMark};
+use crate::format::record::{Beginning, HardState, SnapshotMark};
 use crate::recovery::{Recovered, RecoveredGroup};
 use crate::rules;
 use crate::wal::{RecordPlace, Wal};

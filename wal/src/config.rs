@@ -2,10 +2,10 @@
 //!
 //! Invariant: code that takes a [`ValidConfig`] may rely on the bounds that [`WalConfig::validate`] checks.
 
-use crate::batch;
-use crate::open_batch::hard_state_bytes;
-use crate::record::{self, BEGINNING_BYTES, SNAPSHOT_MARK_BYTES};
+use crate::format::batch;
+use crate::format::record::{self, BEGINNING_BYTES, SNAPSHOT_MARK_BYTES};
 use crate::snapshots::MARKS_MAX;
+use crate::write::open_batch::hard_state_bytes;
 
 /// Maximum number of blocks of the active segment that entries may not use when no other segment is ready.
 const RESERVED_BLOCKS_MAX: u64 = 64;
@@ -117,7 +117,7 @@ impl ValidConfig {
         &self.identity
     }
 
-    /// This configuration with the salt of a `wal.meta` ([`Meta::salt`](crate::meta::Meta::salt)), to recover its log.
+    /// This configuration with the salt of a `wal.meta` ([`Meta::salt`](crate::format::meta::Meta::salt)), to recover its log.
     /// Opening a folder does this. Without it the salt is 0, which suits a log in memory.
     #[must_use]
     pub fn with_salt(&self, salt: Option<u32>) -> Self {

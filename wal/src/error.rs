@@ -1,7 +1,7 @@
 //! What can go wrong with a WAL call.
 
 use crate::disk::DiskError;
-use crate::record::RecordError;
+use crate::format::record::RecordError;
 use crate::snapshots::SnapshotName;
 
 /// Why a WAL call failed.

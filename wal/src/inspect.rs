@@ -11,11 +11,11 @@ use std::thread;
 use std::time::Duration;
 
 use crate::config::{ValidConfig, WalConfig, WalIdentity};
+use crate::directory::folder;
+use crate::directory::lock::try_lock;
 use crate::disk::FileNumber;
-use crate::folder;
-use crate::lock::try_lock;
-use crate::meta::{self, Meta};
-use crate::record::{Beginning, FLAG_MEMBERSHIP, HardState, RecordKind, RecordView, SnapshotMark};
+use crate::format::meta::{self, Meta};
+use crate::format::record::{Beginning, FLAG_MEMBERSHIP, HardState, RecordKind, RecordView, SnapshotMark};
 use crate::recovery::scan::{self, SegmentScan};
 use crate::recovery::{Note, Recovered, Recovery, RecoveryError};
 use crate::snapshots::SnapshotFile;
@@ -363,7 +363,7 @@ fn dump_segment(
             header.records_crc // the checksums of two headers would reveal the salt
         )?;
         if options.records {
-            let start = offset as usize + crate::batch::HEADER_BYTES;
+            let start = offset as usize + crate::format::batch::HEADER_BYTES;
             dump_records(options, &image[start..start + header.body_length as usize], start, out)?;
         }
     }
@@ -383,7 +383,7 @@ fn dump_records(options: &DumpOptions, body: &[u8], start: usize, out: &mut dyn 
     let mut offset = 0;
     while offset < body.len() {
         let at = start + offset;
-        let (view, consumed) = match crate::record::parse(&body[offset..]) {
+        let (view, consumed) = match crate::format::record::parse(&body[offset..]) {
             Ok(Some(parsed)) => parsed,
             Ok(None) => return writeln!(out, "  {at:>12}    a record that is cut short"),
             Err(error) => return writeln!(out, "  {at:>12}    {error}"),
@@ -399,13 +399,13 @@ fn dump_records(options: &DumpOptions, body: &[u8], start: usize, out: &mut dyn 
         match view.kind {
             RecordKind::Entry => dump_entry(&view, at, out)?,
             RecordKind::HardState => {
-                let voted_for = crate::record::hard_state(&view).ok().and_then(|state| state.voted_for);
+                let voted_for = crate::format::record::hard_state(&view).ok().and_then(|state| state.voted_for);
                 let vote = voted_for.map_or_else(|| String::from("none"), |node| node.to_string());
-                let copy = if view.flags & crate::record::FLAG_COPY == 0 { "" } else { " (copy)" };
+                let copy = if view.flags & crate::format::record::FLAG_COPY == 0 { "" } else { " (copy)" };
                 writeln!(out, "  {at:>12}    hard state group {} term {} vote {vote}{copy}", view.group, view.term)?;
             }
             RecordKind::Seal => {
-                let (file, segment) = crate::record::seal(&view).unwrap_or_default();
+                let (file, segment) = crate::format::record::seal(&view).unwrap_or_default();
                 writeln!(out, "  {at:>12}    seal: {} continues as segment {segment}", FileNumber(file))?;
             }
             RecordKind::Pad => writeln!(out, "  {at:>12}    filler of {consumed} bytes")?,
@@ -426,7 +426,7 @@ fn dump_entry(view: &RecordView<'_>, at: usize, out: &mut dyn Write) -> io::Resu
 }
 
 fn dump_beginning(view: &RecordView<'_>, at: usize, out: &mut dyn Write) -> io::Result<()> {
-    let Ok(Beginning { held, term, index, is_first }) = crate::record::beginning(view) else {
+    let Ok(Beginning { held, term, index, is_first }) = crate::format::record::beginning(view) else {
         return writeln!(out, "  {at:>12}    a beginning that cannot be read");
     };
     let group = view.group;
@@ -434,7 +434,7 @@ fn dump_beginning(view: &RecordView<'_>, at: usize, out: &mut dyn Write) -> io::
         return writeln!(out, "  {at:>12}    the log of group {group} lost its end, up to term {term} index {index}");
     }
     let what = if held { "begins anew" } else { "is given up" };
-    let carried = if view.flags & crate::record::FLAG_CARRIED == 0 { "" } else { " (carried)" };
+    let carried = if view.flags & crate::format::record::FLAG_CARRIED == 0 { "" } else { " (carried)" };
     writeln!(
         out,
         "  {at:>12}    the log of group {group} {what}, the one before up to term {term} index {index}{carried}"
@@ -442,11 +442,11 @@ fn dump_beginning(view: &RecordView<'_>, at: usize, out: &mut dyn Write) -> io::
 }
 
 fn dump_snapshot_mark(view: &RecordView<'_>, at: usize, out: &mut dyn Write) -> io::Result<()> {
-    let Ok(mark) = crate::record::snapshot_mark(view) else {
+    let Ok(mark) = crate::format::record::snapshot_mark(view) else {
         return writeln!(out, "  {at:>12}    a snapshot mark that cannot be read");
     };
     let replaces = if mark.replaces_log { ", replaces the log" } else { "" };
-    let carried = if view.flags & crate::record::FLAG_CARRIED == 0 { "" } else { " (carried)" };
+    let carried = if view.flags & crate::format::record::FLAG_CARRIED == 0 { "" } else { " (carried)" };
     writeln!(
         out,
         "  {at:>12}    snapshot mark group {} term {} index {}: {} bytes, state {:016x}{replaces}{carried}",

@@ -24,51 +24,36 @@
 //!
 //! The WAL deliberately does not order entries of different groups, interpret terms, repair from peers or keep time.
 
-mod append;
-pub mod batch;
-mod buffers;
 mod carry;
 pub mod config;
-mod damage;
+mod directory;
 pub mod disk;
+mod disks;
 mod error;
-mod folder;
-pub mod glommio;
-mod group_commit;
-mod index;
+mod format;
 pub mod inspect;
 #[doc(hidden)]
 pub mod internal;
-mod locations;
-mod lock;
-pub mod mem;
-pub mod meta;
-mod mounts;
-mod note_reach;
-mod open_batch;
-pub mod opening;
-mod packed;
-mod reach;
-mod reader;
-mod reclaim;
-pub mod record;
+mod read;
 pub mod recovery;
 #[cfg_attr(feature = "mutants", path = "planted.rs")]
 mod rules;
-mod scrub;
-mod segments;
 pub mod snapshots;
+mod space;
 mod wal;
-mod zeros;
+mod write;
 
 pub use config::{ValidConfig, WalConfig, WalConfigError, WalIdentity};
+pub use directory::opening;
 pub use disk::{Disk, DiskCompletion, DiskError, DiskOperation, Done, FileName, FileNumber, Ticket};
+pub use disks::{device as glommio, mem};
 pub use error::{ReadError, SnapshotError, WalError};
-pub use group_commit::Completed;
-pub use open_batch::Durable;
-pub use reader::{ReadDone, ReadTicket};
-pub use record::{Beginning, HardState, SnapshotMark};
+pub use format::record::{Beginning, HardState, SnapshotMark};
+pub use format::{batch, meta, record};
+pub use read::reader::{ReadDone, ReadTicket};
 pub use recovery::{Recovered, RecoveredEntry, RecoveredGroup, Recovery, RecoveryError};
 pub use snapshots::files::SnapshotDone;
 pub use snapshots::{SnapshotFile, SnapshotName};
 pub use wal::{Appended, BatchSize, EntryBytes, RecordPlace, Stats, Wal};
+pub use write::group_commit::Completed;
+pub use write::open_batch::Durable;

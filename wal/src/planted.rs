@@ -5,9 +5,9 @@ mod sound;
 
 use ringraft_mutants::internal::{Mutant, is_active};
 
-use crate::batch::BatchHeader;
 use crate::disk::{DiskError, Done, OpenStep};
-use crate::record::{Beginning, HardState, RecordKind, SnapshotMark};
+use crate::format::batch::BatchHeader;
+use crate::format::record::{Beginning, HardState, RecordKind, SnapshotMark};
 
 pub(crate) fn finish_flush<B>(write: Result<Done<B>, DiskError>, flushed: &mut bool, poison: &mut Option<DiskError>) {
     if is_active(Mutant::FlushErrorIgnored) {

@@ -1,8 +1,8 @@
 //! The safety rules of the log, one function each. `planted.rs` breaks them for the simulator.
 
-use crate::batch::BatchHeader;
 use crate::disk::{DiskError, Done, FileNumber, OpenStep};
-use crate::record::{Beginning, HardState, RecordKind, SnapshotMark};
+use crate::format::batch::BatchHeader;
+use crate::format::record::{Beginning, HardState, RecordKind, SnapshotMark};
 
 /// A batch is flushed only if its write succeeded. No error is passed over: after a failed flush nobody knows
 /// what the file holds (Rebello 2020).

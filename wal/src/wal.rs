@@ -13,20 +13,20 @@
 
 use std::collections::VecDeque;
 
-use crate::buffers::Buffers;
 use crate::config::ValidConfig;
 use crate::disk::{Disk, DiskError, FileNumber, Ticket, Tickets};
 use crate::error::WalError;
-use crate::index::{GroupIndex, Groups};
-use crate::open_batch::{ClosedBatch, Durable, OpenBatch};
-use crate::packed::Packs;
-use crate::reach::ReachNotes;
-use crate::reader::{self, EntryReader, ReadTicket};
-use crate::record::{Beginning, HardState, SnapshotMark};
+use crate::format::reach::ReachNotes;
+use crate::format::record::{Beginning, HardState, SnapshotMark};
+use crate::read::index::{GroupIndex, Groups};
+use crate::read::packed::Packs;
+use crate::read::reader::{self, EntryReader, ReadTicket};
 use crate::recovery::Recovered;
-use crate::scrub::SegmentScrub;
-use crate::segments::Segments;
 use crate::snapshots::files::SnapshotFiles;
+use crate::space::scrub::SegmentScrub;
+use crate::space::segments::Segments;
+use crate::write::buffers::Buffers;
+use crate::write::open_batch::{ClosedBatch, Durable, OpenBatch};
 
 /// What an append returns.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -44,7 +44,7 @@ pub(crate) enum Task {
     Free,
     Defragment,
     Scrub,
-    /// The log sets this pace itself (`wal/src/zeros.rs`), because it also makes files while no shard runs.
+    /// The log sets this pace itself (`wal/src/space/zeros.rs`), because it also makes files while no shard runs.
     Zero,
 }
 

@@ -84,7 +84,7 @@ fn each(files: &[SourceFile], problem: &str, wrong: impl Fn(&SourceFile) -> bool
 pub(crate) fn glommio_only_in_hosts(files: &[SourceFile]) -> Vec<String> {
     let folders = [
         "engine/src/host/",
-        "wal/src/glommio/",
+        "wal/src/disks/device/",
         "wal/tests/",
         "net/tests/",
         "net/benches/",
@@ -179,7 +179,7 @@ pub(crate) fn deciders_are_pure(files: &[SourceFile]) -> Vec<String> {
     let is_doer = |file: &SourceFile| {
         ["glommio.rs", "tokio.rs", "tls.rs"].iter().any(|name| file.is_named(name))
             || file.is_under(&[
-                "wal/src/glommio/",
+                "wal/src/disks/device/",
                 "net/src/tls/",
                 "net/src/client_library/tokio/",
                 "net/src/client_library/blocking/lookup.rs",
@@ -253,7 +253,7 @@ mod tests {
     fn crates_named_in_the_wrong_place_are_found() {
         assert_eq!(broken_by(glommio_only_in_hosts, "wal/src/lib.rs", "pub mod glommio;"), 0);
         assert_eq!(broken_by(glommio_only_in_hosts, "wal/src/disk.rs", "use glommio::io::DmaFile;"), 1);
-        assert_eq!(broken_by(glommio_only_in_hosts, "wal/src/glommio/zeros.rs", "use glommio::io::DmaFile;"), 0);
+        assert_eq!(broken_by(glommio_only_in_hosts, "wal/src/disks/device/zeros.rs", "use glommio::io::DmaFile;"), 0);
         assert_eq!(broken_by(glommio_only_in_hosts, "net/src/glommio.rs", "use glommio::io::DmaFile;"), 0);
         assert_eq!(broken_by(tokio_only_in_adapters, "engine/src/host/mod.rs", "use tokio::spawn;"), 1);
         assert_eq!(broken_by(tokio_only_in_adapters, "net/src/compat/client/tokio.rs", "use tokio::spawn;"), 0);
@@ -275,11 +275,14 @@ mod tests {
     fn an_impure_decider_is_found() {
         assert_eq!(broken_by(deciders_are_pure, "engine/src/group/mod.rs", "use std::time::Instant;"), 1);
         assert_eq!(broken_by(deciders_are_pure, "engine/src/host/mod.rs", "use std::time::Instant;"), 0);
-        assert_eq!(broken_by(deciders_are_pure, "wal/src/index.rs", "use std::collections::HashMap;"), 1);
-        assert_eq!(broken_by(deciders_are_pure, "wal/src/index.rs", "use std::collections::{BTreeMap, HashMap};"), 1);
-        assert_eq!(broken_by(deciders_are_pure, "wal/src/index.rs", "use hashbrown::HashMap;"), 0);
-        assert_eq!(broken_by(deciders_are_pure, "wal/src/zeros.rs", "fn f() { Instant::now() }"), 1);
-        assert_eq!(broken_by(deciders_are_pure, "wal/src/glommio/zeros.rs", "fn f() { Instant::now() }"), 0);
+        assert_eq!(broken_by(deciders_are_pure, "wal/src/read/index.rs", "use std::collections::HashMap;"), 1);
+        assert_eq!(
+            broken_by(deciders_are_pure, "wal/src/read/index.rs", "use std::collections::{BTreeMap, HashMap};"),
+            1
+        );
+        assert_eq!(broken_by(deciders_are_pure, "wal/src/read/index.rs", "use hashbrown::HashMap;"), 0);
+        assert_eq!(broken_by(deciders_are_pure, "wal/src/space/zeros.rs", "fn f() { Instant::now() }"), 1);
+        assert_eq!(broken_by(deciders_are_pure, "wal/src/disks/device/zeros.rs", "fn f() { Instant::now() }"), 0);
         assert_eq!(broken_by(deciders_are_pure, "net/src/glommio.rs", "fn f() { Instant::now() }"), 0);
     }
 

@@ -9,12 +9,12 @@ use std::collections::BTreeMap;
 use super::recovered::{Recovered, RecoveredSegment, WriteCursor};
 use super::scan::{Claim, ScannedRecord, SegmentScan, StopReason};
 use super::{LogDamage, LostRange, Note, RecoveryError};
-use crate::batch::VERSION;
 use crate::config::ValidConfig;
 use crate::disk::FileNumber;
+use crate::format::batch::VERSION;
 use crate::rules;
 
-/// The maximum distance between the segment ids of a log. A [`Location`](crate::locations::Location) distinguishes ids
+/// The maximum distance between the segment ids of a log. A [`Location`](crate::read::locations::Location) distinguishes ids
 /// less than 2^31 apart, and the log needs space to grow.
 const SEGMENTS_APART_MAX: u64 = 1 << 30;
 

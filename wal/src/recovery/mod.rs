@@ -19,10 +19,10 @@ pub(crate) use recovered::WriteCursor;
 pub use recovered::{Recovered, RecoveredEntry, RecoveredGroup};
 pub use scan::{Scan, StopReason};
 
-use crate::batch::BatchHeader;
 use crate::config::{ValidConfig, WalIdentity};
 use crate::disk::FileNumber;
-use crate::reach::Reach;
+use crate::format::batch::BatchHeader;
+use crate::format::reach::Reach;
 use crate::snapshots::{SnapshotFile, SnapshotName};
 use scan::SegmentScan;
 

@@ -9,9 +9,9 @@ use super::scan::ScannedRecord;
 use super::{Note, RecoveryError};
 use crate::config::ValidConfig;
 use crate::disk::FileNumber;
-use crate::locations::Location;
-use crate::reach::Reach;
-use crate::record::{self, Beginning, HardState, RecordError, RecordView, SnapshotMark};
+use crate::format::reach::Reach;
+use crate::format::record::{self, Beginning, HardState, RecordError, RecordView, SnapshotMark};
+use crate::read::locations::Location;
 use crate::snapshots::{SnapshotFile, SnapshotName, note_mark};
 
 /// One live entry.

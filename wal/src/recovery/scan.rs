@@ -7,15 +7,15 @@
 use std::collections::BTreeMap;
 
 use super::{Note, RecoveryError};
-use crate::batch::{
-    self, BatchHeader, FLAG_SEAL, HEADER_BYTES, HeaderError, PREVIOUS_CRC_AT, UNSALTED_VERSION, VERSION,
-};
 use crate::config::ValidConfig;
 use crate::disk::FileNumber;
-use crate::locations::Location;
-use crate::record::{
+use crate::format::batch::{
+    self, BatchHeader, FLAG_SEAL, HEADER_BYTES, HeaderError, PREVIOUS_CRC_AT, UNSALTED_VERSION, VERSION,
+};
+use crate::format::record::{
     self, Beginning, FLAG_CARRIED, FLAG_MEMBERSHIP, HARD_STATE_BYTES, HardState, RecordKind, RecordView, SnapshotMark,
 };
+use crate::read::locations::Location;
 use crate::rules;
 
 /// One intact batch.

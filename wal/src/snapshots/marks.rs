@@ -7,12 +7,12 @@
 //! This module does not access snapshot files.
 
 use super::note_mark;
-use crate::append::SpaceNeeded;
 use crate::disk::Disk;
 use crate::error::WalError;
-use crate::open_batch::Purpose;
-use crate::record::{BEGINNING_BYTES, Beginning, SNAPSHOT_MARK_BYTES, SnapshotMark};
+use crate::format::record::{BEGINNING_BYTES, Beginning, SNAPSHOT_MARK_BYTES, SnapshotMark};
 use crate::wal::{Appended, Wal};
+use crate::write::append::SpaceNeeded;
+use crate::write::open_batch::Purpose;
 
 impl<D: Disk> Wal<D> {
     /// Appends a mark: the finished file of `group` and `mark.index` is durable. With [`SnapshotMark::replaces_log`]

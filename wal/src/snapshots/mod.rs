@@ -15,7 +15,7 @@ mod operations;
 
 use std::fmt;
 
-use crate::record::SnapshotMark;
+use crate::format::record::SnapshotMark;
 
 /// The longest piece of a snapshot file.
 pub const PIECE_BYTES_MAX: usize = 4 << 20;

@@ -9,7 +9,7 @@ use super::files::FileOperation;
 use super::{PIECE_BYTES_MAX, SnapshotName};
 use crate::disk::{Disk, DiskOperation, Ticket};
 use crate::error::SnapshotError;
-use crate::record::SnapshotMark;
+use crate::format::record::SnapshotMark;
 use crate::rules;
 use crate::wal::Wal;
 

@@ -3,7 +3,7 @@
 //! Invariant: one write of it is in flight at most, and nothing waits for that.
 
 use crate::disk::Disk;
-use crate::reach::Reach;
+use crate::format::reach::Reach;
 use crate::wal::Wal;
 
 /// Ticks between two notes of a log that grows.
@@ -63,7 +63,7 @@ impl<D: Disk> Wal<D> {
 mod tests {
     use super::*;
     use crate::config::{ValidConfig, WalConfig, WalIdentity};
-    use crate::mem::MemDisk;
+    use crate::disks::mem::MemDisk;
     use crate::recovery::RecoveryError;
 
     fn config() -> ValidConfig {

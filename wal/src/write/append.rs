@@ -6,15 +6,15 @@
 //! snapshot marks of every group, so that older segments never hold the only copy. This module submits nothing to the
 //! disk.
 
-use crate::batch::{FLAG_SEAL, HEADER_BYTES};
+use super::open_batch::{BatchPlacement, Durable, OpenBatch, Purpose, hard_state_bytes};
 use crate::disk::Disk;
 use crate::error::WalError;
-use crate::locations::Location;
-use crate::open_batch::{BatchPlacement, Durable, OpenBatch, Purpose, hard_state_bytes};
-use crate::record::{
+use crate::format::batch::{FLAG_SEAL, HEADER_BYTES};
+use crate::format::record::{
     self, BEGINNING_BYTES, FLAG_MEMBERSHIP, HARD_STATE_BYTES, HardState, RecordError, RecordHeader, RecordKind,
     SNAPSHOT_MARK_BYTES,
 };
+use crate::read::locations::Location;
 use crate::wal::{Appended, QueuedBatch, Wal};
 
 /// The space that an append needs.

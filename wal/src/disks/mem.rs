@@ -11,11 +11,11 @@ use std::rc::Rc;
 use crate::config::ValidConfig;
 use crate::disk::{Disk, DiskCompletion, DiskError, DiskOperation, Done, FileName, FileNumber, Ticket};
 use crate::error::WalError;
-use crate::group_commit::Completed;
-use crate::open_batch::Durable;
 use crate::recovery::{Recovered, Recovery, RecoveryError};
 use crate::snapshots::{SnapshotFile, SnapshotName};
 use crate::wal::Wal;
+use crate::write::group_commit::Completed;
+use crate::write::open_batch::Durable;
 
 /// Memory of a [`MemDisk`].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -5,8 +5,8 @@
 
 use hashbrown::HashMap;
 
-use crate::locations::{Location, Locations};
-use crate::record::{Beginning, HardState, SnapshotMark};
+use super::locations::{Location, Locations};
+use crate::format::record::{Beginning, HardState, SnapshotMark};
 
 /// The index of every group, by group id.
 pub(crate) type Groups = HashMap<u32, GroupIndex, foldhash::fast::FixedState>;

@@ -10,11 +10,11 @@ use std::path::{Path, PathBuf};
 
 use rustix::fs::OFlags;
 
-use crate::batch;
+use super::mounts::file_system_of;
 use crate::disk::FileNumber;
-use crate::meta;
-use crate::mounts::file_system_of;
-use crate::reach;
+use crate::format::batch;
+use crate::format::meta;
+use crate::format::reach;
 use crate::recovery::{Recovery, RecoveryError};
 use crate::snapshots::{PART_SUFFIX, SnapshotFile, SnapshotName};
 

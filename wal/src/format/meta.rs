@@ -8,9 +8,9 @@
 //! The file has 8192 bytes and holds two copies, at 0 and at 4096. It is replaced whole (temporary file, flush, rename,
 //! directory flush) before a new segment file is used. So a missing segment file is always noticed.
 
-use crate::batch::{UNSALTED_VERSION, VERSION};
+use super::batch::{UNSALTED_VERSION, VERSION};
+use super::record::{read_u32, read_u64};
 use crate::config::{ValidConfig, WalIdentity};
-use crate::record::{read_u32, read_u64};
 use crate::recovery::RecoveryError;
 
 /// Name of the file.

@@ -18,13 +18,13 @@ use super::host::Lane;
 use super::snapshots::SnapshotFolder;
 use super::zeros::Zeroing;
 use crate::config::ValidConfig;
+use crate::directory::folder::{DSYNC, OpenError, io_error};
+use crate::directory::opening::OnProgress;
 use crate::disk::{DiskError, Done, FileNumber};
-use crate::folder::{DSYNC, OpenError, io_error};
-use crate::meta::{self, Meta};
-use crate::opening::OnProgress;
-use crate::reach;
+use crate::format::meta::{self, Meta};
+use crate::format::reach;
 use crate::recovery::RecoveryError;
-use crate::zeros::ZeroingPace;
+use crate::space::zeros::ZeroingPace;
 
 /// Bytes of a log that are read at once.
 const READ_PIECE_BYTES: usize = 256 << 10;

@@ -13,8 +13,8 @@ use rustix::fs::OFlags;
 use super::files::{Backend, padded};
 use super::folder::FlushMethod;
 use super::host::{DiskHost, Lane};
-use crate::folder::{DSYNC, OpenError, io_error};
-use crate::opening::{OnProgress, OpenProgress};
+use crate::directory::folder::{DSYNC, OpenError, io_error};
+use crate::directory::opening::{OnProgress, OpenProgress};
 
 /// What [`measure`] found: one duration per durable write.
 #[derive(Clone, Debug, Default)]

@@ -14,7 +14,7 @@
 //! length) of every record in order: with the records' own checksums it covers every byte of the body, and no byte is
 //! read twice to compute it. Files and the order of batches are handled in `recovery`.
 
-use crate::record::{self, read_u32, read_u64};
+use super::record::{self, read_u32, read_u64};
 
 /// Bytes of a batch header.
 pub const HEADER_BYTES: usize = 64;

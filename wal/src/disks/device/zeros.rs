@@ -12,9 +12,9 @@ use rustix::fs::FallocateFlags;
 use super::errors::disk_error;
 use super::files::{Backend, padded};
 use super::host::Lane;
+use crate::directory::opening::{OnProgress, OpenProgress};
 use crate::disk::{DiskError, FileNumber};
-use crate::opening::{OnProgress, OpenProgress};
-use crate::zeros::ZeroingPace;
+use crate::space::zeros::ZeroingPace;
 
 /// Zeros are written in pieces of this size. A flush on the same disk waits for one piece at most.
 const PIECE_BYTES: u64 = 256 << 10;

@@ -6,11 +6,11 @@
 //! even if the disk completes out of order; the first error poisons the WAL. Only what has found no space is retried,
 //! on the host's ticks.
 
+use super::open_batch::{BatchBytes, Durable};
 use crate::disk::{Disk, DiskCompletion, DiskError, DiskOperation, Done, FileNumber};
 use crate::error::WalError;
-use crate::open_batch::{BatchBytes, Durable};
-use crate::reach::ReachNotes;
-use crate::reader::ReadDone;
+use crate::format::reach::ReachNotes;
+use crate::read::reader::ReadDone;
 use crate::rules;
 use crate::snapshots::files::SnapshotDone;
 use crate::wal::Wal;

@@ -20,9 +20,9 @@ use rustix::fs::{OFlags, statvfs};
 use super::errors::disk_error;
 use super::files::{Backend, Buffer, DiskFile, FolderHandle};
 use super::host::Lane;
+use crate::directory::folder::{self, OpenError, io_error};
+use crate::directory::opening::{OnProgress, OpenProgress};
 use crate::disk::{DiskError, FileName};
-use crate::folder::{self, OpenError, io_error};
-use crate::opening::{OnProgress, OpenProgress};
 use crate::snapshots::{SnapshotFile, SnapshotName};
 
 /// Smaller files are cheap to free and are deleted at once.

@@ -8,7 +8,7 @@
 use std::rc::Rc;
 
 use crate::disk::Disk;
-use crate::packed::PACKED_BYTES_MAX;
+use crate::read::packed::PACKED_BYTES_MAX;
 
 /// Maximum number of pooled buffers: enough for the flushes in flight, plus a few.
 const POOLED_MAX: usize = 8;
@@ -76,7 +76,7 @@ impl<D: Disk> Buffers<D> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::mem::{MemBuffer, MemDisk};
+    use crate::disks::mem::{MemBuffer, MemDisk};
 
     const BLOCK: usize = 512;
 

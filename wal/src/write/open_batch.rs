@@ -9,14 +9,14 @@
 
 use std::rc::Rc;
 
-use crate::batch::{self, BatchHeader, FLAG_FIRST, HEADER_BYTES, VERSION};
-use crate::buffers::Buffers;
+use super::buffers::Buffers;
 use crate::disk::{Disk, FileNumber};
-use crate::locations::Location;
-use crate::packed::{Packed, Packs};
-use crate::record::{
+use crate::format::batch::{self, BatchHeader, FLAG_FIRST, HEADER_BYTES, VERSION};
+use crate::format::record::{
     self, BEGINNING_BYTES, Beginning, HARD_STATE_BYTES, HardState, RecordHeader, SNAPSHOT_MARK_BYTES, SnapshotMark,
 };
+use crate::read::locations::Location;
+use crate::read::packed::{Packed, Packs};
 
 /// Reports which records of one group became durable with one batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

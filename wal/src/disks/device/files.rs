@@ -19,9 +19,9 @@ use rustix::fs::{FallocateFlags, OFlags};
 use super::errors::{Short, from_glommio};
 use super::host::{DiskHost, Lane};
 use super::plain::PlainFile;
-use crate::folder::{OpenError, check_direct_io, is_polled, lacks_direct_io};
-use crate::lock::try_lock;
-use crate::opening::{OnProgress, OpenProgress};
+use crate::directory::folder::{OpenError, check_direct_io, is_polled, lacks_direct_io};
+use crate::directory::lock::try_lock;
+use crate::directory::opening::{OnProgress, OpenProgress};
 
 /// Aligned memory for direct I/O.
 pub type DmaBuffer = ::glommio::io::DmaBuffer;

@@ -11,10 +11,10 @@ use rustix::rand::{GetRandomFlags, getrandom};
 
 use super::folder::Folder;
 use super::host::Lane;
+use crate::directory::folder::{self, OpenError, io_error};
+use crate::directory::opening::{OnProgress, OpenProgress, OpenStep, steps};
 use crate::disk::{DiskError, FileNumber};
-use crate::folder::{self, OpenError, io_error};
-use crate::meta::{self, Meta};
-use crate::opening::{OnProgress, OpenProgress, OpenStep, steps};
+use crate::format::meta::{self, Meta};
 use crate::recovery::{Recovered, Recovery, RecoveryError};
 use crate::snapshots::SnapshotFile;
 

@@ -12,7 +12,7 @@
 
 use crate::disk::{Disk, DiskOperation};
 use crate::error::WalError;
-use crate::index::GroupIndex;
+use crate::read::index::GroupIndex;
 use crate::wal::Wal;
 
 impl<D: Disk> Wal<D> {

@@ -17,12 +17,12 @@
 //! behind many reads. Every fourth operation serves the oldest read, so none starves. The reader caches nothing: the
 //! recent batches are the cache.
 
+use super::index::{GroupIndex, Groups};
+use super::locations::Location;
 use crate::disk::{DiskError, DiskOperation, FileNumber, Ticket, Tickets};
 use crate::error::ReadError;
-use crate::index::{GroupIndex, Groups};
-use crate::locations::Location;
-use crate::record;
-use crate::segments::Segments;
+use crate::format::record;
+use crate::space::segments::Segments;
 
 /// Identifies one call of [`Wal::read_entries`](crate::Wal::read_entries).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]

@@ -38,9 +38,9 @@ use self::files::Backend;
 use self::folder::Folder;
 use self::snapshots::SnapshotFolder;
 use crate::config::ValidConfig;
+use crate::directory::folder::{io_error, lock};
 use crate::disk::{Disk, DiskCompletion, DiskError, DiskOperation, Done, FileNumber, Ticket};
-use crate::folder::{io_error, lock};
-use crate::record::{RecordError, RecordView};
+use crate::format::record::{RecordError, RecordView};
 use crate::recovery::Recovered;
 
 pub use self::files::{Buffer, DmaBuffer};
@@ -52,9 +52,9 @@ pub use self::measure::measure_with;
 pub use self::measure::{Measured, measure};
 #[doc(hidden)]
 pub use self::opening::FirstSegments;
-pub use crate::folder::{OpenError, check_direct_io, is_polled};
-pub use crate::mounts::file_system_of;
-pub use crate::opening::OnProgress;
+pub use crate::directory::folder::{OpenError, check_direct_io, is_polled};
+pub use crate::directory::mounts::file_system_of;
+pub use crate::directory::opening::OnProgress;
 
 /// Completed operations, which the host passes to [`Wal::complete`](crate::Wal::complete).
 #[derive(Clone)]

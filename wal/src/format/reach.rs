@@ -7,9 +7,9 @@
 //! Invariants: both numbers are lower bounds that were true when the write began. So the note needs no flush, and one that
 //! is old, missing or unreadable only proves less.
 
+use super::record::{read_u32, read_u64};
 use crate::config::ValidConfig;
 use crate::disk::Ticket;
-use crate::record::{read_u32, read_u64};
 
 /// Name of the file.
 pub const FILE_NAME: &str = "wal.reach";

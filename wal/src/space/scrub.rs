@@ -3,10 +3,10 @@
 //! Invariants: a segment is checked by the scan that recovery uses, up to the last batch that was durable when its check
 //! began. One read is in flight at most, and its file is not removed meanwhile.
 
+use super::segments::Segments;
 use crate::config::ValidConfig;
 use crate::disk::{DiskError, Done, FileNumber, Ticket};
 use crate::recovery::Scan;
-use crate::segments::Segments;
 
 /// The check of one segment.
 #[derive(Debug)]

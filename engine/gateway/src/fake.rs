@@ -65,7 +65,7 @@ pub(crate) async fn serve(settings: &Settings, routes: Router) -> (String, watch
     let address = listener.local_addr().unwrap().to_string();
     let (stop, stopped) = watch::channel(false);
     let mut listeners = Listeners::new(settings, crate::settings::OwnNode::default(), stopped);
-    listeners.serve(crate::listen::Listener::Own(listener), crate::gate::Entrance::new(routes));
+    listeners.serve(crate::listen::Listener::Own(listener), crate::auth::gate::Entrance::new(routes));
     tokio::spawn(listeners.run(Duration::ZERO));
     (address, stop)
 }

@@ -17,32 +17,26 @@
 //!
 //! Its only cluster state is a briefly cached view.
 
-mod answers;
-mod bodies;
-mod callers;
+mod auth;
 mod commands;
 mod compat;
 mod counting;
 mod errors;
 #[cfg(test)]
 mod fake;
-mod gate;
 pub mod grpc;
 pub mod http;
 #[doc(hidden)]
 pub mod internal;
-mod leftovers;
+mod limits;
 mod listen;
 mod once;
 mod operator;
-mod origin;
-mod places;
 mod request_head;
 mod running;
 mod settings;
 mod state;
 mod telemetry;
-mod unverified;
 mod view;
 mod watching;
 

@@ -37,16 +37,16 @@ use tokio::time::{sleep, timeout};
 use tokio_rustls::server::TlsStream;
 use tracing::{debug, warn};
 
-use crate::answers::ClientOutbox;
-use crate::bodies::http2_windows;
-use crate::callers::ClientIdentity;
+use crate::auth::callers::ClientIdentity;
+use crate::auth::gate::{Answering, Entrance};
+use crate::auth::origin::{AtLoopback, Secured};
+use crate::auth::unverified::UnverifiedClient;
 use crate::counting::CountedRequest;
-use crate::gate::{Answering, Entrance};
-use crate::origin::{AtLoopback, Secured};
-use crate::places::{ConnectionPlace, ConnectionPlaces, PlaceTicket};
+use crate::limits::answers::ClientOutbox;
+use crate::limits::bodies::http2_windows;
+use crate::limits::places::{ConnectionPlace, ConnectionPlaces, PlaceTicket};
 use crate::settings::{OwnNode, Settings};
 use crate::state::ClientNames;
-use crate::unverified::UnverifiedClient;
 
 /// Pause after an accept that failed: usually file descriptors have run out.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(50);

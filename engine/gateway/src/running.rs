@@ -20,12 +20,13 @@ use tokio::runtime::Builder;
 use tokio::sync::mpsc::Receiver;
 use tokio::sync::watch;
 
-use crate::gate::Entrance;
+use crate::auth::gate;
+use crate::auth::gate::Entrance;
 use crate::listen::{Listener, Listeners};
 use crate::settings::{OwnNode, Settings, Sources};
 use crate::state::GatewayState;
 use crate::telemetry::Spans;
-use crate::{gate, grpc, http};
+use crate::{grpc, http};
 
 /// Maximum wait for requests in flight at shutdown.
 const DRAIN: Duration = Duration::from_secs(3);

@@ -19,11 +19,11 @@ use ringraft_net::wire::{AdminRequest, Consistency, Operation, OperationRef, Ope
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
 use tokio::time::{sleep, timeout};
 
-use crate::answers::Lane;
+use crate::auth::unverified::UnverifiedClient;
 use crate::errors::{Code, Failure, Unanswered};
+use crate::limits::answers::Lane;
 use crate::operator::Operator;
 use crate::settings::{Settings, Sources};
-use crate::unverified::UnverifiedClient;
 use crate::view::{ClusterView, Views};
 
 /// Polling interval while waiting for the cluster to become known.

@@ -17,7 +17,7 @@ use super::generated::admin::{
     TakeSnapshotResponse, TransferLeadershipRequest, TransferLeadershipResponse,
 };
 use super::status::{self, Problem};
-use crate::callers::asked;
+use crate::auth::callers::asked;
 use crate::errors::{Code, Failure};
 use crate::operator::{Operator, warning};
 use crate::state::GatewayState;

@@ -20,7 +20,7 @@ use super::generated::kv::{
 use super::range;
 use super::status;
 use super::watch::{self, WatchResponses};
-use crate::callers::asked;
+use crate::auth::callers::asked;
 use crate::commands;
 use crate::state::GatewayState;
 

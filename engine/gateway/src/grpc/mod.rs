@@ -32,8 +32,8 @@ use tonic_reflection::server::Builder as ReflectionBuilder;
 use self::generated::admin::admin_service_server::AdminServiceServer;
 use self::generated::kv::kv_service_server::KvServiceServer;
 use self::health::HealthService;
-use crate::answers::Bounded;
 pub use crate::compat::proto;
+use crate::limits::answers::Bounded;
 use crate::state::GatewayState;
 
 /// The `.proto` files, compiled.

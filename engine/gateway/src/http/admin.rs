@@ -17,7 +17,7 @@ use serde_json::{Value, json};
 use super::answer::{HandlerResult, json_ok, json_with};
 use super::query::Query;
 use super::{body, cluster};
-use crate::callers::CallerState;
+use crate::auth::callers::CallerState;
 use crate::errors::{Code, Failure};
 use crate::operator::warning;
 use crate::state::GatewayState;

@@ -20,9 +20,9 @@ use super::answer::{HandlerResult, Stand, insert_bytes, json_with};
 use super::body::{self, bytes_of};
 use super::headers;
 use super::query::Query;
-use crate::answers::Again;
-use crate::callers::CallerState;
+use crate::auth::callers::CallerState;
 use crate::errors::{Code, Failure};
+use crate::limits::answers::Again;
 
 /// Maximum operations in one batch.
 const OPERATIONS_MAX: usize = 10_000;

@@ -17,7 +17,7 @@ use serde_json::{Map, Value, json};
 
 use super::answer::{HandlerResult, json_ok, json_with};
 use super::query::Query;
-use crate::callers::CallerState;
+use crate::auth::callers::CallerState;
 use crate::errors::{Code, Failure};
 use crate::state::GatewayState;
 use crate::view::{ClusterView, FollowerView, ReplicaView, ShardReport};

@@ -19,7 +19,7 @@ use super::answer::{self, HandlerResult, Stand, insert_bytes, json_ok, json_with
 use super::body::{self, bytes_of};
 use super::headers;
 use super::query::Query;
-use crate::callers::CallerState;
+use crate::auth::callers::CallerState;
 use crate::commands::{command, writes};
 use crate::errors::{Code, Failure};
 use crate::once::Written;

@@ -27,11 +27,11 @@ use super::answer::{self, HandlerResult, Stand, insert_bytes, json_ok, json_with
 use super::body::{self, BodyKind};
 use super::headers::{self, Condition};
 use super::query::{Query, decoded};
-use crate::callers::CallerState;
+use crate::auth::callers::CallerState;
+use crate::auth::origin::Secured;
 use crate::commands;
 use crate::errors::{Code, Failure};
 use crate::once::Written;
-use crate::origin::Secured;
 use crate::state::{GatewayState, WriteRoute};
 
 /// The path prefix of all routes in this file.

@@ -13,7 +13,7 @@ use serde_json::{Map, Value, json};
 
 use super::answer::{HandlerResult, insert_bytes, json_ok};
 use super::query::Query;
-use crate::callers::CallerState;
+use crate::auth::callers::CallerState;
 use crate::errors::Failure;
 
 /// Maximum keys per page.

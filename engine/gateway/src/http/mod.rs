@@ -34,9 +34,9 @@ use axum::routing::{delete, get, post, put};
 use ringraft_access::ClusterRight;
 
 pub use self::pprof::profile_router;
-use crate::answers::bounded;
-use crate::callers::CallerState;
+use crate::auth::callers::CallerState;
 use crate::errors::{Code, Failure};
+use crate::limits::answers::bounded;
 use crate::request_head::BATCH;
 use crate::state::GatewayState;
 

@@ -22,7 +22,7 @@ use tokio_stream::StreamExt;
 
 use super::answer::{self, HandlerResult, insert_bytes};
 use super::query::Query;
-use crate::callers::CallerState;
+use crate::auth::callers::CallerState;
 use crate::errors::Failure;
 use crate::state::GatewayState;
 use crate::watching::{self, WatchStart, WatchUpdate};

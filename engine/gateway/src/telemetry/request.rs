@@ -24,7 +24,7 @@ use opentelemetry_sdk::trace::Span;
 use tonic::Code;
 
 use super::{Spans, number};
-use crate::origin::Secured;
+use crate::auth::origin::Secured;
 use crate::request_head::is_grpc;
 
 /// The suffix of a gRPC service's route.

@@ -18,7 +18,7 @@ use opentelemetry_sdk::error::OTelSdkResult;
 use opentelemetry_sdk::trace::{SamplingDecision, SimpleSpanProcessor, SpanData, SpanExporter};
 
 use super::*;
-use crate::origin::Secured;
+use crate::auth::origin::Secured;
 
 const TRACE: &str = "0af7651916cd43dd8448eb211c80319c";
 const PARENT: &str = "b7ad6b7169203331";

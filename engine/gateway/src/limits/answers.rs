@@ -38,7 +38,7 @@ use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Instant, sleep_until, timeout_at};
 use tonic::codegen::Service;
 
-use crate::bodies::{Bodies, BodyShare};
+use super::bodies::{Bodies, BodyShare};
 use crate::errors::{Code, Failure};
 use crate::grpc::status;
 use crate::request_head::{BATCH, is_grpc, is_read, is_stream};

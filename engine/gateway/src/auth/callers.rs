@@ -24,10 +24,10 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use ringraft_net::tls::{Proven, Token, TokenError};
 
+use super::unverified::UnverifiedClient;
 use crate::errors::Failure;
 use crate::grpc::status;
 use crate::state::{ClientNames, GatewayState};
-use crate::unverified::UnverifiedClient;
 
 /// The authentication state of a connection or request.
 #[derive(Clone, Debug)]

@@ -14,10 +14,11 @@ use axum::response::{IntoResponse, Response};
 use tower::Service;
 use tower::layer::layer_fn;
 
+use super::callers;
+use super::origin;
 use crate::grpc::{self, KEYS_PATH, Keys};
-use crate::leftovers::Leftovers;
+use crate::limits::leftovers::Leftovers;
 use crate::state::GatewayState;
-use crate::{callers, origin};
 
 /// Puts the checks before all routes, and before the answer for unknown routes.
 pub(crate) fn guard(routes: Router, state: &GatewayState) -> Router {

@@ -19,8 +19,8 @@ use ringraft_net::internal::{LogTimeReading, STANDING_SINCE};
 use ringraft_raft::{EntryId, GroupId, Index, NodeId, RaftCore, Role, Term};
 
 use super::rules;
-use crate::ports::health::{CLOCKS_APART_MS, VoterClocks};
 use crate::ports::io::Now;
+use crate::ports::peer_table::{CLOCKS_APART_MS, VoterClocks};
 use crate::ports::peers::Peers;
 use crate::state_machine::{Offsets, StateMachine};
 
@@ -185,7 +185,7 @@ impl LogTime {
             if !self.is_counting(core) && !self.is_own {
                 let held = self.held_before.filter(|held| self.moved_at.index <= held.last_index);
                 let made_us = held.map_or(self.made_us, |held| held.made_us);
-                let stalled_us = peers.health.stalled_until(made_us);
+                let stalled_us = peers.table.stalled_until(made_us);
                 let arrival = Arrival { time_ms: log_ms, at_us: made_us, stalled_us };
                 (self.anchor_ms, self.anchor_us) = self.timely.anchor(self.moved_at.term, arrival);
             }
@@ -227,11 +227,11 @@ impl LogTime {
             self.set(told.now_ms.max(told.log_ms), clock_us);
             if told.is_counting && core.leader() == Some(from) {
                 let known = self.timely.known.filter(|_| self.timely.term == core.term());
-                self.timely = Timely { term: core.term(), slower_ppm: peers.health.slower_ppm(from), known };
+                self.timely = Timely { term: core.term(), slower_ppm: peers.table.slower_ppm(from), known };
                 let arrival = Arrival {
                     time_ms: self.anchor_ms,
                     at_us: clock_us,
-                    stalled_us: peers.health.stalled_until(clock_us),
+                    stalled_us: peers.table.stalled_until(clock_us),
                 };
                 (self.anchor_ms, self.anchor_us) = self.timely.anchor(core.term(), arrival);
             }
@@ -337,7 +337,7 @@ impl LogTime {
 
 /// The wall clocks of a group's voters.
 pub(super) fn voter_clocks(core: &RaftCore, peers: &Peers) -> Option<VoterClocks> {
-    peers.health.of_voters(core.membership().voters(), core.config().id)
+    peers.table.voter_clocks(core.membership().voters(), core.config().id)
 }
 
 /// The offsets that the log should record at its time `now_ms`, if those that it has are wrong. `may_be_behind` says

@@ -216,7 +216,7 @@ impl Group {
             self.members.on_elected();
         } else {
             if self.leadership.on_deposed() && !self.members.is_handing_over() {
-                io.peers.standings.note_lost_group(io.now_us);
+                io.peers.table.note_lost_group(io.now_us);
             }
             self.stop_leading(io);
         }

@@ -12,17 +12,16 @@
 pub mod clients;
 pub(crate) mod convert;
 pub mod fatal;
-pub(crate) mod health;
 pub(crate) mod heartbeats;
 pub mod io;
 pub mod losses;
+pub(crate) mod peer_table;
 pub mod peers;
 pub(crate) mod protocol_error;
 
 #[cfg_attr(feature = "mutants", path = "planted.rs")]
 mod rules;
 pub mod settings;
-pub(crate) mod standings;
 pub(crate) mod storage;
 pub mod views;
 pub mod warnings;

@@ -11,10 +11,8 @@ use ringraft_net::wire;
 use ringraft_raft::{GroupId, Message, NodeId};
 
 use super::convert;
-use super::health::HealthReports;
 use super::heartbeats::HeartbeatBatch;
-use super::rules;
-use super::standings::Standings;
+use super::peer_table::PeerTable;
 
 #[derive(Debug)]
 struct Peer {
@@ -40,22 +38,14 @@ pub struct Peers {
     /// Messages dropped by links that are gone.
     dropped_before: u64,
     /// What they have told of themselves.
-    pub(crate) health: HealthReports,
-    /// How well they and this shard could lead.
-    pub(crate) standings: Standings,
+    pub(crate) table: PeerTable,
 }
 
 impl Peers {
     /// Links to `nodes`, `queue_bytes_max` unsent bytes for each.
     #[must_use]
     pub fn new(nodes: impl IntoIterator<Item = NodeId>, queue_bytes_max: usize) -> Self {
-        let mut peers = Self {
-            peers: Vec::new(),
-            queue_bytes_max,
-            dropped_before: 0,
-            health: HealthReports::default(),
-            standings: Standings::default(),
-        };
+        let mut peers = Self { peers: Vec::new(), queue_bytes_max, dropped_before: 0, table: PeerTable::default() };
         nodes.into_iter().for_each(|node| peers.add(node));
         peers
     }
@@ -71,8 +61,7 @@ impl Peers {
         let (kept, gone): (Vec<Peer>, Vec<Peer>) =
             std::mem::take(&mut self.peers).into_iter().partition(|peer| nodes.contains(&peer.node));
         self.peers = kept;
-        self.health.keep(nodes);
-        self.standings.keep(nodes);
+        self.table.keep(nodes);
         for node in nodes {
             if self.find(*node).is_none() {
                 self.add(*node);
@@ -130,14 +119,9 @@ impl Peers {
         self.protocol(node) >= Some(since)
     }
 
-    /// Whether `node` may be given a group for the sake of balance: it is fit, and has had no trouble lately.
-    pub(crate) fn may_get_groups(&self, node: NodeId) -> bool {
-        rules::may_get_groups(self.health.is_fit(node), self.standings.is_on_probation(node))
-    }
-
     /// The link to `node` broke.
     pub fn disconnected(&mut self, node: NodeId) {
-        self.health.unlink(node);
+        self.table.unlink(node);
         if let Some(peer) = self.find(node) {
             peer.connected = false;
             peer.dirty = false;
@@ -254,7 +238,7 @@ impl Peers {
 
     /// Queues this shard's health report, in the form that the peer reads.
     pub(crate) fn send_health(&mut self, to: NodeId, report: HealthReport) {
-        let report = HealthReport { echo_us: self.health.echo_us(to), ..report };
+        let report = HealthReport { echo_us: self.table.echo_us(to), ..report };
         if self.understands(to, STANDING_SINCE) {
             self.push(to, |out| _ = report.append_frame(out));
         } else {

@@ -7,7 +7,7 @@
 //!   fit ── far slower than two peers for three seconds, or drained ──> it hands its groups over, and gets none
 //! ```
 //! Invariant: only a comparison makes a shard slow. So a cluster that is evenly slow, evenly distant or merely busy keeps
-//! its leaders. `ports/standings.rs` keeps a node waiting after its trouble has ended.
+//! its leaders. `ports/peer_table/standings.rs` keeps a node waiting after its trouble has ended.
 
 use ringraft_net::internal::{HealthReport, STANDING_SINCE, Standing};
 use ringraft_raft::NodeId;
@@ -87,7 +87,7 @@ impl Fitness {
             quorum_us: self.cost.quorum_us,
             is_answer: false,
             is_slow: self.is_slow(),
-            has_lost_group: shard.io.peers.standings.has_lost_group(shard.io.now_us),
+            has_lost_group: shard.io.peers.table.has_lost_group(shard.io.now_us),
             lacks_log: !has_log,
         }
     }
@@ -104,7 +104,7 @@ impl Fitness {
         let (own, peers) = (self.standing(has_log, shard), &mut shard.io.peers);
         let linked: Vec<NodeId> = peers.nodes().filter(|node| peers.is_connected(*node)).collect();
         let silence_us = (period + u64::from(consensus.election_ticks_min)) * consensus.tick_us;
-        peers.standings.observe(&own, |node| linked.contains(&node), silence_us, own.asked_us);
+        peers.table.note_troubles(&own, |node| linked.contains(&node), silence_us, own.asked_us);
         linked.into_iter().for_each(|node| peers.send_since(STANDING_SINCE, node, |out| own.append_frame(out)));
     }
 
@@ -116,7 +116,7 @@ impl Fitness {
         has_log: bool,
         shard: &mut ShardPort<'_, D>,
     ) {
-        shard.io.peers.standings.record(from, told, shard.io.now_us);
+        shard.io.peers.table.record_standing(from, told, shard.io.now_us);
         if !told.is_answer {
             let answer = Standing { asked_us: told.asked_us, is_answer: true, ..self.standing(has_log, shard) };
             shard.io.peers.send_since(STANDING_SINCE, from, |out| answer.append_frame(out));
@@ -132,11 +132,8 @@ impl Fitness {
         let written_bytes = shard.io.storage.wal.stats().bytes_written;
         let flushed_bytes = written_bytes - std::mem::replace(&mut self.written_bytes, written_bytes);
         let is_older = |node| peers.protocol(node).is_some_and(|spoken| spoken < STANDING_SINCE);
-        let mut trips_us: Vec<u64> = shard
-            .settings
-            .others()
-            .map(|node| if is_older(node) { 0 } else { peers.standings.trip_us(node) })
-            .collect();
+        let mut trips_us: Vec<u64> =
+            shard.settings.others().map(|node| if is_older(node) { 0 } else { peers.table.trip_us(node) }).collect();
         trips_us.sort_unstable();
         // With this node, so many others are a majority.
         let needed = trips_us.len().div_ceil(2);
@@ -150,7 +147,7 @@ impl Fitness {
         self.cost = self.measure(shard);
         let (io, own) = (&mut *shard.io, self.cost);
         let costs = io.peers.nodes().filter_map(|node| {
-            let (report, standing) = (io.peers.health.of(node)?, io.peers.standings.of(node));
+            let (report, standing) = (io.peers.table.health(node)?, io.peers.table.standing(node));
             // A peer that is busy or older has not measured its round trips.
             let quorum_us =
                 standing.filter(|standing| standing.quorum_us > 0).map_or(own.quorum_us, |standing| standing.quorum_us);

@@ -249,7 +249,7 @@ impl<D: Disk> Shard<D> {
     /// staleness and times to live use the monotonic clock, and absolute times the wall clock. None of them works without this call.
     pub fn observe_time(&mut self, now: Now) {
         self.io.now_us = self.io.now_us.max(now.clock_us);
-        self.io.unix_ms = self.io.peers.health.observe(self.io.now_us, now.unix_ms);
+        self.io.unix_ms = self.io.peers.table.observe_time(self.io.now_us, now.unix_ms);
         self.health.clock_off_ms = now.unix_ms.cast_signed().saturating_sub_unsigned(self.io.unix_ms);
     }
 

@@ -194,18 +194,18 @@ fn around_repair(
     peers: &Peers,
     has_caught_up: impl Fn(NodeId) -> bool,
 ) -> Option<Membership> {
-    if !rules::drops_absent_voters_first(target.voters().iter().any(|node| peers.standings.lacks_log(*node))) {
+    if !rules::drops_absent_voters_first(target.voters().iter().any(|node| peers.table.lacks_log(*node))) {
         return None;
     }
     let is_current = |node| node == core.config().id || has_caught_up(node);
-    let is_absent = |node| !is_current(node) && peers.standings.of(node).is_none_or(|standing| standing.lacks_log);
+    let is_absent = |node| !is_current(node) && peers.table.standing(node).is_none_or(|standing| standing.lacks_log);
     without_absent(core.membership(), target, is_absent, is_current)
 }
 
 /// A future voter that has no space for the group. A learner may hold it already.
 fn without_space(target: &Target, members: &Membership, state: &AppliedState, peers: &Peers) -> Option<NodeId> {
     // If all of them wait for memory, nobody could send them a smaller snapshot once this leader has left.
-    let is_starved = |node: &NodeId| peers.health.state_on(*node, state.group).is_some_and(|size| size.is_starved);
+    let is_starved = |node: &NodeId| peers.table.state_on(*node, state.group).is_some_and(|size| size.is_starved);
     if target.voters().iter().all(is_starved) && !state.memory.is_closed() {
         return target.voters().first().copied();
     }
@@ -213,7 +213,7 @@ fn without_space(target: &Target, members: &Membership, state: &AppliedState, pe
     new.find(|node| {
         let sizes = (state.machine().data_bytes(), state.machine().snapshot_bytes());
         let (memory_bytes, file_bytes) = if members.contains(*node) { (0, 0) } else { sizes };
-        peers.health.of(*node).is_some_and(|node| !capacity::takes_replica(node, memory_bytes, file_bytes))
+        peers.table.health(*node).is_some_and(|node| !capacity::takes_replica(node, memory_bytes, file_bytes))
     })
 }
 

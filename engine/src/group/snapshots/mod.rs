@@ -469,7 +469,7 @@ impl Snapshots {
     fn is_outgrown<D: Disk>(&self, state: &AppliedState, port: &SnapshotPort<'_, D>) -> bool {
         let bytes_max = port.capacity.largest_state_bytes(self.footprint(state.machine()).claimed_bytes);
         port.capacity.health().free_memory_bytes <= 0
-            && port.peers.health.newest_state(self.catalog.group).is_some_and(|newest| newest.data_bytes > bytes_max)
+            && port.peers.table.newest_state(self.catalog.group).is_some_and(|newest| newest.data_bytes > bytes_max)
     }
 
     /// Handles a completed write to the snapshot that is being received. Returns whether it can be installed now.

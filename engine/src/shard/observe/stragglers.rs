@@ -51,7 +51,7 @@ impl Stragglers {
             let commit_index = group.core().commit_index();
             for (node, match_index, ..) in group.core().progress() {
                 let known = before.get(&(group.id(), node)).copied().filter(|known| match_index < known.commit_index);
-                let answers = shard.io.peers.health.of(node).is_some() && !shard.io.peers.standings.lacks_log(node);
+                let answers = shard.io.peers.table.health(node).is_some() && !shard.io.peers.table.lacks_log(node);
                 if match_index >= commit_index || !answers {
                     continue;
                 }
@@ -65,7 +65,7 @@ impl Stragglers {
         }
         let Some((is_stuck, seconds @ REPORTED_S.., GroupId(group), NodeId(node), lag)) = worst else { return };
         let state = format!("node {node} has lagged in group {group} for {seconds} s, and lacks {lag} entries");
-        let is_full = shard.io.peers.health.of(NodeId(node)).is_some_and(|report| report.free_space_bytes <= 0);
+        let is_full = shard.io.peers.table.health(NodeId(node)).is_some_and(|report| report.free_space_bytes <= 0);
         let outlook = match (is_full, is_stuck) {
             (true, _) => "its disk is full",
             (_, true) => {

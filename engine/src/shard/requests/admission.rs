@@ -312,7 +312,7 @@ fn check_capacity<D: Disk>(
     io: &mut Io<D>,
 ) -> Result<(), NotAdmitted> {
     let (growth, voters) = (replica.state.machine().growth(request), replica.core().membership().voters());
-    let others = voters.iter().filter_map(|node| Some((*node, io.peers.health.of(*node)?)));
+    let others = voters.iter().filter_map(|node| Some((*node, io.peers.table.health(*node)?)));
     let checked = io.capacity.check(growth, settings.node, voters.len(), others);
     // Until the state has caught up, it does not tell what a write adds.
     let (reason, message) = match checked.and(replica.has_taken_over().then_some(()).ok_or(Shortage::Brief)) {

@@ -49,7 +49,7 @@ pub(in crate::shard) fn watch<D: Disk>(requester: Requester, request: &WatchRequ
 pub(in crate::shard) fn check_progress<D: Disk>(is_stalled: bool, shard: &mut ShardPort<'_, D>) {
     let stuck = shard.groups.iter().filter(|group| {
         let applied = group.state.last_applied();
-        let is_behind = shard.io.peers.health.newest_state(group.id()).is_some_and(|newest| newest.applied > applied);
+        let is_behind = shard.io.peers.table.newest_state(group.id()).is_some_and(|newest| newest.applied > applied);
         group.watches.check_progress(applied, is_behind, is_stalled)
     });
     for id in stuck.map(|group| group.id()).collect::<Vec<_>>() {

@@ -122,7 +122,7 @@ impl HealthMonitor {
             self.report.free_space_bytes += (part.lent_bytes / 2).cast_signed();
         }
         limits.health.credit_bytes = credit_with(memory.spare_bytes);
-        let credits = shard.io.peers.health.all().chain([&limits.health]).map(|report| report.credit_bytes);
+        let credits = shard.io.peers.table.health_of_all().chain([&limits.health]).map(|report| report.credit_bytes);
         limits.credit_bytes = credits.fold(limits.log_bytes.max(0).unsigned_abs(), u64::min);
         shard.io.capacity = Capacity::new(limits);
         if is_news(&self.told, &self.report) {
@@ -131,7 +131,7 @@ impl HealthMonitor {
     }
 
     fn measure_groups<D: Disk>(&mut self, shard: &ShardPort<'_, D>) {
-        let now = (shard.io.metrics.tally.applied, shard.io.peers.health.in_touch().count());
+        let now = (shard.io.metrics.tally.applied, shard.io.peers.table.in_touch().count());
         let may_have_changed = self.measured_at.replace(now) != Some(now)
             || shard.settings.is_report_due(shard.ticks)
             || shard.io.capacity.claimed_bytes() > 0
@@ -237,7 +237,7 @@ impl HealthMonitor {
         report: HealthReport,
         shard: &mut ShardPort<'_, D>,
     ) {
-        shard.io.peers.health.record(from, report);
+        shard.io.peers.table.record_health(from, report);
         if report.echo_us == 0 && report.sent_us > 0 {
             self.tell(from, shard);
         }

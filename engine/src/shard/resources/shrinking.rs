@@ -154,7 +154,7 @@ impl Shrinking {
         let has_shrunk = gone_bytes > bytes.max(segment_bytes)
             || shard.io.capacity.health().free_space_bytes <= 0
             || lagging.any(|node| {
-                shard.io.peers.health.of(node).is_some_and(|node| is_short(node) || gone_bytes > bytes / 4)
+                shard.io.peers.table.health(node).is_some_and(|node| is_short(node) || gone_bytes > bytes / 4)
             });
         if has_shrunk {
             self.peak_bytes = bytes;

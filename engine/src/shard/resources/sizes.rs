@@ -6,7 +6,7 @@ use ringraft_wal::Disk;
 use crate::capacity::memory::MemoryUse;
 use crate::capacity::rules;
 use crate::group::Group;
-use crate::ports::health::HealthReports;
+use crate::ports::peer_table::PeerTable;
 use crate::shard::port::ShardPort;
 
 /// The memory of an entry in the indexes of the log and of the core.
@@ -37,7 +37,7 @@ fn knows_best(group: &Group) -> bool {
 }
 
 /// The newest size of a replica's group that this node knows; `None` if the replica is behind and no peer has told.
-pub(in crate::shard) fn present_bytes(group: &Group, reports: &HealthReports) -> Option<u64> {
+pub(in crate::shard) fn present_bytes(group: &Group, reports: &PeerTable) -> Option<u64> {
     let own_bytes = group.state.machine().data_bytes();
     if knows_best(group) {
         return Some(own_bytes);
@@ -56,7 +56,7 @@ pub(in crate::shard) fn replay_excess_bytes(group: &Group) -> u64 {
     group.state.memory.peak_bytes().saturating_sub(group.footprint().claimed_bytes)
 }
 
-fn memory_of(group: &Group, reports: &HealthReports) -> MemoryUse {
+fn memory_of(group: &Group, reports: &PeerTable) -> MemoryUse {
     // Data moves between groups, so sizes of different times add up to more than there ever was. An old one refuses nothing.
     let knows_it = |leader: &NodeId| reports.state_on(*leader, group.id()).is_none_or(|state| state.is_current);
     let leader = group.core().leader().filter(knows_it);
@@ -86,7 +86,7 @@ impl GroupSizes {
         sizes.memory.held_bytes = shard.io.background.leftovers.bytes();
         sizes.memory.is_freeing = !shard.io.background.leftovers.is_empty();
         for group in shard.groups.iter() {
-            sizes.memory = sizes.memory + memory_of(group, &shard.io.peers.health);
+            sizes.memory = sizes.memory + memory_of(group, &shard.io.peers.table);
             let marks = shard.io.storage.wal.continued_marks(group.id().0);
             let base_index = marks.first().map_or(0, |mark| mark.index);
             sizes.entries += group.core().last().index.saturating_sub(base_index);

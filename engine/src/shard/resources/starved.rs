@@ -88,9 +88,9 @@ pub(in crate::shard) fn tick<D: Disk>(
 
 /// Hands the group to a voter that is better off, or returns the entry up to which this leader may pass the budget.
 fn lead_on<D: Disk>(group: &mut Group, has_waited_long: bool, io: &mut Io<D>) -> Index {
-    let (reports, core) = (&io.peers.health, group.core());
+    let (reports, core) = (&io.peers.table, group.core());
     let voters = core.membership().voters();
-    let heard = voters.iter().filter_map(|node| Some((*node, reports.of(*node)?)));
+    let heard = voters.iter().filter_map(|node| Some((*node, reports.health(*node)?)));
     let hears_majority = 2 * (heard.clone().count() + 1) > voters.len();
     // A voter is better off if it is not starved, or else if it has the larger budget.
     let fortune = |is_starved: bool, report: &HealthReport| {
@@ -99,7 +99,7 @@ fn lead_on<D: Disk>(group: &mut Group, has_waited_long: bool, io: &mut Io<D>) ->
     let able = heard.filter_map(|(node, report)| {
         let is_starved = reports.state_on(node, group.id()).is_some_and(|state| state.is_starved);
         let has_log = core.progress().any(|(member, index, ..)| member == node && index >= core.commit_index());
-        let takes_entries = !is_starved && report.free_space_bytes > 0 && !io.peers.standings.lacks_log(node);
+        let takes_entries = !is_starved && report.free_space_bytes > 0 && !io.peers.table.lacks_log(node);
         (has_log || takes_entries).then_some((fortune(is_starved, report), node))
     });
     let own = fortune(true, io.capacity.health());
@@ -139,14 +139,10 @@ fn wants_snapshot<D: Disk>(group: &Group, shard: &ShardPort<'_, D>) -> bool {
         return false;
     }
     let bytes_max = shard.io.capacity.largest_state_bytes(group.footprint().claimed_bytes);
-    let is_behind = shard
-        .io
-        .peers
-        .health
-        .newest_state(group.id())
-        .is_some_and(|newest| newest.applied > group.state.last_applied());
+    let is_behind =
+        shard.io.peers.table.newest_state(group.id()).is_some_and(|newest| newest.applied > group.state.last_applied());
     is_behind
-        && rules::wants_snapshot(present_bytes(group, &shard.io.peers.health).is_some_and(|bytes| bytes <= bytes_max))
+        && rules::wants_snapshot(present_bytes(group, &shard.io.peers.table).is_some_and(|bytes| bytes <= bytes_max))
 }
 
 /// Once a second: tells all peers the states of this shard's replicas, unless they are as `told` before.
@@ -189,5 +185,5 @@ pub(in crate::shard) fn on_sizes<D: Disk>(from: NodeId, sizes: StateSizes, shard
             group.snapshots.on_wish(from, group.state.last_applied());
         }
     }
-    shard.io.peers.health.record_sizes(from, sizes);
+    shard.io.peers.table.record_sizes(from, sizes);
 }

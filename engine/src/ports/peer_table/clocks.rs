@@ -1,4 +1,4 @@
-//! The latest health report of each peer, the sizes of its states, and the time on which their clocks agree.
+//! The time on which the clocks in the peers' health reports agree.
 //!
 //! ```text
 //!   our frame leaves      the peer reads its clock      its frame arrives
@@ -7,23 +7,16 @@
 //! Invariants: the agreed time is this node's wall clock, unless a majority of the clocks contradicts that. Of two clocks
 //! the earlier one counts, because a key must not expire early. A slow link only widens the bounds.
 
-use std::collections::BTreeMap;
 use std::ops::Range;
 
-use ringraft_net::internal::{HealthReport, StateSize, StateSizes};
-use ringraft_raft::{GroupId, NodeId};
+use ringraft_net::internal::HealthReport;
+use ringraft_raft::NodeId;
 
-pub(crate) use super::rules::CLOCKS_APART_MS;
-use super::rules::{self, MajorityClocks};
+use super::{FRESH_US, PeerHealth, PeerTable};
+use crate::ports::rules::{self, CLOCKS_APART_MS, MajorityClocks};
 
-/// A peer's memory, space and speed count for this long after it may have sent them.
-const FRESH_US: u64 = 3_000_000;
-/// A leader reports every second. After this time it has missed a report, and its groups may have changed unseen.
-const IN_TOUCH_US: u64 = 1_500_000;
 /// A peer's clock counts, with widening bounds, until another one is this much fresher.
 const CLOCK_US: u64 = 20_000_000;
-/// The delay that is assumed for a frame without an echo.
-const DELAY_US: u64 = 1_000_000;
 /// Until it is measured, one monotonic clock may run this much slower than another, in parts per million.
 const SLOWER_PPM_MAX: u64 = 250_000;
 /// A shard that has no event for this long has stood still.
@@ -31,28 +24,7 @@ const STALL_US: u64 = 50_000;
 /// The bounds are computed again after this time, if this node's clock is outside them.
 const BOUNDS_US: u64 = 10_000;
 
-#[derive(Clone, Copy, Debug)]
-struct PeerHealth {
-    report: HealthReport,
-    at_us: u64,
-    /// Its link has not broken since.
-    is_linked: bool,
-    /// See [`HealthReports::slower_ppm`].
-    slower_ppm: u64,
-}
-
 impl PeerHealth {
-    /// The longest that the frame can have been on its way.
-    fn delay_us(&self) -> u64 {
-        let echo_us = self.report.echo_us;
-        if echo_us == 0 { DELAY_US } else { self.at_us.saturating_sub(echo_us) }
-    }
-
-    /// Whether the frame has surely been sent less than `age_us` ago, over a link that still stands.
-    fn is_younger(&self, age_us: u64, now_us: u64) -> bool {
-        self.is_linked && now_us + self.delay_us() < self.at_us + age_us
-    }
-
     /// The least and the most that the peer's wall clock shows now. Monotonic clocks may differ in rate by an eighth.
     fn clock_ms(&self, now_us: u64) -> (u64, u64) {
         let (unix_ms, delay_us) = (self.report.unix_ms, self.delay_us());
@@ -74,121 +46,79 @@ pub(crate) struct VoterClocks {
     pub(crate) best_ms: u64,
 }
 
-/// What a shard has received from the same shard of the other nodes.
+/// This shard's own clocks.
 #[derive(Debug, Default)]
-pub(crate) struct HealthReports {
-    latest: BTreeMap<NodeId, PeerHealth>,
-    sizes: BTreeMap<NodeId, StateSizes>,
-    now_us: u64,
+pub(super) struct OwnClocks {
     /// For how long this shard has stood still in all, and its last such period.
     stalled_us: u64,
     last_stall_us: Range<u64>,
     /// This node's wall clock.
     own_ms: u64,
     /// When the bounds of the agreed time were computed, and what they were then.
-    bounds: Option<(u64, MajorityClocks)>,
+    pub(super) bounds: Option<(u64, MajorityClocks)>,
 }
 
-impl HealthReports {
-    pub(crate) fn record(&mut self, from: NodeId, report: HealthReport) {
-        let before = self.latest.get(&from).filter(|before| before.is_linked && before.report.echo_us > 0);
+impl PeerTable {
+    pub(crate) fn record_health(&mut self, from: NodeId, report: HealthReport) {
+        let before = self.latest(from).filter(|before| before.is_linked && before.report.echo_us > 0);
         let slower_ppm = before.map_or(SLOWER_PPM_MAX, |before| {
             // The time between its two reports by its own clock, and the most that this can have been by ours.
             let its_us = report.sent_us.saturating_sub(before.report.sent_us);
             let more_us = self.now_us.saturating_sub(before.report.echo_us).saturating_sub(its_us);
             more_us.saturating_mul(1_000_000).checked_div(its_us).unwrap_or(u64::MAX).min(before.slower_ppm)
         });
-        self.latest.insert(from, PeerHealth { report, at_us: self.now_us, is_linked: true, slower_ppm });
-        self.bounds = None;
+        self.peers.entry(from).or_default().health =
+            Some(PeerHealth { report, at_us: self.now_us, is_linked: true, slower_ppm });
+        self.clocks.bounds = None;
     }
 
     /// For how long this shard has stood still until a recent moment, so that messages may have waited for it.
     pub(crate) fn stalled_until(&self, at_us: u64) -> u64 {
-        self.stalled_us - self.last_stall_us.end.saturating_sub(at_us.max(self.last_stall_us.start))
+        self.clocks.stalled_us
+            - self.clocks.last_stall_us.end.saturating_sub(at_us.max(self.clocks.last_stall_us.start))
     }
 
     /// How much longer a time of the monotonic clock of `node` is by this node's, at most, in parts per million.
     pub(crate) fn slower_ppm(&self, node: NodeId) -> u64 {
-        self.latest.get(&node).map_or(SLOWER_PPM_MAX, |peer| peer.slower_ppm)
-    }
-
-    pub(crate) fn record_sizes(&mut self, from: NodeId, sizes: StateSizes) {
-        self.sizes.insert(from, sizes);
-    }
-
-    /// What `node` has last said of its replica of `group`.
-    pub(crate) fn state_on(&self, node: NodeId, group: GroupId) -> Option<&StateSize> {
-        self.sizes.get(&node)?.of(group.0)
-    }
-
-    /// The newest state of `group` that a peer has reported as current.
-    pub(crate) fn newest_state(&self, group: GroupId) -> Option<&StateSize> {
-        let states = self.sizes.values().filter_map(|sizes| sizes.of(group.0));
-        states.filter(|state| state.is_current).max_by_key(|state| state.applied)
-    }
-
-    pub(crate) fn unlink(&mut self, node: NodeId) {
-        self.latest.get_mut(&node).into_iter().for_each(|peer| peer.is_linked = false);
-    }
-
-    /// Forgets all nodes but these.
-    pub(crate) fn keep(&mut self, nodes: &[NodeId]) {
-        self.latest.retain(|node, _| nodes.contains(node));
-        self.sizes.retain(|node, _| nodes.contains(node));
-        self.bounds = None;
-    }
-
-    /// The report of `node`; `None` if it is silent, or of a release that tells none.
-    pub(crate) fn of(&self, node: NodeId) -> Option<&HealthReport> {
-        self.latest.get(&node).filter(|peer| peer.is_younger(FRESH_US, self.now_us)).map(|peer| &peer.report)
-    }
-
-    /// The peers whose reports arrive in time, and with them the sizes of their states.
-    pub(crate) fn in_touch(&self) -> impl Iterator<Item = NodeId> {
-        self.latest.iter().filter(|(_, peer)| peer.is_younger(IN_TOUCH_US, self.now_us)).map(|(node, _)| *node)
-    }
-
-    /// The reports that [`Self::of`] knows.
-    pub(crate) fn all(&self) -> impl Iterator<Item = &HealthReport> {
-        self.latest.keys().filter_map(|node| self.of(*node))
-    }
-
-    /// Whether `node` is not known to be unfit to lead.
-    pub(crate) fn is_fit(&self, node: NodeId) -> bool {
-        self.of(node).is_none_or(|report| report.is_fit)
+        self.latest(node).map_or(SLOWER_PPM_MAX, |peer| peer.slower_ppm)
     }
 
     /// The value of [`HealthReport::echo_us`] for `node`.
     pub(crate) fn echo_us(&self, node: NodeId) -> u64 {
-        let peer = self.latest.get(&node).filter(|peer| peer.is_linked);
+        let peer = self.latest(node).filter(|peer| peer.is_linked);
         peer.map_or(0, |peer| peer.report.sent_us.saturating_add(self.now_us - peer.at_us))
+    }
+
+    /// This node's wall clock.
+    pub(crate) fn own_ms(&self) -> u64 {
+        self.clocks.own_ms
     }
 
     /// Takes this node's clocks, and returns the agreed time.
     #[inline]
-    pub(crate) fn observe(&mut self, now_us: u64, own_ms: u64) -> u64 {
+    pub(crate) fn observe_time(&mut self, now_us: u64, own_ms: u64) -> u64 {
         if now_us > self.now_us + STALL_US {
-            self.stalled_us += now_us - self.now_us;
-            self.last_stall_us = self.now_us..now_us;
+            self.clocks.stalled_us += now_us - self.now_us;
+            self.clocks.last_stall_us = self.now_us..now_us;
         }
-        (self.now_us, self.own_ms) = (now_us, own_ms);
+        (self.now_us, self.clocks.own_ms) = (now_us, own_ms);
         let agreed = |(at_us, clocks): (u64, MajorityClocks)| {
             let MajorityClocks { earliest_min_ms, latest_min_ms, latest_max_ms } = clocks;
             let [earliest_min_ms, latest_min_ms, latest_max_ms] =
                 [earliest_min_ms, latest_min_ms, latest_max_ms].map(|ms| ms.saturating_add((now_us - at_us) / 1_000));
             rules::agreed_time(own_ms, &MajorityClocks { earliest_min_ms, latest_min_ms, latest_max_ms })
         };
-        match self.bounds {
+        match self.clocks.bounds {
             Some(bounds) if agreed(bounds) == own_ms => own_ms,
             Some(bounds) if now_us < bounds.0 + BOUNDS_US => agreed(bounds),
-            _ => agreed(*self.bounds.insert(self.find_bounds())),
+            _ => agreed(*self.clocks.bounds.insert(self.find_bounds())),
         }
     }
 
     /// The clocks of `voters`, of which this node is `me`; `None` while those of a majority are not known.
-    pub(crate) fn of_voters(&self, voters: &[NodeId], me: NodeId) -> Option<VoterClocks> {
-        let bounds = voters.iter().filter_map(|node| match self.latest.get(node) {
-            _ if *node == me => Some((self.own_ms, self.own_ms)),
+    pub(crate) fn voter_clocks(&self, voters: &[NodeId], me: NodeId) -> Option<VoterClocks> {
+        let bounds = voters.iter().filter_map(|node| match self.latest(*node) {
+            _ if *node == me => Some((self.clocks.own_ms, self.clocks.own_ms)),
             Some(peer) if peer.report.unix_ms > 0 && self.now_us < peer.at_us + CLOCK_US => {
                 Some(peer.clock_ms(self.now_us))
             }
@@ -200,14 +130,15 @@ impl HealthReports {
         let earliest_ms = bounds.clone().map(|(low, _)| low).filter(|ms| is_majority(&|(low, _)| low >= *ms)).max()?;
         let latest_ms =
             bounds.clone().map(|(_, high)| high).filter(|ms| is_majority(&|(_, high)| high <= *ms)).min()?;
-        let (earliest_ms, latest_ms) = rules::clocks_that_count(self.own_ms, (earliest_ms, latest_ms));
-        let best_ms = if self.own_ms.abs_diff(earliest_ms) <= CLOCKS_APART_MS { self.own_ms } else { earliest_ms };
+        let (earliest_ms, latest_ms) = rules::clocks_that_count(self.clocks.own_ms, (earliest_ms, latest_ms));
+        let best_ms =
+            if self.clocks.own_ms.abs_diff(earliest_ms) <= CLOCKS_APART_MS { self.clocks.own_ms } else { earliest_ms };
         Some(VoterClocks { earliest_ms, latest_ms, best_ms })
     }
 
     #[cold]
     fn find_bounds(&self) -> (u64, MajorityClocks) {
-        let clocks = self.latest.values().filter(|peer| peer.report.unix_ms > 0);
+        let clocks = self.peers.values().filter_map(|peer| peer.health.as_ref()).filter(|peer| peer.report.unix_ms > 0);
         let newest_us = clocks.clone().map(|peer| peer.at_us).max().unwrap_or(0);
         let clocks = clocks.filter(|peer| newest_us - peer.at_us < CLOCK_US);
         let (mut low, mut high): (Vec<u64>, Vec<u64>) = clocks.map(|peer| peer.clock_ms(self.now_us)).unzip();
@@ -230,42 +161,44 @@ mod tests {
 
     /// How far the agreed time is off if the clocks are off by these values, this node's first.
     fn agreed(off_ms: &[i64], delay_us: u64) -> i64 {
-        let mut reports = HealthReports::default();
-        reports.observe(100_000_000, NOON_MS);
+        let mut reports = PeerTable::default();
+        reports.observe_time(100_000_000, NOON_MS);
         for (node, off_ms) in (2..).zip(&off_ms[1..]) {
             let unix_ms = NOON_MS.strict_add_signed(*off_ms) - delay_us / 1_000;
-            reports.record(
+            reports.record_health(
                 NodeId(node),
                 HealthReport { unix_ms, echo_us: 100_000_000 - delay_us, ..crate::capacity::UNBOUNDED },
             );
         }
-        reports.observe(101_000_000, NOON_MS.strict_add_signed(off_ms[0]) + 1_000).cast_signed()
+        reports.observe_time(101_000_000, NOON_MS.strict_add_signed(off_ms[0]) + 1_000).cast_signed()
             - (NOON_MS + 1_000).cast_signed()
     }
 
     #[test]
     fn a_condition_that_was_long_on_its_way_does_not_count() {
-        let mut reports = HealthReports::default();
-        reports.observe(100_000_000, NOON_MS);
-        reports.record(NodeId(2), HealthReport { echo_us: 99_000_000, ..crate::capacity::UNBOUNDED });
-        reports.record(NodeId(3), HealthReport { echo_us: 96_000_000, ..crate::capacity::UNBOUNDED });
-        assert!(reports.of(NodeId(2)).is_some() && reports.of(NodeId(3)).is_none());
+        let mut reports = PeerTable::default();
+        reports.observe_time(100_000_000, NOON_MS);
+        reports.record_health(NodeId(2), HealthReport { echo_us: 99_000_000, ..crate::capacity::UNBOUNDED });
+        reports.record_health(NodeId(3), HealthReport { echo_us: 96_000_000, ..crate::capacity::UNBOUNDED });
+        assert!(reports.health(NodeId(2)).is_some() && reports.health(NodeId(3)).is_none());
         assert!(reports.in_touch().eq([NodeId(2)]));
-        reports.observe(100_500_000, NOON_MS);
-        assert!(reports.of(NodeId(2)).is_some() && reports.in_touch().next().is_none());
+        reports.observe_time(100_500_000, NOON_MS);
+        assert!(reports.health(NodeId(2)).is_some() && reports.in_touch().next().is_none());
     }
 
     #[test]
     fn the_true_time_is_between_the_bounds_of_the_voters_whichever_of_them_are_up() {
         let bounds = |off_ms: &[i64]| {
-            let mut reports = HealthReports::default();
-            reports.observe(100_000_000, NOON_MS.strict_add_signed(off_ms[0]));
+            let mut reports = PeerTable::default();
+            reports.observe_time(100_000_000, NOON_MS.strict_add_signed(off_ms[0]));
             for (node, off_ms) in (2..).zip(&off_ms[1..]) {
                 let unix_ms = NOON_MS.strict_add_signed(*off_ms);
-                reports
-                    .record(NodeId(node), HealthReport { unix_ms, echo_us: 100_000_000, ..crate::capacity::UNBOUNDED });
+                reports.record_health(
+                    NodeId(node),
+                    HealthReport { unix_ms, echo_us: 100_000_000, ..crate::capacity::UNBOUNDED },
+                );
             }
-            let clocks = reports.of_voters(&[1, 2, 3].map(NodeId), NodeId(1))?;
+            let clocks = reports.voter_clocks(&[1, 2, 3].map(NodeId), NodeId(1))?;
             Some([clocks.earliest_ms, clocks.latest_ms].map(|ms| ms.cast_signed() - NOON_MS.cast_signed()))
         };
         assert_eq!((bounds(&[DAY_MS, 0, 0]), bounds(&[0, -DAY_MS, 0])), (Some([0, 0]), Some([0, 0])));

@@ -7,18 +7,15 @@
 //! The other nodes keep the probation, so it outlasts a restart of the node that has had the trouble.
 //! Invariant: a probation never keeps a node from being elected, nor from taking over from a leader that must give up.
 
-use std::collections::BTreeMap;
-
 use ringraft_net::internal::Standing;
 use ringraft_raft::NodeId;
 
-use super::rules;
+use super::{FRESH_US, PeerTable};
+use crate::ports::rules;
 
 /// The round trips to a peer that are kept. The third longest counts: a lossy link shows in it, one late answer does not.
 const TRIPS_KEPT: usize = 8;
 const TRIPS_IGNORED: usize = 2;
-/// What a peer has said of itself, and its round trips, count for this long.
-const FRESH_US: u64 = 3_000_000;
 /// The first probation after an absence or a lost group, the first after slowness, and the longest.
 const ABSENT_PROBATION_US: u64 = 4_000_000;
 const SLOW_PROBATION_US: u64 = 30_000_000;
@@ -63,7 +60,7 @@ impl Probation {
 }
 
 #[derive(Clone, Debug, Default)]
-struct PeerStanding {
+pub(super) struct PeerStanding {
     told: Standing,
     heard_us: u64,
     /// The latest first.
@@ -71,30 +68,25 @@ struct PeerStanding {
     probation: Probation,
 }
 
-/// The standings of a shard and of the same shard of the other nodes.
+/// This shard's own standing.
 #[derive(Debug, Default)]
-pub(crate) struct Standings {
-    peers: BTreeMap<NodeId, PeerStanding>,
+pub(super) struct OwnStanding {
     /// This shard's probation, as the others keep it.
-    own_probation: Probation,
+    probation: Probation,
     /// Until when this shard tells the others that it has lost a group.
     lost_group_until_us: u64,
     /// A peer that is silent for this long is absent. It is longer than the time between two checks.
     silence_us: u64,
-    now_us: u64,
+    /// The time of the latest standing or check. Standings and probations age only then.
+    checked_us: u64,
 }
 
-impl Standings {
-    /// Forgets all nodes but these.
-    pub(crate) fn keep(&mut self, nodes: &[NodeId]) {
-        self.peers.retain(|node, _| nodes.contains(node));
-    }
-
-    pub(crate) fn record(&mut self, from: NodeId, standing: Standing, now_us: u64) {
-        self.now_us = now_us;
-        let peer = self.peers.entry(from).or_default();
+impl PeerTable {
+    pub(crate) fn record_standing(&mut self, from: NodeId, standing: Standing, now_us: u64) {
+        self.own.checked_us = now_us;
+        let peer = self.peers.entry(from).or_default().standing.get_or_insert_default();
         (peer.told, peer.heard_us) = (standing, now_us);
-        peer.probation.note(&standing, self.silence_us, now_us);
+        peer.probation.note(&standing, self.own.silence_us, now_us);
         if standing.is_answer {
             peer.trips_us.rotate_right(1);
             peer.trips_us[0] = now_us.saturating_sub(standing.asked_us);
@@ -103,35 +95,45 @@ impl Standings {
 
     /// A replica of this shard has lost its leadership, other than to the balance or to a change of members.
     pub(crate) fn note_lost_group(&mut self, now_us: u64) {
-        self.lost_group_until_us = now_us + EPISODE_US / 2;
+        self.own.lost_group_until_us = now_us + EPISODE_US / 2;
     }
 
     pub(crate) fn has_lost_group(&self, now_us: u64) -> bool {
-        now_us < self.lost_group_until_us
+        now_us < self.own.lost_group_until_us
     }
 
     /// Notes the troubles of this shard, and the peers that have been silent for `silence_us` or are not linked.
-    pub(crate) fn observe(&mut self, own: &Standing, is_linked: impl Fn(NodeId) -> bool, silence_us: u64, now_us: u64) {
-        (self.silence_us, self.now_us) = (silence_us, now_us);
-        self.own_probation.note(own, silence_us, now_us);
+    pub(crate) fn note_troubles(
+        &mut self,
+        own: &Standing,
+        is_linked: impl Fn(NodeId) -> bool,
+        silence_us: u64,
+        now_us: u64,
+    ) {
+        (self.own.silence_us, self.own.checked_us) = (silence_us, now_us);
+        self.own.probation.note(own, silence_us, now_us);
         let is_absent = |node: NodeId, peer: &PeerStanding| !is_linked(node) || peer.heard_us + silence_us < now_us;
-        let present = self.peers.iter().filter(|(node, peer)| !is_absent(**node, peer)).count();
+        let known = self.peers.iter().filter_map(|(node, peer)| Some((*node, peer.standing.as_ref()?)));
         // A shard that hears nobody is probably the one that is absent.
-        if present == 0 && self.peers.len() > 1 {
-            return self.own_probation.note_trouble(ABSENT_PROBATION_US, silence_us, now_us);
+        if known.clone().all(|(node, peer)| is_absent(node, peer)) && known.count() > 1 {
+            return self.own.probation.note_trouble(ABSENT_PROBATION_US, silence_us, now_us);
         }
-        for (_, peer) in self.peers.iter_mut().filter(|(node, peer)| is_absent(**node, peer)) {
+        for peer in self
+            .peers
+            .iter_mut()
+            .filter_map(|(node, peer)| peer.standing.as_mut().filter(|peer| is_absent(*node, peer)))
+        {
             peer.probation.note_trouble(ABSENT_PROBATION_US, silence_us, now_us);
         }
     }
 
     /// What `node` has lately said of itself.
-    pub(crate) fn of(&self, node: NodeId) -> Option<&Standing> {
+    pub(crate) fn standing(&self, node: NodeId) -> Option<&Standing> {
         self.fresh(node).map(|peer| &peer.told)
     }
 
     fn fresh(&self, node: NodeId) -> Option<&PeerStanding> {
-        self.peers.get(&node).filter(|peer| self.now_us < peer.heard_us + FRESH_US)
+        self.peers.get(&node)?.standing.as_ref().filter(|peer| self.own.checked_us < peer.heard_us + FRESH_US)
     }
 
     /// How long a round trip to `node` takes. It is long for a silent node.
@@ -143,17 +145,20 @@ impl Standings {
         })
     }
 
-    pub(crate) fn is_on_probation(&self, node: NodeId) -> bool {
-        self.peers.get(&node).is_some_and(|peer| peer.probation.lasts(self.now_us))
+    pub(super) fn is_on_probation(&self, node: NodeId) -> bool {
+        self.peers
+            .get(&node)
+            .and_then(|peer| peer.standing.as_ref())
+            .is_some_and(|peer| peer.probation.lasts(self.own.checked_us))
     }
 
     pub(crate) fn is_own_on_probation(&self) -> bool {
-        self.own_probation.lasts(self.now_us)
+        self.own.probation.lasts(self.own.checked_us)
     }
 
     /// Whether `node` has given up its log, and can take no replica before the other nodes have answered it.
     pub(crate) fn lacks_log(&self, node: NodeId) -> bool {
-        self.of(node).is_some_and(|standing| standing.lacks_log)
+        self.standing(node).is_some_and(|standing| standing.lacks_log)
     }
 }
 
@@ -177,9 +182,9 @@ mod tests {
 
     #[test]
     fn two_late_answers_are_no_slow_link_but_three_are() {
-        let (mut standings, node) = (Standings::default(), NodeId(2));
+        let (mut standings, node) = (PeerTable::default(), NodeId(2));
         let trips_us = [100, 300_000, 100, 300_000, 100, 200_000].map(|trip_us| {
-            standings.record(
+            standings.record_standing(
                 node,
                 Standing { asked_us: SECOND_US - trip_us, is_answer: true, ..Standing::default() },
                 SECOND_US,

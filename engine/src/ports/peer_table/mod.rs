@@ -1,0 +1,136 @@
+//! All that a shard knows of the same shard of each other node, and whether that one may lead.
+//!
+//! Three messages fill a peer's row: its health report, the sizes of its states, and its standing.
+
+mod clocks;
+mod standings;
+
+use std::collections::BTreeMap;
+
+use ringraft_net::internal::{HealthReport, StateSize, StateSizes};
+use ringraft_raft::{GroupId, NodeId};
+
+use self::clocks::OwnClocks;
+pub(crate) use self::clocks::VoterClocks;
+use self::standings::{OwnStanding, PeerStanding};
+use super::rules;
+pub(crate) use super::rules::CLOCKS_APART_MS;
+
+/// What a peer says of itself counts for this long.
+const FRESH_US: u64 = 3_000_000;
+/// A leader reports every second. After this time it has missed a report, and its groups may have changed unseen.
+const IN_TOUCH_US: u64 = 1_500_000;
+/// The delay that is assumed for a frame without an echo.
+const DELAY_US: u64 = 1_000_000;
+
+#[derive(Clone, Copy, Debug)]
+struct PeerHealth {
+    report: HealthReport,
+    at_us: u64,
+    /// Its link has not broken since.
+    is_linked: bool,
+    /// See [`PeerTable::slower_ppm`].
+    slower_ppm: u64,
+}
+
+impl PeerHealth {
+    /// The longest that the frame can have been on its way.
+    fn delay_us(&self) -> u64 {
+        let echo_us = self.report.echo_us;
+        if echo_us == 0 { DELAY_US } else { self.at_us.saturating_sub(echo_us) }
+    }
+
+    /// Whether the frame has surely been sent less than `age_us` ago, over a link that still stands.
+    fn is_younger(&self, age_us: u64, now_us: u64) -> bool {
+        self.is_linked && now_us + self.delay_us() < self.at_us + age_us
+    }
+}
+
+#[derive(Debug, Default)]
+struct PeerRow {
+    health: Option<PeerHealth>,
+    sizes: StateSizes,
+    standing: Option<PeerStanding>,
+}
+
+/// Whether a peer may lead. The better case comes first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum MayLead {
+    /// It may also get groups for the sake of balance.
+    Yes,
+    /// It is on probation, and only takes over from a leader that must give up.
+    IfNeeded,
+    /// It is slow, full, drained or still applying.
+    No,
+}
+
+/// One row for each peer that has reported.
+#[derive(Debug, Default)]
+pub(crate) struct PeerTable {
+    peers: BTreeMap<NodeId, PeerRow>,
+    now_us: u64,
+    clocks: OwnClocks,
+    own: OwnStanding,
+}
+
+impl PeerTable {
+    /// A peer of which nothing is known may lead.
+    pub(crate) fn may_lead(&self, node: NodeId) -> MayLead {
+        match self.health(node).is_none_or(|report| report.is_fit) {
+            is_fit if rules::may_get_groups(is_fit, self.is_on_probation(node)) => MayLead::Yes,
+            true => MayLead::IfNeeded,
+            false => MayLead::No,
+        }
+    }
+
+    /// Forgets all nodes but these.
+    pub(crate) fn keep(&mut self, nodes: &[NodeId]) {
+        self.peers.retain(|node, _| nodes.contains(node));
+        self.clocks.bounds = None;
+    }
+
+    pub(crate) fn unlink(&mut self, node: NodeId) {
+        self.peers
+            .get_mut(&node)
+            .into_iter()
+            .flat_map(|peer| &mut peer.health)
+            .for_each(|health| health.is_linked = false);
+    }
+
+    fn latest(&self, node: NodeId) -> Option<&PeerHealth> {
+        self.peers.get(&node)?.health.as_ref()
+    }
+
+    /// The report of `node`; `None` if it is silent, or of a release that sends none.
+    pub(crate) fn health(&self, node: NodeId) -> Option<&HealthReport> {
+        self.latest(node).filter(|peer| peer.is_younger(FRESH_US, self.now_us)).map(|peer| &peer.report)
+    }
+
+    /// The reports that [`Self::health`] knows.
+    pub(crate) fn health_of_all(&self) -> impl Iterator<Item = &HealthReport> {
+        self.peers.keys().filter_map(|node| self.health(*node))
+    }
+
+    /// The peers whose reports arrive in time, and with them the sizes of their states.
+    pub(crate) fn in_touch(&self) -> impl Iterator<Item = NodeId> {
+        self.peers
+            .keys()
+            .copied()
+            .filter(|node| self.latest(*node).is_some_and(|peer| peer.is_younger(IN_TOUCH_US, self.now_us)))
+    }
+
+    pub(crate) fn record_sizes(&mut self, from: NodeId, sizes: StateSizes) {
+        self.peers.entry(from).or_default().sizes = sizes;
+    }
+
+    /// What `node` has last said of its replica of `group`.
+    pub(crate) fn state_on(&self, node: NodeId, group: GroupId) -> Option<&StateSize> {
+        self.peers.get(&node)?.sizes.of(group.0)
+    }
+
+    /// The newest state of `group` that a peer has reported as current.
+    pub(crate) fn newest_state(&self, group: GroupId) -> Option<&StateSize> {
+        let states = self.peers.values().filter_map(|peer| peer.sizes.of(group.0));
+        states.filter(|state| state.is_current).max_by_key(|state| state.applied)
+    }
+}

@@ -111,6 +111,11 @@ impl<D: Disk> Io<D> {
         Now { clock_us: self.now_us, unix_ms: self.unix_ms }
     }
 
+    /// How far this node's wall clock is ahead of the agreed time.
+    pub(crate) fn clock_off_ms(&self) -> i64 {
+        self.peers.table.own_ms().cast_signed().saturating_sub_unsigned(self.unix_ms)
+    }
+
     /// Refuses a request that no replica has taken.
     pub(crate) fn refuse(&mut self, requester: Requester, position: Position, outcome: wire::Outcome) {
         self.counters.replies += 1;

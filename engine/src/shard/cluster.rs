@@ -13,7 +13,6 @@ use super::board::{NodeBoard, Services};
 use super::control::Contact;
 use super::lifecycle::replicas::ReplicaError;
 use super::port::port;
-use super::resources::starved;
 use super::{Shard, Target};
 use crate::group::leadership::LeaderChange;
 use crate::ports::clients::ConnectionId;
@@ -55,10 +54,11 @@ impl<D: Disk> Shard<D> {
         if let Some(live) = self.reloads.exchange(board, &mut port!(self)) {
             self.settings.live = live;
         }
-        let parts = (&mut self.fitness, &mut self.defragmenter);
-        self.health.exchange(board, self.buffers.bytes(), parts, &mut port!(self));
-        self.shrinking.limit_log(&self.health.sizes, &mut port!(self));
-        starved::tick(&self.health, self.defragmenter.is_urgent(), board.saved.budget_bytes, &mut port!(self));
+        let pressure = self.resources.measure(board, self.buffers.bytes(), &port!(self));
+        if pressure.is_full() {
+            self.fitness.on_full();
+        }
+        self.resources.enforce(&pressure, &self.fitness, board, &mut port!(self));
         if self.settings.is_report_due(self.ticks) {
             self.control.gossip.publish(board, &port!(self));
             self.io.metrics.end_second();

@@ -38,7 +38,7 @@ impl<D: Disk> Shard<D> {
         while let Some(slice) = self.io.background.next(self.io.now_us) {
             let work_bytes = match slice.task {
                 Task::Free => self.io.background.leftovers.free_slice(),
-                Task::Defragment => self.defragmenter.slice(&mut port!(self)),
+                Task::Defragment => self.resources.slice(&mut port!(self)),
                 Task::Scrub => self.scrub.slice(&mut port!(self)),
                 task => self.groups.get_mut(slice.group).map_or(0, |group| {
                     let work_bytes = group.run_slice(task, &mut self.io);
@@ -74,7 +74,7 @@ impl<D: Disk> Shard<D> {
         if !background.leftovers.is_empty() {
             background.offer(Task::Free, SHARD, Pace::BRISK);
         }
-        if let Some(pace) = self.defragmenter.pace(&self.io.capacity.limits().memory) {
+        if let Some(pace) = self.resources.pace(&self.io.capacity.limits().memory) {
             background.offer(Task::Defragment, SHARD, pace);
         }
         if self.scrub.may_read {

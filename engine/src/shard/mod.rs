@@ -29,7 +29,6 @@ mod rules;
 mod scrub;
 mod settings;
 
-use ringraft_net::internal::StateSizes;
 use ringraft_raft::{GroupId, NodeId};
 use ringraft_wal::{Completed, Disk, DiskCompletion, Durable, ReadDone, ReadError, Wal};
 
@@ -47,10 +46,7 @@ use self::redis::Redis;
 use self::repair::Repair;
 use self::requests::buffers::RequestBuffers;
 use self::requests::watches;
-use self::resources::defragment::Defragmenter;
-use self::resources::health::HealthMonitor;
-use self::resources::shrinking::Shrinking;
-use self::resources::{shrinking, starved};
+use self::resources::ShardResources;
 use self::scrub::Scrub;
 use crate::background::Background;
 use crate::capacity::Capacity;
@@ -89,11 +85,8 @@ pub struct Shard<D: Disk> {
     durables: Vec<Durable>,
     redis: Redis,
     buffers: RequestBuffers,
-    health: HealthMonitor,
-    told_sizes: StateSizes,
+    resources: ShardResources,
     clocks: ClockWatch,
-    defragmenter: Defragmenter,
-    shrinking: Shrinking,
     fitness: Fitness,
     stragglers: Stragglers,
     repair: Repair,
@@ -160,11 +153,8 @@ impl<D: Disk> Shard<D> {
             durables: Vec::new(),
             redis: Redis::default(),
             buffers: RequestBuffers::default(),
-            health: HealthMonitor::default(),
-            told_sizes: StateSizes::default(),
+            resources: ShardResources::default(),
             clocks: ClockWatch::default(),
-            defragmenter: Defragmenter::default(),
-            shrinking: Shrinking::default(),
             fitness: Fitness::default(),
             stragglers: Stragglers::default(),
             repair: Repair::default(),
@@ -237,7 +227,7 @@ impl<D: Disk> Shard<D> {
 
     /// Takes the memory that the client connections have, and the bytes that wait in them.
     pub(crate) fn set_connection_bytes(&mut self, held_bytes: u64, waiting_bytes: u64) {
-        self.health.connection_bytes = (held_bytes, waiting_bytes);
+        self.resources.set_connection_bytes(held_bytes, waiting_bytes);
     }
 
     /// This tick's share of the changes in the groups, for the node's log.
@@ -250,7 +240,6 @@ impl<D: Disk> Shard<D> {
     pub fn observe_time(&mut self, now: Now) {
         self.io.now_us = self.io.now_us.max(now.clock_us);
         self.io.unix_ms = self.io.peers.table.observe_time(self.io.now_us, now.unix_ms);
-        self.health.clock_off_ms = now.unix_ms.cast_signed().saturating_sub_unsigned(self.io.unix_ms);
     }
 
     /// Advances logical time by one tick. Missed ticks are not made up: ticks must never come too fast, because
@@ -271,10 +260,8 @@ impl<D: Disk> Shard<D> {
         self.io.warnings.tick(self.io.now_us);
         if self.settings.is_report_due(self.ticks) {
             self.fitness.update(self.stalled, &mut port!(self));
-            self.health.warn(&mut port!(self));
-            self.clocks.warn(self.health.clock_off_ms, &mut port!(self));
-            self.health.tell_all(&self.fitness, &mut port!(self));
-            starved::tell_changes(&mut self.told_sizes, &mut port!(self));
+            self.resources.report(&self.fitness, &mut port!(self));
+            self.clocks.warn(self.io.clock_off_ms(), &mut port!(self));
             self.stragglers.observe(&mut port!(self));
             watches::check_progress(self.stalled, &mut port!(self));
             self.groups.iter().for_each(|group| group.repeat_log_time(&mut self.io.peers, self.io.now_us));
@@ -288,12 +275,11 @@ impl<D: Disk> Shard<D> {
         }
         self.io.snapshots.refill(&self.settings.live.snapshots);
         self.scrub.tick(&mut port!(self));
-        self.defragmenter.tick(&self.health.node, &port!(self));
-        self.shrinking.tick(&self.health, &mut port!(self));
+        self.resources.reclaim(&mut port!(self));
         self.replicas.tick(&mut self.io.storage);
         self.groups.tick(&mut self.io);
         self.tick_long_tasks();
-        shrinking::note_crowding(&self.health.sizes, &mut port!(self)); // a snapshot may have begun
+        self.resources.end_tick(&mut port!(self));
         self.founding.first_elections(&mut port!(self));
         self.hand_over_to_stop();
         let digest_ticks = u64::from(self.settings.live.digest_ticks.max(1));
@@ -335,8 +321,7 @@ impl<D: Disk> Shard<D> {
     pub fn peer_connected(&mut self, node: NodeId, protocol: u16) {
         self.control.on_link(node, &port!(self));
         self.io.peers.connected(node, protocol);
-        self.health.tell(node, &mut port!(self));
-        starved::tell_sizes(node, &mut port!(self));
+        self.resources.on_link(node, &mut port!(self));
         for group in self.groups.iter().filter(|group| group.core().membership().contains(node)) {
             group.tell_log_time(node, &mut self.io.peers, self.io.now_us);
         }

@@ -11,7 +11,6 @@ use ringraft_wal::Disk;
 
 use super::Shard;
 use super::port::{ShardPort, port};
-use super::resources::starved;
 use crate::group::Group;
 use crate::group::reads::ReadIndexId;
 use crate::ports::convert;
@@ -69,13 +68,10 @@ impl<D: Disk> Shard<D> {
             }
             Tagged::Pins(pins) => self.control.gossip.on_pins(from, pins.groups, shard),
             Tagged::Condition(condition) => {
-                self.health.on_report(from, convert::from_condition(&condition, shard.settings.shards), shard);
+                self.resources.on_report(from, convert::from_condition(&condition, shard.settings.shards), shard);
             }
-            Tagged::Health(report) => self.health.on_report(from, report, shard),
-            Tagged::StateSizes(sizes) => {
-                starved::on_sizes(from, sizes, shard);
-                self.health.forget_sizes();
-            }
+            Tagged::Health(report) => self.resources.on_report(from, report, shard),
+            Tagged::StateSizes(sizes) => self.resources.on_sizes(from, sizes, shard),
             // A new node may stand in for one that has lost its data, so it is no witness.
             Tagged::RepairQuestion(_) if self.founding.is_newcomer() => {}
             Tagged::RepairQuestion(question) => self.repair.on_question(from, question, shard),

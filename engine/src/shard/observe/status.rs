@@ -179,9 +179,9 @@ impl<D: Disk> Shard<D> {
             memory_bytes: own.memory_bytes,
             memory_budget_bytes: own.memory_budget_bytes,
             memory_room_bytes: known(own.free_memory_bytes),
-            data_bytes: self.health.sizes.memory.held_bytes + self.health.sizes.memory.promised_bytes,
+            data_bytes: self.resources.data_bytes(),
             disk_room_bytes: known(own.free_space_bytes),
-            clock_off_ms: self.health.clock_off_ms,
+            clock_off_ms: self.io.clock_off_ms(),
             log_time_ahead_ms: self.clocks.ahead_ms,
         }
     }

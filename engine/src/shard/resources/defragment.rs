@@ -33,7 +33,7 @@ enum Stage {
 
 /// The passes of one shard.
 #[derive(Debug, Default)]
-pub(in crate::shard) struct Defragmenter {
+pub(super) struct Defragmenter {
     stage: Stage,
     /// When the latest pass began, and the tick until which the next one waits.
     began_at: u64,
@@ -45,17 +45,17 @@ pub(in crate::shard) struct Defragmenter {
 }
 
 impl Defragmenter {
-    pub(in crate::shard) fn is_moving(&self) -> bool {
+    pub(super) fn is_moving(&self) -> bool {
         matches!(self.stage, Stage::Moving(..))
     }
 
     /// Whether a pass is under way for which writes or replicas wait.
-    pub(in crate::shard) fn is_urgent(&self) -> bool {
+    pub(super) fn is_urgent(&self) -> bool {
         self.still.is_some() && !matches!(self.stage, Stage::Idle)
     }
 
     /// Takes the measurement of a tick. Returns the waste that a pass would not free.
-    pub(in crate::shard) fn lasting_waste_bytes<D: Disk>(
+    pub(super) fn lasting_waste_bytes<D: Disk>(
         &mut self,
         node: &MemoryUse,
         resources: &Resources,
@@ -81,7 +81,7 @@ impl Defragmenter {
     }
 
     /// Begins a pass if one is due.
-    pub(in crate::shard) fn tick<D: Disk>(&mut self, node: &MemoryUse, shard: &ShardPort<'_, D>) {
+    pub(super) fn tick<D: Disk>(&mut self, node: &MemoryUse, shard: &ShardPort<'_, D>) {
         let memory = &shard.io.capacity.limits().memory;
         let is_urgent = memory.spare_bytes <= 0;
         let may_begin = match self.stage {
@@ -97,12 +97,12 @@ impl Defragmenter {
 
     /// The pace of the pass that is under way.
     #[inline]
-    pub(in crate::shard) fn pace(&self, memory: &MemoryLimits) -> Option<Pace> {
+    pub(super) fn pace(&self, memory: &MemoryLimits) -> Option<Pace> {
         self.is_moving().then_some(if memory.spare_bytes <= 0 { Pace::FULL } else { Pace::BRISK })
     }
 
     /// Moves one slice, and returns its work.
-    pub(in crate::shard) fn slice<D: Disk>(&mut self, shard: &mut ShardPort<'_, D>) -> u64 {
+    pub(super) fn slice<D: Disk>(&mut self, shard: &mut ShardPort<'_, D>) -> u64 {
         let Stage::Moving(group, cursor) = std::mem::take(&mut self.stage) else { return 0 };
         let next_group = GroupId(group.0 + u32::from(shard.settings.shards));
         self.stage = match shard.groups.get_mut(group).and_then(|replica| replica.state.defragment(cursor)) {

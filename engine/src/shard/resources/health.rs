@@ -8,7 +8,6 @@ use ringraft_net::internal::HealthReport;
 use ringraft_raft::NodeId;
 use ringraft_wal::Disk;
 
-use super::defragment::Defragmenter;
 use super::sizes::{ENTRY_BYTES, GroupSizes};
 use crate::capacity::disk::{DiskLimits, DiskMeasurement, VolumeShare};
 use crate::capacity::memory::{MemoryLimits, MemoryMeasurement, MemoryUse};
@@ -21,16 +20,28 @@ use crate::shard::port::ShardPort;
 /// Report intervals for which writes wait for a shard. Then its disk counts as full, or its peers go on without its memory.
 const PATIENCE_REPORTS: u64 = 2;
 
+/// The limits that a measurement has found, without their credits.
+pub(in crate::shard) struct Pressure {
+    limits: TickLimits,
+    /// Writes have waited long for memory.
+    has_waited_long: bool,
+}
+
+impl Pressure {
+    pub(in crate::shard) fn is_full(&self) -> bool {
+        self.limits.health.free_space_bytes <= 0 || self.has_waited_long
+    }
+}
+
 /// The measurements of a shard, and what it has told.
 #[derive(Debug)]
-pub(in crate::shard) struct HealthMonitor {
-    pub(in crate::shard) sizes: GroupSizes,
+pub(super) struct HealthMonitor {
+    pub(super) sizes: GroupSizes,
     /// The memory of all shards of the node.
-    pub(in crate::shard) node: MemoryUse,
+    pub(super) node: MemoryUse,
     /// The memory of the client connections, and the part of it in which requests and replies wait.
-    pub(in crate::shard) connection_bytes: (u64, u64),
-    /// How far this node's wall clock is ahead of the agreed time.
-    pub(in crate::shard) clock_off_ms: i64,
+    pub(super) connection_bytes: (u64, u64),
+
     /// The part of the volume that this shard has or may take, and whether a quota bounds it.
     volume: Option<VolumeShare>,
     is_under_quota: bool,
@@ -50,7 +61,7 @@ impl Default for HealthMonitor {
             sizes: GroupSizes::default(),
             node: MemoryUse::default(),
             connection_bytes: (0, 0),
-            clock_off_ms: 0,
+
             volume: None,
             is_under_quota: false,
             measured_at: None,
@@ -76,27 +87,35 @@ fn is_late<D: Disk>(fitted_at: u64, shard: &ShardPort<'_, D>) -> bool {
 
 impl HealthMonitor {
     /// Makes the next tick measure the groups, although no entry was applied.
-    pub(in crate::shard) fn forget_sizes(&mut self) {
+    pub(super) fn forget_sizes(&mut self) {
         self.measured_at = None;
     }
 
-    /// After a tick: measures with the node's other shards, and sets the capacity for the next tick.
-    pub(in crate::shard) fn exchange<D: Disk>(
+    /// Measures this shard's memory, and learns that of the node.
+    pub(super) fn share_memory<D: Disk>(
         &mut self,
         board: &mut NodeBoard,
         request_bytes: usize,
-        (fitness, defragmenter): (&mut Fitness, &mut Defragmenter),
-        shard: &mut ShardPort<'_, D>,
+        is_defragmenting: bool,
+        shard: &ShardPort<'_, D>,
     ) {
         self.measure_groups(shard);
-        let own = MemoryUse { is_defragmenting: defragmenter.is_moving(), ..self.measure_memory(request_bytes, shard) };
+        let own = MemoryUse { is_defragmenting, ..self.measure_memory(request_bytes, shard) };
         self.node = board.share_memory(shard.settings.shard, own);
+    }
+
+    pub(super) fn find_limits<D: Disk>(
+        &mut self,
+        board: &mut NodeBoard,
+        lasting_waste_bytes: u64,
+        shard: &ShardPort<'_, D>,
+    ) -> Pressure {
         let resources = board.resources();
         let memory = MemoryLimits::of(&MemoryMeasurement {
             budget_bytes: resources.memory_budget_bytes,
             limit_bytes: resources.memory_limit_bytes,
             resident_bytes: resources.resident_bytes + resources.kernel_bytes,
-            lasting_waste_bytes: defragmenter.lasting_waste_bytes(&self.node, resources, shard),
+            lasting_waste_bytes,
             node: self.node,
         });
         let mut limits = self.limit_disk(memory, board, shard);
@@ -105,9 +124,18 @@ impl HealthMonitor {
             self.memory_fitted_at = shard.ticks;
         }
         let has_waited_long = is_late(self.memory_fitted_at, shard);
-        if limits.health.free_space_bytes <= 0 || has_waited_long {
-            fitness.on_full();
-        }
+        Pressure { limits, has_waited_long }
+    }
+
+    /// Sets the capacity for the next tick, and reports it if the peers should not wait for that.
+    pub(super) fn set_capacity<D: Disk>(
+        &mut self,
+        pressure: &Pressure,
+        fitness: &Fitness,
+        shard: &mut ShardPort<'_, D>,
+    ) {
+        let Pressure { mut limits, has_waited_long } = *pressure;
+        let memory = limits.memory;
         fitness.describe(&mut limits.health);
 
         let credit_with = |spare_bytes| match limits.disk.log_must_shrink {
@@ -217,7 +245,7 @@ impl HealthMonitor {
     }
 
     /// Sends this shard's health report to all peers.
-    pub(in crate::shard) fn tell_all<D: Disk>(&mut self, fitness: &Fitness, shard: &mut ShardPort<'_, D>) {
+    pub(super) fn tell_all<D: Disk>(&mut self, fitness: &Fitness, shard: &mut ShardPort<'_, D>) {
         fitness.describe(&mut self.report);
         self.told = self.report;
         for node in shard.io.peers.nodes().collect::<Vec<_>>() {
@@ -225,18 +253,13 @@ impl HealthMonitor {
         }
     }
 
-    pub(in crate::shard) fn tell<D: Disk>(&self, node: NodeId, shard: &mut ShardPort<'_, D>) {
-        let unix_ms = shard.io.unix_ms.saturating_add_signed(self.clock_off_ms);
+    pub(super) fn tell<D: Disk>(&self, node: NodeId, shard: &mut ShardPort<'_, D>) {
+        let unix_ms = shard.io.peers.table.own_ms();
         shard.io.peers.send_health(node, HealthReport { sent_us: shard.io.now_us, unix_ms, ..self.report });
     }
 
     /// Takes a peer's report. One without an echo is answered at once, so that the peer can trust this clock.
-    pub(in crate::shard) fn on_report<D: Disk>(
-        &self,
-        from: NodeId,
-        report: HealthReport,
-        shard: &mut ShardPort<'_, D>,
-    ) {
+    pub(super) fn on_report<D: Disk>(&self, from: NodeId, report: HealthReport, shard: &mut ShardPort<'_, D>) {
         shard.io.peers.table.record_health(from, report);
         if report.echo_us == 0 && report.sent_us > 0 {
             self.tell(from, shard);
@@ -245,7 +268,7 @@ impl HealthMonitor {
     }
 
     /// Once a second: tells the operator what is short.
-    pub(in crate::shard) fn warn<D: Disk>(&self, shard: &mut ShardPort<'_, D>) {
+    pub(super) fn warn<D: Disk>(&self, shard: &mut ShardPort<'_, D>) {
         let limits = *shard.io.capacity.limits();
         if limits.health.free_memory_bytes > 0 {
             shard.io.warnings.end(OUTGROWN);

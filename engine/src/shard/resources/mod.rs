@@ -1,7 +1,114 @@
-//! The memory and the disk of a shard.
+//! The owner of a shard's memory and disk: it measures both, sets the limits of the next tick, and gives back what it can.
+//!
+//! ```text
+//!   after a tick   measure ──> is it full? ──> enforce: the capacity, the log's files, starved replicas
+//!   in a tick      reclaim: snapshots that free segments or memory (`shrinking`), a pass of `defragment`
+//!   each second    report: to the operator and to the peers
+//! ```
+//! `capacity` does the arithmetic. Admission and the replicas only spend what `Io::capacity` allows.
 
-pub(super) mod defragment;
-pub(super) mod health;
-pub(super) mod shrinking;
-pub(super) mod sizes;
-pub(super) mod starved;
+mod defragment;
+mod health;
+mod shrinking;
+mod sizes;
+mod starved;
+
+use ringraft_net::internal::{HealthReport, StateSizes};
+use ringraft_raft::NodeId;
+use ringraft_wal::Disk;
+
+use self::defragment::Defragmenter;
+use self::health::{HealthMonitor, Pressure};
+use self::shrinking::Shrinking;
+use super::board::NodeBoard;
+use super::fitness::Fitness;
+use super::port::ShardPort;
+use crate::background::Pace;
+use crate::capacity::memory::MemoryLimits;
+
+#[derive(Debug, Default)]
+pub(super) struct ShardResources {
+    health: HealthMonitor,
+    defragmenter: Defragmenter,
+    shrinking: Shrinking,
+    sent_sizes: StateSizes,
+}
+
+impl ShardResources {
+    /// After a tick: measures together with the node's other shards.
+    pub(super) fn measure<D: Disk>(
+        &mut self,
+        board: &mut NodeBoard,
+        request_bytes: usize,
+        shard: &ShardPort<'_, D>,
+    ) -> Pressure {
+        self.health.share_memory(board, request_bytes, self.defragmenter.is_moving(), shard);
+        let waste_bytes = self.defragmenter.lasting_waste_bytes(&self.health.node, board.resources(), shard);
+        self.health.find_limits(board, waste_bytes, shard)
+    }
+
+    /// Puts that measurement in force.
+    pub(super) fn enforce<D: Disk>(
+        &mut self,
+        pressure: &Pressure,
+        fitness: &Fitness,
+        board: &NodeBoard,
+        shard: &mut ShardPort<'_, D>,
+    ) {
+        self.health.set_capacity(pressure, fitness, shard);
+        self.shrinking.limit_log(&self.health.sizes, shard);
+        starved::tick(&self.health, self.defragmenter.is_urgent(), board.saved.budget_bytes, shard);
+    }
+
+    /// Before the groups' tick: begins the work that gives memory and space back.
+    pub(super) fn reclaim<D: Disk>(&mut self, shard: &mut ShardPort<'_, D>) {
+        self.defragmenter.tick(&self.health.node, shard);
+        self.shrinking.tick(&self.health, shard);
+    }
+
+    /// After the groups' tick, in which a snapshot may have begun.
+    pub(super) fn end_tick<D: Disk>(&self, shard: &mut ShardPort<'_, D>) {
+        shrinking::note_crowding(&self.health.sizes, shard);
+    }
+
+    /// Once a second.
+    pub(super) fn report<D: Disk>(&mut self, fitness: &Fitness, shard: &mut ShardPort<'_, D>) {
+        self.health.warn(shard);
+        self.health.tell_all(fitness, shard);
+        starved::tell_changes(&mut self.sent_sizes, shard);
+    }
+
+    /// The pace of the defragmenting that is under way.
+    #[inline]
+    pub(super) fn pace(&self, memory: &MemoryLimits) -> Option<Pace> {
+        self.defragmenter.pace(memory)
+    }
+
+    /// Runs one slice of that, and returns its work.
+    pub(super) fn slice<D: Disk>(&mut self, shard: &mut ShardPort<'_, D>) -> u64 {
+        self.defragmenter.slice(shard)
+    }
+
+    pub(super) fn on_link<D: Disk>(&self, node: NodeId, shard: &mut ShardPort<'_, D>) {
+        self.health.tell(node, shard);
+        starved::tell_sizes(node, shard);
+    }
+
+    pub(super) fn on_report<D: Disk>(&self, from: NodeId, report: HealthReport, shard: &mut ShardPort<'_, D>) {
+        self.health.on_report(from, report, shard);
+    }
+
+    pub(super) fn on_sizes<D: Disk>(&mut self, from: NodeId, sizes: StateSizes, shard: &mut ShardPort<'_, D>) {
+        starved::on_sizes(from, sizes, shard);
+        self.health.forget_sizes();
+    }
+
+    pub(super) fn set_connection_bytes(&mut self, held_bytes: u64, waiting_bytes: u64) {
+        self.health.connection_bytes = (held_bytes, waiting_bytes);
+    }
+
+    /// What the states hold, or soon will.
+    pub(super) fn data_bytes(&self) -> u64 {
+        self.health.sizes.memory.held_bytes + self.health.sizes.memory.promised_bytes
+    }
+}

@@ -36,7 +36,7 @@ const TRIM_REPORTS: u64 = 10;
 
 /// Watches whether the data of a shard shrinks.
 #[derive(Debug, Default)]
-pub(in crate::shard) struct Shrinking {
+pub(super) struct Shrinking {
     /// The largest size of the data since all groups took a snapshot.
     peak_bytes: u64,
     /// The tick until which the log keeps only the files that its data justifies.
@@ -70,7 +70,7 @@ impl Shrinking {
     }
 
     /// After a measurement: lets the log follow its volume and its data.
-    pub(in crate::shard) fn limit_log<D: Disk>(&self, sizes: &GroupSizes, shard: &mut ShardPort<'_, D>) {
+    pub(super) fn limit_log<D: Disk>(&self, sizes: &GroupSizes, shard: &mut ShardPort<'_, D>) {
         let (files_kept, files_max) = (self.files_kept(sizes, shard), shard.io.capacity.limits().disk.files_max);
         let files_max = match awaits_commit(shard) {
             true => (shard.io.storage.wal.stats().files + 1).clamp(files_max, files_max.saturating_add(FILES_SHORT)),
@@ -80,7 +80,7 @@ impl Shrinking {
     }
 
     /// On each tick: tells the groups what they must release.
-    pub(in crate::shard) fn tick<D: Disk>(&mut self, health: &HealthMonitor, shard: &mut ShardPort<'_, D>) {
+    pub(super) fn tick<D: Disk>(&mut self, health: &HealthMonitor, shard: &mut ShardPort<'_, D>) {
         self.shrink_log(&health.sizes, shard);
         free_memory(health, shard);
     }
@@ -194,7 +194,7 @@ fn free_memory<D: Disk>(health: &HealthMonitor, shard: &mut ShardPort<'_, D>) {
 }
 
 /// Notes whether older snapshots take the space of the next one.
-pub(in crate::shard) fn note_crowding<D: Disk>(sizes: &GroupSizes, shard: &mut ShardPort<'_, D>) {
+pub(super) fn note_crowding<D: Disk>(sizes: &GroupSizes, shard: &mut ShardPort<'_, D>) {
     let bytes_max = shard.io.capacity.limits().disk.snapshot_bytes_max;
     let files = || {
         shard

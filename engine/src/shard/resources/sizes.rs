@@ -10,25 +10,25 @@ use crate::ports::peer_table::PeerTable;
 use crate::shard::port::ShardPort;
 
 /// The memory of an entry in the indexes of the log and of the core.
-pub(in crate::shard) const ENTRY_BYTES: u64 = 32;
+pub(super) const ENTRY_BYTES: u64 = 32;
 
 /// The sizes of a shard's replicas.
 #[derive(Clone, Debug, Default)]
-pub(in crate::shard) struct GroupSizes {
+pub(super) struct GroupSizes {
     /// Their memory, without caches and queues.
-    pub(in crate::shard) memory: MemoryUse,
+    pub(super) memory: MemoryUse,
     /// The entries that the logs hold, and those of them that a snapshot could replace.
-    pub(in crate::shard) entries: u64,
-    pub(in crate::shard) applied_entries: u64,
+    pub(super) entries: u64,
+    pub(super) applied_entries: u64,
     /// The snapshots of the present states.
-    pub(in crate::shard) state_bytes: u64,
+    pub(super) state_bytes: u64,
     /// The same, but each is at least as large as its newest file, or as one that arrives.
-    pub(in crate::shard) newest_bytes: u64,
-    pub(in crate::shard) largest_bytes: u64,
+    pub(super) newest_bytes: u64,
+    pub(super) largest_bytes: u64,
     /// The replicas that wait for memory, or have done so since they were last up to date.
-    pub(in crate::shard) starved: Vec<GroupId>,
+    pub(super) starved: Vec<GroupId>,
     /// Some replica does not serve, or is starved.
-    pub(in crate::shard) is_behind: bool,
+    pub(super) is_behind: bool,
 }
 
 /// Whether no other replica can tell this one its size: it leads, or was created for a move and has not been added yet.
@@ -37,7 +37,7 @@ fn knows_best(group: &Group) -> bool {
 }
 
 /// The newest size of a replica's group that this node knows; `None` if the replica is behind and no peer has told.
-pub(in crate::shard) fn present_bytes(group: &Group, reports: &PeerTable) -> Option<u64> {
+pub(super) fn present_bytes(group: &Group, reports: &PeerTable) -> Option<u64> {
     let own_bytes = group.state.machine().data_bytes();
     if knows_best(group) {
         return Some(own_bytes);
@@ -52,7 +52,7 @@ pub(in crate::shard) fn present_bytes(group: &Group, reports: &PeerTable) -> Opt
 }
 
 /// How far the replay peak of a replica is above its memory now.
-pub(in crate::shard) fn replay_excess_bytes(group: &Group) -> u64 {
+pub(super) fn replay_excess_bytes(group: &Group) -> u64 {
     group.state.memory.peak_bytes().saturating_sub(group.footprint().claimed_bytes)
 }
 
@@ -81,7 +81,7 @@ fn memory_of(group: &Group, reports: &PeerTable) -> MemoryUse {
 }
 
 impl GroupSizes {
-    pub(in crate::shard) fn measure<D: Disk>(shard: &ShardPort<'_, D>) -> Self {
+    pub(super) fn measure<D: Disk>(shard: &ShardPort<'_, D>) -> Self {
         let mut sizes = Self::default();
         sizes.memory.held_bytes = shard.io.background.leftovers.bytes();
         sizes.memory.is_freeing = !shard.io.background.leftovers.is_empty();

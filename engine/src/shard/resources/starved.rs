@@ -38,7 +38,7 @@ const TOPIC: &str = "catching up";
 
 /// After a tick. `is_defragmenting`: a pass has begun, and its result is not known yet.
 /// `budget_before` is the budget within which the node has last held its replicas.
-pub(in crate::shard) fn tick<D: Disk>(
+pub(super) fn tick<D: Disk>(
     health: &HealthMonitor,
     is_defragmenting: bool,
     budget_before: u64,
@@ -146,7 +146,7 @@ fn wants_snapshot<D: Disk>(group: &Group, shard: &ShardPort<'_, D>) -> bool {
 }
 
 /// Once a second: tells all peers the states of this shard's replicas, unless they are as `told` before.
-pub(in crate::shard) fn tell_changes<D: Disk>(told: &mut StateSizes, shard: &mut ShardPort<'_, D>) {
+pub(super) fn tell_changes<D: Disk>(told: &mut StateSizes, shard: &mut ShardPort<'_, D>) {
     let sizes = sizes(shard);
     let is_due = shard.ticks.is_multiple_of(shard.settings.reports(REPEAT_REPORTS));
     if sizes != *told || is_due || sizes.0.iter().any(|size| size.wants_snapshot) {
@@ -158,7 +158,7 @@ pub(in crate::shard) fn tell_changes<D: Disk>(told: &mut StateSizes, shard: &mut
 }
 
 /// Tells them to a peer that has a new link.
-pub(in crate::shard) fn tell_sizes<D: Disk>(node: NodeId, shard: &mut ShardPort<'_, D>) {
+pub(super) fn tell_sizes<D: Disk>(node: NodeId, shard: &mut ShardPort<'_, D>) {
     let sizes = sizes(shard);
     shard.io.peers.send_since(STANDING_SINCE, node, |out| sizes.append_frame(out));
 }
@@ -179,7 +179,7 @@ fn sizes<D: Disk>(shard: &ShardPort<'_, D>) -> StateSizes {
 }
 
 /// Takes the states of a peer's replicas.
-pub(in crate::shard) fn on_sizes<D: Disk>(from: NodeId, sizes: StateSizes, shard: &mut ShardPort<'_, D>) {
+pub(super) fn on_sizes<D: Disk>(from: NodeId, sizes: StateSizes, shard: &mut ShardPort<'_, D>) {
     for size in sizes.0.iter().filter(|size| size.wants_snapshot) {
         if let Some(group) = shard.groups.get_mut(GroupId(size.group)).filter(|group| group.is_leader()) {
             group.snapshots.on_wish(from, group.state.last_applied());

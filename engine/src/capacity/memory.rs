@@ -104,15 +104,15 @@ pub(crate) struct MemoryLimits {
     /// The use that operators are shown.
     pub(crate) used_bytes: u64,
     /// How much the data may grow until writes that add bytes are refused.
-    pub(crate) free_bytes: i64,
+    pub(crate) until_refusal_bytes: i64,
     /// How much it may grow until they wait.
-    pub(crate) spare_bytes: i64,
+    pub(crate) until_wait_bytes: i64,
     /// How much a replica may grow by entries that others have committed.
-    pub(crate) catch_up_bytes: i64,
+    pub(crate) until_starving_bytes: i64,
     /// How much the footprint may grow, which a start would not repeat.
-    pub(crate) headroom_bytes: i64,
+    pub(crate) until_ceiling_bytes: i64,
     /// How much a replica may grow that has no other way forward.
-    pub(crate) overdraft_bytes: i64,
+    pub(crate) until_oom_bytes: i64,
     /// The memory for requests that wait, and the same again for replies.
     pub(crate) buffer_bytes_max: u64,
     /// Groups that have shrunk must take snapshots, to lower the replay peak.
@@ -145,11 +145,11 @@ fn left(limit_bytes: u64, used_bytes: u64) -> i64 {
 impl MemoryLimits {
     pub(crate) const NONE: Self = Self {
         used_bytes: 0,
-        free_bytes: i64::MAX,
-        spare_bytes: i64::MAX,
-        catch_up_bytes: i64::MAX,
-        headroom_bytes: i64::MAX,
-        overdraft_bytes: i64::MAX,
+        until_refusal_bytes: i64::MAX,
+        until_wait_bytes: i64::MAX,
+        until_starving_bytes: i64::MAX,
+        until_ceiling_bytes: i64::MAX,
+        until_oom_bytes: i64::MAX,
         buffer_bytes_max: u64::MAX,
         wants_snapshots: false,
         wants_defragmenting: false,
@@ -174,9 +174,10 @@ impl MemoryLimits {
         let replay_bytes = states_bytes + excess_bytes + overhead_bytes;
 
         let free_in_budget = left(budget_bytes, node.data_bytes + working_bytes.max(node.cache_bytes));
-        let free_bytes = free_in_budget.min(left(refusing, node.data_bytes + overhead_bytes));
-        let certain_bytes = (free_bytes + slack_bytes(budget_bytes)).saturating_sub_unsigned(node.uncertain_bytes);
-        let headroom_bytes = left(ceiling, footprint_bytes);
+        let until_refusal_bytes = free_in_budget.min(left(refusing, node.data_bytes + overhead_bytes));
+        let certain_bytes =
+            (until_refusal_bytes + slack_bytes(budget_bytes)).saturating_sub_unsigned(node.uncertain_bytes);
+        let until_ceiling_bytes = left(ceiling, footprint_bytes);
         let buffer_bytes = (working_bytes + free_in_budget.max(0).unsigned_abs()) / 4;
         // Work that gives memory back begins when it would gain as much as is left, and enough to be worth its cost.
         let is_worth_it = |gain_bytes: u64, used_bytes: u64| {
@@ -184,15 +185,15 @@ impl MemoryLimits {
         };
         Self {
             used_bytes,
-            free_bytes,
-            spare_bytes: certain_bytes.min(left(waiting, footprint_bytes.max(replay_bytes))),
-            catch_up_bytes: left(ceiling, footprint_bytes.max(replay_bytes)),
-            headroom_bytes,
-            overdraft_bytes: match limit_bytes {
+            until_refusal_bytes,
+            until_wait_bytes: certain_bytes.min(left(waiting, footprint_bytes.max(replay_bytes))),
+            until_starving_bytes: left(ceiling, footprint_bytes.max(replay_bytes)),
+            until_ceiling_bytes,
+            until_oom_bytes: match limit_bytes {
                 0 => i64::MAX,
                 _ => left(limit_bytes / 32 * OVERDRAFT_32NDS, footprint_bytes),
             },
-            buffer_bytes_max: buffer_bytes.min(headroom_bytes.max(0).unsigned_abs() / 3).max(working_bytes / 8),
+            buffer_bytes_max: buffer_bytes.min(until_ceiling_bytes.max(0).unsigned_abs() / 3).max(working_bytes / 8),
             wants_snapshots: is_worth_it(excess_bytes, replay_bytes),
             wants_defragmenting: is_worth_it(waste_bytes.saturating_sub(lasting_waste_bytes), footprint_bytes),
             is_short: footprint_bytes + working_bytes > budget_bytes,
@@ -237,11 +238,11 @@ mod tests {
         ] {
             let found = limits(measured);
             let found = [
-                found.free_bytes,
-                found.spare_bytes,
-                found.catch_up_bytes,
-                found.headroom_bytes,
-                found.overdraft_bytes,
+                found.until_refusal_bytes,
+                found.until_wait_bytes,
+                found.until_starving_bytes,
+                found.until_ceiling_bytes,
+                found.until_oom_bytes,
             ];
             assert_eq!(found.map(|bytes| bytes >> 20), expected, "{case}");
         }

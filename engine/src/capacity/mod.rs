@@ -119,13 +119,13 @@ fn is_open(health: &HealthReport) -> bool {
     health.free_memory_bytes > 0 && health.free_space_bytes > 0
 }
 
-/// The bytes that one of `shards` shards may add to a node in one tick. `spare_bytes` is [`MemoryLimits::spare_bytes`].
-pub(crate) fn credit_bytes(health: &HealthReport, spare_bytes: i64, shards: u16) -> u64 {
-    if !is_open(health) || spare_bytes <= 0 {
+/// The bytes that one of `shards` shards may add to a node in one tick. `until_wait_bytes` is [`MemoryLimits::until_wait_bytes`].
+pub(crate) fn credit_bytes(health: &HealthReport, until_wait_bytes: i64, shards: u16) -> u64 {
+    if !is_open(health) || until_wait_bytes <= 0 {
         return 0;
     }
     let memory_bytes =
-        health.free_memory_bytes.saturating_add(slack_bytes(health.memory_budget_bytes)).min(spare_bytes);
+        health.free_memory_bytes.saturating_add(slack_bytes(health.memory_budget_bytes)).min(until_wait_bytes);
     let bytes = (memory_bytes / MEMORY_PARTS / i64::from(shards)).min(health.free_space_bytes / SPACE_PARTS);
     bytes.max(1).unsigned_abs()
 }
@@ -216,8 +216,9 @@ impl Capacity {
     /// How much the node's replicas may grow by what others have committed.
     #[inline]
     pub(crate) fn node_growth_bytes(&self, ceiling: Ceiling) -> i64 {
-        let MemoryLimits { catch_up_bytes, overdraft_bytes, .. } = self.limits.memory;
-        let bytes = if ceiling == Ceiling::Machine { overdraft_bytes.max(catch_up_bytes) } else { catch_up_bytes };
+        let MemoryLimits { until_starving_bytes, until_oom_bytes, .. } = self.limits.memory;
+        let bytes =
+            if ceiling == Ceiling::Machine { until_oom_bytes.max(until_starving_bytes) } else { until_starving_bytes };
         rules::growth_bytes(bytes)
     }
 
@@ -245,7 +246,7 @@ impl Capacity {
 
     /// Whether a new state that has `bytes` so far may go on growing beside the one that it replaces.
     pub(crate) fn fits_beside(&self, bytes: u64) -> bool {
-        let share_bytes = self.limits.memory.spare_bytes / i64::from(self.limits.shards);
+        let share_bytes = self.limits.memory.until_wait_bytes / i64::from(self.limits.shards);
         rules::fits_beside(share_bytes.saturating_sub_unsigned(self.claimed_bytes + self.limits.lent_bytes), bytes)
     }
 
@@ -253,7 +254,7 @@ impl Capacity {
     pub(crate) fn old_value_bytes_max(&self) -> usize {
         /// However short memory is, a snapshot may keep this much, or a 64th of a smaller budget.
         const BYTES_MIN: u64 = 1 << 20;
-        let share_bytes = self.limits.memory.headroom_bytes.max(0).unsigned_abs() / u64::from(self.limits.shards);
+        let share_bytes = self.limits.memory.until_ceiling_bytes.max(0).unsigned_abs() / u64::from(self.limits.shards);
         let bytes = (share_bytes / 3).max(BYTES_MIN.min(self.health().memory_budget_bytes / 64));
         usize::try_from(bytes).unwrap_or(usize::MAX)
     }

@@ -154,7 +154,7 @@ impl SnapshotTaker {
         let memory = &port.capacity.limits().memory;
         let is_urgent = machine.snapshot_pending_bytes()
             > PENDING_BYTES_MAX.min(port.capacity.old_value_bytes_max() / 4)
-            || (memory.wants_snapshots && memory.spare_bytes <= 0);
+            || (memory.wants_snapshots && memory.until_wait_bytes <= 0);
         if is_urgent { Some(Pace::FULL) } else { (port.budget.write_bytes > 0).then_some(port.budget.pace) }
     }
 

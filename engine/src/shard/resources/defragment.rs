@@ -83,7 +83,7 @@ impl Defragmenter {
     /// Begins a pass if one is due.
     pub(super) fn tick<D: Disk>(&mut self, node: &MemoryUse, shard: &ShardPort<'_, D>) {
         let memory = &shard.io.capacity.limits().memory;
-        let is_urgent = memory.spare_bytes <= 0;
+        let is_urgent = memory.until_wait_bytes <= 0;
         let may_begin = match self.stage {
             Stage::Idle => is_urgent || shard.ticks >= self.paused_until,
             Stage::Moving(..) => false,
@@ -98,7 +98,7 @@ impl Defragmenter {
     /// The pace of the pass that is under way.
     #[inline]
     pub(super) fn pace(&self, memory: &MemoryLimits) -> Option<Pace> {
-        self.is_moving().then_some(if memory.spare_bytes <= 0 { Pace::FULL } else { Pace::BRISK })
+        self.is_moving().then_some(if memory.until_wait_bytes <= 0 { Pace::FULL } else { Pace::BRISK })
     }
 
     /// Moves one slice, and returns its work.

@@ -119,8 +119,8 @@ impl HealthMonitor {
             node: self.node,
         });
         let mut limits = self.limit_disk(memory, board, shard);
-        limits.lent_bytes = board.take_share(shard.settings.shard, memory.catch_up_bytes);
-        if memory.spare_bytes > 0 || memory.free_bytes <= 0 {
+        limits.lent_bytes = board.take_share(shard.settings.shard, memory.until_starving_bytes);
+        if memory.until_wait_bytes > 0 || memory.until_refusal_bytes <= 0 {
             self.memory_fitted_at = shard.ticks;
         }
         let has_waited_long = is_late(self.memory_fitted_at, shard);
@@ -138,18 +138,18 @@ impl HealthMonitor {
         let memory = limits.memory;
         fitness.describe(&mut limits.health);
 
-        let credit_with = |spare_bytes| match limits.disk.log_must_shrink {
+        let credit_with = |until_wait_bytes| match limits.disk.log_must_shrink {
             true => 0,
-            false => capacity::credit_bytes(&limits.health, spare_bytes, limits.shards),
+            false => capacity::credit_bytes(&limits.health, until_wait_bytes, limits.shards),
         };
         // A node that is behind, or has made the others wait for long, falls behind rather than hold up their writes.
-        let spare_for_peers = if self.sizes.is_behind || has_waited_long { i64::MAX } else { memory.spare_bytes };
-        self.report = HealthReport { credit_bytes: credit_with(spare_for_peers), ..limits.health };
+        let for_peers_bytes = if self.sizes.is_behind || has_waited_long { i64::MAX } else { memory.until_wait_bytes };
+        self.report = HealthReport { credit_bytes: credit_with(for_peers_bytes), ..limits.health };
         // A replica that moves here can also have what the other shards do not need.
         if let Some(part) = self.volume.filter(|_| self.report.free_space_bytes > 0) {
             self.report.free_space_bytes += (part.lent_bytes / 2).cast_signed();
         }
-        limits.health.credit_bytes = credit_with(memory.spare_bytes);
+        limits.health.credit_bytes = credit_with(memory.until_wait_bytes);
         let credits = shard.io.peers.table.health_of_all().chain([&limits.health]).map(|report| report.credit_bytes);
         limits.credit_bytes = credits.fold(limits.log_bytes.max(0).unsigned_abs(), u64::min);
         shard.io.capacity = Capacity::new(limits);
@@ -225,7 +225,7 @@ impl HealthMonitor {
         let health = HealthReport {
             memory_bytes: memory.used_bytes,
             memory_budget_bytes: board.resources().memory_budget_bytes,
-            free_memory_bytes: memory.free_bytes,
+            free_memory_bytes: memory.until_refusal_bytes,
             free_space_bytes,
             largest_snapshot_bytes: self.sizes.largest_bytes,
             ..capacity::UNBOUNDED

@@ -186,8 +186,12 @@ fn free_memory<D: Disk>(health: &HealthMonitor, shard: &mut ShardPort<'_, D>) {
     }
     // The index may have a quarter of the working memory, and as much as the data leaves free.
     let index_bytes = health.sizes.applied_entries * ENTRY_BYTES * shards;
-    let bytes_max =
-        limits.memory.free_bytes.max(0).unsigned_abs().max(working_bytes(limits.health.memory_budget_bytes) / 4);
+    let bytes_max = limits
+        .memory
+        .until_refusal_bytes
+        .max(0)
+        .unsigned_abs()
+        .max(working_bytes(limits.health.memory_budget_bytes) / 4);
     if index_bytes > bytes_max && shard.settings.is_report_due(shard.ticks) && !health.sizes.memory.is_freeing {
         shard.groups.for_each(|group| group.snapshots.release(group.state.last_applied()));
     }

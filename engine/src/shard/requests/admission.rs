@@ -137,6 +137,7 @@ impl<'a, D: Disk> Admission<'a, D> {
         }
     }
 
+    /// A request must be valid, allowed, at the right replica, and within its bounds. Then it is queued.
     fn admit(
         &mut self,
         requester: Requester,
@@ -144,52 +145,14 @@ impl<'a, D: Disk> Admission<'a, D> {
         parsed: &Frame<'_>,
         path: Path,
     ) -> Result<(), NotAdmitted> {
-        let (request, class) = self.view(parsed, path)?;
-        let group = GroupId(wire::group_of_request(request, self.settings.groups).map_err(bad_request)?);
-        if request.operations().any(|operation| is_reserved(&operation)) {
-            return Err(Outcome::BadRequest { message: String::from(RESERVED_MESSAGE) }.into());
-        }
+        let (request, class, group) = self.validate(parsed, path)?;
         self.allow(requester, request, parsed.total_bytes)?; // before revealing anything about groups
-        if self.is_enforced && can_be_guessed(request.client.to_native()) {
-            return Err(Outcome::SessionExpired.into()); // the session predates access control
-        }
-        if !self.groups.lives_here(group) {
-            self.io.counters.moved += 1;
-            return Err(self.moved(group).into());
-        }
-        let Some(replica) = self.groups.get_mut(group) else {
-            return Err(Outcome::NotLeader {
-                group: group.0,
-                leader: self.leaders.hint(group, self.settings, self.groups),
-            }
-            .into());
-        };
-        if self.stopping {
-            return Err(stopping_outcome(self.settings, replica).into());
-        }
-        let consistency = request.consistency.to_native();
-        let asks_leader =
-            class != RequestClass::Read || matches!(consistency, Consistency::Linearizable | Consistency::Lease);
-        if asks_leader && !replica.is_leader() {
-            // Redirect even if the queue is full: a client that is told to retry would not learn the leader.
-            return Err(not_leader(replica, self.settings, self.io).into());
-        }
-        let is_unknown = |since| since > PROTOCOL_VERSION_BEFORE && !replica.all_understand(since, &self.io.peers);
-        if class == RequestClass::Write && is_unknown(request.since()) {
-            let message =
-                String::from("a member may run an older release, which does not know this command: upgrade it first");
-            return Err(Outcome::Unavailable { message }.into());
-        }
-        let waiting = replica.waiting();
-        self.io.metrics.waiting.observe(waiting as u64 + 1);
+        let Some(replica) = self.groups.get_mut(group) else { return Err(self.elsewhere(group).into()) };
+        check_role(replica, request, class, self.stopping, self.settings, self.io)?;
         let is_command = class == RequestClass::Write && request.has_commands();
         let is_crowded =
             class == RequestClass::Write && self.buffers.held_bytes() > self.io.capacity.buffer_bytes_max();
-        let adds_to_costly_work = is_command && replica.writes.are_costly() || is_crowded && waiting > 0;
-        if rules::is_overloaded(waiting, self.settings.live.proposals_max, adds_to_costly_work) {
-            self.io.counters.overloaded += 1;
-            return Err(Outcome::Overloaded { retry_after_us: RETRY_AFTER_US }.into());
-        }
+        check_load(replica, is_command, is_crowded, self.settings, self.io)?;
         match class {
             RequestClass::Read => {
                 self.io.rounds.note(RoundEvent::Read, self.io.now_us);
@@ -215,9 +178,13 @@ impl<'a, D: Disk> Admission<'a, D> {
         Ok(())
     }
 
-    /// Validates a request against the limits, and returns it with its class.
+    /// Validates a request against the limits, and returns it with its class and its group.
     #[inline]
-    fn view<'b>(&self, parsed: &Frame<'b>, path: Path) -> Result<(&'b ArchivedRequest, RequestClass), NotAdmitted> {
+    fn validate<'b>(
+        &self,
+        parsed: &Frame<'b>,
+        path: Path,
+    ) -> Result<(&'b ArchivedRequest, RequestClass, GroupId), NotAdmitted> {
         let request = wire::view_request(parsed.head).map_err(bad_request)?;
         let limits = self.settings.limits.client();
         let class = wire::validate_request(request, &limits).map_err(bad_request)?;
@@ -226,8 +193,12 @@ impl<'a, D: Disk> Admission<'a, D> {
             let message = format!("the request has {bytes} bytes, at most {bytes_max} are allowed: split it");
             return Err(bad_request(message).into());
         }
+        let group = GroupId(wire::group_of_request(request, self.settings.groups).map_err(bad_request)?);
+        if request.operations().any(|operation| is_reserved(&operation)) {
+            return Err(Outcome::BadRequest { message: String::from(RESERVED_MESSAGE) }.into());
+        }
         let is_logged = path == Path::Log && class == RequestClass::Read;
-        Ok((request, if is_logged { RequestClass::Write } else { class }))
+        Ok((request, if is_logged { RequestClass::Write } else { class }, group))
     }
 
     /// Checks the rights and rate limits of the connection's user. There is no later check: the log holds only
@@ -246,7 +217,11 @@ impl<'a, D: Disk> Admission<'a, D> {
         taken.map_err(|wait_us| NotAdmitted {
             reason: Some(Rejection::Limited),
             outcome: Outcome::Overloaded { retry_after_us: wait_us },
-        })
+        })?;
+        if self.is_enforced && can_be_guessed(request.client.to_native()) {
+            return Err(Outcome::SessionExpired.into()); // the session predates access control
+        }
+        Ok(())
     }
 
     /// Answers held reads whose connections have space again.
@@ -276,12 +251,65 @@ impl<'a, D: Disk> Admission<'a, D> {
         }
     }
 
-    fn moved(&self, group: GroupId) -> Outcome {
+    /// Where to ask for a group that has no replica in this shard.
+    fn elsewhere(&mut self, group: GroupId) -> Outcome {
+        if self.groups.lives_here(group) {
+            return Outcome::NotLeader { group: group.0, leader: self.leaders.hint(group, self.settings, self.groups) };
+        }
+        self.io.counters.moved += 1;
         let shard = slots::shard_of_group(group.0, self.settings.shards);
         let own = self.settings.topology.node(self.settings.node);
         let address = own.and_then(|node| node.addresses.get(usize::from(shard))).cloned().unwrap_or_default();
         Outcome::Moved { group: group.0, node: self.settings.node.0, shard, address }
     }
+}
+
+/// Refuses a request that this replica cannot serve: its node stops, it does not lead, or a member is too old for it.
+#[inline]
+fn check_role<D: Disk>(
+    replica: &Group,
+    request: &ArchivedRequest,
+    class: RequestClass,
+    stopping: bool,
+    settings: &ShardSettings,
+    io: &Io<D>,
+) -> Result<(), Outcome> {
+    if stopping {
+        return Err(stopping_outcome(settings, replica));
+    }
+    let consistency = request.consistency.to_native();
+    let asks_leader =
+        class != RequestClass::Read || matches!(consistency, Consistency::Linearizable | Consistency::Lease);
+    if asks_leader && !replica.is_leader() {
+        // Redirect even if the queue is full: a client that is told to retry would not learn the leader.
+        return Err(not_leader(replica, settings, io));
+    }
+    let is_unknown = |since| since > PROTOCOL_VERSION_BEFORE && !replica.all_understand(since, &io.peers);
+    if class == RequestClass::Write && is_unknown(request.since()) {
+        let message =
+            String::from("a member may run an older release, which does not know this command: upgrade it first");
+        return Err(Outcome::Unavailable { message });
+    }
+    Ok(())
+}
+
+/// Refuses a request while too many wait. `is_crowded`: the buffers of the waiting writes are full.
+#[inline]
+fn check_load<D: Disk>(
+    replica: &Group,
+    is_command: bool,
+    is_crowded: bool,
+    settings: &ShardSettings,
+    io: &mut Io<D>,
+) -> Result<(), Outcome> {
+    let waiting = replica.waiting();
+    io.metrics.waiting.observe(waiting as u64 + 1);
+    let adds_to_costly_work = is_command && replica.writes.are_costly() || is_crowded && waiting > 0;
+    if rules::is_overloaded(waiting, settings.live.proposals_max, adds_to_costly_work) {
+        io.counters.overloaded += 1;
+        return Err(Outcome::Overloaded { retry_after_us: RETRY_AFTER_US });
+    }
+    Ok(())
 }
 
 /// The entries that a leader still replays. It has that much less free memory than was measured.

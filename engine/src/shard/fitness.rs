@@ -13,7 +13,7 @@ use ringraft_net::internal::{HealthReport, STANDING_SINCE, Standing};
 use ringraft_raft::NodeId;
 use ringraft_wal::Disk;
 
-use super::port::ShardPort;
+use super::port::FitnessPort;
 use super::rules::{self, WriteCost};
 use crate::group::Group;
 
@@ -81,19 +81,19 @@ impl Fitness {
         self.is_slow() && self.cost.flush_us > self.cost.quorum_us
     }
 
-    fn standing<D: Disk>(&self, has_log: bool, shard: &ShardPort<'_, D>) -> Standing {
+    fn standing<D: Disk>(&self, has_log: bool, shard: &FitnessPort<'_, D>) -> Standing {
         Standing {
-            asked_us: shard.io.now_us,
+            asked_us: shard.now_us,
             quorum_us: self.cost.quorum_us,
             is_answer: false,
             is_slow: self.is_slow(),
-            has_lost_group: shard.io.peers.table.has_lost_group(shard.io.now_us),
+            has_lost_group: shard.peers.table.has_lost_group(shard.now_us),
             lacks_log: !has_log,
         }
     }
 
     /// On each tick: now and then asks all peers for their standing, and notes those that are absent.
-    pub(super) fn ask_peers<D: Disk>(&self, has_log: bool, shard: &mut ShardPort<'_, D>) {
+    pub(super) fn ask_peers<D: Disk>(&self, has_log: bool, shard: &mut FitnessPort<'_, D>) {
         let consensus = &shard.settings.consensus;
         // With the heartbeats, so that an idle shard wakes its peers no more often.
         let heartbeat_ticks = u64::from(consensus.heartbeat_ticks);
@@ -101,7 +101,7 @@ impl Fitness {
         if !shard.ticks.is_multiple_of(period) {
             return;
         }
-        let (own, peers) = (self.standing(has_log, shard), &mut shard.io.peers);
+        let (own, peers) = (self.standing(has_log, shard), &mut *shard.peers);
         let linked: Vec<NodeId> = peers.nodes().filter(|node| peers.is_connected(*node)).collect();
         let silence_us = (period + u64::from(consensus.election_ticks_min)) * consensus.tick_us;
         peers.table.note_troubles(&own, |node| linked.contains(&node), silence_us, own.asked_us);
@@ -114,22 +114,22 @@ impl Fitness {
         from: NodeId,
         told: Standing,
         has_log: bool,
-        shard: &mut ShardPort<'_, D>,
+        shard: &mut FitnessPort<'_, D>,
     ) {
-        shard.io.peers.table.record_standing(from, told, shard.io.now_us);
+        shard.peers.table.record_standing(from, told, shard.now_us);
         if !told.is_answer {
             let answer = Standing { asked_us: told.asked_us, is_answer: true, ..self.standing(has_log, shard) };
-            shard.io.peers.send_since(STANDING_SINCE, from, |out| answer.append_frame(out));
+            shard.peers.send_since(STANDING_SINCE, from, |out| answer.append_frame(out));
         }
     }
 
     /// Ends an interval, and returns its figures.
-    fn measure<D: Disk>(&mut self, shard: &ShardPort<'_, D>) -> WriteCost {
-        let (peers, now_us) = (&shard.io.peers, shard.io.now_us);
+    fn measure<D: Disk>(&mut self, shard: &FitnessPort<'_, D>) -> WriteCost {
+        let (peers, now_us) = (&*shard.peers, shard.now_us);
         let (count, total_us) = std::mem::take(&mut self.flushes);
         let flush_us =
             total_us.checked_div(count).unwrap_or_else(|| self.timed.map_or(0, |(_, began_us)| now_us - began_us));
-        let written_bytes = shard.io.storage.wal.stats().bytes_written;
+        let written_bytes = shard.storage.wal.stats().bytes_written;
         let flushed_bytes = written_bytes - std::mem::replace(&mut self.written_bytes, written_bytes);
         let is_older = |node| peers.protocol(node).is_some_and(|spoken| spoken < STANDING_SINCE);
         let mut trips_us: Vec<u64> =
@@ -143,11 +143,11 @@ impl Fitness {
     }
 
     /// Once a second: finds out whether this shard should lead, and hands its groups over if not.
-    pub(super) fn update<D: Disk>(&mut self, stalled: bool, shard: &mut ShardPort<'_, D>) {
+    pub(super) fn update<D: Disk>(&mut self, stalled: bool, shard: &mut FitnessPort<'_, D>) {
         self.cost = self.measure(shard);
-        let (io, own) = (&mut *shard.io, self.cost);
-        let costs = io.peers.nodes().filter_map(|node| {
-            let (report, standing) = (io.peers.table.health(node)?, io.peers.table.standing(node));
+        let (peers, own) = (&*shard.peers, self.cost);
+        let costs = peers.nodes().filter_map(|node| {
+            let (report, standing) = (peers.table.health(node)?, peers.table.standing(node));
             // A peer that is busy or older has not measured its round trips.
             let quorum_us =
                 standing.filter(|standing| standing.quorum_us > 0).map_or(own.quorum_us, |standing| standing.quorum_us);
@@ -172,18 +172,18 @@ impl Fitness {
         }
     }
 
-    fn warn<D: Disk>(&self, shard: &mut ShardPort<'_, D>) {
+    fn warn<D: Disk>(&self, shard: &mut FitnessPort<'_, D>) {
         const RESULT: &str = "far longer than on the other nodes, so this node leads no group that they can lead";
         let [flush_ms, quorum_ms] = [self.cost.flush_us, self.cost.quorum_us].map(|us| us / 1_000);
         if self.is_disk_slow() {
             let text = format!("a flush takes {flush_ms} ms, {RESULT}: check its disk, and what else uses it");
-            shard.io.warnings.state("the speed of the disk", text);
+            shard.warnings.state("the speed of the disk", text);
         } else if self.is_slow() && shard.settings.leader_priority > 0 {
             let text = format!(
                 "a round trip to a majority takes {quorum_ms} ms, {RESULT}: check its network and its CPU, or set \
                  leader_priority = 0 if it is meant to be far away"
             );
-            shard.io.warnings.state("the speed of the network", text);
+            shard.warnings.state("the speed of the network", text);
         }
     }
 }

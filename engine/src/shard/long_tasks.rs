@@ -39,7 +39,7 @@ impl<D: Disk> Shard<D> {
             let work_bytes = match slice.task {
                 Task::Free => self.io.background.leftovers.free_slice(),
                 Task::Defragment => self.resources.slice(&mut port!(self)),
-                Task::Scrub => self.scrub.slice(&mut port!(self)),
+                Task::Scrub => self.scrub.slice(&mut port!(self).for_scrub()),
                 task => self.groups.get_mut(slice.group).map_or(0, |group| {
                     let work_bytes = group.run_slice(task, &mut self.io);
                     // A task that could not go on waits for the next turn.

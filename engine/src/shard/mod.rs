@@ -259,14 +259,14 @@ impl<D: Disk> Shard<D> {
         self.watch_disk();
         self.io.warnings.tick(self.io.now_us);
         if self.settings.is_report_due(self.ticks) {
-            self.fitness.update(self.stalled, &mut port!(self));
+            self.fitness.update(self.stalled, &mut port!(self).for_fitness());
             self.resources.report(&self.fitness, &mut port!(self));
-            self.clocks.warn(self.io.clock_off_ms(), &mut port!(self));
-            self.stragglers.observe(&mut port!(self));
-            watches::check_progress(self.stalled, &mut port!(self));
+            self.clocks.warn(self.io.clock_off_ms(), &mut port!(self).observing());
+            self.stragglers.observe(&mut port!(self).observing());
+            watches::check_progress(self.stalled, &mut port!(self).for_watches());
             self.groups.iter().for_each(|group| group.repeat_log_time(&mut self.io.peers, self.io.now_us));
         }
-        self.fitness.ask_peers(self.repair.has_log(), &mut port!(self));
+        self.fitness.ask_peers(self.repair.has_log(), &mut port!(self).for_fitness());
         self.repair.tick(&mut port!(self));
         let io = &mut self.io;
         if self.stalled || self.founding.is_newcomer() {
@@ -274,7 +274,7 @@ impl<D: Disk> Shard<D> {
             return self.groups.for_each(|group| group.read_server(io).tick_follower_reads());
         }
         self.io.snapshots.refill(&self.settings.live.snapshots);
-        self.scrub.tick(&mut port!(self));
+        self.scrub.tick(&mut port!(self).for_scrub());
         self.resources.reclaim(&mut port!(self));
         self.replicas.tick(&mut self.io.storage);
         self.groups.tick(&mut self.io);
@@ -352,7 +352,7 @@ impl<D: Disk> Shard<D> {
                     self.io.warnings.error("removing snapshots", text);
                 }
                 if owner == Some(FileOwner::Scrub) {
-                    self.scrub.on_read(&done, &mut port!(self));
+                    self.scrub.on_read(&done, &mut port!(self).for_scrub());
                 } else if let (Some(group), Some(owner)) = (self.groups.get_mut(GroupId(done.snapshot.group)), owner) {
                     group.on_file_done(owner, &done, &mut self.io);
                 }

@@ -76,7 +76,9 @@ impl<D: Disk> Shard<D> {
             Tagged::RepairQuestion(_) if self.founding.is_newcomer() => {}
             Tagged::RepairQuestion(question) => self.repair.on_question(from, question, shard),
             Tagged::RepairAnswer(answer) => self.repair.on_answer(from, answer, shard)?,
-            Tagged::Standing(standing) => self.fitness.on_standing(from, standing, self.repair.has_log(), shard),
+            Tagged::Standing(standing) => {
+                self.fitness.on_standing(from, standing, self.repair.has_log(), &mut port!(self).for_fitness());
+            }
             Tagged::LogTime(reading) => {
                 shard
                     .groups

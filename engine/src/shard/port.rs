@@ -4,9 +4,14 @@ use ringraft_wal::Disk;
 
 use super::groups::Groups;
 use super::settings::ShardSettings;
+use crate::metrics::added::AllCounters;
+use crate::ports::clients::Clients;
 use crate::ports::io::Io;
+use crate::ports::peers::Peers;
+use crate::ports::storage::Storage;
+use crate::ports::warnings::Warnings;
 
-/// The shard, as its parts see it.
+/// For the parts that drive replicas, which need all of `Io`. Through a shared reference it changes nothing.
 pub(super) struct ShardPort<'a, D: Disk> {
     pub(super) settings: &'a ShardSettings,
     pub(super) groups: &'a mut Groups,
@@ -15,6 +20,84 @@ pub(super) struct ShardPort<'a, D: Disk> {
     pub(super) ticks: u64,
     /// The shard refuses new requests, and hands its groups over.
     pub(super) stopping: bool,
+}
+
+/// For the parts that only warn.
+pub(super) struct ObserverPort<'a> {
+    pub(super) settings: &'a ShardSettings,
+    pub(super) groups: &'a Groups,
+    pub(super) warnings: &'a mut Warnings,
+    pub(super) peers: &'a Peers,
+}
+
+/// It has no clients, and cannot write to the log.
+pub(super) struct FitnessPort<'a, D: Disk> {
+    pub(super) settings: &'a ShardSettings,
+    pub(super) groups: &'a mut Groups,
+    pub(super) ticks: u64,
+    pub(super) now_us: u64,
+    pub(super) warnings: &'a mut Warnings,
+    pub(super) peers: &'a mut Peers,
+    pub(super) storage: &'a Storage<D>,
+}
+
+/// It has neither clients nor peers.
+pub(super) struct ScrubPort<'a, D: Disk> {
+    pub(super) settings: &'a ShardSettings,
+    pub(super) groups: &'a mut Groups,
+    pub(super) ticks: u64,
+    pub(super) now_us: u64,
+    pub(super) warnings: &'a mut Warnings,
+    pub(super) counters: &'a mut AllCounters,
+    pub(super) storage: &'a mut Storage<D>,
+}
+
+/// It has no log, and cannot send to peers.
+pub(super) struct WatchPort<'a> {
+    pub(super) settings: &'a ShardSettings,
+    pub(super) groups: &'a mut Groups,
+    pub(super) stopping: bool,
+    pub(super) now_us: u64,
+    pub(super) peers: &'a Peers,
+    pub(super) clients: &'a mut Clients,
+}
+
+impl<'a, D: Disk> ShardPort<'a, D> {
+    pub(super) fn observing(self) -> ObserverPort<'a> {
+        let Self { settings, groups, io, .. } = self;
+        ObserverPort { settings, groups, warnings: &mut io.warnings, peers: &io.peers }
+    }
+
+    pub(super) fn for_fitness(self) -> FitnessPort<'a, D> {
+        let Self { settings, groups, ticks, io, .. } = self;
+        FitnessPort {
+            settings,
+            groups,
+            ticks,
+            now_us: io.now_us,
+            warnings: &mut io.warnings,
+            peers: &mut io.peers,
+            storage: &io.storage,
+        }
+    }
+
+    pub(super) fn for_scrub(self) -> ScrubPort<'a, D> {
+        let Self { settings, groups, ticks, io, .. } = self;
+        ScrubPort {
+            settings,
+            groups,
+            ticks,
+            now_us: io.now_us,
+            warnings: &mut io.warnings,
+            counters: &mut io.counters,
+            storage: &mut io.storage,
+        }
+    }
+
+    pub(super) fn for_watches(self) -> WatchPort<'a> {
+        let Self { settings, groups, stopping, io, .. } = self;
+        WatchPort { settings, groups, stopping, now_us: io.now_us, peers: &io.peers, clients: &mut io.clients }
+    }
 }
 
 /// Borrows the port of a `Shard`. Unlike a method, it leaves the parts free to be borrowed too.

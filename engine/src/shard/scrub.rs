@@ -12,7 +12,7 @@
 use ringraft_raft::GroupId;
 use ringraft_wal::{Disk, DiskError, Done, SnapshotDone, SnapshotMark, SnapshotName};
 
-use super::port::ShardPort;
+use super::port::ScrubPort;
 use crate::ports::storage::{FileOwner, Storage};
 use crate::snapshot::FileLoader;
 
@@ -66,13 +66,13 @@ pub(super) struct Scrub {
 }
 
 impl Scrub {
-    pub(super) fn tick<D: Disk>(&mut self, shard: &mut ShardPort<'_, D>) {
-        if let Some(problem) = shard.io.storage.wal.take_damage() {
+    pub(super) fn tick<D: Disk>(&mut self, shard: &mut ScrubPort<'_, D>) {
+        if let Some(problem) = shard.storage.wal.take_damage() {
             self.found(&problem, shard);
         }
         self.heal(shard);
         // A snapshot that could not be sent may be damaged, and a follower waits for it.
-        let (failures, wal) = (shard.io.counters.snapshots_failed, &mut shard.io.storage.wal);
+        let (failures, wal) = (shard.counters.snapshots_failed, &mut shard.storage.wal);
         let interval_ticks = self.interval_ticks / if failures > self.failures { HASTE_FACTOR } else { 1 };
         let is_due = std::mem::take(&mut self.is_urgent) || shard.ticks - self.ended_tick >= interval_ticks;
         if self.left.is_none() && self.interval_ticks > 0 && is_due {
@@ -86,13 +86,13 @@ impl Scrub {
             (self.left, self.failures) = (Some(left), failures);
             wal.begin_scrub();
         }
-        self.may_read = self.left.is_some() && self.began_us.is_none() && shard.io.now_us >= self.pause_until_us;
+        self.may_read = self.left.is_some() && self.began_us.is_none() && shard.now_us >= self.pause_until_us;
     }
 
     /// Begins the next read, and returns its work.
-    pub(super) fn slice<D: Disk>(&mut self, shard: &mut ShardPort<'_, D>) -> u64 {
+    pub(super) fn slice<D: Disk>(&mut self, shard: &mut ScrubPort<'_, D>) -> u64 {
         self.may_read = false;
-        let (storage, settings) = (&mut shard.io.storage, shard.settings);
+        let (storage, settings) = (&mut *shard.storage, shard.settings);
         let next = std::iter::from_fn(|| self.left.as_mut()?.pop()).map(|(group, mark)| {
             let file = FileLoader::checking(GroupId(group), settings.live.snapshots.identity, settings.limits);
             Box::new(FileCheck {
@@ -114,17 +114,17 @@ impl Scrub {
         } else {
             storage.wal.scrub(READ_BYTES, &mut storage.disk)
         };
-        self.began_us = has_begun.then_some(shard.io.now_us);
+        self.began_us = has_begun.then_some(shard.now_us);
         if !has_begun && self.check.is_none() {
             (self.left, self.ended_tick) = (None, shard.ticks);
-            shard.io.counters.scrubs += 1;
+            shard.counters.scrubs += 1;
         }
         READ_BYTES as u64
     }
 
     /// Takes a piece of a snapshot.
-    pub(super) fn on_read<D: Disk>(&mut self, done: &SnapshotDone<D::Buffer>, shard: &mut ShardPort<'_, D>) {
-        let Some(mut check) = self.check.take().filter(|check| check.matters(&shard.io.storage)) else { return };
+    pub(super) fn on_read<D: Disk>(&mut self, done: &SnapshotDone<D::Buffer>, shard: &mut ScrubPort<'_, D>) {
+        let Some(mut check) = self.check.take().filter(|check| check.matters(&*shard.storage)) else { return };
         check.is_reading = false;
         let pushed = match &done.result {
             Ok(Done::Read(buffer)) => {
@@ -140,7 +140,7 @@ impl Scrub {
             Ok(()) => String::from("it has no end"),
             Err(problem) => problem,
         };
-        shard.io.storage.wal.note_damaged_snapshot(check.name);
+        shard.storage.wal.note_damaged_snapshot(check.name);
         self.found(&format!("{}: {problem}", check.name), shard);
     }
 
@@ -153,17 +153,17 @@ impl Scrub {
         }
     }
 
-    fn found<D: Disk>(&mut self, problem: &str, shard: &mut ShardPort<'_, D>) {
-        shard.io.counters.damages_found += 1;
+    fn found<D: Disk>(&mut self, problem: &str, shard: &mut ScrubPort<'_, D>) {
+        shard.counters.damages_found += 1;
         let at = shard.settings.shard;
         self.finding = format!(
             "a file of shard {at} is damaged ({problem}). The node replaces it from its memory: check the disk"
         );
-        shard.io.warnings.news(TOPIC, self.finding.clone());
+        shard.warnings.news(TOPIC, self.finding.clone());
     }
 
-    fn heal<D: Disk>(&self, shard: &mut ShardPort<'_, D>) {
-        let storage = &shard.io.storage;
+    fn heal<D: Disk>(&self, shard: &mut ScrubPort<'_, D>) {
+        let storage = &*shard.storage;
         for name in storage.wal.damaged_snapshots() {
             let Some(group) = shard.groups.get_mut(GroupId(name.group)) else { continue };
             match storage.snapshot_index(group.id()) {
@@ -172,7 +172,7 @@ impl Scrub {
             }
         }
         if shard.settings.is_report_due(shard.ticks) && damaged_files(storage).next().is_some() {
-            shard.io.warnings.state(TOPIC, self.finding.clone());
+            shard.warnings.state(TOPIC, self.finding.clone());
         }
     }
 }

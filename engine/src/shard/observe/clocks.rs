@@ -2,9 +2,7 @@
 //!
 //! This code does not affect behaviour.
 
-use ringraft_wal::Disk;
-
-use crate::shard::port::ShardPort;
+use crate::shard::port::ObserverPort;
 
 /// A clock that is off by more than this is reported.
 const CLOCK_OFF_MS: u64 = 1_000;
@@ -20,8 +18,8 @@ pub(in crate::shard) struct ClockWatch {
 
 impl ClockWatch {
     /// Once a second. This node's wall clock is `clock_off_ms` ahead of the agreed time.
-    pub(in crate::shard) fn warn<D: Disk>(&mut self, clock_off_ms: i64, shard: &mut ShardPort<'_, D>) {
-        let warnings = &mut shard.io.warnings;
+    pub(in crate::shard) fn warn(&mut self, clock_off_ms: i64, shard: &mut ObserverPort<'_>) {
+        let warnings = &mut *shard.warnings;
         if clock_off_ms.unsigned_abs() > CLOCK_OFF_MS && shard.settings.shard == 0 {
             let side = if clock_off_ms > 0 { "ahead of" } else { "behind" };
             let seconds = clock_off_ms.unsigned_abs() / 1_000;

@@ -5,9 +5,8 @@
 use std::collections::BTreeMap;
 
 use ringraft_raft::{GroupId, Index, NodeId};
-use ringraft_wal::Disk;
 
-use crate::shard::port::ShardPort;
+use crate::shard::port::ObserverPort;
 
 const TOPIC: &str = "members that lag";
 /// A member is reported after this many seconds.
@@ -45,13 +44,13 @@ pub(in crate::shard) struct Stragglers(BTreeMap<(GroupId, NodeId), Straggler>);
 
 impl Stragglers {
     /// Once a second: warns of the member that is worst off.
-    pub(in crate::shard) fn observe<D: Disk>(&mut self, shard: &mut ShardPort<'_, D>) {
+    pub(in crate::shard) fn observe(&mut self, shard: &mut ObserverPort<'_>) {
         let (before, mut worst) = (std::mem::take(&mut self.0), None);
         for group in shard.groups.iter().filter(|group| group.is_leader()) {
             let commit_index = group.core().commit_index();
             for (node, match_index, ..) in group.core().progress() {
                 let known = before.get(&(group.id(), node)).copied().filter(|known| match_index < known.commit_index);
-                let answers = shard.io.peers.table.health(node).is_some() && !shard.io.peers.table.lacks_log(node);
+                let answers = shard.peers.table.health(node).is_some() && !shard.peers.table.lacks_log(node);
                 if match_index >= commit_index || !answers {
                     continue;
                 }
@@ -65,7 +64,7 @@ impl Stragglers {
         }
         let Some((is_stuck, seconds @ REPORTED_S.., GroupId(group), NodeId(node), lag)) = worst else { return };
         let state = format!("node {node} has lagged in group {group} for {seconds} s, and lacks {lag} entries");
-        let is_full = shard.io.peers.table.health(NodeId(node)).is_some_and(|report| report.free_space_bytes <= 0);
+        let is_full = shard.peers.table.health(NodeId(node)).is_some_and(|report| report.free_space_bytes <= 0);
         let outlook = match (is_full, is_stuck) {
             (true, _) => "its disk is full",
             (_, true) => {
@@ -73,9 +72,9 @@ impl Stragglers {
             }
             _ => "it is catching up",
         };
-        shard.io.warnings.state(TOPIC, format!("{state}; {outlook}"));
+        shard.warnings.state(TOPIC, format!("{state}; {outlook}"));
         if is_stuck {
-            shard.io.warnings.call_operator(TOPIC);
+            shard.warnings.call_operator(TOPIC);
         }
     }
 }

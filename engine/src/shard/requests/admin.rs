@@ -12,89 +12,88 @@ use crate::group::Group;
 use crate::group::snapshots::Purpose;
 use crate::ports::clients::{Clients, ConnectionId, Requester};
 use crate::ports::io::Io;
+use crate::shard::Shard;
 use crate::shard::control::{Control, TopologyChange, topology_reply};
-use crate::shard::lifecycle::introductions::Introductions;
-use crate::shard::lifecycle::reload::Reloads;
-use crate::shard::port::ShardPort;
+use crate::shard::port::{ShardPort, port};
 
 /// A request, and who waits for it.
-pub(in crate::shard) struct AdminCall {
-    pub(in crate::shard) request: AdminRequest,
+pub(super) struct AdminCall {
+    pub(super) request: AdminRequest,
     /// 0 if the client has not told.
-    pub(in crate::shard) timeout_ms: u64,
-    pub(in crate::shard) requester: Requester,
+    pub(super) timeout_ms: u64,
+    pub(super) requester: Requester,
 }
 
-/// Takes a request. The error is a reply that is due at once; otherwise the part replies later.
-pub(in crate::shard) fn take<D: Disk>(
-    AdminCall { request, timeout_ms, requester }: AdminCall,
-    control: &mut Control,
-    reloads: &mut Reloads,
-    introductions: &Introductions,
-    shard: &mut ShardPort<'_, D>,
-) -> Result<(), AdminReply> {
-    allow(&request, requester.connection, &mut shard.io.clients, shard.io.now_us)?;
-    let own = shard.settings.node.0;
-    let change = match AdminCommand::of(request, |node| shard.settings.topology.node(NodeId(node)).is_some()) {
-        AdminCommand::Undrain(node) if node != own => {
-            let message = format!("this is node {own}, and only node {node} can undo its drain");
-            return Err(AdminReply::Refused { code: AdminRefusal::UnknownGroup, message });
-        }
-        command @ (AdminCommand::Drain | AdminCommand::Undrain(_)) => {
-            return Err(drain_reply(own, *control.drain_request.insert(command == AdminCommand::Drain)));
-        }
-        AdminCommand::Unpin(group) => return ask_replica(group, control, shard, |replica, _| Err(replica.unpin())),
-        AdminCommand::BeginResharding(shards) => TopologyChange::BeginResharding { shards },
-        AdminCommand::EndResharding => TopologyChange::EndResharding,
-        Plain(AdminRequest::Access) => return control.ask_users(None, requester, shard),
-        Plain(AdminRequest::SetAccess { text }) => return control.ask_users(Some(text), requester, shard),
-        Plain(AdminRequest::Transfer { group, to })
-            if group < shard.settings.groups && to != 0 && shard.settings.topology.node(NodeId(to)).is_none() =>
-        {
-            let message = format!("the cluster has no node {to}");
-            return Err(AdminReply::Refused { code: AdminRefusal::UnknownNode, message });
-        }
-        Plain(AdminRequest::Transfer { group, to }) => {
-            return ask_replica(group, control, shard, |replica, io| replica.transfer(to, requester, io));
-        }
-        Plain(AdminRequest::Snapshot { group }) => {
-            return ask_replica(group, control, shard, |replica, io| {
-                replica.snapshots.request(
-                    Purpose::Operator { timeout_ms },
-                    requester,
-                    replica.state.last_applied(),
-                    &io.storage,
-                )
-            });
-        }
-        Plain(AdminRequest::ReadSnapshot { group, index, offset }) => {
-            return ask_replica(group, control, shard, |replica, io| match index {
-                0 => replica.snapshots.request(
-                    Purpose::Backup { needed: offset },
-                    requester,
-                    replica.state.last_applied(),
-                    &io.storage,
-                ),
-                _ => replica.snapshots.read_backup(index, offset, requester, &mut io.snapshot_port()),
-            });
-        }
-        Plain(AdminRequest::Topology) => return Err(topology_reply(shard.settings)),
-        Plain(AdminRequest::Reload) => return reloads.ask(requester),
-        Plain(AdminRequest::Times) => {
-            return Err(AdminReply::Times {
-                node: shard.settings.node.0,
-                entries: shard.io.metrics.timeline.entries(),
-            });
-        }
-        Plain(AdminRequest::AddNode { node, addresses, instance }) => {
-            TopologyChange::Add { node: NodeId(node), addresses, instance }
-        }
-        Plain(AdminRequest::RemoveNode { node }) => TopologyChange::Remove { node: NodeId(node) },
-        Plain(AdminRequest::ReplaceNode { old, node, addresses, instance }) => {
-            TopologyChange::Replace { old: NodeId(old), node: NodeId(node), addresses, instance }
-        }
-    };
-    control.change_nodes(change, requester, introductions, shard)
+impl<D: Disk> Shard<D> {
+    /// Takes a request. The error is a reply that is due at once; otherwise the part replies later.
+    pub(super) fn take_admin(
+        &mut self,
+        AdminCall { request, timeout_ms, requester }: AdminCall,
+    ) -> Result<(), AdminReply> {
+        let (control, shard) = (&mut self.control, &mut port!(self));
+        allow(&request, requester.connection, &mut shard.io.clients, shard.io.now_us)?;
+        let own = shard.settings.node.0;
+        let change = match AdminCommand::of(request, |node| shard.settings.topology.node(NodeId(node)).is_some()) {
+            AdminCommand::Undrain(node) if node != own => {
+                let message = format!("this is node {own}, and only node {node} can undo its drain");
+                return Err(AdminReply::Refused { code: AdminRefusal::UnknownGroup, message });
+            }
+            command @ (AdminCommand::Drain | AdminCommand::Undrain(_)) => {
+                return Err(drain_reply(own, *control.drain_request.insert(command == AdminCommand::Drain)));
+            }
+            AdminCommand::Unpin(group) => return ask_replica(group, control, shard, |replica, _| Err(replica.unpin())),
+            AdminCommand::BeginResharding(shards) => TopologyChange::BeginResharding { shards },
+            AdminCommand::EndResharding => TopologyChange::EndResharding,
+            Plain(AdminRequest::Access) => return control.ask_users(None, requester, shard),
+            Plain(AdminRequest::SetAccess { text }) => return control.ask_users(Some(text), requester, shard),
+            Plain(AdminRequest::Transfer { group, to })
+                if group < shard.settings.groups && to != 0 && shard.settings.topology.node(NodeId(to)).is_none() =>
+            {
+                let message = format!("the cluster has no node {to}");
+                return Err(AdminReply::Refused { code: AdminRefusal::UnknownNode, message });
+            }
+            Plain(AdminRequest::Transfer { group, to }) => {
+                return ask_replica(group, control, shard, |replica, io| replica.transfer(to, requester, io));
+            }
+            Plain(AdminRequest::Snapshot { group }) => {
+                return ask_replica(group, control, shard, |replica, io| {
+                    replica.snapshots.request(
+                        Purpose::Operator { timeout_ms },
+                        requester,
+                        replica.state.last_applied(),
+                        &io.storage,
+                    )
+                });
+            }
+            Plain(AdminRequest::ReadSnapshot { group, index, offset }) => {
+                return ask_replica(group, control, shard, |replica, io| match index {
+                    0 => replica.snapshots.request(
+                        Purpose::Backup { needed: offset },
+                        requester,
+                        replica.state.last_applied(),
+                        &io.storage,
+                    ),
+                    _ => replica.snapshots.read_backup(index, offset, requester, &mut io.snapshot_port()),
+                });
+            }
+            Plain(AdminRequest::Topology) => return Err(topology_reply(shard.settings)),
+            Plain(AdminRequest::Reload) => return self.reloads.ask(requester),
+            Plain(AdminRequest::Times) => {
+                return Err(AdminReply::Times {
+                    node: shard.settings.node.0,
+                    entries: shard.io.metrics.timeline.entries(),
+                });
+            }
+            Plain(AdminRequest::AddNode { node, addresses, instance }) => {
+                TopologyChange::Add { node: NodeId(node), addresses, instance }
+            }
+            Plain(AdminRequest::RemoveNode { node }) => TopologyChange::Remove { node: NodeId(node) },
+            Plain(AdminRequest::ReplaceNode { old, node, addresses, instance }) => {
+                TopologyChange::Replace { old: NodeId(old), node: NodeId(node), addresses, instance }
+            }
+        };
+        control.change_nodes(change, requester, self.founding.introductions(), shard)
+    }
 }
 
 /// Checks that the client has the right for a request, and audits it.

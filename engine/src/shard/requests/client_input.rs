@@ -81,15 +81,16 @@ impl<D: Disk> Shard<D> {
                 wire::append_status_reply(self.io.clients.outgoing(connection), parsed.correlation, &json);
             }
             FrameKind::Admin => {
-                let (request, introductions) = (wire::view_admin_request(parsed.head)?, self.founding.introductions());
-                let (control, reloads) = (&mut self.control, &mut self.reloads);
+                let request = wire::view_admin_request(parsed.head)?;
                 let call = admin::AdminCall { request, timeout_ms: admin_timeout_ms(parsed.tail), requester };
-                if let Err(reply) = admin::take(call, control, reloads, introductions, &mut port!(self)) {
+                if let Err(reply) = self.take_admin(call) {
                     self.io.reply_admin(requester, &reply);
                 }
             }
-            FrameKind::Watch => watches::watch(requester, &wire::view_watch_request(parsed.head)?, &mut port!(self)),
-            FrameKind::Unwatch => watches::unwatch(requester, &mut port!(self)),
+            FrameKind::Watch => {
+                watches::watch(requester, &wire::view_watch_request(parsed.head)?, &mut port!(self).for_watches());
+            }
+            FrameKind::Unwatch => watches::unwatch(requester, &mut port!(self).for_watches()),
             FrameKind::Goodbye => return Err(ClientError::Goodbye),
             other => return Err(ClientError::Kind(other)),
         }

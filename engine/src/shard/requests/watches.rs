@@ -5,23 +5,22 @@
 
 use ringraft_net::wire::{WatchEnd, WatchRequest};
 use ringraft_raft::GroupId;
-use ringraft_wal::Disk;
 
 use super::admission::RESERVED_MESSAGE;
 use crate::group::watches::end_watch;
 use crate::ports::clients::Requester;
-use crate::shard::port::ShardPort;
+use crate::shard::port::WatchPort;
 use crate::state_machine::RESERVED;
 
 /// Handles a client's request to watch the changes of a group.
-pub(in crate::shard) fn watch<D: Disk>(requester: Requester, request: &WatchRequest, shard: &mut ShardPort<'_, D>) {
+pub(in crate::shard) fn watch(requester: Requester, request: &WatchRequest, shard: &mut WatchPort<'_>) {
     let group = GroupId(request.group);
-    let caller = shard.io.clients.caller(requester.connection);
+    let caller = shard.clients.caller(requester.connection);
     let (may_watch, is_dismissed) = (caller.check_watch(&request.prefix), caller.is_nobody());
     if let Err(denied) = &may_watch {
-        shard.io.clients.note_denied(requester.connection, "watch", &denied.to_string(), shard.io.now_us);
+        shard.clients.note_denied(requester.connection, "watch", &denied.to_string(), shard.now_us);
     }
-    let mut end = |end, message: &str| end_watch(requester, group.0, end, 0, message, &mut shard.io.clients);
+    let mut end = |end, message: &str| end_watch(requester, group.0, end, 0, message, &mut *shard.clients);
     if group.0 >= shard.settings.groups {
         let message = format!("there is no group {group}; groups are 0 to {}", shard.settings.groups - 1);
         return end(WatchEnd::BadRequest, &message);
@@ -39,32 +38,32 @@ pub(in crate::shard) fn watch<D: Disk>(requester: Requester, request: &WatchRequ
     match shard.groups.get_mut(group) {
         Some(replica) => {
             let is_current = replica.is_current();
-            replica.watches.add(request, requester, &mut replica.state, is_current, &mut shard.io.clients);
+            replica.watches.add(request, requester, &mut replica.state, is_current, &mut *shard.clients);
         }
         None => end(WatchEnd::NotHere, "this shard has no replica of the group; ask another node"),
     }
 }
 
 /// Once a second: sends away the watches of replicas that hear their leader but get no further, as with a stalled or full disk.
-pub(in crate::shard) fn check_progress<D: Disk>(is_stalled: bool, shard: &mut ShardPort<'_, D>) {
+pub(in crate::shard) fn check_progress(is_stalled: bool, shard: &mut WatchPort<'_>) {
     let stuck = shard.groups.iter().filter(|group| {
         let applied = group.state.last_applied();
-        let is_behind = shard.io.peers.table.newest_state(group.id()).is_some_and(|newest| newest.applied > applied);
+        let is_behind = shard.peers.table.newest_state(group.id()).is_some_and(|newest| newest.applied > applied);
         group.watches.check_progress(applied, is_behind, is_stalled)
     });
     for id in stuck.map(|group| group.id()).collect::<Vec<_>>() {
         if let Some(group) = shard.groups.get_mut(id) {
             group
                 .watches
-                .end_all("this replica does not get the changes of its group; ask another node", &mut shard.io.clients);
+                .end_all("this replica does not get the changes of its group; ask another node", &mut *shard.clients);
         }
     }
 }
 
 /// Ends a watch, if there is one.
-pub(in crate::shard) fn unwatch<D: Disk>(requester: Requester, shard: &mut ShardPort<'_, D>) {
+pub(in crate::shard) fn unwatch(requester: Requester, shard: &mut WatchPort<'_>) {
     let group = shard.groups.iter().find(|group| group.watches.contains(requester)).map(|group| group.id());
     if let Some(replica) = group.and_then(|group| shard.groups.get_mut(group)) {
-        replica.watches.remove(requester, &mut shard.io.clients);
+        replica.watches.remove(requester, &mut *shard.clients);
     }
 }

@@ -14,9 +14,9 @@ use crate::load::recorder::Recorder;
 use crate::load::samples;
 use crate::reporting::ended::Ended;
 use crate::reporting::error::BenchError;
-use crate::reporting::findings::{Findings, WholeReport};
+use crate::reporting::findings::{Findings, JudgedReport};
 use crate::reporting::report::{BenchReport, Deployment, MeasuredRound, SystemReport, of_system};
-use crate::reporting::table::format_whole;
+use crate::reporting::table::format_judged;
 use crate::runner::command_line::Arguments;
 use crate::runner::rounds::Asking;
 use crate::runner::run::{RunSignals, measure, measure_asking};
@@ -83,7 +83,7 @@ pub fn run_until(
 /// events, costs and steps of a ringraft cluster.
 pub fn run_with(
     args: &BenchArgs,
-    more: &RunArgs,
+    run: &RunArgs,
     cluster: &ClusterUnderLoad<'_>,
     watch_nodes: Option<&WatchNodes<'_>>,
     signals: RunSignals<'_>,
@@ -106,7 +106,7 @@ pub fn run_with(
     let news = (watch_nodes.is_some() || cluster.ask_times.is_some()).then_some(both);
     let asking = Asking { news, flushes: cluster.count_flushes };
     let place = Cluster { folder: cluster.folder.map(Path::to_owned), ..place(cluster.servers, cluster.endpoints) };
-    measure_asking(&Arguments::of(args.clone(), more.clone()), &place, asking, MonotonicClock::start(), signals)
+    measure_asking(&Arguments::of(args.clone(), run.clone()), &place, asking, MonotonicClock::start(), signals)
 }
 
 fn place(servers: &[ServerProcess], endpoints: &[String]) -> Cluster {
@@ -164,7 +164,7 @@ pub fn format(report: &BenchReport) -> String {
     let systems = std::iter::once(&report.system).chain(&report.rivals);
     let verdicts = systems.map(|system| system.machine.iter().filter_map(|machine| machine.verdict.clone()).collect());
     let findings: Vec<Findings> = verdicts.map(|verdict| Findings { verdict, ..Findings::default() }).collect();
-    format_whole(&WholeReport::new(report, |place| &findings[place]))
+    format_judged(&JudgedReport::new(report, |place| &findings[place]))
 }
 
 impl OperationKind {

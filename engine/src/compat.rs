@@ -13,8 +13,8 @@ use crate::host::maintenance::restore::first_index::SinceBackup;
 use crate::host::maintenance::restore::{RestoreError, Restored, RestoredUsers, restore_above};
 use crate::host::{HostError, try_executors};
 use crate::metrics::NodeSample;
-use crate::metrics::added::WholeSample;
 use crate::metrics::exposition::render_whole;
+use crate::metrics::readings::NodeReadings;
 use crate::ports::peers::Peers;
 /// Another name of [`server`](crate::server).
 pub use crate::server as node;
@@ -75,7 +75,7 @@ pub fn restore(
 /// All metrics of a node as text. Those that a [`NodeSample`] has no field for are 0.
 #[must_use]
 pub fn render(node: NodeSample) -> String {
-    render_whole(WholeSample { frozen: node, ..WholeSample::default() })
+    render_whole(NodeReadings { sample: node, ..NodeReadings::default() })
 }
 
 impl<D: Disk, L: Clone> ShardServer<D, L> {

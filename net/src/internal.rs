@@ -4,7 +4,7 @@
 pub use crate::connection::{Connection, Direction, Wait, listener};
 pub use crate::excerpt::{MESSAGE_CHARS_MAX, VALUE_CHARS_MAX, excerpt, shell_word};
 pub use crate::protocols::{HTTP2_BEGIN, Opening, RequestEnd, RequestProtocol, RequestTime};
-pub use crate::redis::added::AddedVerb;
+pub use crate::redis::custom::CustomVerb;
 pub use crate::shared_settings::with_differences;
 pub use crate::status::caveat_lines;
 pub use crate::status_report::*;

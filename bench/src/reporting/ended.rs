@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::chart::Chart;
 use super::conditions::FailCondition;
 use super::error::BenchError;
-use super::findings::{Findings, WholeReport};
+use super::findings::{Findings, JudgedReport};
 use super::page::Grid;
 use super::pictures::Plotted;
 use super::report::{BenchReport, SystemReport};
@@ -76,17 +76,17 @@ pub struct Ended {
 }
 
 impl Ended {
-    fn whole(&self) -> WholeReport<'_> {
-        WholeReport::new(&self.report, |place| &self.recordings[place].findings)
+    fn judged(&self) -> JudgedReport<'_> {
+        JudgedReport::new(&self.report, |place| &self.recordings[place].findings)
     }
 
     fn json(&self) -> String {
-        serde_json::to_string(&self.whole()).expect("a report has only string keys")
+        serde_json::to_string(&self.judged()).expect("a report has only string keys")
     }
 
     fn plotted(&self) -> Vec<Plotted<'_>> {
-        let whole = self.whole();
-        let systems = whole.systems().zip(&self.recordings);
+        let judged = self.judged();
+        let systems = judged.systems().zip(&self.recordings);
         systems.map(|(system, it)| Plotted { system, total: &it.total, intervals: placed(&it.windows) }).collect()
     }
 
@@ -94,7 +94,7 @@ impl Ended {
     #[doc(hidden)]
     #[must_use]
     pub fn figures(&self) -> serde_json::Value {
-        serde_json::to_value(self.whole()).expect("a report has only string keys")
+        serde_json::to_value(self.judged()).expect("a report has only string keys")
     }
 
     /// The latencies of the first system.
@@ -115,7 +115,7 @@ impl Ended {
     #[doc(hidden)]
     #[must_use]
     pub fn side_by_side(runs: &[(&str, &Self)]) -> Grid {
-        table::figures(&runs.iter().map(|(name, ended)| (*name, ended.whole().first)).collect::<Vec<_>>())
+        table::figures(&runs.iter().map(|(name, ended)| (*name, ended.judged().first)).collect::<Vec<_>>())
     }
 
     /// A sentence for each condition that is met.
@@ -144,7 +144,7 @@ impl Ended {
     /// The results of `--verify` as text, with the verdicts last.
     #[must_use]
     pub fn verification(&self) -> Vec<String> {
-        table::verification(&self.whole())
+        table::verification(&self.judged())
     }
 
     /// Whether the run is [ok](BenchReport::ok), all that was to be verified is proved, and no condition is met. A
@@ -167,8 +167,8 @@ impl Ended {
         let error = |name: &str, source| BenchError::Output { path: folder.join(name).display().to_string(), source };
         let write = |name: &str, text: &str| fs::write(folder.join(name), text).map_err(|source| error(name, source));
         write(REPORT, &(self.json() + "\n"))?;
-        let whole = self.whole();
-        for (system, recording) in whole.systems().zip(&self.recordings) {
+        let judged = self.judged();
+        for (system, recording) in judged.systems().zip(&self.recordings) {
             let name = system.report.target.name();
             for (kind, recorder) in recording.total.kinds() {
                 write(&format!("{name}-{}.hgrm", kind.name()), &hgrm::format(&recorder.response))?;
@@ -182,14 +182,14 @@ impl Ended {
         write("latency.svg", &pictures::by_percentile(&plotted).svg()?)?;
         write("latency-over-time.svg", &pictures::latency_over_time(&plotted).svg()?)?;
         write("throughput.svg", &pictures::throughput(&plotted).svg()?)?;
-        write("report.html", &report_page::page(&whole, &plotted, &self.met(&self.conditions)).html())
+        write("report.html", &report_page::page(&judged, &plotted, &self.met(&self.conditions)).html())
     }
 
     /// Prints the report on standard output, as one JSON object or as a table.
     pub fn print(&self, json: bool) -> std::io::Result<()> {
         use std::io::Write as _;
         let mut out = std::io::stdout().lock();
-        writeln!(out, "{}", if json { self.json() } else { table::format_whole(&self.whole()) })?;
+        writeln!(out, "{}", if json { self.json() } else { table::format_judged(&self.judged()) })?;
         out.flush()
     }
 }

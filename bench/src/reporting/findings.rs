@@ -122,14 +122,14 @@ fn misses(system: &SystemReport, judges_rate: bool) -> Vec<String> {
 
 /// All figures of one system.
 #[derive(Clone, Copy, Debug, Serialize)]
-pub(crate) struct WholeSystem<'a> {
+pub(crate) struct JudgedSystem<'a> {
     #[serde(flatten)]
     pub(crate) report: &'a SystemReport,
     #[serde(flatten)]
     pub(crate) findings: &'a Findings,
 }
 
-impl WholeSystem<'_> {
+impl JudgedSystem<'_> {
     /// Whether the system did what was asked of it, and one line that says so. Only the default rate asks for a p99.
     pub(crate) fn goal(&self) -> (bool, String) {
         let system = self.report;
@@ -162,26 +162,26 @@ impl WholeSystem<'_> {
 
 /// A [`BenchReport`] with the findings of its systems.
 #[derive(Clone, Debug, Serialize)]
-pub(crate) struct WholeReport<'a> {
+pub(crate) struct JudgedReport<'a> {
     #[serde(flatten)]
-    pub(crate) first: WholeSystem<'a>,
-    rivals: Vec<WholeSystem<'a>>,
+    pub(crate) first: JudgedSystem<'a>,
+    rivals: Vec<JudgedSystem<'a>>,
     pub(crate) ratios: &'a [Ratio],
     pub(crate) floor: Option<Floor>,
     pub(crate) run: &'a RunFacts,
     pub(crate) host: &'a HostFacts,
 }
 
-impl<'a> WholeReport<'a> {
+impl<'a> JudgedReport<'a> {
     /// `findings` are those of the first system and of each rival.
     pub(crate) fn new(report: &'a BenchReport, findings: impl Fn(usize) -> &'a Findings) -> Self {
-        let whole = |place, report| WholeSystem { report, findings: findings(place) };
-        let rivals = (1..).zip(&report.rivals).map(|(place, rival)| whole(place, rival)).collect();
+        let judged = |place, report| JudgedSystem { report, findings: findings(place) };
+        let rivals = (1..).zip(&report.rivals).map(|(place, rival)| judged(place, rival)).collect();
         let BenchReport { system, ratios, floor, run, host, .. } = report;
-        Self { first: whole(0, system), rivals, ratios, floor: *floor, run, host }
+        Self { first: judged(0, system), rivals, ratios, floor: *floor, run, host }
     }
 
-    pub(crate) fn systems(&self) -> impl Iterator<Item = WholeSystem<'a>> {
+    pub(crate) fn systems(&self) -> impl Iterator<Item = JudgedSystem<'a>> {
         std::iter::once(self.first).chain(self.rivals.clone())
     }
 }

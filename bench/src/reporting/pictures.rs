@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::chart::{Across, Chart, Line, Mark, css};
-use super::findings::WholeSystem;
+use super::findings::JudgedSystem;
 use super::page::Block;
 use crate::figures::time;
 use crate::load::recorder::Recorder;
@@ -24,7 +24,7 @@ const STEPS: [(WriteStep, &str, u32); 6] = [
 
 /// A system with its histograms and its intervals.
 pub(super) struct Plotted<'a> {
-    pub(super) system: WholeSystem<'a>,
+    pub(super) system: JudgedSystem<'a>,
     pub(super) total: &'a Recorder,
     pub(super) intervals: Vec<Placed<'a>>,
 }

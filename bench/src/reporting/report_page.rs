@@ -2,7 +2,7 @@
 
 use std::time::{Duration, UNIX_EPOCH};
 
-use super::findings::{WholeReport, WholeSystem};
+use super::findings::{JudgedReport, JudgedSystem};
 use super::page::{Block, Grid, Page, Tile, Tone};
 use super::pictures::{self, Plotted};
 use super::report::Ratio;
@@ -17,7 +17,7 @@ const HINT: &str = "Point at a plot for its values. Drag to zoom all plots over 
     A click in a legend hides or shows a series.";
 
 /// `met` has a sentence for each condition of `--fail-if` that is met.
-pub(super) fn page(report: &WholeReport<'_>, systems: &[Plotted<'_>], met: &[String]) -> Page {
+pub(super) fn page(report: &JudgedReport<'_>, systems: &[Plotted<'_>], met: &[String]) -> Page {
     let first = report.first;
     let mut blocks = vec![Block::Note(table::head(report)), Block::Tiles(tiles(first))];
     let rivals = report.systems().skip(1).zip(report.ratios);
@@ -53,7 +53,7 @@ fn tile(name: &str, value: String, detail: String) -> Tile {
     Tile { name: name.to_owned(), value, detail, tone: Tone::Plain }
 }
 
-fn tiles(WholeSystem { report, findings }: WholeSystem<'_>) -> Vec<Tile> {
+fn tiles(JudgedSystem { report, findings }: JudgedSystem<'_>) -> Vec<Tile> {
     let offered = findings.asked_ops_s.map(|rate| format!("of {} offered", count(rate as f64)));
     let (latency, operations) = (report.latency_us, count(report.operations as f64));
     let errors = tile("errors", count(report.errors as f64), format!("of {operations} operations"));
@@ -67,7 +67,7 @@ fn tiles(WholeSystem { report, findings }: WholeSystem<'_>) -> Vec<Tile> {
 }
 
 /// The first system's figures divided by a rival's. Differences of up to a tenth get no colour: a round varies as much.
-fn ratios(first: WholeSystem<'_>, rival: WholeSystem<'_>, ratio: &Ratio) -> Vec<Tile> {
+fn ratios(first: JudgedSystem<'_>, rival: JudgedSystem<'_>, ratio: &Ratio) -> Vec<Tile> {
     let (name, theirs) = (rival.report.target.name(), rival.report);
     let rounds = theirs.rounds.len();
     let compared = |what: &str, ratio: Option<f64>, is_more_better: bool, theirs: String| {
@@ -95,7 +95,7 @@ fn ratios(first: WholeSystem<'_>, rival: WholeSystem<'_>, ratio: &Ratio) -> Vec<
 }
 
 /// Violations, what happened to the first system, and whether it did what was asked for.
-fn verdicts(report: &WholeReport<'_>, met: &[String]) -> Vec<Block> {
+fn verdicts(report: &JudgedReport<'_>, met: &[String]) -> Vec<Block> {
     let (mut blocks, mut proved) = (Vec::new(), Vec::new());
     for system in report.systems() {
         let Some(found) = &system.findings.verification else { continue };
@@ -121,7 +121,7 @@ fn verdicts(report: &WholeReport<'_>, met: &[String]) -> Vec<Block> {
 }
 
 /// What the nodes did, one row each. What the machine did is only counted; the plots show it.
-fn events(system: WholeSystem<'_>) -> Vec<Block> {
+fn events(system: JudgedSystem<'_>) -> Vec<Block> {
     let (mut grid, mut shown) = (Grid::new(["event", "second"]), system.findings.events.clone());
     let (all, of_machine) = (shown.sums(), [EventKind::Steal, EventKind::DiskStall, EventKind::OtherPrograms]);
     shown.listed.retain(|event| !of_machine.contains(&event.kind));

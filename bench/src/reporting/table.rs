@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 
 pub use crate::compat::format;
 use crate::figures::{LatencyPercentiles, count, time};
-use crate::reporting::findings::{WholeReport, WholeSystem};
+use crate::reporting::findings::{JudgedReport, JudgedSystem};
 use crate::reporting::page::{Grid, printable};
 use crate::reporting::report::{NodeReport, SystemReport};
 use crate::watch::steps;
@@ -13,7 +13,7 @@ use crate::watch::steps;
 /// More events than this are only counted.
 const EVENTS_SHOWN_MAX: usize = 6;
 
-pub(crate) fn format_whole(report: &WholeReport<'_>) -> String {
+pub(crate) fn format_judged(report: &JudgedReport<'_>) -> String {
     let mut lines = vec![head(report), rows(report).text()];
     for system in report.systems() {
         lines.extend(notes(system));
@@ -29,7 +29,7 @@ pub(crate) fn format_whole(report: &WholeReport<'_>) -> String {
 }
 
 /// The violations, and then each system's verdict.
-pub(crate) fn verification(report: &WholeReport<'_>) -> Vec<String> {
+pub(crate) fn verification(report: &JudgedReport<'_>) -> Vec<String> {
     let verified =
         || report.systems().filter_map(|it| Some((it.report.target.name(), it.findings.verification.as_ref()?)));
     let violations =
@@ -38,7 +38,7 @@ pub(crate) fn verification(report: &WholeReport<'_>) -> Vec<String> {
 }
 
 /// The ratios to the rivals and to the floor.
-pub(crate) fn comparisons(report: &WholeReport<'_>) -> Vec<String> {
+pub(crate) fn comparisons(report: &JudgedReport<'_>) -> Vec<String> {
     let mut text = String::new();
     for ratio in report.ratios {
         let part = |name: &str, value: Option<f64>| value.map_or(String::new(), |v| format!("  {name} {v:.2}x"));
@@ -75,7 +75,7 @@ pub(crate) fn comparisons(report: &WholeReport<'_>) -> Vec<String> {
 }
 
 /// The load in one line.
-pub(crate) fn head(report: &WholeReport<'_>) -> String {
+pub(crate) fn head(report: &JudgedReport<'_>) -> String {
     let (system, findings, run) = (report.first.report, report.first.findings, report.run);
     let load = if system.mode == "open" {
         format!(
@@ -135,14 +135,14 @@ const ROWS_OF_COST: &[TableRow] = &[
 ];
 
 /// The table of a report, with a column for each system.
-pub(crate) fn rows(report: &WholeReport<'_>) -> Grid {
+pub(crate) fn rows(report: &JudgedReport<'_>) -> Grid {
     figures(&report.systems().map(|system| (system.report.target.name(), system)).collect::<Vec<_>>())
 }
 
 /// The figures of these systems, each under its name.
-pub(crate) fn figures(columns: &[(&str, WholeSystem<'_>)]) -> Grid {
+pub(crate) fn figures(columns: &[(&str, JudgedSystem<'_>)]) -> Grid {
     let systems = || columns.iter().map(|column| column.1);
-    let row = |name: &str, read: &dyn Fn(WholeSystem<'_>) -> String| -> Vec<String> {
+    let row = |name: &str, read: &dyn Fn(JudgedSystem<'_>) -> String| -> Vec<String> {
         std::iter::once(name.to_owned()).chain(systems().map(read)).collect()
     };
     let plain = |it: &TableRow| row(it.0, &|system| it.1(system.report));
@@ -165,7 +165,7 @@ pub(crate) fn figures(columns: &[(&str, WholeSystem<'_>)]) -> Grid {
 }
 
 /// Settings and details of one system.
-pub(crate) fn notes(system: WholeSystem<'_>) -> Vec<String> {
+pub(crate) fn notes(system: JudgedSystem<'_>) -> Vec<String> {
     let (system, mut notes) = (system.report, Vec::new());
     if !system.settings.is_empty() {
         notes
@@ -185,13 +185,13 @@ pub(crate) fn notes(system: WholeSystem<'_>) -> Vec<String> {
 }
 
 /// The reasons to read the figures of one system with care.
-pub(crate) fn warnings(system: WholeSystem<'_>) -> Vec<String> {
+pub(crate) fn warnings(system: JudgedSystem<'_>) -> Vec<String> {
     let warnings = system.report.warnings.iter().map(|warning| format!("warning: {warning}"));
     let generator = system.findings.generator.limit.iter().map(|why| format!("the generator was the limit: {why}"));
     named(system.report, warnings.chain(generator))
 }
 
-fn events(system: WholeSystem<'_>) -> Vec<String> {
+fn events(system: JudgedSystem<'_>) -> Vec<String> {
     let events = &system.findings.events.listed;
     if events.len() <= EVENTS_SHOWN_MAX {
         return named(system.report, events.iter().map(|event| format!("at {:.1} s {}", event.at_s, event.text)));
@@ -211,7 +211,7 @@ fn node(node: &NodeReport) -> String {
 }
 
 /// The machine in one line.
-pub(crate) fn host(report: &WholeReport<'_>) -> String {
+pub(crate) fn host(report: &JudgedReport<'_>) -> String {
     let mut text = report.host.summary();
     for disk in &report.host.disks {
         let cache = disk.write_cache.as_deref().unwrap_or("unknown");

@@ -21,7 +21,7 @@ pub struct Arguments {
     /// The frozen flags.
     pub bench: BenchArgs,
     /// The others.
-    pub more: RunArgs,
+    pub run: RunArgs,
     /// Whether every single operation is kept.
     pub keeps_samples: bool,
     /// What the user must know about this run. They become warnings of its report.
@@ -32,8 +32,8 @@ pub struct Arguments {
 }
 
 impl Arguments {
-    pub(crate) fn of(bench: BenchArgs, more: RunArgs) -> Self {
-        Self { bench, more, keeps_samples: false, warnings: Vec::new(), given: BTreeSet::new(), file: None }
+    pub(crate) fn of(bench: BenchArgs, run: RunArgs) -> Self {
+        Self { bench, run, keeps_samples: false, warnings: Vec::new(), given: BTreeSet::new(), file: None }
     }
 
     /// Reads the workload file, if there is one, and finds contradictions.
@@ -46,11 +46,11 @@ impl Arguments {
             let names = if path.exists() { "" } else { "; give a, b, c, d, e, f, cas or a file" };
             let refused = |problem: String| format!("--workload {name}: {problem}{names}");
             let mut file = WorkloadFile::read(&path).map_err(refused)?;
-            self.more.of_file = Some(file.apply(&mut self.bench, &|flag| self.given.contains(flag)).map_err(refused)?);
+            self.run.of_file = Some(file.apply(&mut self.bench, &|flag| self.given.contains(flag)).map_err(refused)?);
             let ignored = file.ignored().join(", ");
             self.warnings.extend((!ignored.is_empty()).then(|| format!("{name}: ignored properties: {ignored}")));
         }
-        self.more.validate(&self.bench).map_err(|error| error.to_string())
+        self.run.validate(&self.bench).map_err(|error| error.to_string())
     }
 }
 
@@ -104,7 +104,7 @@ impl FromArgMatches for Arguments {
         let mut all = Self::of(BenchArgs::from_arg_matches(matches)?, RunArgs::from_arg_matches(matches)?);
         let given = matches.ids().filter(|id| matches.value_source(id.as_str()) == Some(ValueSource::CommandLine));
         all.given = given.map(ToString::to_string).collect();
-        if all.more.workload == Some(Mix::File) {
+        if all.run.workload == Some(Mix::File) {
             all.file = matches.get_raw("workload").and_then(|mut values| values.next()).map(PathBuf::from);
         }
         Ok(all)

@@ -97,7 +97,7 @@ impl<'a> SystemRounds<'a> {
         cluster: &Cluster,
         asking: Asking<'a>,
     ) -> Result<Self, BenchError> {
-        let (more, is_ringraft) = (&args.more, name == TargetName::Ringraft);
+        let (run, is_ringraft) = (&args.run, name == TargetName::Ringraft);
         let endpoints = listed(&match name {
             TargetName::Ringraft if cluster.endpoints.is_empty() => args.endpoints.clone(),
             TargetName::Ringraft => cluster.endpoints.clone(),
@@ -110,11 +110,11 @@ impl<'a> SystemRounds<'a> {
         }
         let given = Some(cluster.servers.clone()).filter(|servers| is_ringraft && !servers.is_empty());
         let mut recording = Recording::default();
-        recording.findings.workload = more.workload;
-        recording.findings.mix = more.blend().map(|blend| blend.description());
+        recording.findings.workload = run.workload;
+        recording.findings.mix = run.blend().map(|blend| blend.description());
         recording.findings.asked_ops_s = (!args.closed).then_some(args.rate);
-        recording.findings.value_bytes_max = more.value_size_max.unwrap_or(args.value_size) as usize;
-        (recording.findings.generator.processes, recording.findings.generator.threads) = (1, more.threads);
+        recording.findings.value_bytes_max = run.value_size_max.unwrap_or(args.value_size) as usize;
+        (recording.findings.generator.processes, recording.findings.generator.threads) = (1, run.threads);
         Ok(Self {
             name,
             args,
@@ -142,7 +142,7 @@ impl<'a> SystemRounds<'a> {
 
     /// Connects the threads of a round.
     pub(super) fn connect(&self, round: u32, clock: MonotonicClock) -> Result<Vec<Worker>, BenchError> {
-        let (name, args, more, threads) = (self.name, self.args, &self.args.more, u64::from(self.args.more.threads));
+        let (name, args, run, threads) = (self.name, self.args, &self.args.run, u64::from(self.args.run.threads));
         let (endpoints, first_new_key, writes) = (&self.endpoints, self.first_new_key, self.writes);
         let workers = on_threads((0..threads).map(|number| Share { number, threads }), |share| {
             let connections = share.of(args.connections.into()).max(1) as usize;
@@ -152,7 +152,7 @@ impl<'a> SystemRounds<'a> {
             endpoints.rotate_left(first);
             let seed = args.seed.wrapping_add(u64::from(round) << 32 | share.number << 48);
             let options = WorkloadOptions { seed, ..args.workload() };
-            let workload = Workload::varied(options, more.variety(args, share, first_new_key, writes));
+            let workload = Workload::varied(options, run.variety(args, share, first_new_key, writes));
             Ok(Worker { share, target: connect(name, args, &endpoints, connections, clock)?, workload })
         });
         workers.map_err(|source| self.failed(source))
@@ -174,11 +174,11 @@ impl<'a> SystemRounds<'a> {
             self.uncounted = Some(reason);
         }
         // Deletes remove keys, and the check of a round begins with the preloaded values.
-        if args.preloads() && (self.rounds.is_empty() || args.deletes || self.args.more.verify) {
+        if args.preloads() && (self.rounds.is_empty() || args.deletes || self.args.run.verify) {
             self.preload(&mut workers, &clock, stop)?;
         }
         // An interrupted preload has left keys with unknown values.
-        if self.args.more.verify && stop.load(Ordering::Relaxed) {
+        if self.args.run.verify && stop.load(Ordering::Relaxed) {
             return Ok(());
         }
         let steal_threads = args.steal.map(|percent| StealThreads::start(percent, args.steal_seed)).transpose();
@@ -194,7 +194,7 @@ impl<'a> SystemRounds<'a> {
         self.facts = workers[0].target.facts();
         self.facts.connections = workers.iter().map(|worker| worker.target.facts().connections).sum();
         if let Some(sessions) = self.facts.settings.get_mut("sessions") {
-            *sessions = format!("on, {} per group", args.connections.max(self.args.more.threads));
+            *sessions = format!("on, {} per group", args.connections.max(self.args.run.threads));
         }
         self.first_new_key = workers.iter().map(|worker| worker.workload.first_new_key()).fold(0, u64::max);
         self.writes = workers.iter().map(|worker| worker.workload.writes).fold(0, u64::max);
@@ -233,7 +233,7 @@ impl<'a> SystemRounds<'a> {
     /// Decides when the load begins. If `--start-at` has passed, the warm-up is shortened.
     fn schedule<'b>(&mut self, clock: &'b MonotonicClock, mut load: LoadSpec, stop: &'b AtomicBool) -> TeamLoad<'b> {
         let mut start_ns = clock.now() + LEAD_NS;
-        match self.args.more.start_at.map(|at| at.duration_since(SystemTime::now())) {
+        match self.args.run.start_at.map(|at| at.duration_since(SystemTime::now())) {
             Some(Ok(early)) => start_ns += early.as_nanos() as u64,
             Some(Err(late)) => {
                 load.warmup_ns = load.warmup_ns.saturating_sub(late.duration().as_nanos() as u64);
@@ -249,7 +249,7 @@ impl<'a> SystemRounds<'a> {
     fn collector(&self, team: &TeamLoad<'_>) -> Collector {
         let window_start_ns = team.start_ns + team.load.warmup_ns;
         let now_unix_ns = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |elapsed| elapsed.as_nanos() as u64);
-        let threads = self.args.more.threads as usize;
+        let threads = self.args.run.threads as usize;
         Collector {
             clock: *team.clock,
             window_start_ns,
@@ -261,7 +261,7 @@ impl<'a> SystemRounds<'a> {
             tracer: self.asking.news.map(|_| Tracer::new(steps::clock_began_ns(team.clock))),
             verifier: self
                 .args
-                .more
+                .run
                 .verify
                 .then(|| Verifier::new(self.args.workload(), threads, window_start_ns, self.failed_writes.clone())),
             label: self.shows_progress().then_some(self.name.name()),
@@ -290,7 +290,7 @@ impl<'a> SystemRounds<'a> {
                 .then(|| scope.spawn(move || machine::watch_beside(sampler, clock, scratch, count_flushes, &edges)));
             let mut observer = RunObserver::new(&self.sampler, String::new(), false);
             (observer.begun, observer.edge) = (Some(begun), Some(edge));
-            let journal = |thread| Journal::new(sender.clone(), thread, self.args.more.verify);
+            let journal = |thread| Journal::new(sender.clone(), thread, self.args.run.verify);
             let mut journals: Vec<Journal> = (0..workers.len()).map(journal).collect();
             let common = Mutex::new(CommonWindow { observer, collector: sender, running: workers.len(), completed: 0 });
             let (outcome, busiest) = team.run(workers, &mut journals, &common)?;
@@ -316,7 +316,7 @@ impl<'a> SystemRounds<'a> {
         journals: Vec<Journal>,
         clock: &MonotonicClock,
     ) -> Result<u64, TargetError> {
-        if !self.args.more.verify {
+        if !self.args.run.verify {
             return Ok(0);
         }
         let (load, system, is_shown) = (self.args.preload_load(), self.name.name(), self.shows_progress());

@@ -61,7 +61,7 @@ pub(crate) fn measure_asking(
     signals: RunSignals<'_>,
 ) -> Result<Ended, BenchError> {
     let mut arguments = arguments.clone();
-    arguments.bench = arguments.more.applied_to(&arguments.bench);
+    arguments.bench = arguments.run.applied_to(&arguments.bench);
     let args = &arguments;
     args.validate()?;
     check_rights(args)?;
@@ -103,7 +103,7 @@ pub(crate) fn measure_asking(
         report,
         samples,
         window_start_ns,
-        conditions: args.more.fail_if.clone(),
+        conditions: args.run.fail_if.clone(),
         keys_written: systems[0].first_new_key,
         devices: systems[0].sampler.devices().clone(),
         recordings: systems.into_iter().map(|system| system.recording).collect(),

@@ -6,16 +6,16 @@
 //! - The cluster digest covers the values that all nodes must share: the `shared` settings and the node ids.
 //! - Settings marked `reload` can change while the node runs. All others need a restart.
 //!
-//! The list in this file is frozen: a new setting goes into `added.rs`.
+//! The list in this file is frozen: a new setting goes into `local.rs`.
 //! This module writes no files. The data directory is managed by `identity.rs`.
 
-pub(crate) mod added;
 mod certificates;
 mod declare;
 mod descriptors;
 mod file;
 mod foreign;
 mod load;
+pub(crate) mod local;
 pub(crate) mod memory;
 mod resolved;
 mod stored;
@@ -26,11 +26,11 @@ mod yaml;
 use std::fmt::Display;
 use std::path::PathBuf;
 
-use added::AddedSettings;
 pub use declare::{GivenSettings, SettingInfo};
 use declare::{help_of_text, help_text, is_reloaded, is_shared, settings, shared_note};
 pub use file::{Format, complete_file, default_file};
 pub use foreign::ForeignFlags;
+use local::LocalSettings;
 pub use resolved::Resolved;
 pub use valid::ValidNodeConfig;
 pub(crate) use valid::digest_of;
@@ -68,9 +68,9 @@ pub struct NodeArgs {
 }
 
 /// Every setting but `config` and `init`: first those of [`NodeConfig`], then the added ones.
-pub const SETTINGS: &[SettingInfo] = &declare::joined::<{ NodeConfig::SETTINGS.len() + AddedSettings::SETTINGS.len() }>(
+pub const SETTINGS: &[SettingInfo] = &declare::joined::<{ NodeConfig::SETTINGS.len() + LocalSettings::SETTINGS.len() }>(
     NodeConfig::SETTINGS,
-    AddedSettings::SETTINGS,
+    LocalSettings::SETTINGS,
 );
 
 settings! {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use ringraft_net::internal::{MESSAGE_CHARS_MAX, excerpt};
 use ringraft_net::tls::Mode;
 
-use super::added::AddedSettings;
+use super::local::LocalSettings;
 use super::{NodeConfig, NodeConfigError, Switch, values};
 use crate::address::Address;
 
@@ -18,7 +18,7 @@ pub struct Resolved {
     /// The values of the settings that [`NodeConfig`] has a field for. [`Resolved::values`] has all.
     pub config: NodeConfig,
     /// The values of the others.
-    pub(super) added: AddedSettings,
+    pub(super) local: LocalSettings,
     /// The origin of each non-default value: a flag, an environment variable, a file, or another setting.
     pub origins: BTreeMap<&'static str, String>,
     /// Warnings for the operator about settings that do not take effect as given.
@@ -33,13 +33,13 @@ impl Resolved {
     /// Every setting and its value, in the order of [`SETTINGS`](super::SETTINGS).
     #[must_use]
     pub fn values(&self) -> Vec<(&'static str, String)> {
-        [self.config.values(), self.added.values()].concat()
+        [self.config.values(), self.local.values()].concat()
     }
 
     /// Reads one value; the error says what is wrong with it.
     pub(super) fn assign(&mut self, key: &str, text: &str) -> Result<(), String> {
-        let is_added = AddedSettings::SETTINGS.iter().any(|info| info.key == key);
-        if is_added { self.added.assign(key, text) } else { self.config.assign(key, text) }
+        let is_added = LocalSettings::SETTINGS.iter().any(|info| info.key == key);
+        if is_added { self.local.assign(key, text) } else { self.config.assign(key, text) }
     }
 
     /// Sets one setting.

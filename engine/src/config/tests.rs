@@ -451,7 +451,7 @@ fn an_added_setting_is_read_shown_and_handed_on_like_the_others() {
     assert_eq!(loaded(&with_required(&[])).tuning(), crate::ports::settings::Tuning::default());
     let config = loaded(&with_required(&["--redis-keys-max=7"]));
     assert_eq!(config.tuning().redis_keys_max, 7);
-    assert_eq!(config.with(NodeConfig { groups: 9, ..NodeConfig::clone(&config) }).unwrap().added(), config.added());
+    assert_eq!(config.with(NodeConfig { groups: 9, ..NodeConfig::clone(&config) }).unwrap().local(), config.local());
     assert!(
         complete_file(&read_file("a.yaml", b"redis_keys_max: 8").unwrap()).unwrap().contains("redis_keys_max = 8\n")
     );

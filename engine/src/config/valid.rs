@@ -11,7 +11,7 @@ use ringraft_net::tls::Mode;
 use ringraft_raft::{Config, GroupId, Membership, NodeId};
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::added::AddedSettings;
+use super::local::LocalSettings;
 use super::memory::BUDGET_BYTES_MIN;
 use super::{NodeConfig, NodeConfigError, Resolved, SETTINGS, Switch};
 use crate::address::Address;
@@ -38,7 +38,7 @@ const RECORD_OVERHEAD_BYTES: usize = 4096;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ValidNodeConfig(
     NodeConfig,
-    AddedSettings,
+    LocalSettings,
     /// The values that were asked for, if some may have been lowered to fit the machine.
     pub(super) Vec<(&'static str, String)>,
 );
@@ -77,16 +77,16 @@ impl NodeConfig {
     /// # Errors
     /// The first violation, with its remedy.
     pub fn validate(self) -> Result<ValidNodeConfig, NodeConfigError> {
-        self.validate_with(AddedSettings::default())
+        self.validate_with(LocalSettings::default())
     }
 
-    fn validate_with(self, added: AddedSettings) -> Result<ValidNodeConfig, NodeConfigError> {
+    fn validate_with(self, local: LocalSettings) -> Result<ValidNodeConfig, NodeConfigError> {
         self.check_bounds()?;
-        added.check_bounds()?;
+        local.check_bounds()?;
         self.check_required()?;
         self.check_addresses()?;
         self.check_relations()?;
-        let config = ValidNodeConfig(self, added, Vec::new());
+        let config = ValidNodeConfig(self, local, Vec::new());
         let moved = config.moved_addresses();
         relation(!moved.values().any(|new| moved.contains_key(new)), || {
             String::from(
@@ -269,7 +269,7 @@ impl Resolved {
     /// # Errors
     /// The first violation, with its remedy.
     pub fn validate(&self) -> Result<ValidNodeConfig, NodeConfigError> {
-        self.config.clone().validate_with(self.added.clone())
+        self.config.clone().validate_with(self.local.clone())
     }
 
     /// Checks values and relations. Missing settings get placeholders, because flags may supply them later.
@@ -291,7 +291,7 @@ impl Resolved {
                 .assign(key, &value)
                 .map_err(|problem| NodeConfigError::value(super::info(key).key, &value, "check", problem))?;
         }
-        config.validate_with(self.added.clone()).map(drop)
+        config.validate_with(self.local.clone()).map(drop)
     }
 }
 
@@ -299,7 +299,7 @@ impl ValidNodeConfig {
     /// The settings that [`NodeConfig`] has no field for.
     #[doc(hidden)]
     #[must_use]
-    pub fn added(&self) -> &AddedSettings {
+    pub fn local(&self) -> &LocalSettings {
         &self.1
     }
 
@@ -444,8 +444,8 @@ impl ValidNodeConfig {
 
     /// The added settings of a shard.
     pub(crate) fn tuning(&self) -> Tuning {
-        let added = self.added();
-        Tuning { redis_keys_max: added.redis_keys_max as usize, spreads_leaders: added.spread_leaders == Switch::On }
+        let local = self.local();
+        Tuning { redis_keys_max: local.redis_keys_max as usize, spreads_leaders: local.spread_leaders == Switch::On }
     }
 
     /// The settings of one shard. `topology` and `initial` come from the data directory. `incarnation` identifies this
@@ -489,7 +489,7 @@ impl ValidNodeConfig {
     /// The new values conflict with settings that cannot be reloaded.
     pub fn with_reloaded(&self, new: &Self) -> Result<(Self, Reloaded), NodeConfigError> {
         let resolved =
-            |valid: &Self| Resolved { config: valid.0.clone(), added: valid.1.clone(), ..Resolved::default() };
+            |valid: &Self| Resolved { config: valid.0.clone(), local: valid.1.clone(), ..Resolved::default() };
         let mut next = resolved(self);
         let mut reloaded = Reloaded::default();
         for (info, ((key, before), (_, after))) in
@@ -506,8 +506,8 @@ impl ValidNodeConfig {
                 .map_err(|problem| NodeConfigError::value(key, &after, "the configuration", problem))?;
             reloaded.changed.push((key.to_owned(), after));
         }
-        let Self(config, added, _) = next.validate()?;
-        Ok((Self(config, added, self.2.clone()), reloaded))
+        let Self(config, local, _) = next.validate()?;
+        Ok((Self(config, local, self.2.clone()), reloaded))
     }
 
     /// Whether a setting differs only because it follows from others, such as a cache from the memory budget.

@@ -9,7 +9,7 @@ use super::HostError;
 use super::threads::ShardThreads;
 use super::waiting::{Signal, ThisThread, in_glommio};
 use crate::config::NodeConfig;
-use crate::config::added::IoBackend;
+use crate::config::local::IoBackend;
 
 /// An open log and its disk.
 pub struct BareLog {

@@ -39,7 +39,7 @@ use self::startup::{old_peers, start};
 use self::supervision::service::Service;
 use self::supervision::signals;
 use self::threads::ShardThreads;
-use crate::config::added::IoBackend;
+use crate::config::local::IoBackend;
 use crate::config::{NodeConfig, Switch, ValidNodeConfig};
 use crate::data_dir::layout;
 use crate::exit;
@@ -233,7 +233,7 @@ pub fn run_as(
 ) -> Result<(), HostError> {
     end_on_panic();
     let stop = Arc::new(AtomicBool::new(false));
-    signals::stop_after(Duration::from_millis(config.added().stop_delay_ms), observer.stopping(), Arc::clone(&stop))
+    signals::stop_after(Duration::from_millis(config.local().stop_delay_ms), observer.stopping(), Arc::clone(&stop))
         .map_err(|error| HostError::Setup { what: "a signal handler", reason: error.to_string() })?;
     if config.open_network == Switch::Off
         && let Some(address) = config.open_address()
@@ -254,7 +254,7 @@ pub fn run_as(
         let (config, counters, node) = (Arc::clone(&config), counters.clone(), Arc::clone(&node));
         move |shard: u16, fallback| start::run(shard, fallback, config, Arc::clone(&counters[usize::from(shard)]), node)
     };
-    let executors = ShardThreads::start(&config, config.added().io_backend, run)?;
+    let executors = ShardThreads::start(&config, config.local().io_backend, run)?;
     let done = Arc::new(AtomicBool::new(false));
     let (mut service, watched) = (Service::of_environment(), Arc::clone(&node));
     let on_round = move || service.round(&watched);
@@ -359,7 +359,7 @@ impl NodeContext {
         let board = NodeBoard::new(Arc::new(topology)).with_services(config.services());
         let mut board = board.with_introductions(introductions);
         board.resources_mut().memory_budget_bytes = config.memory_budget_bytes();
-        board.zone.clone_from(&config.added().zone.0);
+        board.zone.clone_from(&config.local().zone.0);
         let budget_before = std::fs::read_to_string(data_directory.join(layout::BUDGET)).unwrap_or_default();
         board.start_as(
             data_directory.join(layout::DRAINED).exists(),

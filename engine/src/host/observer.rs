@@ -18,8 +18,8 @@ use super::NodeContext;
 use super::logging::standard_error;
 use super::machine::clock::now_us;
 use crate::config::ValidNodeConfig;
-use crate::metrics::added::WholeSample;
 use crate::metrics::exposition::render_whole;
+use crate::metrics::readings::NodeReadings;
 use crate::metrics::record::Transition;
 use crate::metrics::requests::RequestStats;
 use crate::metrics::{NodeSample, ProcessSample};
@@ -82,20 +82,20 @@ impl Observer {
     #[must_use]
     pub fn metrics(&self) -> String {
         let Some(node) = self.node.get() else {
-            return render_whole(WholeSample {
-                frozen: NodeSample::new(Vec::new(), process()),
-                ..WholeSample::default()
+            return render_whole(NodeReadings {
+                sample: NodeSample::new(Vec::new(), process()),
+                ..NodeReadings::default()
             });
         };
         let certificate_ends_us = node.tls.keys().map_or(0, |keys| keys.expires().saturating_mul(1_000_000));
         let (plain_connections, plain_connections_ever) = node.tls.plain();
         let process = ProcessSample { certificate_ends_us, plain_connections, plain_connections_ever, ..process() };
         let board = node.board();
-        let (samples, added) = (board.samples(), board.added_samples());
+        let (samples, readings) = (board.samples(), board.readings());
         drop(board);
         let mut requests = self.requests.lock().unwrap_or_else(PoisonError::into_inner).clone();
-        added.iter().for_each(|shard| requests.add(&shard.requests));
-        render_whole(WholeSample { frozen: NodeSample::new(samples, process), added, requests })
+        readings.iter().for_each(|shard| requests.add(&shard.requests));
+        render_whole(NodeReadings { sample: NodeSample::new(samples, process), readings, requests })
     }
 
     /// The current access rights. Before the node runs, only nodes have rights, unless TLS is off.

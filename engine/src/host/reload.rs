@@ -107,7 +107,7 @@ impl Reloader {
             Err(problem) => Some(format!("its new configuration is not in force. Correct it, and reload: {problem}")),
         };
         board.tuning = Some(self.current.tuning());
-        board.zone.clone_from(&self.current.added().zone.0);
+        board.zone.clone_from(&self.current.local().zone.0);
         board.reloaded(asked.unwrap_or(0), live, outcome);
     }
 

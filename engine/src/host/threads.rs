@@ -13,7 +13,7 @@ use tracing::error;
 use super::machine::environment;
 use super::{HostError, waiting};
 use crate::config::NodeConfig;
-use crate::config::added::IoBackend;
+use crate::config::local::IoBackend;
 
 type Ended = Result<(), HostError>;
 

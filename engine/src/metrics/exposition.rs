@@ -10,9 +10,9 @@ use prometheus_client::encoding::{DescriptorEncoder, EncodeLabelSet, MetricEncod
 use prometheus_client::metrics::MetricType;
 use prometheus_client::registry::{Registry, Unit};
 
-use super::added::WholeSample;
 use super::histogram::Histogram;
 use super::list::{METRICS, Metric, MetricKind, Values};
+use super::readings::NodeReadings;
 use super::record::ReplicaState;
 use super::sample::by_reason;
 use crate::background::Task;
@@ -22,7 +22,7 @@ pub use crate::compat::render;
 pub const CONTENT_TYPE: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
 /// All metrics of a node as text.
-pub(crate) fn render_whole(node: WholeSample) -> String {
+pub(crate) fn render_whole(node: NodeReadings) -> String {
     let mut registry = Registry::default();
     registry.register_collector(Box::new(Exposition(node)));
     let mut out = String::with_capacity(64 << 10);
@@ -33,7 +33,7 @@ pub(crate) fn render_whole(node: WholeSample) -> String {
 }
 
 #[derive(Debug)]
-struct Exposition(WholeSample);
+struct Exposition(NodeReadings);
 
 impl Collector for Exposition {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> Result<(), fmt::Error> {
@@ -41,7 +41,7 @@ impl Collector for Exposition {
     }
 }
 
-fn encode(metric: &Metric, node: &WholeSample, encoder: &mut DescriptorEncoder<'_>) -> Result<(), fmt::Error> {
+fn encode(metric: &Metric, node: &NodeReadings, encoder: &mut DescriptorEncoder<'_>) -> Result<(), fmt::Error> {
     let unit = match metric.unit() {
         "seconds" => Some(Unit::Seconds),
         "bytes" => Some(Unit::Bytes),
@@ -65,7 +65,7 @@ struct Family<'a, 'e> {
 }
 
 impl Family<'_, '_> {
-    fn write(mut self, node: &WholeSample) -> Result<(), fmt::Error> {
+    fn write(mut self, node: &NodeReadings) -> Result<(), fmt::Error> {
         match self.metric.values {
             Values::Node(number) => self.plain(number(node)),
             Values::NodeAndGroups(of_node, of_group) => {
@@ -99,7 +99,7 @@ impl Family<'_, '_> {
                 .into_iter()
                 .try_for_each(|state| self.labelled(&[("state", state.name())], node.sums.states[state as usize])),
             Values::Tasks => Task::ALL.into_iter().try_for_each(|(task, name)| {
-                self.labelled(&[("task", name)], node.sum_added(|shard| shard.background_us[task as usize]))
+                self.labelled(&[("task", name)], node.sum_readings(|shard| shard.background_us[task as usize]))
             }),
             Values::Info => {
                 let id = node.shards.first().map_or(0, |shard| shard.node);

@@ -4,13 +4,13 @@
 //! Values shown in seconds are stored in microseconds.
 //! Names that begin with `raft_` are those of common Raft dashboards. Our own begin with `ringraft_`.
 
-use super::added::WholeSample;
 use super::histogram::Histogram;
+use super::readings::NodeReadings;
 use super::record::Tally;
 use super::sample::{FollowerSample, GroupSample, NodeSample, ShardSample};
 
 /// Extracts a value from a node's sample.
-type OfNode = fn(&WholeSample) -> u64;
+type OfNode = fn(&NodeReadings) -> u64;
 /// Extracts a value from a replica's sample.
 type OfGroup = fn(&GroupSample) -> u64;
 
@@ -28,7 +28,7 @@ pub(super) enum Values {
     /// One per `shard`.
     Shards(fn(&ShardSample) -> u64),
     /// Counts by `reason`.
-    Reasons(fn(&WholeSample) -> &Tally),
+    Reasons(fn(&NodeReadings) -> &Tally),
     /// Counts by `group` and `reason`.
     GroupReasons,
     /// The time of background work by `task`.
@@ -36,7 +36,7 @@ pub(super) enum Values {
     /// Replicas by `state`.
     States,
     /// A histogram, with the lowest and highest bucket to show.
-    Histogram(fn(&WholeSample) -> &Histogram, u64, u64),
+    Histogram(fn(&NodeReadings) -> &Histogram, u64, u64),
     /// Requests by `protocol` and `outcome`.
     Requests,
     /// Their histograms by `protocol` and `kind`, with the lowest and highest bucket to show.
@@ -137,7 +137,7 @@ pub const METRICS: &[Metric] = &[
     metric("ringraft_log_entries_total", Node(|node| node.tally.entries), "Entries added to the logs of all groups."),
     metric("ringraft_commits_total", Node(|node| node.tally.commits), "Entries of all groups committed since the replicas began to serve."),
     metric("ringraft_elections_total", Node(|node| node.tally.elections), "Elections of all groups that this node started."),
-    metric("ringraft_unplanned_elections_total", Node(|node| node.sum_added(|shard| shard.unplanned_elections)),
+    metric("ringraft_unplanned_elections_total", Node(|node| node.sum_readings(|shard| shard.unplanned_elections)),
         "Elections that this node started because it heard no leader. Handovers, as at a clean stop, do not count."),
     metric("ringraft_node_info", Info, "The id and the release of this node."),
     metric("ringraft_topology_epoch", Node(|node| node.largest(|shard| shard.topology_epoch)),
@@ -158,7 +158,7 @@ pub const METRICS: &[Metric] = &[
         "Write requests of clients that this node proposed as a leader."),
     metric("ringraft_applied_entries_total", Node(|node| node.tally.applied), "Entries applied."),
     metric("ringraft_reads_total", Node(|node| node.sum(|shard| shard.counters.reads)), "Reads answered."),
-    metric("ringraft_redis_keys_refused_total", Node(|node| node.sum_added(|shard| shard.counters.redis_keys_refused)),
+    metric("ringraft_redis_keys_refused_total", Node(|node| node.sum_readings(|shard| shard.counters.redis_keys_refused)),
         "`KEYS` commands that were refused because of `redis_keys_max`."),
     metric("ringraft_lease_reads_total", Node(|node| node.sum(|shard| shard.counters.lease_reads)),
         "Reads that this node answered as a leader with a lease."),
@@ -257,13 +257,13 @@ pub const METRICS: &[Metric] = &[
         "How far the clock of this node is from those of the other nodes, ahead or behind; 0 if they agree."),
     metric("ringraft_log_time_ahead_seconds", Node(|node| node.largest(|shard| shard.room.log_time_ahead_ms.saturating_mul(1_000))),
         "How far the time of a group's log is ahead of the clocks, because they were set back."),
-    metric("ringraft_log_time_behind_seconds", Node(|node| node.largest_added(|shard| shard.log_time_behind_ms.saturating_mul(1_000))),
+    metric("ringraft_log_time_behind_seconds", Node(|node| node.largest_reading(|shard| shard.log_time_behind_ms.saturating_mul(1_000))),
         "How far the time of a group's log is behind the clocks, because they have jumped ahead."),
-    metric("ringraft_node_slow", Node(|node| node.largest_added(|shard| shard.is_slow.into())),
+    metric("ringraft_node_slow", Node(|node| node.largest_reading(|shard| shard.is_slow.into())),
         "1 if the disk or the network of a shard is far slower than those of the other nodes, so that it hands its groups over."),
-    metric("ringraft_node_drained", Node(|node| node.largest_added(|shard| shard.is_drained.into())),
+    metric("ringraft_node_drained", Node(|node| node.largest_reading(|shard| shard.is_drained.into())),
         "1 if an operator has told this node to lead no group."),
-    metric("ringraft_needs_operator", Node(|node| node.largest_added(|shard| shard.needs_operator.into())),
+    metric("ringraft_needs_operator", Node(|node| node.largest_reading(|shard| shard.needs_operator.into())),
         "1 if a replica cannot get back until an operator acts. `ringraft status` says what to do."),
     metric("ringraft_warnings", Node(|node| node.sum(|shard| shard.warnings)), "Number of warnings that `ringraft status` shows for this node."),
 
@@ -326,7 +326,7 @@ pub const METRICS: &[Metric] = &[
         "Connections to this node that were not TLS, those to `metrics_address` and `pprof_address` not counted."),
     metric("ringraft_certificate_expiry_seconds", Node(|node| node.process.certificate_ends_us),
         "When the certificate of this node, an intermediate one or their authority ends, whichever is first, in seconds since 1970; 0 when it has none."),
-    metric("ringraft_backup_time_seconds", Node(|node| node.largest_added(|shard| shard.backup_ms.saturating_mul(1_000))),
+    metric("ringraft_backup_time_seconds", Node(|node| node.largest_reading(|shard| shard.backup_ms.saturating_mul(1_000))),
         "When this node last sent the end of a backup, in seconds since 1970; 0 if it has sent none since its start. Any one node sends it."),
     metric("ringraft_log_lines_dropped_total", Node(|node| node.process.lines_left_out),
         "Log lines that were dropped because standard error was not read fast enough."),

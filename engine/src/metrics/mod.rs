@@ -13,11 +13,11 @@
 //! [`GROUPS_MAX`] and by the numbers of nodes and shards.
 //! The metrics are declared in `list.rs` and documented in `tools/docs/monitor.md`.
 
-pub(crate) mod added;
 pub mod counters;
 pub mod exposition;
 pub mod histogram;
 pub mod list;
+pub(crate) mod readings;
 pub mod record;
 pub(crate) mod requests;
 pub mod sample;

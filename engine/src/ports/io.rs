@@ -27,7 +27,7 @@ use super::warnings::Warnings;
 use crate::background::stagger::Stagger;
 use crate::background::{Background, Pace};
 use crate::capacity::Capacity;
-use crate::metrics::added::AllCounters;
+use crate::metrics::readings::ShardCounters;
 use crate::metrics::record::{Recorder, Rejection, Tally};
 use crate::rounds::{RoundEvent, Rounds};
 use crate::state_machine::Applied;
@@ -84,7 +84,7 @@ pub(crate) struct Io<D: Disk> {
     pub(crate) storage: Storage<D>,
     pub(crate) clients: Clients,
     pub(crate) peers: Peers,
-    pub(crate) counters: AllCounters,
+    pub(crate) counters: ShardCounters,
     pub(crate) metrics: Recorder,
     pub(crate) tuning: Tuning,
     /// Decides when queued requests become entries.
@@ -175,7 +175,7 @@ pub(crate) struct ApplyPort<'a, D: Disk> {
 /// Lets a replica append entries to the log and count them.
 pub(crate) struct AppendPort<'a, D: Disk> {
     pub(crate) storage: &'a mut Storage<D>,
-    pub(crate) counters: &'a mut AllCounters,
+    pub(crate) counters: &'a mut ShardCounters,
     pub(crate) metrics: &'a mut Recorder,
     tally: &'a mut Tally,
     pub(crate) now_us: u64,
@@ -201,7 +201,7 @@ pub(crate) struct SnapshotPort<'a, D: Disk> {
     pub(crate) peers: &'a mut Peers,
     pub(crate) budget: &'a mut Budget,
     pub(crate) capacity: &'a mut Capacity,
-    pub(crate) counters: &'a mut AllCounters,
+    pub(crate) counters: &'a mut ShardCounters,
     pub(crate) warnings: &'a mut Warnings,
     pub(crate) background: &'a mut Background,
 }
@@ -209,7 +209,7 @@ pub(crate) struct SnapshotPort<'a, D: Disk> {
 /// Lets a replica reply to clients. It counts every reply.
 pub(crate) struct Replies<'a> {
     pub(crate) clients: &'a mut Clients,
-    pub(crate) counters: &'a mut AllCounters,
+    pub(crate) counters: &'a mut ShardCounters,
     metrics: &'a mut Recorder,
     rounds: &'a mut Rounds,
     tally: &'a mut Tally,

@@ -30,7 +30,7 @@ use crate::capacity::disk::{ShardFiles, VolumeShare};
 use crate::capacity::memory::{MemoryUse, loadable_bytes};
 pub use crate::compat::Supply;
 use crate::metrics::ShardSample;
-use crate::metrics::added::AddedSample;
+use crate::metrics::readings::ShardReadings;
 use crate::metrics::record::Transition;
 use crate::ports::settings::{LiveSettings, Tuning};
 use crate::ports::views::MembershipView;
@@ -125,7 +125,7 @@ struct ShardPost {
     requests: u64,
     transfer_requests: Vec<(GroupId, NodeId)>,
     sample: Option<Arc<ShardSample>>,
-    added_sample: Option<AddedSample>,
+    readings: Option<ShardReadings>,
     /// `None` while the shard loads its snapshots.
     memory: Option<MemoryUse>,
     /// The memory that the node had left when this shard last took its share of it.
@@ -414,10 +414,10 @@ impl NodeBoard {
     }
 
     /// Publishes a shard's metrics.
-    pub(super) fn publish_sample(&mut self, shard: u16, sample: ShardSample, added: AddedSample) {
+    pub(super) fn publish_sample(&mut self, shard: u16, sample: ShardSample, readings: ShardReadings) {
         if let Some(place) = self.places.get_mut(usize::from(shard)) {
             place.sample = Some(Arc::new(sample));
-            place.added_sample = Some(added);
+            place.readings = Some(readings);
         }
     }
 
@@ -428,8 +428,8 @@ impl NodeBoard {
     }
 
     /// What [`Self::samples`] has no fields for.
-    pub(crate) fn added_samples(&self) -> Vec<AddedSample> {
-        self.places.iter().filter_map(|place| place.added_sample.clone()).collect()
+    pub(crate) fn readings(&self) -> Vec<ShardReadings> {
+        self.places.iter().filter_map(|place| place.readings.clone()).collect()
     }
 
     /// The groups that this node leads.

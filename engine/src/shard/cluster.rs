@@ -62,7 +62,7 @@ impl<D: Disk> Shard<D> {
         if self.settings.is_report_due(self.ticks) {
             self.control.gossip.publish(board, &port!(self));
             self.io.metrics.end_second();
-            board.publish_sample(self.settings.shard, self.sample(), self.added_sample());
+            board.publish_sample(self.settings.shard, self.sample(), self.readings());
             board.note_transitions(self.io.metrics.take_transitions());
             self.follow_topology();
             if self.is_short_of_memory() {

@@ -51,7 +51,7 @@ use self::scrub::Scrub;
 use crate::background::Background;
 use crate::capacity::Capacity;
 use crate::group::leadership::LeaderChange;
-use crate::metrics::added::AllCounters;
+use crate::metrics::readings::ShardCounters;
 use crate::metrics::record::Recorder;
 use crate::ports::clients::Clients;
 use crate::ports::fatal::Fatal;
@@ -124,7 +124,7 @@ impl<D: Disk> Shard<D> {
         let watches_max = settings.watches.watches_max * groups_here;
         let clients = Clients::new(live.connections_max, live.reply_bytes_max, watches_max);
         let peers = Peers::new(settings.others(), settings.peer_queue_bytes_max);
-        let (counters, rounds) = (AllCounters::default(), Rounds::new(live.commit_delay_max_us, live.large_round));
+        let (counters, rounds) = (ShardCounters::default(), Rounds::new(live.commit_delay_max_us, live.large_round));
         let founding = Founding::new(&settings);
         Self {
             settings,
@@ -175,7 +175,7 @@ impl<D: Disk> Shard<D> {
         }
     }
 
-    /// Sets the added settings, before the first event.
+    /// Sets the tuning, before the first event.
     #[doc(hidden)]
     pub fn tune(&mut self, tuning: Tuning) {
         self.io.tuning = tuning;

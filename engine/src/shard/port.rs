@@ -4,7 +4,7 @@ use ringraft_wal::Disk;
 
 use super::groups::Groups;
 use super::settings::ShardSettings;
-use crate::metrics::added::AllCounters;
+use crate::metrics::readings::ShardCounters;
 use crate::ports::clients::Clients;
 use crate::ports::io::Io;
 use crate::ports::peers::Peers;
@@ -48,7 +48,7 @@ pub(super) struct ScrubPort<'a, D: Disk> {
     pub(super) ticks: u64,
     pub(super) now_us: u64,
     pub(super) warnings: &'a mut Warnings,
-    pub(super) counters: &'a mut AllCounters,
+    pub(super) counters: &'a mut ShardCounters,
     pub(super) storage: &'a mut Storage<D>,
 }
 

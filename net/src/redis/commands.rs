@@ -4,8 +4,8 @@
 //! two releases must execute it identically. A new command needs a new peer protocol version, and a leader accepts
 //! it only when all members understand it. A wrong result is corrected before the log, in [`super::respell`].
 
-use super::added::AddedVerb;
 use super::command::{Strings, Words, strings};
+use super::custom::CustomVerb;
 
 /// Longest wait of a command that blocks, in seconds.
 const WAIT_S_MAX: f64 = 1e9;
@@ -178,7 +178,7 @@ pub struct Command {
     pub since: u16,
     /// What it is, if `verb` only resembles it.
     #[doc(hidden)]
-    pub added: Option<AddedVerb>,
+    pub custom: Option<CustomVerb>,
     class: Class,
     /// The reply reveals no values, so write permission without read permission is enough.
     is_blind: bool,
@@ -219,8 +219,8 @@ impl Command {
         Self { since, ..self }
     }
 
-    const fn added(self, verb: AddedVerb, since: u16) -> Self {
-        Self { added: Some(verb), since, ..self }
+    const fn custom(self, verb: CustomVerb, since: u16) -> Self {
+        Self { custom: Some(verb), since, ..self }
     }
 
     /// The command's class, given its arguments.
@@ -277,7 +277,7 @@ const fn home_of(name: &[u8]) -> Option<usize> {
 static ONCE: Command = write("once", 5, ONE, Verb::Once).since(6);
 
 /// `FLUSHKEYS` is `FLUSHALL`, but keeps the answers of `ONCE`. It is hidden from Redis clients and scripts.
-pub static FLUSH_KEYS: Command = blind("flushkeys", -1, GROUP, Verb::FlushAll).added(AddedVerb::FlushKeys, 7);
+pub static FLUSH_KEYS: Command = blind("flushkeys", -1, GROUP, Verb::FlushAll).custom(CustomVerb::FlushKeys, 7);
 
 /// The commands that replicas execute, but that Redis clients and scripts do not see. They are written in upper case.
 static HIDDEN: &[&Command] = &[&FLUSH_KEYS];
@@ -367,20 +367,20 @@ const PAIRS: (i32, i32, i32) = (1, -1, 2);
 const GROUP: (i32, i32, i32) = (0, 0, 0);
 
 const fn read(name: &'static str, arity: i32, keys: (i32, i32, i32), verb: Verb) -> Command {
-    Command { name, arity, keys, counted: 0, verb, since: 5, added: None, class: Class::Read, is_blind: false }
+    Command { name, arity, keys, counted: 0, verb, since: 5, custom: None, class: Class::Read, is_blind: false }
 }
 
 /// A write whose reply reveals no values.
 const fn blind(name: &'static str, arity: i32, keys: (i32, i32, i32), verb: Verb) -> Command {
-    Command { name, arity, keys, counted: 0, verb, since: 5, added: None, class: Class::Write, is_blind: true }
+    Command { name, arity, keys, counted: 0, verb, since: 5, custom: None, class: Class::Write, is_blind: true }
 }
 
 const fn write(name: &'static str, arity: i32, keys: (i32, i32, i32), verb: Verb) -> Command {
-    Command { name, arity, keys, counted: 0, verb, since: 5, added: None, class: Class::Write, is_blind: false }
+    Command { name, arity, keys, counted: 0, verb, since: 5, custom: None, class: Class::Write, is_blind: false }
 }
 
 const fn exchange(name: &'static str, arity: i32, keys: (i32, i32, i32), verb: Verb) -> Command {
-    Command { name, arity, keys, counted: 0, verb, since: 5, added: None, class: Class::Exchange, is_blind: false }
+    Command { name, arity, keys, counted: 0, verb, since: 5, custom: None, class: Class::Exchange, is_blind: false }
 }
 
 /// All commands, sorted by name.

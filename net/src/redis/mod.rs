@@ -10,11 +10,11 @@
 //! Invariants: no input causes a panic; a command parses the same however the stream was split; the content of a reply
 //! can never split it in two.
 
-pub(crate) mod added;
 mod answer;
 pub mod collection;
 mod command;
 pub mod commands;
+pub(crate) mod custom;
 pub mod reply;
 pub mod respell;
 mod value;

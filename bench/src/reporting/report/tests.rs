@@ -200,9 +200,9 @@ fn the_generator_is_the_limit_if_it_is_busy_and_behind() {
 
 #[test]
 fn a_run_is_judged_by_what_was_asked_for() {
-    use crate::reporting::findings::{Findings, WholeSystem};
+    use crate::reporting::findings::{Findings, JudgedSystem};
     let judged = |asked_ops_s, report: &SystemReport| {
-        WholeSystem { report, findings: &Findings { asked_ops_s, ..Findings::default() } }.goal()
+        JudgedSystem { report, findings: &Findings { asked_ops_s, ..Findings::default() } }.goal()
     };
     let closed = system(TargetName::Ringraft, &[round(500, 20_000_000)]);
     let open = SystemReport { mode: "open", ..closed.clone() };

@@ -22,7 +22,7 @@ use ringraft_wal::{Disk, Durable, EntryBytes, ReadTicket, SnapshotMark, Wal, Wal
 
 use self::backlog::Backlog;
 use super::membership::encode;
-use crate::metrics::added::AllCounters;
+use crate::metrics::readings::ShardCounters;
 use crate::ports::convert::Append;
 use crate::ports::fatal::Fatal;
 use crate::ports::io::{AppendPort, Proposed};
@@ -338,7 +338,7 @@ impl Replication {
         ready: &mut Ready,
         storage: &mut Storage<D>,
         losses: &mut Losses,
-        counters: &mut AllCounters,
+        counters: &mut ShardCounters,
     ) {
         if ready.votes_from.is_some() {
             self.loss_note.unwritten = ready.votes_from;

@@ -10,7 +10,7 @@ use ringraft_wal::glommio::{DiskCompletions, FlushMethod, GlommioDisk, Opened};
 use ringraft_wal::internal::Carried;
 use ringraft_wal::{ValidConfig, Wal, WalError};
 
-use crate::config::added::IoBackend;
+use crate::config::local::IoBackend;
 use crate::config::{Cpus, NodeConfig, ValidNodeConfig};
 use crate::host::machine::environment::lack_of_direct_io;
 use crate::host::threads::ShardThreads;
@@ -26,7 +26,7 @@ pub(in crate::host) fn on_executor<T: Send + 'static>(
 ) -> Result<T, String> {
     let work = Arc::new(Mutex::new(Some(work)));
     let (done, result) = mpsc::channel();
-    let backend = match config.added().io_backend {
+    let backend = match config.local().io_backend {
         IoBackend::Auto if lack_of_direct_io(config).is_some() => IoBackend::Epoll,
         backend => backend,
     };

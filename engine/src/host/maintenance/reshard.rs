@@ -119,7 +119,7 @@ fn check_machine(config: &ValidNodeConfig, next: &ValidNodeConfig) -> Result<(),
             return Err(format!("another process listens on {address}"));
         }
     }
-    let threads = ShardThreads::start(next, next.added().io_backend, |_, _| async { Ok(()) });
+    let threads = ShardThreads::start(next, next.local().io_backend, |_, _| async { Ok(()) });
     threads.and_then(ShardThreads::join).map_err(|error| error.to_string())
 }
 

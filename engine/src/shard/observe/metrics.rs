@@ -4,23 +4,23 @@
 
 use ringraft_wal::Disk;
 
-use crate::metrics::added::{AddedSample, AllCounters};
+use crate::metrics::readings::{ShardCounters, ShardReadings};
 use crate::metrics::sample::{GROUPS_MAX, GroupSums, ShardSample};
 use crate::shard::{Shard, scrub};
 
 impl<D: Disk> Shard<D> {
     /// The shard's counters, including those kept by the client connections.
-    pub(in crate::shard) fn counters(&self) -> AllCounters {
+    pub(in crate::shard) fn counters(&self) -> ShardCounters {
         let mut counters = self.io.counters;
         counters.clients_overflowed = self.io.clients.overflowed();
         counters
     }
 
     /// What [`Self::sample`] has no field for.
-    pub(in crate::shard) fn added_sample(&self) -> AddedSample {
+    pub(in crate::shard) fn readings(&self) -> ShardReadings {
         // A backup reads the groups in order, and gives up at the first that it cannot get.
         let final_group = self.settings.topology.groups().saturating_sub(1);
-        AddedSample {
+        ShardReadings {
             counters: self.counters(),
             log_time_behind_ms: self.clocks.behind_ms,
             is_slow: self.fitness.is_slow(),

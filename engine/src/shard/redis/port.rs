@@ -11,7 +11,7 @@ use ringraft_wal::Disk;
 
 use super::cluster;
 use crate::group::Group;
-use crate::metrics::added::AllCounters;
+use crate::metrics::readings::ShardCounters;
 use crate::metrics::record::Tally;
 use crate::metrics::requests::RequestStats;
 use crate::ports::clients::{Clients, ConnectionId, Requester};
@@ -47,7 +47,7 @@ pub(in crate::shard) struct RedisPort<'a> {
     pub(super) now: Now,
     pub(super) ticks: u64,
     pub(super) clients: &'a mut Clients,
-    pub(super) counters: &'a mut AllCounters,
+    pub(super) counters: &'a mut ShardCounters,
     pub(super) tally: &'a mut Tally,
     requests: &'a mut RequestStats,
     pub(super) more_work: &'a mut bool,

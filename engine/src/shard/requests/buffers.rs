@@ -7,7 +7,7 @@ use std::rc::Rc;
 
 use ringraft_net::buffer::ReceiveBuffer;
 
-use crate::metrics::added::AllCounters;
+use crate::metrics::readings::ShardCounters;
 
 /// Enough for a thousand connections with a write in flight each. A new buffer must be zeroed, which costs more than a put.
 const SPARE_BYTES_MAX: u64 = 32 << 20;
@@ -23,7 +23,7 @@ pub(in crate::shard) struct RequestBuffers {
 
 impl RequestBuffers {
     /// An unshared buffer, reused if possible.
-    pub(in crate::shard) fn take(&mut self, counters: &mut AllCounters) -> Rc<ReceiveBuffer> {
+    pub(in crate::shard) fn take(&mut self, counters: &mut ShardCounters) -> Rc<ReceiveBuffer> {
         counters.buffers_allocated += u64::from(self.spare.is_empty());
         let spare = self.spare.pop().inspect(|buffer| self.spare_bytes -= buffer.capacity());
         spare.unwrap_or_else(|| Rc::new(ReceiveBuffer::new()))
@@ -73,7 +73,7 @@ mod tests {
 
     /// Holds a write of each of `count` connections, and ends them all. Returns the buffers that had to be allocated.
     fn round(buffers: &mut RequestBuffers, count: usize, spare_bytes_max: u64) -> u64 {
-        let mut counters = AllCounters::default();
+        let mut counters = ShardCounters::default();
         let write = |_| {
             let mut buffer = buffers.take(&mut counters);
             let unshared = Rc::get_mut(&mut buffer).unwrap();
@@ -104,7 +104,7 @@ mod tests {
 
     #[test]
     fn a_buffer_without_a_write_is_free_at_once() {
-        let (mut buffers, mut counters) = (RequestBuffers::default(), AllCounters::default());
+        let (mut buffers, mut counters) = (RequestBuffers::default(), ShardCounters::default());
         for _ in 0..3 {
             let mut buffer = buffers.take(&mut counters);
             Rc::get_mut(&mut buffer).unwrap().extend(b"a read");

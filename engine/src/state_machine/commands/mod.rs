@@ -16,7 +16,7 @@ mod once;
 mod pattern;
 mod strings;
 
-use ringraft_net::internal::AddedVerb;
+use ringraft_net::internal::CustomVerb;
 use ringraft_net::redis::collection::Kind;
 use ringraft_net::redis::commands::{self, Command, Verb};
 use ringraft_net::redis::{Arguments, Read, Version, Words, reply};
@@ -223,9 +223,9 @@ fn read_words(view: KeyspaceView<'_>, command: &Command, words: &Words<'_>, out:
 
 fn read_any(view: KeyspaceView<'_>, command: &Command, words: &Words<'_>, out: &mut Vec<u8>) -> Result<(), Failed> {
     let key = words.get(1).unwrap_or_default();
-    if let Some(verb) = command.added {
+    if let Some(verb) = command.custom {
         return match verb {
-            AddedVerb::FlushKeys => Err(Failed::new("ERR this command is a write")),
+            CustomVerb::FlushKeys => Err(Failed::new("ERR this command is a write")),
         };
     }
     match command.verb {
@@ -259,9 +259,9 @@ fn read_any(view: KeyspaceView<'_>, command: &Command, words: &Words<'_>, out: &
 
 fn write_words(keys: &mut Keyspace<'_>, command: &Command, words: &Words<'_>, out: &mut Vec<u8>) -> Result<(), Failed> {
     let (key, value) = (words.get(1).unwrap_or_default(), words.get(2).unwrap_or_default());
-    if let Some(verb) = command.added {
+    if let Some(verb) = command.custom {
         return match verb {
-            AddedVerb::FlushKeys => keys::clear(keys, true, words, out),
+            CustomVerb::FlushKeys => keys::clear(keys, true, words, out),
         };
     }
     match command.verb {

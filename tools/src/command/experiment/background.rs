@@ -63,7 +63,7 @@ impl Work {
     pub(super) fn prepare(self, load: &Arguments, testbed: &mut Testbed<'_>) -> Result<()> {
         let mut full = load.clone();
         (full.bench.closed, full.bench.clients, full.bench.warmup) = (true, 1_024, Duration::ZERO);
-        (full.bench.read_percent, full.bench.timeout, full.more.verify) = (0, PATIENCE, false);
+        (full.bench.read_percent, full.bench.timeout, full.run.verify) = (0, PATIENCE, false);
         match self {
             Self::Nothing => {
                 eprintln!("writing {} keys", count(load.keys as f64));

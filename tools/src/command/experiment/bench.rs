@@ -232,7 +232,7 @@ fn in_cluster_of_others(bench: &Arguments, stop: &AtomicBool) -> Result<(Ended, 
         eprintln!("ringraft: the load writes keys that begin with {KEY_PREFIX} into this cluster. {afterwards}.");
     }
     // Inserts need space behind the keys.
-    let first_key_max = (KEYS_MAX - bench.keys) / if bench.more.inserts() { 2 } else { 1 };
+    let first_key_max = (KEYS_MAX - bench.keys) / if bench.run.inserts() { 2 } else { 1 };
     let first_key = if is_cleaned { rand::random_range(0..=first_key_max) } else { 0 };
     let (mut load, endpoints) = (bench.clone(), bench.endpoints.clone());
     load.bench.first_key = first_key;

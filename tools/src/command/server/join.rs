@@ -218,7 +218,7 @@ fn join(arguments: &Join, newcomer: &Newcomer, seeds: &[String]) -> Result<Resul
         let flags = node_flags(arguments, newcomer, id, &view)?;
         let node = node::configuration(&flags)?;
         check_tls(&node.config, seeds)?;
-        if node.config.added().zone.0.is_empty()
+        if node.config.local().zone.0.is_empty()
             && view.topology.nodes().iter().any(|other| view.topology.zone(other.id).is_some())
         {
             eprintln!("ringraft: warning: the other nodes have zones, and this one counts as its own: give it --zone");

@@ -228,7 +228,7 @@ fn present_nodes(dir: &Path, mut new: impl Iterator<Item = String>) -> Result<Ve
 
 /// Prints what looks like a mistake in the new nodes.
 fn warn(present: &[PresentNode], nodes: &[PreparedNode]) {
-    let new = nodes.iter().map(|node| (node.config.id, node.config.added().zone.0.as_str()));
+    let new = nodes.iter().map(|node| (node.config.id, node.config.local().zone.0.as_str()));
     let zones: Vec<_> = present.iter().map(|node| (node.id, node.values["zone"].as_str())).chain(new).collect();
     zone_doubts(&zones).for_each(|doubt| eprintln!("ringraft: warning: {doubt}"));
     for node in nodes {
@@ -326,7 +326,7 @@ mod tests {
             [0, 1, 2].map(|place| of(place).listen_address(6)),
             ["10.0.0.1:7106", "[fd00::2]:7106", "0.0.0.0:7106"]
         );
-        assert_eq!([0, 1, 2].map(|place| of(place).added().zone.0.as_str()), ["", "a", "Rack-b"]);
+        assert_eq!([0, 1, 2].map(|place| of(place).local().zone.0.as_str()), ["", "a", "Rack-b"]);
         assert_eq!(of(2).services().http, "db3.example:8080");
         let steps = steps(&given.dir, &plan, &nodes);
         assert!(

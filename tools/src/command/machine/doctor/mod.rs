@@ -138,7 +138,7 @@ pub(crate) fn run(arguments: &Doctor) -> Result<CommandOutcome> {
         self::glommio::probe(&node, &logs)?;
         return Ok(SUCCESS);
     }
-    let backend = config.as_ref().map_or(IoBackend::Auto, |config| config.added().io_backend);
+    let backend = config.as_ref().map_or(IoBackend::Auto, |config| config.local().io_backend);
     let of_io_uring = [system::kernel(), system::io_uring_allowed()];
     let mut findings = Vec::from(of_io_uring.map(|finding| finding.with_fallback(backend)));
     findings.push(system::executor(&node, backend, &logs));

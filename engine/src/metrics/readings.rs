@@ -12,31 +12,31 @@ use crate::background::TaskTimes;
 
 /// All counts since the shard started. They never decrease, and the field names are JSON keys of `status`.
 #[derive(Clone, Copy, Debug, Default, serde::Serialize)]
-pub(crate) struct AllCounters {
+pub(crate) struct ShardCounters {
     #[serde(flatten)]
-    frozen: Counters,
+    events: Counters,
     /// `KEYS` commands refused because of `redis_keys_max`.
     pub(crate) redis_keys_refused: u64,
 }
 
-impl Deref for AllCounters {
+impl Deref for ShardCounters {
     type Target = Counters;
 
     fn deref(&self) -> &Counters {
-        &self.frozen
+        &self.events
     }
 }
 
-impl DerefMut for AllCounters {
+impl DerefMut for ShardCounters {
     fn deref_mut(&mut self) -> &mut Counters {
-        &mut self.frozen
+        &mut self.events
     }
 }
 
 /// What a shard publishes beside its `ShardSample`: its counters, and every new gauge or histogram.
 #[derive(Clone, Debug)]
-pub(crate) struct AddedSample {
-    pub(crate) counters: AllCounters,
+pub(crate) struct ShardReadings {
+    pub(crate) counters: ShardCounters,
     /// How far the time of a log is behind the clocks, at most.
     pub(crate) log_time_behind_ms: u64,
     /// Whether the shard would serve clients far worse than other nodes.
@@ -52,30 +52,30 @@ pub(crate) struct AddedSample {
 
 /// Everything that the metrics of a node are made of.
 #[derive(Debug, Default)]
-pub(crate) struct WholeSample {
-    pub(crate) frozen: NodeSample,
+pub(crate) struct NodeReadings {
+    pub(crate) sample: NodeSample,
     /// One for each shard.
-    pub(crate) added: Vec<AddedSample>,
+    pub(crate) readings: Vec<ShardReadings>,
     /// Those of the shards and of the gateway.
     pub(crate) requests: RequestStats,
 }
 
-impl WholeSample {
-    /// The largest of an added number over all shards.
-    pub(super) fn largest_added(&self, number: impl Fn(&AddedSample) -> u64) -> u64 {
-        self.added.iter().map(number).max().unwrap_or(0)
+impl NodeReadings {
+    /// The largest of a reading over all shards.
+    pub(super) fn largest_reading(&self, number: impl Fn(&ShardReadings) -> u64) -> u64 {
+        self.readings.iter().map(number).max().unwrap_or(0)
     }
 
-    /// The sum of an added number over all shards.
-    pub(super) fn sum_added(&self, number: impl Fn(&AddedSample) -> u64) -> u64 {
-        self.added.iter().map(number).sum()
+    /// The sum of a reading over all shards.
+    pub(super) fn sum_readings(&self, number: impl Fn(&ShardReadings) -> u64) -> u64 {
+        self.readings.iter().map(number).sum()
     }
 }
 
-impl Deref for WholeSample {
+impl Deref for NodeReadings {
     type Target = NodeSample;
 
     fn deref(&self) -> &NodeSample {
-        &self.frozen
+        &self.sample
     }
 }

@@ -2,7 +2,7 @@
 
 /// Identifies such a command. Replicas execute it by this; its `verb` only says which frozen command it resembles.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum AddedVerb {
+pub enum CustomVerb {
     /// `FLUSHALL`, but it keeps the answers of `ONCE`.
     FlushKeys,
 }

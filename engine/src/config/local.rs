@@ -8,8 +8,8 @@ use super::values::{SettingText, Zone};
 use super::{NodeConfigError, Switch, values};
 
 settings! {
-    /// The settings that `NodeConfig` has no field for.
-    pub struct AddedSettings {}
+    /// Settings that each node chooses for itself, beside those of `NodeConfig`.
+    pub struct LocalSettings {}
     numbers {
         /// The Redis command KEYS is refused if it would have to look at more keys than this. The shard serves nobody
         /// else while it looks.
@@ -63,7 +63,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn no_added_setting_changes_the_handshake() {
-        assert!(AddedSettings::SETTINGS.iter().all(|info| !info.shared));
+    fn no_local_setting_changes_the_handshake() {
+        assert!(LocalSettings::SETTINGS.iter().all(|info| !info.shared));
     }
 }

@@ -97,6 +97,7 @@ impl<D: Disk> Shard<D> {
 
     /// Switches to a topology, if it is a new one.
     fn adopt(&mut self, topology: Arc<Topology>) {
+        debug_assert!(topology.epoch() >= self.settings.topology.epoch(), "a topology never goes back");
         if topology != self.settings.topology {
             self.settings.topology = topology;
             self.meet_contacts();

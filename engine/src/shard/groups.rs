@@ -117,6 +117,7 @@ impl Groups {
             }
         }
         let replica = found.awake(self.now)?;
+        debug_assert_eq!(replica.id().0, place as u32 * self.shards + self.shard);
         replica.mark_busy();
         Some(replica)
     }

@@ -268,6 +268,11 @@ impl<D: Disk> Shard<D> {
         }
         self.fitness.ask_peers(self.repair.has_log(), &mut port!(self).for_fitness());
         self.repair.tick(&mut port!(self));
+        debug_assert!(self.groups.iter().all(|group| !self.repair.lacks(group.id())), "a lost group has no replica");
+        debug_assert!(
+            !self.founding.is_newcomer() || self.groups.iter().all(|group| !group.is_leader()),
+            "a newcomer does not campaign"
+        );
         let io = &mut self.io;
         if self.stalled || self.founding.is_newcomer() {
             // No heartbeats and no candidacy while the local disk is stalled, or before this node participates.

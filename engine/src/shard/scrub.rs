@@ -91,6 +91,7 @@ impl Scrub {
 
     /// Begins the next read, and returns its work.
     pub(super) fn slice<D: Disk>(&mut self, shard: &mut ScrubPort<'_, D>) -> u64 {
+        debug_assert!(self.may_read && self.began_us.is_none(), "one read begins per tick, after the last has ended");
         self.may_read = false;
         let (storage, settings) = (&mut *shard.storage, shard.settings);
         let next = std::iter::from_fn(|| self.left.as_mut()?.pop()).map(|(group, mark)| {

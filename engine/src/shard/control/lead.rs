@@ -317,6 +317,7 @@ impl Lead {
     /// Proposes a topology to replace the one in group 0. There is no reply: the result is read from the state machine
     /// after the entry is applied.
     fn write_topology<D: Disk>(&mut self, next: &Topology, shard: &mut ShardPort<'_, D>) {
+        debug_assert!(self.write.is_none(), "at most one write is in flight");
         let value = next.encode();
         if value.len() > shard.settings.limits.value_bytes_max as usize {
             return; // oversized changes are refused earlier; a plan adds only a few digits

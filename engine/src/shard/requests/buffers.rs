@@ -26,6 +26,7 @@ impl RequestBuffers {
     pub(in crate::shard) fn take(&mut self, counters: &mut ShardCounters) -> Rc<ReceiveBuffer> {
         counters.buffers_allocated += u64::from(self.spare.is_empty());
         let spare = self.spare.pop().inspect(|buffer| self.spare_bytes -= buffer.capacity());
+        debug_assert!(spare.as_ref().is_none_or(|buffer| Rc::strong_count(buffer) == 1), "no request refers to it");
         spare.unwrap_or_else(|| Rc::new(ReceiveBuffer::new()))
     }
 

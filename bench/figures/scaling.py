@@ -14,8 +14,6 @@ from .pages import interval, number, ratio, table
 SHARDS = (1, 2, 8, 32)
 RATE_PER_SHARD = 250
 SMALL_LOG = "--segment-bytes 32MiB --segment-pool 1"
-# The cores of a machine, and the shards that `ringraft cluster prepare` gives it.
-MACHINES = {8: 7}
 
 
 def redis_benchmark(lab: Lab, node: Cluster, name: str, address: str | None) -> str:
@@ -53,10 +51,8 @@ def machines(lab: Lab, together: Cluster, loads: dict[str, str]) -> str:
         for load, flags in loads.items():
             runs = lab.in_turns({"on": f"{spread.flags} {flags}", "off": f"{together.flags} {flags}"}, 3)
             cost_us = busiest_node_us(runs["off"])
-            rates = (number(float(f"{shards * 1e6 / cost_us:.2g}")) for shards in MACHINES.values())
-            rows.append((load, number(cost_us), number(busiest_node_us(runs["on"])), *rates))
-    sizes = (f"calculated: {cores} cores, {shards} shards" for cores, shards in MACHINES.items())
-    return table(("load for each shard", "busiest node, us", "the same with `spread_leaders`", *sizes), rows)
+            rows.append((load, number(cost_us), number(busiest_node_us(runs["on"]))))
+    return table(("load for each shard", "busiest node, us", "the same with `spread_leaders`"), rows)
 
 
 def pids(cluster: Cluster) -> list[int]:

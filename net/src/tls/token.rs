@@ -7,7 +7,7 @@
 //! Invariants: a token cannot be guessed; its expiry cannot be changed, since the hash covers it; it is sent only over
 //! TLS, as the first frame or in an HTTP request; it is never printed by accident.
 //!
-//! A native client sends the token once, and keeps its connection after the token expires.
+//! A native client sends the token once. The node closes its connection a minute after the token expires.
 
 use std::{fmt, io, time::SystemTime};
 

@@ -47,7 +47,7 @@ pub struct Hello {
     pub to_node: u64,
     /// The shard it means to reach; `u16::MAX` (clients only) = any.
     pub to_shard: u16,
-    /// Digest of the configuration every node must share (peers), 0 for clients.
+    /// Digest of the configuration every node must share (peers). A client sends 0 or 1, as `PROTOCOL.md` says.
     pub config_digest: u64,
 }
 

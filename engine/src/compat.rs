@@ -13,7 +13,7 @@ use crate::host::maintenance::restore::first_index::SinceBackup;
 use crate::host::maintenance::restore::{RestoreError, Restored, RestoredUsers, restore_above};
 use crate::host::{HostError, try_executors};
 use crate::metrics::NodeSample;
-use crate::metrics::exposition::render_whole;
+use crate::metrics::exposition::render_readings;
 use crate::metrics::readings::NodeReadings;
 use crate::ports::peers::Peers;
 /// Another name of [`server`](crate::server).
@@ -75,7 +75,7 @@ pub fn restore(
 /// All metrics of a node as text. Those that a [`NodeSample`] has no field for are 0.
 #[must_use]
 pub fn render(node: NodeSample) -> String {
-    render_whole(NodeReadings { sample: node, ..NodeReadings::default() })
+    render_readings(NodeReadings { sample: node, ..NodeReadings::default() })
 }
 
 impl<D: Disk, L: Clone> ShardServer<D, L> {

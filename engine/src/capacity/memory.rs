@@ -27,7 +27,7 @@ const CEILING_32NDS: u64 = 35;
 const _: () = assert!(REFUSING_32NDS < WAITING_32NDS && WAITING_32NDS < CEILING_32NDS && CEILING_32NDS * 8 < 9 * 32);
 
 /// A node that may pass its budget still stays this far below the limit of its machine, in 32nds of that.
-const OVERDRAFT_32NDS: u64 = 30;
+const OOM_32NDS: u64 = 30;
 
 /// The working memory of a large node is this much, and a 32nd of its budget.
 const WORKING_BYTES_BASE: u64 = 256 << 20;
@@ -191,7 +191,7 @@ impl MemoryLimits {
             until_ceiling_bytes,
             until_oom_bytes: match limit_bytes {
                 0 => i64::MAX,
-                _ => left(limit_bytes / 32 * OVERDRAFT_32NDS, footprint_bytes),
+                _ => left(limit_bytes / 32 * OOM_32NDS, footprint_bytes),
             },
             buffer_bytes_max: buffer_bytes.min(until_ceiling_bytes.max(0).unsigned_abs() / 3).max(working_bytes / 8),
             wants_snapshots: is_worth_it(excess_bytes, replay_bytes),

@@ -38,8 +38,8 @@ impl Resolved {
 
     /// Reads one value; the error says what is wrong with it.
     pub(super) fn assign(&mut self, key: &str, text: &str) -> Result<(), String> {
-        let is_added = LocalSettings::SETTINGS.iter().any(|info| info.key == key);
-        if is_added { self.local.assign(key, text) } else { self.config.assign(key, text) }
+        let is_local = LocalSettings::SETTINGS.iter().any(|info| info.key == key);
+        if is_local { self.local.assign(key, text) } else { self.config.assign(key, text) }
     }
 
     /// Sets one setting.

@@ -447,7 +447,7 @@ fn a_message_quotes_little_and_only_as_text() {
 }
 
 #[test]
-fn an_added_setting_is_read_shown_and_handed_on_like_the_others() {
+fn a_local_setting_is_read_shown_and_handed_on_like_the_others() {
     assert_eq!(loaded(&with_required(&[])).tuning(), crate::ports::settings::Tuning::default());
     let config = loaded(&with_required(&["--redis-keys-max=7"]));
     assert_eq!(config.tuning().redis_keys_max, 7);

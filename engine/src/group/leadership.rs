@@ -10,7 +10,6 @@ use ringraft_net::wire::{AdminRefusal, AdminReply};
 use ringraft_raft::{GroupId, NodeId, ProgressState, RaftCore, Role, TransferError};
 
 use crate::ports::clients::Requester;
-use crate::ports::peer_table::MayLead;
 use crate::ports::peers::Peers;
 
 /// An unfit leader waits this many election timeouts between two attempts to hand over.
@@ -161,7 +160,7 @@ impl Leadership {
             LeaderChange::HandOver | LeaderChange::Relieve => {
                 let stops = matches!(change, LeaderChange::HandOver);
                 let able = |node: &NodeId| {
-                    if stops { !self.asked.contains(node) } else { peers.table.may_lead(*node) != MayLead::No }
+                    if stops { !self.asked.contains(node) } else { peers.table.may_lead(*node).if_needed }
                 };
                 let asked_at = |node: &NodeId| self.asked.iter().position(|asked| asked == node);
                 let Some(to) = successors.into_iter().filter(able).min_by_key(asked_at) else { return false };
@@ -182,7 +181,7 @@ impl Leadership {
                 // The cluster repeats its preference, and a leader takes no requests during a transfer. So a node that
                 // accepts no entries, for example because its disk has stalled, is not asked. In an idle group such a node
                 // seems to keep up, so a pause lets writes through between two attempts.
-                let is_fit = peers.table.may_lead(to) == MayLead::Yes;
+                let is_fit = peers.table.may_lead(to).for_balance;
                 let is_able = successors.contains(&to)
                     && core
                         .progress()
@@ -284,7 +283,7 @@ pub(super) fn successors(core: &RaftCore, peers: &Peers) -> Vec<NodeId> {
     let voters = core.progress().filter(|(node, ..)| core.membership().is_voter(*node));
     let mut reachable: Vec<_> = voters.filter(|(node, ..)| peers.is_connected(*node)).collect();
     reachable.sort_unstable_by_key(|(node, match_index, ..)| {
-        (peers.table.may_lead(*node), std::cmp::Reverse(*match_index), *node)
+        (std::cmp::Reverse(peers.table.may_lead(*node)), std::cmp::Reverse(*match_index), *node)
     });
     reachable.into_iter().map(|(node, ..)| node).collect()
 }

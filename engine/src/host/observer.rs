@@ -18,7 +18,7 @@ use super::NodeContext;
 use super::logging::standard_error;
 use super::machine::clock::now_us;
 use crate::config::ValidNodeConfig;
-use crate::metrics::exposition::render_whole;
+use crate::metrics::exposition::render_readings;
 use crate::metrics::readings::NodeReadings;
 use crate::metrics::record::Transition;
 use crate::metrics::requests::RequestStats;
@@ -82,7 +82,7 @@ impl Observer {
     #[must_use]
     pub fn metrics(&self) -> String {
         let Some(node) = self.node.get() else {
-            return render_whole(NodeReadings {
+            return render_readings(NodeReadings {
                 sample: NodeSample::new(Vec::new(), process()),
                 ..NodeReadings::default()
             });
@@ -95,7 +95,7 @@ impl Observer {
         drop(board);
         let mut requests = self.requests.lock().unwrap_or_else(PoisonError::into_inner).clone();
         readings.iter().for_each(|shard| requests.add(&shard.requests));
-        render_whole(NodeReadings { sample: NodeSample::new(samples, process), readings, requests })
+        render_readings(NodeReadings { sample: NodeSample::new(samples, process), readings, requests })
     }
 
     /// The current access rights. Before the node runs, only nodes have rights, unless TLS is off.

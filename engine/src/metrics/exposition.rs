@@ -22,7 +22,7 @@ pub use crate::compat::render;
 pub const CONTENT_TYPE: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
 /// All metrics of a node as text.
-pub(crate) fn render_whole(node: NodeReadings) -> String {
+pub(crate) fn render_readings(node: NodeReadings) -> String {
     let mut registry = Registry::default();
     registry.register_collector(Box::new(Exposition(node)));
     let mut out = String::with_capacity(64 << 10);

@@ -29,7 +29,7 @@ mod rules;
 mod scrub;
 mod settings;
 
-use ringraft_raft::{GroupId, NodeId};
+use ringraft_raft::{GroupId, NodeId, Role};
 use ringraft_wal::{Completed, Disk, DiskCompletion, Durable, ReadDone, ReadError, Wal};
 
 use self::control::Control;
@@ -270,7 +270,7 @@ impl<D: Disk> Shard<D> {
         self.repair.tick(&mut port!(self));
         debug_assert!(self.groups.iter().all(|group| !self.repair.lacks(group.id())), "a lost group has no replica");
         debug_assert!(
-            !self.founding.is_newcomer() || self.groups.iter().all(|group| !group.is_leader()),
+            !self.founding.is_newcomer() || self.groups.iter().all(|group| group.core().role() == Role::Follower),
             "a newcomer does not campaign"
         );
         let io = &mut self.io;

@@ -11,7 +11,7 @@ use crate::ports::peers::Peers;
 use crate::ports::storage::Storage;
 use crate::ports::warnings::Warnings;
 
-/// For the parts that drive replicas, which need all of `Io`. Through a shared reference it changes nothing.
+/// The widest port: driving a replica takes all of `Io`. Through a shared reference it changes nothing.
 pub(super) struct ShardPort<'a, D: Disk> {
     pub(super) settings: &'a ShardSettings,
     pub(super) groups: &'a mut Groups,

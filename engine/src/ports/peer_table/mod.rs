@@ -53,15 +53,13 @@ struct PeerRow {
     standing: Option<PeerStanding>,
 }
 
-/// Whether a peer may lead. The better case comes first.
+/// Whether a peer may lead. Greater is better.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum MayLead {
-    /// It may also get groups for the sake of balance.
-    Yes,
-    /// It is on probation, and only takes over from a leader that must give up.
-    IfNeeded,
-    /// It is slow, full, drained or still applying.
-    No,
+pub(crate) struct MayLead {
+    /// It may take over from a leader that must give up: it is not slow, full, drained or still applying.
+    pub(crate) if_needed: bool,
+    /// It is not on probation either, so the balance of leaders may give it groups.
+    pub(crate) for_balance: bool,
 }
 
 /// One row for each peer that has reported.
@@ -74,13 +72,10 @@ pub(crate) struct PeerTable {
 }
 
 impl PeerTable {
-    /// A peer of which nothing is known may lead.
+    /// A peer of which nothing is known may lead. Only a starved leader asks otherwise: any voter with more memory is better.
     pub(crate) fn may_lead(&self, node: NodeId) -> MayLead {
-        match self.health(node).is_none_or(|report| report.is_fit) {
-            is_fit if rules::may_get_groups(is_fit, self.is_on_probation(node)) => MayLead::Yes,
-            true => MayLead::IfNeeded,
-            false => MayLead::No,
-        }
+        let is_fit = self.health(node).is_none_or(|report| report.is_fit);
+        MayLead { if_needed: is_fit, for_balance: rules::may_get_groups(is_fit, self.is_on_probation(node)) }
     }
 
     /// Forgets all nodes but these.

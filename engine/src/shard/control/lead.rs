@@ -27,7 +27,6 @@ use crate::group::Group;
 use crate::group::writes::Proposal;
 use crate::ports::clients::Requester;
 use crate::ports::fatal::Fatal;
-use crate::ports::peer_table::MayLead;
 use crate::ports::warnings::Warnings;
 use crate::shard::board::{LedGroup, NodeBoard};
 use crate::shard::lifecycle::introductions::Introductions;
@@ -281,7 +280,7 @@ impl Lead {
         let reports: Vec<GroupReport> = board.led().chain(elsewhere).filter_map(LedGroup::report).collect();
         let peers = &shard.io.peers;
         let is_unfit = !shard.io.capacity.health().is_fit || peers.table.is_own_on_probation();
-        let mut unfit: Vec<NodeId> = peers.nodes().filter(|node| peers.table.may_lead(*node) != MayLead::Yes).collect();
+        let mut unfit: Vec<NodeId> = peers.nodes().filter(|node| !peers.table.may_lead(*node).for_balance).collect();
         unfit.extend(is_unfit.then_some(shard.settings.node));
         let alive = gossip.alive(shard.ticks, shard.settings);
         let balance = if shard.io.tuning.spreads_leaders { Balance::Groups } else { Balance::Shards };

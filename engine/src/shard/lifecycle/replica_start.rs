@@ -2,7 +2,7 @@
 
 use ringraft_raft::{
     ConfigError, EntryId, EntryMeta, GroupId, HardState, Index, LogTerms, Membership, Memberships, NodeId, RaftCore,
-    Term,
+    Role, Term,
 };
 use ringraft_wal::{Beginning, RecoveredGroup, record};
 
@@ -72,7 +72,7 @@ pub(in crate::shard) fn make_group(
     if hard_state.current_term > 0 {
         core.restarted();
     }
-    debug_assert!(core.leader().is_none(), "a replica restarts as a follower");
+    debug_assert!(core.role() == Role::Follower, "a replica restarts as a follower");
     // A leader's snapshot may never have been loaded, and an older one was not held beside today's other states.
     let is_newest = found.continued_marks().next().is_none_or(|mark| mark.index == base.index);
     let was_held = is_newest && (is_own_snapshot || found.committed_index() > base.index);

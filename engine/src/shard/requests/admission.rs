@@ -201,7 +201,7 @@ impl<'a, D: Disk> Admission<'a, D> {
         Ok((request, if is_logged { RequestClass::Write } else { class }, group))
     }
 
-    /// Checks the rights and rate limits of the connection's user. There is no later check: the log holds only
+    /// Checks the permissions, rate limits and session of the connection's user. There is no later check: the log holds only
     /// authorized requests.
     #[inline]
     fn allow(&mut self, requester: Requester, request: &ArchivedRequest, bytes: usize) -> Result<(), NotAdmitted> {

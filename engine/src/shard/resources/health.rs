@@ -61,7 +61,6 @@ impl Default for HealthMonitor {
             sizes: GroupSizes::default(),
             node: MemoryUse::default(),
             connection_bytes: (0, 0),
-
             volume: None,
             is_under_quota: false,
             measured_at: None,

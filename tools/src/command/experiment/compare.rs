@@ -223,7 +223,8 @@ fn page(comparison: &Comparison) -> Page {
     let (mut tiles, mut plots) = (Vec::new(), Vec::new());
     for figure in &comparison.figures {
         let value = |value: f64| if value < 100.0 { format!("{value:.1}") } else { format!("{value:.0}") };
-        let (name, verdict) = (figure.figure.to_owned(), figure.verdict.text().to_owned());
+        let verdict = if comparison.rounds < ROUNDS_MIN { "too few rounds" } else { figure.verdict.text() };
+        let (name, verdict) = (figure.figure.to_owned(), verdict.to_owned());
         let (ratio, interval) =
             (format!("{:.2}", figure.ratio), format!("{:.2} to {:.2}", figure.ratio_low, figure.ratio_high));
         let is_shown = figure.verdict != ComparisonVerdict::NoDifference;

@@ -172,15 +172,22 @@ fn search(
 }
 
 fn probe_duration(words: &[String]) -> Result<Duration, String> {
-    match &split_flags(words, &["--duration", "--operations"]).1[..] {
+    match split_flags(words, &["--output", "--json", "--rate", "--closed", "--operations"]).1.first() {
+        Some((flag @ ("--output" | "--json"), _)) => return Err(format!("{flag} belongs before `--`")),
+        Some((flag, _)) => {
+            return Err(format!("--search chooses the rate and the length of each run: leave out {flag}"));
+        }
+        None => {}
+    }
+    match &split_flags(words, &["--duration"]).1[..] {
         [] => Ok(PROBE),
-        [("--duration", text)] => match duration::parse(text).map_err(|error| format!("--duration: {error}"))? {
+        [(_, text)] => match duration::parse(text).map_err(|error| format!("--duration: {error}"))? {
             long if long > Duration::from_secs(86_400) / LONGER => {
                 Err("with --search, --duration is at most 8h".to_owned())
             }
             duration => Ok(duration),
         },
-        _ => Err("--search takes one --duration, and no --operations".to_owned()),
+        _ => Err("--search takes one --duration".to_owned()),
     }
 }
 

@@ -94,7 +94,7 @@ load() {
     done
 }
 
-trap '[ $? -eq 0 ] || tail -n 30 machine-*/log play.log >&2' EXIT
+trap '[ $? -eq 0 ] || { on 1 "journalctl -u ringraft" >journal.log || true; tail -n 30 machine-*/log journal.log play.log >&2; }' EXIT
 mount -t tmpfs tmpfs /run
 ip link set lo up
 ip link add between up type bridge
@@ -103,6 +103,8 @@ ssh-keygen -q -t ed25519 -N '' -f key
 dpkg-deb --raw-extract "$package" unpacked
 cp -a unpacked released
 install "$RELEASE" released/usr/bin/ringraft
+# That build is not optimised, and needs larger stacks.
+find released -name ringraft.service -type f -exec sed -i '/^\[Service]/a Environment=RUST_MIN_STACK=8388608' {} +
 (cd released && md5sum usr/bin/ringraft >DEBIAN/md5sums)
 sed -i 's/^Version: .*/Version: 0.0/' released/DEBIAN/control
 dpkg-deb -Znone --build released released.deb >/dev/null

@@ -107,8 +107,8 @@ api:
 }
 
 #[test]
-#[ignore = "a long campaign that needs python3, curl and a network namespace: bash .ci/run campaigns"]
-fn campaign_of_quick_starts_finds_each_working_at_its_own_ports() {
+#[ignore = "needs python3, curl and a network namespace: bash .ci/run ignored"]
+fn each_quick_start_works_at_its_own_ports() {
     let (_place, folder, mut python) = (place(), folder(), Command::new("unshare"));
     python.args([
         "--map-root-user",

@@ -317,7 +317,7 @@ mod tests {
             for is_read in [true, false] {
                 let (reader, writer, before) = full_pipe();
                 let mut command = Command::new(std::env::current_exe().unwrap());
-                command.args(["--exact", "host::standard_error::tests::last_words_are_written_and_never_waited_for"]);
+                command.arg("last_words_are_written_and_never_waited_for");
                 command.arg("--nocapture").env(CHILD, code.to_string());
                 let mut child = command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(writer).spawn().unwrap();
                 drop(command); // closes this process's end of the pipe

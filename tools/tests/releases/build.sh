@@ -12,7 +12,9 @@ if [ ! -x "$binary" ]; then
     mkdir -p "$source-plain"
     cp -r "$source/." "$source-plain"
     sed -i '/^\[profile\./,$d' "$source-plain/Cargo.toml"
-    CARGO_PROFILE_DEV_DEBUG=false CARGO_INCREMENTAL=0 cargo build --locked --quiet --bin ringraft \
+    ./profile.sh >>"$source-plain/Cargo.toml"
+    # With the examples, the dependencies have the same features as in the tests.
+    CARGO_BUILD_BUILD_DIR=$(dirname "$releases") CARGO_INCREMENTAL=0 cargo build --locked --quiet --workspace --bin ringraft --examples \
         --manifest-path "$source-plain/Cargo.toml" --target-dir "$releases/target"
     cp "$releases/target/debug/ringraft" "$binary"
 fi

@@ -24,12 +24,14 @@ cat >"$work/rustdoc" <<'END'
 RUSTC_BOOTSTRAP=1 exec rustdoc "$@"
 END
 chmod +x "$work/rustdoc"
+tools/tests/releases/profile.sh >"$work/profile.toml"
 
 describe() { # describe SOURCE_FOLDER NAME
     rm -f "$build"/doc/*.json
     RUSTDOC=$work/rustdoc \
         RUSTDOCFLAGS='-Z unstable-options --output-format json --document-private-items --document-hidden-items --cap-lints allow' \
-        cargo doc --quiet --locked --workspace --lib --no-deps --all-features --manifest-path "$1/Cargo.toml" --target-dir "$build"
+        cargo doc --quiet --locked --workspace --lib --no-deps --all-features --config "$work/profile.toml" \
+        --manifest-path "$1/Cargo.toml" --target-dir "$build"
     mkdir "$work/$2"
     mv "$build"/doc/*.json "$work/$2"
 }

@@ -8,6 +8,8 @@ build=$(realpath -m "${CARGO_TARGET_DIR:-$root/target}")
 binary=$(realpath "${1:-$build/debug/ringraft}")
 
 mkdir -p "$build/releases"
+"$root/tools/tests/releases/profile.sh" >"$build/releases/profile.toml"
+flags=(--quiet --config "$build/releases/profile.toml" --config profile.dev.incremental=false --target-dir "$build")
 cluster=$(mktemp -d "$build/releases/cluster-XXXXXX")
 finish() {
     "$binary" cluster stop --dir "$cluster" >/dev/null || true
@@ -23,8 +25,8 @@ for release in "${releases[@]}"; do
     manifest=$folder/Cargo.toml
     cp "$root/Cargo.lock" "$folder" # the versions that this tree is tested with
     if [ -e "$folder/signatures.rs" ]; then
-        cargo check --quiet --features signatures --manifest-path "$manifest" --target-dir "$build"
+        cargo check "${flags[@]}" --features signatures --manifest-path "$manifest"
     fi
-    timeout 1800 cargo run --quiet --manifest-path "$manifest" --target-dir "$build/releases/target" -- "$endpoint"
+    timeout 1800 cargo run "${flags[@]}" --manifest-path "$manifest" -- "$endpoint"
     echo "the program of $release works"
 done

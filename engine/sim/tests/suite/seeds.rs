@@ -47,7 +47,12 @@ fn campaign_of_seeds_that_found_something_finds_nothing_now() {
     let lines = text.lines().filter(|line| !line.starts_with('#') && !line.is_empty());
     let seeds: Vec<u64> = lines.map(|line| line.split_whitespace().next().unwrap().parse().unwrap()).collect();
     assert!(!seeds.is_empty());
-    seeds.into_iter().for_each(assert_clean);
+    let all = Campaign { first: 0, behind: seeds.len() as u64, within: None, jobs: JOBS, keep_going: false };
+    let summary = campaign(&all, |index| run_seed(seeds[index as usize], TraceMode::Hash), |_, _| {});
+    if let Some((index, _)) = summary.violations.first() {
+        assert_clean(seeds[*index as usize]);
+    }
+    assert_eq!((summary.seeds, summary.violations), (all.behind, Vec::new()));
 }
 
 #[test]

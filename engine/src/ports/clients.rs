@@ -26,10 +26,11 @@ use std::sync::Arc;
 use ringraft_access::{Caller, Usages};
 use ringraft_net::internal::RequestProtocol;
 use ringraft_net::limits::CLIENT_FRAME_BYTES_MAX;
-use ringraft_net::wire::{OutcomeRef, ReplyRef};
+use ringraft_net::wire::{AdminReply, OutcomeRef, ReplyRef};
 use ringraft_raft::GroupId;
 
 use self::audit::Audit;
+use crate::metrics::readings::ShardCounters;
 
 pub(crate) use self::reply_queue::{
     Awaits, Merge, OpenRequest, Path, ReplyQueue, ReplySize, Resume, SHARE_MAX, ScanCursor, Then,
@@ -472,6 +473,12 @@ impl Clients {
             ReplyRef { outcome: OutcomeRef::OutcomeUnknown, ..reply }.append_frame(out, requester.correlation);
         }
         fits
+    }
+
+    /// Replies to an operator.
+    pub(crate) fn reply_admin(&mut self, requester: Requester, reply: &AdminReply, counters: &mut ShardCounters) {
+        counters.replies += 1;
+        reply.append_frame(self.outgoing(requester.connection), requester.correlation);
     }
 
     /// The buffer for a connection's replies. Bytes for a closed or overflowed connection are discarded.

@@ -136,8 +136,7 @@ impl<D: Disk> Io<D> {
 
     /// Replies to an operator.
     pub(crate) fn reply_admin(&mut self, requester: Requester, reply: &wire::AdminReply) {
-        self.counters.replies += 1;
-        reply.append_frame(self.clients.outgoing(requester.connection), requester.correlation);
+        self.clients.reply_admin(requester, reply, &mut self.counters);
     }
 
     /// The port for appending entries. `tally` holds the counts of the replica.
@@ -288,8 +287,7 @@ impl Replies<'_> {
 
     /// Replies to an operator.
     pub(crate) fn admin(&mut self, requester: Requester, reply: &wire::AdminReply) {
-        self.counters.replies += 1;
-        reply.append_frame(self.clients.outgoing(requester.connection), requester.correlation);
+        self.clients.reply_admin(requester, reply, self.counters);
     }
 
     fn count_rejection(&mut self, why: Rejection) {

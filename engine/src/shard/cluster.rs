@@ -35,7 +35,7 @@ impl<D: Disk> Shard<D> {
             }
             self.control.users.publish(board);
         }
-        self.control.users.adopt(board, &mut port!(self));
+        self.control.users.adopt(board, &mut port!(self).for_users());
         self.adopt(Arc::clone(board.meet(&self.settings.topology, is_source)));
         if self.control.has_new_contacts(&self.settings) {
             self.meet_contacts();
@@ -51,7 +51,7 @@ impl<D: Disk> Shard<D> {
             }
         }
         self.io.tuning = board.tuning.unwrap_or(self.io.tuning);
-        if let Some(live) = self.reloads.exchange(board, &mut port!(self)) {
+        if let Some(live) = self.reloads.exchange(board, &mut port!(self).for_reloads()) {
             self.settings.live = live;
         }
         let pressure = self.resources.measure(board, self.buffers.bytes(), &port!(self));

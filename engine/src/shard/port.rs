@@ -4,12 +4,14 @@ use ringraft_wal::Disk;
 
 use super::groups::Groups;
 use super::settings::ShardSettings;
+use crate::capacity::Capacity;
 use crate::metrics::readings::ShardCounters;
 use crate::ports::clients::Clients;
 use crate::ports::io::Io;
 use crate::ports::peers::Peers;
 use crate::ports::storage::Storage;
 use crate::ports::warnings::Warnings;
+use crate::rounds::Rounds;
 
 /// The widest port: driving a replica takes all of `Io`. Through a shared reference it changes nothing.
 pub(super) struct ShardPort<'a, D: Disk> {
@@ -62,7 +64,58 @@ pub(super) struct WatchPort<'a> {
     pub(super) clients: &'a mut Clients,
 }
 
+/// It has neither log nor peers.
+pub(super) struct ReloadPort<'a> {
+    pub(super) settings: &'a ShardSettings,
+    pub(super) groups: &'a mut Groups,
+    pub(super) warnings: &'a mut Warnings,
+    pub(super) counters: &'a mut ShardCounters,
+    pub(super) clients: &'a mut Clients,
+    pub(super) rounds: &'a mut Rounds,
+}
+
+/// It can change neither the log nor the limits.
+pub(super) struct UsersPort<'a, D: Disk> {
+    pub(super) settings: &'a ShardSettings,
+    pub(super) groups: &'a mut Groups,
+    pub(super) ticks: u64,
+    pub(super) stopping: bool,
+    pub(super) now_us: u64,
+    pub(super) counters: &'a mut ShardCounters,
+    pub(super) clients: &'a mut Clients,
+    pub(super) peers: &'a mut Peers,
+    pub(super) capacity: &'a Capacity,
+    pub(super) storage: &'a Storage<D>,
+}
+
+/// It has neither replicas nor clients, and cannot write to the log.
+pub(super) struct HealthPort<'a, D: Disk> {
+    pub(super) settings: &'a ShardSettings,
+    pub(super) ticks: u64,
+    pub(super) now_us: u64,
+    pub(super) warnings: &'a mut Warnings,
+    pub(super) peers: &'a mut Peers,
+    pub(super) capacity: &'a mut Capacity,
+    pub(super) storage: &'a Storage<D>,
+}
+
 impl<'a, D: Disk> ShardPort<'a, D> {
+    pub(super) fn for_reloads(self) -> ReloadPort<'a> {
+        let Io { warnings, counters, clients, rounds, .. } = self.io;
+        ReloadPort { settings: self.settings, groups: self.groups, warnings, counters, clients, rounds }
+    }
+
+    pub(super) fn for_users(&mut self) -> UsersPort<'_, D> {
+        let Self { settings, ticks, stopping, ref mut groups, ref mut io } = *self;
+        let Io { now_us, counters, clients, peers, capacity, storage, .. } = io;
+        UsersPort { settings, groups, ticks, stopping, now_us: *now_us, counters, clients, peers, capacity, storage }
+    }
+
+    pub(super) fn for_health(&mut self) -> HealthPort<'_, D> {
+        let Io { now_us, warnings, peers, capacity, storage, .. } = &mut *self.io;
+        HealthPort { settings: self.settings, ticks: self.ticks, now_us: *now_us, warnings, peers, capacity, storage }
+    }
+
     pub(super) fn observing(self) -> ObserverPort<'a> {
         let Self { settings, groups, io, .. } = self;
         ObserverPort { settings, groups, warnings: &mut io.warnings, peers: &io.peers }

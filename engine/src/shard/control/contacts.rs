@@ -100,6 +100,13 @@ impl PeerTopologies {
                 addresses.push(address.clone());
             }
         }
+        debug_assert!(
+            topology.nodes().iter().filter(|node| is_other(node.id)).all(|node| {
+                let address = node.addresses.get(usize::from(shard));
+                address.is_none() || contacts.get(&node.id).and_then(|addresses| addresses.first()) == address
+            }),
+            "reports only add contacts"
+        );
         contacts.into_iter().map(|(node, addresses)| Contact { node, addresses }).collect()
     }
 }

@@ -143,14 +143,15 @@ impl Gossip {
     }
 
     /// On shard 0: sends this node's report, expires old reports, and puts the received ones on the board.
-    pub(super) fn exchange<D: Disk>(&mut self, board: &mut NodeBoard, shard: &mut ShardPort<'_, D>) {
+    pub(super) fn exchange(&mut self, board: &mut NodeBoard, ticks: u64, settings: &ShardSettings, peers: &mut Peers) {
         for (group, to) in std::mem::take(&mut self.transfer_requests) {
             board.request_transfer(group, to);
         }
-        if !shard.settings.is_report_due(shard.ticks) {
+        if !settings.is_report_due(ticks) {
             return;
         }
-        self.forget(shard.ticks.saturating_sub(shard.settings.reports(EXPIRY_REPORTS)));
+        self.forget(ticks.saturating_sub(settings.reports(EXPIRY_REPORTS)));
+        debug_assert!(self.groups.len().max(self.pins.len()) <= settings.groups as usize, "the groups bound the state");
         let mut known: KnownGroups = self.groups.iter().map(|(group, (_, led))| (*group, led.clone())).collect();
         for led in board.led() {
             let group = led.view.group;
@@ -159,7 +160,7 @@ impl Gossip {
             }
         }
         board.set_known(known);
-        self.report(board, shard.settings, &mut shard.io.peers);
+        self.report(board, settings, peers);
     }
 
     /// Reports the groups that this node leads to every peer. Peers that may lack the current topology get it too: they

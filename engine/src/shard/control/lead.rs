@@ -29,6 +29,7 @@ use crate::ports::clients::Requester;
 use crate::ports::fatal::Fatal;
 use crate::ports::warnings::Warnings;
 use crate::shard::board::{LedGroup, NodeBoard};
+use crate::shard::groups::Groups;
 use crate::shard::lifecycle::introductions::Introductions;
 use crate::shard::port::ShardPort;
 use crate::shard::settings::ShardSettings;
@@ -324,7 +325,7 @@ impl Lead {
         self.fitness = Some(Err(String::from("nodes or groups are being moved")));
         let before = self.stored.clone();
         let write = OperationRef::CompareAndSet { key: TOPOLOGY_KEY, expected: before.as_deref(), value: &value };
-        write_control_key(write, Requester::NOBODY, shard);
+        write_control_key(write, Requester::NOBODY, shard.io.now_us, shard.groups);
         let ticks_left = shard.settings.reports(WRITE_REPORTS);
         self.write = Some(TopologyWrite { before, ticks_left });
     }
@@ -352,9 +353,9 @@ fn longest_bytes(topology: &Topology) -> usize {
 }
 
 /// Proposes a write of a reserved key. The reply is discarded.
-pub(super) fn write_control_key<D: Disk>(write: OperationRef<'_>, requester: Requester, shard: &mut ShardPort<'_, D>) {
-    if let Some(replica) = shard.groups.get_mut(CONTROL_GROUP) {
-        replica.writes.push(Proposal::own(write, requester, shard.io.now_us));
+pub(super) fn write_control_key(write: OperationRef<'_>, requester: Requester, now_us: u64, groups: &mut Groups) {
+    if let Some(replica) = groups.get_mut(CONTROL_GROUP) {
+        replica.writes.push(Proposal::own(write, requester, now_us));
     }
 }
 

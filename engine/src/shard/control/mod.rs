@@ -22,7 +22,7 @@
 //! | `contacts.rs` | whom this shard links to |
 //! | `users.rs` | users and their rights |
 //!
-//! `Shard::exchange` runs them in order, and `../replicas.rs` creates and drops the replicas.
+//! `Shard::exchange` runs them in order, and `../lifecycle/replicas.rs` creates and drops the replicas.
 
 mod contacts;
 mod gossip;
@@ -95,14 +95,14 @@ impl Control {
     /// On each tick of shard 0: follows the users. The certificate of a removed node is refused as soon as any peer tells.
     pub(super) fn read_users<D: Disk>(&mut self, shard: &mut ShardPort<'_, D>) {
         let topology = self.gossip.topologies.newest().unwrap_or(&shard.settings.topology);
-        self.users.read(topology.removed(), shard);
+        self.users.read(topology.removed(), &mut shard.for_users());
     }
 
     /// On each tick of shard 0: reports to the other nodes, and does the work of the leader of group 0.
     pub(super) fn tick<D: Disk>(&mut self, board: &mut NodeBoard, shard: &mut ShardPort<'_, D>) {
-        self.gossip.exchange(board, shard);
+        self.gossip.exchange(board, shard.ticks, shard.settings, &mut shard.io.peers);
         self.lead.tick(board, &self.gossip, &self.leaders, shard);
-        self.users.settle(shard);
+        self.users.settle(&mut shard.for_users());
     }
 
     /// Handles a new or re-established link, before the peers know of it.
@@ -171,7 +171,7 @@ impl Control {
         shard: &mut ShardPort<'_, D>,
     ) -> Result<(), AdminReply> {
         self.check_leader(|replica| replica.has_taken_over() && self.users.are_read(), shard)?;
-        self.users.begin_change(next.ok_or_else(|| self.users.reply())?, requester, shard)
+        self.users.begin_change(next.ok_or_else(|| self.users.reply())?, requester, &mut shard.for_users())
     }
 
     /// Redirects an operator, unless this shard's replica of group 0 `leads`.

@@ -30,7 +30,7 @@ use crate::group::Group;
 use crate::ports::clients::{ConnectionId, Requester};
 use crate::ports::peers::Peers;
 use crate::shard::board::NodeBoard;
-use crate::shard::port::ShardPort;
+use crate::shard::port::UsersPort;
 use crate::shard::rules;
 use crate::state_machine::ACCESS_KEY;
 use crate::topology::CONTROL_GROUP;
@@ -85,7 +85,7 @@ struct PendingChange {
 
 impl ShardUsers {
     /// On shard 0's tick, reads the users from group 0, once it has applied all entries committed before this start.
-    pub(super) fn read<D: Disk>(&mut self, removed: &[u64], shard: &mut ShardPort<'_, D>) {
+    pub(super) fn read<D: Disk>(&mut self, removed: &[u64], shard: &mut UsersPort<'_, D>) {
         let (replica, cluster) = (shard.groups.get(CONTROL_GROUP), shard.settings.security.cluster);
         let serving = replica.filter(|replica| replica.state.is_serving());
         self.is_current = serving.is_some_and(Group::is_current);
@@ -106,20 +106,20 @@ impl ShardUsers {
         let leader = replica
             .filter(|replica| {
                 replica.state.memory.starved_ticks() > 0
-                    || shard.io.storage.wal.stats().disk_full
-                    || shard.io.capacity.limits().log_bytes <= 0
+                    || shard.storage.wal.stats().disk_full
+                    || shard.capacity.limits().log_bytes <= 0
             })
             .and_then(|replica| replica.core().leader());
         let is_in_doubt =
-            leader.and_then(|node| shard.io.peers.protocol(node)).is_some_and(|spoken| spoken < BULLETIN_SINCE);
+            leader.and_then(|node| shard.peers.protocol(node)).is_some_and(|spoken| spoken < BULLETIN_SINCE);
         let now = (removed.len(), is_in_doubt);
         if let Some(newest) = self.newest.as_ref().filter(|_| self.published.replace(now) != Some(now)) {
             let access = newest.clone().without(cluster, removed);
             self.news = Some(Arc::new(if is_in_doubt { access.of_old() } else { access }));
         }
         if shard.settings.is_report_due(shard.ticks) {
-            for node in shard.io.peers.nodes().collect::<Vec<_>>() {
-                shard.io.peers.send_since(BULLETIN_SINCE, node, |out| self.bulletin(false).append_frame(out));
+            for node in shard.peers.nodes().collect::<Vec<_>>() {
+                shard.peers.send_since(BULLETIN_SINCE, node, |out| self.bulletin(false).append_frame(out));
             }
         }
     }
@@ -165,18 +165,18 @@ impl ShardUsers {
     }
 
     /// Adopts the board's rights, and rechecks clients and watches.
-    pub(in crate::shard) fn adopt<D: Disk>(&mut self, board: &NodeBoard, shard: &mut ShardPort<'_, D>) {
+    pub(in crate::shard) fn adopt<D: Disk>(&mut self, board: &NodeBoard, shard: &mut UsersPort<'_, D>) {
         if Arc::ptr_eq(&self.access, board.access()) {
             return;
         }
         let access = Arc::clone(board.access());
-        self.dismissed.extend(rules::reauthorize_clients(&mut shard.io.clients, &access));
+        self.dismissed.extend(rules::reauthorize_clients(shard.clients, &access));
         self.access = access;
         let denied: Vec<GroupId> =
-            shard.groups.iter().filter(|group| group.watches.any_denied(&shard.io.clients)).map(Group::id).collect();
+            shard.groups.iter().filter(|group| group.watches.any_denied(shard.clients)).map(Group::id).collect();
         for group in denied {
             if let Some(replica) = shard.groups.get_mut(group) {
-                replica.watches.end_denied(&mut shard.io.clients);
+                replica.watches.end_denied(shard.clients);
             }
         }
     }
@@ -196,7 +196,7 @@ impl ShardUsers {
         &mut self,
         text: String,
         requester: Requester,
-        shard: &mut ShardPort<'_, D>,
+        shard: &mut UsersPort<'_, D>,
     ) -> Result<(), AdminReply> {
         let not_allowed = |message: String| AdminReply::Refused { code: AdminRefusal::NotAllowed, message };
         let control = shard.groups.get(CONTROL_GROUP);
@@ -219,7 +219,7 @@ impl ShardUsers {
             return Err(not_allowed(String::from(message)));
         }
         let author = Access::read(text.as_bytes(), shard.settings.security.cluster)
-            .caller(shard.io.clients.names(requester.connection));
+            .caller(shard.clients.names(requester.connection));
         if !author.is_ok_and(|author| author.check_cluster(ClusterRight::Access).is_ok()) {
             return Err(refused(AdminRefusal::NotAllowed, LOCKED_OUT));
         }
@@ -227,17 +227,17 @@ impl ShardUsers {
             let message = "the users and roles would be longer than value_bytes_max: remove some first";
             return Err(not_allowed(String::from(message)));
         }
-        shard.io.clients.note_done(requester.connection, changes(&known, &next));
+        shard.clients.note_done(requester.connection, changes(&known, &next));
         let write =
             OperationRef::CompareAndSet { key: ACCESS_KEY, expected: before.as_deref(), value: text.as_bytes() };
-        write_control_key(write, Requester::USERS, shard);
+        write_control_key(write, Requester::USERS, shard.now_us, shard.groups);
         let ticks_left = shard.settings.reports(CHANGE_REPORTS);
         self.change = Some(PendingChange { requester, before, text: text.into_bytes(), ticks_left });
         Ok(())
     }
 
     /// Answers an operator whose change is in group 0, was overtaken by another one, or took too long.
-    pub(super) fn settle<D: Disk>(&mut self, shard: &mut ShardPort<'_, D>) {
+    pub(super) fn settle<D: Disk>(&mut self, shard: &mut UsersPort<'_, D>) {
         let Some(change) = &mut self.change else { return };
         change.ticks_left = change.ticks_left.saturating_sub(1);
         let (stored, requester) = (&self.stored, change.requester);
@@ -253,7 +253,7 @@ impl ShardUsers {
             return;
         };
         self.change = None;
-        shard.io.reply_admin(requester, &reply);
+        shard.clients.reply_admin(requester, &reply, shard.counters);
     }
 }
 

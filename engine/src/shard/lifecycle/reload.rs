@@ -11,12 +11,11 @@
 use std::sync::Arc;
 
 use ringraft_net::wire::{AdminRefusal, AdminReply};
-use ringraft_wal::Disk;
 
 use crate::ports::clients::Requester;
 use crate::ports::settings::LiveSettings;
 use crate::shard::board::{NodeBoard, Reloaded, Unapplied};
-use crate::shard::port::ShardPort;
+use crate::shard::port::ReloadPort;
 
 /// A shard's state for configuration reloads.
 #[derive(Debug, Default)]
@@ -52,29 +51,29 @@ impl Reloads {
     }
 
     /// Applies new settings and answers operators, after a tick. Returns the new settings, if there are any.
-    pub(in crate::shard) fn exchange<D: Disk>(
+    pub(in crate::shard) fn exchange(
         &mut self,
         board: &mut NodeBoard,
-        shard: &mut ShardPort<'_, D>,
+        shard: &mut ReloadPort<'_>,
     ) -> Option<LiveSettings> {
         for (requester, asked) in std::mem::take(&mut self.requesters) {
             let asked = asked.unwrap_or_else(|| board.ask_for_reload());
             match board.reload_outcome(asked) {
-                Some(outcome) => shard.io.reply_admin(requester, &reply(&outcome)),
+                Some(outcome) => shard.clients.reply_admin(requester, &reply(&outcome), shard.counters),
                 None => self.requesters.push((requester, Some(asked))),
             }
         }
         self.unapplied = Arc::clone(&board.unapplied);
         if shard.settings.shard == 0 {
             match self.warning() {
-                Some(text) => shard.io.warnings.state(TOPIC, text),
-                None => shard.io.warnings.end(TOPIC),
+                Some(text) => shard.warnings.state(TOPIC, text),
+                None => shard.warnings.end(TOPIC),
             }
         }
         let live = board.live().filter(|live| !self.taken.as_ref().is_some_and(|taken| Arc::ptr_eq(taken, live)))?;
         self.taken = Some(Arc::clone(live));
-        shard.io.rounds.set_delay_max(live.commit_delay_max_us);
-        shard.io.clients.set_bounds(live.connections_max, live.reply_bytes_max);
+        shard.rounds.set_delay_max(live.commit_delay_max_us);
+        shard.clients.set_bounds(live.connections_max, live.reply_bytes_max);
         shard.groups.for_each(|group| {
             group.members.set_catch_up_bytes(live.catch_up_bytes);
             group.snapshots.set_settings(live.snapshots);

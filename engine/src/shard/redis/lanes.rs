@@ -86,7 +86,9 @@ impl Lanes {
     /// Keeps scripts that have run until their request has ended.
     pub(super) fn begin_flight(&mut self, id: LaneId, calls: Vec<ScriptCall>) {
         self.bytes += flight_bytes(&calls);
-        self.lanes.entry(id).or_default().in_flight = calls;
+        let lane = self.lanes.entry(id).or_default();
+        debug_assert!(lane.in_flight.is_empty(), "a lane has at most one request in flight");
+        lane.in_flight = calls;
     }
 
     /// Takes the scripts whose request has ended. [`Lanes::release`] must follow.
@@ -106,6 +108,7 @@ impl Lanes {
         if queued.is_empty() {
             self.lanes.remove(&id);
         } else {
+            debug_assert!(!self.ready.contains(&id), "lanes take turns");
             self.ready.push_back(id);
         }
     }

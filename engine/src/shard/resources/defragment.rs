@@ -13,7 +13,9 @@ use ringraft_wal::Disk;
 use crate::background::Pace;
 use crate::capacity::memory::{MemoryLimits, MemoryUse, working_bytes};
 use crate::shard::board::Resources;
+use crate::shard::groups::Groups;
 use crate::shard::port::ShardPort;
+use crate::shard::settings::ShardSettings;
 use crate::state_machine::{DefragmentCursor, SLICE_BYTES};
 
 /// Spare buffers are freed within a second, and the allocator returns an empty page within two.
@@ -102,15 +104,15 @@ impl Defragmenter {
     }
 
     /// Moves one slice, and returns its work.
-    pub(super) fn slice<D: Disk>(&mut self, shard: &mut ShardPort<'_, D>) -> u64 {
+    pub(super) fn slice(&mut self, ticks: u64, settings: &ShardSettings, groups: &mut Groups) -> u64 {
         let Stage::Moving(group, cursor) = std::mem::take(&mut self.stage) else { return 0 };
-        let next_group = GroupId(group.0 + u32::from(shard.settings.shards));
-        self.stage = match shard.groups.get_mut(group).and_then(|replica| replica.state.defragment(cursor)) {
+        let next_group = GroupId(group.0 + u32::from(settings.shards));
+        self.stage = match groups.get_mut(group).and_then(|replica| replica.state.defragment(cursor)) {
             Some(cursor) => Stage::Moving(group, cursor),
-            None if shard.groups.lives_here(next_group) => Stage::Moving(next_group, DefragmentCursor::START),
+            None if groups.lives_here(next_group) => Stage::Moving(next_group, DefragmentCursor::START),
             None => {
-                self.paused_until = shard.ticks + PAUSE_FACTOR * (shard.ticks - self.began_at);
-                Stage::Settling(shard.ticks)
+                self.paused_until = ticks + PAUSE_FACTOR * (ticks - self.began_at);
+                Stage::Settling(ticks)
             }
         };
         SLICE_BYTES

@@ -15,7 +15,8 @@ use crate::capacity::{self, Capacity, TickLimits};
 use crate::ports::warnings::{OUTGROWN, SNAPSHOTS};
 use crate::shard::board::NodeBoard;
 use crate::shard::fitness::Fitness;
-use crate::shard::port::ShardPort;
+use crate::shard::port::{HealthPort, ShardPort};
+use crate::shard::settings::ShardSettings;
 
 /// Report intervals for which writes wait for a shard. Then its disk counts as full, or its peers go on without its memory.
 const PATIENCE_REPORTS: u64 = 2;
@@ -80,8 +81,8 @@ fn is_news(told: &HealthReport, now: &HealthReport) -> bool {
         || told.credit_bytes.abs_diff(now.credit_bytes) > now.credit_bytes / 8
 }
 
-fn is_late<D: Disk>(fitted_at: u64, shard: &ShardPort<'_, D>) -> bool {
-    shard.ticks > fitted_at + shard.settings.reports(PATIENCE_REPORTS)
+fn is_late(fitted_at: u64, ticks: u64, settings: &ShardSettings) -> bool {
+    ticks > fitted_at + settings.reports(PATIENCE_REPORTS)
 }
 
 impl HealthMonitor {
@@ -122,7 +123,7 @@ impl HealthMonitor {
         if memory.until_wait_bytes > 0 || memory.until_refusal_bytes <= 0 {
             self.memory_fitted_at = shard.ticks;
         }
-        let has_waited_long = is_late(self.memory_fitted_at, shard);
+        let has_waited_long = is_late(self.memory_fitted_at, shard.ticks, shard.settings);
         Pressure { limits, has_waited_long }
     }
 
@@ -131,7 +132,7 @@ impl HealthMonitor {
         &mut self,
         pressure: &Pressure,
         fitness: &Fitness,
-        shard: &mut ShardPort<'_, D>,
+        shard: &mut HealthPort<'_, D>,
     ) {
         let Pressure { mut limits, has_waited_long } = *pressure;
         let memory = limits.memory;
@@ -149,9 +150,9 @@ impl HealthMonitor {
             self.report.free_space_bytes += (part.lent_bytes / 2).cast_signed();
         }
         limits.health.credit_bytes = credit_with(memory.until_wait_bytes);
-        let credits = shard.io.peers.table.health_of_all().chain([&limits.health]).map(|report| report.credit_bytes);
+        let credits = shard.peers.table.health_of_all().chain([&limits.health]).map(|report| report.credit_bytes);
         limits.credit_bytes = credits.fold(limits.log_bytes.max(0).unsigned_abs(), u64::min);
-        shard.io.capacity = Capacity::new(limits);
+        *shard.capacity = Capacity::new(limits);
         if is_news(&self.told, &self.report) {
             self.tell_all(fitness, shard);
         }
@@ -216,7 +217,7 @@ impl HealthMonitor {
         let is_log_stuck = log.disk_full || is_at_limit || is_held_by_backup || shard.io.warnings.has(SNAPSHOTS);
         let free_space_bytes = if is_log_stuck && log_bytes <= 0 {
             disk.free_bytes.min(log_bytes)
-        } else if disk.log_must_shrink && (is_log_stuck || is_late(self.log_fitted_at, shard)) {
+        } else if disk.log_must_shrink && (is_log_stuck || is_late(self.log_fitted_at, shard.ticks, shard.settings)) {
             disk.free_bytes.min(0)
         } else {
             disk.free_bytes
@@ -244,49 +245,49 @@ impl HealthMonitor {
     }
 
     /// Sends this shard's health report to all peers.
-    pub(super) fn tell_all<D: Disk>(&mut self, fitness: &Fitness, shard: &mut ShardPort<'_, D>) {
+    pub(super) fn tell_all<D: Disk>(&mut self, fitness: &Fitness, shard: &mut HealthPort<'_, D>) {
         fitness.describe(&mut self.report);
         self.told = self.report;
-        for node in shard.io.peers.nodes().collect::<Vec<_>>() {
+        for node in shard.peers.nodes().collect::<Vec<_>>() {
             self.tell(node, shard);
         }
     }
 
-    pub(super) fn tell<D: Disk>(&self, node: NodeId, shard: &mut ShardPort<'_, D>) {
-        let unix_ms = shard.io.peers.table.own_ms();
-        shard.io.peers.send_health(node, HealthReport { sent_us: shard.io.now_us, unix_ms, ..self.report });
+    pub(super) fn tell<D: Disk>(&self, node: NodeId, shard: &mut HealthPort<'_, D>) {
+        let unix_ms = shard.peers.table.own_ms();
+        shard.peers.send_health(node, HealthReport { sent_us: shard.now_us, unix_ms, ..self.report });
     }
 
     /// Takes a peer's report. One without an echo is answered at once, so that the peer can trust this clock.
-    pub(super) fn on_report<D: Disk>(&self, from: NodeId, report: HealthReport, shard: &mut ShardPort<'_, D>) {
-        shard.io.peers.table.record_health(from, report);
+    pub(super) fn on_report<D: Disk>(&self, from: NodeId, report: HealthReport, shard: &mut HealthPort<'_, D>) {
+        shard.peers.table.record_health(from, report);
         if report.echo_us == 0 && report.sent_us > 0 {
             self.tell(from, shard);
         }
-        shard.io.capacity.lower_credit(report.credit_bytes);
+        shard.capacity.lower_credit(report.credit_bytes);
     }
 
     /// Once a second: tells the operator what is short.
-    pub(super) fn warn<D: Disk>(&self, shard: &mut ShardPort<'_, D>) {
-        let limits = *shard.io.capacity.limits();
+    pub(super) fn warn<D: Disk>(&self, shard: &mut HealthPort<'_, D>) {
+        let limits = *shard.capacity.limits();
         if limits.health.free_memory_bytes > 0 {
-            shard.io.warnings.end(OUTGROWN);
+            shard.warnings.end(OUTGROWN);
         }
         if limits.health.free_memory_bytes <= 0 && shard.settings.shard == 0 {
-            shard.io.warnings.state("memory", capacity::out_of_memory(shard.settings.node, &limits.health));
-        } else if is_late(self.memory_fitted_at, shard) {
+            shard.warnings.state("memory", capacity::out_of_memory(shard.settings.node, &limits.health));
+        } else if is_late(self.memory_fitted_at, shard.ticks, shard.settings) {
             let cause = match limits.memory {
                 _ if self.sizes.is_behind => "replicas that are catching up",
                 MemoryLimits { wants_snapshots: true, .. } => "snapshots of the groups that have shrunk",
                 _ => "requests, connections and the allocator",
             };
-            shard.io.warnings.state(
+            shard.warnings.state(
                 "waiting for memory",
                 format!("writes that add bytes wait at this node, until {cause} have freed memory"),
             );
         }
         if limits.health.free_space_bytes <= 0 {
-            shard.io.warnings.state("disk space", self.why_full(&limits, shard.io.storage.wal.stats().disk_full));
+            shard.warnings.state("disk space", self.why_full(&limits, shard.storage.wal.stats().disk_full));
         }
     }
 

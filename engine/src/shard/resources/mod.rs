@@ -55,7 +55,7 @@ impl ShardResources {
         board: &NodeBoard,
         shard: &mut ShardPort<'_, D>,
     ) {
-        self.health.set_capacity(pressure, fitness, shard);
+        self.health.set_capacity(pressure, fitness, &mut shard.for_health());
         self.shrinking.limit_log(&self.health.sizes, shard);
         starved::tick(&self.health, self.defragmenter.is_urgent(), board.saved.budget_bytes, shard);
     }
@@ -73,8 +73,8 @@ impl ShardResources {
 
     /// Once a second.
     pub(super) fn report<D: Disk>(&mut self, fitness: &Fitness, shard: &mut ShardPort<'_, D>) {
-        self.health.warn(shard);
-        self.health.tell_all(fitness, shard);
+        self.health.warn(&mut shard.for_health());
+        self.health.tell_all(fitness, &mut shard.for_health());
         starved::tell_changes(&mut self.sent_sizes, shard);
     }
 
@@ -86,16 +86,16 @@ impl ShardResources {
 
     /// Runs one slice of that, and returns its work.
     pub(super) fn slice<D: Disk>(&mut self, shard: &mut ShardPort<'_, D>) -> u64 {
-        self.defragmenter.slice(shard)
+        self.defragmenter.slice(shard.ticks, shard.settings, shard.groups)
     }
 
     pub(super) fn on_link<D: Disk>(&self, node: NodeId, shard: &mut ShardPort<'_, D>) {
-        self.health.tell(node, shard);
+        self.health.tell(node, &mut shard.for_health());
         starved::tell_sizes(node, shard);
     }
 
     pub(super) fn on_report<D: Disk>(&self, from: NodeId, report: HealthReport, shard: &mut ShardPort<'_, D>) {
-        self.health.on_report(from, report, shard);
+        self.health.on_report(from, report, &mut shard.for_health());
     }
 
     pub(super) fn on_sizes<D: Disk>(&mut self, from: NodeId, sizes: StateSizes, shard: &mut ShardPort<'_, D>) {

@@ -40,7 +40,7 @@ def build(binary: Path | None, benchmarks: list[list[str]]) -> Path:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--dir", type=Path, default=Path("/var/tmp"), help="a folder on the disk to measure (/var/tmp)")
+    parser.add_argument("--dir", type=Path, default=Path("/var/tmp"), help="a directory on the disk to measure (/var/tmp)")
     parser.add_argument("--check", action="store_true", help="one short round of each; print the tables, and change no page")
     parser.add_argument("--comparison", action="store_true", help="only print the comparison that the README shows, in 5 minutes")
     parser.add_argument(
@@ -58,7 +58,7 @@ def main() -> None:
     except re.error as error:
         parser.error(f"--matrix: {error}")
     if not arguments.dir.is_dir():
-        parser.error(f"{arguments.dir} is not a folder")
+        parser.error(f"{arguments.dir} is not a directory")
     for stop in STOPS:
         signal.signal(stop, interrupt)
 

@@ -107,7 +107,7 @@ def measure(lab: Lab) -> dict[str, str]:
     blocks |= {"resharding": resharding(lab)}
     blocks["machine"] = machine(lab, main, [runs[CLOSE][name].reports[0] for name in rivals])
     p50, p99, *_ = latencies(main)
-    blocks["headline-latency"] = f"At 10,000 puts/s, three nodes answer in {p50} ms (median), and 99% within {p99} ms."
+    blocks["headline-latency"] = f"At 10,000 puts/s, three nodes reply in {p50} ms (median), and 99% within {p99} ms."
     lab.say("done")
     return blocks
 
@@ -189,24 +189,26 @@ def gateway(lab: Lab, cluster: Cluster, rivals: dict[str, str]) -> str:
     return f"{command}, 3 rounds. Puts per second:\n\n{table(head, rows)}"
 
 
+def run_sweep(lab: Lab, cluster: Cluster, rivals: dict[str, str], flags: Command, load: str) -> None:
+    # etcd would still work off the higher rates while the next system is measured.
+    systems = " ".join([cluster.flags, *(f"--{name} {rivals[name]}" for name in rivals.keys() - {"etcd"})])
+    lab.run([lab.binary, "bench", "sweep", *flags, "--", *f"{systems} {load}".split()])
+
+
 def sweep(lab: Lab, cluster: Cluster, rivals: dict[str, str]) -> str:
     lab.say("rising rates")
     load = f"--warmup 300ms --duration {lab.size(2000, 200)}ms --timeout 1s"
-    # etcd would still work off the higher rates while the next system is measured.
-    systems = " ".join([cluster.flags, *(f"--{name} {rivals[name]}" for name in rivals.keys() - {"etcd"})])
     rates = ["--rates", "1000,2000"] if lab.is_check else []
-    output = lab.folder / "sweep"
-    lab.run([lab.binary, "bench", "sweep", *rates, "--output", output, "--", *f"{systems} {load}".split()])
+    run_sweep(lab, cluster, rivals, [*rates, "--output", lab.folder / "sweep"], load)
     return f"`ringraft bench sweep --output DIR -- --endpoints NODES --keep-keys {load} RIVAL`, one run for each point."
 
 
 def capacity(lab: Lab, cluster: Cluster, rivals: dict[str, str]) -> str:
     lab.say("the highest rate within 10 ms")
     load = f"--warmup 500ms --duration {lab.size(3000, 200)}ms --timeout 1s"
-    systems = " ".join([cluster.flags, *(f"--{name} {rivals[name]}" for name in rivals.keys() - {"etcd"})])
     rates = ["--rates", "1000"] if lab.is_check else []
     output = lab.folder / "search"
-    lab.run([lab.binary, "bench", "sweep", "--search", *rates, "--output", output, "--", *f"{systems} {load}".split()])
+    run_sweep(lab, cluster, rivals, ["--search", *rates, "--output", output], load)
     curve = json.loads((output / "sweep.json").read_text(encoding="utf-8"))
     longer = [point["systems"][0] for point in curve["points"] if point["confirms"]]
     caveats = sorted({f"In a longer run of {run['target']}, {text}." for run in longer for text in run["warnings"]})

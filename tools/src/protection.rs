@@ -66,7 +66,7 @@ pub fn next_step(nodes: &[NodeProtection], all_answered: bool, now: Duration) ->
     };
     if let Some(NodeProtection { node, certificate_ends_s, .. }) = nodes.iter().find(ends_soon) {
         return pressing(format!(
-            "renew the certificate of node {node}, which ends on {}: `ringraft tls renew --dir FOLDER` renews all where \
+            "renew the certificate of node {node}, which ends on {}: `ringraft tls renew --dir DIR` renews all where \
              the authority is. Then run deploy.yml, or copy the files and run `ringraft config reload --endpoints NODE`. If an \
              intermediate certificate or the authority ends then, `ringraft doctor --config` on the node says so",
             date(*certificate_ends_s)

@@ -102,15 +102,15 @@ struct Program {
     #[command(flatten)]
     bench: BenchArgs,
     #[command(flatten)]
-    more: RunArgs,
+    run: RunArgs,
 }
 
 fn run(address: &str, words: &str) -> Ended {
     let words = format!("bench --target redis --redis {address} --warmup 0s --timeout 60s {words}");
-    let Program { bench, more } = Program::parse_from(words.split(' '));
-    more.validate(&bench).unwrap();
+    let Program { bench, run } = Program::parse_from(words.split(' '));
+    run.validate(&bench).unwrap();
     let signals = RunSignals { begun: &AtomicBool::new(false), stop: &AtomicBool::new(false) };
-    run_with(&bench, &more, &ClusterUnderLoad::default(), None, signals).unwrap()
+    run_with(&bench, &run, &ClusterUnderLoad::default(), None, signals).unwrap()
 }
 
 const VERIFIED: &str =

@@ -196,7 +196,7 @@ impl Leadership {
         true
     }
 
-    /// Starts a transfer for an operator, and returns the successor. If `to` is 0, the voter with the longest log is chosen.
+    /// Starts a transfer for an operator, and returns the successor. If `to` is 0, fit voters go first, then long logs.
     ///
     /// # Errors
     /// No transfer was started. The operator gets this reply at once.

@@ -50,7 +50,7 @@ pub fn renewal(node: u64, keys: &Keys) -> String {
     if keys.chain_expires() < keys.own_expires() {
         return String::from("an intermediate certificate in its file ends first: get a new chain from your authority");
     }
-    format!("`ringraft tls node --dir FOLDER --id {node} --renew` makes a new one in the folder of the authority")
+    format!("`ringraft tls node --dir DIR --id {node} --renew` makes a new one in the directory of the CA")
 }
 
 /// The state kept between reloads.

@@ -56,7 +56,7 @@ use crate::limits::Limits;
 use crate::opening::session_salt;
 use crate::payload::PayloadError;
 
-/// The prefix of the cluster's internal keys. Clients may read them but not write them.
+/// The prefix of the cluster's internal keys. Clients may neither read nor write them.
 pub const RESERVED: &[u8] = b"\0ringraft/";
 
 /// Group 0 stores the topology under this key. Every other group stores the newest epoch that its leaders acted on.

@@ -24,7 +24,7 @@ pub enum AdminRequest {
     Transfer {
         /// The group.
         group: u32,
-        /// The new leader; 0 picks the reachable voter with the longest log.
+        /// The new leader; 0 picks a reachable voter, fit ones first, and of those the one with the longest log.
         to: u64,
     },
     /// The receiving replica takes a snapshot. Answered when it is durable, or immediately if nothing has changed.

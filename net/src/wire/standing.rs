@@ -28,7 +28,7 @@ pub struct Standing {
     pub is_answer: bool,
     /// The sender would serve clients far worse than others.
     pub is_slow: bool,
-    /// Within the last second it lost a group, other than to the balance of leaders.
+    /// It has just lost a group, other than to the balance of leaders.
     pub has_lost_group: bool,
     /// It has given up its log, and waits for the answers of other nodes.
     pub lacks_log: bool,

@@ -25,6 +25,14 @@ use crate::{
 };
 
 impl RaftCore {
+    /// Raises the commit index to one that the host has stored (thesis 3.8). A leader commits by its own first entry.
+    #[doc(hidden)]
+    pub fn recall_commit(&mut self, index: Index) {
+        if !matches!(self.role, RoleState::Leader(_)) {
+            self.commit_index = self.commit_index.max(index.min(self.log.last().index));
+        }
+    }
+
     /// The receiver's half of `AppendEntries` (Raft figure 2).
     pub(crate) fn append(&mut self, from: NodeId, incoming: &IncomingEntries<'_>) -> AppendOutcome {
         let IncomingEntries { term, prev, leader_commit, entries, changes } = *incoming;

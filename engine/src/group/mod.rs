@@ -468,12 +468,11 @@ impl Group {
         }
     }
 
-    /// Its entries before `end` keep a segment in use. Moves those that no snapshot can free.
+    /// Its entries before `end` keep a segment in use. Those that were committed before this start are applied without
+    /// waiting for a leader, so that a snapshot can free them. The others move.
     pub(crate) fn move_tail<D: Disk>(&mut self, end: Index, io: &mut Io<D>) {
-        // Moved entries would no longer count as committed after a restart.
-        if self.core().commit_index() >= self.replication.committed_before {
-            self.tail.begin(self.id(), end, &self.replication.core, &mut io.storage);
-        }
+        self.replication.core.recall_commit(self.replication.committed_before);
+        self.tail.begin(self.id(), end, &self.replication.core, &mut io.storage);
     }
 
     /// Gives a completed operation on a snapshot file to the part that has started it.

@@ -1,7 +1,7 @@
 //! Snapshots in a cluster of in-memory disks: they are taken during writes, bound the log, and serve lagging followers
 //! and restarts.
 
-use crate::cluster::{Cluster, get, group_of, put, value};
+use crate::cluster::{Cluster, get, group_of, put, settings, value, with};
 use ringraft_engine::ports::settings::SnapshotSettings;
 use ringraft_engine::snapshot::{ChunkBytes, load_group, load_newest};
 use ringraft_net::wire::{AdminReply, AdminRequest, OperationResult, Outcome};
@@ -192,4 +192,44 @@ fn a_follower_serves_after_a_snapshot_that_ends_the_log() {
     let status = cluster.status(follower, group);
     assert_eq!(status.first_index, status.last_index + 1, "it has nothing but the snapshot");
     assert!(status.serving);
+}
+
+#[test]
+fn a_group_without_a_majority_does_not_keep_the_log_from_shrinking() {
+    let stuck = group_of("{k}");
+    let other_key = ["a", "b", "c", "d", "e"].into_iter().find(|key| group_of(key) != stuck).expect("a key");
+    for (restarts, has_uncommitted) in [(false, true), (true, false), (true, true)] {
+        let mut cluster = Cluster::of((1..=3).map(|node| {
+            with(settings(node, 3), |own| {
+                own.initial[1 - stuck as usize] = settings(node, 1).initial.remove(0);
+                own.live.snapshots = SnapshotSettings { log_bytes: 1 << 20, ..eager() };
+            })
+        }));
+        write(&mut cluster, 0, 5);
+        let leader = cluster.leader(stuck);
+        cluster.administrate(leader, &AdminRequest::Transfer { group: stuck, to: 1 });
+        cluster.tick(20);
+        assert_eq!(cluster.leader(stuck), 1);
+        let committed = cluster.status(1, stuck).last_applied;
+        (2..=3).for_each(|node| cluster.crash(node));
+        if has_uncommitted {
+            assert_eq!(cluster.ask(1, &put(&key(9), "in doubt")), None);
+        }
+        if restarts {
+            cluster.restart(1);
+        }
+
+        assert_eq!(cluster.leader(1 - stuck), 1);
+        for _ in 0..600 {
+            assert!(matches!(cluster.ask(1, &put(other_key, &"x".repeat(50_000))), Some(Outcome::Done(_))));
+            cluster.tick(1);
+        }
+        cluster.tick(100);
+        assert_eq!(cluster.nodes[0].shard.status().wal.segments, 1, "{restarts} {has_uncommitted}");
+        assert_eq!(cluster.status(1, stuck).last_applied, committed, "only committed entries are applied");
+
+        (1..=3).for_each(|node| cluster.restart(node));
+        assert_eq!(read(&mut cluster, 4), value(&format!("{:0100}", 4)));
+        same_state(&mut cluster, 3);
+    }
 }

@@ -1,8 +1,8 @@
 //! Builds a shard from the recovered WAL, or over a new one if that is damaged.
 //!
 //! Invariants: the whole recovered log is durable, so each Raft core starts with all of it. A replica restarts as a
-//! follower. No entry is applied before a leader supplies the commit index; the entries are then read back from the
-//! WAL.
+//! follower. Its entries are read back from the WAL and applied when a leader supplies the commit index, or when
+//! the log needs their space and `wal.reach` proves them committed.
 
 use std::collections::BTreeMap;
 

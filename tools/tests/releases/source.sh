@@ -14,4 +14,7 @@ if [ ! -d "$folder" ]; then
     git -c safe.directory='*' archive "$release" | tar -x --touch -C "$folder.part"
     mv "$folder.part" "$folder"
 fi
+# Its builds share a directory with those of this tree, and cargo tells their crates apart by the version.
+[ "$(grep -m 1 '^version' "$folder/Cargo.toml")" != "$(grep -m 1 '^version' Cargo.toml)" ] ||
+    { echo "$release has the version of this tree: raise that in Cargo.toml" >&2; exit 1; }
 echo "$folder"

@@ -9,7 +9,7 @@
 //! ```
 //!
 //! Relations: committed and compacted entries are never truncated (openraft #511). A response covers only entries known
-//! to match the leader of the current term, and is sent after the flush. The commit index never passes that point. A
+//! to match the leader of the current term, and is sent after the flush. No append commits beyond that point. A
 //! heartbeat has no `prev` to check the log against. So it commits only entries known to match, or up to an entry of
 //! the leader's own term, which proves that the logs match.
 //!
@@ -31,6 +31,7 @@ impl RaftCore {
         if !matches!(self.role, RoleState::Leader(_)) {
             self.commit_index = self.commit_index.max(index.min(self.log.last().index));
         }
+        self.check();
     }
 
     /// The receiver's half of `AppendEntries` (Raft figure 2).

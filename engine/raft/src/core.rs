@@ -108,8 +108,7 @@ pub(crate) struct Witness {
 impl RaftCore {
     /// Creates a replica at a start or restart. It begins as a follower, whatever its earlier role (openraft #1511).
     /// `memberships` holds the configurations at the log's base and in its entries. `log` and `recovered` must be
-    /// durable. Until a leader reports more, the commit index is that of the base or of the second-to-last membership
-    /// change.
+    /// durable. The commit index begins as that of the base or of the second-to-last membership change.
     ///
     /// A crash between the two writes can leave the log in a later term than the hard state. The node has sent no
     /// response in that term yet, so it adopts the term without a vote, and the first `ready` persists that.

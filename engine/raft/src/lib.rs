@@ -40,8 +40,8 @@
 //! 10. **Restart**: create the core from the recovered hard state and log, both durable. Build the log with
 //!     [`LogTerms::after`] the loaded snapshot, then push the entries after it. Build [`Memberships`] from the
 //!     snapshot's configuration and those in the entries. The core is a follower, and nothing after the snapshot is
-//!     committed until a leader says so; a host serves nothing before that. Unless the node never took part in the
-//!     group, [`RaftCore::restarted`] is called first.
+//!     committed until a leader says so, or the host recalls a commit index that it has stored. A host serves nothing
+//!     before it has heard a leader. Unless the node never took part in the group, [`RaftCore::restarted`] is called first.
 //! 11. **Make a leader step down when its own flushes stall**: [`RaftCore::step_down_for`] a follower that can be
 //!     reached, or [`RaftCore::step_down`]. The core has no clock to detect a stall.
 //! 12. If a record or hard state cannot be written, never use the core again.

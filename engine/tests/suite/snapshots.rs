@@ -233,3 +233,20 @@ fn a_group_without_a_majority_does_not_keep_the_log_from_shrinking() {
         same_state(&mut cluster, 3);
     }
 }
+
+#[test]
+#[should_panic(expected = "the others have lost acknowledged writes")]
+fn a_replica_stops_if_a_leader_contradicts_its_snapshot() {
+    let mut cluster = Cluster::with(3, eager());
+    write(&mut cluster, 0, 5);
+    let copies = [2, 3].map(|node| (node, cluster.disk_now(node)));
+    write(&mut cluster, 5, 300);
+    assert!(cluster.status(1, group_of("{k}")).first_index > 100);
+    (1..=3).for_each(|node| cluster.crash(node));
+    for (node, disk) in copies {
+        cluster.restart_with(node, disk);
+    }
+    write(&mut cluster, 400, 1);
+    cluster.restart(1);
+    cluster.tick(100);
+}

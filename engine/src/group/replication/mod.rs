@@ -215,7 +215,9 @@ impl Replication {
     ) -> Result<(), Fatal> {
         let committed = self.committed_before.max(self.core.commit_index());
         let differs = |entry: &EntryId| {
-            entry.index <= committed && self.core.term_at(entry.index).is_some_and(|own| own != entry.term)
+            // Terms never fall along a log, so no compacted entry has a higher one than the last of them.
+            let is_too_new = entry.index < self.core.base().index && entry.term > self.core.base().term;
+            entry.index <= committed && self.core.term_at(entry.index).map_or(is_too_new, |own| own != entry.term)
         };
         match entries.into_iter().filter(|_| term >= self.core.term()).find(differs) {
             Some(entry) => Err(Fatal::Conflict { group: self.group.0, leader: from.0, index: entry.index }),
@@ -229,7 +231,7 @@ impl Replication {
     /// The entries contradict committed ones.
     pub(super) fn step_append(&mut self, from: NodeId, append: &Append) -> Result<Option<usize>, Fatal> {
         let (&Append { term, prev, leader_commit, .. }, checked) = (append, &self.checked);
-        if prev.index <= self.committed_before {
+        if prev.index <= self.committed_before.max(self.core.base().index) {
             let entries =
                 (prev.index + 1..).zip(&checked.metas).map(|(index, meta)| EntryId { term: meta.term, index });
             self.check_committed(from, term, entries.chain([prev]))?;

@@ -209,7 +209,10 @@ impl Repair {
     /// The host has done the step.
     pub(super) fn advance<D: Disk>(&mut self, shard: &mut ShardPort<'_, D>) {
         if let Some(Stage::Writing(_)) = self.stage.take() {
-            debug_assert!(shard.io.storage.wal.durable_sequence() >= self.bounds_sequence, "the bounds are durable");
+            debug_assert!(
+                rules::may_replace_log(shard.io.storage.wal.durable_sequence() >= self.bounds_sequence),
+                "the bounds are durable"
+            );
             self.stage = Some(Stage::Filling);
             self.is_log_new = false;
             for group in std::mem::take(&mut self.lost) {

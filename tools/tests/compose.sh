@@ -73,7 +73,8 @@ make_images() {
     prometheus=$(sed -n 's/.*image: \(prom\/.*\)/\1/p' docker-compose.yml)
     is_missing ringraft || fail 'the test would replace your image ringraft: remove or rename it'
     if is_missing "$debian"; then
-        tar -C "$(../tests/debian_root.sh)" -c . | docker import --change 'ENV PATH=/usr/local/bin:/usr/sbin:/usr/bin' - "$debian" >/dev/null
+        root=$(../tests/debian_root.sh)
+        tar -C "$root" -c . | docker import --change 'ENV PATH=/usr/local/bin:/usr/sbin:/usr/bin' - "$debian" >/dev/null
         made=("$debian")
     fi
     ! is_missing "$rust" || make_rust

@@ -151,6 +151,15 @@ pub struct Wal<D: Disk> {
 impl<D: Disk> Wal<D> {
     /// Resumes from the recovered state and starts preparing free segments.
     pub fn new(config: ValidConfig, recovered: Recovered, disk: &mut D) -> Self {
+        let mut wal = Self::without_new_files(config, recovered);
+        wal.make_segments(disk);
+        wal
+    }
+
+    /// Like [`Wal::new`], but makes no file before the first submit or tick, so that [`Wal::limit_files`] can come first.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn without_new_files(config: ValidConfig, recovered: Recovered) -> Self {
         let mut segments = Segments::new(&config, &recovered);
         let mut groups = Groups::default();
         let newest = segments.newest_id();
@@ -168,7 +177,7 @@ impl<D: Disk> Wal<D> {
         }
         segments.release_dead();
         let batches = VecDeque::with_capacity((config.cache_bytes_max / CACHED_BATCH_BYTES).min(CACHED_BATCHES_MAX));
-        let mut wal = Self {
+        Self {
             identity: config.identity().checksum() ^ recovered.salt.expect("a log gets its salt before it is written"),
             buffers: Buffers::new(config.block_bytes),
             config,
@@ -196,9 +205,7 @@ impl<D: Disk> Wal<D> {
             snapshot_files: SnapshotFiles::default(),
             spare_durables: Vec::new(),
             stats: Stats::default(),
-        };
-        wal.make_segments(disk);
-        wal
+        }
     }
 
     /// The batch the newest record is in.

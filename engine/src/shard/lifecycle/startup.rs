@@ -30,7 +30,7 @@ impl<D: Disk> Shard<D> {
         wal_config: ValidWalConfig,
         recovered: Recovered,
         mut loaded: BTreeMap<u32, Loaded>,
-        mut disk: D,
+        disk: D,
     ) -> Result<Self, RestoreError> {
         let mut groups = Groups::new(settings.shard, settings.shards, settings.groups);
         let (empty, mut has_skipped) = (RecoveredGroup::default(), false);
@@ -46,7 +46,8 @@ impl<D: Disk> Shard<D> {
             groups.insert(make_group(&settings, group, found, loaded.remove(&group.0), files)?);
         }
         let files: Vec<_> = recovered.snapshots.iter().map(|file| file.name).collect();
-        let wal = Wal::new(wal_config, recovered, &mut disk);
+        // A spare file could take the space of the next snapshot: the first exchange sets the limit.
+        let wal = Wal::without_new_files(wal_config, recovered);
         let lost = groups.ids().filter(|group| wal.beginning(group.0) == Some(LOST)).collect();
         let repair = Repair::begin(lost, false, settings.incarnation);
         let mut shard = Self { repair, ..Self::new(settings, groups, wal, disk) };

@@ -227,7 +227,10 @@ impl LogTime {
             self.set(told.now_ms.max(told.log_ms), clock_us);
             if told.is_counting && core.leader() == Some(from) {
                 let known = self.timely.known.filter(|_| self.timely.term == core.term());
-                self.timely = Timely { term: core.term(), slower_ppm: peers.table.slower_ppm(from), known };
+                // A broken link ends the measurement of that clock, but within one term it is still the same clock.
+                let keeps_rate = known.is_some() && !peers.is_connected(from);
+                let slower_ppm = if keeps_rate { self.timely.slower_ppm } else { peers.table.slower_ppm(from) };
+                self.timely = Timely { term: core.term(), slower_ppm, known };
                 let arrival = Arrival {
                     time_ms: self.anchor_ms,
                     at_us: clock_us,

@@ -53,6 +53,15 @@ struct Timely {
 }
 
 impl Timely {
+    /// Each new link measures the leader's clock anew. Within one term it is the same clock, so the best bound still holds.
+    fn note_rate(&mut self, term: Term, slower_ppm: u64) {
+        if term == self.term {
+            self.slower_ppm = self.slower_ppm.min(slower_ppm);
+        } else {
+            *self = Self { term, slower_ppm, known: None };
+        }
+    }
+
     /// The best anchor that follows from a time of the leader of `term`.
     fn anchor(&mut self, term: Term, new: Arrival) -> (u64, u64) {
         if term != self.term {
@@ -226,11 +235,7 @@ impl LogTime {
             self.is_own = false;
             self.set(told.now_ms.max(told.log_ms), clock_us);
             if told.is_counting && core.leader() == Some(from) {
-                let known = self.timely.known.filter(|_| self.timely.term == core.term());
-                // A broken link ends the measurement of that clock, but within one term it is still the same clock.
-                let keeps_rate = known.is_some() && !peers.is_connected(from);
-                let slower_ppm = if keeps_rate { self.timely.slower_ppm } else { peers.table.slower_ppm(from) };
-                self.timely = Timely { term: core.term(), slower_ppm, known };
+                self.timely.note_rate(core.term(), peers.table.slower_ppm(from));
                 let arrival = Arrival {
                     time_ms: self.anchor_ms,
                     at_us: clock_us,
@@ -387,6 +392,18 @@ mod tests {
             let known = Some(Arrival { time_ms: 7_000, at_us: 1_000_000, stalled_us: 0 });
             let late = Arrival { time_ms: 7_099, at_us: 3_000_000, stalled_us };
             assert_eq!(Timely { term: 1, slower_ppm: 100_000, known }.anchor(1, late), (7_099, made_us));
+        }
+    }
+
+    #[test]
+    fn the_rate_of_a_leaders_clock_outlasts_its_link_but_not_its_term() {
+        for (term, made_us) in [(1, 2_001_000), (2, 2_250_000)] {
+            let mut timely = Timely::default();
+            timely.note_rate(1, 1_000);
+            timely.note_rate(term, 250_000);
+            timely.anchor(term, Arrival { time_ms: 7_000, at_us: 1_000_000, stalled_us: 0 });
+            let late = Arrival { time_ms: 7_999, at_us: 4_000_000, stalled_us: 3_000_000 };
+            assert_eq!(timely.anchor(term, late), (7_999, made_us));
         }
     }
 

@@ -19,6 +19,7 @@ mod redis;
 mod scrub;
 mod slow_clients;
 mod snapshots;
+mod starts;
 mod steady_stream;
 mod three_shards;
 mod transfer;

@@ -31,6 +31,18 @@ fn a_node_that_is_killed_while_it_is_made_is_made_by_the_next_start() {
 }
 
 #[test]
+fn a_shard_knows_its_volume_before_it_serves() {
+    let mut cluster = TestCluster::prepare(&shape(1));
+    let addresses = cluster.file().addresses();
+    for start in ["a new log", "a restart"] {
+        cluster.start().expect("it begins");
+        let first = eventually(START_PATIENCE, || status::shard(&addresses[0]).ok()).expect("it replies");
+        assert!(first.report().room.and_then(|room| room.disk_room_bytes).is_some(), "{start}");
+        cluster.kill(1).expect("it is killed");
+    }
+}
+
+#[test]
 fn a_start_waits_for_the_writes_of_the_process_before_it() {
     let mut shape = shape(1);
     shape.node_arguments.push(String::from("--watchdog-ms=1000"));

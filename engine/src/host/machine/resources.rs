@@ -43,17 +43,29 @@ pub(in crate::host) fn start(
             follow_cgroup(&node, limit.as_ref());
             let began = Instant::now();
             if began >= volume_at {
-                let (space, is_under_quota) = volume_bytes(&config).unwrap_or_default();
-                let mut board = node.board();
-                let resources = board.resources_mut();
-                (resources.volume_bytes, resources.files) = space.into_iter().unzip();
-                resources.is_under_quota = is_under_quota;
+                measure_volume(&node, &config);
                 volume_at = began + (began.elapsed() * PAUSE_FACTOR).min(PAUSE_MAX);
             }
             std::thread::sleep(ROUND);
         }
     })?;
     Ok(())
+}
+
+/// For a shard that does not serve yet. If it ran ahead of the thread, its log would make files without a limit.
+pub(in crate::host) fn measure_volume_if_unknown(node: &NodeContext, config: &ValidNodeConfig) {
+    if node.board().resources().volume_bytes.is_empty() {
+        measure_volume(node, config);
+    }
+}
+
+/// The last result stays while a folder is missing, as it is for a moment in a repair.
+fn measure_volume(node: &NodeContext, config: &ValidNodeConfig) {
+    let Some((space, is_under_quota)) = volume_bytes(config) else { return };
+    let mut board = node.board();
+    let resources = board.resources_mut();
+    (resources.volume_bytes, resources.files) = space.into_iter().unzip();
+    resources.is_under_quota = is_under_quota;
 }
 
 /// A cgroup whose limit is far above the budget is shared with other programs, and its sockets are theirs.

@@ -18,7 +18,7 @@ use crate::config::ValidNodeConfig;
 use crate::exit;
 use crate::host::executor::{ShardHost, accept_forever};
 use crate::host::lookup::Lookup;
-use crate::host::machine::environment;
+use crate::host::machine::{environment, resources};
 use crate::host::maintenance::repair::HostRepair;
 use crate::host::supervision::watchdog::TurnCounter;
 use crate::host::waiting::{Signal, ThisThread, in_glommio, sleep, spawn};
@@ -68,6 +68,7 @@ async fn run_shard(
     machine.listen_address = config.listen_address(0);
     machine.caveats = environment::caveats(config, shard, fallback.as_deref());
     machine.caveats.iter().for_each(|caveat| warn!(shard, "{caveat}"));
+    resources::measure_volume_if_unknown(&node, config);
     let listener = listen(shard, config).await.map_err(start_error)?;
     let local = Local {
         cluster: config.cluster_id.0,
@@ -80,7 +81,7 @@ async fn run_shard(
     };
     let host = ShardHost::new(ShardServer::new(machine, local), repair, work, completions, counter, node)
         .map_err(|error| start_error(format!("cannot make an epoll set: {error}")))?;
-    host.exchange(); // the links
+    host.exchange(); // the links, and the limit of the log
     spawn(Rc::clone(&host).tick_forever(Duration::from_millis(config.tick_ms)));
     spawn(Rc::clone(&host).turn_forever());
     spawn(Rc::clone(&host).watch_prompt_forever());

@@ -161,7 +161,7 @@ settings! {
         /// Memory for unsent replies, per connection. Beyond it, the node takes no more requests from a client until
         /// the client has read some replies.
         reply_bytes_max: u64 = 16_777_216, 65_536..=1_073_741_824, "bytes", "RINGRAFT_REPLY_BYTES_MAX", own + reload;
-        /// How many requests may wait in a shard; further ones are refused as overloaded.
+        /// How many requests may wait in a group; further ones are refused as overloaded.
         proposals_max: u32 = 65_536, 1..=4_194_304, "requests", "RINGRAFT_PROPOSALS_MAX", own + reload;
         /// How many bytes may wait to be sent to a peer, per shard. Beyond it, messages are dropped and sent again
         /// later.

@@ -328,7 +328,7 @@ impl Group {
     }
 
     /// Counts one tick in all parts, or in the core alone if the replica is idle.
-    pub(crate) fn tick<D: Disk>(&mut self, io: &mut Io<D>) {
+    pub(crate) fn tick<D: Disk>(&mut self, proposals_max: usize, io: &mut Io<D>) {
         if self.idle {
             self.replication.core.tick();
             return self.advance(Input::Nothing, io);
@@ -360,7 +360,7 @@ impl Group {
         self.watches.tick(self.is_current(), &mut io.clients);
         self.tick_members(io);
 
-        let has_unleased = self.delete_unleased(io.now_us);
+        let has_unleased = self.delete_unleased(proposals_max, io.now_us);
         let keys_will_expire = self.is_leader() && (has_unleased || self.state.machine.next_due_ms().is_some());
         self.idle = self.replication.is_idle(&io.storage)
             && self.leadership.is_idle(self.core())
@@ -375,10 +375,13 @@ impl Group {
     }
 
     /// Lets a leader delete one key that has outlived its lease. Returns whether there is any.
-    fn delete_unleased(&mut self, now_us: u64) -> bool {
-        let may_write = self.has_taken_over();
-        let Some((key, version)) = self.state.machine.next_unleased() else { return false };
-        if may_write && !self.writes.contains(Requester::LEASES) {
+    fn delete_unleased(&mut self, proposals_max: usize, now_us: u64) -> bool {
+        let (may_write, is_full) = (self.has_taken_over(), self.waiting() >= proposals_max);
+        let next = self.state.machine.next_unleased();
+        self.writes.has_reserved_place = next.is_some() && may_write && !self.writes.contains(Requester::LEASES);
+        let Some((key, version)) = next else { return false };
+        if self.writes.has_reserved_place && !is_full {
+            self.writes.has_reserved_place = false;
             self.writes.push(Proposal::own(
                 OperationRef::CompareVersion { key, version, value: None },
                 Requester::LEASES,

@@ -53,7 +53,7 @@ impl Default for SnapshotSettings {
 /// The settings of a shard that may change while it runs.
 #[derive(Clone, Copy, Debug)]
 pub struct LiveSettings {
-    /// Requests that may wait in a shard at once.
+    /// Requests that may wait in a group at once.
     pub proposals_max: usize,
     /// Client connections of a shard at once.
     pub connections_max: usize,

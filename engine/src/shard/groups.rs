@@ -173,7 +173,7 @@ impl Groups {
     }
 
     /// Ticks the replicas that are due.
-    pub(crate) fn tick<D: Disk>(&mut self, io: &mut Io<D>) {
+    pub(crate) fn tick<D: Disk>(&mut self, proposals_max: usize, io: &mut Io<D>) {
         let before = self.now;
         self.now += 1;
         for place in 0..self.places.len() {
@@ -190,7 +190,7 @@ impl Groups {
                 }
             }
             if let Some(replica) = found.awake(before) {
-                replica.tick(io);
+                replica.tick(proposals_max, io);
                 found.ticked = self.now;
                 self.settle(place);
             }

@@ -282,7 +282,7 @@ impl<D: Disk> Shard<D> {
         self.scrub.tick(&mut port!(self).for_scrub());
         self.resources.reclaim(&mut port!(self));
         self.replicas.tick(&mut self.io.storage);
-        self.groups.tick(&mut self.io);
+        self.groups.tick(self.settings.live.proposals_max, &mut self.io);
         self.tick_long_tasks();
         self.resources.end_tick(&mut port!(self));
         self.founding.first_elections(&mut port!(self));

@@ -12,6 +12,7 @@ mod membership;
 mod membership_random;
 mod metrics;
 mod nodes;
+mod overload;
 mod quiet;
 mod ranges;
 mod reads;

@@ -302,7 +302,7 @@ fn check_load<D: Disk>(
     settings: &ShardSettings,
     io: &mut Io<D>,
 ) -> Result<(), Outcome> {
-    let waiting = replica.waiting();
+    let waiting = replica.waiting() + usize::from(replica.writes.has_reserved_place);
     io.metrics.waiting.observe(waiting as u64 + 1);
     let adds_to_costly_work = is_command && replica.writes.are_costly() || is_crowded && waiting > 0;
     if rules::is_overloaded(waiting, settings.live.proposals_max, adds_to_costly_work) {

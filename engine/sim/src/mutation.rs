@@ -9,10 +9,16 @@ use crate::checkers::Violation;
 pub use crate::compat::mutation::{Mutant, score};
 use crate::run_seed;
 use crate::runner::{Campaign, campaign};
+use crate::scenario::{SCENARIOS, Scenario, run_scenario};
 use crate::trace::TraceMode;
 
 /// Where the searches for one mutant start: far apart, so that they share no seed.
 const STARTS: [u64; 3] = [1, 1_000_001, 2_000_001];
+
+/// Few random plans have a node that the others outgrow, so the mutants that need one are sought in this scenario.
+fn outgrown_follower() -> &'static Scenario {
+    SCENARIOS.iter().find(|scenario| scenario.name == "outgrown-follower").expect("it is listed")
+}
 
 /// The result for one mutant.
 #[derive(Clone, Debug, serde::Serialize)]
@@ -34,11 +40,13 @@ pub struct Score {
 #[must_use]
 pub fn search_for(mutant: Listed, seeds_max: u64, jobs: usize) -> Score {
     activate(Some(mutant));
+    let scenario = matches!(mutant, Listed::StarvedForEver | Listed::SmallLeaderOverdraws | Listed::HeldPassesBudget)
+        .then(outgrown_follower);
     let mut needed = Vec::new();
     let mut caught_by = Vec::new();
     let mut seeds = 0;
     for first in STARTS {
-        let summary = search(first, seeds_max, jobs);
+        let summary = search(scenario, first, seeds_max, jobs);
         seeds += summary.seeds;
         match summary.violations.first() {
             Some((seed, violation)) => {
@@ -58,11 +66,16 @@ pub fn search_for(mutant: Listed, seeds_max: u64, jobs: usize) -> Score {
 #[must_use]
 pub fn unmutated(seeds_max: u64, jobs: usize) -> Vec<(u64, Violation)> {
     activate(None);
-    STARTS.into_iter().flat_map(|first| search(first, seeds_max, jobs).violations).collect()
+    let searches = STARTS.into_iter().flat_map(|first| [(None, first), (Some(outgrown_follower()), first)]);
+    searches.flat_map(|(scenario, first)| search(scenario, first, seeds_max, jobs).violations).collect()
 }
 
-fn search(first: u64, seeds_max: u64, jobs: usize) -> crate::runner::CampaignSummary {
+fn search(scenario: Option<&Scenario>, first: u64, seeds_max: u64, jobs: usize) -> crate::runner::CampaignSummary {
     let behind = first + seeds_max;
     let search = Campaign { first, behind, within: None, jobs, keep_going: false };
-    campaign(&search, |seed| run_seed(seed, TraceMode::Hash), |_, _| {})
+    let run = |seed| match scenario {
+        Some(scenario) => run_scenario(scenario, seed, TraceMode::Hash),
+        None => run_seed(seed, TraceMode::Hash),
+    };
+    campaign(&search, run, |_, _| {})
 }

@@ -44,6 +44,10 @@ pub(crate) fn wants_snapshot(present_state_fits: bool) -> bool {
     !is_active(Mutant::StarvedForEver) && sound::wants_snapshot(present_state_fits)
 }
 
+pub(crate) fn refuses_entries(starved_ticks: u64, election_ticks: u32) -> bool {
+    !is_active(Mutant::StarvedForEver) && sound::refuses_entries(starved_ticks, election_ticks)
+}
+
 pub(crate) fn leader_may_overdraw(has_better_voter: bool) -> bool {
     is_active(Mutant::SmallLeaderOverdraws) || sound::leader_may_overdraw(has_better_voter)
 }

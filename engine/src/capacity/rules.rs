@@ -54,6 +54,12 @@ pub(crate) fn wants_snapshot(present_state_fits: bool) -> bool {
     present_state_fits
 }
 
+/// Meanwhile it takes no further entries, so it also gets a snapshot once its leader has cut the log.
+#[inline]
+pub(crate) fn refuses_entries(starved_ticks: u64, election_ticks: u32) -> bool {
+    starved_ticks > u64::from(election_ticks)
+}
+
 /// A leader passes its budget only if no other voter is better off.
 pub(crate) fn leader_may_overdraw(has_better_voter: bool) -> bool {
     !has_better_voter

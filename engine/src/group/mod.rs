@@ -47,6 +47,7 @@ use self::status::Inspector;
 use self::tail::TailMover;
 use self::watches::Watches;
 use self::writes::Writes;
+use crate::capacity::rules::refuses_entries;
 use crate::limits::Limits;
 use crate::ports::clients::Requester;
 use crate::ports::convert::Append;
@@ -326,7 +327,7 @@ impl Group {
     /// them from its log either. Entries that tell it of earlier commits are taken.
     #[inline]
     fn stays_behind(&self, append: &Append) -> bool {
-        self.state.memory.starved_ticks() > u64::from(self.core().config().election_ticks_max)
+        refuses_entries(self.state.memory.starved_ticks(), self.core().config().election_ticks_max)
             && self.is_starved()
             && append.prev.index < append.leader_commit
             && append.prev.index <= self.core().commit_index()

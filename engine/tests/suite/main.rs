@@ -21,6 +21,7 @@ mod scrub;
 mod slow_clients;
 mod snapshots;
 mod starts;
+mod starved;
 mod steady_stream;
 mod three_shards;
 mod transfer;

@@ -54,7 +54,7 @@ pub(crate) fn wants_snapshot(present_state_fits: bool) -> bool {
     present_state_fits
 }
 
-/// Meanwhile it takes no further entries, so it also gets a snapshot once its leader has cut the log.
+/// A replica that is starved for an election timeout takes no further entries. It gets a snapshot once its leader cuts the log.
 #[inline]
 pub(crate) fn refuses_entries(starved_ticks: u64, election_ticks: u32) -> bool {
     starved_ticks > u64::from(election_ticks)

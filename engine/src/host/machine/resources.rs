@@ -1,7 +1,7 @@
 //! Looks at what the machine gives the node, and puts it on the board: its memory and the volume of its logs.
 //!
-//! It runs on a thread of its own, because a file system may take long to answer. Only the resident memory is read by the
-//! first shard, because the account needs it as of the same tick.
+//! It runs on a thread of its own, because a file system may take long to answer. A shard measures the volume only
+//! before it serves. The first shard reads the resident memory, because the account needs it as of the same tick.
 //! Invariant: the space of a volume is the files of its shards plus what is free. So their writes do not change it, and it
 //! is right however old it is.
 

@@ -211,9 +211,12 @@ fn without_space(target: &Target, members: &Membership, state: &AppliedState, pe
     }
     let mut new = target.voters().iter().copied().filter(|node| !members.is_voter(*node));
     new.find(|node| {
-        let sizes = (state.machine().data_bytes(), state.machine().snapshot_bytes());
-        let (memory_bytes, file_bytes) = if members.contains(*node) { (0, 0) } else { sizes };
-        peers.table.health(*node).is_some_and(|node| !capacity::takes_replica(node, memory_bytes, file_bytes))
+        let (report, memory_bytes, file_bytes) = match members.contains(*node) {
+            true => (peers.table.health(*node), 0, 0),
+            // A node does not gain space by falling silent.
+            false => (peers.table.last_health(*node), state.machine().data_bytes(), state.machine().snapshot_bytes()),
+        };
+        report.is_some_and(|report| !capacity::takes_replica(report, memory_bytes, file_bytes))
     })
 }
 

@@ -101,6 +101,11 @@ impl PeerTable {
         self.latest(node).filter(|peer| peer.is_younger(FRESH_US, self.now_us)).map(|peer| &peer.report)
     }
 
+    /// The last report of `node`, however old.
+    pub(crate) fn last_health(&self, node: NodeId) -> Option<&HealthReport> {
+        self.latest(node).map(|peer| &peer.report)
+    }
+
     /// The reports that [`Self::health`] knows.
     pub(crate) fn health_of_all(&self) -> impl Iterator<Item = &HealthReport> {
         self.peers.keys().filter_map(|node| self.health(*node))

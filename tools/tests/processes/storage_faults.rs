@@ -214,10 +214,15 @@ fn file_cases() -> Vec<Case> {
     ]
 }
 
+/// Gives each key a batch of its own on every node. A follower that lags would write many keys in one.
 fn write_keys(cluster: &TestCluster) {
+    let count = |id| batches(&segment(&cluster.data_directory(id), 0)).0.len();
     let mut session = Session::without(&cluster.file().endpoints());
     for number in 0..KEYS {
+        let before = [1, 2, 3].map(|id| (id, count(id)));
         session.put(&format!("key-{number}"), &value(number)).expect("a write");
+        let is_written = || before.iter().all(|(id, before)| count(*id) > *before).then_some(());
+        eventually(PATIENCE, is_written).expect("a new batch on every node");
     }
 }
 
@@ -275,9 +280,11 @@ fn try_case(cluster: &mut TestCluster, case: &Case) {
 }
 
 /// The same damage on two nodes: both stop, the third alone serves nothing, and nothing is lost.
-fn try_two(cluster: &mut TestCluster, snapshots: &[Snapshot], at: usize) {
+fn try_two(cluster: &mut TestCluster, snapshots: &[Snapshot]) {
     for id in [1, 3] {
-        flip(&segment(&cluster.data_directory(id), 0), at);
+        let segment = segment(&cluster.data_directory(id), 0);
+        let (content, _) = batches(&segment);
+        flip(&segment, content[content.len() / 2] * BLOCK + 21);
         assert_eq!(start_alone(cluster, id), Some(65), "{}", cluster.log_tail(id));
     }
     assert_eq!(start_alone(cluster, 2), None, "{}", cluster.log_tail(2));
@@ -293,18 +300,19 @@ fn damaged_disks_are_recovered_or_refused() {
     cluster.wait_for_equal_replicas(PATIENCE);
     // An idle log is marked at its end, after a while.
     let is_marked = |id| (!batches(&segment(&cluster.data_directory(id), 0)).1.is_empty()).then_some(());
-    eventually(PATIENCE, || (1..=3).try_for_each(is_marked)).expect("marks");
-    (1..=3).for_each(|id| cluster.kill(id).expect("it is killed"));
+    eventually(PATIENCE, || [1, 3, 2].into_iter().try_for_each(is_marked)).expect("marks");
+    // Node 2 goes first: if it outlived its leader, it could write a vote behind its marks.
+    [2, 1, 3].into_iter().for_each(|id| cluster.kill(id).expect("it is killed"));
     let snapshots: Vec<Snapshot> = (1..=3).map(|id| Snapshot::of(&cluster.data_directory(id))).collect();
     let (content, marks) = batches(&segment(&cluster.data_directory(2), 0));
-    assert!(content.len() > KEYS / 2 && !marks.is_empty(), "{content:?} {marks:?}");
+    assert!(content.len() >= KEYS && !marks.is_empty(), "{content:?} {marks:?}");
     let mut cases = block_cases(&content, &marks);
     cases.extend(file_cases());
     for case in &cases {
         try_case(&mut cluster, case);
         restore(&mut cluster, &snapshots);
     }
-    try_two(&mut cluster, &snapshots, content[content.len() / 2] * BLOCK + 21);
+    try_two(&mut cluster, &snapshots);
     cluster.start().expect("all start");
     cluster.serve();
     assert_everything_is_there(&cluster, "all disks as they were");

@@ -43,6 +43,18 @@ fn a_shard_knows_its_volume_before_it_serves() {
 }
 
 #[test]
+fn a_node_warns_if_it_can_no_longer_measure_its_volume() {
+    let cluster = TestCluster::start(&shape(1));
+    let log = cluster.data_directory(1).join("wal/shard-0");
+    // The log opens this file by its path, once.
+    let has_reach = || log.join("wal.reach").metadata().ok().filter(|file| file.len() > 0);
+    eventually(PATIENCE, has_reach).expect("wal.reach is written");
+    std::fs::rename(&log, log.with_file_name("elsewhere")).expect("it is moved");
+    let warns = || cluster.log_tail(1).contains("free disk space cannot be measured").then_some(());
+    assert!(eventually(START_PATIENCE, warns).is_some(), "{}", cluster.log_tail(1));
+}
+
+#[test]
 fn a_start_waits_for_the_writes_of_the_process_before_it() {
     let mut shape = shape(1);
     shape.node_arguments.push(String::from("--watchdog-ms=1000"));

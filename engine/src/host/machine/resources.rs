@@ -11,6 +11,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
+use tracing::warn;
+
 use super::quota;
 use crate::capacity::disk::ShardFiles;
 use crate::config::ValidNodeConfig;
@@ -24,6 +26,8 @@ const LIMIT_ROUNDS: u32 = 8;
 /// The thread pauses at least this many times as long as it works.
 const PAUSE_FACTOR: u32 = 200;
 const PAUSE_MAX: Duration = Duration::from_secs(5);
+/// So many failed measurements in a row are more than the moment in which a repair renames a folder.
+const FAILURES_TO_WARN: u64 = 20;
 
 /// Starts the thread.
 ///
@@ -35,7 +39,7 @@ pub(in crate::host) fn start(
     done: Arc<AtomicBool>,
 ) -> std::io::Result<()> {
     std::thread::Builder::new().name(String::from("resources")).spawn(move || {
-        let (mut volume_at, mut limit) = (Instant::now(), None);
+        let (mut volume_at, mut limit, mut failures) = (Instant::now(), None, 0);
         for round in (0..LIMIT_ROUNDS).cycle().take_while(|_| !done.load(Ordering::Relaxed)) {
             if round == 0 {
                 limit = MemoryLimit::of_process();
@@ -43,8 +47,13 @@ pub(in crate::host) fn start(
             follow_cgroup(&node, limit.as_ref());
             let began = Instant::now();
             if began >= volume_at {
-                measure_volume(&node, &config);
-                volume_at = began + (began.elapsed() * PAUSE_FACTOR).min(PAUSE_MAX);
+                let is_stale = !measure_volume(&node, &config) && is_volume_known(&node);
+                failures = if is_stale { failures + 1 } else { 0 };
+                if failures == FAILURES_TO_WARN {
+                    warn!("free disk space cannot be measured, so its last value stays: is a log directory missing or unreadable?");
+                } else if !is_stale {
+                    volume_at = began + (began.elapsed() * PAUSE_FACTOR).min(PAUSE_MAX);
+                }
             }
             std::thread::sleep(ROUND);
         }
@@ -54,18 +63,23 @@ pub(in crate::host) fn start(
 
 /// For a shard that does not serve yet. If it ran ahead of the thread, its log would make files without a limit.
 pub(in crate::host) fn measure_volume_if_unknown(node: &NodeContext, config: &ValidNodeConfig) {
-    if node.board().resources().volume_bytes.is_empty() {
+    if !is_volume_known(node) {
         measure_volume(node, config);
     }
 }
 
-/// The last result stays while a folder is missing, as it is for a moment in a repair.
-fn measure_volume(node: &NodeContext, config: &ValidNodeConfig) {
-    let Some((space, is_under_quota)) = volume_bytes(config) else { return };
+fn is_volume_known(node: &NodeContext) -> bool {
+    !node.board().resources().volume_bytes.is_empty()
+}
+
+/// Returns whether it succeeded. The last result stays while a folder is missing, as it is for a moment in a repair.
+fn measure_volume(node: &NodeContext, config: &ValidNodeConfig) -> bool {
+    let Some((space, is_under_quota)) = volume_bytes(config) else { return false };
     let mut board = node.board();
     let resources = board.resources_mut();
     (resources.volume_bytes, resources.files) = space.into_iter().unzip();
     resources.is_under_quota = is_under_quota;
+    true
 }
 
 /// A cgroup whose limit is far above the budget is shared with other programs, and its sockets are theirs.
@@ -100,7 +114,8 @@ impl ResidentMemory {
 fn volume_bytes(config: &ValidNodeConfig) -> Option<(Vec<(u64, ShardFiles)>, bool)> {
     let mut is_under_quota = false;
     let folders = (0..config.shards).map(|shard| config.layout().shard(shard, &OnDisk));
-    let folders: Vec<_> = folders.map(|folders| if folders.log.exists() { folders.log } else { folders.new }).collect();
+    let folders = folders.map(|shard| [shard.log, shard.new, shard.next].into_iter().find(|folder| folder.exists()));
+    let folders: Vec<_> = folders.collect::<Option<_>>()?;
     let devices: Vec<u64> =
         folders.iter().map(|folder| Some(fs::metadata(folder).ok()?.dev())).collect::<Option<_>>()?;
     let space = folders.iter().zip(&devices).map(|(folder, device)| {

@@ -66,8 +66,14 @@ pub fn search_for(mutant: Listed, seeds_max: u64, jobs: usize) -> Score {
 #[must_use]
 pub fn unmutated(seeds_max: u64, jobs: usize) -> Vec<(u64, Violation)> {
     activate(None);
-    let searches = STARTS.into_iter().flat_map(|first| [(None, first), (Some(outgrown_follower()), first)]);
-    searches.flat_map(|(scenario, first)| search(scenario, first, seeds_max, jobs).violations).collect()
+    let found =
+        |scenario| STARTS.into_iter().flat_map(move |first| search(scenario, first, seeds_max, jobs).violations);
+    let scenario = outgrown_follower();
+    let in_scenario = found(Some(scenario)).map(|(seed, mut violation)| {
+        violation.seen = format!("in the scenario {}: {}", scenario.name, violation.seen);
+        (seed, violation)
+    });
+    found(None).chain(in_scenario).collect()
 }
 
 fn search(scenario: Option<&Scenario>, first: u64, seeds_max: u64, jobs: usize) -> crate::runner::CampaignSummary {

@@ -331,10 +331,17 @@ impl World {
         if self.operator.random.chance(100_000) {
             return Ok(()); // the reply is lost; the operator retries
         }
-        self.answered(reply)
+        self.answered(node, reply)
     }
 
-    fn answered(&mut self, reply: AdminReply) -> Checked {
+    /// Whether `node` rightly refuses a new node, because the number of shards has changed since its folder was made.
+    fn refuses_old_folder(&self, node: usize, job: Job, message: &str) -> bool {
+        let (Job::Add { new } | Job::Replace { new, .. }) = job else { return false };
+        let (made, shards) = (self.nodes[new].shards(), self.nodes[node].shards());
+        made != shards && message.contains(&format!("{made} addresses, but every node of this cluster has {shards} "))
+    }
+
+    fn answered(&mut self, node: usize, reply: AdminReply) -> Checked {
         let Some(job) = self.operator.job else { return Ok(()) };
         match reply {
             AdminReply::Topology { text, .. } => {
@@ -357,7 +364,9 @@ impl World {
                 Ok(())
             }
             AdminReply::Refused { code: AdminRefusal::TimedOut | AdminRefusal::Pending, .. } => Ok(()),
-            AdminReply::Refused { message, .. } if message.contains("allows no other change") => {
+            AdminReply::Refused { message, .. }
+                if message.contains("allows no other change") || self.refuses_old_folder(node, job, &message) =>
+            {
                 self.operator.postponed = self.operator.job.take();
                 Ok(())
             }

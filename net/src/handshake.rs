@@ -47,7 +47,7 @@ pub struct Identity {
     pub shard: u16,
     /// Digest of the configuration every node must share.
     pub config_digest: u64,
-    /// All nodes of the cluster, including this one. Empty if this node reaches none of the nodes it knows; any unknown
+    /// All nodes of the cluster, including this one. Empty if what this node knows may be outdated; any unknown
     /// node may then be a member.
     pub members: Vec<u64>,
     /// Nodes that were removed from the cluster.

@@ -137,7 +137,8 @@ impl<D: Disk> Shard<D> {
     }
 
     /// The nodes that may link to this one. Empty, meaning any node, if it reaches no node of its topology and does not
-    /// lead group 0: those nodes may all be gone, and a node that dials in may know more.
+    /// lead group 0: those nodes may all be gone, and a node that dials in may know more. On shard 0 it is also empty
+    /// while group 0 has no leader here: the nodes that it reaches may be as far behind as itself.
     #[must_use]
     pub fn admitted(&self) -> Vec<u64> {
         self.control.admitted(&self.settings, &self.groups, &self.io.peers)

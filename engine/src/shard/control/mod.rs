@@ -143,9 +143,12 @@ impl Control {
 
     /// The nodes that may link to this one; see `Shard::admitted`.
     pub(super) fn admitted(&self, settings: &ShardSettings, groups: &Groups, peers: &Peers) -> Vec<u64> {
-        let reaches_some = settings.others().any(|node| peers.is_connected(node));
-        let leads = groups.get(CONTROL_GROUP).is_some_and(Group::is_leader);
-        if !reaches_some && !leads && (settings.others().next().is_some() || settings.shard == 0) {
+        let is_cut_off = settings.others().next().is_some() && !settings.others().any(|node| peers.is_connected(node));
+        let may_be_outdated = match groups.get(CONTROL_GROUP).and_then(|replica| replica.core().leader()) {
+            Some(leader) => is_cut_off && leader != settings.node,
+            None => is_cut_off || settings.shard == 0,
+        };
+        if may_be_outdated {
             return Vec::new();
         }
         std::iter::once(settings.node.0).chain(self.contacts.iter().map(|contact| contact.node.0)).collect()

@@ -238,6 +238,19 @@ fn who_was_away_while_all_it_knows_were_replaced_is_found_by_the_others() {
 }
 
 #[test]
+fn nodes_that_have_only_each_other_admit_unknown_nodes_until_they_hear_a_leader() {
+    let mut cluster = cluster(5);
+    let admitted = |cluster: &mut TestCluster| [1, 2].map(|id| cluster.node(id).shard(0).admitted().len());
+    assert_eq!(admitted(&mut cluster), [5, 5]);
+    (3..=5).for_each(|id| cluster.crash(id));
+    cluster.tick(100);
+    assert_eq!(admitted(&mut cluster), [0, 0], "the others may all have been replaced");
+    (3..=5).for_each(|id| cluster.start(id));
+    cluster.tick(100);
+    assert_eq!(admitted(&mut cluster), [5, 5]);
+}
+
+#[test]
 fn who_founded_a_cluster_alone_and_lost_its_lead_is_found_by_the_others() {
     let mut cluster = cluster(1);
     cluster.boot_joining(2);

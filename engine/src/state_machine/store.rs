@@ -50,6 +50,9 @@ const VISIT_BYTES: u64 = 56;
 const FREE_BYTES: u64 = 64;
 const MOVE_BYTES: u64 = 256;
 
+/// A key's share of the nodes of a B-tree, in bytes.
+const TREE_KEY_BYTES: u64 = 40;
+
 /// The size of a stored expiry time.
 const TIME_BYTES: usize = size_of::<u64>();
 

@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use super::work::note_walked;
 use super::{MOVE_BYTES, SLICE_BYTES, Store, VISIT_BYTES};
 
-/// The keys that a slice moves in the index of expiry times.
+/// The keys that a slice moves in a B-tree.
 const SLICE_KEYS: usize = (SLICE_BYTES / MOVE_BYTES) as usize;
 
 /// Where a pass over a store goes on.
@@ -21,6 +21,8 @@ pub(crate) enum DefragmentCursor {
     Parts(usize),
     /// At this key of the sorted index.
     Order(Box<[u8]>),
+    /// At this long key of the sorted index.
+    LongKeys(Box<[u8]>),
     /// At this key of the index of expiry times.
     Due((u64, Box<[u8]>)),
 }
@@ -36,7 +38,10 @@ impl Store {
         match cursor {
             Items(place) => Some(self.move_items(place).map_or(Parts(0), Items)),
             Parts(part) => Some(self.move_parts(part).map_or(Order(Box::default()), Parts)),
-            Order(key) => Some(self.order.keys.defragment(&key).map_or(Due(Default::default()), Order)),
+            Order(key) => Some(self.order.keys.defragment(&key).map_or(LongKeys(Box::default()), Order)),
+            LongKeys(key) => {
+                Some(move_keys(&mut self.order.keys.long_keys, &key).map_or(Due(Default::default()), LongKeys))
+            }
             Due(key) => move_keys(&mut self.due.keys, &key).map(Due),
         }
     }
@@ -81,6 +86,22 @@ fn move_keys<T: Ord + Clone>(keys: &mut BTreeSet<T>, from: &T) -> Option<T> {
 mod tests {
     use super::super::Content;
     use super::*;
+
+    #[test]
+    fn a_pass_moves_the_long_keys_of_the_sorted_index() {
+        let mut store = Store::new();
+        for key in 0..1_000 {
+            store.put(format!("{key:0200}").as_bytes(), b"", 1);
+        }
+        while !store.build_order() {}
+        let addresses = |store: &Store| Vec::from_iter(store.order.keys.from(b"").map(<[u8]>::as_ptr));
+        let before = addresses(&store);
+        let mut cursor = Some(DefragmentCursor::START);
+        while let Some(at) = cursor {
+            cursor = store.defragment(at);
+        }
+        assert_eq!(addresses(&store).iter().zip(&before).filter(|(now, before)| now != before).count(), 1_000);
+    }
 
     #[test]
     fn a_pass_moves_every_item_and_changes_nothing() {

@@ -1,12 +1,16 @@
-//! One key with its value, in one block of the allocator. The table holds only the block's address and length.
+//! One key with its value. The table holds only an address and a length.
 //!
 //! ```text
-//!  | version 8 | sizes 8 | key | expiry time 8, if any | value | unused | item hash 8, in a large block |
-//!                        `---------------- body ---------------'
+//!  joined   | version 8 | sizes 8 | key | expiry time 8, if any | value | unused | item hash 8, in a large block |
+//!                                 `---------------- body ---------------'
+//!  split    | version 8 | sizes 8 | item hash 8 | address and length 16 | ──▶ | body | unused |
 //! ```
+//! The allocator's block sizes are up to a quarter apart. If a body nearly fills a block, as a short key with 1,000 bytes
+//! does, the few bytes around it would cost that quarter. Such an item is split, at the price of one more memory access.
+//!
 //! Data path 8/9.
-//! Invariant: an item has the smallest block that holds it, so its memory follows from its content. Overwriting a value
-//! allocates only when it needs another size of block.
+//! Invariant: an item has the layout that takes the least memory, so its memory follows from its content. Overwriting a
+//! value allocates only when it needs another layout.
 
 use std::hash::BuildHasher;
 
@@ -38,7 +42,64 @@ pub(super) const EPOCHS: u32 = 1 << (u64::BITS - EPOCH_SHIFT);
 
 /// One key.
 #[derive(Clone, Debug)]
-pub(in super::super) struct Item(Box<[u8]>);
+pub(in super::super) struct Item(Blocks);
+
+const _: () = assert!(size_of::<Item>() == 16, "every slot of the table has this size");
+
+#[derive(Clone, Debug)]
+enum Blocks {
+    Joined(Box<[u8]>),
+    Split(Box<SplitItem>),
+}
+
+#[derive(Clone, Debug)]
+struct SplitItem {
+    head: [u8; HEAD_BYTES],
+    hash: u64,
+    body: Box<[u8]>,
+}
+
+/// How an item is stored, and the size in bytes of the block that holds its body.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum ItemLayout {
+    Joined(usize),
+    Split(usize),
+}
+
+impl ItemLayout {
+    /// The layout that takes the least memory for a body of this length.
+    #[inline]
+    fn for_body(body_bytes: usize) -> Self {
+        let end = HEAD_BYTES + body_bytes;
+        let joined = Self::Joined(allocated(end + hash_bytes(end)) as usize);
+        let split = Self::Split(allocated(body_bytes) as usize);
+        if split.memory_bytes() < joined.memory_bytes() { split } else { joined }
+    }
+
+    #[inline]
+    fn memory_bytes(self) -> u64 {
+        match self {
+            Self::Joined(block_bytes) => block_bytes as u64,
+            Self::Split(block_bytes) => block_bytes as u64 + allocated(size_of::<SplitItem>()),
+        }
+    }
+
+    /// Allocates the blocks of an item with this head. `append_body` appends the body to its block.
+    #[inline]
+    fn allocate(self, head: [u8; HEAD_BYTES], append_body: impl FnOnce(&mut Vec<u8>)) -> Blocks {
+        let (Self::Joined(block_bytes) | Self::Split(block_bytes)) = self;
+        let mut block = Vec::with_capacity(block_bytes);
+        if let Self::Joined(_) = self {
+            block.extend_from_slice(&head);
+        }
+        append_body(&mut block);
+        block.resize(block_bytes, 0);
+        match self {
+            Self::Joined(_) => Blocks::Joined(block.into_boxed_slice()),
+            Self::Split(_) => Blocks::Split(Box::new(SplitItem { head, hash: 0, body: block.into_boxed_slice() })),
+        }
+    }
+}
 
 /// Where the table keeps a key.
 #[inline]
@@ -52,106 +113,173 @@ pub(in super::super) fn record_hash(record: &[u8], key_bytes: usize, content: Co
     digest::item_hash(body, key_bytes | content.expires_ms.map_or(0, |_| EXPIRES), version)
 }
 
+/// The bytes that the item hash takes at the end of a joined block of this size.
 #[inline]
 fn hash_bytes(block_bytes: usize) -> usize {
     if block_bytes > SMALL_BYTES_MAX { WORD_BYTES } else { 0 }
 }
 
-/// The size of the block whose body ends at `end`.
 #[inline]
-fn block_bytes(end: usize) -> usize {
-    allocated(end + hash_bytes(end)) as usize
+fn word(bytes: &[u8], at: usize) -> u64 {
+    bytes[at..].first_chunk().map_or(0, |word| u64::from_le_bytes(*word))
+}
+
+#[inline]
+fn set_word(bytes: &mut [u8], at: usize, word: u64) {
+    bytes[at..at + WORD_BYTES].copy_from_slice(&word.to_le_bytes());
+}
+
+/// A head with the two fields that a new value does not change.
+#[inline]
+fn new_head(key_bytes: usize, copied_in: u32) -> [u8; HEAD_BYTES] {
+    let mut head = [0; HEAD_BYTES];
+    set_word(&mut head, WORD_BYTES, key_bytes as u64 | u64::from(copied_in) << EPOCH_SHIFT);
+    head
 }
 
 impl Item {
     pub(super) fn new(key: &[u8], content: Content<'_>, version: u64, copied_in: u32) -> Self {
         assert!(key.len() < 1 << KEY_BITS, "no limit allows such a key");
-        let end = HEAD_BYTES + key.len() + content.bytes();
-        let sizes = key.len() as u64 | u64::from(copied_in) << EPOCH_SHIFT;
-        let mut block = Vec::with_capacity(block_bytes(end));
-        block.extend_from_slice(&[0; WORD_BYTES]);
-        block.extend_from_slice(&sizes.to_le_bytes());
-        block.extend_from_slice(key);
-        if let Some(expires_ms) = content.expires_ms {
-            block.extend_from_slice(&expires_ms.to_le_bytes());
-        }
-        block.extend_from_slice(content.value);
-        Self::of_block(block, content.expires_ms.is_some(), version)
-    }
-
-    fn of_block(mut block: Vec<u8>, expires: bool, version: u64) -> Self {
-        let end = block.len();
-        block.resize(block_bytes(end), 0);
-        let mut item = Self(block.into_boxed_slice());
-        item.describe(end, expires, version);
+        let body_bytes = key.len() + content.bytes();
+        let mut item = Self(ItemLayout::for_body(body_bytes).allocate(new_head(key.len(), copied_in), |block| {
+            block.extend_from_slice(key);
+            if let Some(expires_ms) = content.expires_ms {
+                block.extend_from_slice(&expires_ms.to_le_bytes());
+            }
+            block.extend_from_slice(content.value);
+        }));
+        item.describe(body_bytes, content.expires_ms.is_some(), version);
         item
     }
 
-    /// Writes the head and the hash for a body that ends at `end`.
+    /// Writes the head and the hash for a body of this length.
     #[inline]
-    fn describe(&mut self, end: usize, expires: bool, version: u64) {
-        let hash_at = self.0.len() - hash_bytes(self.0.len());
+    fn describe(&mut self, body_bytes: usize, expires: bool, version: u64) {
+        let unused_bytes = (self.body_space().len() - body_bytes) as u64;
         let kept = self.key_length() as u64 | u64::from(self.copied_in()) << EPOCH_SHIFT;
-        self.set_word(0, version);
-        self.set_word(WORD_BYTES, kept | u64::from(expires) << KEY_BITS | ((hash_at - end) as u64) << UNUSED_SHIFT);
-        if hash_at < self.0.len() {
-            self.set_word(hash_at, self.compute_hash());
+        let head = self.head_mut();
+        set_word(head, 0, version);
+        set_word(head, WORD_BYTES, kept | u64::from(expires) << KEY_BITS | unused_bytes << UNUSED_SHIFT);
+        if self.stored_hash().is_some() {
+            let hash = self.compute_hash();
+            match &mut self.0 {
+                Blocks::Joined(block) => {
+                    let hash_at = block.len() - WORD_BYTES;
+                    set_word(block, hash_at, hash);
+                }
+                Blocks::Split(split) => split.hash = hash,
+            }
         }
     }
 
     #[inline]
     pub(super) fn overwrite(&mut self, content: Content<'_>, version: u64) {
-        let start = HEAD_BYTES + self.key_length();
-        let end = start + content.bytes();
-        if block_bytes(end) != self.0.len() {
+        let key_bytes = self.key_length();
+        let body_bytes = key_bytes + content.bytes();
+        if ItemLayout::for_body(body_bytes) != self.layout() {
             *self = Self::new(self.key(), content, version, self.copied_in());
             return;
         }
+        let body = self.body_mut(body_bytes);
         if let Some(expires_ms) = content.expires_ms {
-            self.set_word(start, expires_ms);
+            set_word(body, key_bytes, expires_ms);
         }
-        self.0[end - content.value.len()..end].copy_from_slice(content.value);
-        self.describe(end, content.expires_ms.is_some(), version);
+        body[body_bytes - content.value.len()..].copy_from_slice(content.value);
+        self.describe(body_bytes, content.expires_ms.is_some(), version);
     }
 
     /// Replaces spans of the value, so that it has `value_bytes`.
     pub(super) fn splice(&mut self, splices: &[Splice], value_bytes: usize, version: u64) {
-        let start = HEAD_BYTES + self.body().len() - self.value().len();
-        let mut block = Vec::with_capacity(block_bytes(start + value_bytes));
-        block.extend_from_slice(&self.0[..start]);
-        Splice::apply(splices, self.value(), &mut block);
-        *self = Self::of_block(block, self.expires(), version);
+        let expires = self.expires();
+        let value_at = self.body().len() - self.value().len();
+        let head = new_head(self.key_length(), self.copied_in());
+        self.0 = ItemLayout::for_body(value_at + value_bytes).allocate(head, |block| {
+            block.extend_from_slice(&self.body()[..value_at]);
+            Splice::apply(splices, self.value(), block);
+        });
+        self.describe(value_at + value_bytes, expires, version);
     }
 
     /// Replaces or removes the expiry time.
     pub(super) fn set_expiry(&mut self, expires_ms: Option<u64>, version: u64) {
         if let Some(expires_ms) = expires_ms.filter(|_| self.expires()) {
-            self.set_word(HEAD_BYTES + self.key_length(), expires_ms);
-            self.describe(HEAD_BYTES + self.body().len(), true, version);
+            let key_bytes = self.key_length();
+            let body_bytes = self.body().len();
+            set_word(self.body_mut(body_bytes), key_bytes, expires_ms);
+            self.describe(body_bytes, true, version);
         } else {
             *self = Self::new(self.key(), Content { value: self.value(), expires_ms }, version, self.copied_in());
         }
     }
 
     #[inline]
-    fn word(&self, at: usize) -> u64 {
-        self.0[at..].first_chunk().map_or(0, |word| u64::from_le_bytes(*word))
+    fn layout(&self) -> ItemLayout {
+        match &self.0 {
+            Blocks::Joined(block) => ItemLayout::Joined(block.len()),
+            Blocks::Split(split) => ItemLayout::Split(split.body.len()),
+        }
     }
 
     #[inline]
-    fn set_word(&mut self, at: usize, word: u64) {
-        self.0[at..at + WORD_BYTES].copy_from_slice(&word.to_le_bytes());
+    fn head(&self) -> &[u8] {
+        match &self.0 {
+            Blocks::Joined(block) => &block[..HEAD_BYTES],
+            Blocks::Split(split) => &split.head,
+        }
+    }
+
+    #[inline]
+    fn head_mut(&mut self) -> &mut [u8] {
+        match &mut self.0 {
+            Blocks::Joined(block) => &mut block[..HEAD_BYTES],
+            Blocks::Split(split) => &mut split.head,
+        }
+    }
+
+    /// The whole block that holds the body.
+    #[inline]
+    fn body_block(&self) -> &[u8] {
+        match &self.0 {
+            Blocks::Joined(block) => block,
+            Blocks::Split(split) => &split.body,
+        }
+    }
+
+    /// The body, and the unused bytes behind it.
+    #[inline]
+    fn body_space(&self) -> &[u8] {
+        match &self.0 {
+            Blocks::Joined(block) => &block[HEAD_BYTES..block.len() - hash_bytes(block.len())],
+            Blocks::Split(split) => &split.body,
+        }
+    }
+
+    /// The bytes that a body of this length occupies.
+    #[inline]
+    fn body_mut(&mut self, body_bytes: usize) -> &mut [u8] {
+        match &mut self.0 {
+            Blocks::Joined(block) => &mut block[HEAD_BYTES..HEAD_BYTES + body_bytes],
+            Blocks::Split(split) => &mut split.body[..body_bytes],
+        }
+    }
+
+    #[inline]
+    fn stored_hash(&self) -> Option<u64> {
+        match &self.0 {
+            Blocks::Joined(block) => (hash_bytes(block.len()) > 0).then(|| word(block, block.len() - WORD_BYTES)),
+            Blocks::Split(split) => Some(split.hash),
+        }
     }
 
     #[inline]
     fn sizes(&self) -> u64 {
-        self.word(WORD_BYTES)
+        word(self.head(), WORD_BYTES)
     }
 
     /// The place in the log of the request that wrote it.
     #[inline]
     pub(super) fn version(&self) -> u64 {
-        self.word(0)
+        word(self.head(), 0)
     }
 
     #[inline]
@@ -161,13 +289,14 @@ impl Item {
 
     #[inline]
     pub(super) fn set_copied_in(&mut self, epoch: u32) {
-        self.set_word(WORD_BYTES, (self.sizes() % (1 << EPOCH_SHIFT)) | u64::from(epoch) << EPOCH_SHIFT);
+        let sizes = (self.sizes() % (1 << EPOCH_SHIFT)) | u64::from(epoch) << EPOCH_SHIFT;
+        set_word(self.head_mut(), WORD_BYTES, sizes);
     }
 
     /// Its part of the state hash.
     #[inline]
     pub(super) fn hash(&self) -> u64 {
-        if hash_bytes(self.0.len()) > 0 { self.word(self.0.len() - WORD_BYTES) } else { self.compute_hash() }
+        self.stored_hash().unwrap_or_else(|| self.compute_hash())
     }
 
     #[inline]
@@ -180,15 +309,17 @@ impl Item {
         key_hash(self.key())
     }
 
+    /// The memory of the item's one or two blocks.
     #[inline]
     pub(super) fn block_bytes(&self) -> u64 {
-        self.0.len() as u64
+        self.layout().memory_bytes()
     }
 
     #[inline]
     pub(super) fn body(&self) -> &[u8] {
         let unused = usize::from((self.sizes() >> UNUSED_SHIFT) as u16);
-        &self.0[HEAD_BYTES..self.0.len() - hash_bytes(self.0.len()) - unused]
+        let space = self.body_space();
+        &space[..space.len() - unused]
     }
 
     #[inline]
@@ -198,7 +329,7 @@ impl Item {
 
     #[inline]
     pub(super) fn key(&self) -> &[u8] {
-        &self.0[HEAD_BYTES..HEAD_BYTES + self.key_length()]
+        &self.body_space()[..self.key_length()]
     }
 
     #[inline]
@@ -214,7 +345,7 @@ impl Item {
     /// When the key expires.
     #[inline]
     pub(in super::super) fn expires_ms(&self) -> Option<u64> {
-        self.expires().then(|| self.word(HEAD_BYTES + self.key_length()))
+        self.expires().then(|| word(self.body_space(), self.key_length()))
     }
 
     #[inline]
@@ -232,13 +363,14 @@ impl Item {
 /// Fetches the starts of items into the CPU caches. Reads that follow each other closely overlap their waits for memory.
 #[inline]
 pub(super) fn prefetch_keys<'a>(items: impl Iterator<Item = &'a Item>) {
-    std::hint::black_box(items.fold(0, |touched, item| touched ^ item.sizes()));
+    std::hint::black_box(items.fold(0, |touched, item| touched ^ word(item.body_block(), WORD_BYTES)));
 }
 
 /// The same for all of a short item.
 #[inline]
 pub(super) fn prefetch_values<'a>(items: impl Iterator<Item = &'a Item>) {
-    std::hint::black_box(items.fold(0, |touched, Item(block)| {
+    std::hint::black_box(items.fold(0, |touched, item| {
+        let block = item.body_block();
         let byte = |at: usize| block.get(at).unwrap_or(&0);
         touched ^ byte(0) ^ byte(CACHE_LINE_BYTES) ^ byte(2 * CACHE_LINE_BYTES) ^ block.last().unwrap_or(&0)
     }));
@@ -254,7 +386,7 @@ mod tests {
         #[test]
         fn an_item_is_its_last_content_whatever_it_held_before(
             steps in prop::collection::vec(
-                (prop_oneof![0..40_usize, 980..1_030_usize, 524_250..524_290_usize], any::<Option<u64>>(), 0..3_u8), 1..8),
+                (prop_oneof![0..40_usize, 230..260_usize, 980..1_030_usize, 524_250..524_290_usize], any::<Option<u64>>(), 0..3_u8), 1..8),
             epoch in 0..EPOCHS,
         ) {
             let mut item = Item::new(b"key", Content::lasting(b""), 0, EPOCHS - 1);

@@ -4,34 +4,37 @@
 //!   ""    ─▶ | 3 ant | 3 bee | 4 crow |        a leaf holds the keys from its name up to the name of the next
 //!   "dog" ─▶ | 3 eel | 3 fox |
 //! ```
-//! Invariant: unless the set is new, it has a leaf with the empty name.
+//! A long key has a block of its own instead, because its share of a leaf's name and unused space would cost more.
+//!
+//! Invariant: if the set has any leaf, it has one with the empty name.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound::{Included, Unbounded};
 
-use super::{SLICE_BYTES, allocated};
+use super::{SLICE_BYTES, TREE_KEY_BYTES, allocated};
 
 /// A leaf is split when it has this many bytes and keys. It joins the one before when it has a quarter of either.
 const LEAF_BYTES: usize = 1 << 10;
 const LEAF_KEYS: usize = 16;
-/// A length from this one on takes four more bytes.
-const LONG: u8 = u8::MAX;
+/// A key of at least this many bytes is long. The length of any other key fits into one byte.
+const LONG_KEY_BYTES: usize = 96;
+/// A key in a leaf takes at most about this many bytes, and one and a half times its length.
+const PACKED_KEY_BYTES: u64 = 8;
 
 #[derive(Debug, Default)]
-pub(super) struct Leaves(BTreeMap<Box<[u8]>, Vec<u8>>);
+pub(super) struct Leaves {
+    by_name: BTreeMap<Box<[u8]>, Vec<u8>>,
+    pub(super) long_keys: BTreeSet<Box<[u8]>>,
+}
 
 /// The keys of a leaf, each with the offset of its length.
 fn keys(leaf: &[u8]) -> impl Iterator<Item = (usize, &[u8])> {
     let mut rest = leaf;
     std::iter::from_fn(move || {
-        let (at, key) = (leaf.len() - rest.len(), rest.split_first()?);
-        let (key, behind) = match key {
-            (&LONG, long) => {
-                long.split_first_chunk().map(|(length, key)| key.split_at(u32::from_le_bytes(*length) as usize))?
-            }
-            (length, key) => key.split_at(usize::from(*length)),
-        };
-        rest = behind;
+        let at = leaf.len() - rest.len();
+        let (length, behind_length) = rest.split_first()?;
+        let (key, behind_key) = behind_length.split_at(usize::from(*length));
+        rest = behind_key;
         Some((at, key))
     })
 }
@@ -62,29 +65,44 @@ fn split(leaf: &mut Vec<u8>) -> Option<(Box<[u8]>, Vec<u8>)> {
 }
 
 impl Leaves {
+    /// The estimated memory that a key of this length takes in the set.
+    #[inline]
+    pub(super) fn memory_bytes_for(key_bytes: usize) -> u64 {
+        if key_bytes >= LONG_KEY_BYTES {
+            allocated(key_bytes) + TREE_KEY_BYTES
+        } else {
+            PACKED_KEY_BYTES + key_bytes as u64 * 3 / 2
+        }
+    }
+
     fn leaf_of(&mut self, key: &[u8]) -> Option<(&[u8], &mut Vec<u8>)> {
-        self.0.range_mut::<[u8], _>((Unbounded, Included(key))).next_back().map(|(name, leaf)| (&**name, leaf))
+        self.by_name.range_mut::<[u8], _>((Unbounded, Included(key))).next_back().map(|(name, leaf)| (&**name, leaf))
     }
 
     pub(super) fn insert(&mut self, key: &[u8]) {
-        if self.0.is_empty() {
-            self.0.insert(Box::default(), Vec::new());
+        if key.len() >= LONG_KEY_BYTES {
+            self.long_keys.insert(key.into());
+            return;
+        }
+        if self.by_name.is_empty() {
+            self.by_name.insert(Box::default(), Vec::new());
         }
         let Some((_, leaf)) = self.leaf_of(key) else { return };
         let Err(at) = search(leaf, key) else { return };
-        let (short, long) = (u8::try_from(key.len()).unwrap_or(LONG), (key.len() as u32).to_le_bytes());
-        let long = if short == LONG { &long[..] } else { &[] };
-        let bytes = 1 + long.len() + key.len();
+        let bytes = 1 + key.len();
         fit(leaf, leaf.len() + bytes);
-        leaf.push(short);
-        leaf.extend_from_slice(long);
+        leaf.push(key.len() as u8);
         leaf.extend_from_slice(key);
         leaf[at..].rotate_right(bytes);
         let upper = split(leaf);
-        self.0.extend(upper);
+        self.by_name.extend(upper);
     }
 
     pub(super) fn remove(&mut self, key: &[u8]) {
+        if key.len() >= LONG_KEY_BYTES {
+            self.long_keys.remove(key);
+            return;
+        }
         let Some((name, leaf)) = self.leaf_of(key) else { return };
         let Ok(at) = search(leaf, key) else { return };
         let end = keys(&leaf[at..]).nth(1).map_or(leaf.len(), |(next, _)| at + next);
@@ -94,32 +112,39 @@ impl Leaves {
             return;
         }
         let name = name.to_vec();
-        if let Some(rest) = self.0.remove(&*name)
+        if let Some(rest) = self.by_name.remove(&*name)
             && let Some((_, before)) = self.leaf_of(&name)
         {
             fit(before, before.len() + rest.len());
             before.extend_from_slice(&rest);
             let upper = split(before);
-            self.0.extend(upper);
+            self.by_name.extend(upper);
         }
     }
 
     /// The keys from `start` on.
     pub(super) fn from<'a>(&'a self, start: &'a [u8]) -> impl Iterator<Item = &'a [u8]> {
-        let first = self.0.range::<[u8], _>((Unbounded, Included(start))).next_back().map_or(start, |(name, _)| name);
-        let leaves = self.0.range::<[u8], _>((Included(first), Unbounded));
-        leaves.flat_map(|(_, leaf)| keys(leaf)).map(|(_, key)| key).skip_while(move |key| *key < start)
+        let first =
+            self.by_name.range::<[u8], _>((Unbounded, Included(start))).next_back().map_or(start, |(name, _)| name);
+        let leaves = self.by_name.range::<[u8], _>((Included(first), Unbounded));
+        let packed = leaves.flat_map(|(_, leaf)| keys(leaf)).map(|(_, key)| key);
+        let mut short_keys = packed.skip_while(move |key| *key < start).peekable();
+        let mut long_keys = self.long_keys.range::<[u8], _>((Included(start), Unbounded)).map(|key| &**key).peekable();
+        std::iter::from_fn(move || match long_keys.peek() {
+            Some(long_key) => short_keys.next_if(|short_key| short_key < long_key).or_else(|| long_keys.next()),
+            None => short_keys.next(),
+        })
     }
 
-    /// Frees one leaf of a discarded set. Returns whether there was one.
+    /// Frees one leaf or long key of a discarded set. Returns whether there was one.
     pub(super) fn give_back(&mut self) -> bool {
-        self.0.pop_last().is_some()
+        self.by_name.pop_last().is_some() || self.long_keys.pop_last().is_some()
     }
 
     /// Moves one slice of the leaves to new memory, from the name `start` on. Returns the name at which to go on.
     pub(super) fn defragment(&mut self, start: &[u8]) -> Option<Box<[u8]>> {
         let (mut copies, mut bytes) = (Vec::new(), 0);
-        let mut leaves = self.0.range::<[u8], _>((Included(start), Unbounded));
+        let mut leaves = self.by_name.range::<[u8], _>((Included(start), Unbounded));
         while bytes < SLICE_BYTES
             && let Some((name, leaf)) = leaves.next()
         {
@@ -127,8 +152,8 @@ impl Leaves {
             bytes += leaf.len() as u64;
         }
         let next = leaves.next().map(|(name, _)| name.clone());
-        copies.iter().for_each(|(name, _)| _ = self.0.remove(name));
-        self.0.extend(copies);
+        copies.iter().for_each(|(name, _)| _ = self.by_name.remove(name));
+        self.by_name.extend(copies);
         next
     }
 }
@@ -144,7 +169,9 @@ mod tests {
     proptest! {
         #[test]
         fn it_is_a_sorted_set_whose_leaves_stay_filled(
-            steps in prop::collection::vec((any::<u8>(), 0..4_u8), 0..600), width in 1..300_usize, start in any::<u8>(),
+            steps in prop::collection::vec((any::<u8>(), 0..4_u8), 0..600),
+            width in prop_oneof![1..LONG_KEY_BYTES, LONG_KEY_BYTES - 7..LONG_KEY_BYTES, 1..300_usize],
+            start in any::<u8>(),
         ) {
             let (mut leaves, mut model) = (Leaves::default(), BTreeSet::new());
             for (number, kind) in steps {
@@ -161,7 +188,7 @@ mod tests {
             prop_assert!(leaves.from(&[start]).eq(model.range(vec![start]..).map(Vec::as_slice)));
             model.extract_if(.., |key| key[0] % 8 != 0).for_each(|key| leaves.remove(&key));
             prop_assert!(leaves.from(b"").eq(model.iter().map(Vec::as_slice)));
-            prop_assert!(leaves.0.len() <= 1 + model.len() / 4);
+            prop_assert!(leaves.by_name.len() <= 1 + model.len() / 4);
         }
     }
 }

@@ -4,21 +4,17 @@
 //! Invariant: no result and no hash depends on the estimate. It includes the sorted index even if that is not built yet,
 //! because the first range builds it, and a read must find space.
 
-use super::{Content, Item, Leftovers, Store, Table, allocated};
+use super::leaves::Leaves;
+use super::{Content, Item, Leftovers, Store, TREE_KEY_BYTES, Table, allocated};
 use crate::state_machine::LASTING_KEYS;
-
-/// A key's share of the nodes of the index of expiry times.
-const DUE_BYTES: u64 = 40;
-/// The sorted index takes this much for a key, and one and a half times its length.
-const ORDER_BYTES: u64 = 8;
 
 impl Item {
     /// The memory of the item's bytes and of its places in the indexes.
     #[inline]
     pub(super) fn memory_bytes(&self) -> u64 {
         let key_bytes = self.key().len();
-        let due_bytes = if self.expires() { allocated(key_bytes) + DUE_BYTES } else { 0 };
-        self.block_bytes() + ORDER_BYTES + key_bytes as u64 * 3 / 2 + due_bytes
+        let due_bytes = if self.expires() { allocated(key_bytes) + TREE_KEY_BYTES } else { 0 };
+        self.block_bytes() + Leaves::memory_bytes_for(key_bytes) + due_bytes
     }
 }
 
@@ -66,6 +62,55 @@ impl Store {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    /// The keys in a full part of the table. The table of 0.1.1 is at its best there.
+    const PART_KEYS: u64 = 896;
+
+    /// The memory that releases 0.1.1 and 0.1.2 count for a key, with its share of the table.
+    fn released_bytes(key_bytes: u64, content: Content<'_>) -> [u64; 2] {
+        let block = |bytes: u64| bytes.next_multiple_of(((1 << bytes.ilog2()) / 4).clamp(16, 64 << 10));
+        let body = key_bytes + content.bytes() as u64;
+        let in_tree = block(key_bytes) + 40;
+        let expiry = if content.expires_ms.is_some() { in_tree } else { 0 };
+        let head = if body + 16 > 1_024 { 24 } else { 16 };
+        [
+            block(body) + in_tree + expiry + (64 << 10) / PART_KEYS,
+            block(head + body) + 8 + key_bytes * 3 / 2 + expiry + (20 << 10) / PART_KEYS,
+        ]
+    }
+
+    fn assert_fits_as_in_the_releases(key: &[u8], value: &[u8]) {
+        for expires_ms in [None, Some(9)] {
+            let content = Content { value, expires_ms };
+            let table_bytes = Table::memory_bytes_for(PART_KEYS as usize) / PART_KEYS;
+            let bytes = Item::new(key, content, 1, 0).memory_bytes() + table_bytes;
+            let released = released_bytes(key.len() as u64, content);
+            assert!(
+                released.iter().all(|before| bytes * 100 <= before * 105),
+                "a key of {} with a value of {} takes {bytes} bytes, in the releases {released:?}",
+                key.len(),
+                value.len()
+            );
+        }
+    }
+
+    #[test]
+    fn no_size_of_value_takes_5_percent_more_memory_than_in_a_release() {
+        let value = vec![7; 64 << 10];
+        for length in 0..=value.len() {
+            assert_fits_as_in_the_releases(b"user000000000001", &value[..length]);
+        }
+    }
+
+    #[test]
+    fn no_size_of_key_takes_5_percent_more_memory_than_in_a_release() {
+        let bytes = [7; 4 << 10];
+        for key_length in 1..=bytes.len() {
+            for value_length in (0..=1_024).step_by(if key_length <= 256 { 1 } else { 40 }) {
+                assert_fits_as_in_the_releases(&bytes[..key_length], &bytes[..value_length]);
+            }
+        }
+    }
 
     #[test]
     fn the_estimate_follows_the_keys_up_and_down() {

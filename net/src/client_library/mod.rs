@@ -33,6 +33,7 @@ pub mod watch;
 #[doc(hidden)]
 pub mod internal {
     pub use super::core::listing::{ListStep, Listing};
+    pub use super::core::lock::owning_token_key;
     pub use super::core::lock::{Holder, KeyWatch, Reply, Waiter, WaiterStep};
     pub use super::tokio::lock::lock_clock_us;
 }

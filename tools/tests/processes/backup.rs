@@ -43,7 +43,7 @@ fn key(number: u64) -> String {
 
 /// Every key with its value and version.
 pub(crate) fn listed(endpoints: &str) -> BTreeMap<String, (String, u64)> {
-    let lines = does(&["list", "--limit", "1000000", "--json", "--endpoints", endpoints]);
+    let lines = does(&["list", "--limit", "1000000", "--lock-keys", "--json", "--endpoints", endpoints]);
     let all: serde_json::Value = serde_json::from_str(&lines).expect("JSON");
     let items = all["keys"].as_array().expect("a list").iter();
     let text = |item: &serde_json::Value, name: &str| item[name].as_str().expect("text").to_owned();

@@ -11,7 +11,7 @@ use ringraft_tools::local_cluster::Shape;
 use rustix::process::{Pid, Signal, kill_process};
 use tokio::time::timeout;
 
-use crate::backup::listed;
+use crate::backup::{does, listed};
 use crate::harness::{START_PATIENCE, TestCluster, binary, eventually, ringraft, shape, text};
 use crate::users::Secured;
 
@@ -156,14 +156,51 @@ fn a_waiter_outlasts_an_outage_and_a_killed_holder_leaves_no_key() {
     killed.kill().unwrap();
     assert_eq!(exit_code(&mut killed), None);
     cluster.kill(1).unwrap();
-    let words = ["lock", "other", "--endpoints", &endpoints, "--timeout-ms", "1000"];
-    assert_eq!(ringraft(&[&words[..], &["--wait-ms", "0", "--", "true"]].concat()).status.code(), Some(1));
-    let mut waiter = Command::new(binary()).args(words).args(["--", "true"]).stderr(Stdio::piped()).spawn().unwrap();
-    let said = BufReader::new(waiter.stderr.take().unwrap()).lines().next().unwrap().unwrap();
-    assert!(said.contains("still waiting"), "{said}");
+    let lock = |flags: &[&str]| {
+        let mut command = Command::new(binary());
+        command.args(["lock", "other", "--endpoints", &endpoints]).args(flags).args(["--", "true"]);
+        command.stderr(Stdio::piped()).spawn().unwrap()
+    };
+    let mut waiters = [lock(&[]), lock(&["--timeout-ms=1000", "--wait-ms=600000"])];
+    assert_eq!(exit_code(&mut lock(&["--timeout-ms=1000"])), Some(1), "a given timeout bounds the first contact");
+    assert_eq!(exit_code(&mut lock(&["--timeout-ms=1000", "--wait-ms=0"])), Some(1));
+    for waiter in &mut waiters {
+        let said = BufReader::new(waiter.stderr.take().unwrap()).lines().next().unwrap().unwrap();
+        assert!(said.contains("still waiting"), "{said}");
+    }
     cluster.start_node(1).unwrap();
-    assert_eq!(exit_code(&mut waiter), Some(0));
+    assert_eq!(waiters.each_mut().map(exit_code), [Some(0); 2]);
     eventually(START_PATIENCE, || listed(&endpoints).is_empty().then_some(())).expect("no key is left");
+}
+
+#[test]
+fn list_and_watch_show_the_lease_and_the_queue_only_on_request() {
+    let cluster = TestCluster::start(&Shape { groups: 6, ..shape(1) });
+    let endpoints = cluster.address(1);
+    let run = |line: &str| does(&line.split(' ').chain(["--endpoints", &endpoints]).collect::<Vec<_>>());
+    let (mut held, _) = holder(&endpoints, &["--ttl-ms=10000", "--value=me"], "echo held; exec sleep 600");
+    let mut waiter = Command::new(binary())
+        .args(["lock", "job", "--wait-ms=120000", "--endpoints", &endpoints, "--", "true"])
+        .spawn()
+        .unwrap();
+    eventually(START_PATIENCE, || (run("list --lock-keys").lines().count() == 5).then_some(())).expect("it queues");
+
+    assert_eq!(run("list --keys-only"), "job\njob:token{job}\n");
+    assert_eq!(run("list --prefix job:token{job}:").lines().count(), 3);
+    assert!(run("list --limit 2 --json").contains(r#""more":false"#));
+    run("put kitchen:waiters 3");
+    assert!(run("list --limit 2 --json").contains(r#""more":true"#));
+    assert_eq!(run("list --limit 1 --after job:token{job}"), "kitchen:waiters\t3\n");
+
+    for (line, expected_lines) in [("watch job --from 1 --count 3", 3), ("watch job --list --count 1", 5)] {
+        let printed = run(line);
+        assert!(printed.lines().count() == expected_lines && !printed.contains("{job}:"), "{line}: {printed}");
+    }
+    for line in ["watch job --from 1 --count 3 --lock-keys", "watch job:token{job}: --from 1 --count 1"] {
+        assert!(run(line).contains(":ringraft-lease"), "{line}");
+    }
+    kill_process(Pid::from_child(&held), Signal::TERM).unwrap();
+    assert_eq!([exit_code(&mut held), exit_code(&mut waiter)], [Some(128 + 15), Some(0)]);
 }
 
 #[test]

@@ -2,6 +2,8 @@
 
 use anyhow::{Context, Result};
 use clap::Args;
+use ringraft_client::internal::owning_token_key;
+use ringraft_client::tokio::Client;
 use ringraft_client::{KeyValue, RangeQuery, key_behind, prefix_end};
 use ringraft_net::wire::Consistency;
 use serde_json::{Value, json};
@@ -54,6 +56,23 @@ pub(crate) struct ListKeys {
     /// How fresh the values must be: linearizable, lease, follower or stale; see `ringraft get --help`.
     #[arg(long, value_name = "KIND", default_value = "linearizable")]
     consistency: Consistency,
+    #[command(flatten)]
+    filter: LockKeyFilter,
+}
+
+/// Leaves out the keys that only serve a lock, unless the user asks for them.
+#[derive(Debug, Args)]
+pub(super) struct LockKeyFilter {
+    /// Also show the lease and queue keys of locks. A prefix such as `job:token{job}:` shows those of one lock too.
+    #[arg(long)]
+    lock_keys: bool,
+}
+
+impl LockKeyFilter {
+    /// Whether to print `key`, which the user has found by `prefix`.
+    pub(super) fn shows(&self, key: &[u8], prefix: &str) -> bool {
+        self.lock_keys || owning_token_key(key).is_none_or(|token_key| prefix.len() > token_key.len())
+    }
 }
 
 impl ListKeys {
@@ -69,21 +88,35 @@ impl ListKeys {
     }
 }
 
-pub(crate) fn run(arguments: &ListKeys) -> Result<CommandOutcome> {
-    let (items, more) = client::with_client(&arguments.target, async |client| {
-        let (mut items, mut query) = (Vec::new(), arguments.query());
-        loop {
-            let page = client.range_with(&query, arguments.consistency, 0).await;
-            let page = client.explained(page).await.context("not listed")?;
-            items.extend(page.items);
-            let left = arguments.limit as usize - items.len().min(arguments.limit as usize);
-            let Some(next) = page.next else { return Ok((items, false)) };
-            if arguments.limit > 0 && left == 0 {
-                return Ok((items, true));
-            }
-            query = query.after(next).limit(left as u32);
+/// Returns the keys to print, and whether there are more of them behind the limit.
+async fn fetch(client: &Client, arguments: &ListKeys) -> Result<(Vec<KeyValue>, bool)> {
+    let prefix = arguments.prefix.as_deref().unwrap_or_default();
+    let mut items = Vec::new();
+    let mut query = arguments.query();
+    let mut hidden_count = 0_u32;
+    loop {
+        if arguments.limit > 0 {
+            // One further key tells whether there are more. Pages grow with the hidden keys, so a long queue needs few of them.
+            query.limit = (arguments.limit - items.len() as u32).saturating_add(1).max(hidden_count);
         }
-    })?;
+        let page = client.range_with(&query, arguments.consistency, 0).await;
+        let page = client.explained(page).await.context("not listed")?;
+        for item in page.items {
+            if !arguments.filter.shows(&item.key, prefix) {
+                hidden_count = hidden_count.saturating_add(1);
+            } else if arguments.limit > 0 && items.len() == arguments.limit as usize {
+                return Ok((items, true));
+            } else {
+                items.push(item);
+            }
+        }
+        let Some(next) = page.next else { return Ok((items, false)) };
+        query = query.after(next);
+    }
+}
+
+pub(crate) fn run(arguments: &ListKeys) -> Result<CommandOutcome> {
+    let (items, more) = client::with_client(&arguments.target, async |client| fetch(&client, arguments).await)?;
     if arguments.target.json {
         let keys: Vec<Value> = items.iter().map(|item| object(item, arguments.keys_only)).collect();
         println!("{}", json!({ "keys": keys, "more": more }));

@@ -5,10 +5,10 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 use clap::Args;
 use ringraft_client::tokio::Client;
-use ringraft_client::watch::{ListWatchMessage, WatchFrom, WatchMessage};
+use ringraft_client::watch::{Change, ListWatchMessage, WatchFrom, WatchMessage};
 use serde_json::{Value, json};
 
-use super::list::for_people;
+use super::list::{LockKeyFilter, for_people};
 use crate::command::shared::bytes::put_bytes;
 use crate::command::shared::client::{self, ClusterArgs};
 use crate::command::shared::outcome::{CommandOutcome, SUCCESS};
@@ -46,9 +46,15 @@ pub(crate) struct WatchKeys {
     /// Exit after this many changes. The present keys of --list do not count.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     count: Option<u64>,
+    #[command(flatten)]
+    filter: LockKeyFilter,
 }
 
 impl WatchKeys {
+    fn hides(&self, change: &Change) -> bool {
+        !self.filter.shows(&change.key, &self.prefix)
+    }
+
     fn print(&self, message: &WatchMessage) {
         if let Some(line) = if self.target.json { Some(object(message).to_string()) } else { text(message) } {
             println!("{line}");
@@ -68,6 +74,9 @@ pub(crate) fn run(arguments: &WatchKeys) -> Result<CommandOutcome> {
             && let Some(message) = watch.next().await
         {
             let message = message.context("the watch ended")?;
+            if matches!(&message, WatchMessage::Change(change) if arguments.hides(change)) {
+                continue;
+            }
             arguments.print(&message);
             left -= u64::from(matches!(message, WatchMessage::Change(_)));
         }
@@ -82,6 +91,7 @@ async fn list_and_watch(client: &Client, arguments: &WatchKeys, mut left: u64) -
         && let Some(message) = watch.next().await
     {
         match message.context("the watch ended")? {
+            ListWatchMessage::Change(change) if arguments.hides(&change) => {}
             ListWatchMessage::Change(change) => {
                 arguments.print(&WatchMessage::Change(change));
                 left -= u64::from(is_complete);
@@ -136,8 +146,6 @@ fn object(message: &WatchMessage) -> Value {
 
 #[cfg(test)]
 mod tests {
-    use ringraft_client::watch::Change;
-
     use super::*;
 
     #[test]

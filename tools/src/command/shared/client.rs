@@ -25,6 +25,9 @@ use crate::command::shared::outcome::Usage;
 /// How long after its deadline a client may still say why it has not connected.
 const LAST_WORDS: Duration = Duration::from_millis(500);
 
+/// The value of `--timeout-ms` if it is not given.
+pub(crate) const TIMEOUT_MS_DEFAULT: u64 = 5_000;
+
 /// The configuration of the package's service.
 const NODE_FILE: &str = "/etc/ringraft/node.toml";
 
@@ -43,8 +46,8 @@ pub(crate) struct ClusterArgs {
     #[arg(long, value_name = "ID", value_parser = cluster_id)]
     cluster_id: Option<[u8; 16]>,
     /// Timeout for the whole operation, retries included, in milliseconds.
-    #[arg(long, default_value_t = 5_000, value_parser = clap::value_parser!(u64).range(1..=600_000))]
-    timeout_ms: u64,
+    #[arg(long, default_value = TIMEOUT_MS_DEFAULT.to_string(), value_parser = clap::value_parser!(u64).range(1..=600_000))]
+    timeout_ms: Option<u64>,
     /// Print one JSON object instead of plain text.
     #[arg(long)]
     pub(crate) json: bool,
@@ -132,7 +135,12 @@ impl ClusterArgs {
 
     /// Longest time for the whole operation.
     pub(crate) fn timeout(&self) -> Duration {
-        Duration::from_millis(self.timeout_ms)
+        Duration::from_millis(self.timeout_ms.unwrap_or(TIMEOUT_MS_DEFAULT))
+    }
+
+    /// Whether `--timeout-ms` has a value. A command that removes the flag's default learns from this whether it was given.
+    pub(crate) fn has_timeout(&self) -> bool {
+        self.timeout_ms.is_some()
     }
 }
 

@@ -19,12 +19,18 @@ pub use self::holder::Holder;
 pub use self::waiter::{KeyWatch, Waiter, WaiterStep};
 
 use crate::client_library::ClientError;
+use crate::keys::LEASE_SUFFIX;
 use crate::redis::Value;
 use crate::slots::hash_tag;
 use crate::wire::{Operation, OperationResult, Position};
 
 /// The pause after a request that has failed.
 const RETRY_PAUSE_US: u64 = 50_000;
+
+/// What follows the token key in the key of a lock's queue.
+const QUEUE_SUFFIX: &[u8] = b":waiters";
+/// What stands between the token key and the id in the key of a waiter.
+const WAITER_INFIX: &[u8] = b":waiter:";
 
 /// How a linearizable request has ended.
 pub type Reply = Result<(Position, Vec<OperationResult>), ClientError>;
@@ -42,6 +48,18 @@ pub fn token_key(name: &[u8]) -> Result<Vec<u8>, ClientError> {
     let message =
         format!("\"{}\" cannot name a lock: it is empty, or has braces that are no {{tag}}", name.escape_ascii());
     Err(ClientError::BadRequest { message })
+}
+
+/// If `key` is the lease, the queue or a waiter's key of a lock, returns that lock's token key, with which it begins.
+#[must_use]
+pub fn owning_token_key(key: &[u8]) -> Option<&[u8]> {
+    let without_waiter = || {
+        let id_bytes = key.iter().rev().take_while(|byte| byte.is_ascii_hexdigit()).count();
+        key[..key.len() - id_bytes].strip_suffix(WAITER_INFIX).filter(|_| id_bytes > 0)
+    };
+    let token = key.strip_suffix(LEASE_SUFFIX).or_else(|| key.strip_suffix(QUEUE_SUFFIX)).or_else(without_waiter)?;
+    let name = token.strip_suffix(b":token").unwrap_or_else(|| hash_tag(token));
+    token_key(name).is_ok_and(|expected| expected == token).then_some(token)
 }
 
 fn may_pass(error: &ClientError) -> bool {
@@ -85,7 +103,33 @@ mod tests {
         }
     }
 
+    #[test]
+    fn a_key_that_only_resembles_those_of_a_lock_has_no_owner() {
+        for key in [
+            "",
+            ":waiters",
+            "cafe:waiters",
+            "a:token:waiters",
+            "a:token{b}:waiters",
+            "{a}:token:waiter:",
+            "{a}:token:waiter:tom",
+        ] {
+            assert_eq!(owning_token_key(key.as_bytes()), None, "{key}");
+        }
+    }
+
     proptest! {
+        #[test]
+        fn the_lease_and_the_queue_of_any_lock_lead_to_its_token_key(name in "([ab{}]|:token){0,6}", id in "[0-9a-f]{16,32}") {
+            if let Ok(token) = token_key(name.as_bytes()) {
+                prop_assert_eq!(owning_token_key(&token), None);
+                for suffix in [":ringraft-lease", ":waiters", &format!(":waiter:{id}")] {
+                    let key = [&token, suffix.as_bytes()].concat();
+                    prop_assert_eq!(owning_token_key(&key), Some(&token[..]));
+                }
+            }
+        }
+
         #[test]
         fn a_token_key_is_in_the_slot_of_its_lock_and_begins_with_its_name(name in "[ab{}]{0,6}") {
             if let Ok(key) = token_key(name.as_bytes()) {

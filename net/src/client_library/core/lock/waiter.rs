@@ -12,7 +12,7 @@
 //! - The queue only decides who tries next. Whatever happens to it, there is one holder.
 
 use super::holder::Holder;
-use super::{RETRY_PAUSE_US, Reply, check, may_pass, milliseconds, values};
+use super::{QUEUE_SUFFIX, RETRY_PAUSE_US, Reply, WAITER_INFIX, check, may_pass, milliseconds, values};
 use crate::client_library::ClientError;
 use crate::client_library::watch::WatchMessage;
 use crate::redis::Value;
@@ -126,7 +126,7 @@ impl Waiter {
         };
         self.sent_us = now_us;
         let command = Operation::command;
-        let list = &[&self.holder.token_key[..], b":waiters"].concat();
+        let list = &[&self.holder.token_key[..], QUEUE_SUFFIX].concat();
         let own_key = &self.key_of(&self.id);
         let unlist = |id: &[u8]| command(&[b"LREM", list, b"0", id]);
         let keep_list = || command(&[b"PEXPIRE", list, &milliseconds(LIST_US)]);
@@ -282,7 +282,7 @@ impl Waiter {
     }
 
     fn key_of(&self, id: &[u8]) -> Vec<u8> {
-        [&self.holder.token_key[..], b":waiter:", id].concat()
+        [&self.holder.token_key[..], WAITER_INFIX, id].concat()
     }
 
     /// The key that must go before this waiter moves up.

@@ -19,7 +19,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, anyhow};
-use clap::{Args, ValueEnum, value_parser};
+use clap::{Arg, Args, ValueEnum, value_parser};
 use ringraft_client::Value;
 use ringraft_client::tokio::{Client, ConnectError, Lock, token_key};
 use serde_json::json;
@@ -30,7 +30,7 @@ use self::child::Child;
 use self::job::Job;
 use self::relay::LockStage;
 use self::supervisor::{Ending, Order};
-use crate::command::shared::client::{self, ClusterArgs};
+use crate::command::shared::client::{self, ClusterArgs, TIMEOUT_MS_DEFAULT};
 use crate::command::shared::outcome::{COMPARE_FAILED, CommandOutcome, LOCK_LOST, Usage};
 use crate::command::shared::signals;
 use crate::command::shared::variables::LOCK_NAME;
@@ -44,8 +44,8 @@ Examples:
 The command gets the lock's name in RINGRAFT_LOCK_NAME, and its fencing token in RINGRAFT_LOCK_TOKEN. The token is higher than \
 that of every earlier holder. `put`, `cas` and `delete` with --lock and --token write only while it is the newest.
 
-Waiters get the lock in the order of their arrival, and also wait while the cluster is down. They need permission to read, write \
-and watch the keys that begin with NAME.
+Waiters get the lock in the order of their arrival, and also wait while the cluster is down. Give a cron job --wait-ms, so that \
+its runs do not pile up. Waiters need permission to read, write and watch the keys that begin with NAME.
 
 The lock is given back when the command exits, so the command must wait for its own background processes. After a signal it is held \
 until those have ended too; if the command has failed, they get SIGTERM. Every signal reaches the command once; see --signals.
@@ -72,10 +72,18 @@ enum SignalScope {
     Command,
 }
 
+/// Removes the default of `--timeout-ms`, because a given value also bounds the first contact.
+fn timeout_flag(flag: Arg) -> Arg {
+    flag.default_value(None).help(format!(
+        "Timeout for each request to the cluster, in milliseconds. If you give it without --wait-ms, `lock` also exits with 1 \
+         when it reaches no node within this time of its start [default: {TIMEOUT_MS_DEFAULT}]"
+    ))
+}
+
 /// Waits for a lock, runs a command while it holds it, and gives it back.
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
-#[command(mut_arg("timeout_ms", |flag| flag.help("Timeout for each request to the cluster, in milliseconds")))]
+#[command(mut_arg("timeout_ms", timeout_flag))]
 #[command(mut_arg("json", |flag| flag.help("Print the name and the token as one JSON object before the command runs")))]
 pub(crate) struct RunLocked {
     #[command(flatten)]
@@ -166,12 +174,17 @@ async fn take(arguments: &RunLocked, family: &Family) -> Result<Option<Lock>> {
     client.explained(lock).await.map_err(|error| anyhow!("cannot take the lock {:?}: {error}", arguments.name))
 }
 
-async fn connect(RunLocked { target, name, .. }: &RunLocked, patience: impl Fn() -> Duration) -> Result<Client> {
+async fn connect(
+    RunLocked { target, name, wait_ms, .. }: &RunLocked,
+    patience: impl Fn() -> Duration,
+) -> Result<Client> {
+    let may_retry = wait_ms.is_some() || !target.has_timeout();
     let mut has_warned = false;
     let client = loop {
         match client::connect(target).await {
             Err(error)
                 if matches!(error.downcast_ref(), Some(ConnectError::NoAnswer { .. } | ConnectError::Resolve(_)))
+                    && may_retry
                     && !patience().is_zero() =>
             {
                 if !std::mem::replace(&mut has_warned, true) {

@@ -49,13 +49,40 @@ pub fn problems(
             groups.entry(problem).or_default().push(group);
         }
     }
-    problems.extend(groups.into_iter().map(|(problem, groups)| {
-        let named: Vec<String> = groups.iter().take(NAMED_MAX).map(u32::to_string).collect();
-        let more = groups.len().saturating_sub(NAMED_MAX);
-        let more = if more == 0 { String::new() } else { format!(" and {more} more") };
-        format!("group {}{more}: {problem}", named.join(", "))
-    }));
+    problems.extend(groups.into_iter().map(|(problem, groups)| format!("{}: {problem}", named(&groups))));
     problems
+}
+
+fn named(groups: &[u32]) -> String {
+    let named: Vec<String> = groups.iter().take(NAMED_MAX).map(u32::to_string).collect();
+    let more = groups.len().saturating_sub(NAMED_MAX);
+    let more = if more == 0 { String::new() } else { format!(" and {more} more") };
+    format!("group {}{more}", named.join(", "))
+}
+
+/// A warning for each voter that is out of memory, because its groups then refuse the writes that add data.
+///
+/// Unlike a full disk, this is not one of the [`problems`]: a restart with more memory is a remedy, and must stay possible.
+#[doc(hidden)]
+#[must_use]
+pub fn write_refusals(status: &ClusterStatus) -> Vec<String> {
+    let full_nodes = status.nodes_where(|shard| shard.room.is_some_and(|room| room.memory_room_bytes == Some(0)));
+    let warning = |node: u64| {
+        let replicas = status.shards.iter().filter(|shard| shard.node == node).flat_map(|shard| &shard.groups);
+        let voting = replicas
+            .map(GroupStatus::report)
+            .filter(|replica| replica.voters.contains(&node) || replica.outgoing.contains(&node));
+        let mut groups: Vec<u32> = voting.map(|replica| replica.group).collect();
+        groups.sort_unstable();
+        (!groups.is_empty()).then(|| {
+            format!(
+                "writes that add data are refused in {}: node {node} is out of memory. Delete keys, or raise its \
+                 memory_bytes_max",
+                named(&groups)
+            )
+        })
+    };
+    full_nodes.into_iter().filter_map(warning).collect()
 }
 
 fn of_nodes(topology: &Topology, status: &ClusterStatus, without: Option<u64>) -> Vec<String> {
@@ -161,6 +188,20 @@ mod tests {
         status.shards[0].rest.extend([("joining_nodes".into(), json!([2])), ("voters_wanted".into(), json!(2))]);
         let found = problems(&topology, &commits(&status), &status, None);
         assert_eq!(found, ["node 2 is still joining", "group 0: it has 1 of 2 voters"]);
+    }
+
+    #[test]
+    fn a_voter_without_memory_is_a_warning_and_no_problem() {
+        for (full_node, is_voter) in [(1, true), (3, true), (4, false)] {
+            let (topology, mut status) = look(&[1, 2, 3], &[(1, 5), (2, 5), (3, 5), (4, 5)]);
+            for shard in &mut status.shards {
+                shard.rest.insert("room".into(), json!({ "memory_room_bytes": u64::from(shard.node != full_node) }));
+            }
+            let found = write_refusals(&status);
+            assert_eq!(found.len(), usize::from(is_voter), "{found:?}");
+            assert!(found.iter().all(|warning| warning.contains(&format!("group 0: node {full_node} is out"))));
+            assert!(problems(&topology, &commits(&status), &status, None).is_empty());
+        }
     }
 
     #[test]

@@ -242,7 +242,7 @@ fn the_next_node_may_stop_when_the_one_before_is_back() {
     let wait = |node: &str, patience: &str| {
         ringraft(&["wait", "--healthy", "--node", node, "--timeout-ms", patience, "--json", "--addr", &addresses])
     };
-    assert_eq!(json_of(&wait("2", "20000"), 0), serde_json::json!({ "healthy": true, "problems": [] }));
+    assert_eq!(json_of(&wait("2", "20000"), 0), serde_json::json!({ "healthy": true, "problems": [], "warnings": [] }));
     expect(&wait("4", "20000"), 2);
     cluster.kill(2).expect("a node is killed");
     let nodes = json_of_all(&ringraft(&["node", "list", "--json", "--addr", &addresses]), 1);

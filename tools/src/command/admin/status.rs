@@ -6,10 +6,10 @@ use anyhow::Result;
 use clap::Args;
 use comfy_table::Table;
 use ringraft_net::wire::Topology;
-use ringraft_tools::admin;
 use ringraft_tools::greeting::SeveralClusters;
 use ringraft_tools::resharding::{self, Resharding};
 use ringraft_tools::status::{self, ClusterStatus};
+use ringraft_tools::{admin, health};
 
 use super::tls;
 use crate::command::shared::client::{ClusterArgs, or_own_node};
@@ -22,7 +22,9 @@ Examples:
   sudo ringraft status                      on the machine of a node
   ringraft status --endpoints 10.0.0.1:7100,10.0.0.2:7100 --json | jq '.shards[].groups[]'
 
-Exit code 1: a group has no leader that serves requests, a shard does not reply, a disk is full, the nodes belong to different clusters, a group has fewer copies than it should, or a replica cannot get back until you act. The lines below the table say what to do.";
+Exit code 1: a group has no leader that serves requests, a shard does not reply, a disk is full, the nodes belong to different clusters, a group has fewer copies than it should, or a replica cannot get back until you act. The lines below the table say what to do.
+
+While the cluster refuses writes for lack of memory, a warning on standard error says so.";
 
 /// The most groups that one line names; `--json` has all.
 const GROUPS_NAMED_MAX: usize = 24;
@@ -140,6 +142,9 @@ pub(crate) fn print(status: &ClusterStatus, as_json: bool) -> Result<CommandOutc
         if let Some(step) = tls::next_step(status).filter(|step| step.is_pressing) {
             println!("next step for the security of this cluster: {}", step.text);
         }
+    }
+    for warning in health::write_refusals(status) {
+        eprintln!("ringraft: warning: {warning}");
     }
     Ok(if is_whole(status) { SUCCESS } else { FAILURE })
 }

@@ -23,6 +23,9 @@ In a script, stop the node only if the command succeeds: `ringraft wait ... && s
 A cluster of one or two nodes never stays healthy without one of them. While a cluster changes its number of \
 shards, --node allows the restart of a node that has the old number, although its groups may pause.
 
+While the cluster refuses writes for lack of memory, a warning says so. It does not change the exit code, because \
+a restart may be the remedy. With --json, a script finds it in `warnings`.
+
 Exit code 1: it was not so within --timeout-ms; the message says why. The command checks at least twice, and a check takes up \
 to 4 seconds while a node does not reply.";
 
@@ -47,9 +50,9 @@ pub(crate) fn run(arguments: &Wait) -> Result<CommandOutcome> {
     let Wait { node, target, .. } = arguments;
     let deadline = Instant::now() + target.timeout();
     let (mut before, mut reported, mut checks) = (BTreeMap::new(), Vec::new(), 0);
-    let problems = loop {
+    let (problems, warnings) = loop {
         checks += 1;
-        let problems = match target.topology() {
+        let (problems, warnings) = match target.topology() {
             Ok(mut topology) => {
                 if let Some(node) = node.filter(|node| topology.nodes.iter().all(|known| known.node != *node)) {
                     return Err(Usage::of(format!("the cluster has no node {node}")).into());
@@ -57,12 +60,12 @@ pub(crate) fn run(arguments: &Wait) -> Result<CommandOutcome> {
                 let status = resharding::status(&mut topology);
                 let problems = health::problems(&topology, &before, &status, *node);
                 before = health::commits(&status);
-                problems
+                (problems, health::write_refusals(&status))
             }
-            Err(error) => vec![format!("{error:#}")],
+            Err(error) => (vec![format!("{error:#}")], Vec::new()),
         };
         if problems.is_empty() || checks > 1 && Instant::now() + PAUSE >= deadline {
-            break problems;
+            break (problems, warnings);
         }
         if checks > 1 && problems != reported {
             eprintln!("ringraft: waiting: {}", problems.join("; "));
@@ -72,7 +75,7 @@ pub(crate) fn run(arguments: &Wait) -> Result<CommandOutcome> {
     };
     let is_healthy = problems.is_empty();
     if target.json {
-        println!("{}", json!({ "healthy": is_healthy, "problems": problems }));
+        println!("{}", json!({ "healthy": is_healthy, "problems": problems, "warnings": warnings }));
     } else if is_healthy {
         match node {
             Some(node) => println!("node {node} may be stopped: the others have everything"),
@@ -81,6 +84,9 @@ pub(crate) fn run(arguments: &Wait) -> Result<CommandOutcome> {
     } else {
         let what = node.map_or_else(|| "not healthy".to_owned(), |node| format!("node {node} must not be stopped yet"));
         eprintln!("ringraft: {what}: {}", problems.join("; "));
+    }
+    for warning in warnings {
+        eprintln!("ringraft: warning: {warning}");
     }
     Ok(CommandOutcome::of(is_healthy))
 }

@@ -36,8 +36,7 @@ fn a_killed_leader_under_load_costs_no_acknowledged_write() {
     load::check(&endpoints, &promises);
 }
 
-#[test]
-fn the_log_of_a_node_tells_who_leads_and_who_is_missing() {
+pub(crate) fn the_log_of_a_node_tells_who_leads_and_who_is_missing() {
     let mut cluster = TestCluster::start_alone(&shape(3));
     let old = cluster.leader(0);
     cluster.kill(old).expect("the leader is killed");

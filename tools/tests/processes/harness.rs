@@ -26,20 +26,25 @@ static FREED: Condvar = Condvar::new();
 static NEXT: Mutex<()> = Mutex::new(());
 
 /// Places of a test, held for as long as its processes run.
-pub(crate) struct Places(usize);
+pub(crate) struct Places {
+    count: usize,
+    since: Instant,
+}
 
 impl Places {
     fn take(count: usize) -> Self {
         let _next = NEXT.lock().expect("nothing panics with it");
         let taken = FREED.wait_while(TAKEN.lock().expect("as above"), |taken| *taken + count > places());
         *taken.expect("as above") += count;
-        Self(count)
+        Self { count, since: Instant::now() }
     }
 }
 
 impl Drop for Places {
     fn drop(&mut self) {
-        *TAKEN.lock().expect("nothing panics with it") -= self.0;
+        *TAKEN.lock().expect("nothing panics with it") -= self.count;
+        // Unlike the time of the whole test, this leaves out the wait for a place. `--show-output` prints it.
+        println!("{} place(s) held for {:.1} s", self.count, self.since.elapsed().as_secs_f64());
         FREED.notify_one();
     }
 }
@@ -49,7 +54,7 @@ pub(crate) fn place() -> Places {
     Places::take(1)
 }
 
-/// All places, for a test that another one would disturb.
+/// All places, for a test that another one would disturb. List such a test in `alone.rs`.
 pub(crate) fn exclusive() -> Places {
     Places::take(places())
 }

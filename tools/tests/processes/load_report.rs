@@ -64,8 +64,7 @@ fn the_answers_are_linearizable_over_three_killed_leaders() {
     assert!(of_nodes("election") && of_nodes("silent_node"), "{report}");
 }
 
-#[test]
-fn an_early_pause_is_an_event_and_explains_the_tail() {
+pub(crate) fn an_early_pause_is_an_event_and_explains_the_tail() {
     let mut cluster = TestCluster::start_alone(&shape(1));
     let mut generator = Generator::start(&cluster, "--rate=2000");
     generator.await_seconds(1);

@@ -2,6 +2,7 @@
 //!
 //! Invariant: at most two tests run processes at a time (`harness::place`). One that depends on timing runs alone.
 
+mod alone;
 mod attacks;
 mod backends;
 mod backup;

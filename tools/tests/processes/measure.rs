@@ -5,7 +5,7 @@ use std::process::{Command, Stdio};
 
 use ringraft_tools::ports;
 
-use crate::harness::{TestCluster, binary, exclusive, place, shape};
+use crate::harness::{SMALL_LOG, TestCluster, binary, exclusive, place, shape};
 use crate::http::get;
 
 const DOCUMENT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/docs/profiling.md");
@@ -18,11 +18,10 @@ fn commands() -> Vec<String> {
     lines.map(String::from).collect()
 }
 
-#[test]
-fn the_steps_of_a_put_add_up_to_its_latency() {
+pub(crate) fn the_steps_of_a_put_add_up_to_its_latency() {
     let _one = exclusive();
-    let run = ["bench", "--rate", "500", "--warmup", "200ms", "--duration", "2s", "--json"];
-    let output = Command::new(binary()).args(run).output().expect("it runs");
+    let run = ["bench", "--rate", "500", "--warmup", "200ms", "--duration", "2s", "--json", "--"];
+    let output = Command::new(binary()).args(run).args(SMALL_LOG).output().expect("it runs");
     let report: serde_json::Value = serde_json::from_slice(&output.stdout).expect("a report");
     assert!(output.status.success(), "{report}");
     let steps = &report["steps"];

@@ -76,8 +76,7 @@ impl Watch {
     }
 }
 
-#[test]
-fn a_pause_a_dead_leader_and_every_entry_are_told() {
+pub(crate) fn a_pause_a_dead_leader_and_every_entry_are_told() {
     let mut cluster = TestCluster::start_alone(&shape(3));
     let leader = cluster.leader(0);
     let paused = leader % 3 + 1;

@@ -44,8 +44,7 @@ fn curl(credentials: &Path, arguments: &[&str]) -> String {
     text(&output) + &String::from_utf8_lossy(&output.stderr)
 }
 
-#[test]
-fn a_secured_cluster_serves_its_users_and_nobody_else() {
+pub(crate) fn a_secured_cluster_serves_its_users_and_nobody_else() {
     let mut cluster = TestCluster::start_alone(&Shape { secure: true, http: Http::Free, ..shape(3) });
     let (endpoints, id) = (cluster.file().endpoints(), cluster.file().cluster_id.clone());
     let own = cluster.data_directory(1).join("../../tls/admin.json");

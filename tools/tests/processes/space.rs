@@ -62,6 +62,15 @@ fn a_full_node_refuses_only_what_adds_bytes_also_above_its_budget() {
     let status = || String::from_utf8_lossy(&ringraft(&["status", "--addr", &address]).stdout).into_owned();
     assert!(eventually(START_PATIENCE, || status().contains("node 1: out of memory").then_some(())).is_some());
     assert!(status().contains(" of 64 MiB of memory; data can grow by 0 MiB"), "{}", status());
+    let warns = |line: &str| {
+        let output = ringraft(&line.split(' ').chain(["--addr", &address]).collect::<Vec<_>>());
+        String::from_utf8_lossy(&output.stderr).contains("are refused in group 0: node 1 is out of memory")
+    };
+    assert_eq!(["status", "status --json", "wait --healthy"].map(warns), [true; 3]);
+    assert!(
+        does(&["wait", "--healthy", "--timeout-ms=30000", "--json", "--addr", &address])
+            .contains(r#""warnings":["writes that add"#)
+    );
 
     put(&cluster, 0).ok();
     assert_eq!(redis(&cluster, "STRLEN 149"), ":500000\r\n");
@@ -70,6 +79,7 @@ fn a_full_node_refuses_only_what_adds_bytes_also_above_its_budget() {
     does(&["backup", "--addr", &address, "--to", &target.path().join("backup").to_string_lossy()]);
     assert_eq!(redis(&cluster, "FLUSHALL"), "+OK\r\n");
     assert!(eventually(START_PATIENCE, || (put(&cluster, 150).status == 200).then_some(())).is_some());
+    assert_eq!(["status", "wait --healthy"].map(warns), [false; 2]);
 }
 
 /// Sends these commands at once, and returns the first line of each answer.
@@ -195,8 +205,7 @@ fn an_emptied_store_gives_its_files_back_and_keeps_the_answers_of_idempotent_req
     assert_eq!(redis(&cluster, "EXISTS once"), ":0\r\n", "it was not done again");
 }
 
-#[test]
-fn long_bodies_that_do_not_fit_together_wait_their_turn_over_http_and_grpc() {
+pub(crate) fn long_bodies_that_do_not_fit_together_wait_their_turn_over_http_and_grpc() {
     let mut shape = Shape { http: Http::Free, groups: 1, shards: 1, ..shape(1) };
     shape.node_arguments.push(String::from("--memory-bytes-max=400MiB"));
     let cluster = TestCluster::start_alone(&shape);

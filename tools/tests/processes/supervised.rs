@@ -44,7 +44,7 @@ fn metric(cluster: &TestCluster, nodes: &[u64], name: &str) -> f64 {
 #[test]
 fn a_stopping_node_is_not_ready_but_serves_until_its_delay_is_over() {
     let mut delayed = shape(1);
-    delayed.node_arguments.push(String::from("--stop-delay-ms=15000"));
+    delayed.node_arguments.push(String::from("--stop-delay-ms=8000"));
     let mut cluster = http::cluster(&delayed);
     let address = http(&cluster, 1);
     let says =

@@ -23,8 +23,7 @@ fn transfer(cluster: &TestCluster, arguments: &[&str]) -> (Option<i32>, Value) {
     (output.status.code(), answer.unwrap_or_else(|_| panic!("{printed} {}", String::from_utf8_lossy(&output.stderr))))
 }
 
-#[test]
-fn leadership_goes_around_under_load_and_no_request_is_lost() {
+pub(crate) fn leadership_goes_around_under_load_and_no_request_is_lost() {
     let mut cluster = TestCluster::start_alone(&shape(3));
     let endpoints = cluster.file().endpoints();
     let load = Load::start(&endpoints, 4, PATIENCE);
@@ -78,8 +77,7 @@ fn what_cannot_be_done_is_said_and_leadership_stays() {
     assert!(refused.is_some(), "a node that is gone cannot be reached");
 }
 
-#[test]
-fn a_leader_that_stops_in_order_leaves_a_leader_behind() {
+pub(crate) fn a_leader_that_stops_in_order_leaves_a_leader_behind() {
     let mut shape = shape(3);
     shape.node_arguments.extend(LONG_ELECTIONS.map(String::from));
     let mut cluster = TestCluster::start_alone(&shape);

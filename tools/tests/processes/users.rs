@@ -60,8 +60,9 @@ impl Secured {
 
     pub(crate) fn says_to(&self, credentials: &Path, arguments: &str) -> (i32, String) {
         let (endpoints, credentials) = (self.cluster.file().endpoints().join(","), credentials.display().to_string());
-        let given = ["--timeout-ms", "15000", "--endpoints", &endpoints, "--credentials", &credentials];
-        let words: Vec<&str> = arguments.split(' ').chain(given).collect();
+        let timeout = (!arguments.contains("--timeout-ms")).then_some("--timeout-ms=15000");
+        let given = ["--endpoints", &endpoints, "--credentials", &credentials];
+        let words: Vec<&str> = arguments.split(' ').chain(timeout).chain(given).collect();
         let output = ringraft(&words);
         let said = text(&output) + &String::from_utf8_lossy(&output.stderr);
         (output.status.code().expect("it ends by itself"), said)
@@ -262,8 +263,7 @@ fn check_audit_log(secured: &Secured) {
     found.unwrap_or_else(|| panic!("{:?} are missing in {}", missing(&log()), log()));
 }
 
-#[test]
-fn a_node_that_was_away_lets_nobody_in_by_rights_that_are_gone() {
+pub(crate) fn a_node_that_was_away_lets_nobody_in_by_rights_that_are_gone() {
     let mut secured = Secured::start_in(exclusive()); // its last command races an election timeout
     secured.certificate("temp");
     secured.allows("admin", "access user admin --role admin");
@@ -291,7 +291,7 @@ fn a_node_that_was_away_lets_nobody_in_by_rights_that_are_gone() {
     let leader = secured.cluster.leader(0);
     let others: Vec<u64> = (1..=3).filter(|node| *node != leader).collect();
     others.iter().for_each(|node| secured.cluster.signal(*node, Signal::STOP).expect("it runs"));
-    let (code, said) = secured.says("admin", "access user mallory --role admin");
+    let (code, said) = secured.says("admin", "access user mallory --role admin --timeout-ms=6000");
     others.iter().for_each(|node| secured.cluster.signal(*node, Signal::CONT).expect("it runs"));
     assert_eq!(code, 5, "{said}");
     secured.cluster.serve();
@@ -325,8 +325,7 @@ fn a_node_without_memory_for_group_0_refuses_a_removed_user() {
     }
 }
 
-#[test]
-fn halfway_through_a_change_of_shards_every_group_serves_the_present_users() {
+pub(crate) fn halfway_through_a_change_of_shards_every_group_serves_the_present_users() {
     let mut secured = Secured::start_as(Shape { groups: 6, shards: 2, ..shape(5) }, exclusive());
     secured.certificate("temp");
     for command in ["access user admin --role admin", "access user temp --role admin", "access on", "node shards 1"] {

@@ -9,7 +9,7 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::process::{Command, Stdio};
 
 use ringraft_client::key_behind;
 use ringraft_net::frame::FrameKind;
@@ -34,6 +34,7 @@ pub(crate) const FIRST: usize = 0;
 const SECOND: usize = 1;
 const THIRD: usize = 2;
 const FOURTH: usize = 3;
+const FIFTH: usize = 4;
 
 /// The folder of a release's cluster, unpacked and moved to free ports.
 pub(crate) struct Released {
@@ -286,66 +287,118 @@ fn a_killed_cluster_of_the_fourth_release_opens_whole() {
 }
 
 #[test]
-fn zones_a_drain_and_a_held_lock_stay() {
-    let mut released = Released::unpack(FOURTH, "operated");
-    released.cluster.start_node(3).unwrap(); // alone, so that its zone can only come from its files
-    released.shows(2, |status| status["zone"] == "rack-3" && status["drained"] == true);
-    released.cluster.stop(START_PATIENCE).unwrap();
+fn a_stopped_cluster_of_the_fifth_release_opens_whole() {
+    Released::unpack(FIFTH, "stopped").opens_whole();
+}
+
+#[test]
+fn a_killed_cluster_of_the_fifth_release_opens_whole() {
+    Released::unpack(FIFTH, "killed").opens_whole();
+}
+
+#[test]
+fn a_log_with_moved_entries_opens_whole() {
+    let mut released = Released::unpack(FIFTH, "moved");
+    assert!(!released.reported["moved"].as_array().unwrap().is_empty());
     released.opens_whole();
-    // The command line follows the addresses in the data, so it gets a restored cluster.
+}
+
+#[test]
+fn large_collections_and_transactions_that_a_limit_cut_short_replay_as_they_did() {
+    Released::unpack(FIFTH, "limited").opens_whole();
+}
+
+#[test]
+fn a_new_waiter_queues_behind_those_of_the_release() {
+    let mut released = Released::unpack(FIFTH, "queued");
+    released.opens_whole();
     let directory = released.path("restored");
     let cluster = ClusterIn(Path::new(&directory));
     cluster.start(&format!("--nodes=1 --secure --restore={}", released.path("backup")));
-    assert_eq!(fails(&["lock", "--dir", &directory, "held", "--wait-ms=0", "--", "true"]).0, 4);
-    let token = released.reported["lock"]["token"].to_string();
-    does(&["put", "--dir", &directory, "{held}work", "done", "--lock=held", "--token", &token]);
+    let list_waiters = ["list", "--dir", &directory, "--keys-only", "--prefix=held:token{held}:waiter:"];
+    let old_waiters = does(&list_waiters);
+    assert_eq!(old_waiters.lines().count(), 2);
+    does(&["delete", "--dir", &directory, "held"]);
+
+    let mut lock = Command::new(binary());
+    lock.args(["lock", "--dir", &directory, "held", "--wait-ms=120000", "--"]).arg(binary()).args(list_waiters);
+    let waiter = lock.stdout(Stdio::piped()).spawn().unwrap();
+    eventually(START_PATIENCE, || (does(&list_waiters).lines().count() == 3).then_some(())).expect("it queues");
+    for key in old_waiters.lines() {
+        does(&["delete", "--dir", &directory, key]);
+    }
+    let output = waiter.wait_with_output().unwrap();
+    assert!(output.status.success() && output.stdout.is_empty(), "it runs when no waiter is left: {output:?}");
+}
+
+#[test]
+fn zones_a_drain_and_a_held_lock_stay() {
+    for release in [FOURTH, FIFTH] {
+        let mut released = Released::unpack(release, "operated");
+        released.cluster.start_node(3).unwrap(); // alone, so that its zone can only come from its files
+        released.shows(2, |status| status["zone"] == "rack-3" && status["drained"] == true);
+        released.cluster.stop(START_PATIENCE).unwrap();
+        released.opens_whole();
+        // The command line follows the addresses in the data, so it gets a restored cluster.
+        let directory = released.path("restored");
+        let cluster = ClusterIn(Path::new(&directory));
+        cluster.start(&format!("--nodes=1 --secure --restore={}", released.path("backup")));
+        assert_eq!(fails(&["lock", "--dir", &directory, "held", "--wait-ms=0", "--", "true"]).0, 4);
+        let token = released.reported["lock"]["token"].to_string();
+        does(&["put", "--dir", &directory, "{held}work", "done", "--lock=held", "--token", &token]);
+    }
 }
 
 #[test]
 fn a_prepared_folder_gets_another_node() {
-    let released = Released::unpack(FOURTH, "operated");
-    let cluster_id = json_of(released.path("prepared/operator/plan.json"))["cluster_id"].take();
-    let authority = Authority::create(Path::new(&released.path("authority")), cluster_id.as_str().unwrap()).unwrap();
-    (1..=3).for_each(|node| _ = authority.node(node, &[], 1).unwrap());
-    for file in fs::read_dir(released.path("authority")).unwrap().map(Result::unwrap) {
-        fs::copy(file.path(), Path::new(&released.path("prepared/operator")).join(file.file_name())).unwrap();
+    for release in [FOURTH, FIFTH] {
+        let released = Released::unpack(release, "operated");
+        let cluster_id = json_of(released.path("prepared/operator/plan.json"))["cluster_id"].take();
+        let authority =
+            Authority::create(Path::new(&released.path("authority")), cluster_id.as_str().unwrap()).unwrap();
+        (1..=3).for_each(|node| _ = authority.node(node, &[], 1).unwrap());
+        for file in fs::read_dir(released.path("authority")).unwrap().map(Result::unwrap) {
+            fs::copy(file.path(), Path::new(&released.path("prepared/operator")).join(file.file_name())).unwrap();
+        }
+        does(&["cluster", "prepare", "--dir", &released.path("prepared"), "--add", "192.0.2.4=4@d"]);
+        let added = fs::read_to_string(released.path("prepared/node-4/node.toml")).unwrap();
+        assert!(added.contains(cluster_id.as_str().unwrap()) && added.contains("segment_pool = 3"), "{added}");
     }
-    does(&["cluster", "prepare", "--dir", &released.path("prepared"), "--add", "192.0.2.4=4@d"]);
-    let added = fs::read_to_string(released.path("prepared/node-4/node.toml")).unwrap();
-    assert!(added.contains(cluster_id.as_str().unwrap()) && added.contains("segment_pool = 3"), "{added}");
 }
 
 #[test]
 fn a_change_of_shards_that_is_halfway_is_finished() {
-    let mut released = Released::unpack(FOURTH, "halfway");
-    let has_two = [2, 3, 4].map(|node| released.cluster.data_directory(node).join("wal/shard-1").exists());
-    assert_eq!(has_two, [false, true, true]);
-    released.replays_to_the_hashes();
-    released.cluster.start().unwrap();
-    for node in 1..=3 {
-        released.shows(node, |status| status["next_shards"].is_null() && status["groups"][2]["serving"] == true);
+    for release in [FOURTH, FIFTH] {
+        let mut released = Released::unpack(release, "halfway");
+        let has_two = [2, 3, 4].map(|node| released.cluster.data_directory(node).join("wal/shard-1").exists());
+        assert_eq!(has_two, [false, true, true]);
+        released.replays_to_the_hashes();
+        released.cluster.start().unwrap();
+        for node in 1..=3 {
+            released.shows(node, |status| status["next_shards"].is_null() && status["groups"][2]["serving"] == true);
+        }
+        released.has_the_keys_and_users(released.folder.path());
+        released.gives_the_replies(released.cluster.file(), |_| true);
     }
-    released.has_the_keys_and_users(released.folder.path());
-    released.gives_the_replies(released.cluster.file(), |_| true);
 }
 
 #[test]
 fn the_backup_of_each_release_is_restored_whole() {
-    for release in [SECOND, THIRD, FOURTH] {
+    for release in [SECOND, THIRD, FOURTH, FIFTH] {
         Released::unpack(release, "stopped").restores("backup");
     }
 }
 
 #[test]
 fn the_recovery_that_each_release_has_planned_is_finished() {
-    for release in [SECOND, THIRD, FOURTH] {
+    for release in [SECOND, THIRD, FOURTH, FIFTH] {
         finishes_the_recovery(&Released::unpack(release, "killed"));
     }
 }
 
 #[test]
 fn a_cluster_whose_clocks_were_corrected_opens_whole() {
-    for release in [THIRD, FOURTH] {
+    for release in [THIRD, FOURTH, FIFTH] {
         let mut released = Released::unpack(release, "corrected");
         released.opens_whole();
         released.start();
@@ -355,7 +408,7 @@ fn a_cluster_whose_clocks_were_corrected_opens_whole() {
 
 #[test]
 fn a_repaired_cluster_opens_whole_and_finishes_the_next_repair() {
-    for release in [THIRD, FOURTH] {
+    for release in [THIRD, FOURTH, FIFTH] {
         let mut released = Released::unpack(release, "repaired");
         released.replays_to_the_hashes();
         released.start();
@@ -367,7 +420,7 @@ fn a_repaired_cluster_opens_whole_and_finishes_the_next_repair() {
 
 #[test]
 fn a_full_cluster_opens_whole_and_takes_writes_after_deletes() {
-    for release in [THIRD, FOURTH] {
+    for release in [THIRD, FOURTH, FIFTH] {
         let mut released = Released::unpack(release, "full");
         released.replays_to_the_hashes();
         released.start();

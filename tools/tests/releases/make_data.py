@@ -13,9 +13,12 @@ what the release itself said about its data.
     full.tar.gz        it refuses writes, because its memory budget is used up
     operated.tar.gz    it has zones, a drained node, a held lock, a backup, and a folder of `cluster prepare`
     halfway.tar.gz     one of its nodes has changed from two shards to one
+    moved.tar.gz       one node ran without a leader, and has moved entries to the end of its log
+    queued.tar.gz      it has a held lock with two waiters, and a backup
+    limited.tar.gz     it has large collections, and its log has Redis transactions that a limit cut short
 
-`corrected` and those after it need a release of peer protocol 7, and the last two one of 8. No key in them ends before the
-year 2100. Certificates are left out, and the test makes its own.
+`main` names the peer protocol that a release needs for each. No key in them ends before the year 2100. Certificates are left
+out, and the test makes its own.
 """
 
 import binascii
@@ -31,6 +34,7 @@ import sys
 import tempfile
 import time
 from collections.abc import Callable
+from contextlib import ExitStack
 from pathlib import Path
 from typing import Any, BinaryIO, TypeVar
 
@@ -149,6 +153,17 @@ class Cluster:
 
         return self.at_leader(b"".join(map(resp, [*lines, ["PING"]])), read)
 
+    def cut_short(self, error: bytes, *lines: list[str]) -> None:
+        """Sends Redis commands, some of which must fail with this error."""
+
+        def read(stream: BinaryIO) -> bytes | None:
+            answer = b"".join(iter(lambda: stream.readline() or b"+PONG\r\n", b"+PONG\r\n"))
+            return None if b"-MOVED" in answer else answer
+
+        answer = self.at_leader(b"".join(map(resp, [*lines, ["PING"]])), read)
+        if error not in answer or b"-EXECABORT" in answer:
+            sys.exit(f"expected a reply with {error!r}, but it ends with {answer[-300:]!r}")
+
     def note(self, what: str, sent: bytes, is_write: bool) -> None:
         """Records a request with its reply. The test sends it again."""
         exchange = {"what": what, "request_hex": sent.hex(), "reply_hex": self.native(sent).hex(), "is_write": is_write}
@@ -224,7 +239,8 @@ class Cluster:
         self.ask("cluster remove 1")
 
     def report(self) -> None:
-        self.reported["list"] = json.loads(self.ask("list --limit 0 --json"))["keys"]
+        with_lock_keys = "--lock-keys" if "--lock-keys" in self.run("list", "--help") else ""
+        self.reported["list"] = json.loads(self.ask(f"list --limit 0 --json {with_lock_keys}"))["keys"]
         if not self.is_first_release:
             self.read("snapshot")
             self.read("log")
@@ -249,16 +265,29 @@ class Cluster:
         self.ask("cluster stop")
         time.sleep(5)
 
-    def kill(self) -> None:
+    def kill_nodes(self) -> None:
         for number in [signal.SIGSTOP, signal.SIGKILL]:
             for node in self.nodes():
                 os.kill(node["pid"], number)
         self.ask("cluster stop")  # waits until they are gone
+
+    def kill(self) -> None:
+        self.kill_nodes()
         if not self.is_first_release:
             self.run("recover", "inspect", "node-2/data", "--to", "report")
             self.run("recover", "plan", "report", "--lost", "3,4", "--addresses-reused", "--to", "plan")
 
+    def check_hashes(self) -> None:
+        """Lets the release replay its own logs. A node that leads after the report, as during the stop, may have added an entry."""
+        for node in (node["id"] for node in self.nodes() if node["id"] != self.reported.get("given_up")):
+            self.run("recover", "inspect", f"node-{node}/data", "--to", f"{node}.replayed")
+            replicas = json.loads(Path(f"{node}.replayed").read_text())["replicas"]
+            if any(replicas[group]["state_hash"] != state for group, state in self.reported["hashes"].items()):
+                sys.exit(f"the state of node {node} has changed since the report: run this again")
+
     def pack(self, archive: Path) -> None:
+        if not self.is_first_release:
+            self.check_hashes()
         described = json.loads(Path("cluster.json").read_text())
         for node in described["nodes"]:
             node["pid"] = None
@@ -383,10 +412,111 @@ def halfway(cluster: Cluster) -> None:
         node.communicate()
 
 
+def moved(cluster: Cluster) -> None:
+    """Node 1 loses its followers, and moves its uncommitted entries to free its oldest file. They are committed later."""
+    cluster.is_secure = False
+    cluster.start(1)
+    cluster.write("snapshot")
+    cluster.ask("snapshot --all")
+    cluster.write("log")
+    for group in range(GROUPS):
+        cluster.ask(f"transfer --group {group} --to 1")
+    # Zeros take no space in the archive.
+    fill = ["SET", next(key for key in "abcdef" if group_of(key) != group_of("moved")), "\0" * 1_000_000]
+    for _ in range(32):  # nearly one log file
+        cluster.redis(fill)
+    nodes = cluster.nodes()
+    starts = [Path(f"/proc/{node['pid']}/cmdline").read_text().replace("--init\0", "").split("\0")[:-1] for node in nodes]
+    for node in nodes[1:]:
+        os.kill(node["pid"], signal.SIGSTOP)
+    with ExitStack() as links:
+        for line in [["RPUSH", "moved", "a", "b"], ["INCR", "{moved}count"], fill]:
+            links.enter_context(socket.create_connection(nodes[0]["addresses"][0].split(":"))).sendall(resp(line))
+            time.sleep(0.02)
+        time.sleep(2)
+    cluster.kill_nodes()
+
+    def offsets() -> dict[str, str]:
+        records = cluster.run("wal", "inspect", "node-1/data", "--records", "--group", str(group_of("moved")))
+        return {index: offset for offset, index in re.findall(r"(\d+) +entry group \d+ term \d+ index (\d+)", records)}
+
+    def run_briefly(*lines: list[str]) -> None:
+        running = [subprocess.Popen(line) for line in lines]
+        time.sleep(10)
+        for process in running:
+            process.kill()
+            process.wait()
+
+    before = offsets()
+    run_briefly([*starts[0], "--segments-max=3"])
+    cluster.reported["moved"] = [int(index) for index, offset in offsets().items() if before.get(index, offset) != offset]
+    run_briefly(starts[0], starts[1])  # of these two, only node 1 can lead the group
+    cluster.ask("cluster start")
+    cluster.ask("get moved --json")
+    cluster.report()
+    if min(cluster.reported["moved"], default=0) <= cluster.shards()[0]["groups"][group_of("moved")]["snapshot_index"]:
+        sys.exit("a start would replay no moved entry")
+    cluster.kill_nodes()
+
+
+def queued(cluster: Cluster) -> None:
+    cluster.start(1)
+    cluster.fill()
+
+    def lock_keys() -> list[str]:
+        return cluster.ask("list --keys-only --prefix held:token{held}:").split()
+
+    def join(keys_then: int) -> subprocess.Popen[bytes]:
+        client = subprocess.Popen([cluster.binary, *"lock --dir . held --value holder --ttl-ms 86400000 -- sleep 600".split()])
+        eventually("the queue", lambda: len(lock_keys()) == keys_then or None)
+        return client
+
+    # The holder adds the lease, the first waiter the list and its own key, and the second one its own key.
+    for client in [join(1), join(3), join(4)]:
+        client.kill()
+        client.wait()
+    cluster.redis(*(["PEXPIREAT", key, YEAR_2200_MS] for key in ["held", *lock_keys()]))
+    cluster.report()
+    cluster.stop()
+
+
+def limited(cluster: Cluster) -> None:
+    """Each collection is in a snapshot, and the log changes it."""
+    cluster.start(1)
+    cluster.write("snapshot")
+    names = [f"member-{number:012}" for number in range(10_000)]
+    for some in (names[at : at + 2_000] for at in range(0, len(names), 2_000)):
+        cluster.redis(["HSET", "{a}hash", *(word for name in some for word in (name, "0"))])
+        cluster.redis(["ZADD", "{b}sorted", *(word for name in some for word in (name[-1], name))])
+        cluster.redis(["SADD", "{c}set", *some])
+    cluster.redis(["RPUSH", "{a}list", *["d" * 10_000] * 104])
+    cluster.ask("snapshot --all")
+    cluster.write("log")
+
+    def transaction(error: bytes, *lines: str) -> None:
+        cluster.cut_short(error, ["MULTI"], *(line.split() for line in lines), ["EXEC"])
+
+    payout = ["DECRBY {a}pot 1000", *(f"HINCRBY {{a}}hash {name} 10" for name in names[:100])]
+    too_much_work = b"reads too many bytes"
+    transaction(too_much_work, *payout)
+    transaction(too_much_work, "DEL feed", *[f"RPUSH feed {'n' * 200}"] * 400)
+    transaction(too_much_work, *(f"ZINCRBY {{b}}sorted 0.5 {name}" for name in names[::100]))
+    transaction(too_much_work, *(f"SREM {{c}}set {name}" for name in names[::100]))
+    transaction(b"has at most", "INCR {a}before", f"RPUSH {{a}}list {'j' * 10_000}", "INCR {a}after")
+    transaction(b"have written too many bytes", *(f"SETRANGE {{b}}text {1_000_000 + at} x" for at in range(40)))
+    # These requests share entries, and an entry has a limit too.
+    cluster.cut_short(b"-TRYAGAIN", *(["RPUSH", "pipeline", f"{number:0200}"] for number in range(1_000)))
+    cluster.in_session("a payout that is cut short", commands(*payout), "a")
+    for line in ["HMGET {a}hash " + " ".join(names[:100]), "ZRANGE {b}sorted 900 1100 WITHSCORES", "SCARD {c}set", "LLEN feed"]:
+        cluster.note(line, request(commands(line)), False)
+    cluster.report()
+    cluster.kill_nodes()
+
+
 def main() -> None:
     binary, folder = (Path(argument).resolve() for argument in sys.argv[1:3])
     protocol = re.search(r"between nodes: (\d+)", Cluster(binary).run("--version"))
-    since = {stopped: 0, killed: 0, corrected: 7, repaired: 7, full: 7, operated: 8, halfway: 8}
+    since = {stopped: 0, killed: 0, corrected: 7, repaired: 7, full: 7, operated: 8, halfway: 8, moved: 9, queued: 9, limited: 9}
     for make in [make for make, first in since.items() if first <= (int(protocol[1]) if protocol else 0)]:
         if (folder / f"{make.__name__}.tar.gz").exists():
             continue

@@ -1,6 +1,5 @@
 //! What releases export and the product does not use. It forwards to the runner and the report.
 
-pub(crate) mod plots;
 pub mod verdict;
 
 use std::collections::BTreeSet;

@@ -68,15 +68,7 @@ pub fn time(microseconds: f64) -> String {
 /// A whole number with thousands separated.
 #[must_use]
 pub fn count(value: f64) -> String {
-    let digits = format!("{:.0}", value.max(0.0));
-    let mut text = String::with_capacity(digits.len() + digits.len() / 3);
-    for (position, digit) in digits.chars().enumerate() {
-        if position > 0 && (digits.len() - position).is_multiple_of(3) {
-            text.push(',');
-        }
-        text.push(digit);
-    }
-    text
+    ringraft_page::internal::count(value)
 }
 
 #[cfg(test)]

@@ -1,9 +1,9 @@
 //! What only the other crates of this repository use. It is no part of the promise.
 
+pub use ringraft_page::internal::{Across, Block, Chart, Grid, Line, Mark, Page, Tile, Tone};
+
 pub use crate::load::turns::{MedianRatio, in_turns};
-pub use crate::reporting::chart::{Across, Chart, Line, Mark};
 pub use crate::reporting::findings::KEEPS_UP;
-pub use crate::reporting::page::{Block, Grid, Page, Tile, Tone};
 pub use crate::runner::command_line::Arguments;
 pub use crate::runner::run::measure;
 pub use crate::watch::cluster::{Cluster, watch};

@@ -274,7 +274,6 @@ fn print_rows(bytes: usize, rows: &[Row], json: &mut Vec<String>) {
 fn main() {
     let arguments = arguments();
     fs::create_dir_all(&arguments.directory).expect("the folder");
-    ringraft_heap::avoid_huge_pages();
     ringraft_heap::start_purging().expect("a thread");
     let ended = BareLog::host(async move || {
         let mut json = Vec::new();

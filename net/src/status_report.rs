@@ -89,6 +89,16 @@ pub struct ShardReport {
     pub error: (),
 }
 
+impl ShardReport {
+    /// Parses a status. Use this instead of `serde_json`, which would compile the large parser again in the calling crate.
+    ///
+    /// # Errors
+    /// The text is not the JSON of a status.
+    pub fn parse(text: &str) -> serde_json::Result<Self> {
+        serde_json::from_str(text)
+    }
+}
+
 /// What a shard sends in place of its status to a user who may not see that.
 #[derive(Debug, Serialize, Deserialize, thiserror::Error)]
 #[error("{error}")]

@@ -20,7 +20,6 @@ use ringraft_tools::output;
 static ALLOCATOR: Allocator = Allocator;
 
 fn main() -> ExitCode {
-    ringraft_heap::avoid_huge_pages();
     command::check_variables();
     let code = output::ending(|| command::run(command::parse(std::env::args_os())));
     standard_error::finish();

@@ -7,7 +7,6 @@ use std::thread;
 
 use anyhow::{Context, Result, bail};
 use ringraft_net::internal::{ReplicaReport, ShardReport, StatusRefusal};
-use serde::de::value::MapDeserializer;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -55,17 +54,14 @@ pub struct GroupStatus {
     pub rest: BTreeMap<String, Value>,
 }
 
-/// Reads the fields that a frozen type keeps by name. [`shard`] has checked their types.
-fn typed<'a, T: Deserialize<'a> + Default>(rest: &'a BTreeMap<String, Value>) -> T {
-    T::deserialize(MapDeserializer::new(rest.iter().map(|(key, value)| (key.as_str(), value)))).unwrap_or_default()
-}
-
 impl ShardStatus {
     /// All fields but `groups`, with their types.
     #[doc(hidden)]
     #[must_use]
     pub fn report(&self) -> ShardReport {
-        ShardReport { node: self.node, shard: self.shard, ..typed(&self.rest) }
+        // `shard` has checked the types of these fields.
+        let rest = serde_json::to_string(&self.rest).and_then(|text| ShardReport::parse(&text)).unwrap_or_default();
+        ShardReport { node: self.node, shard: self.shard, ..rest }
     }
 }
 
@@ -262,7 +258,7 @@ pub fn shard(address: &str) -> Result<ShardStatus> {
     if let Ok(refusal) = serde_json::from_str::<StatusRefusal>(&text) {
         bail!(refusal);
     }
-    let status = serde_json::from_str::<ShardReport>(&text).and_then(|_| serde_json::from_str(&text));
+    let status = ShardReport::parse(&text).and_then(|_| serde_json::from_str(&text));
     status.with_context(|| format!("{address} answered with a status this version does not know"))
 }
 

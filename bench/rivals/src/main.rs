@@ -264,7 +264,6 @@ fn main() {
         }
     }
     fs::create_dir_all(&directory).expect("the folder");
-    ringraft_heap::avoid_huge_pages();
     ringraft_heap::start_purging().expect("a thread");
     let ended = BareLog::host(async move || {
         let mut json = Vec::new();

@@ -5,13 +5,12 @@ use std::fs;
 use std::path::Path;
 
 use hdrhistogram::Histogram;
+use ringraft_page::internal::{Chart, Grid};
 use serde::{Deserialize, Serialize};
 
-use super::chart::Chart;
 use super::conditions::FailCondition;
 use super::error::BenchError;
 use super::findings::{Findings, JudgedReport};
-use super::page::Grid;
 use super::pictures::Plotted;
 use super::report::{BenchReport, SystemReport};
 use super::story::Evidence;

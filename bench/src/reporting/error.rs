@@ -1,9 +1,9 @@
 //! The errors that end a run without a report.
 
+use ringraft_page::plot::PlotError;
 use thiserror::Error;
 
 use crate::load::arguments::ArgumentsError;
-use crate::reporting::plot::PlotError;
 use crate::targets::TargetError;
 
 /// Why a run gave no report. Failed operations are part of the report instead.

@@ -1,20 +1,16 @@
 //! Reports a run: its figures, the verdict on them, and both as text, as a page and as files.
 //!
 //! `report` and `findings` have the figures, and `story` says what happened. Every kind of benchmark shows its results
-//! as a `page`, which prints itself as text or as HTML.
+//! as a `Page` of the crate `ringraft-page`, which prints itself as text or as HTML.
 
-pub(crate) mod chart;
 pub mod conditions;
 pub(crate) mod ended;
 pub(crate) mod error;
 pub(crate) mod findings;
 pub mod hgrm;
 mod hlog;
-pub mod html;
 pub mod merge;
-pub(crate) mod page;
 mod pictures;
-pub mod plot;
 pub mod report;
 mod report_page;
 mod story;

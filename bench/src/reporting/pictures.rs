@@ -1,13 +1,13 @@
 //! The plots of a run. Those of lines have all systems, and the events of the first one.
 
+use ringraft_page::internal::{Across, Block, Chart, Line, Mark, css};
 use serde_json::{Value, json};
 
-use super::chart::{Across, Chart, Line, Mark, css};
 use super::findings::JudgedSystem;
-use super::page::Block;
 use crate::figures::time;
 use crate::load::recorder::Recorder;
 use crate::load::timeline::Placed;
+use crate::watch::nodes::{EventKind, RunEvent};
 use crate::watch::steps::{StepsReport, WriteStep};
 
 /// The rows of a heat map for each factor of ten.
@@ -29,6 +29,18 @@ pub(super) struct Plotted<'a> {
     pub(super) intervals: Vec<Placed<'a>>,
 }
 
+/// What the machine did is a band, and what the nodes did is a line.
+fn event_mark(event: &RunEvent) -> Mark {
+    let line = Mark::moment(event.kind.name(), event.kind as usize, event.at_s).with_text(&event.text);
+    let to_s = event.at_s + event.length_s;
+    match event.kind {
+        EventKind::Steal => line.band(to_s, 0x5a_6675, 0.1),
+        EventKind::OtherPrograms => line.band(to_s, 0x5b_5f97, 0.1),
+        EventKind::DiskStall => line.band(to_s, 0xe6_9f00, 0.25),
+        _ => line,
+    }
+}
+
 impl Plotted<'_> {
     fn name(&self) -> &'static str {
         self.system.report.target.name()
@@ -45,7 +57,7 @@ impl Plotted<'_> {
             .iter()
             .copied()
             .map(Mark::stall)
-            .chain(findings.events.listed.iter().map(Mark::event))
+            .chain(findings.events.listed.iter().map(event_mark))
             .collect()
     }
 

@@ -2,8 +2,9 @@
 
 use std::time::{Duration, UNIX_EPOCH};
 
+use ringraft_page::internal::{Block, Grid, Page, Tile, Tone};
+
 use super::findings::{JudgedReport, JudgedSystem};
-use super::page::{Block, Grid, Page, Tile, Tone};
 use super::pictures::{self, Plotted};
 use super::report::Ratio;
 use super::table;

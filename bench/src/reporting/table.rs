@@ -3,10 +3,11 @@
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
+use ringraft_page::internal::{Grid, printable};
+
 pub use crate::compat::format;
 use crate::figures::{LatencyPercentiles, count, time};
 use crate::reporting::findings::{JudgedReport, JudgedSystem};
-use crate::reporting::page::{Grid, printable};
 use crate::reporting::report::{NodeReport, SystemReport};
 use crate::watch::steps;
 

@@ -133,7 +133,7 @@ fn a_day_of_hiccups_hides_no_failover() {
         assert_eq!(report["events_unlisted"]["election"][0], 8_642 - listed);
         assert!(report.to_string().len() < 200_000);
     }
-    let library_bytes = include_str!(concat!(env!("OUT_DIR"), "/plotly.html")).len();
+    let library_bytes = ringraft_page::internal::PLOT_LIBRARY.len();
     assert!(page.len() - library_bytes < 1 << 20 && page.matches("<tr>").count() < 200);
     for part in ["8642 x election in all", ">election 2<", ">silent node 1<", ">members 5<"] {
         assert!(page.contains(part), "{part}");

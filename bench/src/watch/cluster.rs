@@ -90,7 +90,7 @@ pub fn watch(
 pub(crate) fn flushes_by_node(addresses: &[String], tls: &Tls) -> BTreeMap<u64, u64> {
     let ask = |address: &str| {
         let (mut connection, _) = ShardConnection::open(address, tls, PATIENCE).ok()?;
-        serde_json::from_str::<ShardReport>(&connection.status().ok()?).ok()
+        ShardReport::parse(&connection.status().ok()?).ok()
     };
     let shards: Option<Vec<ShardReport>> = thread::scope(|scope| {
         let asked: Vec<_> = addresses.iter().map(|address| scope.spawn(|| ask(address))).collect();

@@ -224,7 +224,7 @@ impl Views {
         *kept = Some(links);
         let mut shards = Vec::with_capacity(texts.len());
         for text in texts {
-            let view = serde_json::from_str::<ShardReport>(&text).ok()?;
+            let view = ShardReport::parse(&text).ok()?;
             if let Some(began) = SystemTime::now().checked_sub(Duration::from_micros(view.now_us)) {
                 let mut known = self.clock_began.write().unwrap_or_else(PoisonError::into_inner);
                 *known = Some(estimate(*known, began, at.elapsed()));

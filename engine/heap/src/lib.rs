@@ -155,13 +155,6 @@ fn remove_sample(address: usize) {
     }
 }
 
-/// Turns transparent huge pages off. The first touch of one clears 2 MiB, which takes milliseconds in a virtual machine, and the
-/// data path touches fresh memory while the state grows.
-#[doc(hidden)]
-pub fn avoid_huge_pages() {
-    rustix::thread::disable_transparent_huge_pages(true).ok(); // an old kernel lacks the call
-}
-
 /// Samples allocations from now on. Earlier allocations are in no profile.
 pub fn start_sampling() {
     IS_SAMPLING.store(true, Relaxed);

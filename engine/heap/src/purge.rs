@@ -7,27 +7,18 @@
 //! Its pages for large blocks have up to 4 MiB, one for each size and thread, and keep every free block resident. So such a
 //! node also returns each large block as it frees it.
 //!
-//! `unsafe`: the crate mimalloc has no functions for this.
+//! `unsafe`: [`release`] calls `madvise` on a block of the allocator.
 
-use std::ffi::{c_int, c_long};
+use std::ffi::c_long;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::thread::{self, Thread};
 use std::time::Duration;
 
-// SAFETY: these are the declarations of `mimalloc.h`. An option is one word that mimalloc reads anew each time, and only the
-// thread below writes it.
-#[allow(unsafe_code)]
-unsafe extern "C" {
-    safe fn mi_collect(force: bool);
-    #[cfg(test)]
-    safe fn mi_option_get(option: c_int) -> c_long;
-    safe fn mi_option_set(option: c_int, value: c_long);
-}
+use mimalloc::sys::{mi_option_arena_purge_immediate_size, mi_option_purge_delay, mi_option_remap_threshold};
 
-/// `mi_option_purge_delay`, in milliseconds.
-const PURGE_DELAY: c_int = 15;
-const NEVER: c_long = c_long::MAX >> 8;
+/// A delay in milliseconds, or a size in KiB, that is never reached.
+const NEVER: c_long = c_long::MAX >> 16;
 
 /// A larger block is worth a system call.
 const KEPT_BYTES_MAX: usize = 32 << 10;
@@ -40,13 +31,12 @@ static THREAD: OnceLock<Thread> = OnceLock::new();
 /// # Errors
 /// The thread could not be started.
 pub fn start_purging() -> std::io::Result<()> {
+    // By default, the thread that frees a block of 32 MiB purges it at once, or unmaps it if it has grown to that size.
+    mimalloc::option_set(mi_option_arena_purge_immediate_size, NEVER);
+    mimalloc::option_set(mi_option_remap_threshold, 0);
     let purge = || loop {
-        drop(std::hint::black_box(Box::new(0_u8))); // it does nothing on a thread that has never allocated
-        mi_option_set(PURGE_DELAY, NEVER); // without a delay, mimalloc would not look for the pages that wait
-        mi_collect(true);
-        if IS_AT_ONCE.load(Relaxed) {
-            mi_option_set(PURGE_DELAY, 0);
-        }
+        mimalloc::option_set(mi_option_purge_delay, if IS_AT_ONCE.load(Relaxed) { 0 } else { NEVER });
+        mimalloc::collect(true);
         thread::park_timeout(Duration::from_secs(1));
     };
     let started = thread::Builder::new().name(String::from("purge")).spawn::<_, ()>(purge)?;
@@ -103,10 +93,9 @@ mod tests {
         let becomes = |delay_ms| {
             (0..6_000).any(|_| {
                 thread::sleep(Duration::from_millis(10));
-                mi_option_get(PURGE_DELAY) == delay_ms
+                mimalloc::option_get(mi_option_purge_delay) == delay_ms
             })
         };
-        assert_eq!(mi_option_get(PURGE_DELAY), 1_000, "no other option of mimalloc has this default");
         start_purging().unwrap();
         for (is_wanted, delay_ms) in [(true, 0), (false, NEVER)] {
             purge_at_once(is_wanted);

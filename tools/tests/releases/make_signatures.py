@@ -3,7 +3,7 @@
 
     tools/tests/releases/make_signatures.py JSON_FOLDER EARLIER_SIGNATURES... > signatures.rs
 
-JSON_FOLDER has rustdoc's JSON of the release, as `interface.sh` leaves it. cargo-semver-checks sees that an item is gone,
+JSON_FOLDER has rustdoc's JSON of the release, as `interface.sh` leaves it. That script sees that an item is gone,
 but not that a type has changed. So the code calls each function with values of its parameters' types, and names the type
 of each result, field and constant. It is never run. An item is left out if no concrete type is known for a generic one,
 or if the file of an earlier release has the same statement.

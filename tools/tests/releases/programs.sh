@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Compiles the program of each release against this tree, as a package of its own, and runs it against a cluster.
+# Compiles the program of each release against this tree, and runs it against a cluster.
 #   tools/tests/releases/programs.sh [BINARY]
 # BINARY runs the cluster; it is the dev build of this tree unless it is named.
 set -euo pipefail
@@ -7,13 +7,16 @@ root=$(realpath "$(dirname "${BASH_SOURCE[0]}")/../../..")
 build=$(realpath -m "${CARGO_TARGET_DIR:-$root/target}")
 binary=$(realpath "${1:-$build/debug/ringraft}")
 
+cd "$root"
+# With these arguments, both commands reuse what the steps `clippy` and `tests` of CI have compiled.
+cargo clippy --quiet --locked --workspace --examples --features ringraft-releases/signatures -- -D warnings
+cargo build --quiet --locked --workspace --examples --features ringraft-releases/programs
+
 mkdir -p "$build/releases"
-"$root/tools/tests/releases/profile.sh" >"$build/releases/profile.toml"
-flags=(--quiet --config "$build/releases/profile.toml" --config profile.dev.incremental=false --target-dir "$build")
 cluster=$(mktemp -d "$build/releases/cluster-XXXXXX")
 finish() {
     "$binary" cluster stop --dir "$cluster" >/dev/null || true
-    rm -rf "$cluster" "$root"/tools/tests/releases/*/Cargo.lock
+    rm -rf "$cluster"
 }
 trap finish EXIT
 
@@ -21,12 +24,6 @@ started=$("$binary" cluster start --dir "$cluster" --groups 3 -- --segment-bytes
 endpoint=${started##*[ ,]}
 mapfile -t releases <"$root/tools/tests/releases/list.txt"
 for release in "${releases[@]}"; do
-    folder=$root/tools/tests/releases/$release
-    manifest=$folder/Cargo.toml
-    cp "$root/Cargo.lock" "$folder" # the versions that this tree is tested with
-    if [ -e "$folder/signatures.rs" ]; then
-        cargo check "${flags[@]}" --features signatures --manifest-path "$manifest"
-    fi
-    timeout 1800 cargo run "${flags[@]}" --manifest-path "$manifest" -- "$endpoint"
+    timeout 600 "$build/debug/examples/program-$release" "$endpoint"
     echo "the program of $release works"
 done

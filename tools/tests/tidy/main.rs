@@ -265,3 +265,11 @@ fn property_tests_are_seeded() {
         seeded.map(|file| format!("{}: the seed comes from .cargo/config.toml", file.path)).collect()
     });
 }
+
+/// `cargo install --git` does not read `.cargo/config.toml`.
+#[test]
+fn the_install_command_builds_the_allocator_as_a_clone_does() {
+    let config: toml::Table = include_str!("../../../.cargo/config.toml").parse().expect("it is TOML");
+    let defines = config["env"]["MIMALLOC_DEFINES"].as_str().expect("it is text");
+    assert!(include_str!("../../../README.md").contains(&format!(" MIMALLOC_DEFINES={defines} ")));
+}

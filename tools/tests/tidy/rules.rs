@@ -3,7 +3,7 @@
 use crate::source::{ItemPath, SourceFile};
 
 /// The crates: package, folder, allowed dependencies, and further dependencies allowed in tests and benches.
-pub(crate) const CRATES: [(&str, &str, &[&str], &[&str]); 14] = [
+pub(crate) const CRATES: [(&str, &str, &[&str], &[&str]); 15] = [
     ("ringraft-heap", "engine/heap/", &[], &[]),
     ("ringraft-mutants", "engine/mutants/", &[], &[]),
     ("ringraft-raft", "engine/raft/", &["mutants"], &[]),
@@ -16,7 +16,8 @@ pub(crate) const CRATES: [(&str, &str, &[&str], &[&str]); 14] = [
     ("ringraft-sim", "engine/sim/", &["access", "checker", "client", "engine", "mutants", "net", "raft", "wal"], &[]),
     ("ringraft-gateway", "engine/gateway/", &["access", "client", "heap", "net"], &[]),
     ("ringraft-engine", "engine/", &["access", "heap", "mutants", "net", "raft", "scripts", "wal"], &["sim"]),
-    ("ringraft-bench", "bench/", &["checker", "client", "net"], &["engine", "raft", "wal"]),
+    ("ringraft-page", "bench/page/", &[], &[]),
+    ("ringraft-bench", "bench/", &["checker", "client", "net", "page"], &["engine", "raft", "wal"]),
     (
         "ringraft-tools",
         "tools/",

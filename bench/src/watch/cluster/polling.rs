@@ -187,7 +187,7 @@ impl PolledShard {
     /// Passes a status on, and returns the epoch of its topology.
     fn take_status(&mut self, text: &str, step_ns: u64) -> Option<u64> {
         let at_ns = self.poller.clock.now();
-        let Ok(status) = serde_json::from_str::<Box<ShardReport>>(text) else {
+        let Ok(status) = ShardReport::parse(text).map(Box::new) else {
             // The user lacks the right, which all three requests need. Asking again would fill the node's audit log.
             self.pace.is_refused = true;
             return None;

@@ -92,7 +92,7 @@ pub(super) async fn status(state: &GatewayState) -> Result<GetClusterStatusRespo
         (0..topology.groups).map(|group| (group, Vec::new())).collect();
     while let Some(joined) = asked.join_next().await {
         let (node, shard, answer) = joined.map_err(|error| Status::internal(error.to_string()))?;
-        let Some(view) = answer.ok().and_then(|text| serde_json::from_str::<ShardReport>(&text).ok()) else { continue };
+        let Some(view) = answer.ok().and_then(|text| ShardReport::parse(&text).ok()) else { continue };
         if let Some(status) = nodes.get_mut(&node).filter(|_| shard == 0) {
             status.live = true;
             (status.http_address, status.grpc_address) = (view.http_address, view.grpc_address);

@@ -155,7 +155,7 @@ async fn leaders_replica(state: &GatewayState, leader: Option<u64>, topology: &T
     let shard = slots::shard_of_group(FIRST_GROUP, topology.shards);
     let operator = state.operator(ClusterRight::Status).ok()?;
     let text = operator.status(node.addresses.get(usize::from(shard))?).await.ok()?;
-    let mut replicas = serde_json::from_str::<ShardReport>(&text).ok()?.groups.into_iter().map(ReplicaView::from);
+    let mut replicas = ShardReport::parse(&text).ok()?.groups.into_iter().map(ReplicaView::from);
     replicas.find(|replica| replica.group == FIRST_GROUP && replica.role == "leader")
 }
 

@@ -159,6 +159,12 @@ pub(crate) fn serve(
     node: Configured,
     host: impl FnOnce(ValidNodeConfig, Tls, Reload, &Observer) -> Result<(), HostError>,
 ) -> ExitCode {
+    if option_env!("MIMALLOC_DEFINES").is_none() {
+        eprintln!(
+            "ringraft: warning: this binary was built without MIMALLOC_DEFINES, so some values take more memory than the node \
+             counts: install it with the command in the README"
+        );
+    }
     if let Err(error) = ringraft_heap::start_purging() {
         eprintln!("ringraft: cannot start a thread: {error}");
         return exit_code(exit::CANNOT_START);

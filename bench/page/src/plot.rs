@@ -7,9 +7,9 @@ use plotters::element::DashedPathElement;
 use plotters::prelude::*;
 use thiserror::Error;
 
-use super::chart::{Across, Chart, Line, Mark};
-pub use crate::compat::plots::{Moments, OverTime, PlotLine, Series, over_rate, over_time, svg};
-use crate::figures::count;
+use crate::chart::{Across, Chart, Line, Mark};
+pub use crate::compat::{Moments, OverTime, PlotLine, Series, over_rate, over_time, svg};
+use crate::page::count;
 
 /// The plot could not be drawn.
 #[derive(Debug, Error)]
@@ -186,11 +186,11 @@ mod tests {
 
     #[test]
     fn draws_lines_and_leaves_out_empty_ones() {
-        let mut histogram = crate::load::recorder::histogram();
+        let mut histogram = hdrhistogram::Histogram::<u64>::new(3).unwrap();
         for microseconds in 1..=10_000_u64 {
             histogram.record(microseconds * 1_000).unwrap();
         }
-        let empty = crate::load::recorder::histogram();
+        let empty = hdrhistogram::Histogram::<u64>::new(3).unwrap();
         let series = [
             Series { name: "ringraft".to_owned(), histogram: &histogram },
             Series { name: "nothing".to_owned(), histogram: &empty },

@@ -4,7 +4,7 @@
 
 use std::fmt::Write as _;
 
-pub use crate::compat::plots::figure;
+pub use crate::compat::figure;
 
 const STYLE: &str = include_str!("page.css");
 /// Makes the browser keep the page from loading or sending anything.

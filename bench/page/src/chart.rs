@@ -5,8 +5,6 @@
 use hdrhistogram::Histogram;
 use serde_json::{Value, json};
 
-use crate::watch::nodes::{EventKind, RunEvent};
-
 /// A colour-blind-safe palette (Okabe and Ito). The first four are those of [`SYSTEMS`].
 const COLOURS: [u32; 6] = [0x00_72b2, 0xd5_5e00, 0x00_9e73, 0xcc_79a7, 0x56_b4e9, 0x6e_6e6e];
 const SYSTEMS: [&str; 4] = ["ringraft", "valkey", "etcd", "redis"];
@@ -91,25 +89,28 @@ impl Mark {
         Self { text: name.clone(), name, colour, opacity: 0.0, from_s: at_s, to_s: at_s }
     }
 
-    pub(super) fn stall([from_s, to_s]: [f64; 2]) -> Self {
+    /// The band of a stall.
+    #[must_use]
+    pub fn stall([from_s, to_s]: [f64; 2]) -> Self {
         let text = format!("operations waited from {from_s:.1} s to {to_s:.1} s");
         Self { text, opacity: 0.1, to_s, ..Self::moment("stall", 0, from_s) }
     }
 
-    /// What the machine did is a band, and what the nodes did is a line.
-    pub(super) fn event(event: &RunEvent) -> Self {
-        let line =
-            Self { text: event.text.clone(), ..Self::moment(event.kind.name(), event.kind as usize, event.at_s) };
-        let to_s = event.at_s + event.length_s;
-        match event.kind {
-            EventKind::Steal => Self { colour: 0x5a_6675, opacity: 0.1, to_s, ..line },
-            EventKind::OtherPrograms => Self { colour: 0x5b_5f97, opacity: 0.1, to_s, ..line },
-            EventKind::DiskStall => Self { colour: 0xe6_9f00, opacity: 0.25, to_s, ..line },
-            _ => line,
-        }
+    /// Gives the mark the text that a page shows when the pointer is over it.
+    #[must_use]
+    pub fn with_text(self, text: &str) -> Self {
+        Self { text: text.to_owned(), ..self }
     }
 
-    pub(super) fn data(&self) -> Value {
+    /// Widens a moment to a band that ends at `to_s`.
+    #[must_use]
+    pub fn band(self, to_s: f64, colour: u32, opacity: f64) -> Self {
+        Self { colour, opacity, to_s, ..self }
+    }
+
+    /// What `page.js` reads.
+    #[must_use]
+    pub fn data(&self) -> Value {
         let Self { name, text, opacity, from_s, to_s, .. } = self;
         json!({ "name": name, "text": text, "colour": css(self.colour), "opacity": opacity, "from": from_s, "to": to_s })
     }
@@ -161,14 +162,14 @@ impl Chart {
     }
 
     /// Where the x axis ends.
-    pub(super) fn end(&self) -> f64 {
+    pub(crate) fn end(&self) -> f64 {
         let points = self.lines.iter().flat_map(|line| &line.points).map(|point| point.0);
         let marks = self.marks.iter().filter(|mark| mark.opacity == 0.0).map(|mark| mark.from_s);
         points.chain(marks).fold(self.end, f64::max)
     }
 
     /// What `page.js` reads. JSON has `null` for what is not a number.
-    pub(super) fn data(&self) -> Value {
+    pub(crate) fn data(&self) -> Value {
         let lines = self.lines.iter().map(|line| {
             let (x, y): (Vec<f64>, Vec<f64>) = line.points.iter().copied().unzip();
             json!({ "name": line.name, "colour": css(line.colour), "dash": line.dash, "x": x, "y": y })
@@ -181,6 +182,8 @@ impl Chart {
     }
 }
 
-pub(super) fn css(colour: u32) -> String {
+/// A colour in the notation of CSS.
+#[must_use]
+pub fn css(colour: u32) -> String {
     format!("#{colour:06x}")
 }

@@ -9,8 +9,11 @@ use comfy_table::presets::UTF8_FULL_CONDENSED;
 use comfy_table::{Cell, CellAlignment, Table};
 use serde_json::Value;
 
-use super::chart::Chart;
-use super::html::{self, escaped};
+use crate::chart::Chart;
+use crate::html::{self, escaped};
+
+/// plotly.js as a script element, which every page includes.
+pub static PLOT_LIBRARY: &str = include_str!(concat!(env!("OUT_DIR"), "/plotly.html"));
 
 /// How a figure or a sentence is to be taken.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -154,8 +157,7 @@ impl Page {
             }
             add(&mut body, block);
         }
-        let library = include_str!(concat!(env!("OUT_DIR"), "/plotly.html"));
-        let _ = writeln!(body, "{library}\n<script>\n{}</script>", include_str!("page.js"));
+        let _ = writeln!(body, "{PLOT_LIBRARY}\n<script>\n{}</script>", include_str!("page.js"));
         html::document(self.title, &body)
     }
 }
@@ -201,6 +203,20 @@ fn add(body: &mut String, block: &Block) {
 }
 
 /// Servers and files supply some of the words, which must not steer the terminal.
-pub(super) fn printable(text: &str) -> String {
+pub fn printable(text: &str) -> String {
     text.replace(|character: char| character.is_control() && character != '\n', "?")
+}
+
+/// A whole number with thousands separated.
+#[must_use]
+pub fn count(value: f64) -> String {
+    let digits = format!("{:.0}", value.max(0.0));
+    let mut text = String::with_capacity(digits.len() + digits.len() / 3);
+    for (position, digit) in digits.chars().enumerate() {
+        if position > 0 && (digits.len() - position).is_multiple_of(3) {
+            text.push(',');
+        }
+        text.push(digit);
+    }
+    text
 }

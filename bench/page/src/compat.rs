@@ -4,9 +4,9 @@ use std::fmt::Write as _;
 
 use hdrhistogram::Histogram;
 
-use crate::reporting::chart::{Across, Chart, Line, Mark, nth_colour};
-use crate::reporting::html::escaped;
-use crate::reporting::plot::PlotError;
+use crate::chart::{Across, Chart, Line, Mark, nth_colour};
+use crate::html::escaped;
+use crate::plot::PlotError;
 
 /// One line of a plot by percentile.
 pub struct Series<'a> {

@@ -26,7 +26,4 @@ tests!(transfer:
     leadership_goes_around_under_load_and_no_request_is_lost,
     a_leader_that_stops_in_order_leaves_a_leader_behind
 );
-tests!(users:
-    a_node_that_was_away_lets_nobody_in_by_rights_that_are_gone,
-    halfway_through_a_change_of_shards_every_group_serves_the_present_users
-);
+tests!(users: halfway_through_a_change_of_shards_every_group_serves_the_present_users);

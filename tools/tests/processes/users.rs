@@ -27,11 +27,7 @@ pub(crate) struct Secured {
 
 impl Secured {
     pub(crate) fn start() -> Self {
-        Self::start_in(place())
-    }
-
-    fn start_in(places: Places) -> Self {
-        Self::start_as(shape(3), places)
+        Self::start_as(shape(3), place())
     }
 
     fn start_as(shape: Shape, places: Places) -> Self {
@@ -263,8 +259,12 @@ fn check_audit_log(secured: &Secured) {
     found.unwrap_or_else(|| panic!("{:?} are missing in {}", missing(&log()), log()));
 }
 
-pub(crate) fn a_node_that_was_away_lets_nobody_in_by_rights_that_are_gone() {
-    let mut secured = Secured::start_in(exclusive()); // its last command races an election timeout
+#[test]
+fn a_node_that_was_away_lets_nobody_in_by_rights_that_are_gone() {
+    let mut shape = shape(3);
+    // The last command must reach the leader before that steps down, and must last until it has.
+    shape.node_arguments.extend(["--election-ticks-min=80", "--election-ticks-max=120"].map(String::from));
+    let mut secured = Secured::start_as(shape, place());
     secured.certificate("temp");
     secured.allows("admin", "access user admin --role admin");
     secured.allows("admin", "access user temp --role admin");

@@ -9,7 +9,9 @@ use ringraft_tools::status;
 use tempfile::TempDir;
 
 use crate::client::Session;
-use crate::harness::{Places, SMALL_LOG, START_PATIENCE, binary, eventually, folder, place, ringraft, text};
+use crate::harness::{
+    Places, QUICK_START, SMALL_LOG, START_PATIENCE, binary, eventually, folder, place, ringraft, text,
+};
 use crate::machines::{LoneNode, configure};
 
 /// The folder of a lone node that is started in several ways.
@@ -132,7 +134,8 @@ fn reports_name_the_fallback_also_in_the_environment_of_another_node() {
             .arg("bench")
             .args(kind.split(' '))
             .args(["--dir=.", "--warmup=0s", "--duration=1s", "--"])
-            .args(SMALL_LOG);
+            .args(SMALL_LOG)
+            .arg(QUICK_START);
         bench.envs(["RINGRAFT_HTTP_ADDRESS", "RINGRAFT_LISTEN", "APP_PPROF_ADDR"].map(|name| (name, &address)));
         bench.envs([("RINGRAFT_CONFIG", &*config), ("RINGRAFT_WAL_DIR", "theirs"), ("RINGRAFT_TLS", "require")]);
         let output = bench.env("RINGRAFT_IO_BACKEND", "epoll").current_dir(&folder).output().unwrap();

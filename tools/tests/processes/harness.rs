@@ -72,6 +72,9 @@ pub(crate) fn folder() -> TempDir {
 /// The smallest log files: they are written with zeros before a node serves.
 pub(crate) const SMALL_LOG: [&str; 2] = ["--segment-bytes=32MiB", "--segment-pool=1"];
 
+/// For nodes that start many times. By default, each start first measures which way to flush is faster.
+pub(crate) const QUICK_START: &str = "--flush-method=fdatasync";
+
 /// One group, one shard, and a small log.
 pub(crate) fn shape(nodes: u64) -> Shape {
     let node_arguments = SMALL_LOG.map(String::from).to_vec();
@@ -92,7 +95,7 @@ pub(crate) struct TestCluster {
     cluster: LocalCluster,
     // Dropped after the cluster, in this order.
     _folder: TempDir,
-    _places: Places,
+    places: Option<Places>,
 }
 
 impl TestCluster {
@@ -121,7 +124,7 @@ impl TestCluster {
     pub(crate) fn create(shape: &Shape, places: Places) -> Self {
         let folder = folder();
         let cluster = LocalCluster::create(folder.path(), binary(), Lifetime::Tied, shape).expect("a cluster is made");
-        Self { cluster, _folder: folder, _places: places }
+        Self { cluster, _folder: folder, places: Some(places) }
     }
 
     /// Waits until all nodes answer and all groups have leaders that serve.
@@ -130,6 +133,11 @@ impl TestCluster {
             Ok(status) => status,
             Err(error) => panic!("{error:#}"),
         }
+    }
+
+    /// Lets another test have the places, for a test that only waits beside idle nodes from now on.
+    pub(crate) fn free_places(&mut self) {
+        drop(self.places.take());
     }
 
     /// Address of a node's first shard.
@@ -209,6 +217,23 @@ pub(crate) fn eventually<T>(patience: Duration, mut ask: impl FnMut() -> Option<
         }
         thread::sleep(Duration::from_millis(10));
     }
+}
+
+/// Checks that a command fails with exit code 1 and gives one of these reasons. `run` gets its `--timeout-ms` flag.
+///
+/// A refused command may retry until its timeout, so that is short. It grows if the command has not learnt the reason.
+#[track_caller]
+pub(crate) fn assert_refused(reasons: &[&str], run: impl Fn(&str) -> (i32, String)) {
+    let mut answers = Vec::new();
+    for timeout_ms in [500, 2_000, 8_000, 30_000] {
+        let (code, said) = run(&format!("--timeout-ms={timeout_ms}"));
+        assert_ne!(code, 0, "{said}");
+        if code == 1 && reasons.iter().any(|reason| said.contains(reason)) {
+            return;
+        }
+        answers.push((code, said));
+    }
+    panic!("none of {reasons:?} in {answers:?}");
 }
 
 /// Runs the binary to its end.

@@ -181,11 +181,12 @@ fn a_mask_of_cores_is_no_limit_for_pinned_shards() {
 #[test]
 fn a_client_that_pauses_its_reading_keeps_its_connection() {
     const GETS: usize = 12;
-    let cluster = TestCluster::start(&shape(1));
+    let mut cluster = TestCluster::start(&shape(1));
     let value = "x".repeat(1 << 20);
     Session::without(&[cluster.address(1)]).put("key", &value).expect("it is written");
     let mut client = TcpStream::connect(cluster.address(1)).expect("the node listens");
     client.write_all(&b"*2\r\n$3\r\nGET\r\n$3\r\nkey\r\n".repeat(GETS)).expect("it is sent");
+    cluster.free_places();
     std::thread::sleep(Duration::from_secs(15)); // longer than a node waits for another node
     let mut replies = vec![0; GETS * ("$1048576\r\n".len() + value.len() + 2)];
     client.set_read_timeout(Some(START_PATIENCE)).expect("an option");

@@ -1,6 +1,6 @@
 //! Tests with real processes: a cluster's guarantees while nodes are killed, stopped, damaged or attacked.
 //!
-//! Invariant: at most two tests run processes at a time (`harness::place`). One that depends on timing runs alone.
+//! Invariant: only a few tests keep processes busy at a time (`harness::place`). One that depends on timing runs alone.
 
 mod alone;
 mod attacks;

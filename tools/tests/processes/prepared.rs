@@ -7,7 +7,7 @@ use std::process::{Command, Stdio};
 use ringraft_tools::ports;
 
 use crate::backup::{does, fails};
-use crate::harness::{START_PATIENCE, binary, eventually, folder, place, text};
+use crate::harness::{assert_refused, binary, folder, place, text};
 use crate::machines::LoneNode;
 
 /// The folder of `cluster prepare`, with machines at loopback addresses.
@@ -54,15 +54,9 @@ impl Prepared {
 
     #[track_caller]
     fn refuses(&self, credentials: &str, command: &[&str], why: &str) {
-        let mut said = String::new();
-        // On a busy machine, a command may give up before it has learnt the reason.
-        let told = eventually(START_PATIENCE, || {
-            let code;
-            (code, said) = fails(&[command, &["--credentials", credentials, "--endpoints", &self.address()]].concat());
-            assert_ne!(code, 0, "{command:?}");
-            said.contains(why).then_some(())
+        assert_refused(&[why], |timeout| {
+            fails(&[command, &["--credentials", credentials, "--endpoints", &self.address(), timeout]].concat())
         });
-        assert!(told.is_some(), "{command:?}: {said}");
     }
 
     /// The status of a request by HTTP with a certificate from the folder of `issuer`; 000 if there is no answer.

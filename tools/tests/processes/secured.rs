@@ -19,7 +19,7 @@ use rustix::process::Signal;
 use tempfile::TempDir;
 
 use crate::client::Session;
-use crate::harness::{TestCluster, eventually, folder, ringraft, shape, text};
+use crate::harness::{QUICK_START, TestCluster, assert_refused, eventually, folder, ringraft, shape, text};
 use crate::http;
 use crate::raw::{RawConnection, client_hello};
 
@@ -27,10 +27,21 @@ const PATIENCE: Duration = Duration::from_secs(30);
 
 /// Runs a get without `--dir`, with or without credentials. Returns the exit code and the output.
 fn get(address: &str, credentials: Option<&Path>) -> (Option<i32>, String) {
+    get_within("--timeout-ms=3000", address, credentials)
+}
+
+#[track_caller]
+fn assert_get_is_refused(address: &str, credentials: Option<&Path>, why: &str) {
+    assert_refused(&[why], |timeout| {
+        let (code, said) = get_within(timeout, address, credentials);
+        (code.expect("it ends by itself"), said)
+    });
+}
+
+fn get_within(timeout: &str, address: &str, credentials: Option<&Path>) -> (Option<i32>, String) {
     let given = credentials.map(|path| path.display().to_string());
     let given = given.iter().flat_map(|path| ["--credentials", path.as_str()]);
-    let arguments: Vec<&str> =
-        ["get", "key", "--endpoints", address, "--timeout-ms", "3000"].into_iter().chain(given).collect();
+    let arguments: Vec<&str> = ["get", "key", "--endpoints", address, timeout].into_iter().chain(given).collect();
     let output = ringraft(&arguments);
     (output.status.code(), text(&output).trim_end().to_owned() + &String::from_utf8_lossy(&output.stderr))
 }
@@ -51,12 +62,10 @@ pub(crate) fn a_secured_cluster_serves_its_users_and_nobody_else() {
     Session::without(&endpoints).put("key", "value").expect("whoever has the folder has the credentials");
     assert_eq!(get(&endpoints[0], Some(&own)), (Some(0), String::from("value")));
 
-    let (code, said) = get(&endpoints[0], None);
-    assert!(code == Some(1) && said.contains("takes TLS connections only"), "{said}");
+    assert_get_is_refused(&endpoints[0], None, "takes TLS connections only");
     let other = folder();
     let stranger = Authority::create(other.path(), &id).and_then(|authority| authority.user("admin", 30));
-    let (code, said) = get(&endpoints[0], Some(&stranger.expect("anybody can make an authority")));
-    assert!(code == Some(1) && said.contains("another authority"), "{said}");
+    assert_get_is_refused(&endpoints[0], Some(&stranger.expect("anybody can make an authority")), "another authority");
     let log = eventually(PATIENCE, || cluster.log_tail(1).contains("TLS: ").then_some(()));
     log.unwrap_or_else(|| panic!("{}", cluster.log_tail(1)));
     let plain = http::exchange(
@@ -173,7 +182,9 @@ struct Prepared {
 
 impl Prepared {
     fn start() -> Self {
-        let mut cluster = TestCluster::prepare(&shape(3));
+        let mut shape = shape(3);
+        shape.node_arguments.push(String::from(QUICK_START));
+        let mut cluster = TestCluster::prepare(&shape);
         let certificates = folder();
         let authority = Authority::create(certificates.path(), &cluster.file().cluster_id).expect("an authority");
         let ada = authority.user("ada", 90).expect("a user");

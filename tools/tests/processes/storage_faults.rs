@@ -15,7 +15,7 @@ use ringraft_wal::meta::Meta;
 use ringraft_wal::record;
 
 use crate::client::Session;
-use crate::harness::{TestCluster, eventually, shape};
+use crate::harness::{QUICK_START, TestCluster, eventually, shape};
 
 const PATIENCE: Duration = Duration::from_secs(20);
 const BLOCK: usize = 4096;
@@ -295,7 +295,9 @@ fn try_two(cluster: &mut TestCluster, snapshots: &[Snapshot]) {
 
 #[test]
 fn damaged_disks_are_recovered_or_refused() {
-    let mut cluster = TestCluster::start(&shape(3));
+    let mut shape = shape(3);
+    shape.node_arguments.push(String::from(QUICK_START));
+    let mut cluster = TestCluster::start(&shape);
     write_keys(&cluster);
     cluster.wait_for_equal_replicas(PATIENCE);
     // An idle log is marked at its end, after a while.

@@ -56,6 +56,7 @@ fn a_stopping_node_is_not_ready_but_serves_until_its_delay_is_over() {
     let wait = ["wait", "--healthy", "--timeout-ms=500", "--endpoints", &cluster.address(1)];
     eventually(START_PATIENCE, || fails(&wait).1.contains("node 1 is stopping").then_some(()))
         .expect("it is not counted on");
+    cluster.free_places();
     assert!(cluster.wait_gone(1, START_PATIENCE) && cluster.exit_status(1).is_some_and(|status| status.success()));
 }
 

@@ -16,7 +16,7 @@ use ringraft_tools::credentials;
 
 use crate::attacks;
 use crate::client::Session as Client;
-use crate::harness::{binary, eventually, folder, text};
+use crate::harness::{assert_refused, binary, eventually, folder, text};
 use crate::raw::{RawConnection, client_hello};
 use crate::users::Secured;
 
@@ -116,8 +116,8 @@ fn a_token_that_is_removed_or_has_ended_counts_for_nothing() {
     assert_eq!(secured.says_to(&shop, "put shop/1 1").0, 0);
     assert!(watch.try_wait().expect("it is there").is_none(), "it watches");
     secured.allows("admin", "access token shop --name laptop --remove");
-    let (code, said) = secured.says_to(&shop, "get shop/1");
-    assert!(code == 1, "{said}");
+    let reasons = ["no user has a token", "no user of this cluster has this token"];
+    assert_refused(&reasons, |timeout| secured.says_to(&shop, &format!("get shop/1 {timeout}")));
     let ended = eventually(PATIENCE, || watch.try_wait().expect("it is there"));
     assert_eq!(ended.expect("the watch ends").code(), Some(1));
 }

@@ -6,6 +6,7 @@
 
 use std::fs;
 use std::path::Path;
+use std::thread;
 
 use ringraft_tools::local_cluster::Shape;
 use ringraft_tools::status;
@@ -65,8 +66,11 @@ fn keys_and_versions_survive_the_way_down_and_up() {
             assert_eq!(restart(&mut cluster, node), shards);
             assert_eq!(listed(&cluster.address(node)), before, "also through the node that is alone");
             if node == 1 {
-                says(&cluster, 1, &["wait", "--healthy", "--node", "1"], "restart node 2 next");
-                says(&cluster, 1, &["node", "shards", "--end"], "must have the same number first");
+                // Each refusal takes seconds.
+                thread::scope(|scope| {
+                    scope.spawn(|| says(&cluster, 1, &["wait", "--healthy", "--node", "1"], "restart node 2 next"));
+                    says(&cluster, 1, &["node", "shards", "--end"], "must have the same number first");
+                });
                 says(&cluster, 0, &["node", "shards", &shards.to_string()], "restart node 2 next");
                 let backup = tempfile::tempdir().unwrap();
                 says(&cluster, 0, &["backup", "--to", &backup.path().join("halfway").to_string_lossy()], "");

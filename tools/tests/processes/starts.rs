@@ -9,23 +9,32 @@ use ringraft_tools::status;
 use rustix::process::Signal;
 
 use crate::client::Session;
-use crate::harness::{START_PATIENCE, TestCluster, binary, eventually, shape};
+use crate::harness::{START_PATIENCE, TestCluster, binary, eventually, folder, place, shape};
 
 const PATIENCE: Duration = Duration::from_secs(20);
 
 #[test]
 fn a_node_that_is_killed_while_it_is_made_is_made_by_the_next_start() {
-    let mut interrupted = 0;
+    let (_place, folder) = (place(), folder());
+    let (mut interrupted, mut clusters) = (0, Vec::new());
     for delay_ms in (1..=12).map(|step| step * 10) {
-        let mut cluster = TestCluster::prepare(&shape(1));
+        let directory = folder.path().join(delay_ms.to_string());
+        let mut cluster = LocalCluster::create(&directory, binary(), Lifetime::Tied, &shape(1)).expect("it is made");
         cluster.start().expect("it begins");
         sleep(Duration::from_millis(delay_ms));
         cluster.kill(1).expect("it is killed");
         let identity = std::fs::read_to_string(cluster.data_directory(1).join("identity.json"));
         interrupted += u32::from(identity.is_ok_and(|text| text.contains("being_made")));
-        cluster.start().expect("it begins again");
-        cluster.serve();
-        Session::without(&cluster.file().endpoints()).put("key", "value").expect("a write");
+        clusters.push(cluster);
+    }
+    // Only the second starts overlap: they would delay the first ones, which the kills must meet.
+    for some in clusters.chunks_mut(3) {
+        some.iter_mut().for_each(|cluster| cluster.start().expect("it begins again"));
+        for cluster in some {
+            cluster.wait_until_serving(START_PATIENCE).expect("it serves");
+            Session::without(&cluster.file().endpoints()).put("key", "value").expect("a write");
+            cluster.kill(1).expect("it runs");
+        }
     }
     assert!(interrupted > 0, "no kill met the making of the logs");
 }

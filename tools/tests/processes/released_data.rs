@@ -127,9 +127,10 @@ impl Released {
         expected.retain(|key, _| !key.starts_with(b"\0ringraft/")); // only the first release shows the cluster's own keys
         assert!(expected.len() > 100, "the release has listed its keys");
         let mut pages: Vec<_> = (0..file.groups).map(|group| (group, Vec::new())).collect();
+        let mut ask = client(&file, None);
         while let Some((group, start)) = pages.pop() {
             let page = Operation::Range { group, start, end: Vec::new(), limit: 1_000, keys_only: false };
-            let reply = ask(&file, None, &frame_of(page));
+            let reply = ask(&frame_of(page));
             let Ok([OperationResult::Items { items, more }]) = done(&reply) else { panic!("{reply:?}") };
             let items = wire::items::all_items(items).unwrap();
             for item in &items {
@@ -165,7 +166,7 @@ impl Released {
             Authority::open(certificates).unwrap().renewing(true).user(user, 1).unwrap();
             let own = Credentials::read(&certificates.join(format!("{user}.json"))).unwrap();
             let tls = Tls::of_client(own.dialing().unwrap());
-            let may = |operation| done(&ask(file, Some(&tls), &frame_of(operation))).is_ok();
+            let may = |operation| done(&client(file, Some(&tls))(&frame_of(operation))).is_ok();
             let reads = |prefix: &str| may(Operation::Get { key: format!("{prefix}/1").into() });
             // The comparison fails, so the state hash stays.
             let writes = |prefix: &str| {
@@ -178,9 +179,10 @@ impl Released {
 
     /// Reads get the replies of the release. So do its writes in sessions, which are not applied again.
     fn gives_the_replies(&self, file: &ClusterFile, is_sent: impl Fn(&Value) -> bool) {
+        let mut ask = client(file, None);
         for exchange in self.reported["exchanges"].as_array().unwrap().iter().filter(|exchange| is_sent(exchange)) {
             let expected = wire::view_reply(&bytes(exchange, "reply")).unwrap().to_owned_reply();
-            let reply = ask(file, None, &bytes(exchange, "request"));
+            let reply = ask(&bytes(exchange, "request"));
             if exchange["what"].as_str().is_some_and(|what| what.contains("EXPIRETIME")) {
                 // After a stop of all nodes, a report of a clock that is slow to arrive lengthens a time to live.
                 let later = integer(&reply) - integer(&expected);
@@ -224,17 +226,27 @@ fn frame_of(operation: Operation) -> Vec<u8> {
     frame
 }
 
-/// Sends a request to one shard after the other, until one gives a final answer.
-fn ask(file: &ClusterFile, user: Option<&Tls>, request: &[u8]) -> Reply {
-    let ask_one = |address: &String| {
+/// Returns a function that sends a request to one shard after the other, until one gives a final answer. It keeps its
+/// connections, because a TLS handshake costs far more than a request.
+fn client(file: &ClusterFile, user: Option<&Tls>) -> impl FnMut(&[u8]) -> Reply {
+    let connect = move |address: &String| {
         let mut connection = RawConnection::connect_with(address, user.unwrap_or(&credentials::tls(address))).ok()?;
-        connection.greet(&client_hello()).and_then(|_| connection.send(request)).ok()?;
+        connection.greet(&client_hello()).ok().map(|_| connection)
+    };
+    let mut open = BTreeMap::new();
+    let mut ask_one = move |address: String, request: &[u8]| {
+        let mut connection = open.remove(&address).or_else(|| connect(&address))?;
+        connection.send(request).ok()?;
         let answer = connection.receive().ok().filter(|answer| answer.kind == FrameKind::Reply)?;
+        open.insert(address, connection);
         let reply = wire::view_reply(&answer.head).unwrap().to_owned_reply();
         matches!(reply.outcome, Outcome::Done(_) | Outcome::BadRequest { .. } | Outcome::SessionExpired)
             .then_some(reply)
     };
-    eventually(START_PATIENCE, || file.addresses().iter().find_map(ask_one)).expect("a shard answers")
+    move |request| {
+        let ask_all = || file.addresses().into_iter().find_map(|address| ask_one(address, request));
+        eventually(START_PATIENCE, ask_all).expect("a shard answers")
+    }
 }
 
 fn finishes_the_recovery(released: &Released) {
@@ -428,12 +440,11 @@ fn a_full_cluster_opens_whole_and_takes_writes_after_deletes() {
         let file = released.cluster.file();
         released.gives_the_replies(file, |exchange| exchange["is_write"] == false);
         let keys = released.reported["list"].as_array().unwrap().iter().map(|item| bytes(item, "key"));
+        let mut ask = client(file, None);
         for key in keys.filter(|key| key.starts_with(b"full/")) {
-            assert!(done(&ask(file, None, &frame_of(Operation::Delete { key }))).is_ok());
+            assert!(done(&ask(&frame_of(Operation::Delete { key }))).is_ok());
         }
-        assert!(
-            done(&ask(file, None, &frame_of(Operation::Put { key: b"new".into(), value: vec![0; 200_000] }))).is_ok()
-        );
+        assert!(done(&ask(&frame_of(Operation::Put { key: b"new".into(), value: vec![0; 200_000] }))).is_ok());
         released.gives_the_replies(file, |exchange| exchange["is_write"] == true);
     }
 }

@@ -15,12 +15,16 @@ fn script(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("scripts").join(name)
 }
 
-fn run(folder: &Path, name: &str, arguments: &[&str]) -> Output {
+fn command(folder: &Path, name: &str, arguments: &[&str]) -> Command {
     let mut command = Command::new(script(name));
     command.args(arguments).env("RINGRAFT", binary()).current_dir(folder).stdin(Stdio::null());
     // The developer's environment may set these.
     command.env_remove("CLUSTER_DIR").env_remove("RESULTS").env_remove("CLIENTS");
-    command.output().expect("the script runs")
+    command
+}
+
+fn run(folder: &Path, name: &str, arguments: &[&str]) -> Output {
+    command(folder, name, arguments).output().expect("the script runs")
 }
 
 #[track_caller]
@@ -137,6 +141,10 @@ fn the_last_backups_are_kept_and_none_goes_without_a_newer_one() {
 #[test]
 fn damaged_nodes_heal_under_load() {
     let _one = place();
-    let said = expect(0, folder().path(), "damage.sh", &["2", "10", "--rate", "200"]);
-    assert!(said.contains("repairs: 1,"), "{said}");
+    let folder = folder();
+    // As many bytes as by default, so that there are snapshots, in a tenth of the keys to write, verify and delete.
+    let mut damage =
+        command(folder.path(), "damage.sh", &["2", "10", "--rate=200", "--keys=10000", "--value-size=1500"]);
+    let output = damage.env("RINGRAFT_SEGMENT_BYTES", "32MiB").output().expect("the script runs");
+    assert!(output.status.success() && text(&output).contains("repairs: 1,"), "{output:?}");
 }

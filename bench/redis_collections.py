@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A node's CPU time for one change of a collection, for each binary in turns: bench/redis_collections.py BINARY...
+"""A node's CPU time for one command on a collection, for each binary in turns: bench/redis_collections.py BINARY...
 
 One node each. A client sends pipelines of 50 commands, in which the collection keeps its size.
 The last binary must have `ringraft bench turns`, which calls this script for each turn, with `--turn FOLDER KIND SIZE`.
@@ -15,13 +15,17 @@ import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
-SIZES, ROUNDS, PIPELINES, PIPELINE = (1_000, 25_000), 5, 10, 50
-# How a member is added, and two commands that undo each other.
+SIZES, ROUNDS, PIPELINES, PIPELINE = (100, 25_000), 5, 10, 50
+# How a member is added, and two commands that together keep the size.
 KINDS = {
     "ZADD": ("ZADD z {n} member-{n:08}", "ZADD z {n}.5 member-{n:08}", "ZADD z {n} member-{n:08}"),
     "HSET": ("HSET h member-{n:08} a", "HSET h member-{n:08} b", "HSET h member-{n:08} a"),
     "SADD, SREM": ("SADD s member-{n:08}", "SREM s member-{n:08}", "SADD s member-{n:08}"),
     "RPUSH, LPOP": ("RPUSH l member-{n:08}", "RPUSH l member-{n:08}", "LPOP l"),
+    "LMOVE": ("RPUSH l member-{n:08}", "LMOVE l l LEFT RIGHT", "LMOVE l l RIGHT LEFT"),
+    "LREM, RPUSH": ("RPUSH l member-{n:08}", "LREM l 1 member-{n:08}", "RPUSH l member-{n:08}"),
+    "HGET": ("HSET h member-{n:08} a", "HGET h member-{n:08}", "HGET h member-{n:08}"),
+    "ZRANK": ("ZADD z {n} member-{n:08}", "ZRANK z member-{n:08}", "ZREVRANK z member-{n:08}"),
 }
 
 
@@ -51,7 +55,7 @@ class Node:
         verb, key, member = add.split(maxsplit=2)
         self.send([f"DEL {key}"])
         for first in range(0, size, 500):
-            self.send([" ".join([verb, key, *(member.format(n=n) for n in range(first, first + 500))])])
+            self.send([" ".join([verb, key, *(member.format(n=n) for n in range(first, min(size, first + 500)))])])
 
     def cost_us(self, changes: list[str], size: int) -> float:
         before = self.cpu_us()

@@ -153,6 +153,7 @@ mutants! {
     StateFreedAtOnce, "state-freed-at-once", "a state that is replaced or dropped is freed in one turn";
     TimeCountsFromArrival, "time-counts-from-arrival", "a follower that was paused loses that time, and moves all absolute times when it leads";
     SmallCorrectionIgnored, "small-correction-ignored", "a small correction of the wall clocks is not recorded, and a restart takes it from every lock";
+    HalfTransaction, "half-transaction", "a limit refuses one command of a transaction, and the others take effect";
 }
 
 const NONE: u32 = u32::MAX;

@@ -11,6 +11,7 @@
 //! - The replica owns no socket and no file, and never reads a clock.
 
 pub(crate) mod apply;
+mod command_rules;
 pub(crate) mod digests;
 pub(crate) mod leadership;
 mod log_time;

@@ -15,6 +15,7 @@ use ringraft_wal::{Disk, SnapshotMark};
 
 use super::Group;
 use super::apply::AppliedState;
+use super::command_rules::{RulesChange, WHOLE_SINCE};
 use super::leadership::LeaderChange;
 use super::log_time::{new_offsets, voter_clocks};
 use super::membership::driver::{MembershipAction, epoch_write};
@@ -114,6 +115,9 @@ impl Group {
     fn propose<D: Disk>(&mut self, input: Input<'_>, io: &mut Io<D>) {
         match input {
             Input::Proposals(quorum) if self.is_leader() => {
+                if self.writes.has_queued_commands() {
+                    self.queue_rules(io);
+                }
                 self.queue_clock(false, io);
                 let Self { replication, writes, stats, .. } = self;
                 if let Err(full) = writes.propose(replication, &mut io.append_port(&mut stats.tally)) {
@@ -137,6 +141,16 @@ impl Group {
                 }
             }
             Input::Nothing | Input::Records(_) | Input::Installed(_) => {}
+        }
+    }
+
+    /// Queues a change of the rules of commands, if one is due.
+    fn queue_rules<D: Disk>(&mut self, io: &Io<D>) {
+        let all_understand = || self.writes.has_queued_commands() && self.all_understand(WHOLE_SINCE, &io.peers);
+        if let Some(change) = RulesChange::needed(self.core().term(), self.state.machine(), &io.peers, all_understand)
+            && (change == RulesChange::End || self.writes.has_queued_commands())
+        {
+            change.queue(&mut self.writes, io.now_us);
         }
     }
 
@@ -335,6 +349,7 @@ impl Group {
         }
         self.read_server(io).tick_follower_reads();
         if self.is_leader() {
+            self.queue_rules(io);
             self.queue_clock(false, io);
         } else if self.state.lacks_commit_index(self.core()) {
             _ = self.reads.request_index(&self.replication.core, &mut io.peers, io.now_us); // or at a later tick

@@ -30,10 +30,10 @@ use super::replication::{EntrySize, Replication};
 use super::rules::{self, WriteStage};
 use crate::metrics::record::Rejection;
 use crate::payload::{ENTRY_REQUESTS_MAX, REQUEST_PREFIX_BYTES, request_prefix};
-use crate::ports::clients::Requester;
+use crate::ports::clients::{ConnectionId, Requester};
 use crate::ports::io::{AppendPort, Proposed, RETRY_AFTER_US, Replies};
 use crate::rounds::Open;
-use crate::state_machine::{AHEAD_KEY, Offsets, StateMachine};
+use crate::state_machine::{AHEAD_KEY, Forecast, Offsets, StateMachine};
 
 /// Back-pressure on commands starts when the open ones cost this many bytes together.
 pub(crate) const COSTLY_BYTES: u64 = 8 << 20;
@@ -67,6 +67,7 @@ struct ClockOperation {
 pub(crate) struct Writes {
     proposals: Proposals,
     pub(super) waiters: Waiters,
+    forecast: Forecast,
     clock: ClockOperation,
     /// No entry is made until all earlier ones are applied.
     is_paused: bool,
@@ -86,6 +87,7 @@ impl Writes {
         Self {
             proposals,
             waiters,
+            forecast: Forecast::default(),
             clock: ClockOperation::default(),
             is_paused: false,
             is_backed_up: false,
@@ -97,6 +99,12 @@ impl Writes {
 
     /// Queues an admitted write. It becomes part of an entry in the next commit round.
     pub(crate) fn push(&mut self, proposal: Proposal) {
+        self.forecast.begin_write(self.len());
+        self.forecast.add_puts(proposal.bytes());
+        self.enqueue(proposal);
+    }
+
+    fn enqueue(&mut self, proposal: Proposal) {
         self.proposals.push(proposal);
         self.behind_fence = self.behind_fence.map(|count| count + 1);
     }
@@ -134,8 +142,10 @@ impl Writes {
     /// Queues an admitted request that holds commands. An entry is applied in one go, so few costly requests share one.
     pub(crate) fn push_commands(&mut self, proposal: Proposal, machine: &StateMachine) {
         self.clock.is_wanted = true;
-        let cost = wire::view_request(proposal.bytes()).map_or(0, |request| machine.cost(request)) + COMMAND_BYTES;
-        self.push(Proposal { cost_bytes: u32::try_from(cost).unwrap_or(u32::MAX), ..proposal });
+        self.forecast.begin_write(self.len());
+        let request = wire::view_request(proposal.bytes());
+        let cost = request.map_or(0, |request| self.forecast.add_commands(request, machine)) + COMMAND_BYTES;
+        self.enqueue(Proposal { cost_bytes: u32::try_from(cost).unwrap_or(u32::MAX), ..proposal });
     }
 
     /// Makes no entry until the writes [are settled](Self::are_settled), except of those before a fence.
@@ -181,6 +191,10 @@ impl Writes {
 
     pub(super) fn has_queued(&self) -> bool {
         !self.proposals.queue.is_empty()
+    }
+
+    pub(super) fn has_queued_commands(&self) -> bool {
+        self.proposals.cost_bytes > 0
     }
 
     /// Whether a write of this requester is open.
@@ -232,16 +246,17 @@ impl Writes {
 
     /// Queues the write that records how the log time differs from the clocks, before the commands that need to know it.
     pub(super) fn queue_offsets(&mut self, offsets: Offsets, now_us: u64) {
-        if !self.contains(Requester::AHEAD) {
-            let clock: Vec<Proposal> = self.proposals.drain(usize::from(self.clock.is_queued)).collect();
-            let (key, value) = (AHEAD_KEY, &offsets.encode());
+        let (key, value) = (AHEAD_KEY, &offsets.encode());
+        let operation =
+            if offsets == Offsets::default() { OperationRef::Delete { key } } else { OperationRef::Put { key, value } };
+        self.queue_before_commands(operation, Requester::AHEAD, now_us);
+    }
 
-            let operation = if offsets == Offsets::default() {
-                OperationRef::Delete { key }
-            } else {
-                OperationRef::Put { key, value }
-            };
-            self.proposals.push_first(Proposal::own(operation, Requester::AHEAD, now_us));
+    /// Queues a write of the cluster before those of all clients, unless its requester has an open one.
+    pub(super) fn queue_before_commands(&mut self, operation: OperationRef<'_>, requester: Requester, now_us: u64) {
+        if !self.contains(requester) {
+            let clock: Vec<Proposal> = self.proposals.drain(usize::from(self.clock.is_queued)).collect();
+            self.proposals.push_first(Proposal::own(operation, requester, now_us));
             clock.into_iter().for_each(|clock| self.proposals.push_first(clock));
         }
     }
@@ -293,8 +308,16 @@ impl Writes {
         });
     }
 
-    /// Refuses the queued writes, because the log has no space.
+    /// Refuses the queued writes, because the log has no space. If that will pass and Redis clients are among them, all stay
+    /// queued: those clients do not repeat a command in its order.
     pub(super) fn refuse_full(&mut self, full: LogFull, position: Position, replies: &mut Replies<'_>) {
+        let is_redis = |Proposal { requester, .. }: &Proposal| {
+            requester.connection == ConnectionId::SCRIPTS || replies.clients.speaks_redis(requester.connection)
+        };
+        if full == LogFull::Briefly && self.proposals.queue.iter().any(is_redis) {
+            self.is_backed_up = true;
+            return;
+        }
         let (why, outcome) = match full {
             LogFull::Briefly => (Rejection::Overloaded, OutcomeRef::Overloaded { retry_after_us: RETRY_AFTER_US }),
             LogFull::DiskFull => (Rejection::DiskFull, OutcomeRef::Unavailable { message: wire::DISK_FULL }),

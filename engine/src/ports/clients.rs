@@ -90,6 +90,9 @@ impl Requester {
 
     /// The internal requester for the deletion of a key that has outlived its lease.
     pub(crate) const LEASES: Self = Self { correlation: 5, ..Self::NOBODY };
+
+    /// The internal requester for the write that sets the rules of commands.
+    pub(crate) const RULES: Self = Self { correlation: 6, ..Self::NOBODY };
 }
 
 /// A read that is ready to be answered, but is held until its connection has space.

@@ -326,6 +326,9 @@ impl<D: Disk> Shard<D> {
     pub fn peer_connected(&mut self, node: NodeId, protocol: u16) {
         self.control.on_link(node, &port!(self));
         self.io.peers.connected(node, protocol);
+        if protocol < ringraft_net::wire::PROTOCOL_VERSION {
+            self.groups.for_each(|group| group.mark_busy()); // an idle leader may have to change the rules of commands
+        }
         self.resources.on_link(node, &mut port!(self));
         for group in self.groups.iter().filter(|group| group.core().membership().contains(node)) {
             group.tell_log_time(node, &mut self.io.peers, self.io.now_us);

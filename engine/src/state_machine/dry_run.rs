@@ -1,9 +1,10 @@
 //! Runs the commands of scripts on copies of the keys, to find their effect before anything is logged.
 //!
 //! ```text
-//!   command ──▶ its keys are copied ──▶ carried out on the copies ──▶ ... ──▶ check the versions that were copied, set what changed
+//!   command ──▶ its keys are copied ──▶ carried out on the copies ──▶ ... ──▶ check the versions that were copied, write the effect
 //! ```
-//! Several scripts can share a dry run. Each sees what those before it have kept.
+//! The effect of a script is logged as the commands that changed something, or as the values that they left, whichever is
+//! shorter. Several scripts can share a dry run. Each sees what those before it have kept.
 //! Invariant: a request built from [`DryRun::finish`] has the effect of the kept commands, or no effect: it first checks
 //! the version of every key that any command touched. A time to live stays relative in it, so that no change of the
 //! clocks before the request is applied can shorten it.
@@ -11,26 +12,45 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ringraft_net::redis::commands::Verb;
-use ringraft_net::redis::{Version, commands, reply, strings};
+use ringraft_net::redis::{ARGUMENTS_MAX, Value, Version, commands, reply};
 use ringraft_net::slots;
 use ringraft_net::wire::Operation;
 
-use super::commands::{self as carried, Keyspace};
+use super::commands::{self as carried, Budget, CommandRules, Keyspace, LimitReached, UndoLog, WORK_BYTES_MAX};
 use super::store::{Content, Store};
 use super::{AHEAD_KEY, RESERVED, StateMachine};
 
 /// The base version of changed copies. No log position gets this high.
 const CHANGED: u64 = 1 << 63;
-/// No further script joins a dry run that writes this many bytes of values.
+/// No further script joins a dry run that logs this many bytes.
 const FULL_BYTES: usize = 256 << 10;
+/// Values of up to this many bytes are always logged as they are. A watch then sees one change of each key.
+const SHORT_VALUES_BYTES: usize = 1 << 10;
 
 /// What a copy was before the present script could change it.
 #[derive(Debug)]
 struct PreImage {
-    value: Vec<u8>,
     expires_ms: Option<u64>,
     /// 0 if the key was absent.
     version: u64,
+}
+
+/// What the present script has done.
+#[derive(Debug, Default)]
+struct ScriptEffect {
+    /// The keys that it has touched.
+    pre_images: BTreeMap<Vec<u8>, PreImage>,
+    undo: UndoLog,
+    /// Commands that repeat its changes.
+    commands: Vec<Operation>,
+    /// The bytes of these commands and of their replies.
+    command_bytes: usize,
+    /// What it was charged.
+    work_bytes: usize,
+    /// Its commands could have another effect when they are applied.
+    needs_values: bool,
+    /// The first limit that one of its commands has reached.
+    limit: Option<LimitReached>,
 }
 
 /// Commands of one or several scripts.
@@ -38,19 +58,21 @@ struct PreImage {
 pub struct DryRun<'a> {
     machine: &'a StateMachine,
     copies: Store,
+    /// Each command gets the budget of a whole request. A script's time limit bounds the number of commands.
+    budget: Budget,
     /// The keys that were touched, with their versions.
     seen: BTreeMap<Vec<u8>, u64>,
-    /// The keys that the present script has touched, and what those were that it may have changed.
-    pre_images: BTreeMap<Vec<u8>, Option<PreImage>>,
-    /// The keys for which the present script has named an absolute time.
-    absolute: BTreeSet<Vec<u8>>,
-    /// The changes of the scripts before it.
+    /// The keys and expiry times that scripts have named as absolute ones. They may have passed when the request is applied.
+    absolute_ms: BTreeSet<(Vec<u8>, u64)>,
+    script: ScriptEffect,
+    /// The changes of the scripts before the present one.
     writes: Vec<Operation>,
-    /// The bytes of the values in `writes`.
-    value_bytes: usize,
+    /// The bytes of the values and commands in `writes`.
+    logged_bytes: usize,
+    /// What the commands in `writes` were charged.
+    work_bytes: usize,
     slot: u16,
     changes: u64,
-    written_bytes: usize,
 }
 
 impl StateMachine {
@@ -59,21 +81,19 @@ impl StateMachine {
     pub fn dry_run(&self, slot: u16, now_ms: u64) -> DryRun<'_> {
         let mut copies = Store::new();
         copies.tell_time(now_ms.max(self.store.now_ms()));
-        if let Some(ahead) = self.store.get(AHEAD_KEY) {
-            copies.put(AHEAD_KEY, ahead, 0);
-        }
-        let (seen, pre_images, absolute, writes) = Default::default();
+        copies.copy_key(AHEAD_KEY, &self.store);
         DryRun {
             machine: self,
             copies,
-            seen,
-            pre_images,
-            absolute,
-            writes,
-            value_bytes: 0,
+            budget: Budget::whole(),
+            seen: BTreeMap::new(),
+            absolute_ms: BTreeSet::new(),
+            script: ScriptEffect::default(),
+            writes: Vec::new(),
+            logged_bytes: 0,
+            work_bytes: 0,
             slot,
             changes: 0,
-            written_bytes: 0,
         }
     }
 }
@@ -88,112 +108,200 @@ impl DryRun<'_> {
         }
     }
 
+    /// The error of a limit that the present script has reached. The script must fail then, even if it has caught the error.
+    pub(crate) fn reached_limit(&self) -> Option<&str> {
+        self.script.limit.as_ref().map(|limit| limit.0.as_str())
+    }
+
+    /// Logs the present script as values. Only these show a full node whether the script adds bytes.
+    pub(crate) fn log_values(&mut self) {
+        self.script.needs_values = true;
+    }
+
+    fn note_limit(&mut self, text: &'static str) -> &'static str {
+        self.script.limit.get_or_insert_with(|| LimitReached(text.into()));
+        text
+    }
+
     fn carry_out(&mut self, text: &[u8], out: &mut Vec<u8>) -> Result<(), &'static str> {
-        let Some((command, _)) = commands::parse(text) else {
+        let Some((command, words)) = commands::parse(text) else {
             return Err("ERR unknown command, or wrong number of arguments, in a script");
         };
         if command.is_about_group() || command.verb == Verb::Watch {
             return Err("ERR This Redis command is not allowed from script");
         }
-        let limits = &self.machine.wire_limits;
-        let is_option = |word: &[u8]| word.eq_ignore_ascii_case(b"EXAT") || word.eq_ignore_ascii_case(b"PXAT");
-        let names_time = matches!(command.verb, Verb::ExpireAt | Verb::PExpireAt)
-            || strings(text).into_iter().flatten().skip(2).any(is_option);
-        for key in commands::keys(text) {
-            if slots::slot(key) != self.slot {
-                return Err("ERR Script attempted to access a non local key in a cluster node");
-            }
-            if key.is_empty() || key.len() > limits.key_bytes_max || key.starts_with(RESERVED) {
-                return Err("ERR a script used a key that no client can use");
-            }
-            if !self.seen.contains_key(key) {
-                if let Some(item) = self.machine.store.item(key) {
-                    self.copies.set(key, item.content(), self.machine.store.version(key));
-                }
-                // A key that is due has no version: the log gets the time before it gets this request.
-                self.seen.insert(key.to_vec(), self.copies.version(key));
-            }
-            self.absolute.extend(names_time.then(|| key.to_vec()));
-            let pre_image = self.pre_images.entry(key.to_vec()).or_default();
-            if !command.reads() && pre_image.is_none() {
-                let content = self.copies.item(key).map_or(Content::lasting(&[]), |item| item.content());
-                let (value, version) = (content.value.to_vec(), self.copies.version(key));
-                *pre_image = Some(PreImage { value, expires_ms: content.expires_ms, version });
-            }
+        let value_bytes_max = self.machine.wire_limits.value_bytes_max;
+        commands::keys(text).try_for_each(|key| self.touch(key))?;
+        let has_long_word = words.clone().any(|word| word.len() > value_bytes_max);
+        if has_long_word && matches!(command.verb, Verb::MSet | Verb::MSetNx | Verb::SetNx) {
+            return Err(self.note_limit("ERR string exceeds maximum allowed size (proto-max-bulk-len)"));
         }
+        let may_be_gone = commands::keys(text).any(|key| self.absolute_expiry(key).is_some());
+        let changes_before = self.script.undo.changes;
         self.changes += 1;
         let mut keys = Keyspace {
             store: &mut self.copies,
-            recent: &mut None,
+            recent: None,
+            budget: &self.budget,
+            undo: Some(&mut self.script.undo),
             version: CHANGED | self.machine.last_applied() << 20 | self.changes, // seeds random choices
-            value_bytes_max: limits.value_bytes_max,
+            value_bytes_max,
             reply_bytes_max: self.machine.answer_bytes_max,
-            write_bytes_left: limits.value_bytes_max,
-            written_bytes: &mut self.written_bytes,
+            written_bytes: 0,
+            unrecorded: BTreeSet::new(),
         };
         let mut replied = Vec::new();
-        carried::write(&mut keys, text, &mut replied);
+        if let Err(limit) = carried::write(&mut keys, text, &mut replied) {
+            self.script.limit.get_or_insert(limit);
+        }
+        self.script.work_bytes += self.budget.take_spent();
+        if self.script.undo.changes > changes_before {
+            self.script.needs_values |= may_be_gone || has_long_word;
+            self.script.command_bytes += text.len() + replied.len();
+            self.record(command.verb, &words.collect::<Vec<_>>(), &replied);
+        }
         reply::translated(out, &replied, Version::Two);
         Ok(())
     }
 
-    /// The keys that the present script has changed.
-    fn changed(&self) -> impl Iterator<Item = &Vec<u8>> {
-        let versions = self.pre_images.iter().filter_map(|(key, image)| Some((key, image.as_ref()?.version)));
-        versions.filter(|(key, version)| self.copies.version(key) != *version).map(|(key, _)| key)
+    /// Checks a key, and copies it at its first use.
+    fn touch(&mut self, key: &[u8]) -> Result<(), &'static str> {
+        if slots::slot(key) != self.slot {
+            return Err("ERR Script attempted to access a non local key in a cluster node");
+        }
+        if key.is_empty() || key.len() > self.machine.wire_limits.key_bytes_max || key.starts_with(RESERVED) {
+            return Err(self.note_limit("ERR a script used a key that no client can use"));
+        }
+        if !self.seen.contains_key(key) {
+            self.copies.copy_key(key, &self.machine.store);
+            // A key that is due has no version: the log gets the time before it gets this request.
+            self.seen.insert(key.to_vec(), self.copies.version(key));
+        }
+        if !self.script.pre_images.contains_key(key) {
+            let pre_image = PreImage { expires_ms: self.expiry(key), version: self.copies.version(key) };
+            self.script.pre_images.insert(key.to_vec(), pre_image);
+        }
+        Ok(())
     }
 
-    /// The operations that the present script would need in a request of its own, and their bytes.
+    fn expiry(&self, key: &[u8]) -> Option<u64> {
+        self.copies.item(key)?.expires_ms()
+    }
+
+    /// The expiry time of a key, if a script has named it as an absolute one.
+    fn absolute_expiry(&self, key: &[u8]) -> Option<u64> {
+        self.expiry(key).filter(|expires_ms| self.absolute_ms.contains(&(key.to_vec(), *expires_ms)))
+    }
+
+    /// Records a command that has changed something, in a form whose effect depends neither on chance nor on the time.
+    fn record(&mut self, verb: Verb, words: &[&[u8]], replied: &[u8]) {
+        let key = words[1];
+        let is_absolute = |word: &&[u8]| word.eq_ignore_ascii_case(b"EXAT") || word.eq_ignore_ascii_case(b"PXAT");
+        let names_time = match verb {
+            Verb::ExpireAt | Verb::PExpireAt => true,
+            Verb::Set | Verb::GetEx => words[2..].iter().any(is_absolute),
+            _ => false,
+        };
+        if names_time {
+            self.absolute_ms.extend(self.expiry(key).map(|expires_ms| (key.to_vec(), expires_ms)));
+        } else if matches!(verb, Verb::Copy | Verb::Rename | Verb::RenameNx)
+            && let Some(expires_ms) = self.expiry(words[2])
+            && self.absolute_ms.contains(&(key.to_vec(), expires_ms))
+        {
+            self.absolute_ms.insert((words[2].to_vec(), expires_ms));
+        }
+        let command = match verb {
+            _ if names_time && self.copies.get(key).is_none() => Operation::command(&[b"DEL", key]),
+            // The option NX, XX, GT or LT is dropped: its condition held when the script ran.
+            Verb::Expire | Verb::ExpireAt | Verb::PExpire | Verb::PExpireAt => Operation::command(&words[..3]),
+            Verb::SPop => {
+                let popped = popped_members(replied);
+                let mut removal = vec![b"SREM", key];
+                removal.extend(popped.iter().map(Vec::as_slice));
+                self.script.needs_values |= removal.len() > ARGUMENTS_MAX;
+                Operation::command(&removal)
+            }
+            _ => Operation::command(words),
+        };
+        self.script.commands.push(command);
+    }
+
+    /// The keys that the present script has changed.
+    fn changed(&self) -> impl Iterator<Item = &Vec<u8>> {
+        let pre_images = self.script.pre_images.iter();
+        pre_images.filter(|(key, before)| self.copies.version(key) != before.version).map(|(key, _)| key)
+    }
+
+    /// The bytes of the values that the present script has changed.
+    fn value_bytes(&self) -> usize {
+        self.changed().map(|key| self.copies.get(key).map_or(0, <[u8]>::len)).sum()
+    }
+
+    /// Whether the present script is logged as commands. Together with those before it, they must be sure to fit a request.
+    fn logs_commands(&self) -> bool {
+        let script = &self.script;
+        let operations = self.seen.len() + self.writes.len() + script.commands.len();
+        !script.needs_values
+            && self.value_bytes() > script.command_bytes.max(SHORT_VALUES_BYTES)
+            && operations <= self.machine.wire_limits.operations_max
+            && self.work_bytes + script.work_bytes <= WORK_BYTES_MAX / 2
+            && self.machine.next_command_rules() == CommandRules::Whole
+    }
+
+    /// What the present script counts against the limits of its user: the keys that it used and changed, and their bytes.
     pub(crate) fn cost(&self) -> (usize, usize) {
-        let checks = self.pre_images.keys().map(Vec::len);
-        let writes = self.changed().map(|key| key.len() + self.copies.get(key).map_or(0, <[u8]>::len));
-        checks.chain(writes).fold((0, 0), |(count, sum), bytes| (count + 1, sum + bytes))
+        let key_lengths: Vec<usize> = self.script.pre_images.keys().chain(self.changed()).map(Vec::len).collect();
+        let logged_bytes = if self.logs_commands() { self.script.command_bytes } else { self.value_bytes() };
+        (key_lengths.len(), key_lengths.iter().sum::<usize>() + logged_bytes)
     }
 
     /// Takes back the changes of the present script.
     pub(crate) fn undo(&mut self) {
-        for (key, pre_image) in &mut self.pre_images {
-            _ = match pre_image.take() {
-                None => false,
-                Some(PreImage { version: 0, .. }) => self.copies.delete(key),
-                Some(PreImage { value, expires_ms, version }) => {
-                    self.copies.set(key, Content { value: &value, expires_ms }, version)
-                }
-            };
-        }
+        self.script.undo.roll_back(&mut self.copies);
+        self.script.commands.clear();
     }
 
-    /// Ends the present script, and keeps its changes. They stay apart from those of the next one, for watches.
+    /// Ends the present script, and keeps its changes.
     pub(crate) fn keep(&mut self) {
-        let (mut writes, mut value_bytes) = (std::mem::take(&mut self.writes), self.value_bytes);
-        for key in self.changed() {
-            let Some(Content { value, expires_ms }) = self.copies.item(key).map(|item| item.content()) else {
-                writes.push(Operation::command(&[b"DEL", key]));
-                continue;
-            };
-            value_bytes += value.len();
-            let set_with = |option: &[u8], ms: u64| {
-                Operation::command(&[b"SET", key, value, option, ms.max(1).to_string().as_bytes()])
-            };
-            let before_ms = self.pre_images[key].as_ref().and_then(|before| before.expires_ms);
-            writes.push(match expires_ms {
-                None => Operation::command(&[b"SET", key, value]),
-                Some(_) if expires_ms == before_ms => Operation::command(&[b"SET", key, value, b"KEEPTTL"]),
-                Some(due_ms) if self.absolute.contains(key) => {
-                    set_with(b"PXAT", self.copies.offsets().to_clocks(due_ms))
-                }
-                Some(due_ms) => set_with(b"PX", due_ms - self.copies.now_ms()),
-            });
+        if self.logs_commands() {
+            self.logged_bytes += self.script.command_bytes;
+            self.work_bytes += self.script.work_bytes;
+            self.writes.append(&mut self.script.commands);
+        } else {
+            self.logged_bytes += self.value_bytes();
+            let mut writes = self.changed().map(|key| self.write_of(key)).collect();
+            self.writes.append(&mut writes);
         }
-        self.absolute.clear();
-        (self.writes, self.value_bytes) = (writes, value_bytes);
-        self.pre_images.clear();
+        self.script = ScriptEffect::default();
     }
 
-    /// Whether the request is so large that the next script should get another one.
+    /// The command that gives a changed key its present value and expiry time.
+    fn write_of(&self, key: &[u8]) -> Operation {
+        let Some(Content { value, expires_ms }) = self.copies.item(key).map(|item| item.content()) else {
+            return Operation::command(&[b"DEL", key]);
+        };
+        let set_with = |option: &[u8], ms: u64| {
+            Operation::command(&[b"SET", key, value, option, ms.max(1).to_string().as_bytes()])
+        };
+        match expires_ms {
+            None => Operation::command(&[b"SET", key, value]),
+            Some(due_ms) if self.absolute_expiry(key).is_some() => {
+                set_with(b"PXAT", self.copies.offsets().to_clocks(due_ms))
+            }
+            Some(_) if expires_ms == self.script.pre_images[key].expires_ms => {
+                Operation::command(&[b"SET", key, value, b"KEEPTTL"])
+            }
+            Some(due_ms) => set_with(b"PX", due_ms - self.copies.now_ms()),
+        }
+    }
+
+    /// Whether the next script should get another request: this one is large, or that script might have to log a large
+    /// value, because the key has an absolute expiry time.
     pub(crate) fn is_full(&self) -> bool {
         self.seen.len() + self.writes.len() >= self.machine.wire_limits.operations_max / 4
-            || self.value_bytes >= FULL_BYTES
+            || self.logged_bytes >= FULL_BYTES
+            || self.work_bytes >= WORK_BYTES_MAX / 4
+            || (self.work_bytes >= FULL_BYTES / 16 && !self.absolute_ms.is_empty())
     }
 
     /// The operations that reproduce the commands' effect, provided that no touched key has changed since. Empty if no
@@ -203,7 +311,7 @@ impl DryRun<'_> {
     /// They write more bytes, or use more keys, than one request may.
     pub fn finish(mut self) -> Result<Vec<Operation>, &'static str> {
         self.keep();
-        if self.value_bytes > self.machine.wire_limits.value_bytes_max.max(self.machine.answer_bytes_max) {
+        if self.logged_bytes > self.machine.wire_limits.value_bytes_max.max(self.machine.answer_bytes_max) {
             return Err("ERR not done: the script changes too many bytes at once");
         }
         if self.seen.len() + self.writes.len() > self.machine.wire_limits.operations_max {
@@ -214,6 +322,15 @@ impl DryRun<'_> {
         let checks = self.seen.into_iter().map(|(key, version)| Operation::Check { key, version });
         Ok(checks.chain(self.writes).collect())
     }
+}
+
+/// The members in the reply to `SPOP`.
+fn popped_members(replied: &[u8]) -> Vec<Vec<u8>> {
+    let values = match Value::parse(replied) {
+        Some(Value::List(values)) => values,
+        single => Vec::from_iter(single),
+    };
+    values.into_iter().filter_map(|value| if let Value::Bytes(member) = value { Some(member) } else { None }).collect()
 }
 
 #[cfg(test)]

@@ -60,6 +60,11 @@ impl StateMachine {
         self.store.defragment(cursor)
     }
 
+    /// Frees up to `count_max` indexes of collections, and returns how many. The next use of a collection builds its index again.
+    pub(crate) fn drop_indexes(&self, count_max: usize) -> usize {
+        self.store.drop_indexes(count_max)
+    }
+
     /// Whether the store was cleared and some of its old memory is not freed yet.
     #[inline]
     #[must_use]

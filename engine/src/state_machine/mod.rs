@@ -12,6 +12,7 @@
 //!                                                                        '---> reply(position, outcome) borrowing both
 //! ```
 
+mod command_request;
 mod commands;
 mod digest;
 mod dry_run;
@@ -32,13 +33,14 @@ use ringraft_net::wire::items::ItemRef;
 use ringraft_net::wire::{self, ArchivedRequest, OperationRef, OperationResultRef, OutcomeRef, Position, RequestClass};
 use ringraft_raft::{EntryId, GroupId, Index, Term};
 
-use self::commands::{Keyspace, KeyspaceView};
+pub(crate) use self::commands::{CommandRules, Forecast};
 pub use self::digest::StateDigest;
 pub use self::dry_run::DryRun;
 pub(crate) use self::growth::Growth;
 pub(crate) use self::offsets::Offsets;
 use self::prefetch::PrefetchWindow;
-pub(crate) use self::recent::{EncodedChange, Recent, changes, shared_bytes};
+pub(crate) use self::recent::{EncodedChange, changes, shared_bytes};
+use self::recent::{History, Recent};
 use self::session::{RequestPosition, SessionLookup, Sessions};
 #[doc(hidden)]
 pub use self::store::keys_walked;
@@ -68,6 +70,9 @@ pub const ACCESS_KEY: &[u8] = b"\0ringraft/access";
 /// A group whose time of the log differs from the clocks stores its [`Offsets`] under this key.
 pub(crate) const AHEAD_KEY: &[u8] = b"\0ringraft/ahead";
 
+/// A group stores under this key the term whose entries follow [`CommandRules::Whole`].
+pub(crate) const RULES_KEY: &[u8] = b"\0ringraft/rules";
+
 /// The keys of the cluster that stay when the others go.
 const LASTING_KEYS: [&[u8]; 3] = [TOPOLOGY_KEY, ACCESS_KEY, AHEAD_KEY];
 
@@ -76,10 +81,6 @@ pub type Applied<'a> = OutcomeRef<'a>;
 
 /// When a client whose session is full should try again.
 const WINDOW_RETRY_AFTER_US: u64 = 1_000;
-
-/// Once an entry's commands have written more than this, its remaining requests with commands are refused, because an
-/// entry is applied without yielding. Part of the log's format.
-const ENTRY_WRITTEN_BYTES_MAX: usize = 8 << 20;
 
 /// Why a committed entry cannot be applied. The node must stop, or it would diverge from the other replicas.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -118,8 +119,10 @@ pub struct StateMachine {
     recent: Option<Box<Recent>>,
     /// Bytes of values that commands wrote since the host last took this count.
     written_bytes: usize,
-    /// Bytes of values that the commands of the current entry wrote.
-    entry_written_bytes: usize,
+    /// The term of the entry that is being applied.
+    entry_term: Term,
+    /// Under [`CommandRules::Protocol9`], the bytes that the commands of that entry have read and written.
+    entry_bytes: usize,
 }
 
 impl StateMachine {
@@ -135,18 +138,20 @@ impl StateMachine {
             sessions: Sessions::new(&limits),
             recent: None,
             written_bytes: 0,
-            entry_written_bytes: 0,
+            entry_term: 0,
+            entry_bytes: 0,
         }
     }
 
     /// Keeps the latest changes from now on, in about `bytes_max` of memory.
     pub fn keep_recent(&mut self, bytes_max: usize) {
+        self.store.forget_earlier_values();
         self.recent = Some(Box::new(Recent::new(bytes_max, self.last_applied.index + 1)));
     }
 
     /// The latest changes, when they are kept.
-    pub(crate) fn recent(&mut self) -> Option<&mut Recent> {
-        self.recent.as_deref_mut()
+    pub(crate) fn history(&mut self) -> Option<History<'_>> {
+        Some(History { recent: self.recent.as_deref_mut()?, store: &mut self.store })
     }
 
     /// Index of the last applied entry.
@@ -228,10 +233,13 @@ impl StateMachine {
         mut reply: impl FnMut(Position, Applied<'_>),
     ) -> Result<(), ApplyError> {
         assert_eq!(index, self.last_applied.index + 1, "entries are applied one after the other");
-        if let Some(recent) = &mut self.recent {
-            recent.begin();
+        if let Some(mut history) = self.history() {
+            history.recent.begin();
+            history.trim();
         }
-        self.entry_written_bytes = 0;
+        self.entry_term = term;
+        self.entry_bytes = 0;
+        self.store.take_work(); // discard the work counted for reads
         let mut window = PrefetchWindow::of(payload);
         while window.advance() {
             if window.requests().len() > 1 {
@@ -241,8 +249,9 @@ impl StateMachine {
                 self.apply(index, position, request, &mut reply);
             }
         }
+        self.store.update_hashes();
         window.end()?;
-        self.written_bytes += self.entry_written_bytes;
+        self.written_bytes += self.store.take_work();
         self.last_applied = EntryId { term, index };
         Ok(())
     }
@@ -328,33 +337,14 @@ impl StateMachine {
         request: &ArchivedRequest,
         done: impl FnOnce(&mut Sessions, Applied<'_>),
     ) {
-        let Self { store, sessions, recent, .. } = self;
         if request.has_commands() {
-            if self.entry_written_bytes > ENTRY_WRITTEN_BYTES_MAX {
-                return done(sessions, OutcomeRef::Overloaded { retry_after_us: WINDOW_RETRY_AFTER_US });
-            }
-            let (value_bytes_max, reply_bytes_max) = (self.wire_limits.value_bytes_max, self.answer_bytes_max);
-            let mut keys = Keyspace {
-                store,
-                recent,
-                version: place.as_u64(),
-                value_bytes_max,
-                reply_bytes_max,
-                write_bytes_left: value_bytes_max.max(reply_bytes_max),
-                written_bytes: &mut self.entry_written_bytes,
+            let Some(results) = self.apply_commands(request, place.as_u64()) else {
+                return done(&mut self.sessions, OutcomeRef::Overloaded { retry_after_us: WINDOW_RETRY_AFTER_US });
             };
-            keys.store.take_work(); // discard the work counted for reads
-            keys.store.seed_choices(place.as_u64());
-            let results = transaction::carry_out(&mut keys, request);
-            *keys.written_bytes += keys.store.take_work();
-            // Replies do not count towards the limit of an entry, because that limit is part of the log's format.
-            let replies = results
-                .iter()
-                .map(|result| if let wire::OperationResult::Reply(reply) = result { reply.len() } else { 0 });
-            self.written_bytes += replies.sum::<usize>();
             let results: Vec<_> = results.iter().map(wire::OperationResult::as_result_ref).collect();
-            return done(sessions, OutcomeRef::Done(&results));
+            return done(&mut self.sessions, OutcomeRef::Done(&results));
         }
+        let Self { store, sessions, recent, .. } = self;
         let mut operations = request.operations();
         if operations.len() == 1
             && let Some(operation) = operations.next()
@@ -445,13 +435,13 @@ impl StateMachine {
     /// Estimates from the current state how many bytes the commands of a request will write or return.
     #[must_use]
     pub fn cost(&self, request: &ArchivedRequest) -> usize {
-        request.operations().map(|operation| self.cost_of(&operation)).sum()
+        Forecast::default().add_commands(request, self)
     }
 
     /// The same for one operation. It is 0 unless that is a command.
     #[inline]
     pub(crate) fn cost_of(&self, operation: &OperationRef<'_>) -> usize {
-        commands::cost(&self.store, operation)
+        Forecast::default().add_command(operation, self)
     }
 
     /// Answers a request of gets, read commands or a range from the current state. `now_ms` is the wall-clock time,
@@ -477,10 +467,7 @@ impl StateMachine {
         }
         if request.has_commands() {
             self.store.take_work();
-            let now_ms = now_ms.max(self.store.now_ms());
-            let view =
-                KeyspaceView { store: &self.store, now_ms, reply_bytes_max: self.answer_bytes_max, is_logged: false };
-            let results = transaction::read_commands(view, request);
+            let results = self.read_commands(request, now_ms.max(self.store.now_ms()));
             let results: Vec<_> = results.iter().map(wire::OperationResult::as_result_ref).collect();
             return reply(OutcomeRef::Done(&results));
         }

@@ -6,7 +6,7 @@ mod sound;
 use ringraft_mutants::internal::{Mutant, is_active};
 use ringraft_net::wire::ArchivedRequest;
 
-use crate::state_machine::commands::{Keyspace, Once};
+use crate::state_machine::commands::{CommandRules, Keyspace, Once};
 use crate::state_machine::session::Sessions;
 use crate::state_machine::store::Store;
 use crate::state_machine::{LoadProblem, SnapshotHead, StateMachine};
@@ -17,6 +17,10 @@ pub(super) fn session_of(request: &ArchivedRequest) -> Option<u64> {
 
 pub(super) fn answer_of_repeated_write(once: Option<&Once<'_>>, keys: &Keyspace<'_>) -> Option<Vec<u8>> {
     if is_active(Mutant::NamedDoneAgain) { None } else { sound::answer_of_repeated_write(once, keys) }
+}
+
+pub(super) fn is_refused_whole(rules: CommandRules, command_count: usize) -> bool {
+    !is_active(Mutant::HalfTransaction) && sound::is_refused_whole(rules, command_count)
 }
 
 pub(super) fn begin_snapshot(machine: &mut StateMachine) -> SnapshotHead {

@@ -1,6 +1,6 @@
 //! The latest changes of a group: the news for running watches, and the history for those that begin in the past.
 //!
-//! Data path: one copy of key and value per change.
+//! Data path: one copy of key and value per change, except for large collections (`large`).
 //! Invariants: changes are kept in the order they were made; every replica records the same changes of an entry, since
 //! they follow from the log alone; news stay until they are taken; the two generations take at most `bytes_max`, plus
 //! what two turns apply.
@@ -12,11 +12,17 @@
 //! ```
 //! A change is an item of `ringraft_net::wire::items`. This module knows nothing of watchers.
 
+mod large;
 mod older;
+
+use std::collections::VecDeque;
+use std::ops::Range;
 
 use ringraft_net::wire::items::{self, ItemRef};
 use ringraft_raft::Index;
 
+pub(crate) use self::large::History;
+use self::large::LargeChange;
 use self::older::Older;
 pub(crate) use self::older::{EncodedChange, changes, shared_bytes};
 
@@ -35,6 +41,11 @@ pub(crate) struct Recent {
     current: Vec<u8>,
     /// Where the news begin in `current`; `None` if nobody takes them.
     news_at: Option<usize>,
+    large: VecDeque<LargeChange>,
+    /// The size of all changes so far, large ones included.
+    noted_bytes: usize,
+    /// `noted_bytes` when the news were last taken.
+    taken_bytes: usize,
 }
 
 impl Recent {
@@ -42,7 +53,17 @@ impl Recent {
     pub(super) fn new(bytes_max: usize, next: Index) -> Self {
         let generation_bytes = (bytes_max / 2).max(1);
         let older = Older::new(generation_bytes / 2, next);
-        Self { generation_bytes, older, previous: Vec::new(), absorbed_bytes: 0, current: Vec::new(), news_at: None }
+        Self {
+            generation_bytes,
+            older,
+            previous: Vec::new(),
+            absorbed_bytes: 0,
+            current: Vec::new(),
+            news_at: None,
+            large: VecDeque::new(),
+            noted_bytes: 0,
+            taken_bytes: 0,
+        }
     }
 
     /// The history always has at least this many bytes of the latest changes.
@@ -82,18 +103,32 @@ impl Recent {
     /// A key was set or removed.
     #[inline]
     pub(super) fn note(&mut self, item: &ItemRef<'_>) {
+        let before = self.current.len();
         items::push(&mut self.current, item);
+        self.noted_bytes += self.current.len() - before;
     }
 
-    /// Starts or stops to keep later changes for [`Self::take_news`].
+    /// The end of the changes so far, for [`Self::roll_back`] within the same request.
+    pub(super) fn mark(&self) -> usize {
+        self.current.len()
+    }
+
+    /// Takes back the changes that were noted after `mark`.
+    pub(super) fn roll_back(&mut self, mark: usize) {
+        self.noted_bytes -= self.current.len() - mark;
+        self.current.truncate(mark);
+    }
+
+    /// Starts or stops to keep later changes for [`History::take_news`].
     pub(crate) fn keep_news(&mut self, keeps: bool) {
         self.news_at = keeps.then_some(self.current.len());
+        self.taken_bytes = self.noted_bytes;
     }
 
-    /// The changes since the last call, or since all keys were removed.
-    pub(crate) fn take_news(&mut self) -> &[u8] {
+    /// The span of `current` that is new since the last call.
+    fn take_ring_news(&mut self) -> Range<usize> {
         let end = self.current.len();
-        &self.current[self.news_at.replace(end).unwrap_or(end)..]
+        self.news_at.replace(end).unwrap_or(end)..end
     }
 
     /// The first entry from which on all changes of keys with this prefix are kept.
@@ -101,8 +136,8 @@ impl Recent {
         self.older.first_index(prefix)
     }
 
-    /// The changes of keys with this prefix from entry `from` on, as far as they are kept.
-    pub(crate) fn since(&self, from: Index, prefix: &[u8]) -> impl Iterator<Item = EncodedChange<'_>> {
+    /// The changes of keys with this prefix from entry `from` on, as far as they are kept, without large ones.
+    fn since(&self, from: Index, prefix: &[u8]) -> impl Iterator<Item = EncodedChange<'_>> {
         let previous = changes(&self.previous[self.absorbed_bytes..]);
         let all = self.older.changes_near(prefix).chain(previous).chain(changes(&self.current));
         all.filter(move |change| change.index >= from && change.key.starts_with(prefix))
@@ -118,6 +153,11 @@ mod tests {
 
     fn note(recent: &mut Recent, index: Index, key: &[u8], value_bytes: usize) {
         recent.note(&ItemRef { key, value: Some(&vec![1; value_bytes]), version: version_at(index, 0) });
+    }
+
+    fn take_news(recent: &mut Recent) -> &[u8] {
+        let span = recent.take_ring_news();
+        &recent.current[span]
     }
 
     fn since(recent: &Recent, from: Index, prefix: &[u8]) -> Vec<(Index, Vec<u8>)> {
@@ -141,7 +181,7 @@ mod tests {
                     all.push((index, key.clone()));
                 }
                 if index % turn == 0 || index == entries.len() as Index {
-                    news.extend(changes(recent.take_news()).map(|change| (change.index, change.key.to_vec())));
+                    news.extend(changes(take_news(&mut recent)).map(|change| (change.index, change.key.to_vec())));
                 }
                 let turn_bytes = turn as usize * 6 * (items::ITEM_HEADER_BYTES + 66);
                 prop_assert!(recent.previous.len() + recent.current.len() <= bytes_max + 2 + 2 * turn_bytes);
@@ -198,6 +238,6 @@ mod tests {
         recent.forget(6);
         note(&mut recent, 6, b"key", 1);
         assert_eq!((recent.first_index(b"other"), since(&recent, 7, b"")), (7, vec![]));
-        assert_eq!(changes(recent.take_news()).map(|change| change.index).collect::<Vec<_>>(), [6]);
+        assert_eq!(changes(take_news(&mut recent)).map(|change| change.index).collect::<Vec<_>>(), [6]);
     }
 }

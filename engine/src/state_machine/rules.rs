@@ -1,8 +1,8 @@
-//! The rules of repeated requests and of snapshots, one function each. `planted.rs` breaks them for the simulator.
+//! The rules of requests and of snapshots, one function each. `planted.rs` breaks them for the simulator.
 
 use ringraft_net::wire::ArchivedRequest;
 
-use crate::state_machine::commands::{Keyspace, Once};
+use crate::state_machine::commands::{CommandRules, Keyspace, Once};
 use crate::state_machine::session::Sessions;
 use crate::state_machine::store::Store;
 use crate::state_machine::{LoadProblem, SnapshotHead, StateMachine};
@@ -18,6 +18,12 @@ pub(super) fn session_of(request: &ArchivedRequest) -> Option<u64> {
 #[inline]
 pub(super) fn answer_of_repeated_write(once: Option<&Once<'_>>, keys: &Keyspace<'_>) -> Option<Vec<u8>> {
     keys.store.get(&once?.key).map(<[u8]>::to_vec)
+}
+
+/// A limit that one of several commands reaches takes back the commands before it, and skips those behind it.
+#[inline]
+pub(super) fn is_refused_whole(rules: CommandRules, command_count: usize) -> bool {
+    rules == CommandRules::Whole && command_count > 1
 }
 
 /// A snapshot copies sessions and keys as of one entry, and its head claims exactly that entry (etcd #13766).

@@ -10,29 +10,38 @@
 mod clear;
 mod copy;
 mod defragment;
+mod earlier;
 mod expiry;
 mod item;
 mod leaves;
+mod members;
 mod memory;
 mod order;
 #[cfg_attr(feature = "mutants", path = "store/planted.rs")]
 mod rules;
 mod scan;
+mod splice;
 mod table;
 mod work;
 
-use std::ops::Range;
+use std::collections::BTreeSet;
+
+use ringraft_net::redis::collection::Kind;
 
 pub(crate) use self::clear::Leftovers;
 use self::clear::Remains;
 pub(crate) use self::defragment::DefragmentCursor;
+use self::earlier::EarlierValues;
 use self::expiry::Due;
 pub(crate) use self::expiry::REMOVAL_BYTES;
 pub(super) use self::expiry::{REMOVED_BYTES_MAX, REMOVED_MAX};
 use self::item::key_hash;
 pub(super) use self::item::{Item, record_hash};
+use self::members::MemberIndexes;
+pub(super) use self::members::{EMPTY_BYTES, INDEXED_BYTES_MIN, Members};
 use self::order::KeyOrder;
 pub(super) use self::order::Listing;
+pub(super) use self::splice::Splice;
 pub(super) use self::table::POSITION_BITS;
 use self::table::Table;
 use self::work::WorkMeter;
@@ -52,6 +61,11 @@ const MOVE_BYTES: u64 = 256;
 
 /// A key's share of the nodes of a B-tree, in bytes.
 const TREE_KEY_BYTES: u64 = 40;
+
+/// A larger item that changes in place is hashed once per entry, not once per change.
+const HASHED_AT_ONCE_BYTES_MAX: usize = 2 << 10;
+/// Hashing is this many times as fast as the work that a byte stands for.
+const HASH_SPEED: usize = 16;
 
 /// The size of a stored expiry time.
 const TIME_BYTES: usize = size_of::<u64>();
@@ -73,26 +87,6 @@ impl<'a> Content<'a> {
     #[inline]
     pub(super) fn lasting(value: &'a [u8]) -> Self {
         Self { value, expires_ms: None }
-    }
-}
-
-/// Bytes that take the place of a span of a value.
-#[derive(Debug)]
-pub(super) struct Splice {
-    pub(super) span: Range<usize>,
-    pub(super) bytes: Vec<u8>,
-}
-
-impl Splice {
-    /// Appends `value` with these splices, which are in order and do not overlap.
-    pub(super) fn apply(splices: &[Self], value: &[u8], out: &mut Vec<u8>) {
-        let mut copied = 0;
-        for Self { span, bytes } in splices {
-            out.extend_from_slice(&value[copied..span.start]);
-            out.extend_from_slice(bytes);
-            copied = span.end;
-        }
-        out.extend_from_slice(&value[copied..]);
     }
 }
 
@@ -128,6 +122,10 @@ pub(super) struct Store {
     copied_from: Option<Box<Remains>>,
     pub(super) leftovers: Leftovers,
     work: WorkMeter,
+    indexes: MemberIndexes,
+    earlier: EarlierValues,
+    /// The keys whose items may have outdated hashes, until [`Self::update_hashes`].
+    unhashed: BTreeSet<Box<[u8]>>,
 }
 
 impl Store {
@@ -147,12 +145,29 @@ impl Store {
             copied_from: None,
             leftovers: Leftovers::default(),
             work: WorkMeter::default(),
+            indexes: MemberIndexes::default(),
+            earlier: EarlierValues::default(),
+            unhashed: BTreeSet::new(),
         }
     }
 
     /// XOR of the items' hashes.
     pub(super) fn hash(&self) -> u64 {
+        debug_assert!(self.unhashed.is_empty(), "the hashes are up to date");
         self.hash
+    }
+
+    /// Hashes the large items that have changed in place.
+    #[inline]
+    pub(super) fn update_hashes(&mut self) {
+        while let Some(key) = self.unhashed.pop_first() {
+            let Some(item) = self.table.find_mut(key_hash(&key), |item| item.key() == &*key) else { continue };
+            self.hash ^= item.hash();
+            item.update_hash();
+            self.hash ^= item.hash();
+            let bytes = item.body().len();
+            self.count_work(bytes / HASH_SPEED);
+        }
     }
 
     /// The number of keys, including expired ones that are not removed yet.
@@ -226,6 +241,10 @@ impl Store {
             if let Some(copying) = &mut self.copying {
                 rules::keep_pre_image(copying, item);
             }
+            if Kind::of(item.value()).is_some() {
+                self.indexes.remove(key);
+                self.earlier.before_replace(key, item.value());
+            }
             let had_value = !item.is_due(self.now_ms);
             self.due.replace(key, item.expires_ms(), content.expires_ms);
             self.hash ^= item.hash();
@@ -246,8 +265,12 @@ impl Store {
         self.change(key, |item| item.set_expiry(expires_ms, version));
     }
 
-    /// Changes spans of an existing key's value, which has `value_bytes` afterwards, and its version.
-    pub(super) fn splice(&mut self, key: &[u8], splices: &[Splice], value_bytes: usize, version: u64) {
+    /// Replaces whole members of a [regular](Members::is_regular) collection, which must stay regular, and sets its version.
+    pub(super) fn splice(&mut self, key: &[u8], splices: &[Splice], version: u64) {
+        let Some(item) = self.table.find(key_hash(key), |item| item.key() == key) else { return };
+        let value_bytes = Splice::length_after(splices, item.value().len());
+        self.earlier.before_splice(key, item.value(), splices);
+        self.indexes.follow(key, splices, value_bytes);
         self.change(key, |item| item.splice(splices, value_bytes, version));
     }
 
@@ -261,6 +284,11 @@ impl Store {
         self.bytes -= item.body().len() as u64;
         self.items_bytes -= item.memory_bytes();
         change(item);
+        if item.body().len() <= HASHED_AT_ONCE_BYTES_MAX {
+            item.update_hash();
+        } else if !self.unhashed.contains(key) {
+            self.unhashed.insert(key.into());
+        }
         self.due.replace(key, expired_ms, item.expires_ms());
         self.hash ^= item.hash();
         self.bytes += item.body().len() as u64;
@@ -290,6 +318,10 @@ impl Store {
             rules::keep_pre_image(copying, &mut item);
         }
         self.order.remove(key);
+        if Kind::of(item.value()).is_some() {
+            self.indexes.remove(key);
+            self.earlier.before_replace(key, item.value());
+        }
         self.hash ^= item.hash();
         self.bytes -= item.body().len() as u64;
         self.items_bytes -= item.memory_bytes();
@@ -321,8 +353,9 @@ impl Store {
         self.table.insert(item);
     }
 
-    /// The hash computed anew from every item; equals [`Store::hash`].
+    /// The hash computed anew from every item; equals [`Store::hash`]. It checks the indexes of collections too.
     pub(super) fn recompute_hash(&self) -> u64 {
+        self.assert_indexes();
         let items = self.table.iter();
         items.fold(0, |hash, item| hash ^ item.compute_hash())
     }

@@ -8,7 +8,9 @@ use ringraft_net::wire::{Operation, OperationResult, Outcome, Reply, Request, vi
 use super::*;
 use crate::payload;
 
+mod random_commands;
 mod snapshot;
+mod whole_requests;
 
 fn put(key: &str, value: &str) -> Operation {
     Operation::Put { key: key.into(), value: value.into() }
@@ -158,8 +160,7 @@ fn what_changed_is_kept_for_those_who_watch_and_nothing_else() {
     ] {
         one(&mut machine, request);
     }
-    let recent = machine.recent().unwrap();
-    let bytes: Vec<u8> = recent.since(1, b"").flat_map(|change| change.bytes).copied().collect();
+    let bytes = machine.history().unwrap().since(1, b"");
     let text = |item: &ItemRef<'_>| {
         let (key, value) =
             (item.key.escape_ascii(), item.value.map_or(String::from("-"), |value| value.escape_ascii().to_string()));

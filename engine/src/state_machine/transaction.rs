@@ -4,15 +4,13 @@
 //! or version than it expects, or the results do not fit in an answer, the store is as it was before the request. Undo
 //! data is kept only for requests that can fail (those with a comparison or a get).
 //!
-//! A request with commands may otherwise contain only checks. These come first, so there is nothing to undo.
+//! Requests with commands are in `command_request.rs`.
 //!
 //! After a failed comparison the answer has `Compared {swapped: false, current}` at its position, with the value it
 //! saw, or `ComparedVersion` with the version, and `NotApplied` at all others.
 
 use ringraft_net::wire::{ArchivedRequest, OperationRef, OperationResult, OperationResultRef};
 
-use super::commands::{self, Keyspace, KeyspaceView, Once};
-use super::rules;
 use super::store::{Item, Store};
 
 /// Why a request of several operations had no effect and has no results.
@@ -151,64 +149,6 @@ fn set<'a>(store: &mut Store, key: &'a [u8], value: &[u8], version: u64, undo: &
     undo.push(Undo { key, previous });
     store.put(key, value, version);
     replaced
-}
-
-/// Executes the commands of a request if all its version checks pass.
-pub(super) fn carry_out(keys: &mut Keyspace<'_>, request: &ArchivedRequest) -> Vec<OperationResult> {
-    let count = request.operations().len();
-    let mut results = Vec::with_capacity(count);
-    let once = Once::of(request);
-    if let Some(answer) = rules::answer_of_repeated_write(once.as_ref(), keys) {
-        results.resize(count - 1, OperationResult::NotApplied);
-        results.push(OperationResult::Reply(answer));
-        return results;
-    }
-    let (bytes_max, before) = (keys.reply_bytes_max, keys.store.hash());
-    for operation in request.operations() {
-        match operation {
-            OperationRef::Check { key, version: expected } => {
-                let version = keys.store.version(key);
-                let result = OperationResult::ComparedVersion { swapped: version == expected, version };
-                if version != expected {
-                    let at = results.len();
-                    results = vec![OperationResult::NotApplied; count];
-                    results[at] = result;
-                    return results;
-                }
-                results.push(result);
-            }
-            OperationRef::Command { .. } if results.len() + 1 == count && once.is_some() => {
-                if keys.store.hash() != before {
-                    once.iter().for_each(|once| once.keep(keys, &results));
-                }
-                results.push(OperationResult::Reply(b"_\r\n".to_vec()));
-            }
-            OperationRef::Command { text, .. } => {
-                let mut reply = Vec::new();
-                commands::write(keys, text, &mut reply);
-                keys.reply_bytes_max = keys.reply_bytes_max.saturating_sub(reply.len());
-                results.push(OperationResult::Reply(reply));
-            }
-            _ => unreachable!("validated: beside commands there are only checks"),
-        }
-    }
-    keys.reply_bytes_max = bytes_max;
-    results
-}
-
-/// Answers commands that change nothing.
-pub(super) fn read_commands(mut view: KeyspaceView<'_>, request: &ArchivedRequest) -> Vec<OperationResult> {
-    let texts = request.operations().filter_map(|operation| match operation {
-        OperationRef::Command { text, .. } => Some(text),
-        _ => None,
-    });
-    let answer = |text| {
-        let mut reply = Vec::new();
-        commands::read(view, text, &mut reply);
-        view.reply_bytes_max = view.reply_bytes_max.saturating_sub(reply.len());
-        OperationResult::Reply(reply)
-    };
-    texts.map(answer).collect()
 }
 
 /// Reads every key of a request of gets.

@@ -28,7 +28,7 @@ pub enum Answer {
     Count,
     /// The reply that the replica has already encoded.
     Reply,
-    /// The replies to all commands of a transaction, or null if a version check failed.
+    /// The replies to all commands of a transaction, or null if a version check failed, or one error if a limit refused it.
     Transaction,
 }
 
@@ -57,6 +57,11 @@ impl Answer {
             Self::Count => reply::integer(out, results.iter().filter(|result| had_value(result)).count() as i64),
             Self::Reply => replies(results).for_each(|text| reply::translated(out, text, version)),
             Self::Transaction if !took_effect(results) => reply::null_array(out, version),
+            Self::Transaction
+                if let Some(refusal) = replies(results).next().filter(|text| text.starts_with(b"-EXECABORT")) =>
+            {
+                out.extend_from_slice(refusal)
+            }
             Self::Transaction => {
                 reply::array(out, replies(results).count());
                 replies(results).for_each(|text| reply::translated(out, text, version));

@@ -142,7 +142,7 @@ pub fn validate_request(request: &ArchivedRequest, limits: &Limits) -> Result<Re
     }
 }
 
-/// Commands may only be combined with version checks that precede them, so no rollback is ever needed.
+/// Commands may only be combined with version checks that precede them.
 #[cold]
 fn validate_commands(request: &ArchivedRequest) -> Result<(), RequestError> {
     let mut has_command = false;

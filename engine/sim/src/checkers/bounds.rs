@@ -21,8 +21,12 @@ impl ShardBounds {
         let append = plan.wal.record_bytes_max + plan.consensus.append_bytes_max as usize;
         let frame = append.max(plan.snapshots.chunk_bytes.get()) + 4_096;
         Self {
-            // The cluster's own writes of the topology, the time and the users come on top of client requests.
-            proposals_max: plan.proposals_max + 2 + usize::from(plan.users),
+            // The cluster's own writes of the topology, the time, the users and the rules of commands come on top of
+            // client requests.
+            proposals_max: plan.proposals_max
+                + 2
+                + usize::from(plan.users)
+                + usize::from(plan.commands_per_million > 0 || plan.flushes),
             peer_bytes_max: plan.peer_queue_bytes_max.max(frame),
             // Reads wait at the bound. The short replies to writes may fill the buffer to twice the bound.
             reply_bytes_max: 2 * (plan.reply_bytes_max + plan.limits.request_bytes_max as usize),

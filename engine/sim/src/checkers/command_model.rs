@@ -11,6 +11,9 @@ use ringraft_raft::Index;
 
 use super::Violation;
 
+/// Stands for any error.
+const REFUSED: Value = Value::Error(String::new());
+
 /// A value written to a key, and the entry that wrote it.
 #[derive(Clone, Debug)]
 pub(super) struct CommandWrite {
@@ -36,6 +39,9 @@ pub(crate) struct CommandModel {
     pub(super) writes: BTreeMap<Vec<u8>, Vec<CommandWrite>>,
     /// The names of the named writes that were applied.
     names: BTreeSet<Vec<u8>>,
+    value_bytes_max: usize,
+    /// A leader has had links to all nodes, and knows that none runs an older release.
+    is_upgraded: bool,
 }
 
 /// The words of a command.
@@ -65,6 +71,10 @@ pub(super) fn shown(words: &[&[u8]], value: Option<&[u8]>) -> Value {
 }
 
 impl CommandModel {
+    pub(super) fn new(value_bytes_max: usize) -> Self {
+        Self { value_bytes_max, ..Self::default() }
+    }
+
     /// Applies a request if it is a command or a clock operation, and returns whether it is one.
     pub(crate) fn apply(
         &mut self,
@@ -77,6 +87,11 @@ impl CommandModel {
                 self.now_ms = self.now_ms.max(*unix_ms);
                 self.times.push((at.index, self.now_ms));
             }
+            [Operation::Put { key, .. }] if key == b"\0ringraft/rules" => {
+                self.is_upgraded = true;
+                return Ok(false);
+            }
+            [Operation::Command { .. }, _, _] => self.apply_transaction(operations, results, at)?,
             [command @ Operation::Command { .. }, rest @ ..] => {
                 let is_new = rest.first().is_none_or(|once| self.names.insert(words(once)[2].to_vec()));
                 let expected = is_new.then(|| self.carry_out(&words(command), at));
@@ -89,6 +104,29 @@ impl CommandModel {
             _ => return Ok(false),
         }
         Ok(true)
+    }
+
+    /// Applies several commands. If one of them makes a list too long, none may have an effect.
+    fn apply_transaction(
+        &mut self,
+        commands: &[Operation],
+        results: &[OperationResult],
+        at: Position,
+    ) -> Result<(), Violation> {
+        let mut expected: Vec<_> = commands.iter().map(|command| self.carry_out(&words(command), at)).collect();
+        if self.is_upgraded && expected.contains(&REFUSED) {
+            expected.fill(REFUSED);
+            for writes in self.writes.values_mut() {
+                while writes.pop_if(|write| (write.index, write.position) == (at.index, at.position)).is_some() {}
+            }
+        }
+        let without_text = |value| if let Value::Error(_) = value { REFUSED } else { value };
+        let found: Vec<_> = results.iter().filter_map(reply).map(without_text).collect();
+        if found != expected {
+            let text = format!("at {at:?} a transaction gave {found:?}, a plain reading gives {expected:?}");
+            return Err(Violation::new("a limit refuses a transaction whole", text));
+        }
+        Ok(())
     }
 
     fn carry_out(&mut self, words: &[&[u8]], Position { index, position, .. }: Position) -> Value {
@@ -111,8 +149,17 @@ impl CommandModel {
             ([b"RPUSH", _, member], current) => {
                 let (mut list, members) = (Built::new(Kind::List), current.unwrap_or_default());
                 list.extend(Parts::of(&members).chain([*member]));
+                if list.value().len() > self.value_bytes_max {
+                    return REFUSED;
+                }
                 set(list.value().to_vec(), None);
                 Value::Integer(Parts::of(list.value()).count() as i64)
+            }
+            ([b"LTRIM", _, start, b"-1"], current) => {
+                let mut list = Built::new(Kind::List);
+                list.extend(Parts::of(&current.unwrap_or_default()).skip(number(start) as usize));
+                set(list.value().to_vec(), list.is_empty().then_some(0));
+                Value::Text(String::from("OK"))
             }
             ([b"SET", .., wait_ms], None) => {
                 set(words[2].to_vec(), Some(now_ms + number(wait_ms).unsigned_abs()));

@@ -3,6 +3,7 @@
 //! Clients increment counters, take locks that expire, append to lists, and read all of these. Invariants checked:
 //! - The state machine gives the same results as a simple model of the log.
 //! - An acknowledged command is in the log once, at the position in its reply. A refused one is not in the log.
+//! - A limit refuses a transaction whole, from the entry on in which a leader has first found all nodes upgraded.
 //! - No reply reflects an older state than an earlier reply.
 //!
 //! `locks.rs` checks the length of the locks.
@@ -24,14 +25,20 @@ pub(crate) fn check(calls: &[ClientCall], logs: &BTreeMap<u32, Replayed>) -> Che
     let mut places: BTreeMap<_, Vec<(u32, Index, u32)>> = BTreeMap::new();
     for (group, log) in logs {
         for ((index, position), (operations, _)) in log.effects() {
-            if let [Operation::Command { text, group: named }] = &operations[..] {
+            if let [Operation::Command { text, group: named }] | [Operation::Command { text, group: named }, _, _] =
+                &operations[..]
+            {
                 places.entry((named, text)).or_default().push((*group, *index, *position));
             }
         }
     }
     check_named(calls, logs)?;
     for call in calls {
-        let [Operation::Command { text, group: named }] = &call.operations[..] else { continue };
+        let ([Operation::Command { text, group: named }] | [Operation::Command { text, group: named }, _, _]) =
+            &call.operations[..]
+        else {
+            continue;
+        };
         let reads = is_read(&words(&call.operations[0]));
         let found = places.get(&(named, text)).map_or(&[][..], Vec::as_slice);
         let outcome = call.ended.as_ref().map(|ended| &ended.outcome);

@@ -51,8 +51,14 @@ pub(crate) fn replay(group: u32, entries: &[Archived], limits: Limits) -> Result
     let mut machine = StateMachine::new(GroupId(group), limits);
     let hashes = vec![machine.digest().hash];
     let (values, writes, effects) = (Values::new(), BTreeMap::new(), BTreeMap::new());
-    let mut replayed =
-        Replayed { hashes, values, writes, flush: None, command_model: CommandModel::default(), effects };
+    let mut replayed = Replayed {
+        hashes,
+        values,
+        writes,
+        flush: None,
+        command_model: CommandModel::new(limits.value_bytes_max as usize),
+        effects,
+    };
     let mut lock_keys = BTreeSet::new(); // `holders.rs` has their model
     for (index, entry) in (1..).zip(entries) {
         let payload = entry.payload();

@@ -2,7 +2,7 @@
 //!
 //! Commands have their own keys and are recorded outside the history; `checkers/commands.rs` checks them.
 //! Some have a name and are sent again, by a client that got no reply or by another client at the same time.
-//! Invariant: every unnamed write command is unique, so a command in a log identifies its call.
+//! Invariant: the first command of every unnamed write is unique, so it identifies its call in a log.
 
 use ringraft_net::redis::reply;
 use ringraft_net::wire::Operation;
@@ -21,6 +21,8 @@ pub(crate) const COMMAND: u64 = 1 << 62;
 const AGAIN_PER_MILLION: u32 = 100_000;
 /// The chance that a request is followed by a flush, in a plan that has them.
 const FLUSH_PER_MILLION: u32 = 3_000;
+/// The chance that a call is a transaction, which may reach a limit with its last command.
+const TRANSACTION_PER_MILLION: u32 = 100_000;
 /// The chance that an increment has a name.
 const NAMED_PER_MILLION: u32 = 500_000;
 /// How long their answers are kept: longer than a run, also if its clocks gain days.
@@ -48,6 +50,17 @@ impl Commands {
         let tag = self.random.below(3);
         let [counter, lock, list] = ["n", "l", "q"].map(|name| format!("{{t{tag}}}{name}"));
         let number = (self.calls.len() + 1).to_string();
+        if self.random.chance(TRANSACTION_PER_MILLION) {
+            // The list grows until it meets the limit of a value, and then stays near it.
+            let long_list = format!("{{t{tag}}}b");
+            let member = format!("{number:0>width$}", width = 200 + self.random.below(1_400) as usize);
+            let dropped = self.random.below(2).to_string();
+            return vec![
+                command(&["INCRBY", &counter, &number]),
+                command(&["LTRIM", &long_list, &dropped, "-1"]),
+                command(&["RPUSH", &long_list, &member]),
+            ];
+        }
         let wait_ms = self.random.magnitude(50, 12_000).to_string();
         let line = match self.random.below(7) {
             0 | 1 => vec!["INCRBY", &counter, &number],
@@ -57,7 +70,6 @@ impl Commands {
             5 => vec!["LRANGE", &list, "0", "-1"],
             _ => vec!["GET", &lock],
         };
-        let command = |line: &[&str]| Operation::command(&line.iter().map(|word| word.as_bytes()).collect::<Vec<_>>());
         let mut operations = vec![command(&line)];
         if line[0] == "INCRBY" && self.random.chance(NAMED_PER_MILLION) {
             operations.push(command(&["ONCE", &counter, &number, "0", KEPT_MS]));
@@ -65,6 +77,10 @@ impl Commands {
         }
         operations
     }
+}
+
+fn command(words: &[&str]) -> Operation {
+    Operation::command(&words.iter().map(|word| word.as_bytes()).collect::<Vec<_>>())
 }
 
 impl World {

@@ -92,6 +92,20 @@ impl Feeds {
         }
     }
 
+    /// Whether a prefix of this key has a feed.
+    pub(super) fn covers(&self, key: &[u8]) -> bool {
+        let mut probe = key;
+        while let Some((prefix, _)) =
+            self.by_prefix.range::<[u8], _>((Bound::Unbounded, Bound::Included(probe))).next_back()
+        {
+            if probe.starts_with(prefix) {
+                return true;
+            }
+            probe = &probe[..shared_bytes(prefix, probe)];
+        }
+        false
+    }
+
     /// Queues each change in the feeds of its key's prefixes. Appends the readers that waited for it to `woken`.
     pub(super) fn distribute(&mut self, news: &[u8], woken: &mut VecDeque<WatchId>) {
         for change in changes(news) {

@@ -26,7 +26,7 @@ use self::feeds::{FeedReader, Feeds, WatchId};
 use super::apply::AppliedState;
 use crate::ports::clients::{Clients, ConnectionId, Requester};
 use crate::ports::io::Replies;
-use crate::state_machine::StateMachine;
+use crate::state_machine::{StateMachine, changes};
 
 /// A connection with more unsent bytes than this gets no further changes.
 const WATCH_QUEUE_BYTES: usize = 512 << 10;
@@ -144,20 +144,22 @@ impl Watches {
         self.take_news(&mut state.machine, clients);
         let (group, next, serves) =
             (self.group, self.seen + 1, state.is_serving() && is_current && !self.is_stuck.get());
-        let Some(recent) = state.machine.recent().filter(|_| serves) else {
+        let Some(mut kept) = state.machine.history().filter(|_| serves) else {
             let message = "this replica cannot tell how current it is; ask another node, or try again";
             return end_watch(requester, group, WatchEnd::Unavailable, 0, message, clients);
         };
         let from = if request.from == 0 { next } else { request.from };
-        let first = recent.first_index(&request.prefix);
+        kept.trim();
+        let first = kept.recent.first_index(&request.prefix);
         if from < first {
             let message = format!("changes before index {first} of group {group} are no longer kept");
             return end_watch(requester, group, WatchEnd::Compacted, first, &message, clients);
         }
-        recent.keep_news(true);
-        self.feed_bytes_max = FEED_GENERATIONS * recent.generation_bytes() as u64;
-        let history = if from < next { recent.since(from, &request.prefix).collect() } else { Vec::new() };
-        let history_bytes: u64 = history.iter().map(|change| change.bytes.len() as u64).sum();
+        kept.recent.keep_news(true);
+        self.feed_bytes_max = FEED_GENERATIONS * kept.recent.generation_bytes() as u64;
+        let items = if from < next { kept.since(from, &request.prefix) } else { Vec::new() };
+        let history: Vec<_> = changes(&items).collect();
+        let history_bytes = items.len() as u64;
         self.burst_bytes = self.burst_bytes.max(history_bytes);
         if history_bytes > LAG_BYTES_FREE && self.feeds.bytes() + history_bytes > self.bytes_max() {
             let message = "this replica has too many changes to send; ask another node, or try again";
@@ -196,23 +198,28 @@ impl Watches {
     /// Moves the newly applied changes into the feeds.
     fn take_news(&mut self, machine: &mut StateMachine, clients: &mut Clients) {
         let unseen = std::mem::replace(&mut self.seen, machine.last_applied()) + 1;
-        let Some(recent) = machine.recent() else { return };
+        let Some(mut history) = machine.history() else { return };
         if self.watchers.is_empty() {
-            return recent.keep_news(false);
+            return history.recent.keep_news(false);
         }
-        let position_bytes = (recent.generation_bytes() / 4).max(self.watchers.len() * BYTES_PER_POSITION);
-        let floor = recent.floor();
+        let position_bytes = (history.recent.generation_bytes() / 4).max(self.watchers.len() * BYTES_PER_POSITION);
+        let floor = history.recent.floor();
         if floor > unseen {
             // A watch that came from a replica which is further on may be past that entry.
             for id in self.ids_where(|_, reader| reader.from < floor) {
                 self.end(id, WatchEnd::Compacted, floor, "all keys of the group were removed", clients);
             }
         }
-        let news = recent.take_news();
+        let news = history.take_news(|key| self.feeds.covers(key));
+        for key in news.overrun {
+            for id in self.ids_where(|_, reader| key.starts_with(&reader.prefix)) {
+                self.end(id, WatchEnd::TooSlow, 0, "a large collection changes faster than it can be sent", clients);
+            }
+        }
         let before = self.feeds.bytes();
-        self.feeds.distribute(news, &mut self.ready);
+        self.feeds.distribute(&news.items, &mut self.ready);
         self.burst_bytes = (self.feeds.bytes() - before).max(if before > 0 { self.burst_bytes } else { 0 });
-        self.untold_bytes += news.len();
+        self.untold_bytes += news.bytes;
         if self.untold_bytes > position_bytes {
             self.untold_bytes = 0;
             self.watchers.values_mut().for_each(|watcher| watcher.lacks_position = true);

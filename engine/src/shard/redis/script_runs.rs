@@ -211,7 +211,7 @@ impl ScriptHost<'_, '_, '_> {
         let (keys, arguments) = words.split_at(call.keys);
         let script = Script { source: &call.source, keys, arguments };
         let (reply, time) = interpreter.run(script, |words, out| self.carry_out(call, words, out));
-        call.reply = reply;
+        call.reply = self.dry_run.as_ref().and_then(|run| run.reached_limit()).map_or(reply, error);
         time
     }
 

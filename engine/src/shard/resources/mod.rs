@@ -62,6 +62,7 @@ impl ShardResources {
 
     /// Before the groups' tick: begins the work that gives memory and space back.
     pub(super) fn reclaim<D: Disk>(&mut self, shard: &mut ShardPort<'_, D>) {
+        shrinking::drop_indexes(shard);
         self.defragmenter.tick(&self.health.node, shard);
         self.shrinking.tick(&self.health, shard);
     }

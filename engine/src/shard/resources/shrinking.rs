@@ -219,6 +219,19 @@ fn is_log_too_long<D: Disk>(log: &Stats, shard: &ShardPort<'_, D>) -> bool {
     shard.settings.live.snapshots.is_too_long(log, shard.io.storage.wal.config(), state_bytes, kept_bytes)
 }
 
+/// While memory is short, frees the indexes of collections, so that they never take the space of data.
+pub(super) fn drop_indexes<D: Disk>(shard: &ShardPort<'_, D>) {
+    /// The most indexes that a tick frees. That takes about a millisecond, and is more than a tick can build.
+    const COUNT_MAX: usize = 8_192;
+    let memory = &shard.io.capacity.limits().memory;
+    if memory.is_short || memory.until_wait_bytes <= 0 {
+        let mut left = COUNT_MAX;
+        for group in shard.groups.iter() {
+            left -= group.state.machine().drop_indexes(left);
+        }
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

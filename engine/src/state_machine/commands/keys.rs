@@ -2,9 +2,10 @@
 
 use ringraft_net::redis::{Version, Words, reply};
 
+use super::super::RULES_KEY;
 use super::super::store::POSITION_BITS;
 use super::pattern::Pattern;
-use super::{Failed, Keyspace, KeyspaceView, numbers, ok};
+use super::{CommandRules, Failed, Keyspace, KeyspaceView, numbers, ok};
 
 /// The default number of keys that one call of `SCAN` examines.
 const COUNT: usize = 10;
@@ -111,12 +112,15 @@ pub(super) fn clear(
     if words.len() > 2 || !words.from(1).all(is_known) {
         return Err(Failed::syntax());
     }
+    // To a node of protocol 9, this is a key like any other.
+    let rules = keys.store.take(RULES_KEY).filter(|_| keys.budget.rules == CommandRules::Whole);
     if keeps_answers {
         keys.store.clear_except(super::once::FOLDER);
     } else {
         keys.store.clear();
     }
-    if let Some(recent) = keys.recent {
+    keys.store.restore(RULES_KEY, rules);
+    if let Some(recent) = &mut keys.recent {
         recent.forget(keys.version >> 16);
     }
     ok(out)

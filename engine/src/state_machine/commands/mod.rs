@@ -8,35 +8,50 @@
 //! fails changes nothing; the reply is RESP3, whatever its client speaks. A command's behaviour is part of the log's
 //! format, see [`ringraft_net::redis::commands`].
 
+mod budget;
 mod collections;
 mod expiry;
+mod forecast;
 mod keys;
+mod keyspace;
 mod numbers;
 mod once;
 mod pattern;
 mod strings;
 
 use ringraft_net::internal::CustomVerb;
-use ringraft_net::redis::collection::Kind;
 use ringraft_net::redis::commands::{self, Command, Verb};
 use ringraft_net::redis::{Arguments, Read, Version, Words, reply};
-use ringraft_net::wire::OperationRef;
-use ringraft_net::wire::items::ItemRef;
 
+pub(crate) use self::budget::CommandRules;
+pub(super) use self::budget::{Budget, WORK_BYTES_MAX};
+pub(crate) use self::forecast::Forecast;
+pub(super) use self::keyspace::{Keyspace, KeyspaceView, UndoLog};
 pub(super) use self::once::Once;
-use super::recent::Recent;
-use super::store::{Content, Store};
+use super::store::Content;
 
 /// Why a command failed, as a Redis error message.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Failed(String);
+pub(super) struct Failed {
+    text: String,
+    /// The cause is a limit that Redis does not have.
+    is_limit: bool,
+}
+
+/// The error message of a command that has reached a limit which Redis does not have. Its request must have no effect.
+#[derive(Debug)]
+pub(super) struct LimitReached(pub(super) String);
 
 /// Maximum bytes of an argument that an error message quotes.
 const SHOWN_BYTES_MAX: usize = 64;
 
 impl Failed {
     fn new(text: impl Into<String>) -> Self {
-        Self(text.into())
+        Self { text: text.into(), is_limit: false }
+    }
+
+    fn limit(text: impl Into<String>) -> Self {
+        Self { text: text.into(), is_limit: true }
     }
 
     fn syntax() -> Self {
@@ -48,163 +63,41 @@ impl Failed {
     }
 
     fn too_long() -> Self {
-        Self::new("ERR string exceeds maximum allowed size (proto-max-bulk-len)")
+        Self::limit("ERR string exceeds maximum allowed size (proto-max-bulk-len)")
     }
-}
-
-/// Read-only access to the keys for a command.
-#[derive(Clone, Copy)]
-pub(super) struct KeyspaceView<'a> {
-    pub(super) store: &'a Store,
-    /// The current time for this command: the time of the log, or possibly a later time for a read.
-    pub(super) now_ms: u64,
-    /// Maximum size of a reply.
-    pub(super) reply_bytes_max: usize,
-    /// The command is being applied from the log.
-    pub(super) is_logged: bool,
-}
-
-/// Write access to the keys for a command.
-pub(super) struct Keyspace<'a> {
-    pub(super) store: &'a mut Store,
-    pub(super) recent: &'a mut Option<Box<Recent>>,
-    /// The version given to every key that the request changes.
-    pub(super) version: u64,
-    pub(super) value_bytes_max: usize,
-    pub(super) reply_bytes_max: usize,
-    /// Bytes of values that the request may still write. A short command can write a large value.
-    pub(super) write_bytes_left: usize,
-    /// Bytes of values that were written.
-    pub(super) written_bytes: &'a mut usize,
-}
-
-impl Keyspace<'_> {
-    fn view(&self) -> KeyspaceView<'_> {
-        KeyspaceView {
-            store: self.store,
-            now_ms: self.store.now_ms(),
-            reply_bytes_max: self.reply_bytes_max,
-            is_logged: true,
-        }
-    }
-
-    /// Sets a key, or removes it if its expiry time has already passed.
-    fn set(&mut self, key: &[u8], content: Content<'_>) -> Result<(), Failed> {
-        if content.value.len() > self.value_bytes_max {
-            return Err(Failed::too_long());
-        }
-        if content.expires_ms.is_some_and(|expires_ms| expires_ms <= self.store.now_ms()) {
-            self.delete(key);
-            return Ok(());
-        }
-        self.spend(content.value.len())?;
-        self.store.set(key, content, self.version);
-        if Kind::of(content.value).is_some() {
-            self.store.note_filled();
-        }
-        self.note(key, Some(content.value));
-        Ok(())
-    }
-
-    /// Changes only a key's expiry time. Returns whether the key existed.
-    fn set_expiry(&mut self, key: &[u8], expires_ms: Option<u64>) -> Result<bool, Failed> {
-        let Some(value_bytes) = self.store.get(key).map(<[u8]>::len) else { return Ok(false) };
-        if expires_ms.is_some_and(|expires_ms| expires_ms <= self.store.now_ms()) {
-            return Ok(self.delete(key));
-        }
-        self.spend(value_bytes)?;
-        self.store.set_expiry(key, expires_ms, self.version);
-        self.note_stored(key);
-        Ok(true)
-    }
-
-    /// Records the value that a key has now as a change.
-    fn note_stored(&mut self, key: &[u8]) {
-        if let (Some(recent), Some(value)) = (&mut *self.recent, self.store.get(key)) {
-            recent.note(&ItemRef { key, value: Some(value), version: self.version });
-        }
-    }
-
-    /// Checks that the request may write another `bytes` of values.
-    fn can_spend(&self, bytes: usize) -> Result<(), Failed> {
-        let text = "ERR not done: the commands before it in this request have written too many bytes";
-        if bytes <= self.write_bytes_left { Ok(()) } else { Err(Failed::new(text)) }
-    }
-
-    /// Counts bytes of values that are about to be written.
-    fn spend(&mut self, bytes: usize) -> Result<(), Failed> {
-        self.can_spend(bytes)?;
-        self.write_bytes_left -= bytes;
-        *self.written_bytes += bytes;
-        Ok(())
-    }
-
-    /// Removes a key and returns whether it existed.
-    fn delete(&mut self, key: &[u8]) -> bool {
-        let existed = self.store.delete(key);
-        if existed {
-            self.note(key, None);
-        }
-        existed
-    }
-
-    fn note(&mut self, key: &[u8], value: Option<&[u8]>) {
-        if let Some(recent) = self.recent {
-            recent.note(&ItemRef { key, value, version: self.version });
-        }
-    }
-}
-
-/// The least cost of a read in the log. Its key may get a long value before the read is applied.
-const READ_BYTES_MIN: usize = 4 << 10;
-
-/// Estimates the bytes that a command in the log will write or return. It may handle the whole value of each of its
-/// keys.
-pub(super) fn cost(store: &Store, operation: &OperationRef<'_>) -> usize {
-    let OperationRef::Command { text, .. } = *operation else { return 0 };
-    let Some((command, mut words)) = commands::parse(text) else { return 0 };
-    let values: usize = operation.keys().filter_map(|key| store.get(key)).map(<[u8]>::len).sum();
-    let mut number = || words.nth(2).and_then(|word| numbers::integer(word).ok()).unwrap_or(0);
-    let made = match command.verb {
-        Verb::SetRange => number(),
-        // A negative count repeats members.
-        Verb::HRandField | Verb::SRandMember | Verb::ZRandMember => {
-            number().saturating_mul(-(collections::REPLY_OVERHEAD_BYTES as i64))
-        }
-        _ => 0,
-    };
-    let bytes = values + made.clamp(0, u32::MAX.into()) as usize;
-    if command.reads() { bytes.max(READ_BYTES_MIN) } else { bytes }
 }
 
 /// Carries out one command that may change keys, and appends its reply.
-pub(super) fn write(keys: &mut Keyspace<'_>, text: &[u8], out: &mut Vec<u8>) {
+///
+/// # Errors
+/// The command has reached a limit. That error is also its reply.
+pub(super) fn write(keys: &mut Keyspace<'_>, text: &[u8], out: &mut Vec<u8>) -> Result<(), LimitReached> {
     let start = out.len();
     let done = with_command(text, |command, words| match command.reads() {
         true => read_words(keys.view(), command, words, out),
         false => write_words(keys, command, words, out),
     });
-    fail(done, start, out);
+    fail(done, start, out)
 }
 
 /// Checks the size of a reply. The reply to a logged command is stored and must fit in a snapshot.
 fn check_length(view: KeyspaceView<'_>, start: usize, out: &[u8]) -> Result<(), Failed> {
     let fits = out.len() - start <= view.reply_bytes_max;
-    fits.then_some(()).ok_or_else(|| Failed::new("ERR the reply is too long: ask for fewer keys at once"))
+    fits.then_some(()).ok_or_else(|| Failed::limit("ERR the reply is too long: ask for fewer keys at once"))
 }
 
-/// Carries out one command that changes nothing, and appends its reply.
-pub(super) fn read(view: KeyspaceView<'_>, text: &[u8], out: &mut Vec<u8>) {
+/// Like [`write()`], for a command that changes nothing.
+pub(super) fn read(view: KeyspaceView<'_>, text: &[u8], out: &mut Vec<u8>) -> Result<(), LimitReached> {
     let start = out.len();
-    fail(with_command(text, |command, words| read_words(view, command, words, out)), start, out);
+    fail(with_command(text, |command, words| read_words(view, command, words, out)), start, out)
 }
 
 /// On failure, replaces the partial reply with the error.
-fn fail(done: Result<(), Failed>, start: usize, out: &mut Vec<u8>) {
-    if let Err(Failed(text)) = done {
-        out.truncate(start);
-        reply::error(out, &text);
-    }
+fn fail(done: Result<(), Failed>, start: usize, out: &mut Vec<u8>) -> Result<(), LimitReached> {
+    let Err(Failed { text, is_limit }) = done else { return Ok(()) };
+    out.truncate(start);
+    reply::error(out, &text);
+    if is_limit { Err(LimitReached(text)) } else { Ok(()) }
 }
 
 fn with_command(text: &[u8], carry_out: impl FnOnce(&Command, &Words<'_>) -> Result<(), Failed>) -> Result<(), Failed> {
@@ -315,7 +208,7 @@ fn bulk_or_null(value: Option<&[u8]>, view: KeyspaceView<'_>, out: &mut Vec<u8>)
         return Ok(());
     };
     if out.len() + value.len() > view.reply_bytes_max {
-        return Err(Failed::new("ERR the values do not fit in one reply: ask for fewer keys at once"));
+        return Err(Failed::limit("ERR the values do not fit in one reply: ask for fewer keys at once"));
     }
     reply::bulk(out, value);
     Ok(())

@@ -47,7 +47,7 @@ pub(super) fn add_decimal(keys: &mut Keyspace<'_>, key: &[u8], by: &[u8], out: &
 
 /// The text of the sum of two numbers.
 pub(super) fn sum(left: Decimal, right: Decimal) -> Result<String, Failed> {
-    let overflow = || Failed::new("ERR increment would produce a number of more than 28 digits");
+    let overflow = || Failed::limit("ERR increment would produce a number of more than 28 digits");
     Ok(left.checked_add(right).ok_or_else(overflow)?.normalize().to_string())
 }
 
@@ -57,5 +57,8 @@ pub(super) fn decimal(text: &[u8]) -> Result<Decimal, Failed> {
         true => Decimal::from_scientific(text).ok(),
         false => Decimal::from_str(text).ok(),
     });
-    number.ok_or_else(|| Failed::new("ERR value is not a valid float"))
+    // Redis takes the numbers that are only too long for a `Decimal`.
+    let is_float = |text: &str| text.parse().is_ok_and(f64::is_finite);
+    number
+        .ok_or_else(|| Failed { is_limit: text.is_some_and(is_float), ..Failed::new("ERR value is not a valid float") })
 }

@@ -59,7 +59,8 @@ impl<'a> Once<'a> {
         if value.len() > KEPT_BYTES_MAX.min(keys.value_bytes_max) {
             value = self.answer(keys.version, std::iter::empty());
         }
-        *keys.written_bytes += value.len();
+        keys.written_bytes += value.len();
+        keys.store.count_work(value.len());
         let expires_ms = Some(keys.store.now_ms().saturating_add(self.wait_ms));
         keys.store.set(&self.key, Content { value: &value, expires_ms }, keys.version);
     }

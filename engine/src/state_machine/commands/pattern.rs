@@ -45,7 +45,7 @@ impl Pattern {
     /// Checks only the length. A command may repeat `MATCH` thousands of times, so it parses only the last pattern.
     pub(super) fn check(text: &[u8]) -> Result<&[u8], Failed> {
         let is_short = text.len() <= PATTERN_BYTES_MAX;
-        is_short.then_some(text).ok_or_else(|| Failed::new("ERR a pattern has at most 256 bytes"))
+        is_short.then_some(text).ok_or_else(|| Failed::limit("ERR a pattern has at most 256 bytes"))
     }
 
     pub(super) fn parse(text: &[u8]) -> Result<Self, Failed> {

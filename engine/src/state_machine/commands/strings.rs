@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use ringraft_net::redis::commands::{Command, Verb};
 use ringraft_net::redis::{Version, Words, reply};
 
+use super::budget::Work;
 use super::expiry::Expiry;
 use super::{Content, Failed, Keyspace, KeyspaceView, bulk_or_null, integer, numbers, ok};
 
@@ -104,10 +105,11 @@ pub(super) fn set_all(keys: &mut Keyspace<'_>, words: &Words<'_>, out: &mut Vec<
 /// Sets all keys or none. No value can be too long: each is one argument, and arguments have the same limit.
 fn set_each<'a>(
     keys: &mut Keyspace<'_>,
-    mut pairs: impl Iterator<Item = (&'a [u8], &'a [u8])> + Clone,
+    pairs: impl Iterator<Item = (&'a [u8], &'a [u8])> + Clone,
 ) -> Result<(), Failed> {
-    keys.can_spend(pairs.clone().map(|(_, value)| value.len()).sum())?;
-    pairs.try_for_each(|(key, value)| keys.set(key, Content::lasting(value)))
+    keys.view().charge(&[(Work::Set, pairs.clone().map(|(_, value)| value.len()).sum())])?;
+    pairs.for_each(|(key, value)| keys.set_charged(key, Content::lasting(value)));
+    Ok(())
 }
 
 /// Keys with their values.

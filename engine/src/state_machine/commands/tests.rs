@@ -341,8 +341,7 @@ fn who_watches_learns_of_keys_that_expire() {
     group.run("SET a 1 PX 10");
     group.run("SET b 1 PX 20");
     group.pass(10);
-    let recent = group.machine.recent().unwrap();
-    let out: Vec<u8> = recent.since(from, b"").flat_map(|change| change.bytes).copied().collect();
+    let out = group.machine.history().unwrap().since(from, b"");
     let items = ringraft_net::wire::items::all_items(&out).unwrap();
     let told: Vec<_> = items.iter().map(|item| (item.key, item.value)).collect();
     assert_eq!(told, [(&b"a"[..], Some(&b"1"[..])), (b"b", Some(b"1")), (b"a", None)]);

@@ -66,7 +66,7 @@ impl KeyRange {
     /// Forgets what is kept, unless `bytes` more fit. Returns whether they fit now.
     fn make_space(&mut self, bytes: usize, bytes_max: usize) -> bool {
         if self.kept.len() + bytes > bytes_max {
-            self.lost = self.newest;
+            self.lost = self.lost.max(self.newest);
             self.kept.clear();
             self.numbers.clear();
         }
@@ -118,7 +118,7 @@ impl Older {
                 range.kept.extend_from_slice(change.bytes);
                 range.numbers.push(self.absorbed);
             } else {
-                range.lost = change.index;
+                range.lost = range.lost.max(change.index);
             }
             range.newest = change.index;
             range.taken += 1;
@@ -128,6 +128,17 @@ impl Older {
             }
         }
         list.len()
+    }
+
+    /// Notes that a change of `key` in entry `index` is not kept.
+    pub(super) fn lose(&mut self, key: &[u8], index: Index) {
+        let at = self.range_for(shortened(key));
+        let range = &mut self.ranges[at];
+        range.lost = range.lost.max(index);
+        range.taken += 1;
+        if self.ranges.len() > RANGES_MAX {
+            self.join_in_crowd();
+        }
     }
 
     /// After a whole generation: busy ranges whose prefixes differ only in their last byte become one. Under a usual load

@@ -6,7 +6,7 @@ use std::collections::VecDeque;
 
 use super::order::KeyOrder;
 use super::table::Table;
-use super::{Due, FREE_BYTES, Item, SLICE_BYTES, Store};
+use super::{Due, FREE_BYTES, Item, MemberIndexes, SLICE_BYTES, Store};
 use crate::state_machine::LASTING_KEYS;
 
 /// The former keys of a store.
@@ -15,6 +15,7 @@ pub(super) struct Remains {
     pub(super) table: Table,
     order: KeyOrder,
     due: Due,
+    indexes: MemberIndexes,
     /// Their memory when they were discarded.
     pub(super) bytes: u64,
 }
@@ -52,11 +53,11 @@ impl Leftovers {
     pub(crate) fn free_slice(&mut self) -> u64 {
         let mut work_bytes = 0;
         while work_bytes < SLICE_BYTES
-            && let Some(Remains { table, order, due, bytes }) = self.queue.front_mut()
+            && let Some(Remains { table, order, due, indexes, bytes }) = self.queue.front_mut()
         {
             let items = table.give_back();
             work_bytes += FREE_BYTES * (1 + items.unwrap_or(0) as u64);
-            if items.is_none() && due.keys.pop_first().is_none() && !order.keys.give_back() {
+            if items.is_none() && due.keys.pop_first().is_none() && !order.keys.give_back() && !indexes.drop_one() {
                 self.bytes -= *bytes;
                 self.queue.pop_front();
             }
@@ -68,10 +69,12 @@ impl Leftovers {
 impl Store {
     /// Takes out all keys and their indexes. The sums over them stay.
     pub(super) fn take_keys(&mut self) -> Remains {
-        let bytes = if self.counted > 0 { 0 } else { self.data_bytes() };
+        self.forget_earlier_values();
+        let indexes = std::mem::take(&mut self.indexes);
+        let bytes = if self.counted > 0 { 0 } else { self.data_bytes() + indexes.memory_bytes() };
         let table = std::mem::replace(&mut self.table, Table::new());
         self.own_keys = 0;
-        Remains { table, order: std::mem::take(&mut self.order), due: std::mem::take(&mut self.due), bytes }
+        Remains { table, order: std::mem::take(&mut self.order), due: std::mem::take(&mut self.due), indexes, bytes }
     }
 
     /// All that it holds, to be freed in slices.

@@ -149,10 +149,11 @@ impl Item {
             block.extend_from_slice(content.value);
         }));
         item.describe(body_bytes, content.expires_ms.is_some(), version);
+        item.update_hash();
         item
     }
 
-    /// Writes the head and the hash for a body of this length.
+    /// Writes the head for a body of this length.
     #[inline]
     fn describe(&mut self, body_bytes: usize, expires: bool, version: u64) {
         let unused_bytes = (self.body_space().len() - body_bytes) as u64;
@@ -160,6 +161,11 @@ impl Item {
         let head = self.head_mut();
         set_word(head, 0, version);
         set_word(head, WORD_BYTES, kept | u64::from(expires) << KEY_BITS | unused_bytes << UNUSED_SHIFT);
+    }
+
+    /// Stores the hash of the present content, if the item has space for one.
+    #[inline]
+    pub(super) fn update_hash(&mut self) {
         if self.stored_hash().is_some() {
             let hash = self.compute_hash();
             match &mut self.0 {
@@ -186,21 +192,28 @@ impl Item {
         }
         body[body_bytes - content.value.len()..].copy_from_slice(content.value);
         self.describe(body_bytes, content.expires_ms.is_some(), version);
+        self.update_hash();
     }
 
-    /// Replaces spans of the value, so that it has `value_bytes`.
+    /// Replaces spans of the value, so that it has `value_bytes`. [`Self::update_hash`] must follow.
     pub(super) fn splice(&mut self, splices: &[Splice], value_bytes: usize, version: u64) {
         let expires = self.expires();
-        let value_at = self.body().len() - self.value().len();
-        let head = new_head(self.key_length(), self.copied_in());
-        self.0 = ItemLayout::for_body(value_at + value_bytes).allocate(head, |block| {
-            block.extend_from_slice(&self.body()[..value_at]);
-            Splice::apply(splices, self.value(), block);
-        });
+        let before_bytes = self.value().len();
+        let value_at = self.body().len() - before_bytes;
+        let layout = ItemLayout::for_body(value_at + value_bytes);
+        if layout == self.layout() {
+            let body = self.body_mut(value_at + value_bytes.max(before_bytes));
+            Splice::apply_within(splices, &mut body[value_at..], before_bytes);
+        } else {
+            self.0 = layout.allocate(new_head(self.key_length(), self.copied_in()), |block| {
+                block.extend_from_slice(&self.body()[..value_at]);
+                Splice::copy(splices, self.value(), block);
+            });
+        }
         self.describe(value_at + value_bytes, expires, version);
     }
 
-    /// Replaces or removes the expiry time.
+    /// Replaces or removes the expiry time. [`Self::update_hash`] must follow.
     pub(super) fn set_expiry(&mut self, expires_ms: Option<u64>, version: u64) {
         if let Some(expires_ms) = expires_ms.filter(|_| self.expires()) {
             let key_bytes = self.key_length();
@@ -278,7 +291,7 @@ impl Item {
 
     /// The place in the log of the request that wrote it.
     #[inline]
-    pub(super) fn version(&self) -> u64 {
+    pub(in super::super) fn version(&self) -> u64 {
         word(self.head(), 0)
     }
 
@@ -393,9 +406,9 @@ mod tests {
             item.set_copied_in(epoch);
             let (mut value, mut expires_ms) = (Vec::new(), None);
             for (version, (length, time, way)) in (1..).zip(steps) {
-                let splice = Splice { span: 0..value.len(), bytes: vec![version as u8; length] };
+                let splice = Splice { span: 0..value.len(), content: vec![version as u8; length] };
                 if way != 0 {
-                    value.clone_from(&splice.bytes);
+                    value.clone_from(&splice.content);
                 }
                 expires_ms = if way == 1 { expires_ms } else { time };
                 let content = Content { value: &value, expires_ms };
@@ -404,6 +417,7 @@ mod tests {
                     1 => item.splice(&[splice], length, version),
                     _ => item.overwrite(content, version),
                 }
+                item.update_hash();
                 let fresh = Item::new(b"key", content, version, 0);
                 prop_assert!(item.key() == b"key" && item.content() == content);
                 prop_assert_eq!((item.version(), item.copied_in()), (version, epoch));

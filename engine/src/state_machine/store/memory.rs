@@ -26,11 +26,13 @@ impl Store {
         self.items_bytes + self.table.memory_bytes() + counted_bytes
     }
 
-    /// The memory that the store holds: no counted keys, but cleared ones until all of them are freed.
+    /// The memory that the store holds: no counted keys, but cleared ones until all of them are freed, and the indexes
+    /// and earlier values of collections.
     #[inline]
     pub(in super::super) fn held_bytes(&self) -> u64 {
         let cleared_bytes = self.leftovers.bytes() + self.copied_from.as_ref().map_or(0, |old| old.bytes);
-        cleared_bytes + if self.counted > 0 { 0 } else { self.data_bytes() }
+        let collection_bytes = self.indexes.memory_bytes() + self.earlier.memory_bytes as u64;
+        cleared_bytes + collection_bytes + if self.counted > 0 { 0 } else { self.data_bytes() }
     }
 
     /// Gives up all keys but the cluster's lasting ones, as if they had only been counted.

@@ -29,10 +29,9 @@ pub(super) struct WorkMeter {
 }
 
 impl Store {
-    /// Counts bytes of values that were scanned or rewritten. Returns the total since [`Store::take_work`].
-    pub(in super::super) fn count_work(&self, bytes: usize) -> usize {
+    /// Counts bytes of values that were scanned or rewritten.
+    pub(in super::super) fn count_work(&self, bytes: usize) {
         self.work.bytes.update(|before| before.saturating_add(bytes));
-        self.work.bytes.get()
     }
 
     /// Returns and resets the count of bytes.

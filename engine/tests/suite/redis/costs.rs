@@ -35,7 +35,9 @@ fn transactions_that_return_much_get_entries_of_their_own() {
 #[test]
 fn a_snapshot_is_due_by_the_work_of_a_replay_too() {
     let snapshots = SnapshotSettings { log_bytes: 4 << 20, ..SnapshotSettings::default() };
-    for (verb, is_due) in [("SET {board}small", false), ("ZINCRBY {board} 1", true)] {
+    for (verb, is_due) in
+        [("SET {board}small ", false), ("ZINCRBY {board} 1 ", false), ("ZUNIONSTORE {board} 2 {board} {board}", true)]
+    {
         let mut cluster = Cluster::with(1, snapshots);
         let group = group_of("board");
         let leader = cluster.leader(group);
@@ -43,7 +45,7 @@ fn a_snapshot_is_due_by_the_work_of_a_replay_too() {
         let members: Vec<String> = (0..2_000).map(|number| format!("{number} player{number}")).collect();
         assert_eq!(client.ask(&mut cluster, &format!("ZADD {{board}} {}", members.join(" "))), ":2000\r\n");
         for number in 0..100 {
-            let line = format!("{verb} player{number}");
+            let line = format!("{verb}player{number}");
             assert!(!client.answer(&mut cluster, &line.split(' ').collect::<Vec<_>>()).starts_with('-'));
         }
         cluster.tick(40);

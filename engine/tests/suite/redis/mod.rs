@@ -8,6 +8,7 @@ mod masters;
 mod pipelines;
 mod replies;
 mod scripts;
+mod whole;
 
 use std::collections::BTreeMap;
 

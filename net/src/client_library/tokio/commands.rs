@@ -112,7 +112,8 @@ impl Client {
     }
 
     /// Executes commands together if all keys have the versions in `checks` (0 means absent). Otherwise executes
-    /// nothing and returns `None`. A failed command returns its error and does not stop the others.
+    /// nothing and returns `None`. A failed command returns its error and does not stop the others. But if one
+    /// reaches a limit of size or work, none takes effect, and all return errors.
     ///
     /// # Errors
     /// [`ClientError`]; `BadRequest` if the keys are not in one group.

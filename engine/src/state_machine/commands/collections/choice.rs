@@ -61,7 +61,7 @@ impl RandomChoice {
             return Err(Failed::syntax());
         }
         if count.is_some_and(|count| count < 0 && count.unsigned_abs() > REPEATED_MAX) {
-            return Err(Failed::new(format!("ERR value is out of range: at least -{REPEATED_MAX}")));
+            return Err(Failed::limit(format!("ERR value is out of range: at least -{REPEATED_MAX}")));
         }
         Ok(Self { count, has_values: has_values.transpose()?.unwrap_or(false) })
     }

@@ -1,28 +1,30 @@
 //! List commands that work at any position. Pushes and pops are in `queues.rs`.
 
-use ringraft_net::redis::collection::{Built, Kind};
+use ringraft_net::redis::collection::Kind;
 use ringraft_net::redis::commands::Verb;
 use ringraft_net::redis::{Version, Words, reply};
 
-use super::super::{Failed, Keyspace, KeyspaceView, bulk_or_null, integer, numbers, ok};
+use super::super::{Failed, Keyspace, KeyspaceView, bulk_or_null, integer, numbers};
+use super::splice::Edit;
 use super::{is, span, word};
+use crate::state_machine::store::{Members, Splice};
 
 pub(super) fn read(view: KeyspaceView<'_>, verb: Verb, words: &Words<'_>, out: &mut Vec<u8>) -> Result<(), Failed> {
-    let mut members = view.parts(word(words, 1), Kind::List)?;
+    let members = view.members(word(words, 1), Kind::List)?;
     match verb {
-        Verb::LLen => integer(members.count() as i64, out),
+        Verb::LLen => integer(members.len() as i64, out),
         Verb::LIndex => {
-            let place = place(numbers::integer(word(words, 2))?, members.count());
-            bulk_or_null(place.and_then(|place| members.nth(place)), view, out)
+            let place = place(numbers::integer(word(words, 2))?, members.len());
+            bulk_or_null(place.map(|rank| members.name(rank)), view, out)
         }
         Verb::LRange => {
             let (start, end) = (numbers::integer(word(words, 2))?, numbers::integer(word(words, 3))?);
-            let span = span(start, end, members.count());
+            let span = span(start, end, members.len());
             reply::array(out, span.len());
-            members.skip(span.start).take(span.len()).for_each(|member| reply::bulk(out, member));
+            span.for_each(|rank| reply::bulk(out, members.name(rank)));
             Ok(())
         }
-        _ => find(&members.collect::<Vec<_>>(), words, out),
+        _ => find(&members, words, out),
     }
 }
 
@@ -33,7 +35,7 @@ fn place(number: i64, length: usize) -> Option<usize> {
 }
 
 /// `LPOS key element [RANK rank] [COUNT count] [MAXLEN length]`
-fn find(members: &[&[u8]], words: &Words<'_>, out: &mut Vec<u8>) -> Result<(), Failed> {
+fn find(members: &Members<'_>, words: &Words<'_>, out: &mut Vec<u8>) -> Result<(), Failed> {
     let (mut rank, mut count, mut length) = (1, None, 0);
     let mut options = words.from(3);
     while let Some(option) = options.next() {
@@ -60,15 +62,15 @@ fn find(members: &[&[u8]], words: &Words<'_>, out: &mut Vec<u8>) -> Result<(), F
         }
     }
     let (length, skipped) = (if length == 0 { members.len() } else { length }, rank.unsigned_abs() as usize - 1);
-    let is_match = |place: &usize| members[*place] == word(words, 2);
+    let matches = members.ranks_of(word(words, 2));
     let wanted = match count {
         None => 1,
         Some(0) => usize::MAX,
         Some(count) => count,
     };
     let found: Vec<usize> = match rank > 0 {
-        true => (0..members.len()).take(length).filter(is_match).skip(skipped).take(wanted).collect(),
-        false => (0..members.len()).rev().take(length).filter(is_match).skip(skipped).take(wanted).collect(),
+        true => matches.take_while(|index| *index < length).skip(skipped).take(wanted).collect(),
+        false => matches.rev().take_while(|index| members.len() - index <= length).skip(skipped).take(wanted).collect(),
     };
     match (count, found.first()) {
         (None, None) => reply::null(out, Version::Three),
@@ -82,77 +84,63 @@ fn find(members: &[&[u8]], words: &Words<'_>, out: &mut Vec<u8>) -> Result<(), F
 }
 
 pub(super) fn write(keys: &mut Keyspace<'_>, verb: Verb, words: &Words<'_>, out: &mut Vec<u8>) -> Result<(), Failed> {
-    let key = word(words, 1);
-    let (mut built, members) = (Built::new(Kind::List), keys.view().parts(key, Kind::List)?);
-    let length = members.count();
-    let answer = match verb {
-        Verb::LTrim => {
-            let span = span(numbers::integer(word(words, 2))?, numbers::integer(word(words, 3))?, length);
-            built.extend(members.skip(span.start).take(span.len()));
-            None
-        }
-        Verb::LSet => {
-            let number = numbers::integer(word(words, 2))?;
-            if length == 0 {
-                return Err(Failed::new("ERR no such key"));
-            }
-            let place = place(number, length).ok_or_else(|| Failed::new("ERR index out of range"))?;
-            built.extend((0..).zip(members).map(|(at, member)| if at == place { word(words, 3) } else { member }));
-            None
-        }
-        Verb::LRem => {
-            let count = numbers::integer(word(words, 2))?;
-            Some(remove(members.collect(), count, word(words, 3), &mut built))
-        }
-        _ => {
-            let is_before = match word(words, 2) {
-                side if is(side, "BEFORE") => true,
-                side if is(side, "AFTER") => false,
-                _ => return Err(Failed::syntax()),
-            };
-            let mut is_done = false;
-            for member in members {
-                let is_pivot = !is_done && member == word(words, 3);
-                let new = is_pivot.then_some(word(words, 4));
-                let order = if is_before { [new, Some(member)] } else { [Some(member), new] };
-                built.extend(order.into_iter().flatten());
-                is_done |= is_pivot;
-            }
-            if !is_done {
-                return integer(if length == 0 { 0 } else { -1 }, out);
-            }
-            Some(length as i64 + 1)
-        }
-    };
-    // A command that removes nothing must not look like a change to watchers.
-    let removes = matches!(verb, Verb::LTrim | Verb::LRem);
-    let is_same = removes && keys.store.get(key).is_some_and(|value| value.len() == built.value().len());
-    if length > 0 && !is_same {
-        keys.rewrite(key, &built)?;
-    }
-    match answer {
-        Some(answer) => integer(answer, out),
-        None => ok(out),
-    }
+    keys.change(word(words, 1), Kind::List, |members| match verb {
+        Verb::LTrim => trim(members, words, out),
+        Verb::LSet => set(members, words, out),
+        Verb::LRem => remove(members, words, out),
+        _ => insert(members, words, out),
+    })
 }
 
-/// Removes up to `count` members equal to `gone`: from the front, from the back if `count` is negative, or all if it is
-/// 0.
-fn remove(mut members: Vec<&[u8]>, count: i64, gone: &[u8], built: &mut Built) -> i64 {
-    let before = members.len();
-    let mut left = if count == 0 { u64::MAX } else { count.unsigned_abs() };
-    let mut stays = |member: &&[u8]| {
-        let is_gone = left > 0 && *member == gone;
-        left -= u64::from(is_gone);
-        !is_gone
-    };
-    if count < 0 {
-        members.reverse();
-        members.retain(&mut stays);
-        members.reverse();
-    } else {
-        members.retain(&mut stays);
+/// `LTRIM key start stop`
+fn trim(members: &Members<'_>, words: &Words<'_>, out: &mut Vec<u8>) -> Result<Option<Edit>, Failed> {
+    let kept = span(numbers::integer(word(words, 2))?, numbers::integer(word(words, 3))?, members.len());
+    reply::simple(out, "OK");
+    Ok(shorten(members, vec![members.replacing(0..kept.start, []), members.replacing(kept.end..members.len(), [])]))
+}
+
+/// `LSET key index element`
+fn set(members: &Members<'_>, words: &Words<'_>, out: &mut Vec<u8>) -> Result<Option<Edit>, Failed> {
+    let number = numbers::integer(word(words, 2))?;
+    if members.len() == 0 {
+        return Err(Failed::new("ERR no such key"));
     }
-    built.extend(members.iter().copied());
-    (before - members.len()) as i64
+    let rank = place(number, members.len()).ok_or_else(|| Failed::new("ERR index out of range"))?;
+    reply::simple(out, "OK");
+    Ok(Some(members.edit(vec![members.replacing(rank..rank + 1, [word(words, 3)])])))
+}
+
+/// `LREM key count element`: removes up to `count` from the front, from the back if `count` is negative, or all if it is 0.
+fn remove(members: &Members<'_>, words: &Words<'_>, out: &mut Vec<u8>) -> Result<Option<Edit>, Failed> {
+    let count = numbers::integer(word(words, 2))?;
+    let matches = members.ranks_of(word(words, 3));
+    let mut ranks: Vec<usize> = match count {
+        0 => matches.collect(),
+        1.. => matches.take(count as usize).collect(),
+        ..0 => matches.rev().take(count.unsigned_abs() as usize).collect(),
+    };
+    ranks.sort_unstable();
+    reply::integer(out, ranks.len() as i64);
+    Ok(shorten(members, members.removing(&ranks)))
+}
+
+/// Plans a removal. A command that removes nothing must not look like a change to watchers.
+fn shorten(members: &Members<'_>, splices: Vec<Splice>) -> Option<Edit> {
+    Some(members.edit(splices)).filter(|edit| members.len() > 0 && edit.value_bytes() != members.value.len())
+}
+
+/// `LINSERT key BEFORE|AFTER pivot element`
+fn insert(members: &Members<'_>, words: &Words<'_>, out: &mut Vec<u8>) -> Result<Option<Edit>, Failed> {
+    let offset = match word(words, 2) {
+        side if is(side, "BEFORE") => 0,
+        side if is(side, "AFTER") => 1,
+        _ => return Err(Failed::syntax()),
+    };
+    let Some(pivot) = members.ranks_of(word(words, 3)).next() else {
+        reply::integer(out, if members.len() == 0 { 0 } else { -1 });
+        return Ok(None);
+    };
+    reply::integer(out, members.len() as i64 + 1);
+    let rank = pivot + offset;
+    Ok(Some(members.edit(vec![members.replacing(rank..rank, [word(words, 4)])])))
 }

@@ -1,10 +1,9 @@
 //! Code shared by the commands for hashes, lists, sets and sorted sets.
 //!
-//! A collection is one value, see [`ringraft_net::redis::collection`], and has the same size limit as any value. So a
-//! command costs in proportion to the size of its collections, and a change rewrites them. The usual changes do that with
-//! one search, one copy and one hash (`splice.rs`).
+//! A collection is one value, see [`ringraft_net::redis::collection`], and has the same size limit as any value. A command
+//! finds members by an index (`store/members.rs`), and changes them in place (`splice.rs`).
 //! Invariants: a collection without members is absent; a change keeps the key's expiry time; a command that fails has
-//! changed none of its keys; the bytes that a request reads and rewrites are bounded.
+//! changed none of its keys; each use of a collection is charged (`budget.rs`), so their number is part of the log's format.
 
 mod choice;
 mod hashes;
@@ -14,15 +13,14 @@ mod sets;
 mod sorted;
 mod splice;
 
-use ringraft_net::redis::collection::{Built, Kind, Parts};
+use ringraft_net::redis::collection::{Kind, Parts};
 use ringraft_net::redis::commands::{self, Verb};
 use ringraft_net::redis::{WRONG_TYPE, Words, reply};
 
+use super::budget::Work;
 use super::pattern::Pattern;
 use super::{Content, Failed, Keyspace, KeyspaceView, numbers};
-
-/// Maximum bytes of collections that one request may read and rewrite. Each of its commands may process a whole value.
-const WORK_BYTES_MAX: usize = 16 << 20;
+use crate::state_machine::store::Members;
 
 impl<'a> KeyspaceView<'a> {
     /// The value of a key that is a string.
@@ -43,59 +41,37 @@ impl<'a> KeyspaceView<'a> {
         self.store.get(key).map_or("none", |value| Kind::of(value).map_or("string", Kind::name))
     }
 
-    /// The parts of a collection; none if the key is absent.
+    /// The value of a key that is a collection of this kind; `None` if the key is absent.
+    fn collection(&self, key: &[u8], kind: Kind) -> Result<Option<&'a [u8]>, Failed> {
+        let value = self.store.get(key);
+        if value.is_none_or(|value| Kind::of(value) == Some(kind)) { Ok(value) } else { Err(Failed::new(WRONG_TYPE)) }
+    }
+
+    /// The parts of a collection, for a command that reads all of them. An absent key has none.
     fn parts(&self, key: &[u8], kind: Kind) -> Result<Parts<'a>, Failed> {
-        let Some(value) = self.store.get(key) else { return Ok(Parts::default()) };
-        if Kind::of(value) != Some(kind) {
-            return Err(Failed::new(WRONG_TYPE));
-        }
-        self.count_work(value.len())?;
+        let Some(value) = self.collection(key, kind)? else { return Ok(Parts::default()) };
+        self.charge(&[(Work::Read, value.len())])?;
         Ok(Parts::of(value))
     }
 
-    fn count_work(&self, bytes: usize) -> Result<(), Failed> {
-        let text = "ERR not done: this request reads too many bytes of hashes, lists and sets";
-        if self.store.count_work(bytes) <= WORK_BYTES_MAX { Ok(()) } else { Err(Failed::new(text)) }
+    /// The members of a collection, for a command that needs only some of them. An absent key has none.
+    fn members(&self, key: &[u8], kind: Kind) -> Result<Members<'a>, Failed> {
+        let value = self.collection(key, kind)?;
+        if let Some(value) = value {
+            self.charge(&[(Work::Search(key), value.len())])?;
+        }
+        let members = self.store.members(key, value.unwrap_or_default(), kind, &self.budget.compared);
+        if !members.is_regular() {
+            self.charge(&[(Work::Filter, members.value.len())])?;
+        }
+        Ok(members)
     }
 }
 
-impl Keyspace<'_> {
-    /// Checks these new collections against the size and work limits. Call it before a command's first change.
-    fn admit(&self, all: &[&Built]) -> Result<(), Failed> {
-        self.admit_sizes(all.iter().map(|built| built.value().len()))
-    }
-
-    fn admit_sizes(&self, sizes: impl Iterator<Item = usize> + Clone) -> Result<(), Failed> {
-        if sizes.clone().any(|bytes| bytes > self.value_bytes_max) {
-            let bytes_max = self.value_bytes_max;
-            return Err(Failed::new(format!("ERR not done: a hash, list or set has at most {bytes_max} bytes")));
-        }
-        self.view().count_work(sizes.sum())
-    }
-
-    /// Replaces the key's value with an admitted collection and keeps its expiry time.
-    fn replace(&mut self, key: &[u8], built: &Built) {
-        let expires_ms = self.store.item(key).and_then(|item| item.expires_ms());
-        self.put(key, built, expires_ms);
-    }
-
-    /// Admits and replaces, for a command that changes only this key.
-    fn rewrite(&mut self, key: &[u8], built: &Built) -> Result<(), Failed> {
-        self.admit(&[built])?;
-        self.replace(key, built);
-        Ok(())
-    }
-
-    fn put(&mut self, key: &[u8], built: &Built, expires_ms: Option<u64>) {
-        if built.is_empty() {
-            self.delete(key);
-            return;
-        }
-        *self.written_bytes += built.value().len();
-        self.store.note_filled();
-        self.store.set(key, Content { value: built.value(), expires_ms }, self.version);
-        self.note(key, Some(built.value()));
-    }
+/// The score that these bytes of a sorted set stand for.
+fn score_of(bytes: &[u8]) -> f64 {
+    let score = bytes.try_into().map_or(0.0, f64::from_le_bytes);
+    if score.is_nan() { 0.0 } else { score }
 }
 
 /// Carries out a command that reads collections.
@@ -142,7 +118,7 @@ pub(super) const REPLY_OVERHEAD_BYTES: usize = 48;
 fn check_reply<'a>(reply_bytes_max: usize, members: impl Iterator<Item = &'a [u8]>) -> Result<(), Failed> {
     let bytes: usize = members.map(|member| member.len() + REPLY_OVERHEAD_BYTES).sum();
     let text = "ERR the reply is too long: ask for fewer members at once";
-    if bytes <= reply_bytes_max { Ok(()) } else { Err(Failed::new(text)) }
+    if bytes <= reply_bytes_max { Ok(()) } else { Err(Failed::limit(text)) }
 }
 
 fn word<'a>(words: &Words<'a>, place: usize) -> &'a [u8] {

@@ -1,12 +1,13 @@
 //! List commands that push and pop members at either end.
 
-use ringraft_net::redis::collection::{Built, Kind, Parts};
+use ringraft_net::redis::collection::Kind;
 use ringraft_net::redis::commands::Verb;
 use ringraft_net::redis::{Version, Words, reply};
 
-use super::super::{Failed, Keyspace, integer};
-use super::splice::{EMPTY_BYTES, replacing};
+use super::super::{Failed, Keyspace};
+use super::splice::Edit;
 use super::{check_reply, count, count_option, counted_keys, is, word};
+use crate::state_machine::store::{Members, Splice};
 
 /// An end of a list.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -24,49 +25,49 @@ impl ListEnd {
         }
     }
 
-    /// Removes `count` members from this end. Returns the remaining list and the removed members, outermost first.
-    fn take<'a>(self, mut members: Parts<'a>, count: usize) -> (Built, Vec<&'a [u8]>) {
-        let mut rest = Built::new(Kind::List);
-        if self == Self::Left {
-            let taken = members.by_ref().take(count).collect();
-            rest.push_all(members);
-            return (rest, taken);
+    /// The splice that removes up to `count` members from this end, and these members, outermost first.
+    fn removal<'a>(self, members: &Members<'a>, count: usize) -> (Splice, Vec<&'a [u8]>) {
+        let count = count.min(members.len());
+        let ranks = if self == Self::Left { 0..count } else { members.len() - count..members.len() };
+        let mut taken: Vec<_> = ranks.clone().map(|rank| members.name(rank)).collect();
+        if self == Self::Right {
+            taken.reverse();
         }
-        let stay = members.count().saturating_sub(count);
-        rest.extend(members.by_ref().take(stay));
-        let mut taken: Vec<_> = members.collect();
-        taken.reverse();
-        (rest, taken)
+        (members.replacing(ranks, []), taken)
     }
 
-    /// The list with another member at this end.
-    fn add(self, members: Parts<'_>, new: &[u8]) -> Built {
-        let mut built = Built::new(Kind::List);
-        if self == Self::Left {
-            built.push(new);
-            built.push_all(members);
-        } else {
-            built.push_all(members);
-            built.push(new);
+    /// The list after splices that remove members from this end. Only the right end repairs an irregular list.
+    fn edit(self, members: &Members<'_>, splices: Vec<Splice>) -> Edit {
+        if self == Self::Left { members.edit_verbatim(splices) } else { members.edit(splices) }
+    }
+
+    /// The list without up to `count` members at this end, and these members, outermost first.
+    fn take<'a>(self, members: Members<'a>, count: usize) -> (Edit, Vec<&'a [u8]>) {
+        let (splice, taken) = self.removal(&members, count);
+        (self.edit(&members, vec![splice]), taken)
+    }
+
+    /// The splice that pushes `new` onto this end, one member after the other.
+    fn pushing(self, members: &Members<'_>, new: &[&[u8]]) -> Splice {
+        match self {
+            Self::Left => members.replacing(0..0, new.iter().rev().copied()),
+            Self::Right => members.appending(new.iter().copied()),
         }
-        built
     }
 }
 
 /// `LPUSH key element [element ...]` and the like. Those that end with X push only onto an existing list.
 pub(super) fn push(keys: &mut Keyspace<'_>, verb: Verb, words: &Words<'_>, out: &mut Vec<u8>) -> Result<(), Failed> {
-    let (key, members) = (word(words, 1), keys.view().parts(word(words, 1), Kind::List)?);
-    let length = members.count();
-    if length == 0 && matches!(verb, Verb::LPushX | Verb::RPushX) {
-        return integer(0, out);
-    }
-    let (new, end): (Vec<&[u8]>, _) = (words.from(2).collect(), keys.stored_end(key));
-    let splice = match verb {
-        Verb::LPush | Verb::LPushX => replacing(EMPTY_BYTES..EMPTY_BYTES, new.iter().rev().copied()),
-        _ => replacing(end..end, new.iter().copied()),
-    };
-    keys.splice(key, Kind::List, end, &[splice])?;
-    integer((length + new.len()) as i64, out)
+    let end = if matches!(verb, Verb::LPush | Verb::LPushX) { ListEnd::Left } else { ListEnd::Right };
+    keys.change(word(words, 1), Kind::List, |members| {
+        if members.len() == 0 && matches!(verb, Verb::LPushX | Verb::RPushX) {
+            reply::integer(out, 0);
+            return Ok(None);
+        }
+        let new: Vec<&[u8]> = words.from(2).collect();
+        reply::integer(out, (members.len() + new.len()) as i64);
+        Ok(Some(members.edit_verbatim(vec![end.pushing(members, &new)])))
+    })
 }
 
 /// `LPOP key [count]`, `RPOP key [count]`
@@ -77,8 +78,8 @@ pub(super) fn pop(keys: &mut Keyspace<'_>, verb: Verb, words: &Words<'_>, out: &
         return Err(Failed::new(format!("ERR wrong number of arguments for '{name}' command")));
     }
     let count = count(words, 2)?;
-    let members = keys.view().parts(key, Kind::List)?;
-    let is_there = members.clone().next().is_some();
+    let members = keys.view().members(key, Kind::List)?;
+    let is_there = members.len() > 0;
     let (rest, taken) =
         if verb == Verb::LPop { ListEnd::Left } else { ListEnd::Right }.take(members, count.unwrap_or(1));
     check_reply(keys.reply_bytes_max, taken.iter().copied())?;
@@ -89,7 +90,7 @@ pub(super) fn pop(keys: &mut Keyspace<'_>, verb: Verb, words: &Words<'_>, out: &
         _ => tell(&taken, out),
     }
     if !taken.is_empty() {
-        keys.rewrite(key, &rest)?;
+        keys.edit_all([(key, rest)])?;
     }
     Ok(())
 }
@@ -103,10 +104,10 @@ pub(super) fn pop_first(
 ) -> Result<(), Failed> {
     let end = if verb == Verb::BLPop { ListEnd::Left } else { ListEnd::Right };
     for key in words.from(1).take(words.len() - 2) {
-        let (rest, taken) = end.take(keys.view().parts(key, Kind::List)?, 1);
+        let (rest, taken) = end.take(keys.view().members(key, Kind::List)?, 1);
         if let Some(member) = taken.first() {
             tell(&[key, member], out);
-            return keys.rewrite(key, &rest);
+            return keys.edit_all([(key, rest)]);
         }
     }
     reply::null_array(out, Version::Two);
@@ -130,21 +131,27 @@ pub(super) fn move_one(
         Verb::RPopLPush | Verb::BRPopLPush => (ListEnd::Right, ListEnd::Left),
         _ => (ListEnd::read(word(words, 3))?, ListEnd::read(word(words, 4))?),
     };
-    let (rest, taken) = from.take(keys.view().parts(source, Kind::List)?, 1);
+    let members = keys.view().members(source, Kind::List)?;
+    let (removal, taken) = from.removal(&members, 1);
     let Some(member) = taken.first().copied() else {
         reply::null(out, Version::Three);
         return Ok(());
     };
     reply::bulk(out, member);
     if source == destination {
-        let built = to.add(Parts::of(rest.value()), member);
-        return keys.rewrite(source, &built);
+        let push = match (from, to) {
+            (ListEnd::Right, ListEnd::Right) => members.replacing(members.len()..members.len(), [member]),
+            _ => to.pushing(&members, &[member]),
+        };
+        let rotated = from.edit(&members, vec![removal, push]);
+        drop(members);
+        return keys.edit_all([(source, rotated)]);
     }
-    let built = to.add(keys.view().parts(destination, Kind::List)?, member);
-    keys.admit(&[&rest, &built])?;
-    keys.replace(source, &rest);
-    keys.replace(destination, &built);
-    Ok(())
+    let others = keys.view().members(destination, Kind::List)?;
+    let shorter = from.edit(&members, vec![removal]);
+    let longer = others.edit_verbatim(vec![to.pushing(&others, &[member])]);
+    drop((members, others));
+    keys.edit_all([(source, shorter), (destination, longer)])
 }
 
 /// `LMPOP numkeys key [key ...] LEFT|RIGHT [COUNT count]`: from the first list that has members.
@@ -158,7 +165,7 @@ pub(super) fn pop_any(
     let end = ListEnd::read(word(words, behind))?;
     let wanted = count_option(words, behind + 1)?;
     for key in names {
-        let members = keys.view().parts(key, Kind::List)?;
+        let members = keys.view().members(key, Kind::List)?;
         let (rest, taken) = end.take(members, wanted);
         if taken.is_empty() {
             continue;
@@ -167,7 +174,7 @@ pub(super) fn pop_any(
         reply::array(out, 2);
         reply::bulk(out, key);
         tell(&taken, out);
-        return keys.rewrite(key, &rest);
+        return keys.edit_all([(key, rest)]);
     }
     reply::null_array(out, Version::Two);
     Ok(())

@@ -8,9 +8,9 @@ use ringraft_net::redis::collection::{Built, Kind};
 use ringraft_net::redis::commands::Verb;
 use ringraft_net::redis::{Version, Words, reply};
 
+use super::super::budget::Work;
 use super::super::{Failed, Keyspace, KeyspaceView, bulk_or_null, integer};
 use super::choice::{RandomChoice, SplitMix64};
-use super::splice::{NamedMembers, replacing, search};
 use super::{check_reply, count, counted_keys, is, scan, word};
 
 /// Members to look for. Nothing depends on their order.
@@ -37,29 +37,30 @@ pub(super) fn read(view: KeyspaceView<'_>, verb: Verb, words: &Words<'_>, out: &
         }
         _ => {}
     }
-    let mut members = view.parts(word(words, 1), Kind::Set)?;
+    let key = word(words, 1);
+    let members = || view.members(key, Kind::Set);
     match verb {
-        Verb::SCard => integer(members.count() as i64, out),
-        Verb::SIsMember => integer(members.any(|member| member == word(words, 2)).into(), out),
+        Verb::SCard => integer(members()?.len() as i64, out),
+        Verb::SIsMember => integer(members()?.ranks_of(word(words, 2)).next().is_some().into(), out),
         Verb::SMIsMember => {
-            let asked: BTreeSet<_> = words.from(2).collect();
-            let found: BTreeSet<_> = members.filter(|member| asked.contains(member)).collect();
+            let found = members()?.look_up(words.from(2));
             reply::array(out, words.len() - 2);
-            words.from(2).for_each(|member| reply::integer(out, found.contains(member).into()));
+            words.from(2).for_each(|member| reply::integer(out, found.contains_key(member).into()));
             Ok(())
         }
-        Verb::SScan => scan(members.map(|member| (member, None)), words, <[u8]>::to_vec, out),
+        Verb::SScan => scan(view.parts(key, Kind::Set)?.map(|member| (member, None)), words, <[u8]>::to_vec, out),
         Verb::SRandMember => {
-            let (choice, members) = (RandomChoice::read(words.from(2), "")?, members.collect::<Vec<_>>());
-            let places = choice.places(&mut SplitMix64::of_read(view), members.len());
+            let members = members()?;
+            let choice = RandomChoice::read(words.from(2), "")?;
+            let ranks = choice.places(&mut SplitMix64::of_read(view), members.len());
             if choice.count.is_none() {
-                return bulk_or_null(places.first().map(|place| members[*place]), view, out);
+                return bulk_or_null(ranks.first().map(|rank| members.name(*rank)), view, out);
             }
-            reply::array(out, places.len());
-            places.into_iter().try_for_each(|place| bulk_or_null(Some(members[place]), view, out))
+            reply::array(out, ranks.len());
+            ranks.into_iter().try_for_each(|rank| bulk_or_null(Some(members.name(rank)), view, out))
         }
         _ => {
-            tell(members, out);
+            tell(view.parts(key, Kind::Set)?, out);
             Ok(())
         }
     }
@@ -99,7 +100,7 @@ pub(super) fn write(keys: &mut Keyspace<'_>, verb: Verb, words: &Words<'_>, out:
     let key = word(words, 1);
     match verb {
         Verb::SAdd => add(keys, key, words, out),
-        Verb::SRem => integer(keys.remove_named(key, Kind::Set, &NamedMembers::of(words.from(2)))?, out),
+        Verb::SRem => keys.remove_named(key, Kind::Set, words.from(2), out),
         Verb::SMove => relocate(keys, words, out),
         Verb::SPop => pop(keys, key, words, out),
         _ => {
@@ -111,48 +112,45 @@ pub(super) fn write(keys: &mut Keyspace<'_>, verb: Verb, words: &Words<'_>, out:
             let members = combine(keys.view(), verb, words.from(2))?;
             let (mut built, count) = (Built::new(Kind::Set), members.len());
             built.extend(members);
-            keys.admit(&[&built])?;
-            keys.put(key, &built, None);
+            keys.put(key, &built)?;
             integer(count as i64, out)
         }
     }
 }
 
 fn add(keys: &mut Keyspace<'_>, key: &[u8], words: &Words<'_>, out: &mut Vec<u8>) -> Result<(), Failed> {
-    let mut new: BTreeSet<_> = words.from(2).collect();
-    for (member, _) in search(keys.view().parts(key, Kind::Set)?, Kind::Set, &NamedMembers::of(words.from(2))).members {
-        new.remove(member);
-    }
-    let (added, end) = (new.len(), keys.stored_end(key));
-    if added > 0 {
-        keys.splice(key, Kind::Set, end, &[replacing(end..end, words.from(2).filter(|member| new.remove(member)))])?;
-    }
-    integer(added as i64, out)
+    keys.change(key, Kind::Set, |members| {
+        let mut known: BTreeSet<&[u8]> = members.look_up(words.from(2)).into_keys().collect();
+        let new: Vec<_> = words.from(2).filter(|member| known.insert(member)).collect();
+        reply::integer(out, new.len() as i64);
+        Ok((!new.is_empty()).then(|| members.edit_verbatim(vec![members.appending(new)])))
+    })
 }
 
 /// `SMOVE source destination member`
 fn relocate(keys: &mut Keyspace<'_>, words: &Words<'_>, out: &mut Vec<u8>) -> Result<(), Failed> {
     let (source, destination, moved) = (word(words, 1), word(words, 2), word(words, 3));
-    let (mut rest, mut built) = (Built::new(Kind::Set), Built::new(Kind::Set));
-    let mut members = keys.view().parts(source, Kind::Set)?;
-    if members.clone().next().is_none() {
+    let members = keys.view().members(source, Kind::Set)?;
+    if members.len() == 0 {
         return integer(0, out); // regardless of the other key's type
     }
-    let mut others = keys.view().parts(destination, Kind::Set)?;
-    let is_there = members.any(|member| member == moved);
-    if is_there && source != destination {
-        rest.extend(keys.view().parts(source, Kind::Set)?.filter(|member| *member != moved));
-        if others.any(|member| member == moved) {
-            keys.rewrite(source, &rest)?; // the other set stays as it is, and so does its version
-        } else {
-            built.push_all(keys.view().parts(destination, Kind::Set)?);
-            built.push(moved);
-            keys.admit(&[&rest, &built])?;
-            keys.replace(source, &rest);
-            keys.replace(destination, &built);
-        }
+    let others = keys.view().members(destination, Kind::Set)?;
+    let ranks: Vec<_> = members.ranks_of(moved).collect();
+    reply::integer(out, (!ranks.is_empty()).into());
+    if ranks.is_empty() || source == destination {
+        return Ok(());
     }
-    integer(is_there.into(), out)
+    // In the log's format, each set that changes is charged a second search.
+    keys.view().charge(&[(Work::Search(source), members.value.len())])?;
+    let smaller = members.edit(members.removing(&ranks));
+    drop(members);
+    if others.ranks_of(moved).next().is_some() {
+        return keys.edit_all([(source, smaller)]); // the other set stays as it is, and so does its version
+    }
+    keys.view().charge(&[(Work::Search(destination), others.value.len())])?;
+    let larger = others.edit_verbatim(vec![others.appending([moved])]);
+    drop(others);
+    keys.edit_all([(source, smaller), (destination, larger)])
 }
 
 /// `SPOP key [count]`
@@ -161,18 +159,17 @@ fn pop(keys: &mut Keyspace<'_>, key: &[u8], words: &Words<'_>, out: &mut Vec<u8>
         return Err(Failed::syntax());
     }
     let count = count(words, 2)?;
-    let members: Vec<_> = keys.view().parts(key, Kind::Set)?.collect();
-    let chosen = SplitMix64::of_write(keys).some(count.unwrap_or(1).min(members.len()), members.len());
-    check_reply(keys.reply_bytes_max, chosen.iter().map(|place| members[*place]))?;
-    match (count, chosen.first()) {
-        (None, None) => reply::null(out, Version::Three),
-        (None, Some(place)) => reply::bulk(out, members[*place]),
-        (Some(_), _) => tell(chosen.iter().map(|place| members[*place]), out),
-    }
-    if !chosen.is_empty() {
-        let mut rest = Built::new(Kind::Set);
-        rest.extend((0..).zip(&members).filter(|(place, _)| !chosen.contains(place)).map(|(_, member)| *member));
-        keys.rewrite(key, &rest)?;
-    }
-    Ok(())
+    let mut random = SplitMix64::of_write(keys);
+    let reply_bytes_max = keys.reply_bytes_max;
+    keys.change(key, Kind::Set, |members| {
+        let ranks = Vec::from_iter(random.some(count.unwrap_or(1).min(members.len()), members.len()));
+        let chosen = ranks.iter().map(|rank| members.name(*rank));
+        check_reply(reply_bytes_max, chosen.clone())?;
+        match (count, ranks.first()) {
+            (None, None) => reply::null(out, Version::Three),
+            (None, Some(rank)) => reply::bulk(out, members.name(*rank)),
+            (Some(_), _) => tell(chosen, out),
+        }
+        Ok((!ranks.is_empty()).then(|| members.edit(members.removing(&ranks))))
+    })
 }

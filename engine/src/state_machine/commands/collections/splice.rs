@@ -1,121 +1,167 @@
-//! Changes a few members of a collection without taking it apart: one search, one copy and one hash.
+//! Changes members of a collection. A regular one changes in place, and any other is built anew.
 //!
-//! Invariant: the result is, byte for byte, that of building the collection anew. That is part of the log's format. It
-//! also holds for a value that a client has set itself, which may have longer lengths than needed, or a broken end.
+//! Invariant: the resulting bytes are part of the log's format. That also holds for a value that a client has set itself,
+//! which may have longer lengths than needed, or a broken end.
 
-use std::collections::BTreeSet;
 use std::ops::Range;
 
 use ringraft_net::redis::collection::{Built, Kind, Parts};
 
-pub(super) use super::super::super::store::Splice;
+use super::super::budget::Work;
 use super::super::{Content, Failed, Keyspace};
+use super::score_of;
+use crate::state_machine::store::{EMPTY_BYTES, Members, Splice};
 
-/// The size of a collection without members.
-pub(super) const EMPTY_BYTES: usize = b"\0ringraft/h".len();
-
-/// The bytes that a part takes in a collection.
-#[inline]
-pub(super) fn stored_bytes(part: &[u8]) -> usize {
-    part.len() + if part.len() < 0x80 { 1 } else { part.len().ilog2() as usize / 7 + 1 }
+/// The next value of a collection.
+pub(super) enum Edit {
+    InPlace { splices: Vec<Splice>, value_bytes: usize },
+    Anew(Vec<u8>),
 }
 
-/// Puts these parts in the place of `span`.
-pub(super) fn replacing<'a>(span: Range<usize>, parts: impl IntoIterator<Item = &'a [u8]>) -> Splice {
-    let mut built = Built::new(Kind::List);
-    built.extend(parts);
-    Splice { span, bytes: built.value()[EMPTY_BYTES..].to_vec() }
-}
-
-/// The members that a command names. Most others are told from them without a comparison.
-pub(super) struct NamedMembers<'a> {
-    members: BTreeSet<&'a [u8]>,
-    marks: [bool; 256],
-}
-
-impl<'a> NamedMembers<'a> {
-    pub(super) fn of(members: impl Iterator<Item = &'a [u8]>) -> Self {
-        let (members, mut marks) = (members.collect::<BTreeSet<_>>(), [false; 256]);
-        members.iter().for_each(|member| marks[Self::mark(member)] = true);
-        Self { members, marks }
-    }
-
-    #[inline]
-    fn mark(member: &[u8]) -> usize {
-        let from_end = |place: usize| member.get(member.len().wrapping_sub(place)).copied().unwrap_or(0);
-        usize::from(from_end(1).wrapping_add(from_end(2).wrapping_mul(16)))
-    }
-
-    #[inline]
-    pub(super) fn contains(&self, member: &[u8]) -> bool {
-        self.marks[Self::mark(member)] && self.members.contains(member)
-    }
-}
-
-/// The named members that a set or a hash has.
-pub(super) struct FoundMembers<'a> {
-    /// Each with its span, which includes the value of a field.
-    pub(super) members: Vec<(&'a [u8], Range<usize>)>,
-    /// The size of the collection if it were built anew. The spans refer to that form.
-    pub(super) end: usize,
-}
-
-/// Searches a set, or the fields of a hash.
-pub(super) fn search<'a>(mut parts: Parts<'a>, kind: Kind, named: &NamedMembers<'_>) -> FoundMembers<'a> {
-    let mut found = FoundMembers { members: Vec::new(), end: EMPTY_BYTES };
-    while let Some(member) = parts.next() {
-        let Some(value_bytes) = (if kind == Kind::Set { Some(0) } else { parts.next().map(stored_bytes) }) else {
-            break;
-        };
-        let start = found.end;
-        found.end += stored_bytes(member) + value_bytes;
-        if named.contains(member) {
-            found.members.push((member, start..found.end));
+impl Edit {
+    pub(super) fn value_bytes(&self) -> usize {
+        match self {
+            Self::InPlace { value_bytes, .. } => *value_bytes,
+            Self::Anew(value) => value.len(),
         }
     }
-    found
+}
+
+impl From<Built> for Edit {
+    fn from(built: Built) -> Self {
+        Self::Anew(built.value().to_vec())
+    }
+}
+
+fn encode<'p>(parts: impl IntoIterator<Item = &'p [u8]>) -> Vec<u8> {
+    let mut built = Built::new(Kind::List);
+    built.extend(parts);
+    built.value()[EMPTY_BYTES..].to_vec()
+}
+
+impl Members<'_> {
+    /// The splice that replaces the members with these ranks by `parts`.
+    pub(super) fn replacing<'p>(&self, ranks: Range<usize>, parts: impl IntoIterator<Item = &'p [u8]>) -> Splice {
+        Splice { span: self.span(ranks), content: encode(parts) }
+    }
+
+    /// The splice that adds `parts` behind all bytes of the value, for [`Self::edit_verbatim`].
+    pub(super) fn appending<'p>(&self, parts: impl IntoIterator<Item = &'p [u8]>) -> Splice {
+        let end = self.value.len().max(EMPTY_BYTES);
+        Splice { span: end..end, content: encode(parts) }
+    }
+
+    /// The splices that remove the members with these ranks, which ascend.
+    pub(super) fn removing(&self, ranks: &[usize]) -> Vec<Splice> {
+        let runs = ranks.chunk_by(|rank, next| rank + 1 == *next);
+        runs.map(|run| Splice { span: self.span(run[0]..run[0] + run.len()), content: Vec::new() }).collect()
+    }
+
+    /// The collection after these splices. An irregular one loses its broken end, and gets valid lengths and scores.
+    pub(super) fn edit(&self, mut splices: Vec<Splice>) -> Edit {
+        if self.is_regular() || self.value.is_empty() {
+            return self.edit_verbatim(splices);
+        }
+        sort(&mut splices);
+        let mut value = Vec::new();
+        Splice::copy(&splices, &self.value[..self.span(0..self.len()).end], &mut value);
+        let mut built = Built::new(self.kind());
+        for (number, part) in Parts::of(&value).enumerate() {
+            if self.kind() == Kind::Sorted && number % 2 == 1 {
+                built.push(&score_of(part).to_le_bytes());
+            } else {
+                built.push(part);
+            }
+        }
+        built.into()
+    }
+
+    /// Like [`Self::edit`], but all bytes outside the splices stay as they are.
+    pub(super) fn edit_verbatim(&self, mut splices: Vec<Splice>) -> Edit {
+        sort(&mut splices);
+        if self.is_regular() {
+            return Edit::InPlace { value_bytes: Splice::length_after(&splices, self.value.len()), splices };
+        }
+        let empty = Built::new(self.kind());
+        let mut value = Vec::new();
+        Splice::copy(&splices, if self.value.is_empty() { empty.value() } else { self.value }, &mut value);
+        Edit::Anew(value)
+    }
+}
+
+/// Orders splices by their spans. Insertions at the same offset keep their order.
+fn sort(splices: &mut [Splice]) {
+    splices.sort_by_key(|splice| (splice.span.start, splice.span.end));
 }
 
 impl Keyspace<'_> {
-    /// The size of the collection at a key as it is stored.
-    pub(super) fn stored_end(&self, key: &[u8]) -> usize {
-        self.store.get(key).map_or(EMPTY_BYTES, <[u8]>::len)
+    /// Plans a change with the members of a collection, and makes it unless `plan` returns `None`.
+    pub(super) fn change(
+        &mut self,
+        key: &[u8],
+        kind: Kind,
+        plan: impl FnOnce(&Members<'_>) -> Result<Option<Edit>, Failed>,
+    ) -> Result<(), Failed> {
+        // The members share the index, and must be dropped first, or the change would copy it.
+        let edit = plan(&self.view().members(key, kind)?)?;
+        edit.map_or(Ok(()), |edit| self.edit_all([(key, edit)]))
     }
 
-    /// Admits and makes these changes. Their spans refer to a collection of `end` bytes: the stored one, or if that has
-    /// another size, the one that is built from its parts.
-    pub(super) fn splice(&mut self, key: &[u8], kind: Kind, end: usize, splices: &[Splice]) -> Result<(), Failed> {
-        let bytes = splices.iter().fold(end, |bytes, splice| bytes + splice.bytes.len() - splice.span.len());
-        self.admit_sizes([bytes].into_iter())?;
-        if bytes == EMPTY_BYTES {
-            self.delete(key);
-            return Ok(());
+    /// Makes all these changes or none. The keys keep their expiry times.
+    pub(super) fn edit_all<const N: usize>(&mut self, edits: [(&[u8], Edit); N]) -> Result<(), Failed> {
+        self.admit(&edits.each_ref().map(|(_, edit)| match edit {
+            Edit::InPlace { value_bytes, .. } => (Work::Splice, *value_bytes),
+            Edit::Anew(value) => (Work::Build, value.len()),
+        }))?;
+        for (key, edit) in edits {
+            match edit {
+                _ if edit.value_bytes() == EMPTY_BYTES => _ = self.delete(key),
+                Edit::InPlace { splices, .. } => self.splice_charged(key, &splices),
+                Edit::Anew(value) => {
+                    let expires_ms = self.store.item(key).and_then(|item| item.expires_ms());
+                    self.set_charged(key, Content { value: &value, expires_ms });
+                }
+            }
         }
-        let stored = self.store.item(key).map(|item| item.content());
-        if stored.is_some_and(|stored| stored.value.len() == end) {
-            self.store.splice(key, splices, bytes, self.version);
-        } else {
-            let (mut built, mut value) = (Built::new(kind), Vec::new());
-            built.extend(stored.map(|stored| Parts::of(stored.value)).unwrap_or_default());
-            Splice::apply(splices, &built.value()[..end], &mut value);
-            let expires_ms = stored.and_then(|stored| stored.expires_ms);
-            self.store.set(key, Content { value: &value, expires_ms }, self.version);
-        }
-        *self.written_bytes += bytes;
-        self.store.note_filled();
-        self.note_stored(key);
         Ok(())
     }
 
-    /// Removes members of a set or fields of a hash, and returns how many it had.
-    pub(super) fn remove_named(&mut self, key: &[u8], kind: Kind, gone: &NamedMembers<'_>) -> Result<i64, Failed> {
-        let FoundMembers { members, end } = search(self.view().parts(key, kind)?, kind, gone);
-        let splices: Vec<_> = members.into_iter().map(|(_, span)| replacing(span, [])).collect();
-        if !splices.is_empty() {
-            self.splice(key, kind, end, &splices)?;
+    /// Replaces a value of any type by a collection that does not expire.
+    pub(super) fn put(&mut self, key: &[u8], built: &Built) -> Result<(), Failed> {
+        self.admit(&[(Work::Build, built.value().len())])?;
+        if built.is_empty() {
+            self.delete(key);
+        } else {
+            self.set_charged(key, Content::lasting(built.value()));
         }
-        Ok(splices.len() as i64)
+        Ok(())
     }
+
+    /// Checks the next values of collections against the limits of size and work.
+    fn admit(&self, steps: &[(Work<'_>, usize)]) -> Result<(), Failed> {
+        let bytes_max = self.value_bytes_max;
+        if steps.iter().any(|(_, bytes)| *bytes > bytes_max) {
+            return Err(Failed::limit(format!("ERR not done: a hash, list or set has at most {bytes_max} bytes")));
+        }
+        self.view().charge(steps)
+    }
+
+    /// Removes the members with these names, and replies with their number.
+    pub(super) fn remove_named<'n>(
+        &mut self,
+        key: &[u8],
+        kind: Kind,
+        names: impl Iterator<Item = &'n [u8]>,
+        out: &mut Vec<u8>,
+    ) -> Result<(), Failed> {
+        self.change(key, kind, |members| Ok(remove_ranks(members, &members.ranks_of_all(names), out)))
+    }
+}
+
+/// Plans to remove the members with these ranks, and replies with their number.
+pub(super) fn remove_ranks(members: &Members<'_>, ranks: &[usize], out: &mut Vec<u8>) -> Option<Edit> {
+    ringraft_net::redis::reply::integer(out, ranks.len() as i64);
+    (!ranks.is_empty()).then(|| members.edit(members.removing(ranks)))
 }
 
 #[cfg(test)]
@@ -204,15 +250,6 @@ mod tests {
             };
             let found = group.apply(vec![Operation::Get { key: b"k".to_vec() }]);
             prop_assert_eq!(found, Outcome::Done(vec![OperationResult::Value(expected)]));
-        }
-    }
-
-    #[test]
-    fn sizes_are_those_of_the_format() {
-        for length in [0, 1, 127, 128, 16_383, 16_384, 1 << 20] {
-            let (mut built, part) = (Built::new(Kind::Set), vec![0; length]);
-            built.push(&part);
-            assert_eq!(built.value().len(), EMPTY_BYTES + stored_bytes(&part));
         }
     }
 }

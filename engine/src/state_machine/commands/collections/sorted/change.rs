@@ -1,16 +1,16 @@
 //! Commands that add or remove members of a sorted set, or change their scores.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use ringraft_net::redis::collection::Kind;
 use ringraft_net::redis::commands::Verb;
 use ringraft_net::redis::{Version, Words, reply};
 
-use super::super::super::{Failed, Keyspace, integer};
-use super::super::splice::NamedMembers;
+use super::super::super::{Failed, Keyspace};
+use super::super::splice::{Edit, remove_ranks};
 use super::super::{check_reply, count, count_option, counted_keys, is, word};
-use super::search::SearchedSet;
-use super::{NO_FLOAT, Range, ScoredMember, build, entries, score, sort, tell};
+use super::{NO_FLOAT, Range, ScoredMember, build, member_at, order, partition_point, score, sort, tell};
+use crate::state_machine::store::Members;
 
 /// The options of `ZADD`.
 #[derive(Clone, Copy, Default)]
@@ -77,68 +77,74 @@ pub(super) fn set(keys: &mut Keyspace<'_>, verb: Verb, words: &Words<'_>, out: &
     let given = words.from(place).step_by(2).zip(words.from(place + 1).step_by(2));
     let given = given.map(|(text, member)| Ok(ScoredMember { member, score: score(text, NO_FLOAT)? }));
     let given = given.collect::<Result<Vec<_>, Failed>>()?;
-    let key = word(words, 1);
-    let set = SearchedSet::of(keys.view(), key, &NamedMembers::of(given.iter().map(|entry| entry.member)))?;
-    let (mut scores, mut added, mut changed, mut last) = (BTreeMap::new(), 0, 0, None);
-    for ScoredMember { member, score } in given {
-        let before = scores.get(member).copied().or_else(|| set.found.get(member).map(|(_, score)| *score));
-        last = options.score(before, score)?;
-        if let Some(score) = last {
-            added += i64::from(before.is_none());
-            changed += i64::from(before.is_some() && before != last);
-            scores.insert(member, score);
-        }
-    }
-    if added + changed > 0 {
-        let new: Vec<_> = scores.into_iter().map(|(member, score)| ScoredMember { member, score }).collect();
-        let place_of = |entry: &ScoredMember<'_>| set.found.get(entry.member).map(|(place, _)| *place);
-        match set.splices(new.iter().filter_map(place_of), new.clone()) {
-            Some((end, splices)) => keys.splice(key, Kind::Sorted, end, &splices)?,
-            None => {
-                let mut entries = set.entries();
-                for entry in new {
-                    match place_of(&entry) {
-                        Some(place) => entries[place] = entry,
-                        None => entries.push(entry),
-                    }
-                }
-                sort(&mut entries);
-                keys.rewrite(key, &build(&entries))?;
+    keys.change(word(words, 1), Kind::Sorted, |set| {
+        let named_ranks = set.ranks_of_all(given.iter().map(|entry| entry.member));
+        let ranks: BTreeMap<&[u8], usize> = named_ranks.iter().map(|rank| (set.name(*rank), *rank)).collect();
+        let (mut scores, mut added, mut changed, mut last) = (BTreeMap::new(), 0, 0, None);
+        for ScoredMember { member, score } in given {
+            let stored = || ranks.get(member).map(|rank| member_at(set, *rank).score);
+            let before = scores.get(member).copied().or_else(stored);
+            last = options.score(before, score)?;
+            if let Some(score) = last {
+                added += i64::from(before.is_none());
+                changed += i64::from(before.is_some() && before != last);
+                scores.insert(member, score);
             }
         }
+        match options.adds {
+            true => super::double_or_null(last, out),
+            false => reply::integer(out, added + if options.counts_changed { changed } else { 0 }),
+        }
+        if added + changed == 0 {
+            return Ok(None);
+        }
+        let new = scores.into_iter().map(|(member, score)| ScoredMember { member, score }).collect();
+        let has_duplicates = ranks.len() < named_ranks.len();
+        Ok(Some(if set.is_regular() && !has_duplicates {
+            insert(set, new, &ranks)
+        } else {
+            sort_anew(set, new, &ranks)
+        }))
+    })
+}
+
+/// Puts members where they belong in a regular set. `ranks` tells where the set has them now.
+fn insert(set: &Members<'_>, mut new: Vec<ScoredMember<'_>>, ranks: &BTreeMap<&[u8], usize>) -> Edit {
+    sort(&mut new);
+    let mut splices = Vec::new();
+    for entry in new {
+        let rank = partition_point(set, |stored| order(stored, &entry).is_lt());
+        splices.push(set.replacing(rank..rank, [entry.member, &entry.score.to_le_bytes()]));
+        if let Some(old_rank) = ranks.get(entry.member) {
+            splices.append(&mut set.removing(&[*old_rank]));
+        }
     }
-    match options.adds {
-        true => super::double_or_null(last, out),
-        false => reply::integer(out, added + if options.counts_changed { changed } else { 0 }),
+    set.edit(splices)
+}
+
+/// Like [`insert`], for a set that is absent or that a client has set itself.
+fn sort_anew<'a>(set: &Members<'a>, new: Vec<ScoredMember<'a>>, ranks: &BTreeMap<&[u8], usize>) -> Edit {
+    let mut entries: Vec<_> = (0..set.len()).map(|rank| member_at(set, rank)).collect();
+    for entry in new {
+        match ranks.get(entry.member) {
+            Some(rank) => entries[*rank] = entry,
+            None => entries.push(entry),
+        }
     }
-    Ok(())
+    sort(&mut entries);
+    build(&entries).into()
 }
 
 /// `ZREM key member [member ...]`, and the commands that remove a range.
 pub(super) fn remove(keys: &mut Keyspace<'_>, verb: Verb, words: &Words<'_>, out: &mut Vec<u8>) -> Result<(), Failed> {
-    let (key, range) = (word(words, 1), Range::of(verb, words)?);
-    let named = NamedMembers::of(words.from(2).filter(|_| range.is_none()));
-    let set = SearchedSet::of(keys.view(), key, &named)?;
-    if range.is_none()
-        && let Some((end, splices)) = set.splices(set.found.values().map(|(place, _)| *place), Vec::new())
-    {
-        if !splices.is_empty() {
-            keys.splice(key, Kind::Sorted, end, &splices)?;
-        }
-        return integer(splices.len() as i64, out);
-    }
-    let mut entries = set.entries();
-    let gone: BTreeSet<&[u8]> = match range {
-        Some(range) => range.select(&entries).into_iter().map(|entry| entry.member).collect(),
-        None => words.from(2).collect(),
-    };
-    let before = entries.len();
-    entries.retain(|entry| !gone.contains(entry.member));
-    let removed = before - entries.len();
-    if removed > 0 {
-        keys.rewrite(key, &build(&entries))?;
-    }
-    integer(removed as i64, out)
+    let key = word(words, 1);
+    let Some(range) = Range::of(verb, words)? else { return keys.remove_named(key, Kind::Sorted, words.from(2), out) };
+    let set = keys.view().members(key, Kind::Sorted)?;
+    // A name that the set has twice goes with both scores.
+    let ranks = set.ranks_of_all(range.select(&set, keys.view())?.map(|entry| entry.member));
+    let edit = remove_ranks(&set, &ranks, out);
+    drop(set);
+    edit.map_or(Ok(()), |edit| keys.edit_all([(key, edit)]))
 }
 
 /// Pops the members with the lowest or highest scores and passes them to the callback. Returns whether there were any.
@@ -149,24 +155,24 @@ fn take(
     count: usize,
     mut tell: impl FnMut(Vec<ScoredMember<'_>>),
 ) -> Result<bool, Failed> {
-    let entries = entries(keys.view(), key)?;
-    let count = count.min(entries.len());
-    let (rest, taken) = match is_lowest {
-        true => (&entries[count..], entries[..count].to_vec()),
-        false => {
-            let (rest, taken) = entries.split_at(entries.len() - count);
-            (rest, taken.iter().rev().copied().collect())
+    let reply_bytes_max = keys.reply_bytes_max;
+    let mut has_taken = false;
+    keys.change(key, Kind::Sorted, |set| {
+        let count = count.min(set.len());
+        if count == 0 {
+            return Ok(None);
         }
-    };
-    if count == 0 {
-        return Ok(false);
-    }
-    check_reply(keys.reply_bytes_max, taken.iter().map(|entry| entry.member))?;
-    let built = build(rest);
-    keys.admit(&[&built])?;
-    tell(taken);
-    keys.replace(key, &built);
-    Ok(true)
+        let ranks = if is_lowest { 0..count } else { set.len() - count..set.len() };
+        let mut taken: Vec<_> = ranks.clone().map(|rank| member_at(set, rank)).collect();
+        if !is_lowest {
+            taken.reverse();
+        }
+        check_reply(reply_bytes_max, taken.iter().map(|entry| entry.member))?;
+        tell(taken);
+        has_taken = true;
+        Ok(Some(set.edit(vec![set.replacing(ranks, [])])))
+    })?;
+    Ok(has_taken)
 }
 
 /// `ZPOPMIN key [count]`, `ZPOPMAX key [count]`

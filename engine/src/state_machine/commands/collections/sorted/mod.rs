@@ -3,10 +3,8 @@
 mod change;
 mod combine;
 mod range;
-mod search;
 
 use std::cmp::Ordering;
-use std::collections::{BTreeMap, BTreeSet};
 
 use ringraft_net::redis::collection::{Built, Kind, Parts};
 use ringraft_net::redis::commands::Verb;
@@ -15,7 +13,8 @@ use ringraft_net::redis::{Version, Words, reply};
 use self::range::Range;
 use super::super::{Failed, Keyspace, KeyspaceView, bulk_or_null, integer};
 use super::choice::{RandomChoice, SplitMix64};
-use super::{check_reply, is, scan, word};
+use super::{check_reply, is, scan, score_of, word};
+use crate::state_machine::store::Members;
 
 /// A member with its score.
 #[derive(Clone, Copy, Debug)]
@@ -33,9 +32,23 @@ fn scored(parts: Parts<'_>) -> impl Iterator<Item = ScoredMember<'_>> {
     parts.pairs().map(|(member, score)| ScoredMember { member, score: score_of(score) })
 }
 
-fn score_of(bytes: &[u8]) -> f64 {
-    let score = bytes.try_into().map_or(0.0, f64::from_le_bytes);
-    if score.is_nan() { 0.0 } else { score }
+fn member_at<'a>(set: &Members<'a>, rank: usize) -> ScoredMember<'a> {
+    let (member, score) = set.pair(rank);
+    ScoredMember { member, score: score_of(score) }
+}
+
+/// The first rank for which `is_before` is false. It must be false for all later members too.
+fn partition_point(set: &Members<'_>, is_before: impl Fn(&ScoredMember<'_>) -> bool) -> usize {
+    let mut ranks = 0..set.len();
+    while !ranks.is_empty() {
+        let middle = ranks.start.midpoint(ranks.end);
+        if is_before(&member_at(set, middle)) {
+            ranks.start = middle + 1;
+        } else {
+            ranks.end = middle;
+        }
+    }
+    ranks.start
 }
 
 /// Orders by score, then by member. Scores are never NaN, so they always compare.
@@ -97,57 +110,54 @@ pub(super) fn read(view: KeyspaceView<'_>, verb: Verb, words: &Words<'_>, out: &
         return combine::read(view, verb, words, out);
     }
     let key = word(words, 1);
-    if let Some(range) = Range::of(verb, words)? {
-        let entries = entries(view, key)?;
-        let found = range.select(&entries);
+    let range = Range::of(verb, words)?;
+    let set = view.members(key, Kind::Sorted)?;
+    if let Some(range) = range {
+        let found = range.select(&set, view)?;
         if matches!(verb, Verb::ZCount | Verb::ZLexCount) {
             return integer(found.len() as i64, out);
         }
-        tell(found.into_iter(), range.has_scores, out);
+        tell(found, range.has_scores, out);
         return Ok(());
     }
-    let entries = entries(view, key)?;
-    let score_of = |wanted: &[u8]| entries.iter().find(|entry| entry.member == wanted).map(|entry| entry.score);
     match verb {
-        Verb::ZCard => integer(entries.len() as i64, out),
+        Verb::ZCard => integer(set.len() as i64, out),
         Verb::ZScore => {
-            double_or_null(score_of(word(words, 2)), out);
+            double_or_null(set.ranks_of(word(words, 2)).next().map(|rank| member_at(&set, rank).score), out);
             Ok(())
         }
         Verb::ZMScore => {
-            let asked: BTreeSet<_> = words.from(2).collect();
-            let found = entries.iter().filter(|entry| asked.contains(entry.member));
-            let found: BTreeMap<_, _> = found.map(|entry| (entry.member, entry.score)).collect();
+            let scores = set.look_up(words.from(2));
             reply::array(out, words.len() - 2);
-            words.from(2).for_each(|member| double_or_null(found.get(member).copied(), out));
+            words.from(2).for_each(|member| double_or_null(scores.get(member).copied().map(score_of), out));
             Ok(())
         }
-        Verb::ZRank | Verb::ZRevRank => rank(&entries, verb, words, out),
+        Verb::ZRank | Verb::ZRevRank => rank(&set, verb, words, out),
         Verb::ZRandMember => {
             let choice = RandomChoice::read(words.from(2), "WITHSCORES")?;
-            let places = choice.places(&mut SplitMix64::of_read(view), entries.len());
+            let ranks = choice.places(&mut SplitMix64::of_read(view), set.len());
             if choice.count.is_none() {
-                return bulk_or_null(places.first().map(|place| entries[*place].member), view, out);
+                return bulk_or_null(ranks.first().map(|rank| set.name(*rank)), view, out);
             }
-            check_reply(view.reply_bytes_max, places.iter().map(|place| entries[*place].member))?;
-            tell(places.into_iter().map(|place| entries[place]), choice.has_values, out);
+            check_reply(view.reply_bytes_max, ranks.iter().map(|rank| set.name(*rank)))?;
+            tell(ranks.into_iter().map(|rank| member_at(&set, rank)), choice.has_values, out);
             Ok(())
         }
         _ => {
             let pairs = view.parts(key, Kind::Sorted)?.pairs().map(|(member, score)| (member, Some(score)));
-            scan(pairs, words, |score| reply::decimal(self::score_of(score)).into_bytes(), out)
+            scan(pairs, words, |score| reply::decimal(score_of(score)).into_bytes(), out)
         }
     }
 }
 
 /// `ZRANK key member [WITHSCORE]`, `ZREVRANK`
-fn rank(entries: &[ScoredMember<'_>], verb: Verb, words: &Words<'_>, out: &mut Vec<u8>) -> Result<(), Failed> {
+fn rank(set: &Members<'_>, verb: Verb, words: &Words<'_>, out: &mut Vec<u8>) -> Result<(), Failed> {
     let has_score = match words.len() {
         3 => false,
         4 if is(word(words, 3), "WITHSCORE") => true,
         _ => return Err(Failed::syntax()),
     };
-    let Some(place) = entries.iter().position(|entry| entry.member == word(words, 2)) else {
+    let Some(place) = set.ranks_of(word(words, 2)).next() else {
         if has_score {
             reply::null_array(out, Version::Two);
         } else {
@@ -155,13 +165,13 @@ fn rank(entries: &[ScoredMember<'_>], verb: Verb, words: &Words<'_>, out: &mut V
         }
         return Ok(());
     };
-    let rank = if verb == Verb::ZRank { place } else { entries.len() - 1 - place };
+    let rank = if verb == Verb::ZRank { place } else { set.len() - 1 - place };
     if !has_score {
         return integer(rank as i64, out);
     }
     reply::array(out, 2);
     reply::integer(out, rank as i64);
-    reply::double(out, entries[place].score);
+    reply::double(out, member_at(set, place).score);
     Ok(())
 }
 
@@ -177,8 +187,8 @@ pub(super) fn write(keys: &mut Keyspace<'_>, verb: Verb, words: &Words<'_>, out:
         Verb::BZMPop => change::pop_any(keys, words, 2, out),
         Verb::ZRangeStore => {
             let Some(range) = Range::of(verb, words)? else { return Err(Failed::syntax()) };
-            let entries = entries(keys.view(), word(words, 2))?;
-            let mut found = range.select(&entries);
+            let set = keys.view().members(word(words, 2), Kind::Sorted)?;
+            let mut found: Vec<_> = range.select(&set, keys.view())?.collect();
             sort(&mut found);
             let (built, count) = (build(&found), found.len());
             store(keys, word(words, 1), &built, count, out)
@@ -189,7 +199,6 @@ pub(super) fn write(keys: &mut Keyspace<'_>, verb: Verb, words: &Words<'_>, out:
 
 /// Replaces the key's value, of any type, with these members and replies with their count.
 fn store(keys: &mut Keyspace<'_>, key: &[u8], built: &Built, count: usize, out: &mut Vec<u8>) -> Result<(), Failed> {
-    keys.admit(&[built])?;
-    keys.put(key, built, None);
+    keys.put(key, built)?;
     integer(count as i64, out)
 }

@@ -3,9 +3,11 @@
 use ringraft_net::redis::Words;
 use ringraft_net::redis::commands::Verb;
 
-use super::super::super::{Failed, numbers};
+use super::super::super::budget::Work;
+use super::super::super::{Failed, KeyspaceView, numbers};
 use super::super::{span, word};
-use super::{ScoredMember, score};
+use super::{ScoredMember, member_at, partition_point, score};
+use crate::state_machine::store::Members;
 
 /// One end of a range of scores.
 #[derive(Clone, Copy, Debug)]
@@ -134,30 +136,60 @@ impl<'a> Range<'a> {
         Ok(Some(Self { by, is_reverse, limit, has_scores }))
     }
 
-    fn has(&self, entry: &ScoredMember<'_>) -> bool {
+    fn meets_lower_bound(&self, entry: &ScoredMember<'_>) -> bool {
         match self.by {
             By::Rank(..) => true,
-            By::Score(low, high) => {
-                let is_above = if low.is_open { entry.score > low.score } else { entry.score >= low.score };
-                is_above && if high.is_open { entry.score < high.score } else { entry.score <= high.score }
-            }
-            By::Name(low, high) => low.is_before(entry.member) && high.is_behind(entry.member),
+            By::Score(low, _) if low.is_open => entry.score > low.score,
+            By::Score(low, _) => entry.score >= low.score,
+            By::Name(low, _) => low.is_before(entry.member),
         }
     }
 
-    /// The members within the range, in the range's direction.
-    pub(super) fn select<'e>(&self, entries: &[ScoredMember<'e>]) -> Vec<ScoredMember<'e>> {
-        let mut found: Vec<_> = entries.iter().filter(|entry| self.has(entry)).copied().collect();
-        if self.is_reverse {
-            found.reverse();
+    fn meets_upper_bound(&self, entry: &ScoredMember<'_>) -> bool {
+        match self.by {
+            By::Rank(..) => true,
+            By::Score(_, high) if high.is_open => entry.score < high.score,
+            By::Score(_, high) => entry.score <= high.score,
+            By::Name(_, high) => high.is_behind(entry.member),
         }
-        let (skipped, count) = match (self.by, self.limit) {
-            (By::Rank(start, end), _) => {
-                let span = span(start, end, found.len());
-                (span.start, span.len())
-            }
-            (_, limit) => limit.unwrap_or((0, usize::MAX)),
+    }
+
+    /// The ranks within the bounds, by binary search. `None` if the set is not in the order of the bounds.
+    fn search(&self, set: &Members<'_>) -> Option<std::ops::Range<usize>> {
+        if set.len() == 0 || matches!(self.by, By::Rank(..)) {
+            return Some(0..set.len());
+        }
+        let scores_differ = member_at(set, 0).score < member_at(set, set.len() - 1).score;
+        if !set.is_regular() || (matches!(self.by, By::Name(..)) && scores_differ) {
+            return None;
+        }
+        let start = partition_point(set, |entry| !self.meets_lower_bound(entry));
+        Some(start..partition_point(set, |entry| self.meets_upper_bound(entry)).max(start))
+    }
+
+    /// The members within the range, in the range's direction.
+    pub(super) fn select<'e, 's>(
+        &self,
+        set: &'s Members<'e>,
+        view: KeyspaceView<'_>,
+    ) -> Result<impl ExactSizeIterator<Item = ScoredMember<'e>> + use<'e, 's>, Failed> {
+        let searched = self.search(set);
+        let mut filtered = Vec::new();
+        if searched.is_none() {
+            view.charge(&[(Work::Filter, set.value.len())])?;
+            let all = (0..set.len()).map(|rank| member_at(set, rank));
+            filtered.extend(all.filter(|entry| self.meets_lower_bound(entry) && self.meets_upper_bound(entry)));
+        }
+        let found = searched.as_ref().map_or(filtered.len(), ExactSizeIterator::len);
+        let wanted = match (self.by, self.limit) {
+            (By::Rank(start, end), _) => span(start, end, found),
+            (_, Some((skipped, count))) => skipped.min(found)..skipped.saturating_add(count).min(found),
+            (_, None) => 0..found,
         };
-        found.into_iter().skip(skipped).take(count).collect()
+        let is_reverse = self.is_reverse;
+        Ok(wanted.map(move |number| {
+            let number = if is_reverse { found - 1 - number } else { number };
+            searched.as_ref().map_or_else(|| filtered[number], |ranks| member_at(set, ranks.start + number))
+        }))
     }
 }

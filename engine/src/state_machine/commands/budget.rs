@@ -1,0 +1,140 @@
+//! Bounds the work of one request, because a replica applies it without yielding.
+//!
+//! Work is counted in bytes of values. What a request is charged decides its result, so it is part of the log's format, and
+//! depends only on the values: never on which indexes a replica has at the moment.
+
+use std::cell::{Cell, RefCell};
+use std::collections::BTreeSet;
+
+use super::Failed;
+use crate::state_machine::store::INDEXED_BYTES_MIN;
+
+/// The budget of a request, in bytes.
+pub(in super::super) const WORK_BYTES_MAX: usize = 24 << 20;
+/// A search or a change by an index is this many times as fast as reading the whole collection.
+const INDEX_SPEED: usize = 256;
+/// A pass over all members is this many times as fast as reading the whole collection.
+const FILTER_SPEED: usize = 4;
+/// What it costs to compare one member with a name, in bytes.
+const COMPARISON_BYTES: usize = 2;
+/// Under [`CommandRules::Protocol9`], the bytes of collections that a request may read and write.
+const PROTOCOL_9_COLLECTION_BYTES_MAX: usize = 16 << 20;
+
+/// How a log treats the limits of commands. `group/command_rules.rs` says when it changes from one to the other.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum CommandRules {
+    /// A limit refuses the whole request.
+    Whole,
+    /// The rules of nodes up to peer protocol 9. A limit refuses one command, and the request goes on. Strings,
+    /// collections and entries have separate budgets, and every command is charged its whole collection.
+    Protocol9,
+}
+
+/// A step of a command, on a value of some size.
+#[derive(Clone, Copy)]
+pub(super) enum Work<'a> {
+    /// Reads all of a collection.
+    Read,
+    /// Finds members by the index of the collection at this key.
+    Search(&'a [u8]),
+    /// Passes over all members after a search, because the index does not help.
+    Filter,
+    /// Changes members in place, after a search.
+    Splice,
+    /// Builds a collection anew.
+    Build,
+    /// Sets a whole value.
+    Set,
+    /// Changes the expiry time of the collection at this key.
+    Expire(&'a [u8]),
+}
+
+impl Work<'_> {
+    /// The work of this step on a value of `bytes`, if the value's index exists.
+    pub(super) fn cost(self, bytes: usize) -> usize {
+        match self {
+            Self::Search(_) | Self::Splice | Self::Expire(_) if bytes >= INDEXED_BYTES_MIN => bytes / INDEX_SPEED,
+            Self::Filter => bytes / FILTER_SPEED,
+            _ => bytes,
+        }
+    }
+}
+
+/// What one request has been charged.
+#[derive(Debug)]
+pub(in super::super) struct Budget {
+    pub(in super::super) rules: CommandRules,
+    spent_bytes: Cell<usize>,
+    /// The members that searches have compared with names. They are charged with the next step.
+    pub(super) compared: Cell<usize>,
+    /// The large collections that were used. The first use pays for building an index and for hashing the value.
+    used_keys: RefCell<BTreeSet<Box<[u8]>>>,
+    /// Under [`CommandRules::Protocol9`], the bytes of whole values that may still be set.
+    set_bytes_left: Cell<usize>,
+}
+
+impl Budget {
+    pub(in super::super) fn whole() -> Self {
+        Self { rules: CommandRules::Whole, ..Self::protocol_9(usize::MAX) }
+    }
+
+    pub(in super::super) fn protocol_9(set_bytes_max: usize) -> Self {
+        Self {
+            rules: CommandRules::Protocol9,
+            spent_bytes: Cell::new(0),
+            compared: Cell::new(0),
+            used_keys: RefCell::default(),
+            set_bytes_left: Cell::new(set_bytes_max),
+        }
+    }
+
+    /// Returns what was charged, and makes it available again.
+    pub(in super::super) fn take_spent(&self) -> usize {
+        self.spent_bytes.take()
+    }
+
+    /// Charges steps, each with the size of its value. A command does so before its first change.
+    pub(super) fn charge(&self, steps: &[(Work<'_>, usize)]) -> Result<(), Failed> {
+        if self.rules == CommandRules::Protocol9 {
+            return self.charge_as_protocol_9(steps);
+        }
+        self.spent_bytes.update(|spent| spent + COMPARISON_BYTES * self.compared.take());
+        for &(work, bytes) in steps {
+            let is_first_use = match work {
+                Work::Search(key) | Work::Expire(key) if bytes >= INDEXED_BYTES_MIN => {
+                    self.used_keys.borrow_mut().insert(key.into())
+                }
+                _ => false,
+            };
+            self.spent_bytes.update(|spent| spent + if is_first_use { bytes } else { work.cost(bytes) });
+        }
+        if self.spent_bytes.get() > WORK_BYTES_MAX {
+            let mib = WORK_BYTES_MAX >> 20;
+            return Err(Failed::limit(format!(
+                "ERR not done: the request handles more than {mib} MiB of values: split it"
+            )));
+        }
+        Ok(())
+    }
+
+    fn charge_as_protocol_9(&self, steps: &[(Work<'_>, usize)]) -> Result<(), Failed> {
+        let bytes: usize = steps.iter().map(|(_, bytes)| bytes).sum();
+        match steps {
+            [] | [(Work::Filter, _), ..] => {}
+            [(Work::Set | Work::Expire(_), _), ..] => {
+                let text = "ERR not done: the commands before it in this request have written too many bytes";
+                let left = self.set_bytes_left.get().checked_sub(bytes).ok_or_else(|| Failed::limit(text))?;
+                self.set_bytes_left.set(left);
+            }
+            _ => {
+                self.spent_bytes.update(|spent| spent + bytes);
+                if self.spent_bytes.get() > PROTOCOL_9_COLLECTION_BYTES_MAX {
+                    return Err(Failed::limit(
+                        "ERR not done: this request reads too many bytes of hashes, lists and sets",
+                    ));
+                }
+            }
+        }
+        Ok(())
+    }
+}

@@ -33,7 +33,7 @@ use self::audit::Audit;
 use crate::metrics::readings::ShardCounters;
 
 pub(crate) use self::reply_queue::{
-    Awaits, Merge, OpenRequest, Path, ReplyQueue, ReplySize, Resume, SHARE_MAX, ScanCursor, Then,
+    Awaits, Merge, OpenRequest, Path, ReplyQueue, ReplySize, Resume, SHARE_MAX, SHARES, ScanCursor, Then,
 };
 
 /// Slots reserved for operators and gateways on the cluster's machines, but at most a quarter of all slots.
@@ -146,6 +146,8 @@ pub struct Clients {
     slice_bytes: usize,
     /// The replies to [`ConnectionId::SCRIPTS`], as those to a transaction, by slot.
     pub(crate) script_results: Vec<(u16, Vec<u8>)>,
+    /// The Redis requests that were not done because their group is no longer led here, with those groups.
+    pub(crate) leaderless: Vec<(GroupId, Requester)>,
     /// Before this tick, Redis pipelines must expect the fences of others.
     pub(crate) fenced_until_tick: u64,
     /// The number of connections that were opened since a client last reset the statistics.
@@ -178,6 +180,7 @@ impl Clients {
             late: Vec::new(),
             slice_bytes: 0,
             script_results: Vec::new(),
+            leaderless: Vec::new(),
             fenced_until_tick: 0,
             opened: 0,
             overflowed: 0,
@@ -314,6 +317,11 @@ impl Clients {
         &mut self.slots[id.slot as usize].late
     }
 
+    /// Answers a native request with the next tick.
+    pub(crate) fn answer_late(&mut self, requester: Requester, reply: ReplyRef<'_>) {
+        reply.append_frame(self.late(requester.connection), requester.correlation);
+    }
+
     /// Sends the delayed refusals. Called once per tick.
     pub(crate) fn send_late(&mut self) {
         for id in std::mem::take(&mut self.late) {
@@ -399,7 +407,8 @@ impl Clients {
         let bytes_max = self.outgoing_bytes_max;
         let Some(client) = self.find(requester.connection) else { return true };
         let bytes = client.held_bytes + request.len() + HELD_BYTES;
-        if bytes > bytes_max {
+        // The reply queue bounds the reads of a Redis connection, and a refusal would leave a hole in its pipeline.
+        if bytes > bytes_max && !client.is_redis {
             return false;
         }
         client.held_bytes = bytes;

@@ -105,10 +105,13 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
                 client.socket_bytes = (self.probe.queued_bytes)(&client.link);
             }
             let socket_bytes = if client.socket_bytes >= PROBED_BYTES_MIN { client.socket_bytes } else { 0 };
-            held_bytes += (lent_bytes + spare_bytes + outgoing_bytes + client.received.1.max(READ_BYTES_MIN)) as u64
-                + socket_bytes;
-            let bytes = (lent_bytes + self.shard.clients().unsent_redis_bytes(client.id) + client.received.0) as u64
-                + socket_bytes;
+            let delayed_bytes = self.shard.clients().queue(client.id).map_or(0, |queue| queue.delayed_bytes());
+            held_bytes +=
+                (delayed_bytes + lent_bytes + spare_bytes + outgoing_bytes + client.received.1.max(READ_BYTES_MIN))
+                    as u64
+                    + socket_bytes;
+            let unsent_bytes = self.shard.clients().unsent_redis_bytes(client.id);
+            let bytes = (delayed_bytes + lent_bytes + unsent_bytes + client.received.0) as u64 + socket_bytes;
             waiting.extend((bytes > READ_BYTES_MIN as u64).then_some((bytes, client.id)));
         }
         self.memory = ConnectionMemory { is_short: held_bytes > bytes_max, moved_bytes: 0 };

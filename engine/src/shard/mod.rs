@@ -45,6 +45,7 @@ use self::port::port;
 use self::redis::Redis;
 use self::repair::Repair;
 use self::requests::buffers::RequestBuffers;
+use self::requests::waiting::WaitingRequests;
 use self::requests::watches;
 use self::resources::ShardResources;
 use self::scrub::Scrub;
@@ -85,6 +86,7 @@ pub struct Shard<D: Disk> {
     durables: Vec<Durable>,
     redis: Redis,
     buffers: RequestBuffers,
+    waiting: WaitingRequests,
     resources: ShardResources,
     clocks: ClockWatch,
     fitness: Fitness,
@@ -153,6 +155,7 @@ impl<D: Disk> Shard<D> {
             durables: Vec::new(),
             redis: Redis::default(),
             buffers: RequestBuffers::default(),
+            waiting: WaitingRequests::default(),
             resources: ShardResources::default(),
             clocks: ClockWatch::default(),
             fitness: Fitness::default(),
@@ -413,7 +416,8 @@ impl<D: Disk> Shard<D> {
             self.groups.for_each(|group| group.on_unreachable(node, &mut self.io));
         }
         self.io.clients.begin_slice();
-        self.admission().answer_held();
+        self.answer_held();
+        self.admit_waiting();
         self.run_redis(Redis::begin_turn);
         // Hold requests while no further flush may start, and a little longer if more requests are expected.
         let (open, can_flush) = (self.groups.open_writes(), self.io.storage.wal.can_submit());
@@ -432,6 +436,8 @@ impl<D: Disk> Shard<D> {
             self.submit();
         }
         self.buffers.reclaim(self.io.capacity.buffer_bytes_max() / 2);
+        // This turn may have made room, and no event would start the next one.
+        self.io.more_work |= self.admit_waiting();
     }
 
     /// Submits pending records to the disk, and records the time.

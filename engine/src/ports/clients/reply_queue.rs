@@ -14,19 +14,22 @@
 //! - Behind writes it goes into the log, and each group with a request of the connection gets a fence (`group/writes.rs`). The
 //!   shard fills all logs in the order of arrival, and the fences keep other clients from seeing which group commits first.
 //!
+//! A write waits for all reads that have yet to take effect and are not in a log, also for those of other groups: another client
+//! could see the write, and then change what they read.
+//!
 //! Writes to different groups succeed or fail independently, whatever stands between them.
 
+mod connections;
 mod merge;
 
 use std::collections::VecDeque;
 
 use ringraft_net::redis::commands::Class;
 use ringraft_net::redis::{Answer, Value, Version, reply};
-use ringraft_net::wire::{OutcomeRef, ReplyRef};
+use ringraft_net::wire::OutcomeRef;
 
 use self::merge::PartialReply;
 pub(crate) use self::merge::{Merge, ScanCursor, Then};
-use super::{ClientState, Clients, ConnectionId, Requester};
 
 /// Commands of one connection that may wait for their replies.
 const PLACES_MAX: usize = 4_096;
@@ -38,11 +41,15 @@ const UNDER_WAY_BYTES_MAX: usize = 1 << 20;
 /// the client has gone, so more of them end the wait.
 const UNREAD_BYTES_MAX: usize = 4 << 20;
 /// The budget for the replies to logged commands in flight, which nothing can hold back.
-const SHARES: usize = 1 << 16;
+pub(crate) const SHARES: usize = 1 << 16;
 /// What a reply takes of it that is long, or may be.
 pub(crate) const SHARE_MAX: usize = SHARES / 8;
 /// The bytes of such replies for each share, if their values stay as they are.
 const SHARE_BYTES: usize = 8;
+/// The least share of a script. It bounds the scripts of one connection for which other clients may have to wait.
+const SCRIPT_SHARE_MIN: usize = SHARES / 128;
+/// For this many ticks after a pipeline has failed, commands from its socket count as part of it.
+const FAILING_TICKS: u64 = 3;
 
 /// How a request is executed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -53,6 +60,8 @@ pub(crate) enum Path {
     Log,
     /// A read whose reply is made at once, and leaves when a quorum has confirmed the leader.
     Early,
+    /// A script, which goes through the lane of its slot and then through the log. It needs no fence.
+    Lane,
 }
 
 /// An estimate of the length of a reply.
@@ -88,7 +97,7 @@ pub(crate) enum Resume {
 pub(crate) enum Awaits {
     #[default]
     Nothing,
-    /// Its script is queued, or the writes of that script are on their way.
+    /// A script that is not pipelined is queued, or its writes are on their way.
     Script,
     /// An attempt of its blocking command is in flight.
     Pop,
@@ -103,11 +112,19 @@ pub(crate) struct ReplyQueue {
     pub(crate) resume: Resume,
     pub(crate) awaits: Awaits,
     /// Bytes of commands in the receive buffer. Limits how much a blocked client may send.
-    pub(crate) unread_bytes: usize,
+    unread_bytes: usize,
     /// The versions of the keys of the latest `WATCH`.
     pub(crate) watch_versions: Vec<u64>,
     /// One of its reads has had to wait for earlier replies. Until then none is early: a group's batch of reads costs less.
     pub(crate) reads_early: bool,
+    /// The client has once sent a command while an earlier one had no reply.
+    pub(crate) has_pipelined: bool,
+    /// Some of its requests wait for admission, so no further command may start.
+    pub(crate) is_delayed: bool,
+    /// A command has waited in vain, so those behind it are refused, at least until this tick.
+    failing_until_tick: Option<u64>,
+    /// The share that the replies of its latest scripts have needed.
+    script_share: Option<usize>,
     partial: PartialReply,
     /// The request number of the first element of `places`.
     first: u32,
@@ -131,7 +148,8 @@ pub(crate) struct OpenRequest {
     pub(crate) bytes: usize,
     /// Its part of the budget for replies.
     pub(crate) share: usize,
-    pub(crate) slot: u16,
+    /// The slot that a redirection would name; `None` if the request names no key.
+    pub(crate) slot: Option<u16>,
     pub(crate) answer: Answer,
     pub(crate) then: Then,
 }
@@ -171,7 +189,7 @@ impl Counts {
         let of_path = match request.path {
             Path::Direct => &mut self.reads,
             Path::Early => &mut self.early,
-            Path::Log => &mut self.logged,
+            Path::Log | Path::Lane => &mut self.logged,
         };
         *of_path = of_path.strict_add_signed(times);
         self.writes = self.writes.strict_add_signed(times * isize::from(request.class != Class::Read));
@@ -192,9 +210,69 @@ impl ReplyQueue {
             || self.under_way_bytes >= UNDER_WAY_BYTES_MAX
     }
 
+    /// Notes the bytes of commands in the receive buffer.
+    pub(crate) fn note_unread(&mut self, bytes: usize) {
+        self.unread_bytes = bytes;
+        self.has_pipelined |= bytes > 0 && !self.is_idle();
+    }
+
     /// Whether all its commands are answered.
     pub(crate) fn is_idle(&self) -> bool {
-        self.places.is_empty() && self.awaits != Awaits::Script
+        self.places.is_empty()
+    }
+
+    /// Whether the reply to the request with this number has yet to leave the queue.
+    pub(crate) fn owes(&self, number: u32) -> bool {
+        (number.wrapping_sub(self.first) as usize) < self.places.len()
+    }
+
+    /// The request with this number, unless it has its outcome.
+    fn open_request(&self, number: u32) -> Option<OpenRequest> {
+        match self.places.get(number.wrapping_sub(self.first) as usize)? {
+            PendingReply::Waits(request) | PendingReply::Unconfirmed(request, _) => Some(*request),
+            PendingReply::Answered(..) => None,
+        }
+    }
+
+    /// The bytes of its open requests, while some of them wait for admission.
+    pub(crate) fn delayed_bytes(&self) -> usize {
+        if self.is_delayed { self.under_way_bytes } else { 0 }
+    }
+
+    /// Whether commands on keys are refused, because an earlier one of their pipeline has waited in vain.
+    pub(crate) fn is_failing(&self) -> bool {
+        self.failing_until_tick.is_some()
+    }
+
+    /// Takes commands again if all of a failed pipeline is answered. Call it before new input is noted.
+    pub(crate) fn end_failure(&mut self, ticks: u64) {
+        if self.is_idle() && self.unread_bytes == 0 {
+            self.failing_until_tick.take_if(|until_tick| *until_tick <= ticks);
+        }
+    }
+
+    /// The next script's part of the budget for replies. Only earlier replies tell how long its own may be.
+    pub(crate) fn script_share(&self) -> usize {
+        self.script_share.unwrap_or(SHARE_MAX)
+    }
+
+    /// The bytes of further replies that may wait for earlier ones.
+    pub(crate) fn parking_space(&self) -> usize {
+        PARKED_BYTES_MAX.saturating_sub(self.parked_bytes)
+    }
+
+    /// Whether a read of another group than this one has yet to take effect, outside any log.
+    pub(crate) fn reads_elsewhere(&self, group: u32) -> bool {
+        self.all.reads > self.counts_of(group).reads
+    }
+
+    /// Notes that a read which was meant to be early is an ordinary one.
+    pub(crate) fn make_direct(&mut self, number: u32) {
+        let Some(early) = self.open_request(number) else { return };
+        let direct = OpenRequest { path: Path::Direct, ..early };
+        self.count(&direct, 1);
+        self.count(&early, -1);
+        self.places[number.wrapping_sub(self.first) as usize] = PendingReply::Waits(direct);
     }
 
     /// Whether it is in a blocking command.
@@ -236,7 +314,7 @@ impl ReplyQueue {
         let own = self.counts_of(group);
         let (is_alone, reads) = (own == self.all, own.reads + own.early);
         match class {
-            Class::Write => (reads == 0).then_some(Path::Log),
+            Class::Write => (self.all.reads + own.early == 0).then_some(Path::Log),
             Class::Read if own.writes == 0 => (is_alone && own.logged == 0).then_some(Path::Direct),
             Class::Read | Class::Exchange => (is_alone && reads == 0).then_some(Path::Log),
         }
@@ -249,6 +327,11 @@ impl ReplyQueue {
     /// The other groups that need a fence if this request goes into the log; `None` if it must wait for earlier reads.
     pub(crate) fn needed_fences(&self, group: u32, class: Class) -> Option<&[u32]> {
         (self.all.reads == 0 && (class == Class::Read || self.counts_of(group).early == 0)).then_some(&self.unfenced)
+    }
+
+    /// Whether any group has got a logged request since its last fence.
+    pub(crate) fn has_unfenced(&self) -> bool {
+        !self.unfenced.is_empty()
     }
 
     /// The next group that needs a fence. The caller sets it.
@@ -305,6 +388,7 @@ impl ReplyQueue {
             _ => return,
         };
         let OpenRequest { path, slot, answer, then, .. } = request;
+        let slot = slot.unwrap_or_default();
         // A read can be repeated, unless it might then see a later write.
         let is_repeatable = matches!(outcome, OutcomeRef::OutcomeUnknown) && self.counts_of(request.group).writes == 0;
         let outcome =
@@ -328,6 +412,18 @@ impl ReplyQueue {
         self.end(request, out);
     }
 
+    /// Records the reply of a script, which is given in RESP3.
+    fn answer_script(&mut self, number: u32, text: &[u8], out: &mut Vec<u8>) {
+        let Some(request) = self.open_request(number) else { return };
+        let share = (text.len() / SHARE_BYTES).max(self.script_share.unwrap_or(0) * 7 / 8);
+        self.script_share = Some(share.clamp(SCRIPT_SHARE_MIN, SHARE_MAX));
+        let mut reply = Vec::new();
+        reply::translated(&mut reply, text, self.version);
+        self.parked_bytes += reply.len();
+        self.places[number.wrapping_sub(self.first) as usize] = PendingReply::Answered(reply, Then::Reply);
+        self.end(request, out);
+    }
+
     /// Lets the reply to an early read leave.
     fn confirm(&mut self, number: u32, out: &mut Vec<u8>) {
         let place = number.wrapping_sub(self.first) as usize;
@@ -340,6 +436,9 @@ impl ReplyQueue {
         self.under_way_bytes -= request.bytes;
         self.count(&request, -1);
         self.send_parked(out);
+        if self.awaits == Awaits::Script && self.is_idle() {
+            self.awaits = Awaits::Nothing;
+        }
     }
 
     fn send_parked(&mut self, out: &mut Vec<u8>) {
@@ -372,111 +471,12 @@ impl ReplyQueue {
     }
 }
 
-impl Clients {
-    /// A connection speaks the Redis protocol from now on.
-    pub fn speak_redis(&mut self, id: ConnectionId) {
-        self.put_queue(id, Box::default());
-        self.find(id).into_iter().for_each(|client| client.is_redis = true);
-    }
-
-    #[inline]
-    pub(crate) fn speaks_redis(&self, id: ConnectionId) -> bool {
-        self.slots.get(id.slot as usize).is_some_and(|client| client.redis.is_some())
-    }
-
-    /// The queue of a Redis connection, unless that is closed.
-    pub(crate) fn queue(&mut self, id: ConnectionId) -> Option<&mut ReplyQueue> {
-        self.find(id)?.redis.as_deref_mut()
-    }
-
-    /// Lends that queue. It must come back by [`Self::put_queue`] before a group runs.
-    pub(crate) fn take_queue(&mut self, id: ConnectionId) -> Option<Box<ReplyQueue>> {
-        self.find(id)?.redis.take()
-    }
-
-    pub(crate) fn put_queue(&mut self, id: ConnectionId, queue: Box<ReplyQueue>) {
-        if let Some(client) = self.find(id) {
-            client.redis = Some(queue);
-        }
-    }
-
-    /// Ends a script or a blocking command. Returns the protocol version for its reply, unless the client has gone.
-    pub(crate) fn end_wait(&mut self, id: ConnectionId) -> Option<Version> {
-        let queue = self.queue(id)?;
-        queue.awaits = Awaits::Nothing;
-        Some(queue.version)
-    }
-
-    /// The buffer for the next Redis reply: it stays behind replies that are delayed until the next tick.
-    pub(crate) fn ordered_outgoing(&mut self, id: ConnectionId) -> &mut Vec<u8> {
-        if self.find(id).is_some_and(|client| !client.late.is_empty()) { self.late(id) } else { self.outgoing(id) }
-    }
-
-    /// Connections whose next command waits for a tick.
-    #[must_use]
-    pub fn waiting_for_tick(&self) -> Vec<ConnectionId> {
-        let waits = |client: &ClientState| client.redis.as_ref().is_some_and(|queue| queue.resume == Resume::AtTick);
-        let found = (0..).zip(&self.slots).filter(|(_, client)| waits(client));
-        found.map(|(slot, client)| ConnectionId { slot, generation: client.generation }).collect()
-    }
-
-    /// Whether this is a Redis connection with held reads, which later replies must not overtake.
-    pub(crate) fn holds_earlier(&self, id: ConnectionId) -> bool {
-        let client = self.slots.get(id.slot as usize);
-        client.is_some_and(|client| client.redis.is_some() && !client.held.is_empty())
-    }
-
-    /// Whether this is a Redis command behind one that has no reply yet.
-    pub(crate) fn is_behind(&mut self, requester: Requester) -> bool {
-        self.queue(requester.connection).is_some_and(|queue| queue.first != requester.correlation)
-    }
-
-    /// Bytes of unsent replies, including those that wait for earlier replies.
-    pub(crate) fn unsent_redis_bytes(&mut self, id: ConnectionId) -> usize {
-        self.unsent_bytes(id) + self.queue(id).map_or(0, |queue| queue.parked_bytes)
-    }
-
-    /// Answers a request if it was made for Redis clients. Returns whether it was.
-    #[inline]
-    pub(super) fn answer_redis(&mut self, requester: Requester, outcome: &OutcomeRef<'_>) -> bool {
-        let Requester { connection, correlation } = requester;
-        if connection == ConnectionId::SCRIPTS {
-            let (slot, mut reply) = (correlation as u16, Vec::new());
-            Answer::Transaction.append(outcome, slot, Version::Three, &mut reply);
-            self.script_results.push((slot, reply));
-            return true;
-        }
-        let Some(mut queue) = self.take_queue(connection) else { return false };
-        queue.answer(correlation, outcome, self.ordered_outgoing(connection));
-        self.put_queue(connection, queue);
-        true
-    }
-
-    /// A quorum has confirmed the leader that made the reply to an early read.
-    pub(crate) fn confirm_read(&mut self, Requester { connection, correlation }: Requester) {
-        let Some(mut queue) = self.take_queue(connection) else { return };
-        queue.confirm(correlation, self.ordered_outgoing(connection));
-        self.put_queue(connection, queue);
-    }
-
-    /// Answers a request with the next tick.
-    pub(crate) fn answer_late(&mut self, requester: Requester, reply: ReplyRef<'_>) {
-        let (Requester { connection, correlation }, mut bytes) = (requester, Vec::new());
-        match self.queue(connection) {
-            Some(queue) => queue.answer(correlation, &reply.outcome, &mut bytes),
-            None => _ = reply.append_frame(self.late(connection), correlation),
-        }
-        if !bytes.is_empty() {
-            self.late(connection).extend_from_slice(&bytes);
-        }
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use ringraft_net::wire::OperationResultRef;
 
     use super::*;
+    use crate::ports::clients::{Clients, Requester};
 
     const DONE: OutcomeRef<'_> = OutcomeRef::Done(&[OperationResultRef::Put { replaced: false }]);
 
@@ -484,7 +484,7 @@ mod tests {
         let path = redis.path(group, class)?;
         let answer = if class == Class::Write { Answer::Ok } else { Answer::Value };
         let share = if class == Class::Exchange { SHARE_MAX } else { 0 };
-        let request = OpenRequest { group, class, path, bytes: 100, share, slot: 7, answer, then: Then::Reply };
+        let request = OpenRequest { group, class, path, bytes: 100, share, slot: Some(7), answer, then: Then::Reply };
         redis.has_share(share).then(|| redis.begin(request))
     }
 
@@ -518,7 +518,7 @@ mod tests {
         assert_eq!(redis.path(1, Class::Read), Some(Path::Direct));
         assert_eq!(redis.path(1, Class::Write), None, "the read would see it");
         assert_eq!(redis.path(2, Class::Read), None, "its long reply would wait for its turn");
-        assert_eq!(redis.path(2, Class::Write), Some(Path::Log));
+        assert_eq!(redis.path(2, Class::Write), None, "the read would see what others do after it");
         redis.answer(read, &DONE, &mut Vec::new());
         let write = begin(&mut redis, 1, Class::Write).expect("the read is answered");
         assert_eq!(redis.path(1, Class::Read), Some(Path::Log), "behind the write");

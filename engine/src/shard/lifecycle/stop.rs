@@ -30,7 +30,11 @@ impl<D: Disk> Shard<D> {
     pub fn is_drained(&self) -> bool {
         let waiting: usize = self.groups.iter().map(Group::waiting).sum();
         let handed_over = !self.groups.iter().any(|group| group.core().transfer_target().is_some());
-        let is_answered = waiting == 0 && self.redis.is_drained() && !self.io.clients.has_relieved();
+        let is_answered = waiting == 0
+            && self.waiting.is_empty()
+            && self.redis.is_drained()
+            && self.io.clients.leaderless.is_empty()
+            && !self.io.clients.has_relieved();
         is_answered && handed_over && self.io.storage.wal.durable_sequence() >= self.io.storage.wal.accepted_sequence()
     }
 

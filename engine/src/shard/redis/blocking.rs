@@ -21,7 +21,7 @@ use super::data::{DataRequest, Destination};
 use super::port::{RedisAction, RedisPort};
 use crate::group::Group;
 use crate::ports::clients::{Awaits, ConnectionId, Path, Then};
-use crate::shard::requests::admission::RequestBatch;
+use crate::shard::requests::batch::RequestBatch;
 
 /// Limit on blocked clients that retry at once for one key.
 const ASKED_MAX: usize = 64;
@@ -55,15 +55,15 @@ impl BlockedClients {
     }
 
     pub(super) fn block(&mut self, client: &mut Connection<'_>, command: &Command, words: &Words<'_>) -> Next {
+        let asked = DataRequest::verbatim(None, words.text(), Class::Exchange);
         let until_us = match commands::wait_s(command, words) {
             Ok(0.0) => u64::MAX,
             Ok(wait_s) => client.shard.now.clock_us.saturating_add((wait_s * 1e6).ceil() as u64),
-            Err(text) => return client.refuse(text),
+            Err(text) => return client.route(asked.slot()).unwrap_or_else(|| client.refuse(text)),
         };
         if !client.queue.is_idle() {
             return Next::Waits;
         }
-        let asked = DataRequest::verbatim(None, words.text(), Class::Exchange);
         let next = client.ask(&asked, Then::Block);
         if let (true, Ok(slot)) = (client.queue.is_blocked(), asked.slot()) {
             self.0.retain(|blocked| blocked.connection != client.id);
@@ -99,7 +99,7 @@ impl BlockedClients {
             if let Some(key) = sources.find(has_members) {
                 *asked.entry(key).or_default() += 1;
                 let (to, mut batch) = (
-                    Destination { group, slot, reads_here: false, path: Path::Log, share: 0 },
+                    Destination { group, slot: Some(slot), reads_here: false, path: Path::Log, share: 0 },
                     RequestBatch::default(),
                 );
                 DataRequest::verbatim(None, &blocked.text, Class::Exchange).begin(to, Then::Block, queue, &mut batch);
@@ -129,7 +129,7 @@ impl BlockedClients {
                 Awaits::Members | Awaits::Pop => return true,
             };
             queue.awaits = Awaits::Nothing;
-            let (version, out) = (queue.version, shard.clients.ordered_outgoing(blocked.connection));
+            let (version, out) = (queue.version, shard.clients.outgoing(blocked.connection));
             match error {
                 Some(text) => reply::error(out, text),
                 None => reply::null_array(out, version),

@@ -3,17 +3,19 @@
 use ringraft_access::ClusterRight;
 use ringraft_net::internal::RequestEnd;
 use ringraft_net::redis::commands::Class;
-use ringraft_net::redis::reply;
-use ringraft_net::wire::OperationRef;
+use ringraft_net::redis::{Answer, reply};
+use ringraft_net::wire::{OperationRef, Outcome};
 use ringraft_raft::GroupId;
 
-use super::data::{DataRequest, Destination};
+use super::data::{DataRequest, Destination, SlotError};
 use super::port::{RedisPort, Responder};
 use super::session::RedisSession;
 use crate::group::Group;
-use crate::group::writes::COSTLY_BYTES;
-use crate::ports::clients::{ConnectionId, Path, ReplyQueue, SHARE_MAX, Then};
-use crate::shard::requests::admission::RequestBatch;
+use crate::ports::clients::{Awaits, ConnectionId, OpenRequest, Path, ReplyQueue, Requester, SHARE_MAX, Then};
+use crate::shard::requests::batch::{RequestBatch, early_reply_bytes, reply_size};
+
+/// The error of a command behind one that has waited in vain.
+pub(super) const BEHIND_FAILURE: &str = "TRYAGAIN not done: an earlier command of this pipeline was not done";
 
 /// What has become of a command.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -63,7 +65,7 @@ impl Connection<'_> {
     pub(super) fn reply(&mut self, encode: impl FnOnce(&mut Vec<u8>)) -> Next {
         let mut out = Vec::new();
         encode(&mut out);
-        self.queue.reply(out, self.shard.clients.ordered_outgoing(self.id));
+        self.queue.reply(out, self.shard.clients.outgoing(self.id));
         Next::Taken
     }
 
@@ -105,17 +107,24 @@ impl Connection<'_> {
         let cost_bytes = asked.operations.iter().map(cost_of).sum();
         let early = self.early_bytes(group, asked).filter(|_| then == Then::Reply).map(Order::Early);
         let Some(order) = early.or_else(|| self.order(group, asked, cost_bytes)) else {
-            self.queue.reads_early |= asked.class == Class::Read;
+            self.queue.reads_early |= asked.class == Class::Read || self.queue.reads_elsewhere(group.0);
             return Next::Waits;
         };
-        if let Some(next) = self.redirect(group, slot, self.session.reads_here && asked.class == Class::Read) {
+        // As in Valkey, a missing permission goes before a redirection. Admission reports it.
+        let is_denied = !self.shard.leads(group)
+            && matches!(
+                self.shard.clients.check(self.id, asked.operations.iter().copied()),
+                Err(Outcome::BadRequest { .. })
+            );
+        if !is_denied
+            && let Some(next) = self.redirect(group, slot, self.session.reads_here && asked.class == Class::Read)
+        {
             return next;
         }
-        let under_way = self.batch.cost_bytes + replica.map_or(0, |replica| replica.writes.cost_bytes());
-        if under_way > 0 && under_way + cost_bytes.min(COSTLY_BYTES / 2) > COSTLY_BYTES {
-            return Next::Waits; // the pipeline resumes when some commands finish
+        if let Some(next) = self.follow_failure() {
+            return next;
         }
-        self.batch.cost_bytes += cost_bytes;
+        self.batch.growth_bytes += cost_bytes;
         let (path, share) = match order {
             Order::Direct => (Path::Direct, 0),
             Order::Early(bytes) => {
@@ -125,14 +134,82 @@ impl Connection<'_> {
             Order::Logged { share, .. } => (Path::Log, share),
         };
         let reads_here = path == Path::Direct && self.reads_here(group, asked.class);
-        asked.begin(Destination { group, slot, reads_here, path, share }, then, &mut self.queue, &mut self.batch);
+        let to = Destination { group, slot: Some(slot), reads_here, path, share };
+        asked.begin(to, then, &mut self.queue, &mut self.batch);
         if let Order::Logged { is_fenced: true, .. } = order {
-            self.batch.fences.extend(std::iter::from_fn(|| self.queue.next_fence()).map(GroupId));
-            if self.queue.has_writes() {
-                self.shard.clients.fenced_until_tick = self.shard.ticks + 2;
-            }
+            self.fence();
         }
         Next::Taken
+    }
+
+    /// Asks for a fence in each group that has got a logged request of this connection since its last fence.
+    fn fence(&mut self) {
+        while let Some(group) = self.queue.next_fence().map(GroupId) {
+            if !self.batch.fences.contains(&group) {
+                self.batch.fences.push(group);
+            }
+        }
+        if self.queue.has_writes() {
+            self.shard.clients.fenced_until_tick = self.shard.ticks + 2;
+        }
+    }
+
+    /// Whether later commands may start before a script on this slot has its reply. A user's limits are checked only when
+    /// the script has run, and it may then have to wait.
+    pub(super) fn pipelines_script(&self, slot: Option<u16>) -> bool {
+        self.queue.has_pipelined && slot.is_some() && self.shard.clients.caller(self.id).limits().is_none()
+    }
+
+    /// Reserves the reply to a script of so many bytes; `None` if the script must wait for earlier replies.
+    pub(super) fn begin_script(&mut self, slot: Option<u16>, bytes: usize) -> Option<Requester> {
+        let group = self.shard.group_of(slot.unwrap_or_default());
+        let class = Class::Exchange;
+        let share = self.queue.script_share();
+        let is_pipelined = self.pipelines_script(slot);
+        if !self.queue.is_idle() {
+            if !is_pipelined || !self.queue.has_share(share) {
+                return None;
+            }
+            if self.queue.path(group.0, Class::Write).is_none() {
+                self.queue.reads_early |= self.queue.reads_elsewhere(group.0);
+                return None;
+            }
+            // A script reads, so it takes effect after the logged requests before it. Earlier scripts guard their slots.
+            if self.queue.has_unfenced() {
+                if !self.may_fence(group, class) {
+                    return None;
+                }
+                self.fence();
+            }
+        }
+        if !is_pipelined {
+            self.queue.awaits = Awaits::Script;
+        }
+        let request = OpenRequest {
+            group: group.0,
+            class,
+            path: Path::Lane,
+            bytes,
+            share,
+            slot,
+            answer: Answer::Reply,
+            then: Then::Reply,
+        };
+        Some(Requester { connection: self.id, correlation: self.queue.begin(request) })
+    }
+
+    /// Refuses a command on keys if an earlier one of its pipeline has waited in vain.
+    pub(super) fn follow_failure(&mut self) -> Option<Next> {
+        self.queue.is_failing().then(|| self.refuse_as(RequestEnd::Failed, BEHIND_FAILURE))
+    }
+
+    /// Handles a command whose keys have no common slot, or are not led here. These errors go before those about arguments,
+    /// as in Valkey. `None` if this shard serves the command.
+    pub(super) fn route(&mut self, slot: Result<u16, SlotError>) -> Option<Next> {
+        match slot {
+            Ok(slot) => self.redirect(self.shard.group_of(slot), slot, false),
+            Err(error) => Some(self.refuse(&error.to_string())),
+        }
     }
 
     /// The way of a request that is no early read; `None` if it must wait for earlier replies.
@@ -151,7 +228,8 @@ impl Connection<'_> {
         let size = self.shard.groups.get(group).filter(|_| is_fenced || path == Some(Path::Log)).and_then(|replica| {
             let own_bytes: usize = asked.operations.iter().map(OperationRef::payload_bytes).sum();
             let growth_bytes = (replica.open_bytes() + self.batch.open_bytes() + cost_bytes) as usize + own_bytes;
-            asked.reply_size(replica.state.machine(), replica.state.clock_ms(self.shard.now), growth_bytes)
+            let clock_ms = replica.state.clock_ms(self.shard.now);
+            reply_size(asked.operations.iter().copied(), replica.state.machine(), clock_ms, growth_bytes)
         });
         let (share, is_fenced) = match size.and_then(|size| size.share(self.shard.clients.outgoing_bytes_max())) {
             Some(share) => (share, is_fenced),
@@ -181,10 +259,7 @@ impl Connection<'_> {
         }
         let space_bytes = self.queue.space_for_early_reads()?;
         let replica = self.shard.groups.get(group)?;
-        if !replica.has_taken_over() || replica.state.last_applied() < replica.core().read_floor() {
-            return None;
-        }
-        let bytes = asked.reply_size(replica.state.machine(), replica.state.clock_ms(self.shard.now), 0)?.bytes;
+        let bytes = early_reply_bytes(asked.operations.iter().copied(), replica, self.shard.now)?;
         (self.batch.early_bytes + bytes <= space_bytes).then_some(bytes)
     }
 
@@ -194,7 +269,7 @@ impl Connection<'_> {
     }
 
     /// Handles a command for a group that is led elsewhere or has no leader. `None` if this shard serves it.
-    pub(super) fn redirect(&mut self, group: GroupId, slot: u16, reads_here: bool) -> Option<Next> {
+    fn redirect(&mut self, group: GroupId, slot: u16, reads_here: bool) -> Option<Next> {
         let own_wait = self.session.leaderless.take_if(|(of, _)| *of == group);
         Some(match self.shard.responder(group, reads_here) {
             Responder::Here => return None,
@@ -207,7 +282,7 @@ impl Connection<'_> {
                 let since = own_wait.or(other_wait).map_or(self.shard.ticks, |(_, since)| since);
                 self.session.leaderless = Some((group, since));
                 self.session.same_wait_until = self.shard.ticks + 2;
-                if self.shard.ticks < since + 2 * u64::from(self.shard.settings.consensus.election_ticks_max) {
+                if self.shard.ticks < since + self.shard.leader_wait_ticks() {
                     Next::WaitsForTick
                 } else if self.shard.health.free_space_bytes <= 0 {
                     self.refuse_as(

@@ -9,9 +9,8 @@ use ringraft_net::slots;
 use ringraft_net::wire::{Consistency, OperationRef};
 use ringraft_raft::GroupId;
 
-use crate::ports::clients::{OpenRequest, Path, ReplyQueue, ReplySize, Then};
-use crate::shard::requests::admission::RequestBatch;
-use crate::state_machine::StateMachine;
+use crate::ports::clients::{OpenRequest, Path, ReplyQueue, Then};
+use crate::shard::requests::batch::RequestBatch;
 
 /// Why a command has no slot. The text is its reply.
 #[derive(Debug, thiserror::Error)]
@@ -28,8 +27,8 @@ pub(super) enum SlotError {
 #[derive(Clone, Copy)]
 pub(super) struct Destination {
     pub(super) group: GroupId,
-    /// The slot that a redirection would name.
-    pub(super) slot: u16,
+    /// The slot that a redirection would name; `None` for a command about all keys.
+    pub(super) slot: Option<u16>,
     /// It is a follower read.
     pub(super) reads_here: bool,
     pub(super) path: Path,
@@ -64,44 +63,14 @@ impl<'a> DataRequest<'a> {
         if differs { Err(SlotError::CrossSlot) } else { Ok(found.unwrap_or_default()) }
     }
 
-    /// What this request returns from `machine`, and if each value first grows by `growth_bytes`. `None` if it would show a key
-    /// that is due at `clock_ms`, or if its values do not bound its reply.
-    pub(super) fn reply_size(&self, machine: &StateMachine, clock_ms: u64, growth_bytes: usize) -> Option<ReplySize> {
-        /// What surrounds a value, or stands in its place.
-        const FRAMING_BYTES: usize = 32;
-        let mut size = ReplySize::default();
-        for operation in &self.operations {
-            let copies = if let OperationRef::Command { text, .. } = operation { copies_in_reply(text)? } else { 1 };
-            for key in operation.keys() {
-                let bytes = copies * machine.value_bytes_at(key, clock_ms)? + FRAMING_BYTES;
-                size.bytes += bytes;
-                size.bytes_max += bytes + copies * growth_bytes;
-            }
-            size.bytes += copies.saturating_sub(1) * FRAMING_BYTES;
-        }
-        Some(size)
-    }
-
     /// Adds this request to `batch`, and reserves the place of its reply.
     pub(super) fn begin(&self, to: Destination, then: Then, queue: &mut ReplyQueue, batch: &mut RequestBatch) {
         let Destination { group: GroupId(group), slot, path, share, .. } = to;
         let Self { class, answer, .. } = *self;
         let consistency = if to.reads_here { Consistency::Follower } else { Consistency::Linearizable };
-        batch.push(&self.operations, consistency, path, |bytes| {
+        batch.push(&self.operations, consistency, path, share > 0, |bytes| {
             queue.begin(OpenRequest { group, class, path, bytes, share, slot, answer, then })
         });
-    }
-}
-
-/// How often a value can stand in the reply to a command. Each word may name the same member, and a random one may be drawn any
-/// number of times.
-fn copies_in_reply(text: &[u8]) -> Option<usize> {
-    let (command, words) = commands::parse(text)?;
-    match command.name {
-        "hrandfield" | "srandmember" | "zrandmember" => None,
-        "exists" | "type" | "ttl" | "pttl" | "strlen" | "hlen" | "llen" | "scard" | "zcard" => Some(0),
-        _ if command.class(words.clone()) == Class::Write => Some(0),
-        _ => Some(words.len()),
     }
 }
 

@@ -29,6 +29,9 @@ pub(super) fn ask(client: &mut Connection<'_>, command: &Command, words: &Words<
     if !client.queue.is_idle() {
         return Next::Waits;
     }
+    if let Some(next) = client.follow_failure() {
+        return next;
+    }
     let (shard, groups) = (&client.shard, groups_of(command.verb, &client.shard));
     let keys: usize = groups.iter().map(|group| group.state.machine().key_count()).sum();
     let is_about_led = matches!(command.verb, Verb::DbSize | Verb::FlushAll);
@@ -108,7 +111,7 @@ fn choose(client: &mut Connection<'_>, groups: &[&Group], last: GroupId, keys: u
 
 fn ask_group(client: &mut Connection<'_>, group: GroupId, text: &[u8], class: Class, then: Then) -> Next {
     let path = if class == Class::Read { Path::Direct } else { Path::Log };
-    let to = Destination { group, slot: 0, reads_here: client.reads_here(group, class), path, share: 0 };
+    let to = Destination { group, slot: None, reads_here: client.reads_here(group, class), path, share: 0 };
     DataRequest::verbatim(Some(group.0), text, class).begin(to, then, &mut client.queue, &mut client.batch);
     Next::Taken
 }

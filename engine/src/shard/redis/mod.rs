@@ -9,7 +9,8 @@
 //! | where | while |
 //! |---|---|
 //! | in the socket | the load is a steady stream, and the next commit round is not due (`rounds/mod.rs`) |
-//! | in the receive buffer (`connection.rs`) | its connection is full, or awaits a read, a script or a blocking command; its group has costly commands or no leader |
+//! | in the receive buffer (`connection.rs`) | its connection is full, or awaits a read, a script or a blocking command; its group has no leader |
+//! | before admission (`requests/waiting.rs`) | its group is overloaded, a script guards its slot, or its user has reached a rate limit |
 //! | in the queue of its group (`group/writes.rs`) | the next commit round has not begun (`rounds/`), then until it is applied |
 //! | in the reply queue (`ports/clients/reply_queue.rs`) | an earlier command of its connection has no reply |
 //!
@@ -22,8 +23,8 @@ mod cluster;
 mod connection;
 mod data;
 mod groups;
-mod lanes;
 mod port;
+mod redirects;
 mod script_runs;
 mod script_time;
 mod scripts;
@@ -39,12 +40,14 @@ use ringraft_net::redis::{Arguments, Read, Words, respell};
 use self::blocking::BlockedClients;
 use self::connection::{Connection, Next};
 pub(super) use self::port::{RedisAction, RedisPort};
+use self::redirects::Redirects;
 use self::script_runs::ScriptRunner;
 use self::scripts::ScriptCache;
 use self::server::Server;
 use self::session::Sessions;
 use self::table::{CommandAction, Here, TransactionCommand};
-use super::requests::admission::RequestBatch;
+use super::requests::batch::RequestBatch;
+use super::requests::lanes::Lanes;
 use crate::ports::clients::{Awaits, ConnectionId, Resume, Then};
 use crate::ports::protocol_error::ClientError;
 
@@ -60,6 +63,7 @@ pub(super) struct Redis {
     arguments: Arguments,
     sessions: Sessions,
     commands: Commands,
+    redirects: Redirects,
 }
 
 /// What the commands of all connections share.
@@ -81,7 +85,8 @@ impl Redis {
         shard: RedisPort<'_>,
     ) -> (RequestBatch, Result<(), ClientError>) {
         let Some(mut queue) = shard.clients.take_queue(id) else { return (RequestBatch::default(), Ok(())) };
-        queue.unread_bytes = received.filled().len();
+        queue.end_failure(shard.ticks);
+        queue.note_unread(received.filled().len());
         let (session, batch) = (self.sessions.of(id), RequestBatch::default());
         let mut client = Connection { id, session, queue, shard, batch };
         let resume = self.commands.run_all(&mut client, received, &mut self.arguments);
@@ -99,12 +104,14 @@ impl Redis {
     pub(super) fn end_turn(&mut self, shard: &mut RedisPort<'_>) -> Vec<RedisAction> {
         let actions = self.commands.blocked.wake(false, shard);
         self.commands.scripts.end_turn(shard);
+        self.redirects.answer(shard);
         actions
     }
 
     /// Forgets closed connections, and retries or ends blocking commands.
     pub(super) fn tick(&mut self, shard: &mut RedisPort<'_>) -> Vec<RedisAction> {
         self.sessions.forget_closed(shard.clients);
+        self.commands.scripts.tick(shard);
         self.commands.blocked.tick(shard)
     }
 
@@ -119,9 +126,15 @@ impl Redis {
         self.commands.scripts.alarm_us()
     }
 
-    /// Whether no script waits for its reply.
+    /// The queued scripts, for admission.
+    #[inline]
+    pub(super) fn lanes(&mut self) -> &mut Lanes {
+        &mut self.commands.scripts.lanes
+    }
+
+    /// Whether no script waits for its reply, and no command for its redirection.
     pub(super) fn is_drained(&self) -> bool {
-        self.commands.scripts.are_answered()
+        self.commands.scripts.are_answered() && self.redirects.is_empty()
     }
 }
 
@@ -155,7 +168,10 @@ impl Commands {
                 }
             };
             match self.run(client, &arguments.words(received.filled())) {
-                Next::Taken => received.consume(bytes),
+                Next::Taken => {
+                    received.consume(bytes);
+                    client.queue.note_unread(received.filled().len());
+                }
                 Next::Waits => break,
                 Next::WaitsForTick => return Ok(Resume::AtTick),
                 Next::Ends => return Err(ClientError::Goodbye),
@@ -170,6 +186,7 @@ impl Commands {
         match client.queue.awaits {
             Awaits::Pop | Awaits::Members => return Next::WaitsForTick,
             Awaits::Script => return Next::Waits,
+            Awaits::Nothing if client.queue.is_delayed => return Next::Waits,
             Awaits::Nothing => {}
         }
         let Some(name) = words.get(0) else { return Next::Taken };
@@ -199,12 +216,7 @@ impl Commands {
             CommandAction::Script(_) if !client.shard.settings.live.runs_scripts => {
                 client.refuse("ERR this node runs no scripts: its setting `scripts` is off")
             }
-            CommandAction::Script(_) if is_queued => {
-                client.refuse("ERR a transaction has no scripts: a script is one already")
-            }
-            CommandAction::Script(eval) => {
-                self.cache.eval(client, eval, command.name.ends_with("_ro"), words, &mut self.scripts.lanes)
-            }
+            CommandAction::Script(eval) => self.cache.eval(client, eval, command.name.ends_with("_ro"), words),
             CommandAction::Here(action) if is_queued && !action.ends_transaction() => {
                 client.refuse("ERR a transaction has only commands about keys")
             }

@@ -21,7 +21,7 @@ use crate::ports::settings::Tuning;
 use crate::shard::control::Leaders;
 use crate::shard::groups::Groups;
 use crate::shard::port::ShardPort;
-use crate::shard::requests::admission::RequestBatch;
+use crate::shard::requests::batch::RequestBatch;
 use crate::shard::settings::ShardSettings;
 
 /// What the shard must do for the front end.
@@ -99,6 +99,16 @@ impl<'a> RedisPort<'a> {
 
     pub(super) fn leads(&self, group: GroupId) -> bool {
         self.groups.get(group).is_some_and(Group::is_leader)
+    }
+
+    /// Whether this shard leads a group, and is not handing it over.
+    pub(super) fn keeps_leading(&self, group: GroupId) -> bool {
+        self.groups.get(group).is_some_and(|replica| replica.is_leader() && replica.core().transfer_target().is_none())
+    }
+
+    /// How many ticks a command waits for its group to get a leader.
+    pub(super) fn leader_wait_ticks(&self) -> u64 {
+        2 * u64::from(self.settings.consensus.election_ticks_max)
     }
 
     pub(super) fn leads_any(&self) -> bool {

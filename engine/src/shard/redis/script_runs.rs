@@ -15,7 +15,7 @@ use ringraft_net::redis::{Value, commands, error_of, reply, respell};
 use ringraft_net::wire::{Consistency, Operation, OperationRef, Outcome, OutcomeRef};
 use ringraft_scripts::{Interpreter, Script};
 
-use super::lanes::{LaneId, Lanes, ScriptCall};
+use super::connection::BEHIND_FAILURE;
 use super::port::{RedisAction, RedisPort};
 use super::script_time::ScriptTime;
 use super::table::{CommandAction, Here, find};
@@ -23,7 +23,8 @@ use super::time::ToldTime;
 use crate::group::Group;
 use crate::metrics::record::Rejection;
 use crate::ports::clients::{ConnectionId, Path, Requester};
-use crate::shard::requests::admission::RequestBatch;
+use crate::shard::requests::batch::RequestBatch;
+use crate::shard::requests::lanes::{LaneId, Lanes, ScriptCall};
 use crate::state_machine::DryRun;
 
 /// A script fails after this many runs whose keys were changed concurrently.
@@ -39,6 +40,8 @@ pub(super) struct ScriptRunner {
     interpreter: Interpreter,
     /// This many lanes at the head of `lanes.ready` have paused their groups.
     pausing: usize,
+    /// Scripts whose users have reached a rate limit. They wait outside their lanes, so that others can run.
+    limited: Vec<ScriptCall>,
 }
 
 fn replica_of<'a>(lane: LaneId, shard: &RedisPort<'a>) -> Option<&'a Group> {
@@ -47,7 +50,28 @@ fn replica_of<'a>(lane: LaneId, shard: &RedisPort<'a>) -> Option<&'a Group> {
 
 impl ScriptRunner {
     pub(super) fn are_answered(&self) -> bool {
-        self.lanes.is_empty()
+        self.lanes.is_empty() && self.limited.is_empty()
+    }
+
+    /// Lets scripts go on whose users are within their limits again. A client that sends one command at a time does not
+    /// wait for that, but learns of its limit.
+    pub(super) fn tick(&mut self, shard: &mut RedisPort<'_>) {
+        for call in std::mem::take(&mut self.limited) {
+            let connection = call.requester.connection;
+            match shard.clients.take(connection, 0, 0, shard.now.clock_us) {
+                Ok(()) => self.lanes.push(call),
+                Err(_) if shard.clients.has_pipelined(connection) => self.limited.push(call),
+                Err(retry_after_us) => {
+                    shard.tally.reject(Rejection::Limited);
+                    refuse(&call, &error_of(&OutcomeRef::Overloaded { retry_after_us }, 0), shard);
+                }
+            }
+        }
+    }
+
+    /// Whether there is time and memory for another run.
+    fn may_run(&self) -> bool {
+        self.time.is_left() && self.lanes.may_run()
     }
 
     #[inline]
@@ -69,14 +93,15 @@ impl ScriptRunner {
         self.time.pay(shard.now.clock_us, shard.settings.consensus.tick_us);
         // A lane that has paused its group goes on in any case: otherwise busy lanes could keep it waiting for ever.
         let mut is_owed = self.pausing > 0;
-        while (std::mem::take(&mut is_owed) || self.time.is_left())
+        while (std::mem::take(&mut is_owed) || self.may_run())
             && let Some(lane) = self.lanes.ready.pop_front()
         {
             let has_lost = self.lanes.first(lane).is_some_and(|call| call.losses > 0);
             if let Some(replica) = replica_of(lane, shard).filter(|group| has_lost && !group.writes.are_settled()) {
                 actions.push(RedisAction::Pause(replica.id()));
                 pausing.push(lane);
-            } else if let Some((slot, batch)) = self.run_lane(lane, clock, shard) {
+            } else if let Some((slot, mut batch)) = self.run_lane(lane, clock, shard) {
+                batch.is_repeated = has_lost;
                 let requester = Requester { connection: ConnectionId::SCRIPTS, correlation: slot.into() };
                 actions.push(RedisAction::Submit(requester.connection, batch));
                 actions.extend(has_lost.then(|| RedisAction::Prefer(shard.group_of(slot), requester)));
@@ -92,7 +117,7 @@ impl ScriptRunner {
         self.answer(shard);
         let (ready, pausing) = (&self.lanes.ready, self.pausing);
         let is_settled = |lane: &LaneId| replica_of(*lane, shard).is_none_or(|group| group.writes.are_settled());
-        *shard.more_work |= ready.iter().take(pausing).any(is_settled) || ready.len() > pausing && self.time.is_left();
+        *shard.more_work |= ready.iter().take(pausing).any(is_settled) || ready.len() > pausing && self.may_run();
     }
 
     /// Runs the first scripts of a lane. Returns its slot and the request for their effects, if they have any.
@@ -105,10 +130,12 @@ impl ScriptRunner {
         let (calls, finished) = self.try_scripts(lane, clock, shard);
         let result = match (lane, finished) {
             (Some(slot), Ok(operations)) if !operations.is_empty() => {
-                self.lanes.begin_flight(lane, calls);
                 let operations: Vec<_> = operations.iter().map(Operation::as_operation_ref).collect();
                 let mut batch = RequestBatch::default();
-                batch.push(&operations, Consistency::Linearizable, Path::Log, |_| slot.into());
+                batch.push(&operations, Consistency::Linearizable, Path::Log, false, |bytes| {
+                    self.lanes.begin_flight(lane, calls, bytes);
+                    slot.into()
+                });
                 return Some((slot, batch));
             }
             (_, Ok(_)) => Value::List(Vec::new()),
@@ -134,16 +161,24 @@ impl ScriptRunner {
         }
         while let Some(mut call) = lanes.pop(lane) {
             let is_alone = call.is_alone;
-            if shard.clients.is_open(call.connection) {
-                let mut host = ScriptHost { shard, clock, dry_run: dry_run.as_mut() };
-                self.time.spend(host.run(&mut self.interpreter, &mut call));
-                if host.settle(&call) {
-                    reply_bytes += call.reply.len();
-                    calls.push(call);
+            // A repeated request passes queued ones, which a new script may have to follow.
+            let is_last_loser = call.losses > 0 && lanes.first(lane).is_some_and(|next| next.losses == 0);
+            match shard.clients.queue(call.requester.connection) {
+                None => {}
+                Some(queue) if queue.is_failing() => refuse(&call, BEHIND_FAILURE, shard),
+                Some(_) => {
+                    let mut host = ScriptHost { shard, clock, dry_run: dry_run.as_mut() };
+                    self.time.spend(host.run(&mut self.interpreter, &mut call));
+                    if host.settle(&call) {
+                        reply_bytes += call.reply.len();
+                        calls.push(call);
+                    } else {
+                        self.limited.push(ScriptCall { reply: Vec::new(), losses: 0, ..call });
+                    }
                 }
             }
             let is_full = reply_bytes >= REPLY_BYTES_MAX || dry_run.as_ref().is_some_and(DryRun::is_full);
-            if is_alone || is_full || !self.time.is_left() {
+            if is_alone || is_last_loser || is_full || !self.time.is_left() {
                 break;
             }
         }
@@ -168,7 +203,20 @@ impl ScriptRunner {
                     again.push(ScriptCall { losses: call.losses + 1, ..call });
                     continue;
                 }
-                Value::Null => error("TRYAGAIN not done: the keys of the script change all the time"),
+                Value::Null => {
+                    shard.clients.fail_pipeline(call.requester.connection, shard.ticks);
+                    error("TRYAGAIN not done: the keys of the script change all the time")
+                }
+                Value::Error(text) if text.starts_with("TRYAGAIN") => {
+                    let group = shard.group_of(lane.unwrap_or_default());
+                    if !shard.keeps_leading(group) {
+                        shard.count(RequestEnd::Redirected, None);
+                        shard.clients.leaderless.push((group, call.requester));
+                        continue;
+                    }
+                    shard.clients.fail_pipeline(call.requester.connection, shard.ticks);
+                    error(text)
+                }
                 // The cause may be one of the other scripts: it is too large, or adds bytes to a full node.
                 Value::Error(text) if is_shared && !text.starts_with("TIMEOUT") => {
                     again.push(ScriptCall { is_alone: true, ..call });
@@ -182,9 +230,7 @@ impl ScriptRunner {
                 if matches!(result, Value::Null | Value::Error(_)) { RequestEnd::Failed } else { RequestEnd::Done };
             let kind = if call.is_read_only { RequestTime::Read } else { RequestTime::Write };
             shard.count(end, Some(kind(shard.now.clock_us.saturating_sub(call.arrived_us))));
-            if let Some(version) = shard.clients.end_wait(call.connection) {
-                reply::translated(shard.clients.ordered_outgoing(call.connection), &told, version);
-            }
+            shard.clients.answer_script(call.requester, &told);
         }
         self.lanes.release(lane, again);
     }
@@ -215,27 +261,21 @@ impl ScriptHost<'_, '_, '_> {
         time
     }
 
-    /// Keeps the changes of a script, unless it has failed. Returns `false` if it is refused for its user's limits.
+    /// Keeps the changes of a script, unless it has failed. Returns `false` if it must wait for its user's limits.
     fn settle(&mut self, call: &ScriptCall) -> bool {
         let Some(dry_run) = &mut self.dry_run else { return true };
         if call.reply.starts_with(b"-") {
             dry_run.undo();
         }
         let (operations, bytes) = dry_run.cost();
-        let taken = self.shard.clients.take(call.connection, operations, bytes, self.shard.now.clock_us);
-        if taken.is_err() {
+        let taken = self.shard.clients.take(call.requester.connection, operations, bytes, self.shard.now.clock_us);
+        // A pipelined script has arrived before its user got limits, and must keep its position in the lane.
+        let is_kept = taken.is_ok() || call.is_pipelined;
+        if !is_kept {
             dry_run.undo();
         }
         dry_run.keep();
-        let Err(retry_after_us) = taken else { return true };
-        self.shard.tally.reject(Rejection::Limited);
-        self.shard.count(RequestEnd::Failed, None);
-        self.shard.counters.replies += 1;
-        let refusal = error(&error_of(&OutcomeRef::Overloaded { retry_after_us }, 0));
-        if let Some(version) = self.shard.clients.end_wait(call.connection) {
-            reply::translated(self.shard.clients.late(call.connection), &refusal, version);
-        }
-        false
+        is_kept
     }
 
     /// Answers one `redis.call`.
@@ -265,7 +305,7 @@ impl ScriptHost<'_, '_, '_> {
         if call.is_read_only && !command.reads() {
             return reply::error(out, "ERR Write commands are not allowed from read-only scripts.");
         }
-        match self.shard.clients.check(call.connection, [OperationRef::Command { group: None, text }]) {
+        match self.shard.clients.check(call.requester.connection, [OperationRef::Command { group: None, text }]) {
             Ok(()) => dry_run.call(text, out),
             Err(Outcome::BadRequest { message } | Outcome::Unavailable { message }) => {
                 reply::error(out, &format!("NOPERM {message}"));
@@ -273,6 +313,13 @@ impl ScriptHost<'_, '_, '_> {
             Err(_) => reply::error(out, "NOPERM"),
         }
     }
+}
+
+/// Answers a script that is part of no request.
+fn refuse(call: &ScriptCall, text: &str, shard: &mut RedisPort<'_>) {
+    shard.count(RequestEnd::Failed, None);
+    shard.counters.replies += 1;
+    shard.clients.answer_script(call.requester, &error(text));
 }
 
 fn error(text: &str) -> Vec<u8> {

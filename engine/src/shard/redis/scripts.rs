@@ -9,11 +9,13 @@ use ringraft_scripts::{SOURCE_BYTES_MAX, name_of};
 
 use super::connection::{Connection, Next};
 use super::data::{SlotError, script_keys};
-use super::lanes::{Lanes, ScriptCall};
 use super::table::{Eval, refuse_part};
 use crate::group::Group;
-use crate::ports::clients::Awaits;
+use crate::shard::requests::lanes::ScriptCall;
 
+/// The length of a script's name: a SHA-1 in hexadecimal digits.
+const NAME_BYTES: usize = 40;
+const NO_SCRIPT: &str = "NOSCRIPT No matching script. Please use EVAL.";
 /// Limit on the number of cached scripts of each kind.
 const KNOWN_MAX: usize = 1_024;
 /// Limit on their total bytes.
@@ -65,51 +67,57 @@ impl ScriptCache {
         self.loaded.find(&name).or_else(|| self.evaluated.find(&name))
     }
 
-    /// Checks a script, and queues it in the lane of its slot.
+    /// Checks a script, and sends it to the lane of its slot. The checks are in the order of Valkey: a client that got
+    /// `NOSCRIPT` from a former leader would load the script there, and then miss it at the present one.
     pub(super) fn eval(
         &mut self,
         client: &mut Connection<'_>,
         eval: Eval,
         is_read_only: bool,
         words: &Words<'_>,
-        lanes: &mut Lanes,
     ) -> Next {
-        if !client.queue.is_idle() {
-            return Next::Waits;
+        let keys = script_keys(words);
+        let mut key_slots = keys.iter().flatten().map(|key| slots::slot(key));
+        let slot = key_slots.next();
+        if let Some(slot) = slot {
+            let is_common = key_slots.all(|other| other == slot);
+            if let Some(next) = client.route(if is_common { Ok(slot) } else { Err(SlotError::CrossSlot) }) {
+                return next;
+            }
         }
-        if lanes.is_full() {
-            return Next::WaitsForTick;
+        if client.session.transaction.is_some() {
+            return client.refuse("ERR a transaction has no scripts: a script is one already");
         }
         let given = words.get(1).unwrap_or_default();
+        let keys = match keys {
+            Ok(keys) => keys,
+            Err(_) if eval == Eval::Name && given.len() != NAME_BYTES => return client.refuse(NO_SCRIPT),
+            Err(text) => return client.refuse(text),
+        };
         let source = match eval {
             Eval::Text => Some(given.into()),
             Eval::Name => self.find(given),
         };
-        let found = source.ok_or("NOSCRIPT No matching script. Please use EVAL.");
-        let (source, keys) = match found.and_then(|source| Ok((source, script_keys(words)?))) {
-            Ok(found) => found,
-            Err(text) => return client.refuse(text),
-        };
+        let Some(source) = source else { return client.refuse(NO_SCRIPT) };
+        if let Some(next) = client.follow_failure() {
+            return next;
+        }
+        let replica = slot.and_then(|slot| client.shard.groups.get(client.shard.group_of(slot)));
+        if !replica.is_none_or(Group::has_taken_over) {
+            return Next::WaitsForTick;
+        }
+        let bytes = words.text().len() + source.len();
+        let Some(requester) = client.begin_script(slot, bytes) else { return Next::Waits };
         if eval == Eval::Text {
             self.evaluated.add(&name_of(&source), &source);
         }
-        let slot = keys.first().map(|key| slots::slot(key));
-        if keys.iter().any(|key| Some(slots::slot(key)) != slot) {
-            return client.refuse(&SlotError::CrossSlot.to_string());
-        }
-        if let Some(slot) = slot {
-            let group = client.shard.group_of(slot);
-            if let Some(next) = client.redirect(group, slot, false) {
-                return next;
-            }
-            if !client.shard.groups.get(group).is_some_and(Group::has_taken_over) {
-                return Next::WaitsForTick;
-            }
-        }
         let call = ScriptCall {
-            connection: client.id,
+            requester,
+            lane: slot,
+            is_pipelined: client.pipelines_script(slot),
+            number: 0,
             arrived_us: client.shard.now.clock_us,
-            bytes: words.text().len() + source.len(),
+            bytes,
             source,
             words: words.from(3).map(<[u8]>::to_vec).collect(),
             keys: keys.len(),
@@ -118,9 +126,7 @@ impl ScriptCache {
             losses: 0,
             is_alone: false,
         };
-        lanes.push(slot, call);
-        client.queue.awaits = Awaits::Script;
-        *client.shard.more_work = true;
+        client.batch.push_script(call);
         Next::Taken
     }
 

@@ -1,23 +1,25 @@
 //! Admits a client's request to its group: validation, routing and bounds.
 //!
 //! Data path 2/9 and 3/9.
-//! Invariants: a request that exceeds a bound is answered and changes nothing. All keys of a request belong to one
-//! group. A request for a group of another shard gets `Moved` with the address to use.
+//! Invariants: a request that exceeds a bound changes nothing: it is refused, or waits (`waiting.rs`).
+//! All keys of a request belong to one group.
+//! A request for a group of another shard gets `Moved` with the address to use.
 //! Values are not inspected.
 
 use std::rc::Rc;
 
 use ringraft_net::buffer::ReceiveBuffer;
-use ringraft_net::frame::{Frame, FrameKind};
+use ringraft_net::frame::Frame;
 use ringraft_net::slots;
 use ringraft_net::wire::{
     self, ArchivedRequest, Consistency, OperationRef, Outcome, PROTOCOL_VERSION_BEFORE, Position, RequestClass,
-    RequestRef,
 };
 use ringraft_raft::{GroupId, NodeId};
 use ringraft_wal::Disk;
 
 use super::buffers::RequestBuffers;
+use super::lanes::Lanes;
+use super::lines::{Lack, Lines, Wait};
 use crate::capacity::{Shortage, too_full_to_lead};
 use crate::group::Group;
 use crate::group::writes::Proposal;
@@ -33,56 +35,30 @@ use crate::shard::rules;
 use crate::shard::settings::ShardSettings;
 use crate::state_machine::RESERVED;
 
-/// Requests that the shard has encoded for a client, stored back to back.
-#[derive(Default)]
-pub(in crate::shard) struct RequestBatch {
-    bytes: Vec<u8>,
-    /// Each request's end offset, correlation and path.
-    requests: Vec<(usize, u32, Path)>,
-    /// Bytes of values that these requests scan.
-    pub(in crate::shard) cost_bytes: u64,
-    /// About the bytes of the replies to its early reads.
-    pub(in crate::shard) early_bytes: usize,
-    /// The groups that get a fence behind these requests.
-    pub(in crate::shard) fences: Vec<GroupId>,
-}
-
-impl RequestBatch {
-    /// Adds a request outside any session. `correlation` learns its length.
-    pub(in crate::shard) fn push(
-        &mut self,
-        operations: &[OperationRef<'_>],
-        consistency: Consistency,
-        path: Path,
-        correlation: impl FnOnce(usize) -> u32,
-    ) {
-        let start = self.bytes.len();
-        if start == 0 {
-            // A short pipeline then needs no reallocation.
-            self.bytes.reserve(4 << 10);
-            self.requests.reserve(32);
-        }
-        RequestRef { client: 0, sequence: 0, acknowledged: 0, consistency, operations }.append_to(&mut self.bytes);
-        self.requests.push((self.bytes.len(), correlation(self.bytes.len() - start), path));
-    }
-
-    /// The most bytes that these requests can add to a value.
-    pub(in crate::shard) fn open_bytes(&self) -> u64 {
-        self.bytes.len() as u64 + self.cost_bytes
-    }
-
-    pub(in crate::shard) fn is_empty(&self) -> bool {
-        self.requests.is_empty()
-    }
+/// What admission knows of a request beyond its bytes. It lasts from one try to the next.
+pub(super) struct Attempt {
+    /// With [`Path::Log`], even a read goes into an entry, so that it is answered after the preceding writes.
+    pub(super) path: Path,
+    pub(super) arrived_us: u64,
+    /// The number of scripts that had entered their lanes before the first try.
+    pub(super) scripts_before: u64,
+    /// The request already counts against its user's rate limit.
+    pub(super) is_charged: bool,
+    /// The request replaces one that was admitted before.
+    pub(super) is_repeated: bool,
 }
 
 /// The way of requests into their groups.
 pub(in crate::shard) struct Admission<'a, D: Disk> {
-    settings: &'a ShardSettings,
-    groups: &'a mut Groups,
-    io: &'a mut Io<D>,
+    pub(super) settings: &'a ShardSettings,
+    pub(super) groups: &'a mut Groups,
+    pub(super) io: &'a mut Io<D>,
+    pub(super) ticks: u64,
+    pub(super) buffers: &'a mut RequestBuffers,
+    pub(super) lanes: &'a mut Lanes,
+    /// The number of writes that this value has admitted.
+    pub(super) admitted_writes: usize,
     stopping: bool,
-    buffers: &'a mut RequestBuffers,
     leaders: &'a Leaders,
     is_enforced: bool,
 }
@@ -92,71 +68,77 @@ impl<'a, D: Disk> Admission<'a, D> {
     pub(in crate::shard) fn new(
         shard: ShardPort<'a, D>,
         buffers: &'a mut RequestBuffers,
+        lanes: &'a mut Lanes,
         control: &'a Control,
     ) -> Self {
-        let ShardPort { settings, groups, io, stopping, .. } = shard;
+        let ShardPort { settings, groups, io, ticks, stopping } = shard;
         let (leaders, is_enforced) = (&control.leaders, control.users.access.is_enforced());
-        Self { settings, groups, io, stopping, buffers, leaders, is_enforced }
+        Self { settings, groups, io, ticks, buffers, lanes, admitted_writes: 0, stopping, leaders, is_enforced }
     }
 
-    /// Admits the requests of a batch. They share one buffer until they are in the log.
-    pub(in crate::shard) fn submit(&mut self, connection: ConnectionId, batch: RequestBatch) {
-        let mut buffer = self.buffers.take(&mut self.io.counters);
-        Rc::get_mut(&mut buffer).expect("a spare buffer is not shared").extend(&batch.bytes);
-        let mut start = 0;
-        for (end, correlation, path) in batch.requests {
-            let head = &buffer.filled()[start..end];
-            let parsed = Frame { kind: FrameKind::Request, correlation, head, tail: &[], total_bytes: end - start };
-            self.request(connection, &buffer, &parsed, path);
-            start = end;
-        }
-        self.buffers.hold(buffer);
-        for group in batch.fences {
-            self.groups.get_mut(group).into_iter().for_each(Group::fence);
+    /// The state of a request that arrives now.
+    #[inline]
+    pub(super) fn first_attempt(&self) -> Attempt {
+        Attempt {
+            path: Path::Direct,
+            arrived_us: self.io.rounds.unread_since_us(self.io.now_us),
+            scripts_before: self.lanes.entered(),
+            is_charged: false,
+            is_repeated: false,
         }
     }
 
-    /// Handles one client request. With [`Path::Log`], even a read goes into an entry, so that it is answered after the
-    /// preceding writes.
-    pub(in crate::shard) fn request(
-        &mut self,
-        connection: ConnectionId,
-        buffer: &Rc<ReceiveBuffer>,
-        parsed: &Frame<'_>,
-        path: Path,
-    ) {
-        let requester = Requester { connection, correlation: parsed.correlation };
-        if let Err(NotAdmitted { reason, outcome }) = self.admit(requester, buffer, parsed, path) {
-            let position = Position { group: 0, index: 0, position: u32::MAX };
-            self.note_rejected(parsed, reason);
-            if let Some(Rejection::Limited) = reason {
-                self.io.refuse_late(requester, position, outcome);
-            } else {
-                self.io.refuse(requester, position, outcome);
-            }
+    /// Answers a request that is not admitted and does not wait.
+    pub(super) fn refuse(&mut self, requester: Requester, request: &[u8], refusal: NotAdmitted) {
+        let NotAdmitted { reason, outcome, .. } = refusal;
+        let position = Position { group: 0, index: 0, position: u32::MAX };
+        self.io.counters.overloaded += u64::from(matches!(reason, Some(Rejection::Overloaded)));
+        self.note_rejected(request, reason);
+        if matches!(reason, Some(Rejection::Limited)) && !self.io.clients.speaks_redis(requester.connection) {
+            self.io.refuse_late(requester, position, outcome);
+        } else {
+            self.io.refuse(requester, position, outcome);
         }
     }
 
-    /// A request must be valid, allowed, at the right replica, and within its bounds. Then it is queued.
-    fn admit(
+    /// A request must be valid, allowed, at the right replica, in its turn and within its bounds. Then it is queued.
+    pub(super) fn admit(
         &mut self,
         requester: Requester,
         buffer: &Rc<ReceiveBuffer>,
         parsed: &Frame<'_>,
-        path: Path,
+        attempt: &mut Attempt,
+        lines: &Lines,
     ) -> Result<(), NotAdmitted> {
-        let (request, class, group) = self.validate(parsed, path)?;
-        self.allow(requester, request, parsed.total_bytes)?; // before revealing anything about groups
+        let connection = requester.connection;
+        let (request, class, group) = self.validate(parsed, attempt.path)?;
+        self.allow(connection, request, parsed.total_bytes, attempt)?; // before revealing anything about groups
+        let is_write = class == RequestClass::Write;
+        let is_behind = is_write && lines.has_native(connection, group)
+            || connection != ConnectionId::SCRIPTS && self.follows_script(request, is_write, attempt.scripts_before);
         let Some(replica) = self.groups.get_mut(group) else { return Err(self.elsewhere(group).into()) };
-        check_role(replica, request, class, self.stopping, self.settings, self.io)?;
-        let is_command = class == RequestClass::Write && request.has_commands();
-        let is_crowded =
-            class == RequestClass::Write && self.buffers.held_bytes() > self.io.capacity.buffer_bytes_max();
-        check_load(replica, is_command, is_crowded, self.settings, self.io)?;
+        if self.stopping {
+            return Err(stopping_outcome(self.settings, replica, self.io.clients.speaks_redis(connection)).into());
+        }
+        check_role(replica, request, class, self.settings, self.io)?;
+        if is_behind {
+            return Err(Wait::Order(group).into());
+        }
+        if class == RequestClass::Read && is_new_leader(replica) && self.io.clients.speaks_redis(connection) {
+            return Err(Wait::Leader.into());
+        }
+        let is_command = is_write && request.has_commands();
+        let is_crowded = is_write
+            && (self.buffers.held_bytes() > self.io.capacity.buffer_bytes_max()
+                || lines.has(Wait::Load(group, Lack::Buffers)));
+        if !attempt.is_repeated {
+            check_load(replica, is_command, is_crowded, lines, self.settings)?;
+        }
+        self.io.metrics.waiting.observe(replica.waiting() as u64 + 1);
         match class {
             RequestClass::Read => {
                 self.io.rounds.note(RoundEvent::Read, self.io.now_us);
-                match path {
+                match attempt.path {
                     Path::Early => replica.read_server(self.io).take_early(parsed.head, requester),
                     _ => replica.read_server(self.io).take(request, parsed.head, requester),
                 }
@@ -170,12 +152,25 @@ impl<'a, D: Disk> Admission<'a, D> {
                     check_capacity(request, requester, replica, self.settings, self.io)?;
                 }
                 let start = parsed.head.as_ptr().addr() - buffer.filled().as_ptr().addr();
-                let arrived_us = self.io.rounds.unread_since_us(self.io.now_us);
-                let proposal = Proposal::new(Rc::clone(buffer), start, parsed.head.len(), requester, arrived_us);
+                let proposal =
+                    Proposal::new(Rc::clone(buffer), start, parsed.head.len(), requester, attempt.arrived_us);
+                self.admitted_writes += 1;
                 self.io.capacity.note_admitted(parsed.head.len() as u64 + queue(proposal, is_command, replica));
             }
         }
         Ok(())
+    }
+
+    /// Whether a request must wait for one of the first `scripts_before` scripts, which guards its slot (`lanes.rs`).
+    #[inline]
+    fn follows_script(&self, request: &ArchivedRequest, is_write: bool, scripts_before: u64) -> bool {
+        if self.lanes.is_empty() || !is_write && request.consistency.to_native() == Consistency::Stale {
+            return false;
+        }
+        request.operations().any(|operation| match operation {
+            OperationRef::Command { group: Some(_), .. } => is_write && self.lanes.guards_any(scripts_before),
+            _ => operation.keys().any(|key| self.lanes.guards(slots::slot(key), scripts_before)),
+        })
     }
 
     /// Validates a request against the limits, and returns it with its class and its group.
@@ -204,20 +199,30 @@ impl<'a, D: Disk> Admission<'a, D> {
     /// Checks the permissions, rate limits and session of the connection's user. There is no later check: the log holds only
     /// authorized requests.
     #[inline]
-    fn allow(&mut self, requester: Requester, request: &ArchivedRequest, bytes: usize) -> Result<(), NotAdmitted> {
-        let (connection, now_us) = (requester.connection, self.io.now_us);
+    fn allow(
+        &mut self,
+        connection: ConnectionId,
+        request: &ArchivedRequest,
+        bytes: usize,
+        attempt: &mut Attempt,
+    ) -> Result<(), NotAdmitted> {
+        let now_us = self.io.now_us;
         let denied = self.io.clients.check(connection, request.operations());
         if let Err(outcome) = denied {
             if let Outcome::BadRequest { message } = &outcome {
                 self.io.clients.note_denied(connection, "request", message, now_us);
             }
-            return Err(NotAdmitted { reason: Some(Rejection::Denied), outcome });
+            return Err(NotAdmitted { reason: Some(Rejection::Denied), outcome, wait: None });
         }
-        let taken = self.io.clients.take(connection, request.operations().len(), bytes, now_us);
-        taken.map_err(|wait_us| NotAdmitted {
-            reason: Some(Rejection::Limited),
-            outcome: Outcome::Overloaded { retry_after_us: wait_us },
-        })?;
+        if !attempt.is_charged {
+            let taken = self.io.clients.take(connection, request.operations().len(), bytes, now_us);
+            taken.map_err(|wait_us| NotAdmitted {
+                reason: Some(Rejection::Limited),
+                outcome: Outcome::Overloaded { retry_after_us: wait_us },
+                wait: Some(Wait::RateLimit),
+            })?;
+            attempt.is_charged = true;
+        }
         if self.is_enforced && can_be_guessed(request.client.to_native()) {
             return Err(Outcome::SessionExpired.into()); // the session predates access control
         }
@@ -241,10 +246,10 @@ impl<'a, D: Disk> Admission<'a, D> {
     }
 
     /// Counts a rejected request for the shard, and for its group if that has a replica here.
-    fn note_rejected(&mut self, parsed: &Frame<'_>, reason: Option<Rejection>) {
+    fn note_rejected(&mut self, request: &[u8], reason: Option<Rejection>) {
         let Some(reason) = reason else { return };
         self.io.metrics.tally.reject(reason);
-        let request = wire::view_request(parsed.head).ok();
+        let request = wire::view_request(request).ok();
         let group = request.and_then(|request| wire::group_of_request(request, self.settings.groups).ok());
         if let Some(replica) = group.and_then(|group| self.groups.get_mut(GroupId(group))) {
             replica.stats.count_rejected(reason);
@@ -264,19 +269,15 @@ impl<'a, D: Disk> Admission<'a, D> {
     }
 }
 
-/// Refuses a request that this replica cannot serve: its node stops, it does not lead, or a member is too old for it.
+/// Refuses a request that this replica cannot serve: it does not lead, or a member is too old for it.
 #[inline]
 fn check_role<D: Disk>(
     replica: &Group,
     request: &ArchivedRequest,
     class: RequestClass,
-    stopping: bool,
     settings: &ShardSettings,
     io: &Io<D>,
 ) -> Result<(), Outcome> {
-    if stopping {
-        return Err(stopping_outcome(settings, replica));
-    }
     let consistency = request.consistency.to_native();
     let asks_leader =
         class != RequestClass::Read || matches!(consistency, Consistency::Linearizable | Consistency::Lease);
@@ -293,21 +294,36 @@ fn check_role<D: Disk>(
     Ok(())
 }
 
-/// Refuses a request while too many wait. `is_crowded`: the buffers of the waiting writes are full.
+/// Whether a replica leads, but cannot take reads before an entry of its term is committed (thesis 6.4).
 #[inline]
-fn check_load<D: Disk>(
+fn is_new_leader(replica: &Group) -> bool {
+    let core = replica.core();
+    replica.is_leader() && !replica.has_taken_over() && core.term_at(core.commit_index()) != Some(core.term())
+}
+
+/// Holds a request back while too many are open, or others wait for what it needs. `is_crowded`: it is a write, and the
+/// buffers of the open writes are full.
+#[inline]
+fn check_load(
     replica: &Group,
     is_command: bool,
     is_crowded: bool,
+    lines: &Lines,
     settings: &ShardSettings,
-    io: &mut Io<D>,
-) -> Result<(), Outcome> {
+) -> Result<(), Wait> {
+    let wait_for = |lack| Wait::Load(replica.id(), lack);
     let waiting = replica.waiting() + usize::from(replica.writes.has_reserved_place);
-    io.metrics.waiting.observe(waiting as u64 + 1);
-    let adds_to_costly_work = is_command && replica.writes.are_costly() || is_crowded && waiting > 0;
-    if rules::is_overloaded(waiting, settings.live.proposals_max, adds_to_costly_work) {
-        io.counters.overloaded += 1;
-        return Err(Outcome::Overloaded { retry_after_us: RETRY_AFTER_US });
+    let lack = if lines.has(wait_for(Lack::Queue)) {
+        Some(Lack::Queue)
+    } else if is_command && (replica.writes.are_costly() || lines.has(wait_for(Lack::Time))) {
+        Some(Lack::Time)
+    } else if is_crowded && (waiting > 0 || lines.has(wait_for(Lack::Buffers))) {
+        Some(Lack::Buffers)
+    } else {
+        None
+    };
+    if rules::is_overloaded(waiting, settings.live.proposals_max, lack.is_some()) {
+        return Err(wait_for(lack.unwrap_or(Lack::Queue)));
     }
     Ok(())
 }
@@ -349,8 +365,7 @@ fn check_capacity<D: Disk>(
             if !io.capacity.health().is_fit && io.capacity.health().credit_bytes == 0 {
                 replica.leadership.on_unfit();
             }
-            io.counters.overloaded += 1;
-            return Err(Outcome::Overloaded { retry_after_us: RETRY_AFTER_US }.into());
+            return Err(Wait::Load(replica.id(), Lack::Space).into());
         }
         Err(Shortage::Memory(message)) => {
             io.counters.out_of_memory += 1;
@@ -373,7 +388,7 @@ fn check_capacity<D: Disk>(
             format!("{} (here not its own, but that of node {node}, which a majority needs)", wire::DISK_FULL),
         ),
     };
-    Err(NotAdmitted { reason, outcome: Outcome::Unavailable { message } })
+    Err(NotAdmitted { reason, outcome: Outcome::Unavailable { message }, wait: None })
 }
 
 /// Builds the proposal that opens a session. Only the group comes from the client.
@@ -398,9 +413,11 @@ fn not_leader<D: Disk>(replica: &Group, settings: &ShardSettings, io: &Io<D>) ->
 }
 
 /// The refusal of a stopping node. It redirects the client to the next leader as soon as that is known.
-fn stopping_outcome(settings: &ShardSettings, replica: &Group) -> Outcome {
+fn stopping_outcome(settings: &ShardSettings, replica: &Group, speaks_redis: bool) -> Outcome {
+    let expects_leader = !replica.is_leader() || replica.core().transfer_target().is_some();
     match replica.core().leader().filter(|leader| *leader != settings.node) {
         Some(leader) => Outcome::NotLeader { group: replica.id().0, leader: Some(leader.0) },
+        None if speaks_redis && expects_leader => Outcome::NotLeader { group: replica.id().0, leader: None },
         None => Outcome::Unavailable { message: String::from("this node is stopping; ask another node") },
     }
 }
@@ -419,14 +436,28 @@ fn is_reserved(operation: &OperationRef<'_>) -> bool {
 }
 
 /// Why a request is rejected, for the metrics and for the requester.
-struct NotAdmitted {
+pub(super) struct NotAdmitted {
     reason: Option<Rejection>,
     outcome: Outcome,
+    /// What the request could wait for instead.
+    pub(super) wait: Option<Wait>,
+}
+
+impl NotAdmitted {
+    pub(super) fn overloaded() -> Self {
+        Outcome::Overloaded { retry_after_us: RETRY_AFTER_US }.into()
+    }
+}
+
+impl From<Wait> for NotAdmitted {
+    fn from(wait: Wait) -> Self {
+        Self { wait: Some(wait), ..Self::overloaded() }
+    }
 }
 
 impl From<Outcome> for NotAdmitted {
     fn from(outcome: Outcome) -> Self {
-        Self { reason: Rejection::of_admission(&outcome), outcome }
+        Self { reason: Rejection::of_admission(&outcome), outcome, wait: None }
     }
 }
 

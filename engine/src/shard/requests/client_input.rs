@@ -13,8 +13,9 @@ use ringraft_wal::Disk;
 
 use super::admin;
 use super::admission::Admission;
+use super::waiting::WaitingRequests;
 use super::watches;
-use crate::ports::clients::{ConnectionId, Path, Requester};
+use crate::ports::clients::{ConnectionId, Requester};
 use crate::ports::protocol_error::ClientError;
 use crate::shard::Shard;
 use crate::shard::observe::status::error_json;
@@ -73,7 +74,8 @@ impl<D: Disk> Shard<D> {
         match parsed.kind {
             FrameKind::Request => {
                 self.redis.note_others(self.io.now_us);
-                self.admission().request(connection, buffer, parsed, Path::Direct);
+                let (waiting, mut admission) = self.admission();
+                waiting.request(connection, buffer, parsed, &mut admission);
             }
             FrameKind::Status => {
                 let denied = self.io.clients.caller(connection).check_cluster(ClusterRight::Status);
@@ -122,7 +124,8 @@ impl<D: Disk> Shard<D> {
                 if connection != ConnectionId::SCRIPTS {
                     self.redis.note_others(self.io.now_us);
                 }
-                self.admission().submit(connection, batch);
+                let (waiting, mut admission) = self.admission();
+                waiting.submit(connection, batch, &mut admission);
             }
             RedisAction::Pause(group) => self.groups.get_mut(group).into_iter().for_each(|group| group.writes.pause()),
             RedisAction::Prefer(group, requester) => {
@@ -131,8 +134,20 @@ impl<D: Disk> Shard<D> {
         }
     }
 
+    /// Answers held reads whose connections have space again.
+    pub(in crate::shard) fn answer_held(&mut self) {
+        let (_, mut admission) = self.admission();
+        admission.answer_held();
+    }
+
+    /// Tries the requests that wait for admission. Returns whether any has stopped waiting.
+    pub(in crate::shard) fn admit_waiting(&mut self) -> bool {
+        let (waiting, mut admission) = self.admission();
+        !waiting.is_empty() && waiting.retry(&mut admission)
+    }
+
     #[inline]
-    pub(in crate::shard) fn admission(&mut self) -> Admission<'_, D> {
-        Admission::new(port!(self), &mut self.buffers, &self.control)
+    fn admission(&mut self) -> (&mut WaitingRequests, Admission<'_, D>) {
+        (&mut self.waiting, Admission::new(port!(self), &mut self.buffers, self.redis.lanes(), &self.control))
     }
 }

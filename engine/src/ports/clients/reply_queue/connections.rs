@@ -1,0 +1,122 @@
+//! Finds the reply queue of a Redis connection, and passes the outcomes of requests to it.
+
+use ringraft_net::redis::{Answer, Version};
+use ringraft_net::wire::OutcomeRef;
+use ringraft_raft::GroupId;
+
+use super::{FAILING_TICKS, ReplyQueue, Resume};
+use crate::ports::clients::{ClientState, Clients, ConnectionId, Requester};
+
+impl Clients {
+    /// A connection speaks the Redis protocol from now on.
+    pub fn speak_redis(&mut self, id: ConnectionId) {
+        self.put_queue(id, Box::default());
+        self.find(id).into_iter().for_each(|client| client.is_redis = true);
+    }
+
+    #[inline]
+    pub(crate) fn speaks_redis(&self, id: ConnectionId) -> bool {
+        self.slots.get(id.slot as usize).is_some_and(|client| client.redis.is_some())
+    }
+
+    /// The queue of a Redis connection, unless that is closed.
+    pub(crate) fn queue(&mut self, id: ConnectionId) -> Option<&mut ReplyQueue> {
+        self.find(id)?.redis.as_deref_mut()
+    }
+
+    /// Lends that queue. It must come back by [`Self::put_queue`] before a group runs.
+    pub(crate) fn take_queue(&mut self, id: ConnectionId) -> Option<Box<ReplyQueue>> {
+        self.find(id)?.redis.take()
+    }
+
+    pub(crate) fn put_queue(&mut self, id: ConnectionId, queue: Box<ReplyQueue>) {
+        if let Some(client) = self.find(id) {
+            client.redis = Some(queue);
+        }
+    }
+
+    /// Whether this is a Redis client that sends commands without waiting for earlier replies.
+    pub(crate) fn has_pipelined(&mut self, id: ConnectionId) -> bool {
+        self.queue(id).is_some_and(|queue| queue.has_pipelined)
+    }
+
+    /// A command is about to get `TRYAGAIN`. Those that its client has sent behind it must get that too, or they would take
+    /// effect before it is repeated.
+    pub(crate) fn fail_pipeline(&mut self, id: ConnectionId, ticks: u64) {
+        if let Some(queue) = self.queue(id) {
+            let may_have_more = queue.unread_bytes > 0 || queue.is_full();
+            queue.failing_until_tick.get_or_insert(if may_have_more { ticks + FAILING_TICKS } else { ticks });
+        }
+    }
+
+    /// Connections whose next command waits for a tick.
+    #[must_use]
+    pub fn waiting_for_tick(&self) -> Vec<ConnectionId> {
+        let waits = |client: &ClientState| client.redis.as_ref().is_some_and(|queue| queue.resume == Resume::AtTick);
+        let found = (0..).zip(&self.slots).filter(|(_, client)| waits(client));
+        found.map(|(slot, client)| ConnectionId { slot, generation: client.generation }).collect()
+    }
+
+    /// Whether this is a Redis connection with held reads, which later replies must not overtake.
+    pub(crate) fn holds_earlier(&self, id: ConnectionId) -> bool {
+        let client = self.slots.get(id.slot as usize);
+        client.is_some_and(|client| client.redis.is_some() && !client.held.is_empty())
+    }
+
+    /// Whether this is a Redis command behind one that has no reply yet.
+    pub(crate) fn is_behind(&mut self, requester: Requester) -> bool {
+        self.queue(requester.connection).is_some_and(|queue| queue.first != requester.correlation)
+    }
+
+    /// Bytes of unsent replies, including those that wait for earlier replies.
+    pub(crate) fn unsent_redis_bytes(&mut self, id: ConnectionId) -> usize {
+        self.unsent_bytes(id) + self.queue(id).map_or(0, |queue| queue.parked_bytes)
+    }
+
+    /// Answers a request if it was made for Redis clients. Returns whether it was.
+    #[inline]
+    pub(in crate::ports::clients) fn answer_redis(&mut self, requester: Requester, outcome: &OutcomeRef<'_>) -> bool {
+        let Requester { connection, correlation } = requester;
+        if connection == ConnectionId::SCRIPTS {
+            let (slot, mut reply) = (correlation as u16, Vec::new());
+            Answer::Transaction.append(outcome, slot, Version::Three, &mut reply);
+            self.script_results.push((slot, reply));
+            return true;
+        }
+        let Some(queue) = self.queue(connection) else { return false };
+        if matches!(outcome, OutcomeRef::NotLeader { .. })
+            && let Some(request) = queue.open_request(correlation).filter(|request| request.slot.is_some())
+        {
+            self.leaderless.push((GroupId(request.group), requester));
+        } else {
+            self.answer_command(requester, outcome);
+        }
+        true
+    }
+
+    /// Gives a Redis command its final outcome.
+    #[inline]
+    pub(crate) fn answer_command(
+        &mut self,
+        Requester { connection, correlation }: Requester,
+        outcome: &OutcomeRef<'_>,
+    ) {
+        let Some(mut queue) = self.take_queue(connection) else { return };
+        queue.answer(correlation, outcome, self.outgoing(connection));
+        self.put_queue(connection, queue);
+    }
+
+    /// Gives a script its reply, which is in RESP3.
+    pub(crate) fn answer_script(&mut self, Requester { connection, correlation }: Requester, reply: &[u8]) {
+        let Some(mut queue) = self.take_queue(connection) else { return };
+        queue.answer_script(correlation, reply, self.outgoing(connection));
+        self.put_queue(connection, queue);
+    }
+
+    /// A quorum has confirmed the leader that made the reply to an early read.
+    pub(crate) fn confirm_read(&mut self, Requester { connection, correlation }: Requester) {
+        let Some(mut queue) = self.take_queue(connection) else { return };
+        queue.confirm(correlation, self.outgoing(connection));
+        self.put_queue(connection, queue);
+    }
+}

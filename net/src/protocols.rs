@@ -2,10 +2,15 @@
 
 use crate::frame::MAGIC;
 use crate::redis;
+use crate::redis::inline::is_request_line;
 use crate::wire::{OutcomeRef, RefusalCode, Refused};
 
 /// The start of every HTTP/2 connection. No method of HTTP/1.1 starts with it.
 pub const HTTP2_BEGIN: &[u8] = b"PRI ";
+
+/// How the usual requests of HTTP begin. Others are recognised when their first line is complete.
+const HTTP_METHODS: [&str; 10] =
+    ["GET ", "HEAD ", "POST ", "PUT ", "DELETE ", "CONNECT ", "OPTIONS ", "TRACE ", "PATCH ", "PRI "];
 
 /// What the first bytes of a connection look like.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -18,7 +23,9 @@ pub enum Opening {
     Http1,
     /// HTTP/2, which gRPC uses.
     Http2,
-    /// Other text, such as a typed Redis command.
+    /// A Redis command as a plain line, or its beginning.
+    Inline,
+    /// Other text.
     Text,
     /// Anything else, or no bytes yet.
     Unknown,
@@ -29,12 +36,19 @@ impl Opening {
     #[must_use]
     pub fn of(bytes: &[u8]) -> Self {
         let line = || bytes.iter().position(|byte| *byte == b'\n').map(|end| &bytes[..end]);
-        let is_request_line = |line: &[u8]| line.windows(6).any(|word| word == b" HTTP/");
+        let may_be_method =
+            || HTTP_METHODS.iter().any(|method| method.bytes().zip(bytes).all(|(own, byte)| own == *byte));
         match bytes.first() {
             Some(_) if bytes.iter().zip(MAGIC.to_le_bytes()).all(|(byte, magic)| *byte == magic) => Self::Native,
             _ if redis::begins(bytes) => Self::Redis,
             _ if bytes.starts_with(HTTP2_BEGIN) => Self::Http2,
-            Some(b'A'..=b'Z') if line().is_none_or(is_request_line) => Self::Http1,
+            Some(first) if first.is_ascii_alphabetic() => {
+                if line().map_or_else(may_be_method, is_request_line) {
+                    Self::Http1
+                } else {
+                    Self::Inline
+                }
+            }
             Some(first) if first.is_ascii_graphic() || first.is_ascii_whitespace() => Self::Text,
             _ => Self::Unknown,
         }
@@ -46,12 +60,23 @@ impl Opening {
         matches!(self, Self::Http1 | Self::Http2)
     }
 
+    /// Whether the client sends Redis commands, in either form.
+    #[must_use]
+    pub fn is_redis(self) -> bool {
+        matches!(self, Self::Redis | Self::Inline)
+    }
+
     /// Appends a refusal of the connection that its client can show.
     pub fn append_refusal(self, code: RefusalCode, message: &str, out: &mut Vec<u8>) {
         match self {
             Self::Native | Self::Unknown => _ = Refused { code, message: message.to_owned() }.append_frame(out),
-            Self::Redis | Self::Text => {
-                let kind = if code == RefusalCode::Credentials { "NOAUTH" } else { "ERR" };
+            Self::Redis | Self::Inline | Self::Text => {
+                let kind = match code {
+                    RefusalCode::Credentials => "NOAUTH",
+                    // Clients take this for a server that is away for a moment, and connect again.
+                    RefusalCode::Stopping => "LOADING",
+                    _ => "ERR",
+                };
                 redis::reply::error(out, &format!("{kind} {message}"));
             }
             Self::Http1 => {
@@ -128,7 +153,7 @@ mod tests {
         }
 
         #[test]
-        fn no_other_protocol_passes_for_it(text in "(RR|\\*|\x16|PING\r\n|GET key\n).{0,20}") {
+        fn no_other_protocol_passes_for_it(text in "(RR|\\*|\x16|PING\r\n|GET key\n|AUTH |SET |info).{0,20}") {
             assert!(!Opening::of(text.as_bytes()).is_http());
         }
     }

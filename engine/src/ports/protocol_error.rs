@@ -1,7 +1,7 @@
 //! Why a shard closes a client's connection or a peer's link.
 
 use ringraft_net::frame::{FrameError, FrameKind};
-use ringraft_net::redis::ProtocolError;
+use ringraft_net::internal::CommandError;
 use ringraft_net::wire::{PeerBody, WireError};
 use ringraft_raft::{GroupId, Index, NodeId};
 use ringraft_wal::record::RecordError;
@@ -16,7 +16,7 @@ pub(crate) enum ClientError {
     #[error(transparent)]
     Wire(#[from] WireError),
     #[error(transparent)]
-    Redis(#[from] ProtocolError),
+    Redis(#[from] CommandError),
     #[error("a client may not send a frame of kind {0:?}")]
     Kind(FrameKind),
     #[error("the client said goodbye")]

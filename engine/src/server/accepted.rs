@@ -18,7 +18,7 @@ use std::time::Duration;
 use ringraft_access::{AuditEvent, Caller, Refusal, identity};
 use ringraft_net::buffer::ReceiveBuffer;
 use ringraft_net::handshake::{Acceptor, HandshakeError};
-use ringraft_net::internal::{BULLETIN_SINCE, FOLLOWS_SHARDS, Opening};
+use ringraft_net::internal::{BULLETIN_SINCE, FOLLOWS_SHARDS, INLINE_BYTES_MAX, Opening};
 use ringraft_net::redis;
 use ringraft_net::tls::{Proven, TokenError};
 use ringraft_net::wire::{Introduction, RefusalCode, Role as Who};
@@ -214,7 +214,10 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
             self.limits.pending.begin(number);
         }
         connection.opening = Opening::of(received.filled());
+        let lacks_line_end = || received.filled().len() < INLINE_BYTES_MAX && !received.filled().contains(&b'\n');
         match (connection.opening, self.check_any_connection(connection)) {
+            // Only the end of the first line tells an inline command from HTTP.
+            (Opening::Http1 | Opening::Inline, Ok(())) if lacks_line_end() => return Greeting::Read,
             // Whatever else an HTTP client lacks here, it needs the right address first.
             (
                 Opening::Http1 | Opening::Http2,
@@ -222,8 +225,12 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
             ) => {
                 return self.refuse(connection, &ConnectionRefusal::Http(self.shard.way_to_gateway()), answer);
             }
+            // A client that has sent nothing may speak any protocol, so no answer is sure to be readable.
+            (_, Err(refusal)) if received.filled().is_empty() => {
+                return self.refuse(connection, &refusal, &mut Vec::new());
+            }
             (_, Err(refusal)) => return self.refuse(connection, &refusal, answer),
-            (Opening::Redis, _) => return self.greet_client(connection, answer),
+            (Opening::Redis | Opening::Inline, _) => return self.greet_client(connection, answer),
             (Opening::Text, _) => return self.refuse(connection, &ConnectionRefusal::UnknownProtocol, answer),
             (Opening::Native | Opening::Unknown, _) => {}
         }
@@ -296,7 +303,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         let (code, message) = (refusal.code(), refusal.to_string());
         answer.clear();
         match (connection.opening, &connection.proof) {
-            (Opening::Redis, Proof::Wrong(TokenError::Malformed | TokenError::Ended)) => {
+            (Opening::Redis | Opening::Inline, Proof::Wrong(TokenError::Malformed | TokenError::Ended)) => {
                 redis::reply::error(answer, &format!("WRONGPASS {message}"));
             }
             (opening, _) => opening.append_refusal(code, &message, answer),
@@ -362,7 +369,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
             self.clients.resize_with(place + 1, || None);
         }
         self.clients[place] = Some(ClientSender::new(id, connection.link.clone(), connection.from));
-        if connection.opening == Opening::Redis {
+        if connection.opening.is_redis() {
             self.shard.clients().speak_redis(id);
         }
         self.shard.clients().came_from(id, connection.from);

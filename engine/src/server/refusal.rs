@@ -13,7 +13,7 @@ pub(super) enum ConnectionRefusal {
         "this node takes TLS connections only: give a client --credentials, a node the setting tls = prefer, redis-cli --tls"
     )]
     TlsRequired,
-    #[error("this port takes the protocols of ringraft and of Redis, which sends commands as arrays of strings")]
+    #[error("this port takes the protocols of ringraft and of Redis")]
     UnknownProtocol,
     #[error("this port takes the protocols of ringraft and of Redis. {0}")]
     Http(String),

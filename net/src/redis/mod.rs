@@ -5,7 +5,7 @@
 //!   value, outcome  ──▶ Answer ─────▶ $1 v, +OK, -TRYAGAIN ...
 //! ```
 //! A connection speaks Redis if its first byte is `*`; native frames begin with `R`, and TLS with 22. Inline commands
-//! (a plain line such as `PING`) are rejected, so a browser cannot be tricked into sending a command.
+//! (a plain line such as `PING`) are turned into arrays first, unless they look like HTTP.
 //!
 //! Invariants: no input causes a panic; a command parses the same however the stream was split; the content of a reply
 //! can never split it in two.
@@ -15,6 +15,7 @@ pub mod collection;
 mod command;
 pub mod commands;
 pub(crate) mod custom;
+pub(crate) mod inline;
 pub mod reply;
 pub mod respell;
 mod value;
@@ -45,6 +46,13 @@ pub fn begins(bytes: &[u8]) -> bool {
 /// # Errors
 /// [`TokenError::Missing`] if the command has no password, [`TokenError::Malformed`] if the password is not a token.
 pub fn first_token(bytes: &[u8]) -> Result<Option<Token>, TokenError> {
+    if bytes.first().is_some_and(u8::is_ascii_alphabetic) {
+        return match inline::read_inline(bytes) {
+            Ok(Some((_, array))) => first_token(&array),
+            Ok(None) if bytes.len() < FIRST_COMMAND_BYTES_MAX => Ok(None),
+            _ => Err(TokenError::Missing),
+        };
+    }
     let mut arguments = Arguments::default();
     match arguments.read(bytes, FIRST_COMMAND_BYTES_MAX) {
         Ok(Read::Part(_)) => Ok(None),
@@ -88,6 +96,9 @@ mod tests {
         assert_eq!(shown(&[b"PING"]), Err(TokenError::Missing));
         assert_eq!(shown(&[b"AUTH", b"guess"]), Err(TokenError::Malformed));
         assert_eq!(shown(&[b"HELLO", b"3", b"AUTH", b"me", b"guess"]), Err(TokenError::Malformed));
+        assert_eq!(first_token(&[b"AUTH ", secret, b"\r\n"].concat()), known);
+        assert_eq!(first_token(&[b"AUTH ", secret].concat()), Ok(None));
+        assert_eq!(first_token(b"PING\r\n"), Err(TokenError::Missing));
         let whole = reply::command(&[b"AUTH", secret]);
         assert_eq!(first_token(&whole[..whole.len() - 1]), Ok(None));
     }

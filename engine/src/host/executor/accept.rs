@@ -172,7 +172,8 @@ async fn greet(
                 if greeting == Greeting::Stays {
                     return Ok(Greeted::Stays);
                 }
-                if link.stream().has_tls() || Opening::of(received.filled()).is_http() {
+                let opening = Opening::of(received.filled());
+                if link.stream().has_tls() || opening.is_http() || opening.is_redis() {
                     // Closing a socket with unread bytes resets it and discards the refusal. A body, or the bytes that follow
                     // a token, may still be in flight.
                     or(discard(link), sleep(LAST_WORDS)).await;
@@ -216,7 +217,7 @@ async fn prove(
     }
     loop {
         let (bytes, now) = (received.filled(), SystemTime::now());
-        let first = if redis::begins(bytes) {
+        let first = if Opening::of(bytes).is_redis() {
             let token = redis::first_token(bytes);
             token.and_then(|token| token.map(|token| Ok((token.proven(now)?, 0))).transpose()) // the shard answers it
         } else {

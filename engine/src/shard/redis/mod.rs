@@ -35,7 +35,8 @@ mod time;
 mod transaction;
 
 use ringraft_net::buffer::ReceiveBuffer;
-use ringraft_net::redis::{Arguments, Read, Words, respell};
+use ringraft_net::internal::{CommandError, read_inline};
+use ringraft_net::redis::{self, Arguments, Read, Words, respell};
 
 use self::blocking::BlockedClients;
 use self::connection::{Connection, Next};
@@ -154,7 +155,8 @@ impl Commands {
         let mut work = 0;
         while work < WORK_MAX && !client.is_full() {
             let unsent_bytes = client.unsent_bytes();
-            let bytes = match arguments.read(received.filled(), client.shard.limits().frame_bytes_max) {
+            let mut array = None;
+            let bytes = match read(received.filled(), client.shard.limits().frame_bytes_max, arguments, &mut array) {
                 Ok(Read::Whole(bytes)) => bytes,
                 Ok(Read::Part(needed_bytes)) => {
                     client.session.needed_bytes = needed_bytes;
@@ -167,7 +169,7 @@ impl Commands {
                     return Err(error.into());
                 }
             };
-            match self.run(client, &arguments.words(received.filled())) {
+            match self.run(client, &arguments.words(array.as_deref().unwrap_or(received.filled()))) {
                 Next::Taken => {
                     received.consume(bytes);
                     client.queue.note_unread(received.filled().len());
@@ -229,6 +231,22 @@ impl Commands {
             }
         }
     }
+}
+
+/// Reads the first command of `bytes`. An inline command is stored in `array`, to which `arguments` then refers.
+#[inline]
+fn read(
+    bytes: &[u8],
+    bytes_max: usize,
+    arguments: &mut Arguments,
+    array: &mut Option<Vec<u8>>,
+) -> Result<Read, CommandError> {
+    if bytes.is_empty() || redis::begins(bytes) {
+        return Ok(arguments.read(bytes, bytes_max)?);
+    }
+    let Some((length, words)) = read_inline(bytes)? else { return Ok(Read::Part(bytes.len() + 1)) };
+    arguments.read(array.insert(words), bytes_max)?;
+    Ok(Read::Whole(length))
 }
 
 /// The error text that Redis uses for an unknown command.

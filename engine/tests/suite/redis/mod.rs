@@ -3,18 +3,25 @@
 mod blocking;
 mod clocks;
 mod costs;
+mod errors;
 mod expiry;
+mod inline;
+mod load;
 mod masters;
+mod multi;
+mod openings;
 mod pipelines;
 mod replies;
+mod script_pipelines;
 mod scripts;
 mod whole;
 
 use std::collections::BTreeMap;
 
-use crate::cluster::{Cluster, GROUPS, TICK_US};
+use crate::cluster::{Cluster, GROUPS, TICK_US, settings, with};
 use proptest::prelude::*;
 use ringraft_engine::ports::clients::ConnectionId;
+use ringraft_engine::shard::ShardSettings;
 use ringraft_net::buffer::ReceiveBuffer;
 use ringraft_net::redis::reply;
 use ringraft_net::slots;
@@ -35,6 +42,15 @@ impl Client {
         let id = clients.open().expect("space");
         clients.speak_redis(id);
         Self { node, id, received: ReceiveBuffer::new(), replies: Vec::new() }
+    }
+
+    /// Connects again, as a user of this access document.
+    fn become_user(&mut self, cluster: &mut Cluster, document: &[u8], user: &str) {
+        let names = [format!("{user}.example")];
+        let caller = ringraft_access::Access::read(document, [7; 16]).caller(&names).expect("a user");
+        let clients = cluster.nodes[self.node as usize - 1].shard.clients();
+        self.id = clients.open_for(names.into(), caller).expect("space");
+        clients.speak_redis(self.id);
     }
 
     /// Sends bytes and acts as the host. A full connection is processed again after output was sent on it; any other
@@ -106,9 +122,47 @@ impl Client {
         panic!("no reply");
     }
 
+    /// Hands a pipeline to the shard, which has no turn yet.
+    fn offer(&mut self, cluster: &mut Cluster, lines: &[String]) {
+        lines.iter().for_each(|line| self.received.extend(&command(line)));
+        let shard = &mut cluster.nodes[self.node as usize - 1].shard;
+        shard.client_bytes(self.id, &mut self.received).expect("it goes on");
+    }
+
+    /// Lets time pass until `count` replies have come, and returns them without the lengths of strings.
+    fn await_lines(&mut self, cluster: &mut Cluster, count: usize) -> Vec<String> {
+        let mut lines = Vec::new();
+        for _ in 0..10_000 {
+            self.send(cluster, b"").expect("it goes on");
+            lines.extend(self.replied().lines().filter(|line| !line.starts_with('$')).map(str::to_owned));
+            if lines.len() >= count {
+                return lines;
+            }
+            self.tick(cluster);
+        }
+        panic!("only {} replies", lines.len());
+    }
+
     fn replied(&mut self) -> String {
         String::from_utf8(std::mem::take(&mut self.replies)).expect("text")
     }
+}
+
+/// Three nodes with changed settings, and clients of the node that leads both groups.
+fn clients_of_leader<const COUNT: usize>(change: impl Fn(&mut ShardSettings)) -> (Cluster, [Client; COUNT]) {
+    let mut cluster = Cluster::of((1..=3).map(|node| with(settings(node, 3), &change)));
+    let leader = cluster.leader(0);
+    let other = cluster.leader(1);
+    cluster.tick(4);
+    cluster.administrate(other, &AdminRequest::Transfer { group: 1, to: leader });
+    cluster.tick(10);
+    let clients = std::array::from_fn(|_| Client::new(&mut cluster, leader));
+    (cluster, clients)
+}
+
+/// The replies of a counter that goes from 1 to `last`.
+fn counted(last: usize) -> Vec<String> {
+    (1..=last).map(|number| format!(":{number}")).collect()
 }
 
 fn command(line: &str) -> Vec<u8> {
@@ -352,8 +406,8 @@ fn what_is_no_command_ends_the_connection_with_a_reason() {
         "-ERR unknown command 'FLY', with args beginning with: 'away' \r\n"
     );
     assert_eq!(client.ask(&mut cluster, "GET"), "-ERR wrong number of arguments for 'get' command\r\n");
-    assert!(client.send(&mut cluster, b"PING\r\n").is_err());
-    assert_eq!(client.replied(), "-ERR Protocol error: expected '*', got 'P'\r\n");
+    assert!(client.send(&mut cluster, b"*1\r\nPING\r\n").is_err());
+    assert_eq!(client.replied(), "-ERR Protocol error: expected '$', got 'P'\r\n");
 }
 
 #[test]
@@ -443,73 +497,6 @@ fn script(cluster: &mut Cluster, client: &mut Client, key: &str, script: &str) {
 }
 
 #[test]
-fn a_transaction_is_done_as_a_whole_or_not_at_all() {
-    let mut cluster = Cluster::new(3);
-    let (key, leader) = (key(0, 0), cluster.leader(0));
-    cluster.tick(4);
-    let (mut client, mut other) = (Client::new(&mut cluster, leader), Client::new(&mut cluster, leader));
-    script(
-        &mut cluster,
-        &mut client,
-        &key,
-        "EXEC -> -ERR EXEC without MULTI
-         DISCARD -> -ERR DISCARD without MULTI
-         MULTI -> +OK
-         MULTI -> -ERR MULTI calls can not be nested
-         EXEC -> *0
-         MULTI -> +OK
-         EXEC now -> -ERR wrong number of arguments for 'exec' command
-         EXEC -> -ERR EXEC without MULTI
-         MULTI -> +OK
-         SET K 1 -> +QUEUED
-         INCR K -> +QUEUED
-         INCRBY K x -> +QUEUED
-         GET K -> +QUEUED
-         EXEC -> *4 +OK :2 -ERR value is not an integer or out of range $1 2
-         MULTI -> +OK
-         SET K 5 -> +QUEUED
-         FLY K -> -ERR unknown command 'FLY', with args beginning with: 'K'
-         EXEC -> -EXECABORT Transaction discarded because of previous errors.
-         MULTI -> +OK
-         SET K 5 -> +QUEUED
-         PING -> -ERR a transaction has only commands about keys
-         DISCARD -> +OK
-         GET K -> $1 2
-         WATCH K -> +OK
-         MULTI -> +OK
-         WATCH K -> -ERR WATCH inside MULTI is not allowed
-         DISCARD -> +OK
-         WATCH K -> +OK"
-            .replace("'K'", &format!("'{key}'"))
-            .as_str(),
-    );
-    script(&mut cluster, &mut other, &key, "SET K 7 -> +OK");
-    script(
-        &mut cluster,
-        &mut client,
-        &key,
-        "MULTI -> +OK
-         SET K 8 -> +QUEUED
-         EXEC -> *-1
-         WATCH K -> +OK
-         MULTI -> +OK
-         INCR K -> +QUEUED
-         EXEC -> *1 :8
-         MULTI -> +OK
-         INCR K -> +QUEUED
-         EXEC -> *1 :9
-         WATCH K -> +OK",
-    );
-    script(&mut cluster, &mut other, &key, "INCR K -> :10");
-    script(&mut cluster, &mut client, &key, "MULTI -> +OK\nEXEC -> *-1\nWATCH K -> +OK\nUNWATCH -> +OK");
-    script(&mut cluster, &mut other, &key, "SET K 1 -> +OK");
-    script(&mut cluster, &mut client, &key, "MULTI -> +OK\nINCR K -> +QUEUED\nEXEC -> *1 :2");
-    let lines = ["WATCH K", "MULTI", "INCR K", "EXEC", "GET K"].map(|line| command(&line.replace('K', &key)));
-    client.send(&mut cluster, &lines.concat()).expect("good commands");
-    assert_eq!(client.replied(), "+OK\r\n+OK\r\n+QUEUED\r\n*1\r\n:3\r\n$1\r\n3\r\n", "a pipeline");
-}
-
-#[test]
 fn commands_about_all_keys_are_for_all_groups_that_are_led_here() {
     let mut cluster = Cluster::new(1);
     (0..GROUPS).for_each(|group| _ = cluster.leader(group));
@@ -543,8 +530,7 @@ fn commands_about_all_keys_are_for_all_groups_that_are_led_here() {
 #[test]
 fn scripts_can_be_switched_off() {
     for (runs_scripts, expected) in [(true, ":1\r\n"), (false, "-ERR this node runs no scripts")] {
-        let settings =
-            crate::cluster::with(crate::cluster::settings(1, 1), |settings| settings.live.runs_scripts = runs_scripts);
+        let settings = with(settings(1, 1), |settings| settings.live.runs_scripts = runs_scripts);
         let mut cluster = Cluster::of([settings].into_iter());
         let replied = Client::new(&mut cluster, 1).ask(&mut cluster, "EVAL return(1) 0");
         assert!(replied.starts_with(expected), "{replied}");

@@ -2,7 +2,7 @@
 
 use ringraft_net::wire::AdminRequest;
 
-use super::{Client, command, key};
+use super::{Client, clients_of_leader, command, key};
 use crate::cluster::{Cluster, settings, with};
 
 /// A client of the node that leads both groups, each of which has one key with this value.
@@ -137,4 +137,21 @@ fn a_pipeline_of_reads_shares_the_round_of_a_mixed_one_and_then_leaves_the_log()
         assert_eq!(cluster.status(reader.node, 1).commit_index > before, is_logged);
         cluster.tick(2);
     }
+}
+
+#[test]
+fn a_read_does_not_see_what_another_client_does_after_a_later_write_of_its_pipeline() {
+    let (mut cluster, [mut holder, mut next]) = clients_of_leader(|_| {});
+    let [long, data, lock] = [key(0, 0), key(0, 1), key(1, 0)];
+    holder.answer(&mut cluster, &["MSET", &long, &"v".repeat(600_000), &data, "first"]);
+    holder.answer(&mut cluster, &["SET", &lock, "first"]);
+    // The long replies hold the last read back until the client takes them.
+    holder.offer(
+        &mut cluster,
+        &[format!("GET {long}"), format!("GET {long}"), format!("GET {data}"), format!("DEL {lock}")],
+    );
+    if next.answer(&mut cluster, &["SET", &lock, "second", "NX"]) == "+OK" {
+        next.answer(&mut cluster, &["SET", &data, "second"]);
+    }
+    assert_eq!(holder.await_lines(&mut cluster, 4)[2..], ["first", ":1"]);
 }

@@ -219,7 +219,7 @@ impl OpenBatch {
         lines: &Lines,
         shard: &mut Admission<'_, D>,
     ) -> Result<(), NotAdmitted> {
-        let has_waited = self.wait.is_some();
+        let has_waited = self.wait.is_some() || self.late_read.is_some();
         if has_waited && let Some(queue) = shard.io.clients.queue(self.connection) {
             if queue.is_failing() {
                 return Err(NotAdmitted::overloaded());
@@ -238,7 +238,8 @@ impl OpenBatch {
         let requester = Requester { connection: self.connection, correlation };
         let head = &self.buffer.filled()[request.range.clone()];
         // The path and the share were chosen for the state at the request's arrival.
-        let is_late = has_waited && request.path == Path::Early && !self.is_still_early(head, shard);
+        let is_late = request.path == Path::Early
+            && (shard.io.clients.ended_slice() || has_waited && !self.is_still_early(head, shard));
         let share = if has_waited && request.has_share { Some(self.share_now(head, shard)?) } else { None };
         self.attempt.path = if is_late { Path::Direct } else { request.path };
         let parsed = Frame { kind: FrameKind::Request, correlation, head, tail: &[], total_bytes: head.len() };

@@ -10,8 +10,8 @@ const TICK_US: u64 = 4_000;
 /// Scripts get this many times as much when the shard has not worked for another client for [`ALONE_US`].
 const ALONE_FACTOR: u64 = 3;
 const ALONE_US: u64 = 2_000_000;
-/// Scripts wait this much longer than they must, so that one wake-up serves many.
-const PAUSE_US: u64 = 500;
+/// Scripts wait this much longer than they must, so that one wake-up and one commit round serve many.
+const PAUSE_US: u64 = 1_000;
 
 /// The account of all scripts of a shard.
 #[derive(Debug, Default)]
@@ -27,6 +27,9 @@ pub(super) struct ScriptTime {
 
 impl ScriptTime {
     pub(super) fn pay(&mut self, now_us: u64, tick_us: u64) {
+        if self.alarm_us().is_some_and(|alarm_us| now_us < alarm_us) {
+            return;
+        }
         let factor = if now_us >= self.others_at_us + ALONE_US { ALONE_FACTOR } else { 1 };
         self.rate = (factor * TICK_US * 1_000_000).div_ceil(tick_us.max(1));
         self.owed_ns = self.owed_ns.saturating_sub((now_us - self.paid_at_us).saturating_mul(self.rate) / 1_000);
@@ -65,6 +68,8 @@ mod tests {
             }
             let alarm_us = time.alarm_us().expect("no time is left");
             assert!(alarm_us - now_us < 2 * PAUSE_US && ran_us - before_us <= TICK_US + 10);
+            time.pay(alarm_us - 1, 25_000);
+            assert!(!time.is_left(), "a turn for others does not end the pause");
             now_us = alarm_us;
         }
         (ran_us - TICK_US + 500) / 1_000

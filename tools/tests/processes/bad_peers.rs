@@ -127,7 +127,7 @@ fn garbage_and_oversize_frames_end_only_their_connection() {
 #[test]
 fn who_types_or_speaks_http_is_answered_with_text() {
     let cluster = TestCluster::start(&shape(1));
-    for line in ["GET / HTTP/1.1\r\nHost: x\r\n\r\n", "PING\r\n", "\r\n"] {
+    for line in ["GET / HTTP/1.1\r\nHost: x\r\n\r\n", "?\r\n", "\r\n"] {
         let mut stream = TcpStream::connect(cluster.address(1)).expect("a connection");
         stream.write_all(line.as_bytes()).expect("it is sent");
         let mut said = String::new();
@@ -138,6 +138,11 @@ fn who_types_or_speaks_http_is_answered_with_text() {
             "{line}: {said}"
         );
     }
+    let mut stream = TcpStream::connect(cluster.address(1)).expect("a connection");
+    stream.write_all(b"PING\r\nQUIT\r\n").expect("it is sent");
+    let mut said = String::new();
+    stream.read_to_string(&mut said).expect("the replies and the end");
+    assert_eq!(said, "+PONG\r\n+OK\r\n");
 }
 
 fn request_frame() -> Vec<u8> {

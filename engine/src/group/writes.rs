@@ -36,7 +36,7 @@ use crate::rounds::Open;
 use crate::state_machine::{AHEAD_KEY, Forecast, Offsets, StateMachine};
 
 /// Back-pressure on commands starts when the open ones cost this many bytes together.
-pub(crate) const COSTLY_BYTES: u64 = 8 << 20;
+const COSTLY_BYTES: u64 = 16 << 20;
 
 /// The least cost of a command, in addition to its own bytes.
 const COMMAND_BYTES: usize = 512;
@@ -210,7 +210,7 @@ impl Writes {
 
     /// Whether the open commands take so long to apply that more of them would only delay the other clients.
     pub(crate) fn are_costly(&self) -> bool {
-        self.cost_bytes() > 2 * COSTLY_BYTES
+        self.cost_bytes() > COSTLY_BYTES
     }
 
     /// The last entry in which this leader set the log time, or 0.

@@ -105,7 +105,8 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
                 client.socket_bytes = (self.probe.queued_bytes)(&client.link);
             }
             let socket_bytes = if client.socket_bytes >= PROBED_BYTES_MIN { client.socket_bytes } else { 0 };
-            let delayed_bytes = self.shard.clients().queue(client.id).map_or(0, |queue| queue.delayed_bytes());
+            let delayed_bytes =
+                self.shard.clients().queue(client.id).and_then(|queue| queue.delayed_bytes).unwrap_or(0);
             held_bytes +=
                 (delayed_bytes + lent_bytes + spare_bytes + outgoing_bytes + client.received.1.max(READ_BYTES_MIN))
                     as u64

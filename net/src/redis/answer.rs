@@ -60,7 +60,7 @@ impl Answer {
             Self::Transaction
                 if let Some(refusal) = replies(results).next().filter(|text| text.starts_with(b"-EXECABORT")) =>
             {
-                out.extend_from_slice(refusal)
+                out.extend_from_slice(refusal);
             }
             Self::Transaction => {
                 reply::array(out, replies(results).count());

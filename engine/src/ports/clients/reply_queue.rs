@@ -24,6 +24,7 @@ mod merge;
 
 use std::collections::VecDeque;
 
+use ringraft_net::limits::VALUE_BYTES_MAX;
 use ringraft_net::redis::commands::Class;
 use ringraft_net::redis::{Answer, Value, Version, reply};
 use ringraft_net::wire::OutcomeRef;
@@ -119,8 +120,8 @@ pub(crate) struct ReplyQueue {
     pub(crate) reads_early: bool,
     /// The client has once sent a command while an earlier one had no reply.
     pub(crate) has_pipelined: bool,
-    /// Some of its requests wait for admission, so no further command may start.
-    pub(crate) is_delayed: bool,
+    /// The bytes of its batch that waits for admission. Meanwhile no further command may start.
+    pub(crate) delayed_bytes: Option<usize>,
     /// A command has waited in vain, so those behind it are refused, at least until this tick.
     failing_until_tick: Option<u64>,
     /// The share that the replies of its latest scripts have needed.
@@ -181,6 +182,8 @@ struct Counts {
     logged: usize,
     /// Logged requests that are no reads.
     writes: usize,
+    /// Writes that are scripts.
+    scripts: usize,
     shares: usize,
 }
 
@@ -193,6 +196,7 @@ impl Counts {
         };
         *of_path = of_path.strict_add_signed(times);
         self.writes = self.writes.strict_add_signed(times * isize::from(request.class != Class::Read));
+        self.scripts = self.scripts.strict_add_signed(times * isize::from(request.path == Path::Lane));
         self.shares = self.shares.strict_add_signed(times * request.share.cast_signed());
     }
 }
@@ -227,16 +231,11 @@ impl ReplyQueue {
     }
 
     /// The request with this number, unless it has its outcome.
-    fn open_request(&self, number: u32) -> Option<OpenRequest> {
+    pub(crate) fn open_request(&self, number: u32) -> Option<OpenRequest> {
         match self.places.get(number.wrapping_sub(self.first) as usize)? {
             PendingReply::Waits(request) | PendingReply::Unconfirmed(request, _) => Some(*request),
             PendingReply::Answered(..) => None,
         }
-    }
-
-    /// The bytes of its open requests, while some of them wait for admission.
-    pub(crate) fn delayed_bytes(&self) -> usize {
-        if self.is_delayed { self.under_way_bytes } else { 0 }
     }
 
     /// Whether commands on keys are refused, because an earlier one of their pipeline has waited in vain.
@@ -251,9 +250,16 @@ impl ReplyQueue {
         }
     }
 
-    /// The next script's part of the budget for replies. Only earlier replies tell how long its own may be.
-    pub(crate) fn script_share(&self) -> usize {
-        self.script_share.unwrap_or(SHARE_MAX)
+    /// The next script's part of the budget for replies. Only earlier replies tell how long its own may be. But even if
+    /// all scripts return the longest value, they must not pass twice `outgoing_bytes_max`, which closes the connection.
+    pub(crate) fn script_share(&self, outgoing_bytes_max: usize) -> usize {
+        let at_worst = SHARES / (2 * outgoing_bytes_max / VALUE_BYTES_MAX).max(1);
+        self.script_share.unwrap_or(SHARE_MAX).max(at_worst)
+    }
+
+    /// Whether a script on keys of this group has no outcome yet.
+    pub(crate) fn has_script(&self, group: u32) -> bool {
+        self.all.scripts > 0 && self.counts_of(group).scripts > 0
     }
 
     /// The bytes of further replies that may wait for earlier ones.

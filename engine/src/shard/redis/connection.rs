@@ -164,10 +164,10 @@ impl Connection<'_> {
     pub(super) fn begin_script(&mut self, slot: Option<u16>, bytes: usize) -> Option<Requester> {
         let group = self.shard.group_of(slot.unwrap_or_default());
         let class = Class::Exchange;
-        let share = self.queue.script_share();
+        let share = self.queue.script_share(self.shard.clients.outgoing_bytes_max());
         let is_pipelined = self.pipelines_script(slot);
         if !self.queue.is_idle() {
-            if !is_pipelined || !self.queue.has_share(share) {
+            if !is_pipelined || !self.queue.has_share(share) || self.shard.clients.has_enough(self.id) {
                 return None;
             }
             if self.queue.path(group.0, Class::Write).is_none() {
@@ -214,6 +214,9 @@ impl Connection<'_> {
 
     /// The way of a request that is no early read; `None` if it must wait for earlier replies.
     fn order(&self, group: GroupId, asked: &DataRequest<'_>, cost_bytes: u64) -> Option<Order> {
+        if asked.class != Class::Read && self.queue.has_script(group.0) {
+            return None; // the write would reach the log before the script
+        }
         let path = self.queue.path(group.0, asked.class);
         if asked.class == Class::Write {
             return path.map(|_| Order::Logged { share: 0, is_fenced: false });

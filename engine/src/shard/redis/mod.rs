@@ -188,7 +188,7 @@ impl Commands {
         match client.queue.awaits {
             Awaits::Pop | Awaits::Members => return Next::WaitsForTick,
             Awaits::Script => return Next::Waits,
-            Awaits::Nothing if client.queue.is_delayed => return Next::Waits,
+            Awaits::Nothing if client.queue.delayed_bytes.is_some() => return Next::Waits,
             Awaits::Nothing => {}
         }
         let Some(name) = words.get(0) else { return Next::Taken };

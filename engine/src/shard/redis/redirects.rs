@@ -43,7 +43,7 @@ impl Redirects {
                 _ => OutcomeRef::NotLeader { group: group.0, leader: None },
             };
             for requester in &undone.requesters {
-                if matches!(responder, Responder::Here) {
+                if !matches!(responder, Responder::At(_)) {
                     shard.clients.fail_pipeline(requester.connection, shard.ticks);
                 }
                 shard.clients.answer_command(*requester, &outcome);

@@ -41,7 +41,14 @@ pub(super) struct ScriptRunner {
     /// This many lanes at the head of `lanes.ready` have paused their groups.
     pausing: usize,
     /// Scripts whose users have reached a rate limit. They wait outside their lanes, so that others can run.
-    limited: Vec<ScriptCall>,
+    limited: Vec<(ScriptCall, Unpaid)>,
+}
+
+/// What a script would have cost a user who had reached a rate limit.
+#[derive(Debug)]
+struct Unpaid {
+    operations: usize,
+    bytes: usize,
 }
 
 fn replica_of<'a>(lane: LaneId, shard: &RedisPort<'a>) -> Option<&'a Group> {
@@ -56,11 +63,11 @@ impl ScriptRunner {
     /// Lets scripts go on whose users are within their limits again. A client that sends one command at a time does not
     /// wait for that, but learns of its limit.
     pub(super) fn tick(&mut self, shard: &mut RedisPort<'_>) {
-        for call in std::mem::take(&mut self.limited) {
+        for (call, unpaid) in std::mem::take(&mut self.limited) {
             let connection = call.requester.connection;
-            match shard.clients.take(connection, 0, 0, shard.now.clock_us) {
-                Ok(()) => self.lanes.push(call),
-                Err(_) if shard.clients.has_pipelined(connection) => self.limited.push(call),
+            match shard.clients.take(connection, unpaid.operations, unpaid.bytes, shard.now.clock_us) {
+                Ok(()) => self.lanes.push(ScriptCall { is_charged: true, ..call }),
+                Err(_) if shard.clients.has_pipelined(connection) => self.limited.push((call, unpaid)),
                 Err(retry_after_us) => {
                     shard.tally.reject(Rejection::Limited);
                     refuse(&call, &error_of(&OutcomeRef::Overloaded { retry_after_us }, 0), shard);
@@ -157,7 +164,7 @@ impl ScriptRunner {
         let mut dry_run = lane.zip(state).map(|(slot, state)| state.machine().dry_run(slot, state.clock_ms(now)));
         let (lanes, mut calls, mut reply_bytes) = (&mut self.lanes, Vec::new(), 0);
         if lane.is_some() && dry_run.is_none() {
-            return (lanes.pop(lane).into_iter().collect(), Err("TRYAGAIN not done: another node leads the keys now"));
+            return (lanes.pop(lane).into_iter().collect(), Err(NOT_LEADER));
         }
         while let Some(mut call) = lanes.pop(lane) {
             let is_alone = call.is_alone;
@@ -169,11 +176,11 @@ impl ScriptRunner {
                 Some(_) => {
                     let mut host = ScriptHost { shard, clock, dry_run: dry_run.as_mut() };
                     self.time.spend(host.run(&mut self.interpreter, &mut call));
-                    if host.settle(&call) {
+                    if let Err(unpaid) = host.settle(&call) {
+                        self.limited.push((ScriptCall { reply: Vec::new(), losses: 0, ..call }, unpaid));
+                    } else {
                         reply_bytes += call.reply.len();
                         calls.push(call);
-                    } else {
-                        self.limited.push(ScriptCall { reply: Vec::new(), losses: 0, ..call });
                     }
                 }
             }
@@ -209,17 +216,24 @@ impl ScriptRunner {
                 }
                 Value::Error(text) if text.starts_with("TRYAGAIN") => {
                     let group = shard.group_of(lane.unwrap_or_default());
+                    // A script that has waited in vain fails its pipeline also during a transfer, which may not succeed.
+                    if shard.keeps_leading(group) || text != NOT_LEADER {
+                        shard.clients.fail_pipeline(call.requester.connection, shard.ticks);
+                    }
                     if !shard.keeps_leading(group) {
                         shard.count(RequestEnd::Redirected, None);
                         shard.clients.leaderless.push((group, call.requester));
                         continue;
                     }
-                    shard.clients.fail_pipeline(call.requester.connection, shard.ticks);
                     error(text)
                 }
                 // The cause may be one of the other scripts: it is too large, or adds bytes to a full node.
                 Value::Error(text) if is_shared && !text.starts_with("TIMEOUT") => {
                     again.push(ScriptCall { is_alone: true, ..call });
+                    continue;
+                }
+                Value::Error(text) if !call.logs_values && (text.starts_with("OOM") || text.starts_with("MISCONF")) => {
+                    again.push(ScriptCall { is_alone: true, logs_values: true, is_charged: true, ..call });
                     continue;
                 }
                 Value::Error(text) => error(text),
@@ -236,6 +250,7 @@ impl ScriptRunner {
     }
 }
 
+const NOT_LEADER: &str = "TRYAGAIN not done: another node leads the keys now";
 const IN_PART: &str = "TIMEOUT the script may have taken effect in part: read its keys";
 
 fn in_part() -> Value {
@@ -261,21 +276,25 @@ impl ScriptHost<'_, '_, '_> {
         time
     }
 
-    /// Keeps the changes of a script, unless it has failed. Returns `false` if it must wait for its user's limits.
-    fn settle(&mut self, call: &ScriptCall) -> bool {
-        let Some(dry_run) = &mut self.dry_run else { return true };
+    /// Keeps the changes of a script, unless it has failed or must wait for its user's limits.
+    fn settle(&mut self, call: &ScriptCall) -> Result<(), Unpaid> {
+        let Some(dry_run) = &mut self.dry_run else { return Ok(()) };
         if call.reply.starts_with(b"-") {
             dry_run.undo();
         }
+        if call.logs_values {
+            dry_run.log_values();
+        }
         let (operations, bytes) = dry_run.cost();
-        let taken = self.shard.clients.take(call.requester.connection, operations, bytes, self.shard.now.clock_us);
+        let is_paid = call.is_charged
+            || self.shard.clients.take(call.requester.connection, operations, bytes, self.shard.now.clock_us).is_ok();
         // A pipelined script has arrived before its user got limits, and must keep its position in the lane.
-        let is_kept = taken.is_ok() || call.is_pipelined;
+        let is_kept = is_paid || call.is_pipelined;
         if !is_kept {
             dry_run.undo();
         }
         dry_run.keep();
-        is_kept
+        if is_kept { Ok(()) } else { Err(Unpaid { operations, bytes }) }
     }
 
     /// Answers one `redis.call`.

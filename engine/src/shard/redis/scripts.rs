@@ -125,6 +125,8 @@ impl ScriptCache {
             reply: Vec::new(),
             losses: 0,
             is_alone: false,
+            logs_values: false,
+            is_charged: false,
         };
         client.batch.push_script(call);
         Next::Taken

@@ -49,6 +49,10 @@ pub(in crate::shard) struct ScriptCall {
     pub(in crate::shard) losses: u32,
     /// It gets a request of its own, because one that it shared was refused.
     pub(in crate::shard) is_alone: bool,
+    /// It is logged as values, because a full node has refused its commands.
+    pub(in crate::shard) logs_values: bool,
+    /// It has waited for its user's rate limit, and was charged then.
+    pub(in crate::shard) is_charged: bool,
 }
 
 #[derive(Debug, Default)]

@@ -26,7 +26,7 @@ pub(super) enum Lack {
 pub(super) enum Wait {
     /// Its group is overloaded.
     Load(GroupId, Lack),
-    /// It must follow a script on its slot, or a waiting write of its native connection.
+    /// It must follow a script on its slot, or a waiting request of its native connection.
     Order(GroupId),
     /// The new leader has not committed an entry yet.
     Leader,

@@ -130,7 +130,7 @@ impl WaitingRequests {
     fn keep<D: Disk>(&mut self, open: OpenBatch, shard: &mut Admission<'_, D>) {
         let wait = open.wait.filter(|_| !open.steps.is_empty());
         if let Some(queue) = shard.io.clients.queue(open.connection) {
-            queue.is_delayed = wait.is_some();
+            queue.delayed_bytes = wait.map(|_| open.buffer.filled().len());
         }
         let Some(wait) = wait else { return shard.buffers.hold(open.buffer) };
         if open.is_native {
@@ -161,6 +161,7 @@ impl OpenBatch {
     fn advance<D: Disk>(&mut self, lines: &Lines, shard: &mut Admission<'_, D>) {
         let steps_before = self.steps.len();
         while let Some(step) = self.steps.pop_front() {
+            let keeps_turn = self.wait.is_some() && self.shares_slot_with_next(&step, shard);
             match self.try_step(&step, lines, shard) {
                 Ok(()) => {
                     if let Step::Script(call) = step {
@@ -174,7 +175,9 @@ impl OpenBatch {
                 }
                 Err(refusal) => self.refuse(&step, refusal, shard),
             }
-            self.attempt = Attempt { arrived_us: self.attempt.arrived_us, ..shard.first_attempt() };
+            let fresh = shard.first_attempt();
+            let scripts_before = if keeps_turn { self.attempt.scripts_before } else { fresh.scripts_before };
+            self.attempt = Attempt { arrived_us: self.attempt.arrived_us, scripts_before, ..fresh };
             self.since_tick = shard.ticks;
         }
         if self.steps.len() < steps_before {
@@ -183,6 +186,16 @@ impl OpenBatch {
                 shard.groups.get_mut(*group).into_iter().for_each(Group::fence);
             }
         }
+    }
+
+    /// Whether `step` and the next one are requests to one slot. The next one then waits for no newer script than `step` did.
+    fn shares_slot_with_next<D: Disk>(&self, step: &Step, shard: &mut Admission<'_, D>) -> bool {
+        let Some(queue) = shard.io.clients.queue(self.connection) else { return false };
+        let slot_of = |step: &Step| match step {
+            Step::Request(request) => queue.open_request(request.correlation)?.slot,
+            Step::Script(_) => None,
+        };
+        slot_of(step).is_some_and(|slot| self.steps.front().and_then(slot_of) == Some(slot))
     }
 
     /// Notes why the first step cannot be admitted. Returns `false` if it has waited long enough.

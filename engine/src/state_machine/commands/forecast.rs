@@ -109,7 +109,7 @@ impl Forecast {
         match command.verb {
             // A negative count repeats members.
             HRandField | SRandMember | ZRandMember => {
-                cost += bounded(number().saturating_mul(-(REPLY_OVERHEAD_BYTES as i64)))
+                cost += bounded(number().saturating_mul(-(REPLY_OVERHEAD_BYTES as i64)));
             }
             SetRange => {
                 cost += bounded(number());

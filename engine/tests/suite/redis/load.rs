@@ -78,6 +78,35 @@ fn a_rate_limit_slows_a_pipeline_and_refuses_a_single_command() {
 }
 
 #[test]
+fn a_script_gets_its_turn_beside_a_pipeline_of_its_limited_user() {
+    let document = br#"{"format":1,"epoch":1,"enforced":true,"roles":{},"users":{
+        "slow":{"roles":["admin"],"certificates":["slow.example"],"limits":{"operations":10}}}}"#;
+    let (mut cluster, mut clients) = clients_of_leader::<2>(|_| {});
+    for client in &mut clients {
+        client.become_user(&mut cluster, document, "slow");
+    }
+    clients[0].offer(&mut cluster, &vec![String::from("INCR k"); 60]);
+    clients[1].offer(&mut cluster, &vec![String::from("EVAL return(redis.call('INCR',KEYS[1])) 1 k"); 2]);
+    let count: usize = clients[1].await_lines(&mut cluster, 2)[1][1..].parse().expect("a number");
+    assert!(count < 30, "{count}");
+}
+
+#[test]
+fn a_full_node_takes_a_script_that_adds_no_bytes() {
+    let (mut cluster, [mut client]) = clients_of_leader(|_| {});
+    client.answer(&mut cluster, &["HSET", "k", "count", "1", "long", &"v".repeat(5_000)]);
+    let mut frame = Vec::new();
+    HealthReport { free_space_bytes: 1 << 30, memory_budget_bytes: 1 << 30, ..HealthReport::default() }
+        .append_frame(&mut frame);
+    let follower = client.node % 3 + 1;
+    cluster.nodes[follower as usize - 1].paused = true;
+    cluster.deliver(follower, client.node, &frame);
+    let script = "return redis.call('HINCRBY', KEYS[1], ARGV[1], 1)";
+    assert_eq!(client.answer(&mut cluster, &["EVAL", script, "1", "k", "count"]), ":2");
+    assert!(client.answer(&mut cluster, &["EVAL", script, "1", "k", "new"]).starts_with("-OOM"));
+}
+
+#[test]
 fn reads_that_wait_for_a_slow_client_are_not_refused() {
     let (mut cluster, [mut client]) = clients_of_leader(|settings| settings.live.reply_bytes_max = 16 << 10);
     let value = "v".repeat(1_000);

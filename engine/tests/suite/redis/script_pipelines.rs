@@ -1,7 +1,7 @@
 //! The scripts of one connection share commit rounds, and keep the order of its commands.
 
 use super::{Client, clients_of_leader, counted, key};
-use crate::cluster::{Cluster, put};
+use crate::cluster::{Cluster, group_of, put};
 
 fn increment(key: &str) -> String {
     format!("EVAL return(redis.call('INCR',KEYS[1])) 1 {key}")
@@ -22,7 +22,11 @@ fn cluster_and_clients() -> (Cluster, [Client; 2]) {
 #[test]
 fn scripts_and_the_commands_between_them_reach_the_log_before_any_is_flushed() {
     let (mut cluster, [mut client, _]) = cluster_and_clients();
-    let of_user = |user| [increment(&format!("a{user}")), format!("INCR b{user}"), format!("EXISTS b{user}")];
+    let of_user = |user| {
+        let mut scripted = (0..).map(|number| format!("a{user}-{number}"));
+        let scripted = scripted.find(|key| group_of(key) == 0).expect("there are enough");
+        [increment(&scripted), format!("INCR {}", key(1, user)), format!("EXISTS {}", key(1, user))]
+    };
     cluster.nodes.iter_mut().for_each(|node| node.flushing = false);
     client.offer(&mut cluster, &(0..30).flat_map(of_user).collect::<Vec<_>>());
     cluster.tick(30);
@@ -47,7 +51,6 @@ fn scripts_that_run_again_keep_their_order_among_plain_commands() {
     let (mut cluster, [mut client, _]) = cluster_and_clients();
     let line = |number| if number % 3 == 0 { String::from("INCR k") } else { increment("k") };
     client.offer(&mut cluster, &(0..30).map(line).collect::<Vec<_>>());
-    assert!(client.received.filled().is_empty());
     assert_eq!(client.await_lines(&mut cluster, 30), counted(30));
 }
 
@@ -71,4 +74,40 @@ fn scripts_wait_for_full_lanes_in_order_of_arrival() {
     for (later, client) in clients.iter_mut().enumerate() {
         assert_eq!(client.await_reply(&mut cluster), format!(":{}", 12 - later));
     }
+}
+
+#[test]
+fn a_write_does_not_reach_the_log_of_its_group_before_an_earlier_script() {
+    let (mut cluster, [mut client, _]) = cluster_and_clients();
+    let lock = (0..).map(|number| format!("lock{number}")).find(|lock| group_of(lock) == group_of("data")).unwrap();
+    cluster.nodes.iter_mut().for_each(|node| node.flushing = false);
+    client.offer(&mut cluster, &[increment("data"), format!("DEL {lock}")]);
+    assert!(!client.received.filled().is_empty(), "the write waits in the buffer");
+    cluster.nodes.iter_mut().for_each(|node| node.flushing = true);
+    assert_eq!(client.await_lines(&mut cluster, 2), [":1", ":0"]);
+}
+
+#[test]
+fn long_replies_after_short_ones_do_not_close_the_connection() {
+    let (mut cluster, [mut client]) = clients_of_leader(|settings| {
+        settings.consensus.tick_us = 1;
+        settings.live.reply_bytes_max = 1 << 20;
+    });
+    client.offer(&mut cluster, &[increment("n"), increment("n"), String::from("SETRANGE k 299999 v")]);
+    client.await_lines(&mut cluster, 3);
+    client.offer(&mut cluster, &vec![String::from("EVAL return(redis.call('GET',KEYS[1])) 1 k"); 40]);
+    cluster.tick(100); // the client reads nothing meanwhile
+    assert_eq!(client.await_lines(&mut cluster, 40).len(), 40);
+}
+
+#[test]
+fn a_pipeline_that_waits_for_scripts_does_not_wait_for_later_ones() {
+    let (mut cluster, [mut scripted, mut plain]) = cluster_and_clients();
+    scripted.offer(&mut cluster, &[increment("k")]);
+    cluster.turn(scripted.node as usize - 1);
+    plain.offer(&mut cluster, &vec![String::from("INCR k"); 20]);
+    scripted.offer(&mut cluster, &[increment("k")]);
+    let numbers: Vec<usize> =
+        plain.await_lines(&mut cluster, 20).iter().map(|line| line[1..].parse().unwrap()).collect();
+    assert_eq!(numbers[19] - numbers[0], 19, "{numbers:?}");
 }

@@ -42,9 +42,9 @@ impl ListEnd {
     }
 
     /// The list without up to `count` members at this end, and these members, outermost first.
-    fn take<'a>(self, members: Members<'a>, count: usize) -> (Edit, Vec<&'a [u8]>) {
-        let (splice, taken) = self.removal(&members, count);
-        (self.edit(&members, vec![splice]), taken)
+    fn take<'a>(self, members: &Members<'a>, count: usize) -> (Edit, Vec<&'a [u8]>) {
+        let (splice, taken) = self.removal(members, count);
+        (self.edit(members, vec![splice]), taken)
     }
 
     /// The splice that pushes `new` onto this end, one member after the other.
@@ -81,7 +81,8 @@ pub(super) fn pop(keys: &mut Keyspace<'_>, verb: Verb, words: &Words<'_>, out: &
     let members = keys.view().members(key, Kind::List)?;
     let is_there = members.len() > 0;
     let (rest, taken) =
-        if verb == Verb::LPop { ListEnd::Left } else { ListEnd::Right }.take(members, count.unwrap_or(1));
+        if verb == Verb::LPop { ListEnd::Left } else { ListEnd::Right }.take(&members, count.unwrap_or(1));
+    drop(members);
     check_reply(keys.reply_bytes_max, taken.iter().copied())?;
     match (count, taken.first()) {
         (None, _) if !is_there => reply::null(out, Version::Three),
@@ -104,7 +105,7 @@ pub(super) fn pop_first(
 ) -> Result<(), Failed> {
     let end = if verb == Verb::BLPop { ListEnd::Left } else { ListEnd::Right };
     for key in words.from(1).take(words.len() - 2) {
-        let (rest, taken) = end.take(keys.view().members(key, Kind::List)?, 1);
+        let (rest, taken) = end.take(&keys.view().members(key, Kind::List)?, 1);
         if let Some(member) = taken.first() {
             tell(&[key, member], out);
             return keys.edit_all([(key, rest)]);
@@ -165,8 +166,7 @@ pub(super) fn pop_any(
     let end = ListEnd::read(word(words, behind))?;
     let wanted = count_option(words, behind + 1)?;
     for key in names {
-        let members = keys.view().members(key, Kind::List)?;
-        let (rest, taken) = end.take(members, wanted);
+        let (rest, taken) = end.take(&keys.view().members(key, Kind::List)?, wanted);
         if taken.is_empty() {
             continue;
         }

@@ -102,12 +102,13 @@ impl Keyspace<'_> {
         kind: Kind,
         plan: impl FnOnce(&Members<'_>) -> Result<Option<Edit>, Failed>,
     ) -> Result<(), Failed> {
-        // The members share the index, and must be dropped first, or the change would copy it.
         let edit = plan(&self.view().members(key, kind)?)?;
         edit.map_or(Ok(()), |edit| self.edit_all([(key, edit)]))
     }
 
     /// Makes all these changes or none. The keys keep their expiry times.
+    ///
+    /// Drop their [`Members`] first: those share the indexes, which a change would then have to copy.
     pub(super) fn edit_all<const N: usize>(&mut self, edits: [(&[u8], Edit); N]) -> Result<(), Failed> {
         self.admit(&edits.each_ref().map(|(_, edit)| match edit {
             Edit::InPlace { value_bytes, .. } => (Work::Splice, *value_bytes),

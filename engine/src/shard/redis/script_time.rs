@@ -10,8 +10,9 @@ const TICK_US: u64 = 4_000;
 /// Scripts get this many times as much when the shard has not worked for another client for [`ALONE_US`].
 const ALONE_FACTOR: u64 = 3;
 const ALONE_US: u64 = 2_000_000;
-/// Scripts wait this much longer than they must, so that one wake-up and one commit round serve many.
-const PAUSE_US: u64 = 1_000;
+/// Scripts wait this much longer than they must, so that one wake-up and one commit round serve many. They then run
+/// for about half a millisecond.
+const PAUSE_US: u64 = 3_000;
 
 /// The account of all scripts of a shard.
 #[derive(Debug, Default)]
@@ -72,7 +73,8 @@ mod tests {
             assert!(!time.is_left(), "a turn for others does not end the pause");
             now_us = alarm_us;
         }
-        (ran_us - TICK_US + 500) / 1_000
+        let paid_us = time.paid_at_us - 10_000_000;
+        ((ran_us - TICK_US) * 1_000 + paid_us / 2) / paid_us
     }
 
     #[test]

@@ -85,7 +85,13 @@ class Cluster:
         """Waits until one node leads all groups, and returns it."""
 
         def only_leader():
-            leaders = {group["node"] for group in json.loads(self.run("cluster leader --json"))}
+            try:
+                groups = json.loads(self.run("cluster leader --json"))
+            except AssertionError as error:
+                if "without a leader" in str(error):
+                    return False
+                raise
+            leaders = {group["node"] for group in groups}
             return len(leaders) == 1 and leaders.pop()
 
         return wait_until("one node leads all groups", only_leader)

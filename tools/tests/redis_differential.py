@@ -210,22 +210,26 @@ class Reference(Connection):
         finally:
             self.pipeline([["FLUSHDB"], ["SELECT", 0]])
 
+    def without_blocking(self, commands):
+        """In a transaction, BLPOP and the like do not wait."""
+        return self.run([Request("transaction", commands)])[0]
+
     def reaches(self, limit, commands):
         """Whether these commands can exceed the limit."""
         with self.on_copies(commands):
             # We do not know what a refused SPOP would have chosen. Without it, its set is at least as large.
             commands = [["SRANDMEMBER", *command[1:]] if command[0] == "SPOP" else command for command in commands]
             if limit == "reply":
-                return reply_bytes(self.pipeline(commands)) > REPLY_BYTES_ALLOWED
+                return reply_bytes(self.without_blocking(commands)) > REPLY_BYTES_ALLOWED
             work = sum(map(self.stored_bytes, keys_of(commands))) if limit == "work" else 0
             for command in commands:
                 keys = [word for word in command if word.startswith("{")]
                 if limit == "work" and command[0] not in CHEAP:
                     work += sum(map(self.stored_bytes, keys))
-                    self.call(*command)
+                    self.without_blocking([command])
                     work += sum(map(self.stored_bytes, keys))
                 else:
-                    self.call(*command)
+                    self.without_blocking([command])
                 if work > WORK_BYTES_MAX or (limit != "work" and max(map(self.stored_bytes, keys)) > VALUE_BYTES_MAX):
                     return True
             return False

@@ -39,7 +39,7 @@ fn scripts_on_one_key_run_in_order_of_arrival_and_share_entries() {
 #[test]
 fn a_script_that_fails_or_is_too_large_takes_no_other_with_it() {
     let ((mut cluster, mut clients), key) = (cluster_and_clients(5), key(0, 0));
-    let large = "for i = 1, 5 do redis.call('SETRANGE', KEYS[1] .. i, 1e6, 'x') end";
+    let large = "for i = 1, 26 do redis.call('SETRANGE', KEYS[1] .. i, 1e6, 'x') end";
     for (client, source) in clients.iter_mut().zip([LIMITER, FAILING, LIMITER, large, LIMITER]) {
         client.queue(&mut cluster, &["EVAL", source, "1", &key]);
     }

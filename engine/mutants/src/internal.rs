@@ -154,6 +154,7 @@ mutants! {
     TimeCountsFromArrival, "time-counts-from-arrival", "a follower that was paused loses that time, and moves all absolute times when it leads";
     SmallCorrectionIgnored, "small-correction-ignored", "a small correction of the wall clocks is not recorded, and a restart takes it from every lock";
     HalfTransaction, "half-transaction", "a limit refuses one command of a transaction, and the others take effect";
+    PipelineHole, "pipeline-hole", "a busy group refuses some commands of a Redis pipeline";
 }
 
 const NONE: u32 = u32::MAX;

@@ -94,3 +94,7 @@ pub(crate) fn takes_users(own_version: u64, told: &Bulletin) -> bool {
 pub(crate) fn restarts_for(settled: u16, own: u16, tried: u16) -> bool {
     !is_active(Mutant::LeftBehindStays) && sound::restarts_for(settled, own, tried)
 }
+
+pub(crate) fn waits_under_load(lacks_space: bool, waited_ticks: u64, election_ticks: u32) -> bool {
+    !is_active(Mutant::PipelineHole) && sound::waits_under_load(lacks_space, waited_ticks, election_ticks)
+}

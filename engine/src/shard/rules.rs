@@ -118,3 +118,9 @@ pub(crate) fn takes_users(own_version: u64, told: &Bulletin) -> bool {
 pub(crate) fn restarts_for(settled: u16, own: u16, tried: u16) -> bool {
     settled != own && settled != tried
 }
+
+/// Load delays a Redis command, because its client would repeat a refused one out of order. Only a wait for space ends:
+/// after four election timeouts, which is enough for another node to take over.
+pub(crate) fn waits_under_load(lacks_space: bool, waited_ticks: u64, election_ticks: u32) -> bool {
+    !lacks_space || waited_ticks < 4 * u64::from(election_ticks)
+}

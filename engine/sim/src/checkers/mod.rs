@@ -39,6 +39,7 @@
 //! | acknowledged writes survive, refused ones have no effect, none applies twice | `log_replay` | end |
 //! | a watch reports every change of its keys, and loses none to other keys | `watches` | end |
 //! | the reads of a Redis pipeline take effect in order | `pipelines` | end |
+//! | load makes the commands of a Redis pipeline wait | `pipelines` | reply |
 //! | a stale read respects its age bound | `staleness` | end |
 //! | the answers of all clients fit one order | `crate::linearizability` | end |
 //!

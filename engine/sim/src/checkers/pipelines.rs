@@ -3,6 +3,8 @@
 //! A write takes effect after the start of its call, and of every call that was answered from an earlier entry. Its value can be
 //! seen until any client has an answer from the entry that replaced it. Each read needs a moment in that period that is not
 //! before the pipeline was sent, nor before that of an earlier command.
+//!
+//! Load makes no hole in a pipeline: it refuses no command that has not waited for an election timeout.
 
 use std::collections::BTreeMap;
 
@@ -16,6 +18,8 @@ use crate::history::History;
 
 /// The prefix of the keys that pipelines delete, each once.
 pub(crate) const DELETED: &str = "deleted-";
+/// The start of the reply to a command that load has refused.
+const OVERLOADED: &[u8] = b"-TRYAGAIN not done: the node has too much to do";
 
 /// A `GET` or `DEL` for each key, and all that the node has sent back.
 #[derive(Debug, Default)]
@@ -46,6 +50,18 @@ impl Pipeline {
             error @ [b'-', ..] => Some(Err(error)),
             other => Some(Ok(Some(other))), // the count of a `DEL`
         })
+    }
+
+    /// Checks the replies that have arrived by `now_us`.
+    pub(crate) fn check_waits(&self, now_us: u64, election_us: u64) -> Checked {
+        let waited_us = now_us - self.sent_us;
+        match self.replies().position(|reply| reply.is_err_and(|error| error.starts_with(OVERLOADED))) {
+            Some(index) if waited_us < election_us => {
+                let seen = format!("command {index} of {} us was refused after {waited_us} us", self.sent_us);
+                Err(Violation::new("load makes commands wait", seen))
+            }
+            _ => Ok(()),
+        }
     }
 
     fn check(&self, periods: &BTreeMap<Vec<u8>, Vec<Period>>) -> Checked {

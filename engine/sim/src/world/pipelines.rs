@@ -85,6 +85,7 @@ impl World {
             }
             Delivery::Bytes(bytes) => {
                 pipeline.received.extend(bytes);
+                pipeline.check_waits(now_us, self.plan.tick_us * u64::from(self.plan.consensus.election_ticks_max))?;
                 if pipeline.replies().count() < COMMANDS {
                     return self.space_again(link, Side::Acceptor);
                 }

@@ -23,13 +23,12 @@ use super::batch::{Encoded, RequestBatch, Step, early_reply_bytes, reply_size};
 use super::lines::{Lack, Lines, Wait};
 use crate::group::Group;
 use crate::ports::clients::{ConnectionId, Path, Requester, SHARE_MAX, SHARES};
+use crate::shard::rules;
 
 /// Further native requests are refused while the waiting ones take this many bytes.
 const NATIVE_BYTES_MAX: usize = 4 << 20;
 /// The bytes that a waiting native request counts in addition to its own. They also bound the work of a turn.
 const NATIVE_OVERHEAD_BYTES: usize = 1 << 10;
-/// A request waits this many election timeouts for space. That is enough for another node to take over.
-const SPACE_ELECTIONS: u64 = 4;
 
 /// The requests of a shard that wait for admission.
 #[derive(Default)]
@@ -205,8 +204,8 @@ impl OpenBatch {
         }
         let ticks = shard.ticks - self.since_tick;
         match wait {
-            Wait::Load(_, Lack::Space) => {
-                ticks < SPACE_ELECTIONS * u64::from(shard.settings.consensus.election_ticks_max)
+            Wait::Load(_, lack) => {
+                rules::waits_under_load(lack == Lack::Space, ticks, shard.settings.consensus.election_ticks_max)
             }
             // A client that sends one command at a time learns of its limit.
             Wait::RateLimit => ticks == 0 || shard.io.clients.has_pipelined(self.connection),

@@ -2,10 +2,10 @@
 
 use proptest::prelude::*;
 use ringraft_net::internal::HealthReport;
-use ringraft_net::wire::Outcome;
+use ringraft_net::wire::{AdminRequest, Outcome};
 
 use super::{Model, clients_of_leader, counted, key, line};
-use crate::cluster::{Cluster, GROUPS, put};
+use crate::cluster::{Cluster, GROUPS, group_of, put};
 
 #[test]
 fn a_full_queue_delays_a_pipeline() {
@@ -151,6 +151,35 @@ fn a_pipeline_waits_for_space_and_fails_as_a_whole_if_none_comes() {
         assert!(client.await_lines(&mut cluster, 1_100).iter().all(|line| line.starts_with(expected)), "{ticks}");
         cluster.tick(3);
         assert_eq!(client.answer(&mut cluster, &["INCR", "other"]), ":1");
+    }
+}
+
+#[test]
+fn a_handover_that_fails_leaves_no_hole() {
+    for line in ["INCR k", "EVAL return(redis.call('INCR',KEYS[1])) 1 k"] {
+        let (mut cluster, [mut client]) = clients_of_leader(|settings| settings.live.proposals_max = 8);
+        let to = client.node % 3 + 1;
+        cluster.nodes[to as usize - 1].paused = true;
+        client.offer(&mut cluster, &vec![line.to_owned(); 1_100]);
+        cluster.administrate(client.node, &AdminRequest::Transfer { group: group_of("k"), to });
+        let replies = client.await_lines(&mut cluster, 1_100);
+        let done = replies.iter().filter(|reply| reply.starts_with(':')).count();
+        assert_eq!(replies[..done], counted(done), "{line}");
+    }
+}
+
+#[test]
+fn writes_wait_while_the_buffers_of_the_log_are_full() {
+    let (mut cluster, mut clients) = clients_of_leader::<14>(|_| {});
+    cluster.nodes.iter_mut().for_each(|node| node.flushing = false);
+    let value = "v".repeat(60_000);
+    for (number, client) in (0..).zip(&mut clients) {
+        client.offer(&mut cluster, &vec![format!("SET {} {value}", key(number % GROUPS, 0)); 40]);
+        client.tick(&mut cluster);
+    }
+    cluster.nodes.iter_mut().for_each(|node| node.flushing = true);
+    for client in &mut clients {
+        assert_eq!(client.await_lines(&mut cluster, 40), ["+OK"; 40]);
     }
 }
 

@@ -148,10 +148,12 @@ fn buckets(
     low: u64,
     high: u64,
 ) -> Result<(), fmt::Error> {
-    let scale = if metric.unit() == "seconds" { 1e6 } else { 1.0 };
+    let (scale, buckets) = match metric.unit() {
+        "seconds" => (1e6, histogram.latencies_between(low, high)),
+        _ => (1.0, histogram.between(low, high)),
+    };
     let shown = |bound: Option<u64>| bound.map_or(f64::INFINITY, |bound| bound as f64 / scale);
-    let buckets: Vec<(f64, u64)> =
-        histogram.between(low, high).into_iter().map(|(bound, count)| (shown(bound), count)).collect();
+    let buckets: Vec<(f64, u64)> = buckets.into_iter().map(|(bound, count)| (shown(bound), count)).collect();
     let sum = histogram.sum() as f64 / scale;
     encoder.encode_histogram::<NoLabelSet>(sum, histogram.count(), &buckets, None)
 }

@@ -1,6 +1,6 @@
 //! Log-linear histograms of integers, with the maximum of the last minute.
 //!
-//! Data path: recording a value costs a shift, two additions and a comparison.
+//! Data path: recording a value costs a shift, three additions and two comparisons.
 //!
 //! ```text
 //!   bucket      0   1   2   3   4   5   6   7   ...      two for each doubling
@@ -15,18 +15,23 @@ pub const BUCKETS: usize = 64;
 /// Seconds over which the largest value is remembered.
 pub const MAXIMUM_SECONDS: usize = 60;
 
+/// The latency target, in microseconds. Latencies are shown with an extra bucket that ends here.
+const TARGET_US: u64 = 10_000;
+
 /// Counts of values by bucket, their number, sum and recent maximum.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Histogram {
     counts: [u64; BUCKETS],
     count: u64,
+    /// The number of values up to [`TARGET_US`].
+    within_target: u64,
     sum: u64,
     maximum: Maximum,
 }
 
 impl Default for Histogram {
     fn default() -> Self {
-        Self { counts: [0; BUCKETS], count: 0, sum: 0, maximum: Maximum::default() }
+        Self { counts: [0; BUCKETS], count: 0, within_target: 0, sum: 0, maximum: Maximum::default() }
     }
 }
 
@@ -36,6 +41,7 @@ impl Histogram {
     pub fn record(&mut self, value: u64) {
         self.counts[bucket_of(value)] += 1;
         self.count += 1;
+        self.within_target += u64::from(value <= TARGET_US);
         self.sum = self.sum.saturating_add(value);
         self.maximum.observe(value);
     }
@@ -51,6 +57,7 @@ impl Histogram {
             *count += more;
         }
         self.count += other.count;
+        self.within_target += other.within_target;
         self.sum = self.sum.saturating_add(other.sum);
         self.maximum.add(&other.maximum);
     }
@@ -84,6 +91,16 @@ impl Histogram {
             *count += below;
         }
         buckets.push((None, self.counts[last + 1..].iter().sum()));
+        buckets
+    }
+
+    /// Like [`between`](Self::between), with the bucket that contains the latency target split there.
+    pub(crate) fn latencies_between(&self, low_us: u64, high_us: u64) -> Vec<(Option<u64>, u64)> {
+        let mut buckets = self.between(low_us, high_us);
+        let index = buckets.partition_point(|(bound, _)| bound.is_some_and(|bound| bound < TARGET_US));
+        let count = self.within_target - buckets[..index].iter().map(|(_, count)| count).sum::<u64>();
+        buckets[index].1 -= count;
+        buckets.insert(index, (Some(TARGET_US), count));
         buckets
     }
 }
@@ -171,6 +188,15 @@ mod tests {
         assert_eq!(bounds, [Some(16), Some(24), Some(32), Some(48), Some(64), None]);
         assert_eq!(shown.iter().map(|(_, count)| *count).collect::<Vec<_>>(), [3, 1, 0, 0, 0, 2]);
         assert_eq!((histogram.count(), histogram.sum(), histogram.maximum()), (6, 1_000_139, 1_000_000));
+    }
+
+    #[test]
+    fn latencies_have_a_bucket_that_ends_at_the_target() {
+        let mut histogram = Histogram::default();
+        [1, 8_193, 10_000, 10_001].into_iter().for_each(|value| histogram.record(value));
+        histogram.add(&histogram.clone());
+        let expected = [(Some(8_192), 2), (Some(10_000), 4), (Some(12_288), 2), (None, 0)];
+        assert_eq!(histogram.latencies_between(8_192, 12_288), expected);
     }
 
     #[test]

@@ -128,6 +128,7 @@ fn the_text_has_the_node_and_each_group() {
         "# UNIT ringraft_commit_latency_seconds seconds",
         "ringraft_commit_latency_seconds_bucket{le=\"0.000768\"} 0",
         "ringraft_commit_latency_seconds_bucket{le=\"0.001024\"} 1",
+        "ringraft_commit_latency_seconds_bucket{le=\"0.01\"} 1",
         "ringraft_commit_latency_seconds_bucket{le=\"+Inf\"} 2",
         "ringraft_commit_latency_seconds_count 2",
         "ringraft_commit_latency_seconds_sum 2.5009",

@@ -56,6 +56,8 @@ pub struct AcceptedConnection<L> {
     opening: Opening,
     /// Its address had too many connections. It stays refused while the host waits for its first bytes.
     is_surplus: bool,
+    /// The client speaks HTTP, and the gateway that shares this port takes no more connections.
+    pub(crate) finds_gateway_full: bool,
     /// Commands wait behind a blocking one. The host must offer them again, also if no more bytes arrive.
     pub(crate) has_deferred: bool,
     proof: Proof,
@@ -178,6 +180,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
             role: RemoteRole::Unknown,
             opening: Opening::Unknown,
             is_surplus: false,
+            finds_gateway_full: false,
             has_deferred: false,
             freed_us: 0,
             proof: Proof::NotAsked,
@@ -321,6 +324,9 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
     fn check_any_connection(&self, connection: &mut AcceptedConnection<L>) -> Result<(), ConnectionRefusal> {
         if self.is_stopping() {
             return Err(ConnectionRefusal::Stopping);
+        }
+        if connection.finds_gateway_full {
+            return Err(ConnectionRefusal::GatewayFull);
         }
         match &connection.proof {
             Proof::Missing => return Err(ConnectionRefusal::TlsRequired),

@@ -32,6 +32,8 @@ pub(super) enum ConnectionRefusal {
     TooManyClients,
     #[error("this node has no memory for more connections: close some, or raise memory_bytes_max")]
     NoMemory,
+    #[error("this node has as many HTTP connections as http_connections_max allows: close some, or raise it")]
+    GatewayFull,
 }
 
 impl ConnectionRefusal {
@@ -42,9 +44,11 @@ impl ConnectionRefusal {
             Self::TlsRequired => RefusalCode::Protocol,
             Self::UnknownProtocol | Self::Http(_) => RefusalCode::NotHello,
             Self::Token(_) | Self::Access(_) => RefusalCode::Credentials,
-            Self::TooManyOfAddress { .. } | Self::TooManyOfUser { .. } | Self::TooManyClients | Self::NoMemory => {
-                RefusalCode::TooManyConnections
-            }
+            Self::TooManyOfAddress { .. }
+            | Self::TooManyOfUser { .. }
+            | Self::TooManyClients
+            | Self::NoMemory
+            | Self::GatewayFull => RefusalCode::TooManyConnections,
         }
     }
 }

@@ -125,17 +125,21 @@ enum Greeted {
 }
 
 /// Gives a connection to the gateway, if that shares this port and the client speaks HTTP. No byte is taken from it.
-async fn hand_over(host: &ShardHost, link: &ConnectionHandle) -> io::Result<bool> {
+/// If the gateway is full, the connection is refused: waiting here, it would take the place of a client of the shard.
+async fn hand_over(
+    host: &ShardHost,
+    link: &ConnectionHandle,
+    connection: &mut AcceptedConnection<ConnectionHandle>,
+) -> io::Result<bool> {
     let Some(to_gateway) = host.node.to_gateway.as_ref().filter(|_| host.repair.shard == 0) else { return Ok(false) };
     let mut first = [0; 128];
     let count = link.stream().peek(&mut first).await?;
     if !Opening::of(&first[..count]).is_http() {
         return Ok(false);
     }
-    while !to_gateway(link.stream().with_descriptor(|socket| socket.try_clone_to_owned())?.into()) {
-        sleep(FULL_PAUSE).await;
-    }
-    Ok(true)
+    let is_taken = to_gateway(link.stream().with_descriptor(|socket| socket.try_clone_to_owned())?.into());
+    connection.finds_gateway_full = !is_taken;
+    Ok(is_taken)
 }
 
 /// Reads the first frames and answers them.
@@ -149,7 +153,9 @@ async fn greet(
     loop {
         let greeting = host.server.borrow_mut().greet(connection, received, &mut &*host.node, now_us(), &mut answer);
         match greeting {
-            Greeting::Read if !is_begun && hand_over(host, link).await.map_err(|error| error.to_string())? => {
+            Greeting::Read
+                if !is_begun && hand_over(host, link, connection).await.map_err(|error| error.to_string())? =>
+            {
                 return Ok(Greeted::HandedOver);
             }
             Greeting::Read => {

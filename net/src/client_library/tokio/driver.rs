@@ -20,8 +20,10 @@ use super::{CallOutcome, CallReply, DriverCommand, QUEUE_MAX, READ_BYTES};
 use crate::client_library::core::{Action, ConnectionId, Core, Results, Submission, micros};
 use crate::client_library::{Address, ClientError};
 
-/// Maximum reads from one socket, or requests dequeued, before other work gets a turn.
-const TURN_MAX: usize = 16;
+/// Maximum reads from one socket before other work gets a turn.
+const READS_MAX: usize = 16;
+/// Maximum requests that share one write. It must stay below tokio's budget of 128 operations for one poll of a task.
+const REQUESTS_MAX: usize = 96;
 
 /// A connection of the driver.
 #[derive(Debug)]
@@ -83,7 +85,7 @@ impl Driver {
 
     /// Receives requests from the handles. Returns `Ready` once the last handle is dropped.
     fn poll_commands(&mut self, context: &mut Context<'_>) -> Poll<()> {
-        for _ in 0..TURN_MAX {
+        for _ in 0..REQUESTS_MAX {
             match self.commands.poll_recv(context) {
                 Poll::Ready(Some(command)) => self.command(command),
                 Poll::Ready(None) => return Poll::Ready(()),
@@ -277,7 +279,7 @@ fn poll_read(
     context: &mut Context<'_>,
     now_us: u64,
 ) -> io::Result<()> {
-    for _ in 0..TURN_MAX {
+    for _ in 0..READS_MAX {
         // Unlike `try_read`, `poll_read` infers from a short read that the socket is drained.
         let mut read = ReadBuf::new(buffer);
         let Poll::Ready(done) = Pin::new(&mut stream.stream).poll_read(context, &mut read) else { return Ok(()) };

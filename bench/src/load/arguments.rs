@@ -50,7 +50,7 @@ pub enum Protocol {
     Http,
     /// gRPC.
     Grpc,
-    /// That of Redis clients. One node must lead all groups.
+    /// The protocol of Redis Cluster clients.
     Redis,
 }
 
@@ -146,8 +146,8 @@ pub struct BenchArgs {
           value_parser = clap::value_parser!(u32).range(1..=1_000))]
     pub pipeline: u32,
 
-    /// Number of connections that the clients share: per leader (ringraft native), to the server (redis, valkey), or in
-    /// total (ringraft http and grpc, etcd)
+    /// Number of connections that the clients share: per leader (ringraft native and redis, Redis, Valkey), or in total
+    /// (ringraft http and grpc, etcd). Without this flag, http has a pool with one request per connection at a time
     #[arg(long, value_name = "N", default_value_t = 8, help_heading = "Load",
           value_parser = clap::value_parser!(u32).range(1..=1_000))]
     pub connections: u32,
@@ -158,7 +158,7 @@ pub struct BenchArgs {
     pub outstanding: u32,
 
     /// Open loop: shortest sleep between two sends. Lower values use more CPU; higher values add up to that much
-    /// latency
+    /// latency. With --protocol http or grpc, whose servers need more of a shared CPU, the default is 400us
     #[arg(long, value_name = "TIME", default_value = "100us", value_parser = duration::parse, help_heading = "Load")]
     pub wake: Duration,
 

@@ -28,12 +28,22 @@ pub struct Arguments {
     pub warnings: Vec<String>,
     /// The flags that a workload file does not replace.
     pub given: BTreeSet<String>,
+    /// Whether the command line leaves the number of connections open.
+    pub(crate) may_pool: bool,
     file: Option<PathBuf>,
 }
 
 impl Arguments {
     pub(crate) fn of(bench: BenchArgs, run: RunArgs) -> Self {
-        Self { bench, run, keeps_samples: false, warnings: Vec::new(), given: BTreeSet::new(), file: None }
+        Self {
+            bench,
+            run,
+            keeps_samples: false,
+            warnings: Vec::new(),
+            given: BTreeSet::new(),
+            may_pool: false,
+            file: None,
+        }
     }
 
     /// Reads the workload file, if there is one, and finds contradictions.
@@ -49,6 +59,9 @@ impl Arguments {
             self.run.of_file = Some(file.apply(&mut self.bench, &|flag| self.given.contains(flag)).map_err(refused)?);
             let ignored = file.ignored().join(", ");
             self.warnings.extend((!ignored.is_empty()).then(|| format!("{name}: ignored properties: {ignored}")));
+        }
+        if self.run.wait_replicas.is_some() && self.redis.is_none() && self.valkey.is_none() {
+            return Err("--wait-replicas needs --redis or --valkey; ringraft always waits for a majority".to_owned());
         }
         self.run.validate(&self.bench).map_err(|error| error.to_string())
     }
@@ -91,6 +104,7 @@ impl Args for Arguments {
     fn augment_args(command: Command) -> Command {
         RunArgs::augment_args(BenchArgs::augment_args(command))
             .mut_arg("value_size", |size| size.default_value_if("workload", ArgPredicate::IsPresent, "1000"))
+            .mut_arg("wake", |wake| wake.default_value_ifs(["http", "grpc"].map(|name| ("protocol", name, "400us"))))
             .mut_arg("workload", |name| name.value_parser(NameOrFile).value_name("NAME|FILE").help(WORKLOAD_HELP))
     }
 
@@ -104,6 +118,7 @@ impl FromArgMatches for Arguments {
         let mut all = Self::of(BenchArgs::from_arg_matches(matches)?, RunArgs::from_arg_matches(matches)?);
         let given = matches.ids().filter(|id| matches.value_source(id.as_str()) == Some(ValueSource::CommandLine));
         all.given = given.map(ToString::to_string).collect();
+        all.may_pool = !all.given.contains("connections");
         if all.run.workload == Some(Mix::File) {
             all.file = matches.get_raw("workload").and_then(|mut values| values.next()).map(PathBuf::from);
         }

@@ -44,6 +44,8 @@ use crate::watch::system::{Sampler, listening_processes};
 
 /// The messages that may wait for the collector, besides two for each thread.
 const QUEUED_MAX: usize = 64;
+/// The most HTTP connections in the pools of all threads. They fit into the usual limit of 1,024 open files.
+const POOL_MAX: usize = 512;
 /// The threads begin so long after they were started.
 const LEAD_NS: u64 = 2_000_000;
 
@@ -422,7 +424,7 @@ fn addresses(endpoints: &[String]) -> Vec<SocketAddr> {
 /// Connects to a system in the protocol that the flags name.
 fn connect(
     name: TargetName,
-    args: &BenchArgs,
+    args: &Arguments,
     endpoints: &[String],
     connections: usize,
     clock: MonotonicClock,
@@ -431,16 +433,26 @@ fn connect(
     Ok(match (name, args.protocol) {
         (TargetName::Etcd, _) => Box::new(EtcdTarget::connect(EtcdApi, endpoints, connections, timeout, clock)?),
         (TargetName::Redis | TargetName::Valkey, _) => {
-            Box::new(RedisTarget::connect(&endpoints[0], connections, clock)?)
+            let mut target = RedisTarget::connect(&endpoints[0], connections, clock)?.with_timeout(timeout);
+            if let Some(replicas) = args.run.wait_replicas {
+                target.wait_for_replicas(&endpoints[0], replicas)?;
+            }
+            Box::new(target)
         }
         (_, Protocol::Native) => {
             Box::new(RingraftTarget::connect(endpoints, connections, consistency, timeout, &args.tls, clock)?)
+        }
+        (_, Protocol::Http) if args.may_pool => {
+            let target = RingraftHttpTarget::connect(endpoints, endpoints.len(), consistency, clock)?;
+            Box::new(target.into_pool(POOL_MAX / args.run.threads as usize).with_timeout(timeout))
         }
         (_, Protocol::Http) => Box::new(RingraftHttpTarget::connect(endpoints, connections, consistency, clock)?),
         (_, Protocol::Grpc) => {
             Box::new(RingraftGrpcTarget::connect(RingraftApi { consistency }, endpoints, connections, timeout, clock)?)
         }
-        (_, Protocol::Redis) => Box::new(RedisTarget::connect_to_leader(endpoints, connections, clock)?),
+        (_, Protocol::Redis) => {
+            Box::new(RedisTarget::connect_to_leader(endpoints, connections, clock)?.with_timeout(timeout))
+        }
     })
 }
 

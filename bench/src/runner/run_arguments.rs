@@ -48,6 +48,10 @@ pub struct RunArgs {
     #[arg(long, value_name = "CONDITION", help_heading = "Output")]
     pub fail_if: Vec<FailCondition>,
 
+    /// Count a write to Redis or Valkey only once so many of its replicas have flushed it too (WAITAOF)
+    #[arg(long, value_name = "N", help_heading = "Systems", value_parser = clap::value_parser!(u16).range(1..))]
+    pub(crate) wait_replicas: Option<u16>,
+
     /// The operations of a workload file.
     #[arg(skip)]
     pub(crate) of_file: Option<Blend>,
@@ -62,6 +66,7 @@ impl Default for RunArgs {
             value_size_max: None,
             verify: false,
             fail_if: Vec::new(),
+            wait_replicas: None,
             of_file: None,
         }
     }

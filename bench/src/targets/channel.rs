@@ -1,139 +1,146 @@
 //! Unary gRPC calls on one HTTP/2 connection, which reconnects when it breaks.
 //!
-//! This replaces tonic's client, which passes each call through three queues and tasks. In a closed loop on the
+//! This needs much less CPU than the clients of tonic and h2. On the
 //! cluster's machine, the generator's CPU time is taken from the servers.
 //!
 //! Invariants: calls that begin in one turn of the runtime share writes; calls wait while there is no connection, and
 //! fail with [`Code::Cancelled`](tonic::Code::Cancelled) when their connection breaks. Callers must apply their own
 //! timeout.
 
+mod http2;
+
 use std::io;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use h2::client::{Builder, Connection, SendRequest};
-use hyper::body::Bytes;
-use hyper::header::{CONTENT_TYPE, HeaderValue, TE};
-use hyper::http::uri::PathAndQuery;
-use hyper::{HeaderMap, Request, Uri};
 use prost::Message;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
-use tokio::sync::watch;
-use tokio::time::{sleep, timeout};
+use tokio::sync::{mpsc, oneshot};
+use tokio::time::{interval, sleep, timeout};
 use tonic::Status;
+use tonic::codegen::http::Uri;
 
-/// Flow-control windows per stream and per connection, the same as in tonic's channel.
-const STREAM_WINDOW: u32 = 2 << 20;
-const CONNECTION_WINDOW: u32 = 5 << 20;
-/// Longest answer, as in other gRPC clients.
-const ANSWER_BYTES_MAX: usize = 4 << 20;
+use self::http2::{Http2Calls, UnaryCall};
+
+/// How often the calls that nobody awaits any more are cancelled.
+const CANCEL_INTERVAL: Duration = Duration::from_secs(1);
+const READ_BYTES: usize = 64 << 10;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// Pause between reconnect attempts.
 const RECONNECT_PAUSE: Duration = Duration::from_millis(20);
 
-type Sender = SendRequest<Bytes>;
-
 /// A connection; clones share it.
 #[derive(Clone)]
 pub struct Channel {
-    origin: Uri,
-    /// `None` while reconnecting.
-    sender: watch::Receiver<Option<Sender>>,
+    /// The callers bound the number of calls.
+    calls: mpsc::UnboundedSender<UnaryCall>,
+    is_connected: Arc<AtomicBool>,
 }
 
 impl Channel {
     /// Connects to `http://HOST:PORT`, and reconnects as needed while the runtime runs.
     pub(super) async fn connect(origin: Uri) -> io::Result<Self> {
-        let (sender, connection) = dial(&origin).await?;
-        let (current, kept) = watch::channel(Some(sender));
-        tokio::spawn(keep(origin.clone(), connection, current));
-        Ok(Self { origin, sender: kept })
+        let stream = dial(&origin).await?;
+        let (calls, new_calls) = mpsc::unbounded_channel();
+        let is_connected = Arc::new(AtomicBool::new(true));
+        tokio::spawn(keep(origin, stream, new_calls, Arc::clone(&is_connected)));
+        Ok(Self { calls, is_connected })
     }
 
     pub(super) fn is_connected(&self) -> bool {
-        self.sender.borrow().is_some()
+        self.is_connected.load(Ordering::Relaxed)
     }
 }
 
-async fn keep(origin: Uri, mut connection: Connection<TcpStream, Bytes>, current: watch::Sender<Option<Sender>>) {
-    loop {
-        // The calls on this connection receive its error.
-        let _ = (&mut connection).await;
-        current.send_replace(None);
-        loop {
-            sleep(RECONNECT_PAUSE).await;
-            if let Ok((sender, made)) = dial(&origin).await {
-                connection = made;
-                current.send_replace(Some(sender));
-                break;
+async fn keep(
+    origin: Uri,
+    stream: TcpStream,
+    mut new_calls: mpsc::UnboundedReceiver<UnaryCall>,
+    is_connected: Arc<AtomicBool>,
+) {
+    let authority = origin.authority().map_or("", |authority| authority.as_str());
+    let mut calls = Http2Calls::new(authority);
+    let mut dialed = Ok(stream);
+    while !new_calls.is_closed() {
+        if let Ok(stream) = dialed {
+            let ended = serve(stream, &mut calls, &mut new_calls, &is_connected).await;
+            is_connected.store(false, Ordering::Relaxed);
+            let reason = ended.map_or_else(|error| error.to_string(), |()| "the connection was closed".to_owned());
+            std::mem::replace(&mut calls, Http2Calls::new(authority)).fail_all(&reason);
+        }
+        sleep(RECONNECT_PAUSE).await;
+        dialed = dial(&origin).await;
+        calls.queued.extend(std::iter::from_fn(|| new_calls.try_recv().ok()));
+        calls.cancel_abandoned();
+    }
+}
+
+/// Moves bytes between the socket and `calls` until the connection ends.
+async fn serve(
+    mut stream: TcpStream,
+    calls: &mut Http2Calls,
+    new_calls: &mut mpsc::UnboundedReceiver<UnaryCall>,
+    is_connected: &AtomicBool,
+) -> io::Result<()> {
+    let (mut reader, mut writer) = stream.split();
+    let mut input = Vec::with_capacity(READ_BYTES);
+    let mut cancels = interval(CANCEL_INTERVAL);
+    while !calls.is_over() {
+        calls.queued.extend(std::iter::from_fn(|| new_calls.try_recv().ok()));
+        calls.send_more();
+        is_connected.store(calls.takes_calls(), Ordering::Relaxed);
+        tokio::select! {
+            biased;
+            count = writer.write(calls.output.pending()), if !calls.output.is_empty() => calls.output.sent(count?),
+            count = reader.read_buf(&mut input) => {
+                if count? == 0 {
+                    break;
+                }
+                let consumed = calls.receive(&input).map_err(io::Error::other)?;
+                input.drain(..consumed);
             }
+            call = new_calls.recv() => match call {
+                Some(call) => calls.queued.push_back(call),
+                None => break,
+            },
+            _ = cancels.tick() => calls.cancel_abandoned(),
         }
     }
+    Ok(())
 }
 
-async fn dial(origin: &Uri) -> io::Result<(Sender, Connection<TcpStream, Bytes>)> {
+async fn dial(origin: &Uri) -> io::Result<TcpStream> {
     let address = (origin.host().unwrap_or_default(), origin.port_u16().unwrap_or(80));
-    let dialed = async {
-        let stream = TcpStream::connect(address).await?;
-        stream.set_nodelay(true)?;
-        let mut builder = Builder::new();
-        builder.initial_window_size(STREAM_WINDOW).initial_connection_window_size(CONNECTION_WINDOW);
-        builder.enable_push(false).handshake(stream).await.map_err(io::Error::other)
-    };
-    timeout(CONNECT_TIMEOUT, dialed).await.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()))
-}
-
-#[expect(clippy::needless_pass_by_value, reason = "map_err gives it away")]
-fn broken(error: h2::Error) -> Status {
-    Status::cancelled(error.to_string())
+    let stream = timeout(CONNECT_TIMEOUT, TcpStream::connect(address)).await??;
+    stream.set_nodelay(true)?;
+    Ok(stream)
 }
 
 /// One call with one message each way ("gRPC over HTTP2", doc/PROTOCOL-HTTP2.md of grpc).
 pub(super) async fn unary<A: Message + Default>(
-    mut channel: Channel,
+    channel: Channel,
     path: &'static str,
     request: impl Message,
 ) -> Result<A, Status> {
-    let sender = channel.sender.wait_for(Option::is_some).await.ok().and_then(|sender| sender.clone());
-    let mut sender = sender.ok_or_else(|| Status::cancelled("the connection is given up"))?;
-    let (answer, mut stream) = sender.send_request(head(channel.origin, path)?, false).map_err(broken)?;
-    stream.send_data(framed(&request), true).map_err(broken)?;
-    let (head, mut body) = answer.await.map_err(broken)?.into_parts();
-    let mut bytes = Vec::new();
-    while let Some(data) = body.data().await.transpose().map_err(broken)? {
-        body.flow_control().release_capacity(data.len()).map_err(broken)?;
-        bytes.extend_from_slice(&data);
-        if bytes.len() > ANSWER_BYTES_MAX {
-            return Err(Status::out_of_range(format!("the answer is longer than {ANSWER_BYTES_MAX} bytes")));
-        }
-    }
-    // An answer without a message may have its status in the head.
-    decoded(&bytes, &body.trailers().await.map_err(broken)?.unwrap_or(head.headers))
-}
-
-fn head(origin: Uri, path: &'static str) -> Result<Request<()>, Status> {
-    let mut uri = origin.into_parts();
-    uri.path_and_query = Some(PathAndQuery::from_static(path));
-    let head = Request::post(uri)
-        .header(TE, HeaderValue::from_static("trailers"))
-        .header(CONTENT_TYPE, HeaderValue::from_static("application/grpc"));
-    head.body(()).map_err(|error| Status::internal(error.to_string()))
+    let (reply, answer) = oneshot::channel();
+    _ = channel.calls.send(UnaryCall { path, request: framed(&request), reply }); // a failure drops `reply`
+    decoded(&answer.await.map_err(|_| Status::cancelled("the connection is given up"))??)
 }
 
 /// Encodes a message after its gRPC prefix: a zero for "not compressed", and the length.
-fn framed(message: &impl Message) -> Bytes {
+fn framed(message: &impl Message) -> Vec<u8> {
     let length = message.encoded_len();
     let mut bytes = Vec::with_capacity(5 + length);
     bytes.push(0);
     bytes.extend((length as u32).to_be_bytes());
     message.encode(&mut bytes).expect("a vector grows");
-    bytes.into()
+    bytes
 }
 
-/// The message of an answer, if the call succeeded.
-fn decoded<A: Message + Default>(bytes: &[u8], trailers: &HeaderMap) -> Result<A, Status> {
-    if trailers.get("grpc-status").is_none_or(|code| code != "0") {
-        return Err(Status::from_header_map(trailers).unwrap_or_else(|| Status::unknown("the answer has no status")));
-    }
+/// The message in the body of an answer.
+fn decoded<A: Message + Default>(bytes: &[u8]) -> Result<A, Status> {
     match bytes.split_first_chunk::<5>() {
         Some(([0, length @ ..], message)) if u32::from_be_bytes(*length) as usize == message.len() => {
             A::decode(message).map_err(|error| Status::internal(error.to_string()))
@@ -144,8 +151,9 @@ fn decoded<A: Message + Default>(bytes: &[u8], trailers: &HeaderMap) -> Result<A
 
 #[cfg(test)]
 mod tests {
-    use hyper::Response;
     use tokio::net::TcpListener;
+    use tonic::codegen::Bytes;
+    use tonic::codegen::http::{HeaderMap, Response};
 
     use super::super::grpc::Empty;
     use super::*;
@@ -163,16 +171,65 @@ mod tests {
     }
 
     #[test]
-    fn only_one_whole_message_with_status_zero_is_a_success() {
-        let status = |code: &str| HeaderMap::from_iter([("grpc-status".parse().unwrap(), code.parse().unwrap())]);
-        let code = |bytes: &[u8], trailers| decoded::<u32>(bytes, &trailers).map_err(|status| status.code());
+    fn only_one_whole_message_is_a_success() {
+        let code = |bytes: &[u8]| decoded::<u32>(bytes).map_err(|status| status.code());
         let seven = framed(&7_u32);
         assert_eq!(*seven, [0, 0, 0, 0, 2, 8, 7]);
-        assert_eq!(code(&seven, status("0")), Ok(7));
-        assert_eq!(code(&seven, status("14")), Err(tonic::Code::Unavailable));
-        assert_eq!(code(&seven, HeaderMap::new()), Err(tonic::Code::Unknown));
+        assert_eq!(code(&seven), Ok(7));
         for wrong in [&[][..], &seven[..6], &seven.repeat(2), &[1, 0, 0, 0, 0]] {
-            assert_eq!(code(wrong, status("0")), Err(tonic::Code::Internal), "{wrong:?}");
+            assert_eq!(code(wrong), Err(tonic::Code::Internal), "{wrong:?}");
+        }
+    }
+
+    /// Echoes each call, and ends it with the status that its path names.
+    async fn echo(listener: TcpListener, builder: h2::server::Builder) {
+        let mut connection = builder.handshake::<_, Bytes>(listener.accept().await.unwrap().0).await.unwrap();
+        while let Some(Ok((mut request, mut answer))) = connection.accept().await {
+            tokio::spawn(async move {
+                assert_eq!(request.headers()["content-type"], "application/grpc");
+                let mut stream = answer.send_response(Response::new(()), false).unwrap();
+                while let Some(Ok(data)) = request.body_mut().data().await {
+                    request.body_mut().flow_control().release_capacity(data.len()).unwrap();
+                    stream.send_data(data, false).unwrap();
+                }
+                let headers = match &request.uri().path()[1..] {
+                    "reset" => return,
+                    "never" => std::future::pending().await,
+                    "none" => [("other", "1"), ("grpc-message", "")],
+                    // So long a message needs a CONTINUATION frame.
+                    "14" => [("grpc-status", "14"), ("grpc-message", &*"X".repeat(20_000).leak())],
+                    code => [("grpc-status", code), ("other", "1")],
+                };
+                let headers = headers.map(|(name, value)| (name.parse().unwrap(), value.parse().unwrap()));
+                stream.send_trailers(HeaderMap::from_iter(headers)).unwrap();
+            });
+        }
+    }
+
+    #[tokio::test]
+    async fn calls_keep_to_the_limits_of_the_server_and_end_with_its_status() {
+        for (streams_max, window_bytes, table_bytes) in [(100, 1 << 20, 4_096), (1, 10_000, 0)] {
+            let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+            let origin = format!("http://{}", listener.local_addr().unwrap()).parse().unwrap();
+            let mut builder = h2::server::Builder::new();
+            builder
+                .max_concurrent_streams(streams_max)
+                .initial_window_size(window_bytes)
+                .header_table_size(table_bytes);
+            tokio::spawn(echo(listener, builder));
+            let channel = Channel::connect(origin).await.unwrap();
+            assert!(timeout(Duration::from_millis(50), unary::<u32>(channel.clone(), "/never", 1)).await.is_err());
+            // Together they exceed the windows in both directions.
+            let values = [0, 1, 16_384, 3 << 20, 3 << 20, 3 << 20, 9].map(|length| vec![7_u8; length]);
+            let calls = values.clone().map(|value| tokio::spawn(unary::<Vec<u8>>(channel.clone(), "/0", value)));
+            for (call, value) in calls.into_iter().zip(values) {
+                assert!(call.await.unwrap().unwrap() == value);
+            }
+            for (path, code) in
+                [("/14", tonic::Code::Unavailable), ("/none", tonic::Code::Unknown), ("/reset", tonic::Code::Cancelled)]
+            {
+                assert_eq!(unary::<u32>(channel.clone(), path, 1).await.unwrap_err().code(), code);
+            }
         }
     }
 

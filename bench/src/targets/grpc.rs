@@ -23,6 +23,11 @@ use super::{Busy, Completion, LoadTarget, Observation, TargetError, TargetFacts}
 use crate::clock::{Clock, MonotonicClock};
 use crate::targets::operation::{ErrorKind, Operation, OperationKind};
 
+/// The runtime polls at most so many tasks before it looks at its sockets again, and returns to the loop.
+const TASKS_PER_TURN: u32 = 256;
+/// The least time that a system gets to describe itself.
+const ASK_TIMEOUT: Duration = Duration::from_secs(10);
+
 /// A message whose fields are all ignored.
 #[derive(Clone, PartialEq, prost::Message)]
 pub(super) struct Empty {}
@@ -79,7 +84,7 @@ impl TaskResults {
     fn complete(&self, tag: u64, result: Result<Observation, ErrorKind>) {
         let completion = Completion { tag, at_ns: self.clock.now(), result, entry: None };
         self.completions.lock().unwrap_or_else(PoisonError::into_inner).push(completion);
-        self.arrived.notify_one();
+        self.arrived.notify_waiters();
     }
 
     fn take(&self, into: &mut Vec<Completion>) {
@@ -125,7 +130,8 @@ impl<A: Api> GrpcTarget<A> {
         timeout: Duration,
         clock: MonotonicClock,
     ) -> Result<Self, TargetError> {
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+        let runtime =
+            tokio::runtime::Builder::new_current_thread().event_interval(TASKS_PER_TURN).enable_all().build()?;
         let mut facts = TargetFacts { connections, ..TargetFacts::default() };
         let channels = runtime.block_on(async {
             let mut channels = Vec::with_capacity(connections);
@@ -136,7 +142,8 @@ impl<A: Api> GrpcTarget<A> {
                 address: endpoints[0].clone(),
                 reason: format!("{}: {}", status.code(), status.message()),
             };
-            api.ask(channels[0].clone(), &mut facts).await.map_err(failed)?;
+            let asked = tokio::time::timeout(timeout.max(ASK_TIMEOUT), api.ask(channels[0].clone(), &mut facts)).await;
+            asked.unwrap_or_else(|_| Err(tonic::Status::deadline_exceeded("no answer in time"))).map_err(failed)?;
             Ok::<_, TargetError>(channels)
         })?;
         let shared = Arc::new(TaskResults { completions: Mutex::default(), arrived: Notify::new(), clock });
@@ -176,7 +183,8 @@ impl<A: Api> GrpcTarget<A> {
     /// Runs a call with a timeout, so that unanswered calls do not accumulate. Each kind of call has its own kind of
     /// task, so a large one does not make the others larger.
     fn spawn(&self, tag: u64, call: impl Future<Output = Result<Observation, ErrorKind>> + Send + 'static) {
-        let (shared, call) = (Arc::clone(&self.shared), tokio::time::timeout(self.timeout, call));
+        let shared = Arc::clone(&self.shared);
+        let call = tokio::time::timeout(self.timeout, call);
         tokio::spawn(async move { shared.complete(tag, call.await.unwrap_or(Err(ErrorKind::Timeout))) });
     }
 }
@@ -207,18 +215,9 @@ impl From<tonic::Status> for ErrorKind {
     }
 }
 
-/// Waits until the timer fires.
+/// Waits until the timer fires. It need not be read: to arm it resets its count, and each expiry is a new event.
 async fn expire(timer: &Receiver) {
-    loop {
-        // Any error other than `WouldBlock` also ends the wait.
-        if timer.readable().await.is_err() {
-            return;
-        }
-        match timer.try_read(&mut [0; 8]) {
-            Err(error) if error.kind() == std::io::ErrorKind::WouldBlock => {}
-            _ => return,
-        }
-    }
+    _ = timer.readable().await; // an error also ends the wait
 }
 
 fn arm(timer: &Receiver, timeout: Duration) -> std::io::Result<()> {
@@ -230,6 +229,8 @@ fn arm(timer: &Receiver, timeout: Duration) -> std::io::Result<()> {
             tv_nsec: i64::from(timeout.subsec_nanos().max(1)),
         },
     };
+    // Forget an earlier expiry.
+    _ = timer.try_io(|| Err::<(), _>(std::io::ErrorKind::WouldBlock.into()));
     rustix::time::timerfd_settime(timer, TimerfdTimerFlags::empty(), &once)?;
     Ok(())
 }
@@ -263,8 +264,6 @@ impl<A: Api> LoadTarget for GrpcTarget<A> {
                     () = expire(timer) => {}
                 }
             }
-            // Yield once to also collect the calls that became ready in the same turn.
-            tokio::task::yield_now().await;
             queued
         });
         self.shared.take(completions);

@@ -7,6 +7,7 @@
 
 use std::io::Write as _;
 
+use memchr::memchr_iter;
 use thiserror::Error;
 
 /// Longest head of a response.
@@ -31,7 +32,7 @@ pub struct HttpError;
 /// Parses the first response and says how many bytes it took.
 pub fn parse(input: &[u8]) -> Result<Option<(Response<'_>, usize)>, HttpError> {
     let window = &input[..input.len().min(HEAD_BYTES_MAX)];
-    let Some(head_bytes) = window.windows(4).position(|bytes| bytes == b"\r\n\r\n") else {
+    let Some(head_bytes) = memchr_iter(b'\r', window).find(|at| window[*at..].starts_with(b"\r\n\r\n")) else {
         let is_hopeless = !b"HTTP/1.1 ".starts_with(&window[..window.len().min(9)]) || window.len() == HEAD_BYTES_MAX;
         return if is_hopeless { Err(HttpError) } else { Ok(None) };
     };

@@ -17,6 +17,7 @@ pub mod resp;
 pub mod ringraft;
 pub mod ringraft_grpc;
 pub mod ringraft_http;
+mod slot_map;
 pub mod socket;
 
 use std::collections::BTreeMap;

@@ -1,14 +1,18 @@
-//! Targets that answer each connection's requests in order: one loop over a few pipelined connections.
+//! Targets that answer each connection's requests in order: one loop over their connections.
 //!
-//! Invariant: answers arrive in request order, so the only state is a queue of tags per connection. A broken connection
+//! Invariant: answers arrive in request order, so each connection keeps its requests in a queue. A broken connection
 //! fails its requests in flight and reconnects while the others continue.
 //!
-//! A [`Wire`] implements the protocol.
+//! A [`Wire`] implements the protocol, and `routing.rs` chooses the connection.
+
+mod routing;
 
 use std::collections::VecDeque;
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
+use self::routing::Routing;
+use super::resp::{self, RespReply};
 use super::socket::{BufferedSocket, Poller};
 use super::{Busy, Completion, LoadTarget, Observation, TargetError, TargetFacts};
 use crate::clock::{Clock, MonotonicClock};
@@ -61,6 +65,25 @@ pub trait Wire {
 enum Awaited {
     Answer(OperationKind),
     Scan,
+    /// The reply to a `WAITAOF`, which confirms the writes before it.
+    Replicas,
+}
+
+/// A request that has no answer yet.
+#[derive(Clone, Copy)]
+struct SentRequest {
+    tag: u64,
+    awaited: Awaited,
+    /// The length of its copy in [`Pipeline::copies`].
+    copy_bytes: usize,
+    /// How often it was redirected.
+    redirects: u8,
+}
+
+impl SentRequest {
+    fn is_write(&self) -> bool {
+        matches!(self.awaited, Awaited::Answer(OperationKind::Put | OperationKind::Delete))
+    }
 }
 
 struct Pipeline {
@@ -69,8 +92,18 @@ struct Pipeline {
     connection: Option<BufferedSocket>,
     /// The link broke and its requests have been failed. It accepts nothing until it has reconnected.
     mending: bool,
+    /// Whether it has ever broken, or failed to connect.
+    has_failed: bool,
     /// Requests sent and not answered, oldest first.
-    waiting: VecDeque<(u64, Awaited)>,
+    waiting: VecDeque<SentRequest>,
+    /// The bytes of those requests, if they may be redirected.
+    copies: VecDeque<u8>,
+    /// Whether a write was queued since the last `WAITAOF`.
+    has_new_writes: bool,
+    /// Whether that `WAITAOF` has no reply yet.
+    awaits_replicas: bool,
+    /// Writes that are answered, and wait for their `WAITAOF`.
+    unconfirmed: Vec<Completion>,
     dirty: bool,
     /// During a reconnect: when to start the next attempt, or when the current one times out.
     next_at: Instant,
@@ -87,6 +120,9 @@ pub struct PipelinedTarget<W> {
     dirty: Vec<usize>,
     /// Broken links that have not yet reconnected, including those that broke outside `poll`.
     broken: Vec<usize>,
+    routing: Routing,
+    /// A write to Redis counts only once so many replicas have flushed it.
+    pub(super) replicas: Option<u16>,
     pub(super) facts: TargetFacts,
 }
 
@@ -105,13 +141,22 @@ impl<W: Wire> PipelinedTarget<W> {
             let connection = BufferedSocket::connect(address, CONNECT_TIMEOUT)
                 .map_err(|error| TargetError::Connect { address: address.to_string(), reason: error.to_string() })?;
             poller.add(&connection, token)?;
-            let (waiting, next_at) = (VecDeque::with_capacity(1024), Instant::now());
-            let connection = Some(connection);
-            links.push(Pipeline { address, connection, mending: false, waiting, dirty: false, next_at });
+            links.push(Pipeline::new(address, Some(connection)));
         }
         let facts = TargetFacts { nodes: 1, connections, ..TargetFacts::default() };
         let (ready, dirty, broken) = (Vec::new(), Vec::new(), Vec::new());
-        Ok(Self { wire, clock, poller, ready, links, dirty, broken, facts })
+        Ok(Self {
+            wire,
+            clock,
+            poller,
+            ready,
+            links,
+            dirty,
+            broken,
+            routing: Routing::default(),
+            replicas: None,
+            facts,
+        })
     }
 
     /// Sends one request on the first connection, before any load. `read` gets the bytes received so far. It returns
@@ -143,21 +188,23 @@ impl<W: Wire> PipelinedTarget<W> {
         }
     }
 
-    /// Lets `encode` append a request to the link of this tag, if that has space.
-    fn queue(
+    /// Lets `encode` append a request to a link that takes more.
+    fn queue_on(
         &mut self,
-        tag: u64,
-        awaited: Awaited,
+        number: usize,
+        mut request: SentRequest,
         encode: impl FnOnce(&W, &mut Vec<u8>) -> Result<(), Busy>,
     ) -> Result<(), Busy> {
-        let number = (tag as u32) as usize % self.links.len();
         let link = &mut self.links[number];
-        let is_made = !link.mending;
-        let Some(connection) = link.connection.as_mut().filter(|connection| is_made && connection.has_room()) else {
-            return Err(Busy);
-        };
-        encode(&self.wire, connection.output())?;
-        link.waiting.push_back((tag, awaited));
+        let output = link.connection.as_mut().ok_or(Busy)?.output();
+        let start = output.len();
+        encode(&self.wire, output)?;
+        if self.routing.needs_copies() {
+            request.copy_bytes = output.len() - start;
+            link.copies.extend(&output[start..]);
+        }
+        link.has_new_writes |= request.is_write();
+        link.waiting.push_back(request);
         if !link.dirty {
             link.dirty = true;
             self.dirty.push(number);
@@ -178,19 +225,34 @@ impl<W: Wire> PipelinedTarget<W> {
         }
         let at_ns = self.clock.now();
         while !connection.input().is_empty() {
-            let Some(&(tag, awaited)) = link.waiting.front() else { return self.broken.push(number) };
-            let parsed = match awaited {
+            let Some(&request) = link.waiting.front() else { return self.broken.push(number) };
+            let parsed = match request.awaited {
                 Awaited::Answer(kind) => self.wire.answer(kind, connection.input()),
                 Awaited::Scan => self.wire.scan_answer(connection.input()),
+                Awaited::Replicas => confirmation(connection.input()),
             };
             let (result, consumed) = match parsed {
                 Ok(None) => return,
                 Ok(Some(parsed)) => parsed,
                 Err(Malformed) => return self.broken.push(number),
             };
-            connection.consume(consumed);
             link.waiting.pop_front();
-            completions.push(Completion { tag, at_ns, result, entry: None });
+            let copy = link.copies.drain(..request.copy_bytes);
+            let is_redirected = self.routing.answered(number, request, copy, &connection.input()[..consumed]);
+            connection.consume(consumed);
+            let completion = Completion { tag: request.tag, at_ns, result, entry: None };
+            match request.awaited {
+                _ if is_redirected => {}
+                Awaited::Replicas => {
+                    link.awaits_replicas = false;
+                    let confirmed = |write: Completion| Completion { at_ns, result: result.and(write.result), ..write };
+                    completions.extend(link.unconfirmed.drain(..).map(confirmed));
+                }
+                _ if self.replicas.is_some() && request.is_write() && result.is_ok() => {
+                    link.unconfirmed.push(completion);
+                }
+                _ => completions.push(completion),
+            }
         }
     }
 
@@ -200,6 +262,7 @@ impl<W: Wire> PipelinedTarget<W> {
         match link.connection.as_ref().map(BufferedSocket::established) {
             Some(Ok(true)) => {
                 link.mending = false;
+                self.routing.connected(number);
                 self.broken.retain(|&broken| broken != number);
             }
             Some(Err(_)) => link.retry(),
@@ -219,8 +282,13 @@ impl<W: Wire> PipelinedTarget<W> {
                 link.mending = true;
                 link.retry();
                 let at_ns = self.clock.now();
-                let failed = link.waiting.drain(..);
-                completions.extend(failed.map(|(tag, _)| Completion {
+                link.copies.clear();
+                link.has_new_writes = false;
+                link.awaits_replicas = false;
+                let unanswered = link.waiting.drain(..).filter(|request| !matches!(request.awaited, Awaited::Replicas));
+                let failed =
+                    unanswered.map(|request| request.tag).chain(link.unconfirmed.drain(..).map(|write| write.tag));
+                completions.extend(failed.map(|tag| Completion {
                     tag,
                     at_ns,
                     result: Err(ErrorKind::Disconnected),
@@ -249,22 +317,74 @@ impl<W: Wire> PipelinedTarget<W> {
     }
 }
 
+/// Reads the reply to a `WAITAOF` without a timeout: two counts, or an error.
+fn confirmation(input: &[u8]) -> Result<Option<Parsed>, Malformed> {
+    let mut consumed = 0;
+    for part in 0..3 {
+        let Some((reply, bytes)) = resp::parse(&input[consumed..]).map_err(|_| Malformed)? else { return Ok(None) };
+        consumed += bytes;
+        match (part, reply) {
+            (0, RespReply::Error(_)) => return Ok(Some((Err(ErrorKind::OutcomeUnknown), consumed))),
+            (0, RespReply::Array(2)) | (1.., RespReply::Integer(_)) => {}
+            _ => return Err(Malformed),
+        }
+    }
+    Ok(Some((Ok(Observation::Written), consumed)))
+}
+
 impl Pipeline {
+    /// Without a connection, the link counts as broken.
+    fn new(address: SocketAddr, connection: Option<BufferedSocket>) -> Self {
+        Self {
+            address,
+            mending: connection.is_none(),
+            has_failed: false,
+            connection,
+            waiting: VecDeque::new(),
+            copies: VecDeque::new(),
+            has_new_writes: false,
+            awaits_replicas: false,
+            unconfirmed: Vec::new(),
+            dirty: false,
+            next_at: Instant::now(),
+        }
+    }
+
+    fn takes_more(&self) -> bool {
+        !self.mending && self.connection.as_ref().is_some_and(BufferedSocket::has_room)
+    }
+
+    /// Appends one `WAITAOF` for all new writes. It blocks its connection, so a second one waits for the reply to the first.
+    fn await_replicas(&mut self, replicas: u16) {
+        if !self.awaits_replicas
+            && std::mem::take(&mut self.has_new_writes)
+            && let Some(connection) = &mut self.connection
+        {
+            self.awaits_replicas = true;
+            resp::encode(connection.output(), &[b"WAITAOF", b"1", replicas.to_string().as_bytes(), b"0"]);
+            self.waiting.push_back(SentRequest { tag: 0, awaited: Awaited::Replicas, copy_bytes: 0, redirects: 0 });
+        }
+    }
+
     /// Sends what is queued, if the connection is in order.
-    fn flush(&mut self, poller: &Poller, token: u64) -> std::io::Result<()> {
+    fn flush(&mut self, poller: &Poller, token: u64, replicas: Option<u16>) -> std::io::Result<()> {
+        if let Some(replicas) = replicas {
+            self.await_replicas(replicas);
+        }
         self.connection.as_mut().filter(|_| !self.mending).map_or(Ok(()), |connection| connection.flush(poller, token))
     }
 
     /// Drops the connection and schedules another attempt.
     fn retry(&mut self) {
         self.connection = None;
+        self.has_failed = true;
         self.next_at = Instant::now() + RECONNECT_PAUSE;
     }
 }
 
 impl<W: Wire> LoadTarget for PipelinedTarget<W> {
     fn submit(&mut self, operation: &Operation<'_>, tag: u64, _now_ns: u64) -> Result<(), Busy> {
-        self.queue(tag, Awaited::Answer(operation.kind), |wire, output| {
+        self.queue(operation.key, tag, Awaited::Answer(operation.kind), |wire, output| {
             match operation.kind {
                 OperationKind::Put => wire.put(output, operation.key, operation.value),
                 OperationKind::Get => wire.get(output, operation.key),
@@ -275,106 +395,50 @@ impl<W: Wire> LoadTarget for PipelinedTarget<W> {
     }
 
     fn compare_and_set(&mut self, put: &Operation<'_>, expected: &[u8], tag: u64, _now_ns: u64) -> Result<(), Busy> {
-        self.queue(tag, Awaited::Answer(OperationKind::Put), |wire, output| wire.compare_and_set(output, put, expected))
+        self.queue(put.key, tag, Awaited::Answer(OperationKind::Put), |wire, output| {
+            wire.compare_and_set(output, put, expected)
+        })
     }
 
     fn scan(&mut self, get: &Operation<'_>, keys: u32, tag: u64, _now_ns: u64) -> Result<(), Busy> {
-        self.queue(tag, Awaited::Scan, |wire, output| wire.scan(output, get, keys))
+        self.queue(get.key, tag, Awaited::Scan, |wire, output| wire.scan(output, get, keys))
     }
 
     fn poll(&mut self, timeout: Duration, completions: &mut Vec<Completion>) -> Result<(), TargetError> {
+        self.send_parked(completions);
         for number in self.dirty.drain(..) {
             let link = &mut self.links[number];
             link.dirty = false;
-            if link.flush(&self.poller, number as u64).is_err() {
+            if link.flush(&self.poller, number as u64, self.replicas).is_err() {
                 self.broken.push(number);
             }
         }
         if !self.broken.is_empty() {
             self.mend(completions);
         }
-        let timeout = if completions.is_empty() { timeout } else { Duration::ZERO };
+        let timeout = if completions.is_empty() { self.routing.shortened(timeout) } else { Duration::ZERO };
         let mut ready = std::mem::take(&mut self.ready);
         ready.clear();
         self.poller.wait(timeout, &mut ready)?;
         for &token in &ready {
             let number = token as usize;
             self.receive(number, completions);
-            if self.links[number].flush(&self.poller, token).is_err() {
+            if self.links[number].flush(&self.poller, token, self.replicas).is_err() {
                 self.broken.push(number);
             }
         }
         self.ready = ready;
+        // No request may choose a link that has just been found broken.
+        if !self.broken.is_empty() {
+            self.mend(completions);
+        }
         Ok(())
     }
 
     fn facts(&self) -> TargetFacts {
-        self.facts.clone()
+        TargetFacts { connections: self.links.len(), ..self.facts.clone() }
     }
 }
 
 #[cfg(test)]
-mod tests {
-    use std::io::{Read as _, Write as _};
-    use std::net::{TcpListener, TcpStream};
-
-    use socket2::SockRef;
-
-    use super::super::redis::RedisWire;
-    use super::*;
-
-    const PATIENCE: Duration = Duration::from_secs(60);
-
-    /// Replies `+OK` to every read. Assumes one command in flight at a time.
-    fn answer_all(listener: TcpListener) {
-        std::thread::spawn(move || {
-            for mut stream in listener.incoming().map_while(Result::ok) {
-                std::thread::spawn(move || {
-                    let mut bytes = [0; 4096];
-                    while stream.read(&mut bytes).is_ok_and(|count| count > 0) && stream.write_all(b"+OK\r\n").is_ok() {
-                    }
-                });
-            }
-        });
-    }
-
-    /// Runs one put over the link; `None` if the link is busy.
-    fn put(target: &mut PipelinedTarget<RedisWire>, link: u64) -> Option<Result<Observation, ErrorKind>> {
-        let operation = Operation { kind: OperationKind::Put, key: b"key-000000000001", value: b"value" };
-        target.submit(&operation, link, 0).ok()?;
-        let (deadline, mut ends) = (Instant::now() + PATIENCE, Vec::new());
-        while !ends.iter().any(|end: &Completion| end.tag == link) {
-            assert!(Instant::now() < deadline, "no answer over link {link}");
-            target.poll(Duration::from_millis(1), &mut ends).unwrap();
-        }
-        ends.iter().find(|end| end.tag == link).map(|end| end.result)
-    }
-
-    #[test]
-    fn other_links_go_on_while_one_is_mended() {
-        let [good, bad] = [(); 2].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
-        let addresses = [&good, &bad].map(|listener| listener.local_addr().unwrap());
-        let mut target = PipelinedTarget::open(RedisWire, &addresses, 2, MonotonicClock::start()).unwrap();
-        answer_all(good);
-        // The second server hangs up and stops accepting, so new connections to it stay pending.
-        SockRef::from(&bad).listen(0).unwrap();
-        drop(bad.accept().unwrap());
-        let waiting: Vec<BufferedSocket> = (0..4).map(|_| BufferedSocket::begin(addresses[1]).unwrap()).collect();
-        assert!(TcpStream::connect_timeout(&addresses[1], Duration::from_millis(50)).is_err(), "its queue is not full");
-        let deadline = Instant::now() + PATIENCE;
-        while !(target.links[1].mending && target.links[1].connection.is_some()) {
-            assert!(Instant::now() < deadline, "it is not mended");
-            assert_eq!(put(&mut target, 0), Some(Ok(Observation::Written)));
-        }
-        assert!(put(&mut target, 1).is_none());
-        assert_eq!(put(&mut target, 0), Some(Ok(Observation::Written)));
-        drop(waiting);
-        answer_all(bad);
-        let deadline = Instant::now() + PATIENCE;
-        while put(&mut target, 1) != Some(Ok(Observation::Written)) {
-            assert!(Instant::now() < deadline, "not connected again");
-            target.poll(Duration::from_millis(1), &mut Vec::new()).unwrap();
-        }
-        assert!(target.broken.is_empty() && !target.links[1].mending);
-    }
-}
+mod tests;

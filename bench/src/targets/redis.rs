@@ -1,4 +1,5 @@
 //! Redis, Valkey and others that speak RESP2: SET, GET and DEL, pipelined over a few connections.
+//! In a cluster each command goes to the master of its slot, and follows `MOVED`.
 //!
 //! A compare-and-set is a script. Redis has no scan in the order of keys, but the keys of the load are consecutive
 //! numbers, so a scan is an MGET of them. It fails at ringraft and in a Redis Cluster, which want all keys in one slot.
@@ -8,6 +9,7 @@
 
 use super::pipelined::{Malformed, Parsed, PipelinedTarget, Wire};
 use super::resp::{self, RespReply};
+use super::slot_map::{self, FIRST_TIMEOUT, SlotMap};
 use super::socket::resolve;
 use super::{Busy, Observation, TargetError};
 use crate::clock::MonotonicClock;
@@ -88,44 +90,81 @@ fn count_up(key: &mut [u8; KEY_BYTES]) {
 }
 
 impl RedisTarget {
-    /// Connects and asks for the settings.
+    /// Connects and asks for the settings. If the server is a node of a cluster, each master gets `connections`.
     pub fn connect(address: &str, connections: usize, clock: MonotonicClock) -> Result<Self, TargetError> {
         let mut target = Self::open(RedisWire, &[resolve(address)?], connections, clock)?;
-        let settings = ask_settings(&mut target)
-            .map_err(|reason| TargetError::Handshake { address: address.to_owned(), reason })?;
-        let durable = settings.iter().any(|(name, value)| name == "appendonly" && value == "yes")
-            && settings.iter().any(|(name, value)| name == "appendfsync" && value == "always");
-        if !durable {
-            let warning = "the server does not flush before it answers (appendonly yes and appendfsync always would)";
-            target.facts.warnings.push(warning.to_owned());
+        if target.describe(address)?.lines().any(|line| line.ends_with("_mode:cluster")) {
+            drop(target);
+            return Self::connect_to_leader(&[address.to_owned()], connections, clock);
         }
-        target.facts.settings.extend(settings);
         Ok(target)
     }
 
-    /// Connects to the one node of a cluster that serves all slots.
+    /// Connects to each node of a cluster that serves slots. The first endpoint that answers names them.
     pub fn connect_to_leader(
         endpoints: &[String],
         connections: usize,
         clock: MonotonicClock,
     ) -> Result<Self, TargetError> {
-        let address = endpoints.first().map(String::as_str).unwrap_or_default();
-        let failed = |reason| TargetError::Handshake { address: address.to_owned(), reason };
-        let mut target = Self::open(RedisWire, &[resolve(address)?], 1, clock)?;
-        let nodes = ask(&mut target, &[b"CLUSTER", b"NODES"], 1).map_err(failed)?.concat();
-        let leader = leader_of_all(&nodes).ok_or_else(|| {
-            failed(String::from("no node leads all groups: measure a cluster with one group, or use another protocol"))
-        })?;
-        let mut target = Self::connect(leader, connections, clock)?;
-        target.facts.nodes = nodes.lines().count();
+        let fetch = |address: &str| {
+            slot_map::fetch(resolve(address)?, FIRST_TIMEOUT)
+                .map_err(|error| TargetError::Connect { address: address.to_owned(), reason: error.to_string() })
+        };
+        let listed = fetch(endpoints.first().map_or("", String::as_str))
+            .or_else(|error| endpoints.iter().skip(1).find_map(|address| fetch(address).ok()).ok_or(error))?;
+        let nodes = listed.len();
+        let map = SlotMap::new(listed);
+        let mut target = Self::open(RedisWire, &map.masters, connections * map.masters.len(), clock)?;
+        target.describe(&map.masters[0].to_string())?;
+        target.facts.nodes = nodes;
+        target.route_by(map);
         Ok(target)
     }
-}
 
-/// The address of the node with all slots, in the answer to `CLUSTER NODES`.
-fn leader_of_all(nodes: &str) -> Option<&str> {
-    let line = nodes.lines().find(|line| line.ends_with(" 0-16383"))?;
-    line.split(' ').nth(1)?.split('@').next()
+    /// Counts a write only once so many replicas have flushed it. Fails if the server has fewer, or lacks `WAITAOF`.
+    pub(crate) fn wait_for_replicas(&mut self, address: &str, replicas: u16) -> Result<(), TargetError> {
+        let failed = |reason| TargetError::Handshake { address: address.to_owned(), reason };
+        // Without a write, `WAITAOF` also counts replicas that flush nothing.
+        ask(self, &[b"SET", b"bench-wait-replicas", b"", b"PX", b"1000"], 1).map_err(failed)?;
+        let wanted = replicas.to_string();
+        let reply = ask(self, &[b"WAITAOF", b"1", wanted.as_bytes(), b"1500"], 3).map_err(failed)?;
+        match reply.last().and_then(|count| count.parse::<u16>().ok()) {
+            Some(count) if count >= replicas => {}
+            Some(count) => {
+                return Err(failed(format!("--wait-replicas {replicas}: only {count} replica(s) flush its writes")));
+            }
+            None => {
+                return Err(failed(
+                    "--wait-replicas needs a primary of version 7.2 or later with appendonly yes".into(),
+                ));
+            }
+        }
+        self.replicas = Some(replicas);
+        self.facts.warnings.push("the CPU and memory of the replicas are not counted".to_owned());
+        self.facts.settings.insert("wait_replicas".to_owned(), wanted);
+        Ok(())
+    }
+
+    /// Notes the settings of the first connection's server. Returns its reply to `INFO server`.
+    fn describe(&mut self, address: &str) -> Result<String, TargetError> {
+        let failed = |reason| TargetError::Handshake { address: address.to_owned(), reason };
+        for name in ["appendonly", "appendfsync", "save"] {
+            if let [_, _, value] = &ask(self, &[b"CONFIG", b"GET", name.as_bytes()], 3).map_err(failed)?[..] {
+                self.facts.settings.insert(name.to_owned(), value.clone());
+            }
+        }
+        let has = |name: &str, value: &str| self.facts.settings.get(name).is_some_and(|set| set == value);
+        if !has("appendonly", "yes") || !has("appendfsync", "always") {
+            let warning = "the server does not flush before it answers (appendonly yes and appendfsync always would)";
+            self.facts.warnings.push(warning.to_owned());
+        }
+        let info = ask(self, &[b"INFO", b"server"], 1).map_err(failed)?.concat();
+        if let Some((server, version)) = identity(&info) {
+            self.facts.settings.insert("server".to_owned(), server.to_owned());
+            self.facts.settings.insert("version".to_owned(), version.to_owned());
+        }
+        Ok(info)
+    }
 }
 
 fn judge(reply: RespReply<'_>) -> Result<Observation, ErrorKind> {
@@ -137,22 +176,6 @@ fn judge(reply: RespReply<'_>) -> Result<Observation, ErrorKind> {
         RespReply::Error(_) => Err(ErrorKind::ServerError),
         RespReply::Simple(_) | RespReply::Integer(_) | RespReply::Array(_) => Err(ErrorKind::Protocol),
     }
-}
-
-/// Queries the server's name, version and durability settings, within the connect timeout.
-fn ask_settings(target: &mut RedisTarget) -> Result<Vec<(String, String)>, String> {
-    let mut settings = Vec::new();
-    for name in ["appendonly", "appendfsync", "save"] {
-        let words = ask(target, &[b"CONFIG", b"GET", name.as_bytes()], 3)?;
-        if let [_, _, value] = words.as_slice() {
-            settings.push((name.to_owned(), value.clone()));
-        }
-    }
-    if let Some((server, version)) = identity(&ask(target, &[b"INFO", b"server"], 1)?.concat()) {
-        settings.push(("server".to_owned(), server.to_owned()));
-        settings.push(("version".to_owned(), version.to_owned()));
-    }
-    Ok(settings)
 }
 
 /// Name and version of a server by its answer to `INFO server`.
@@ -183,7 +206,8 @@ fn ask(target: &mut RedisTarget, command: &[&[u8]], replies: usize) -> Result<Ve
                     words.clear();
                     return Ok((consumed, true));
                 }
-                RespReply::Integer(_) | RespReply::Bulk(None) => String::new(),
+                RespReply::Integer(number) => number.to_string(),
+                RespReply::Bulk(None) => String::new(),
                 RespReply::Array(_) => "array".to_owned(),
             });
         }
@@ -214,13 +238,6 @@ mod tests {
         assert_eq!(RedisWire.scan_answer(&answer.repeat(2)), Ok(Some((Ok(first), answer.len()))));
         assert_eq!(RedisWire.scan_answer(b"-ERR\r\n"), Ok(Some((Err(ErrorKind::ServerError), 6))));
         assert_eq!(RedisWire.scan_answer(b"*1\r\n*1\r\n"), Err(Malformed));
-    }
-
-    #[test]
-    fn the_leader_of_all_slots_is_found() {
-        let nodes = "01 10.0.0.1:7000@7000 myself,slave 02 0 0 1 connected\n02 10.0.0.2:7000@7000 master - 0 0 1 connected 0-16383\n";
-        assert_eq!(leader_of_all(nodes), Some("10.0.0.2:7000"));
-        assert_eq!(leader_of_all("01 10.0.0.1:7000@7000 master - 0 0 1 connected 0-8191\n"), None);
     }
 
     #[test]

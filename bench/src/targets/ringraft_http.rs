@@ -8,6 +8,7 @@ use std::io::Write as _;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use ringraft_net::internal::{MESSAGE_CHARS_MAX, excerpt};
 use ringraft_net::wire::Consistency;
 use serde::Deserialize;
 
@@ -118,7 +119,8 @@ fn ask_status(target: &mut RingraftHttpTarget) -> Result<serde_json::Value, Stri
             return Ok((0, false));
         };
         if response.status != 200 {
-            return Err(format!("GET /cluster/status was answered with {}", response.status));
+            let reason = excerpt(String::from_utf8_lossy(response.body).trim(), MESSAGE_CHARS_MAX);
+            return Err(format!("GET /cluster/status was answered with {}: {reason}", response.status));
         }
         status = serde_json::from_slice(response.body).map_err(|error| error.to_string())?;
         Ok((consumed, true))

@@ -26,7 +26,7 @@ pub fn start_on_threads(settings: Settings, sources: Sources, threads: NonZero<u
         watches_max: WATCHES_MAX,
         stopping: std::sync::Arc::default(),
         node: OwnNode::default(),
-        from_shard: None,
+        shares_port: false,
     })
 }
 

@@ -20,9 +20,12 @@ use tokio::runtime::Builder;
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
+use crate::entrance::{Entrance, Guards};
+use crate::limits::places::ConnectionPlaces;
 use crate::listen::Listeners;
 use crate::settings::{Settings, Sources};
 use crate::state::GatewayState;
+use crate::telemetry::Spans;
 
 /// The node.
 pub(crate) const NODE: u64 = 1;
@@ -61,11 +64,32 @@ pub(crate) async fn until(mut is_so: impl FnMut() -> bool) {
 
 /// Serves these routes until the returned sender is dropped. Also returns the address.
 pub(crate) async fn serve(settings: &Settings, routes: Router) -> (String, watch::Sender<bool>) {
+    listen(settings, Entrance::of_routes(&guards(settings, None), routes)).await
+}
+
+/// Like `serve`, with all of HTTP and gRPC.
+pub(crate) async fn serve_clients(state: &GatewayState) -> (String, watch::Sender<bool>) {
+    let guards = Arc::new(Guards { state: state.clone(), node: Arc::default(), spans: None });
+    listen(state.settings(), Entrance::of_clients(&guards, true, true)).await
+}
+
+/// The guards of a gateway that needs no cluster.
+pub(crate) fn guards(settings: &Settings, spans: Option<Spans>) -> Arc<Guards> {
+    let client = Client::start(Options { endpoints: vec![([127, 0, 0, 1], 0).into()], ..Options::default() }).unwrap();
+    Arc::new(Guards {
+        state: GatewayState::new(settings.clone(), Sources::default(), client),
+        node: Arc::default(),
+        spans,
+    })
+}
+
+async fn listen(settings: &Settings, entrance: Entrance) -> (String, watch::Sender<bool>) {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap().to_string();
     let (stop, stopped) = watch::channel(false);
-    let mut listeners = Listeners::new(settings, crate::settings::OwnNode::default(), stopped);
-    listeners.serve(crate::listen::Listener::Own(listener), crate::auth::gate::Entrance::new(routes));
+    let places = Arc::new(ConnectionPlaces::new(settings.connections_max));
+    let mut listeners = Listeners::new(settings, Arc::default(), places, stopped);
+    listeners.serve(crate::listen::Listener::Own(listener), entrance);
     tokio::spawn(listeners.run(Duration::ZERO));
     (address, stop)
 }

@@ -3,3 +3,4 @@
 pub use crate::grpc::generated::{admin, kv};
 pub use crate::running::{Launch, launch};
 pub use crate::settings::OwnNode;
+pub use crate::shared_port::SharedPort;

@@ -4,11 +4,11 @@
 //! - A connection is served only while it has a place (`places`). One per listener waits for a place here, further ones
 //!   in the kernel.
 //! - A connection is closed if a request head or the HTTP/2 preface does not arrive in time, even if it sent nothing.
-//! - Each connection costs one task.
+//! - Each connection costs two tasks: one serves it, and one watches its limits.
 //! - On shutdown nothing more is accepted, and each connection closes after its current request.
 //! - A client that stops reading its responses is disconnected (`answers`).
 
-use std::cell::{Cell, RefCell};
+use std::cell::Cell;
 use std::convert::Infallible;
 use std::io;
 use std::net::SocketAddr;
@@ -28,7 +28,7 @@ use ringraft_net::internal::{HTTP2_BEGIN, Opening};
 use ringraft_net::socket::{self, SocketOptions};
 use ringraft_net::tls::{FIRST_BYTE, Mode, Tls, explained};
 use ringraft_net::wire::RefusalCode;
-use rustix::net::{RecvFlags, recv};
+use rustix::net::{RecvFlags, SendFlags, recv, send};
 use tokio::io::{AsyncBufReadExt, AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{mpsc, watch};
@@ -37,11 +37,9 @@ use tokio::time::{sleep, timeout};
 use tokio_rustls::server::TlsStream;
 use tracing::{debug, warn};
 
-use crate::auth::callers::ClientIdentity;
-use crate::auth::gate::{Answering, Entrance};
-use crate::auth::origin::{AtLoopback, Secured};
+use crate::auth::callers::{ClientIdentity, RequestSource};
 use crate::auth::unverified::UnverifiedClient;
-use crate::counting::CountedRequest;
+use crate::entrance::{Answering, Entrance};
 use crate::limits::answers::ClientOutbox;
 use crate::limits::bodies::http2_windows;
 use crate::limits::places::{ConnectionPlace, ConnectionPlaces, PlaceTicket};
@@ -56,8 +54,6 @@ const PEEK_PAUSE: Duration = Duration::from_millis(10);
 const HTTP2_PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 /// Maximum size of a request head: the read buffer, or the decoded headers.
 const HEAD_BYTES_MAX: usize = 64 << 10;
-/// Maximum headers per request.
-const HEADERS_MAX: usize = 100;
 /// How long a client has to read a refusal or a TLS alert, and how much input is drained meanwhile.
 const LAST_WORDS: Duration = Duration::from_millis(200);
 const LAST_BYTES: u64 = 64 << 10;
@@ -107,10 +103,15 @@ pub(crate) struct Listeners {
 }
 
 impl Listeners {
-    pub(crate) fn new(settings: &Settings, node: OwnNode, stopped: watch::Receiver<bool>) -> Self {
+    pub(crate) fn new(
+        settings: &Settings,
+        node: Arc<OwnNode>,
+        places: Arc<ConnectionPlaces>,
+        stopped: watch::Receiver<bool>,
+    ) -> Self {
         Self {
-            node: Arc::new(node),
-            places: Arc::new(ConnectionPlaces::new(settings.connections_max)),
+            node,
+            places,
             settings: Arc::new(settings.clone()),
             stopped,
             graceful: Arc::new(GracefulShutdown::new()),
@@ -136,7 +137,7 @@ impl Listeners {
             settings: Arc::clone(&self.settings),
             graceful: Arc::clone(&self.graceful),
             stopped: self.stopped.clone(),
-            routes,
+            routes: Arc::new(routes),
             tls,
         };
         let mut stopped = self.stopped.clone();
@@ -168,7 +169,7 @@ struct Acceptor {
     settings: Arc<Settings>,
     graceful: Arc<GracefulShutdown>,
     stopped: watch::Receiver<bool>,
-    routes: Entrance,
+    routes: Arc<Entrance>,
     tls: Tls,
 }
 
@@ -183,7 +184,10 @@ impl Acceptor {
                     continue;
                 }
             };
-            let Some(mut place) = self.places.take(from).await else { continue };
+            let Some(mut place) = self.places.take(from).await else {
+                refuse_surplus(&stream);
+                continue;
+            };
             // Its task may wait for a thread while others are accepted, and it must not count as silent meanwhile.
             if recv(&stream, &mut [0], RecvFlags::PEEK | RecvFlags::DONTWAIT).is_ok_and(|(count, _)| count > 0) {
                 place.ticket().begin();
@@ -198,7 +202,7 @@ impl Acceptor {
                     () = place.is_displaced() => return,
                     _ = stopped.wait_for(|stopped| *stopped) => return,
                 };
-                let admission = Admission { routes, watcher, place, node };
+                let admission = Admission { routes, watcher, place };
                 let served = match begin {
                     Ok(Ok(Begun::Plain(stream, is_http2))) => {
                         let _plain = tls.count_plain();
@@ -223,6 +227,19 @@ impl Acceptor {
                 }
             });
         }
+    }
+}
+
+/// Tells a client that its address has too many connections, if its request has arrived. To wait for it would take a place.
+fn refuse_surplus(stream: &TcpStream) {
+    const MESSAGE: &str = "half of http_connections_max are from this address: close some, or raise it";
+    let mut request = vec![0; LAST_BYTES as usize];
+    let Ok((count @ 1.., _)) = recv(stream, &mut request[..], RecvFlags::DONTWAIT) else { return };
+    let opening = Opening::of(&request[..count]);
+    if opening.is_http() {
+        let mut refusal = Vec::new();
+        opening.append_refusal(RefusalCode::TooManyConnections, MESSAGE, &mut refusal);
+        _ = send(stream, &refusal, SendFlags::DONTWAIT | SendFlags::NOSIGNAL);
     }
 }
 
@@ -318,13 +335,13 @@ async fn linger(stream: &mut impl HttpSocket) {
 
 /// The transport below HTTP: plain TCP or TLS.
 trait HttpSocket: AsyncRead + AsyncWrite + Unpin + Send + 'static {
-    const SECURED: Option<Secured>;
+    const SCHEME: &'static str;
 
     fn local_address(&self) -> io::Result<SocketAddr>;
 }
 
 impl HttpSocket for TcpStream {
-    const SECURED: Option<Secured> = None;
+    const SCHEME: &'static str = "http";
 
     fn local_address(&self) -> io::Result<SocketAddr> {
         self.local_addr()
@@ -332,7 +349,7 @@ impl HttpSocket for TcpStream {
 }
 
 impl HttpSocket for TlsStream<TcpStream> {
-    const SECURED: Option<Secured> = Some(Secured);
+    const SCHEME: &'static str = "https";
 
     fn local_address(&self) -> io::Result<SocketAddr> {
         self.get_ref().0.local_addr()
@@ -341,10 +358,9 @@ impl HttpSocket for TlsStream<TcpStream> {
 
 /// What a listener gives to a connection that it serves.
 struct Admission {
-    routes: Entrance,
+    routes: Arc<Entrance>,
     watcher: Watcher,
     place: ConnectionPlace,
-    node: Arc<OwnNode>,
 }
 
 async fn connection<S: HttpSocket>(
@@ -352,14 +368,12 @@ async fn connection<S: HttpSocket>(
     client: ClientIdentity,
     is_http2: bool,
     admission: Admission,
-    settings: &Settings,
+    settings: &Arc<Settings>,
 ) -> Result<(), AnyError> {
-    let Admission { routes, watcher, mut place, node } = admission;
-    let at_loopback = AtLoopback::of(stream.local_address()?);
+    let Admission { routes, watcher, mut place } = admission;
+    let is_loopback = stream.local_address()?.ip().to_canonical().is_loopback();
     let stream = TokioIo::new(stream);
     let connection = Arc::new(ClientOutbox::new(settings));
-    let routes = RefCell::new(routes);
-    let secured = S::SECURED;
     let unverified =
         if let ClientIdentity::Unnamed(unverified) = &client { Some(Arc::clone(unverified)) } else { None };
     let is_idle = async {
@@ -369,10 +383,13 @@ async fn connection<S: HttpSocket>(
         }
     };
     let ticket = Cell::new(Some(place.ticket()));
-    let service =
-        OfConnection { node, routes, ticket, client, connection: Arc::clone(&connection), at_loopback, secured };
+    let source = Arc::new(RequestSource { identity: client, is_loopback, scheme: S::SCHEME });
+    let service = OfConnection { routes, ticket, source, outbox: Arc::clone(&connection) };
+    // In a task of its own, so that its many wake-ups do not poll the limits below. Dropping the set ends that task.
+    let mut serving = JoinSet::new();
+    serving.spawn(serve(stream, is_http2, service, watcher, Arc::clone(settings)));
     tokio::select! {
-        served = serve(stream, is_http2, service, watcher, settings) => served,
+        Some(served) = serving.join_next() => served?,
         () = place.is_displaced() => Err("it has sent no request, and its place is needed".into()),
         () = is_idle => Err("its client has shown neither a certificate nor a token".into()),
         () = connection.is_stalled(settings.write_timeout) => {
@@ -381,16 +398,13 @@ async fn connection<S: HttpSocket>(
     }
 }
 
-/// A service that attaches connection details to each request before routing it.
+/// The service of one connection.
 struct OfConnection {
-    node: Arc<OwnNode>,
-    routes: RefCell<Entrance>,
+    routes: Arc<Entrance>,
     /// The first request takes it.
     ticket: Cell<Option<PlaceTicket>>,
-    client: ClientIdentity,
-    connection: Arc<ClientOutbox>,
-    at_loopback: Option<AtLoopback>,
-    secured: Option<Secured>,
+    source: Arc<RequestSource>,
+    outbox: Arc<ClientOutbox>,
 }
 
 impl Service<Request<Incoming>> for OfConnection {
@@ -398,23 +412,11 @@ impl Service<Request<Incoming>> for OfConnection {
     type Error = Infallible;
     type Future = Answering;
 
-    fn call(&self, mut request: Request<Incoming>) -> Self::Future {
+    fn call(&self, request: Request<Incoming>) -> Self::Future {
         if let Some(ticket) = self.ticket.take() {
             ticket.settle();
         }
-        request.extensions_mut().insert(Arc::clone(&self.connection));
-        let client = self.client.with(request.headers());
-        request.extensions_mut().insert(client);
-        if let Some(at_loopback) = self.at_loopback {
-            request.extensions_mut().insert(at_loopback);
-        }
-        if let Some(secured) = self.secured {
-            request.extensions_mut().insert(secured);
-        }
-        let counted = CountedRequest::of(&request, &self.node);
-        let answer = self.routes.borrow_mut().call(request.map(Body::new));
-        let Some(counted) = counted else { return answer };
-        Box::pin(async move { answer.await.inspect(|response| counted.answered(response)) })
+        self.routes.call(&self.source, &self.outbox, request.map(Body::new))
     }
 }
 
@@ -423,13 +425,13 @@ async fn serve(
     is_http2: bool,
     service: OfConnection,
     watcher: Watcher,
-    settings: &Settings,
+    settings: Arc<Settings>,
 ) -> Result<(), AnyError> {
     if is_http2 {
         let mut builder = http2::Builder::new(TokioExecutor::new());
         builder.timer(TokioTimer::new()).max_concurrent_streams(STREAMS_MAX);
         builder.max_header_list_size(HEAD_BYTES_MAX as u32);
-        let (of_stream, of_connection) = http2_windows(settings);
+        let (of_stream, of_connection) = http2_windows(&settings);
         builder.initial_stream_window_size(of_stream).initial_connection_window_size(of_connection);
         builder.keep_alive_interval(PING_INTERVAL).keep_alive_timeout(PING_TIMEOUT);
         watcher.watch(builder.serve_connection(stream, service)).await?;
@@ -437,7 +439,8 @@ async fn serve(
         let mut builder = http1::Builder::new();
         builder.timer(TokioTimer::new()).header_read_timeout(settings.head_timeout);
         // Avoid `pipeline_flush`: it copies whole responses into its buffer, however slowly the client reads.
-        builder.max_buf_size(HEAD_BYTES_MAX).max_headers(HEADERS_MAX);
+        // hyper allows 100 headers by default. Setting that number would cost an allocation for each request.
+        builder.max_buf_size(HEAD_BYTES_MAX);
         watcher.watch(builder.serve_connection(stream, service)).await?;
     }
     Ok(())

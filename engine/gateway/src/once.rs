@@ -34,10 +34,10 @@ impl GatewayState {
         name: Option<&[u8]>,
         timeout: Option<Duration>,
     ) -> Result<Written, Unanswered> {
-        self.check_operations(&operations)?;
+        let caller = self.check_operations(&operations)?;
         // Read-only requests are simply executed again; there is nothing to store.
         let Some(name) = name.filter(|_| operations.iter().any(commands::writes)) else {
-            let answer = self.ask(operations, Consistency::Linearizable, 0, timeout).await?;
+            let answer = self.ask(&caller, operations, Consistency::Linearizable, 0, timeout).await?;
             return Ok(Written { answer, is_repeated: false });
         };
         let mark = mark(&operations).to_string();
@@ -45,7 +45,7 @@ impl GatewayState {
         let key = key.ok_or_else(|| Failure::bad_request("a request with an Idempotency-Key must name a key"))?;
         let name = digest::digest(&digest::SHA256, &[self.user()?.as_bytes(), name].join(&0));
         operations.push(Operation::command(&[b"ONCE", &key, name.as_ref(), mark.as_bytes(), KEPT_MS]));
-        let mut answer = self.ask(operations.clone(), Consistency::Linearizable, 0, timeout).await?;
+        let mut answer = self.ask(&caller, operations.clone(), Consistency::Linearizable, 0, timeout).await?;
         let last = answer.value.pop();
         let Some(OperationResult::Reply(kept)) = last else { return Ok(Written { answer, is_repeated: false }) };
         operations.pop();

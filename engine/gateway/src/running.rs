@@ -12,7 +12,6 @@ use std::sync::{Arc, mpsc};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
-use axum::Router;
 use ringraft_client::tokio::Client;
 use ringraft_client::{Options, OptionsError};
 use tokio::net::{TcpListener, TcpSocket, lookup_host};
@@ -20,13 +19,14 @@ use tokio::runtime::Builder;
 use tokio::sync::mpsc::Receiver;
 use tokio::sync::watch;
 
-use crate::auth::gate;
-use crate::auth::gate::Entrance;
+use crate::entrance::{Entrance, Guards};
+use crate::limits::places::ConnectionPlaces;
 use crate::listen::{Listener, Listeners};
 use crate::settings::{OwnNode, Settings, Sources};
+use crate::shared_port::SharedPort;
 use crate::state::GatewayState;
 use crate::telemetry::Spans;
-use crate::{grpc, http};
+use crate::{http, pacing};
 
 /// Maximum wait for requests in flight at shutdown.
 const DRAIN: Duration = Duration::from_secs(3);
@@ -88,6 +88,7 @@ pub struct Running {
     addresses: Addresses,
     stop: watch::Sender<bool>,
     thread: Option<JoinHandle<()>>,
+    shared_port: Option<SharedPort>,
 }
 
 impl Running {
@@ -95,6 +96,13 @@ impl Running {
     #[must_use]
     pub fn addresses(&self) -> Addresses {
         self.addresses
+    }
+
+    /// Where the shard passes connections on, if the two share a port.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn shared_port(&self) -> Option<SharedPort> {
+        self.shared_port.clone()
     }
 
     /// Stops accepting connections, finishes the requests in flight, and shuts down.
@@ -130,8 +138,8 @@ pub struct Launch {
     pub stopping: Arc<AtomicBool>,
     /// Its node.
     pub node: OwnNode,
-    /// The connections to `http_address`, if the first of the endpoints listens there.
-    pub from_shard: Option<Receiver<TcpStream>>,
+    /// Whether the first of the endpoints listens at `http_address`, and passes connections on.
+    pub shares_port: bool,
 }
 
 /// Starts the gateway on threads of its own; returns when everything is bound.
@@ -148,9 +156,14 @@ pub fn launch(given: Launch) -> Result<Running, StartError> {
     let (bound, answer) = mpsc::channel();
     // A runtime with one worker would hand tasks between that and the thread that blocks on it.
     let mut builder = if threads.get() == 1 { Builder::new_current_thread() } else { Builder::new_multi_thread() };
+    if threads.get() == 1 {
+        builder.on_thread_park(pacing::before_park).on_thread_unpark(pacing::after_park);
+    }
+    let places = Arc::new(ConnectionPlaces::new(settings.connections_max));
+    let (shared_port, from_shard) = given.shares_port.then(|| SharedPort::new(&places)).unzip();
     let serve = move || match builder.worker_threads(threads.get()).thread_name("gateway").enable_all().build() {
         Ok(runtime) => {
-            runtime.block_on(run(given, stopped, &bound));
+            runtime.block_on(run(given, places, from_shard, stopped, &bound));
             runtime.shutdown_timeout(LEFT_BEHIND_AFTER);
         }
         Err(error) => _ = bound.send(Err(StartError::Thread(error))),
@@ -158,7 +171,7 @@ pub fn launch(given: Launch) -> Result<Running, StartError> {
     let thread = thread::Builder::new().name(String::from("gateway")).spawn(serve).map_err(StartError::Thread)?;
     let gone = || StartError::Thread(io::Error::other("it ended at once"));
     let addresses = answer.recv().map_err(|_| gone())??;
-    Ok(Running { addresses, stop, thread: Some(thread) })
+    Ok(Running { addresses, stop, thread: Some(thread), shared_port })
 }
 
 fn check(settings: &Settings) -> Result<(), StartError> {
@@ -190,7 +203,9 @@ fn client(settings: &Settings) -> Result<Client, OptionsError> {
 }
 
 async fn run(
-    Launch { settings, sources, watches_max, stopping, node, from_shard, .. }: Launch,
+    Launch { settings, sources, watches_max, stopping, node, .. }: Launch,
+    places: Arc<ConnectionPlaces>,
+    from_shard: Option<Receiver<TcpStream>>,
     stopped: watch::Receiver<bool>,
     bound: &mpsc::Sender<Result<Addresses, StartError>>,
 ) {
@@ -199,10 +214,11 @@ async fn run(
         Ok((listeners, client, spans)) => {
             let addresses = listeners.addresses();
             let state = GatewayState::of_node(settings, sources.clone(), client, watches_max, stopping);
+            let guards = Arc::new(Guards { state: state.clone(), node: Arc::new(node), spans: spans.clone() });
             let _ = bound.send(Ok(addresses));
             tokio::select! {
                 () = end_watches(&state, stopped.clone()) => {}
-                () = serve(listeners, node, &state, spans.as_ref(), &sources, stopped) => {}
+                () = serve(listeners, places, &guards, &sources, stopped) => {}
                 () = watch_changes(spans.as_ref(), &sources) => {}
             }
             if let Some(spans) = spans {
@@ -234,35 +250,24 @@ async fn watch_changes(spans: Option<&Spans>, sources: &Sources) {
 
 async fn serve(
     bound: Bound,
-    node: OwnNode,
-    state: &GatewayState,
-    spans: Option<&Spans>,
+    places: Arc<ConnectionPlaces>,
+    guards: &Arc<Guards>,
     sources: &Sources,
     stopped: watch::Receiver<bool>,
 ) {
-    let finish = |routes: Router, has_grpc: bool| {
-        let routes = gate::guard(http::finish(routes), state);
-        match spans {
-            Some(spans) => Entrance::new(spans.layer(routes)), // the router supplies the span's name
-            None if has_grpc => Entrance::with_keys(routes, state),
-            None => Entrance::new(routes),
-        }
-    };
-    let mut listeners = Listeners::new(state.settings(), node, stopped);
+    let mut listeners = Listeners::new(guards.state.settings(), Arc::clone(&guards.node), places, stopped);
     if let Some(listener) = bound.http {
-        let routes = http::router(state);
         // If gRPC has its own port, do not also serve it on the HTTP port.
-        let routes = if bound.grpc.is_some() { routes } else { routes.merge(grpc::router(state)) };
-        listeners.serve(listener, finish(routes, bound.grpc.is_none()));
+        listeners.serve(listener, Entrance::of_clients(guards, true, bound.grpc.is_none()));
     }
     if let Some(listener) = bound.grpc {
-        listeners.serve(listener, finish(grpc::router(state), true));
+        listeners.serve(listener, Entrance::of_clients(guards, false, true));
     }
     if let Some(listener) = bound.metrics {
-        listeners.serve_plain(listener, finish(http::watchers_router(state), false));
+        listeners.serve_plain(listener, Entrance::of_routes(guards, http::watchers_router(&guards.state)));
     }
     if let Some(listener) = bound.pprof {
-        listeners.serve_plain(listener, finish(http::profile_router(sources.profile.clone()), false));
+        listeners.serve_plain(listener, Entrance::of_routes(guards, http::profile_router(sources.profile.clone())));
     }
     listeners.run(DRAIN).await;
 }

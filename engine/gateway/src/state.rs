@@ -23,6 +23,7 @@ use crate::auth::unverified::UnverifiedClient;
 use crate::errors::{Code, Failure, Unanswered};
 use crate::limits::answers::Lane;
 use crate::operator::Operator;
+use crate::pacing;
 use crate::settings::{Settings, Sources};
 use crate::view::{ClusterView, Views};
 
@@ -88,7 +89,7 @@ struct Inner {
     /// The gateway is told to stop.
     is_ending: watch::Sender<bool>,
     /// The limits for client requests and for operator requests.
-    lanes: [Lane; 2],
+    lanes: [Arc<Lane>; 2],
     views: Arc<Views>,
     /// The number of groups, which never changes.
     groups: OnceLock<u32>,
@@ -104,6 +105,14 @@ const REQUEST: &str = "request by HTTP or gRPC";
 fn forbidden(denied: &Denied) -> Failure {
     let code = if denied.is_temporary() { Code::Unavailable } else { Code::Forbidden };
     Failure::new(code, denied.to_string())
+}
+
+fn is_write(operation: &Operation) -> bool {
+    match operation {
+        Operation::Get { .. } | Operation::Range { .. } | Operation::Check { .. } => false,
+        Operation::Command { .. } => crate::commands::writes(operation),
+        _ => true,
+    }
 }
 
 /// Size of the data that an operation read.
@@ -201,7 +210,8 @@ impl GatewayState {
             Who::Watcher => return Ok(Caller::UNBOUND),
             Who::Client(names) => &names.proven,
         };
-        if proven.has_ended(SystemTime::now()) {
+        // Only tokens end, and a token has a name.
+        if !proven.names().is_empty() && proven.has_ended(SystemTime::now()) {
             return Err(self.unknown(TokenError::Ended));
         }
         (self.inner.sources.access)().caller(proven.names()).map_err(|refusal| {
@@ -270,14 +280,15 @@ impl GatewayState {
         caller.check_cluster(right).map_err(|denied| self.refused(&caller, action, forbidden(&denied)))
     }
 
-    /// Checks that the caller may perform all these operations.
+    /// Checks that the caller may perform all these operations, and returns its rights.
     ///
     /// # Errors
     /// Permission is denied.
-    pub(crate) fn check_operations(&self, operations: &[Operation]) -> Result<(), Failure> {
+    pub(crate) fn check_operations(&self, operations: &[Operation]) -> Result<Caller, Failure> {
         let caller = self.caller()?;
         let allowed = caller.check(operations.iter().map(Operation::as_operation_ref));
-        allowed.map_err(|denied| self.refused(&caller, REQUEST, forbidden(&denied)))
+        allowed.map_err(|denied| self.refused(&caller, REQUEST, forbidden(&denied)))?;
+        Ok(caller)
     }
 
     /// Checks that the caller may start or continue a watch on this prefix. One that `lists` also reads the keys.
@@ -299,12 +310,12 @@ impl GatewayState {
     }
 
     /// The limits for client requests.
-    pub(crate) fn clients_lane(&self) -> Lane {
+    pub(crate) fn clients_lane(&self) -> Arc<Lane> {
         self.inner.lanes[0].clone()
     }
 
     /// The limits for operator requests.
-    pub(crate) fn operators_lane(&self) -> Lane {
+    pub(crate) fn operators_lane(&self) -> Arc<Lane> {
         self.inner.lanes[1].clone()
     }
 
@@ -316,13 +327,14 @@ impl GatewayState {
         max_staleness_ms: u32,
         timeout: Option<Duration>,
     ) -> Result<Answer<Vec<OperationResult>>, Unanswered> {
-        self.check_operations(&operations)?;
-        self.ask(operations, consistency, max_staleness_ms, timeout).await
+        let caller = self.check_operations(&operations)?;
+        self.ask(&caller, operations, consistency, max_staleness_ms, timeout).await
     }
 
     /// Like `request`, for operations that are already authorized.
     pub(crate) async fn ask(
         &self,
+        caller: &Caller,
         operations: Vec<Operation>,
         consistency: Consistency,
         max_staleness_ms: u32,
@@ -330,14 +342,19 @@ impl GatewayState {
     ) -> Result<Answer<Vec<OperationResult>>, Unanswered> {
         self.fits(&operations)?;
         // Cap a user's timeout, so that no request runs long after the user's rights are revoked.
-        let is_bound = self.caller()?.name().is_some();
+        let is_bound = caller.name().is_some();
         let timeout =
             timeout.map(|timeout| if is_bound { timeout.min(self.inner.settings.request_timeout) } else { timeout });
         let bytes = operations.iter().map(|operation| operation.as_operation_ref().payload_bytes()).sum();
-        self.take(operations.len(), bytes)?;
-        let answer = self.inner.client.request_with(operations, consistency, max_staleness_ms, timeout).await;
-        let answer = self.inner.client.explained(answer).await?;
-        self.add(answer.value.iter().map(answer_bytes).sum());
+        self.take(caller, operations.len(), bytes)?;
+        let _open = pacing::begin_request(operations.iter().any(is_write));
+        let answer = match self.inner.client.request_with(operations, consistency, max_staleness_ms, timeout).await {
+            Ok(answer) => answer,
+            failed => Box::pin(self.inner.client.explained(failed)).await?,
+        };
+        if caller.limits().is_some() {
+            self.add(answer.value.iter().map(answer_bytes).sum());
+        }
         Ok(answer)
     }
 
@@ -349,8 +366,9 @@ impl GatewayState {
         max_staleness_ms: u32,
     ) -> Result<RangePage, Unanswered> {
         let RangeQuery { start, end, limit, keys_only } = query.clone();
-        self.check_operations(&[Operation::Range { group: 0, start, end, limit, keys_only }])?;
-        self.take(1, 0)?;
+        let caller = self.check_operations(&[Operation::Range { group: 0, start, end, limit, keys_only }])?;
+        self.take(&caller, 1, 0)?;
+        pacing::begin_request(false);
         let page = self.inner.client.range_with(query, consistency, max_staleness_ms).await;
         let page = self.inner.client.explained(page).await?;
         self.add(page.items.iter().map(|item| item.key.len() + item.value.len()).sum());
@@ -358,15 +376,14 @@ impl GatewayState {
     }
 
     /// Charges a request to the caller's rate limits, or refuses it.
-    fn take(&self, operations: usize, bytes: usize) -> Result<(), Failure> {
-        let caller = self.caller()?;
+    fn take(&self, caller: &Caller, operations: usize, bytes: usize) -> Result<(), Failure> {
         if caller.limits().is_none() {
             return Ok(());
         }
         let now_us = self.inner.started.elapsed().as_micros() as u64;
         let mut usages = self.inner.usages.lock().unwrap_or_else(PoisonError::into_inner);
         usages.forget(now_us);
-        usages.take(&caller, operations, bytes, now_us).map_err(|wait_us| {
+        usages.take(caller, operations, bytes, now_us).map_err(|wait_us| {
             let user = caller.name().unwrap_or_default();
             let failure = Failure::new(Code::Overloaded, format!("user {user} has reached a limit: try again later"));
             Failure { retry_after: Some(Duration::from_micros(wait_us)), ..failure }
@@ -391,7 +408,7 @@ impl GatewayState {
     /// Like `watch`, but it begins with the present keys; see [`Client::list_and_watch`].
     pub(crate) async fn list_and_watch(&self, prefix: Vec<u8>) -> Result<ListWatch, Unanswered> {
         self.check_watch(&prefix, true)?;
-        self.take(1, 0)?;
+        self.take(&self.caller()?, 1, 0)?;
         let watch = self.inner.client.list_and_watch(prefix, WATCH_PATIENCE).await;
         Ok(self.inner.client.explained(watch).await?)
     }
@@ -489,8 +506,7 @@ impl GatewayState {
     /// The request is too large.
     fn fits(&self, operations: &[Operation]) -> Result<(), Failure> {
         let max = self.inner.settings.request_bytes_max;
-        let operations: Vec<_> = operations.iter().map(Operation::as_operation_ref).collect();
-        let payload: usize = operations.iter().map(OperationRef::payload_bytes).sum();
+        let payload: usize = operations.iter().map(|operation| operation.as_operation_ref().payload_bytes()).sum();
         if payload + REQUEST_BYTES + operations.len() * OPERATION_BYTES <= max {
             return Ok(());
         }
@@ -498,6 +514,7 @@ impl GatewayState {
         if payload > max {
             return Err(Failure::new(Code::TooLarge, message(payload)));
         }
+        let operations: Vec<_> = operations.iter().map(Operation::as_operation_ref).collect();
         let (client, sequence, acknowledged) = (0, 0, 0);
         let consistency = Consistency::Linearizable;
         let request = RequestRef { client, sequence, acknowledged, consistency, operations: &operations };
@@ -509,12 +526,18 @@ impl GatewayState {
 
     /// Decides which node should handle a write. Falls back to this node if that takes longer than `patience`.
     pub async fn place_of(&self, key: &[u8], patience: Duration) -> WriteRoute {
-        // Clients drop their token when they follow a redirect to another address.
-        let has_token = matches!(&self.who, Who::Client(names) if names.are_of_token());
-        if self.inner.settings.proxy || has_token {
+        if self.writes_here(key) {
             return WriteRoute::Here;
         }
         timeout(patience, self.place(key)).await.unwrap_or(WriteRoute::Here)
+    }
+
+    /// Whether it is clear without a wait that this node should handle a write.
+    pub(crate) fn writes_here(&self, key: &[u8]) -> bool {
+        // Clients drop their token when they follow a redirect to another address.
+        self.inner.settings.proxy
+            || matches!(&self.who, Who::Client(names) if names.are_of_token())
+            || self.inner.views.cached().is_some_and(|view| self.place_in(&view, key) == WriteRoute::Here)
     }
 
     async fn place(&self, key: &[u8]) -> WriteRoute {

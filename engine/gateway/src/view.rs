@@ -158,16 +158,23 @@ impl Views {
 
     /// A recent view; `None` if the local node does not answer.
     pub(crate) async fn recent(self: &Arc<Self>) -> Option<Arc<ClusterView>> {
-        if let Some(taken) = self.newest() {
-            let age = taken.at.elapsed();
-            if age > taken.good_for && age <= taken.good_for * LATE_FACTOR {
-                self.renew();
-            }
-            if age <= taken.good_for * LATE_FACTOR {
-                return Some(taken.view);
-            }
+        match self.cached() {
+            Some(view) => Some(view),
+            None => self.now().await,
         }
-        self.now().await
+    }
+
+    /// A recent view, if there is one without a wait.
+    pub(crate) fn cached(self: &Arc<Self>) -> Option<Arc<ClusterView>> {
+        let taken = self.newest()?;
+        let age = taken.at.elapsed();
+        if age > taken.good_for * LATE_FACTOR {
+            return None;
+        }
+        if age > taken.good_for {
+            self.renew();
+        }
+        Some(taken.view)
     }
 
     /// Starts a background refresh, unless a fetch is already running.

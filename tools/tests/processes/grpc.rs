@@ -344,13 +344,14 @@ fn loads_of_every_protocol_are_answered_and_verified() {
     let folder = folder();
     let place = folder.path().to_string_lossy();
     for protocol in ["http", "grpc", "redis"] {
-        let load = ["bench", "--json", "--protocol", protocol, "--dir", &place, "--closed", "--clients", "8"];
+        let load = ["bench", "--json", "--protocol", protocol, "--dir", &place, "--closed", "--clients", "12"];
         let size = ["--keys", "50", "--read-percent", "50", "--warmup", "200ms", "--duration", "1s"];
         let nodes = ["--", "--segment-bytes=32MiB", "--segment-pool=1"];
         let output = ringraft(&[&load[..], &size, &nodes].concat());
         assert!(output.status.success(), "{protocol}: {}", String::from_utf8_lossy(&output.stderr));
         let report: serde_json::Value = serde_json::from_str(&text(&output)).expect("JSON");
         assert_eq!((report["errors"].as_u64(), report["protocol"].as_str()), (Some(0), Some(protocol)), "{report}");
+        assert!(protocol != "http" || report["connections"].as_u64() >= Some(12), "HTTP has a pool: {report}");
         let groups = (protocol != "redis").then_some(1); // Redis has none
         assert_eq!((report["nodes"].as_u64(), report["groups"].as_u64()), (Some(3), groups), "{report}");
         assert!(report["put"].is_object() && report["get"].is_object(), "values were read and verified: {report}");

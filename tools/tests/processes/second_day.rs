@@ -4,6 +4,7 @@
 
 use std::fs;
 use std::io::{Read, Write};
+use std::net::{SocketAddr, TcpStream};
 use std::process::{Command, Stdio};
 
 use ringraft_gateway::internal::kv::GetRequest;
@@ -12,6 +13,7 @@ use ringraft_net::redis::reply;
 use ringraft_tools::local_cluster::Shape;
 use ringraft_tools::ports;
 use serde_json::json;
+use socket2::{Domain, Socket, Type};
 
 use crate::backup::{does, fails};
 use crate::harness::{SMALL_LOG, START_PATIENCE, binary, eventually, folder, place, ringraft, shape, text};
@@ -81,6 +83,43 @@ fn one_port_serves_and_counts_every_protocol_and_a_changed_file_is_reported() {
         comes(part, || text(&on_node(&line_of(command)).output().unwrap()));
     }
     assert_eq!(on_node(&["put", "a", "2"]).output().unwrap().status.code(), Some(2), "a change needs a named cluster");
+}
+
+#[test]
+fn surplus_clients_of_a_shared_port_get_a_reply() {
+    // With one place the gateway's queue overflows. With two, the clients' address has used up its half.
+    for places in ["1", "2"] {
+        let (_place, folder) = (place(), folder());
+        let at = format!("127.0.0.1:{}", ports::free_run(1).unwrap());
+        let line = format!("node --init --stop-on-stdin-end --id=1 --cluster-id={:032} --peers=1={at} --data-dir=d", 1);
+        let mut node = Command::new(binary());
+        node.args(line_of(&line)).args(["--http-address", &at, "--http-connections-max", places]).current_dir(&folder);
+        let _node = LoneNode(node.args(SMALL_LOG).stdin(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap());
+        does(&["wait", "--healthy", "--endpoints", &at, "--timeout-ms=60000"]);
+        let ask = |from: u8| {
+            let socket = Socket::new(Domain::IPV4, Type::STREAM, None).unwrap();
+            socket.bind(&SocketAddr::from(([127, 0, 0, from], 0)).into()).unwrap();
+            socket.connect(&at.parse::<SocketAddr>().unwrap().into()).unwrap();
+            socket.set_read_timeout(Some(START_PATIENCE)).unwrap();
+            socket.send(b"GET /livez HTTP/1.1\r\nHost: localhost\r\n\r\n").unwrap();
+            TcpStream::from(socket)
+        };
+        let status = |stream: &mut TcpStream| {
+            let mut start = [0; "HTTP/1.1 200".len()];
+            stream.read_exact(&mut start).expect("a reply");
+            String::from_utf8_lossy(&start[9..]).parse::<u16>().unwrap()
+        };
+        let mut holder = ask(2);
+        assert_eq!(status(&mut holder), 200);
+        let mut surplus: Vec<_> = (3..40).map(|from| ask(if places == "1" { from } else { 2 })).collect();
+        assert_eq!(status(&mut surplus.pop().unwrap()), 503);
+        assert_eq!(redis(&at, "PING"), "+PONG\r\n");
+        drop(holder);
+        // Each waiting client gets its place when the one before it leaves.
+        let clients: Vec<_> =
+            surplus.into_iter().map(|mut stream| std::thread::spawn(move || status(&mut stream))).collect();
+        assert!(clients.into_iter().all(|client| matches!(client.join().unwrap(), 200 | 503)));
+    }
 }
 
 fn line_of(line: &str) -> Vec<&str> {

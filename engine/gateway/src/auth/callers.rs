@@ -42,17 +42,48 @@ pub(crate) enum ClientIdentity {
     Watching,
 }
 
-impl ClientIdentity {
-    /// Authenticates a request with these headers.
-    pub(crate) fn with(&self, headers: &HeaderMap) -> Self {
-        let Self::Unnamed(unverified) = self else { return self.clone() };
-        match shown(headers) {
-            Ok(proven) => Self::Named(ClientNames {
+/// Where a request comes from. A request that passes the router has it among its extensions.
+#[derive(Debug)]
+pub(crate) struct RequestSource {
+    pub(crate) identity: ClientIdentity,
+    pub(crate) is_loopback: bool,
+    /// `http` or `https`.
+    pub(crate) scheme: &'static str,
+}
+
+impl Default for RequestSource {
+    fn default() -> Self {
+        Self { identity: ClientIdentity::Named(ClientNames::default()), is_loopback: false, scheme: "http" }
+    }
+}
+
+impl RequestSource {
+    /// The source of a routed request. A program that serves the routes itself gives none.
+    pub(crate) fn of(extensions: &Extensions) -> Arc<Self> {
+        extensions.get().cloned().unwrap_or_default()
+    }
+
+    /// The source of one request of this connection. A client without a certificate is named by the token in `headers`.
+    pub(crate) fn with_token_of(self: &Arc<Self>, headers: &HeaderMap) -> Arc<Self> {
+        let ClientIdentity::Unnamed(unverified) = &self.identity else { return Arc::clone(self) };
+        let identity = match shown(headers) {
+            Ok(proven) => ClientIdentity::Named(ClientNames {
                 proven,
                 from: Some(unverified.from),
                 unverified: Some(Arc::clone(unverified)),
             }),
-            Err(error) => Self::Wrong(unverified.from, error),
+            Err(error) => ClientIdentity::Wrong(unverified.from, error),
+        };
+        Arc::new(Self { identity, ..**self })
+    }
+
+    /// The state with the caller's rights.
+    pub(crate) fn authorize(&self, state: &GatewayState) -> Result<GatewayState, Failure> {
+        match &self.identity {
+            ClientIdentity::Watching => Ok(state.for_watchers()),
+            ClientIdentity::Named(names) => state.for_client(names.clone()),
+            ClientIdentity::Unnamed(unverified) => Err(state.unknown_from(unverified.from, TokenError::Missing)),
+            ClientIdentity::Wrong(from, error) => Err(state.unknown_from(*from, *error)),
         }
     }
 }
@@ -61,8 +92,8 @@ impl ClientIdentity {
 const OPEN_PATHS: [&str; 4] = ["/livez", "/readyz", "/health", "/openapi.json"];
 
 /// Rejects a request without valid credentials before it takes a permit or its body uses memory.
-pub(crate) fn refusal(request: &Request, state: &GatewayState) -> Option<Response> {
-    let Some(ClientIdentity::Wrong(from, error)) = request.extensions().get::<ClientIdentity>() else { return None };
+pub(crate) fn refusal(request: &Request, identity: &ClientIdentity, state: &GatewayState) -> Option<Response> {
+    let ClientIdentity::Wrong(from, error) = identity else { return None };
     if OPEN_PATHS.contains(&request.uri().path()) {
         return None;
     }
@@ -95,13 +126,7 @@ pub(crate) struct CallerState(pub(crate) GatewayState);
 
 /// The state with the caller's rights, for gRPC requests.
 pub(crate) fn asked(state: &GatewayState, extensions: &Extensions) -> Result<GatewayState, Failure> {
-    match extensions.get::<ClientIdentity>() {
-        Some(ClientIdentity::Watching) => Ok(state.for_watchers()),
-        Some(ClientIdentity::Named(names)) => state.for_client(names.clone()),
-        Some(ClientIdentity::Unnamed(unverified)) => Err(state.unknown_from(unverified.from, TokenError::Missing)),
-        Some(ClientIdentity::Wrong(from, error)) => Err(state.unknown_from(*from, *error)),
-        None => state.for_client(ClientNames::default()),
-    }
+    RequestSource::of(extensions).authorize(state)
 }
 
 impl FromRequestParts<GatewayState> for CallerState {

@@ -1,6 +1,5 @@
-//! Who may send a request. Each passes the `gate` before its route.
+//! Who may send a request. `entrance.rs` applies these checks before every route.
 
 pub(crate) mod callers;
-pub(crate) mod gate;
 pub(crate) mod origin;
 pub(crate) mod unverified;

@@ -8,7 +8,7 @@
 //! Invariant: non-browser clients that use an address or a name of this machine are unaffected.
 //! This is not authentication; see `tools/docs/security.md`.
 
-use std::net::{IpAddr, SocketAddr};
+use std::net::IpAddr;
 
 use axum::extract::Request;
 use axum::http::header::{HOST, ORIGIN};
@@ -17,23 +17,8 @@ use axum::http::uri::Authority;
 use crate::errors::{Code, Failure};
 use crate::settings::Settings;
 
-/// Marks a request that arrived over the loopback interface.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct AtLoopback;
-
-impl AtLoopback {
-    /// The marker, if `local` is a loopback address.
-    pub(crate) fn of(local: SocketAddr) -> Option<Self> {
-        local.ip().to_canonical().is_loopback().then_some(Self)
-    }
-}
-
-/// Marks a request that came by TLS.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Secured;
-
 /// Refuses requests made by a web page of another site.
-pub(crate) fn refusal(request: &Request, settings: &Settings) -> Option<Failure> {
+pub(crate) fn refusal(request: &Request, is_loopback: bool, settings: &Settings) -> Option<Failure> {
     let asked = request.headers().get(HOST).map(|host| host.to_str().unwrap_or("?"));
     let asked = asked.or_else(|| request.uri().authority().map(Authority::as_str)).unwrap_or_default();
     let is_own = |origin: &str| origin.split_once("://").is_some_and(|(_, host)| host.eq_ignore_ascii_case(asked));
@@ -45,7 +30,7 @@ pub(crate) fn refusal(request: &Request, settings: &Settings) -> Option<Failure>
         );
         return Some(Failure::new(Code::Forbidden, message));
     }
-    let is_foreign = request.extensions().get::<AtLoopback>().is_some() && !is_of_this_machine(asked, settings);
+    let is_foreign = is_loopback && !is_of_this_machine(asked, settings);
     is_foreign.then(|| {
         let message = format!(
             "{asked} is no name of this machine: use localhost, an IP address, or the host of http_address; a proxy in front \
@@ -60,8 +45,8 @@ fn is_of_this_machine(asked: &str, settings: &Settings) -> bool {
     let host = host_of(asked);
     let addresses =
         [&settings.http_address, &settings.grpc_address, &settings.metrics_address, &settings.pprof_address];
-    host.parse::<IpAddr>().is_ok()
-        || !host.contains('.')
+    !host.contains('.')
+        || host.parse::<IpAddr>().is_ok()
         || host.to_ascii_lowercase().ends_with(".localhost")
         || addresses.into_iter().any(|address| host_of(address).eq_ignore_ascii_case(host))
 }
@@ -86,12 +71,9 @@ mod tests {
         if let Some(origin) = origin {
             request = request.header(ORIGIN, origin);
         }
-        let mut request = request.body(Body::empty()).unwrap();
-        if at_loopback {
-            request.extensions_mut().insert(AtLoopback);
-        }
+        let request = request.body(Body::empty()).unwrap();
         let settings = Settings { http_address: String::from("kv.example.com:8080"), ..Settings::default() };
-        refusal(&request, &settings).is_some()
+        refusal(&request, at_loopback, &settings).is_some()
     }
 
     #[test]
@@ -123,8 +105,7 @@ mod tests {
 
     #[test]
     fn a_request_of_http2_names_its_host_in_its_address() {
-        let mut request = axum::http::Request::builder().uri("http://evil.example/kv/k").body(Body::empty()).unwrap();
-        request.extensions_mut().insert(AtLoopback);
-        assert!(refusal(&request, &Settings::default()).is_some());
+        let request = axum::http::Request::builder().uri("http://evil.example/kv/k").body(Body::empty()).unwrap();
+        assert!(refusal(&request, true, &Settings::default()).is_some());
     }
 }

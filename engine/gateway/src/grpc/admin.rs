@@ -52,7 +52,7 @@ impl AdminApi {
         asked: &AdminRequest,
     ) -> Result<AdminReply, Status> {
         let state = self.state(message, right)?;
-        let timeout = CallContext::of(&state, message.metadata())?.timeout;
+        let timeout = CallContext::of(state.clone(), message.metadata())?.timeout;
         let operator = state.operate(right, asked).map_err(status::of)?;
         operator.ask_leader(group, asked, timeout).await.map_err(status::of)
     }
@@ -83,7 +83,7 @@ impl AdminService for AdminApi {
         message: Request<GetNodeInfoRequest>,
     ) -> Result<Response<GetNodeInfoResponse>, Status> {
         let state = self.state(&message, ClusterRight::Status)?;
-        let CallContext { timeout: patience, .. } = CallContext::of(&state, message.metadata())?;
+        let CallContext { timeout: patience, .. } = CallContext::of(state.clone(), message.metadata())?;
         let reported = timeout(patience, cluster::node_info(&state)).await;
         reported.unwrap_or_else(|_| Err(status::too_late())).map(Response::new)
     }
@@ -93,7 +93,7 @@ impl AdminService for AdminApi {
         message: Request<GetClusterStatusRequest>,
     ) -> Result<Response<GetClusterStatusResponse>, Status> {
         let state = self.state(&message, ClusterRight::Status)?;
-        let CallContext { timeout: patience, .. } = CallContext::of(&state, message.metadata())?;
+        let CallContext { timeout: patience, .. } = CallContext::of(state.clone(), message.metadata())?;
         let reported = timeout(patience, cluster::status(&state)).await;
         reported.unwrap_or_else(|_| Err(status::too_late())).map(Response::new)
     }
@@ -155,7 +155,7 @@ impl AdminService for AdminApi {
         message: Request<TakeSnapshotRequest>,
     ) -> Result<Response<TakeSnapshotResponse>, Status> {
         let state = self.state(&message, ClusterRight::Operate)?;
-        let CallContext { timeout: patience, .. } = CallContext::of(&state, message.metadata())?;
+        let CallContext { timeout: patience, .. } = CallContext::of(state.clone(), message.metadata())?;
         let TakeSnapshotRequest { group, node } = *message.get_ref();
         let asked = AdminRequest::Snapshot { group };
         let operator = state.operate(ClusterRight::Operate, &asked).map_err(status::of)?;

@@ -51,9 +51,9 @@ pub(super) struct CallContext {
 
 impl CallContext {
     /// A call with this metadata.
-    pub(super) fn of(state: &GatewayState, metadata: &MetadataMap) -> Result<Self, Status> {
+    pub(super) fn of(state: GatewayState, metadata: &MetadataMap) -> Result<Self, Status> {
         let timeout = deadline::of(metadata, state.settings().request_timeout)?;
-        Ok(Self { state: state.clone(), timeout, deadline: Instant::now() + timeout })
+        Ok(Self { state, timeout, deadline: Instant::now() + timeout })
     }
 
     /// Executes several operations of one group atomically.
@@ -77,7 +77,7 @@ impl CallContext {
         let slot = operation.as_operation_ref().key().map(slots::slot);
         let (position, results) = match self.ask(vec![operation], freshness).await {
             Ok(answer) => answer,
-            Err(error) => return Err(self.problem(error, slot).await.into()),
+            Err(error) => return Err(Box::pin(self.problem(error, slot)).await.into()),
         };
         let result = results.into_iter().next().ok_or_else(|| internal("answered without a result"))?;
         Ok((position, result))
@@ -128,7 +128,7 @@ mod tests {
         run(async {
             let fake = Fake::start().await;
             let state = fake.state(|settings| settings.request_bytes_max = 70 << 10);
-            let call = CallContext::of(&state, &MetadataMap::new()).unwrap();
+            let call = CallContext::of(state.clone(), &MetadataMap::new()).unwrap();
             let refused =
                 call.write(Operation::Put { key: b"k".to_vec(), value: vec![0; 70 << 10] }).await.unwrap_err();
             assert_eq!(refused.code(), tonic::Code::ResourceExhausted);
@@ -150,7 +150,7 @@ mod tests {
             until(|| fake.script().statuses == 1).await;
             let mut metadata = MetadataMap::new();
             metadata.insert("grpc-timeout", "20m".parse().unwrap());
-            let call = CallContext::of(&state, &metadata).unwrap();
+            let call = CallContext::of(state.clone(), &metadata).unwrap();
             let problem = call.problem(ClientError::OutcomeUnknown.into(), Some(0)).await;
             assert!(problem.outcome_unknown && problem.leader.is_none());
             assert_eq!(fake.script().statuses, 1, "it waited for the end of a question and for another one");

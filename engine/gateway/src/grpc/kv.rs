@@ -38,7 +38,7 @@ impl KvApi {
     /// Authenticates a request and splits it into the call context and the message.
     fn take<T>(&self, request: Request<T>) -> Result<(CallContext, T), Status> {
         let state = asked(&self.state, request.extensions()).map_err(status::of)?;
-        Ok((CallContext::of(&state, request.metadata())?, request.into_inner()))
+        Ok((CallContext::of(state, request.metadata())?, request.into_inner()))
     }
 }
 
@@ -47,23 +47,13 @@ impl KvService for KvApi {
     type WatchStream = WatchResponses;
 
     async fn put(&self, request: Request<PutRequest>) -> Result<Response<PutResponse>, Status> {
-        let (call, PutRequest { key, value, ttl_ms }) = self.take(request)?;
-        let (position, result) = write(&call, Operation::Put { key, value }, ttl_ms, false).await?;
-        let replaced = matches!(result, OperationResult::Put { replaced: true });
-        let version = version(&position);
-        Ok(Response::new(PutResponse { position: Some(position), replaced, version }))
+        let (call, message) = self.take(request)?;
+        put(call, message).await.map(Response::new)
     }
 
     async fn get(&self, request: Request<GetRequest>) -> Result<Response<GetResponse>, Status> {
-        let (call, GetRequest { key, consistency, max_staleness_ms, with_version }) = self.take(request)?;
-        let freshness = Freshness::of(consistency, max_staleness_ms)?;
-        if with_version {
-            return get_with_version(&call, key, freshness).await.map(Response::new);
-        }
-        let (position, result) = call.ask_one(Operation::Get { key }, freshness).await?;
-        let OperationResult::Value(value) = result else { return Err(unexpected(&result)) };
-        let (found, value) = (value.is_some(), value.unwrap_or_default());
-        Ok(Response::new(GetResponse { position: Some(position), found, value, version: 0 }))
+        let (call, message) = self.take(request)?;
+        get(call, message).await.map(Response::new)
     }
 
     async fn delete(&self, request: Request<DeleteRequest>) -> Result<Response<DeleteResponse>, Status> {
@@ -142,6 +132,24 @@ impl KvService for KvApi {
         let (call, message) = self.take(request)?;
         watch::begin(&call, message).await.map(Response::new)
     }
+}
+
+pub(super) async fn put(call: CallContext, message: PutRequest) -> Result<PutResponse, Status> {
+    let PutRequest { key, value, ttl_ms } = message;
+    let (position, result) = write(&call, Operation::Put { key, value }, ttl_ms, false).await?;
+    let replaced = matches!(result, OperationResult::Put { replaced: true });
+    Ok(PutResponse { position: Some(position), replaced, version: version(&position) })
+}
+
+pub(super) async fn get(call: CallContext, message: GetRequest) -> Result<GetResponse, Status> {
+    let GetRequest { key, consistency, max_staleness_ms, with_version } = message;
+    let freshness = Freshness::of(consistency, max_staleness_ms)?;
+    if with_version {
+        return get_with_version(&call, key, freshness).await;
+    }
+    let (position, result) = call.ask_one(Operation::Get { key }, freshness).await?;
+    let OperationResult::Value(value) = result else { return Err(unexpected(&result)) };
+    Ok(GetResponse { position: Some(position), found: value.is_some(), value: value.unwrap_or_default(), version: 0 })
 }
 
 /// Sets a key. A `ttl_ms` of 0 is none.

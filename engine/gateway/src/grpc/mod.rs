@@ -19,21 +19,24 @@ mod deadline;
 mod execute;
 pub(crate) mod generated;
 mod health;
+pub(crate) mod keys;
 mod kv;
 mod range;
 pub(crate) mod status;
 mod watch;
 
 use axum::Router;
+use axum::middleware::from_fn_with_state;
+use axum::routing::any_service;
 use tonic::server::NamedService;
 use tonic_health::pb::health_server::HealthServer;
 use tonic_reflection::server::Builder as ReflectionBuilder;
 
 use self::generated::admin::admin_service_server::AdminServiceServer;
-use self::generated::kv::kv_service_server::KvServiceServer;
 use self::health::HealthService;
+use self::keys::KeyCalls;
 pub use crate::compat::proto;
-use crate::limits::answers::Bounded;
+use crate::limits::answers::bounded;
 use crate::state::GatewayState;
 
 /// The `.proto` files, compiled.
@@ -42,28 +45,15 @@ const DESCRIPTORS: &[u8] = include_bytes!("../../proto/generated/descriptors.bin
 /// Maximum response size: the default receive limit of gRPC clients.
 const ANSWER_BYTES_MAX: usize = 4 << 20;
 
-/// The path prefix of [`Keys`].
-pub(crate) const KEYS_PATH: &str = "/kv.v1.KVService/";
-
-/// The service for keys and values, within its bounds.
-pub(crate) type Keys = Bounded<KvServiceServer<kv::KvApi>>;
-
-pub(crate) fn keys(state: &GatewayState) -> Keys {
-    let service = KvServiceServer::new(kv::KvApi::new(state.clone()))
-        .max_decoding_message_size(state.settings().body_bytes_max)
-        .max_encoding_message_size(ANSWER_BYTES_MAX);
-    Bounded { lane: state.clients_lane().beside(), service }
-}
-
 /// The routes of the gRPC services.
 pub fn router(state: &GatewayState) -> Router {
     let bytes_max = state.settings().body_bytes_max;
-    let kv = keys(state);
+    let KeyCalls { service: kv, lane, .. } = KeyCalls::new(state);
     let admin = AdminServiceServer::new(admin::AdminApi::new(state.clone())).max_decoding_message_size(bytes_max);
     let health = HealthServer::new(HealthService::new(state.clone())).max_decoding_message_size(bytes_max);
     let mut routes = Router::new()
-        .route_service(&path_of(&kv.service), kv)
-        .route_service(&path_of(&admin), Bounded { lane: state.operators_lane(), service: admin })
+        .route(&path_of(&kv), any_service(kv).layer(from_fn_with_state(lane, bounded)))
+        .route(&path_of(&admin), any_service(admin).layer(from_fn_with_state(state.operators_lane(), bounded)))
         .route_service(&path_of(&health), health);
     // Serve both versions, because older tools only know v1alpha.
     if let Ok(reflection) = reflection().build_v1alpha() {
@@ -96,6 +86,7 @@ mod tests {
 
     #[test]
     fn the_path_of_keys_is_that_of_the_service() {
-        assert_eq!(KEYS_PATH, format!("/{}/", generated::kv::kv_service_server::SERVICE_NAME));
+        assert!(keys::ROUTE.starts_with(keys::PREFIX));
+        assert_eq!(keys::PREFIX, format!("/{}/", generated::kv::kv_service_server::SERVICE_NAME));
     }
 }

@@ -121,9 +121,9 @@ impl Stand {
     /// Adds group, index and term as response headers.
     pub(super) fn mark(self, mut response: Response<Body>) -> Response<Body> {
         let headers = response.headers_mut();
-        headers.insert(GROUP, self.position.group.into());
-        headers.insert(INDEX, self.position.index.into());
-        headers.insert(TERM, self.term.into());
+        headers.insert(GROUP, number(self.position.group.into()));
+        headers.insert(INDEX, number(self.position.index));
+        headers.insert(TERM, number(self.term));
         response
     }
 
@@ -135,9 +135,15 @@ impl Stand {
     }
 }
 
+/// A number as a header's value. The text has its exact size, because `Bytes` allocates once more for any other.
+fn number(value: u64) -> HeaderValue {
+    HeaderValue::from_str(itoa::Buffer::new().format(value)).expect("digits are valid")
+}
+
 /// Formats a version as an `ETag`.
 pub(super) fn tag(version: u64) -> HeaderValue {
-    HeaderValue::try_from(format!("\"{version}\"")).unwrap_or_else(|_| HeaderValue::from_static("\"\""))
+    HeaderValue::try_from(["\"", itoa::Buffer::new().format(version), "\""].concat())
+        .expect("digits and quotes are valid")
 }
 
 /// Sets a response's `ETag` to this version.

@@ -11,11 +11,15 @@
 //! Invariants: a write is answered after it commits, with index and term; a follower answers a write with `307`, unless
 //! the gateway forwards writes.
 
+use std::fmt::Write as _;
+use std::future::ready;
 use std::time::{Duration, Instant};
 
 use axum::body::Body;
-use axum::http::header::{LOCATION, X_CONTENT_TYPE_OPTIONS};
-use axum::http::{Extensions, HeaderMap, HeaderValue, Method, Request, Response, StatusCode, Uri};
+use axum::extract::State;
+use axum::http::header::{CONTENT_LENGTH, LOCATION, X_CONTENT_TYPE_OPTIONS};
+use axum::http::request::Parts;
+use axum::http::{HeaderMap, HeaderValue, Method, Request, Response, StatusCode, Uri};
 use axum::response::IntoResponse;
 use ringraft_client::{Ttl, key_behind, result_of_commands, write_as_commands};
 use ringraft_net::slots;
@@ -27,15 +31,17 @@ use super::answer::{self, HandlerResult, Stand, insert_bytes, json_ok, json_with
 use super::body::{self, BodyKind};
 use super::headers::{self, Condition};
 use super::query::{Query, decoded};
-use crate::auth::callers::CallerState;
-use crate::auth::origin::Secured;
+use crate::auth::callers::RequestSource;
 use crate::commands;
 use crate::errors::{Code, Failure};
+use crate::limits::answers::Handling;
 use crate::once::Written;
 use crate::state::{GatewayState, WriteRoute};
 
 /// The path prefix of all routes in this file.
 pub(super) const PREFIX: &str = "/kv/";
+/// The same as a pattern of the router.
+pub(crate) const ROUTE: &str = "/kv/{*key}";
 
 /// Maximum time to live: a few thousand years.
 const TTL_MS_MAX: u64 = 100_000_000_000_000;
@@ -55,35 +61,58 @@ struct WriteIntent {
     once: Option<Vec<u8>>,
 }
 
-/// `PUT` and `POST`.
-pub(super) async fn set(CallerState(state): CallerState, request: Request<Body>) -> HandlerResult {
+/// Whether [`answer`] takes a request without the router. `HEAD` needs the router, which removes the response's body.
+pub(crate) fn is_direct(request: &Request<Body>) -> bool {
+    !raw_key(request.uri()).is_empty()
+        && matches!(*request.method(), Method::PUT | Method::POST | Method::GET | Method::DELETE)
+}
+
+pub(super) async fn routed(State(state): State<GatewayState>, request: Request<Body>) -> Response<Body> {
+    answer(&state, &RequestSource::of(request.extensions()), request).await
+}
+
+/// Answers a request for one key.
+pub(crate) fn answer(state: &GatewayState, source: &RequestSource, request: Request<Body>) -> Handling {
+    let state = match source.authorize(state) {
+        Ok(state) => state,
+        Err(failure) => return Box::pin(ready(failure.into_response())),
+    };
+    let scheme = source.scheme;
     let (head, body) = request.into_parts();
-    let scheme = scheme(&head.extensions);
-    let (uri, headers, method) = (head.uri, head.headers, head.method);
-    let query = Query::of(&uri, &["timeout_ms", "ttl_ms", "keep_ttl"])?;
+    match head.method {
+        Method::PUT | Method::POST => Box::pin(async move { set(&state, scheme, &head, body).await.into_response() }),
+        Method::DELETE => Box::pin(async move { remove(&state, scheme, &head).await.into_response() }),
+        _ => Box::pin(async move { get(&state, &head).await.into_response() }),
+    }
+}
+
+/// `PUT` and `POST`.
+async fn set(state: &GatewayState, scheme: &str, head: &Parts, body: Body) -> HandlerResult {
+    let Parts { uri, headers, method, .. } = head;
+    let query = Query::of(uri, &["timeout_ms", "ttl_ms", "keep_ttl"])?;
     let mut patience = query.timeout()?.unwrap_or(state.settings().request_timeout);
     let ttl_ms = query.number("ttl_ms", TTL_MS_MAX)?;
     if ttl_ms == Some(0) {
         return Err(Failure::bad_request("ttl_ms must be at least 1; without it the key stays"));
     }
     let ttl = commands::ttl(ttl_ms, query.switch("keep_ttl")?)?;
-    let (condition, kind) = (Condition::of(&headers)?, body::kind(&headers)?);
-    let once = headers::idempotency_key(&headers)?;
-    let raw = raw_key(&uri);
+    let (condition, kind) = (Condition::of(headers)?, body::kind(headers)?);
+    let once = headers::idempotency_key(headers)?;
+    let raw = raw_key(uri);
     let may_be_verb = kind == BodyKind::Json && matches!(raw, "put" | "del");
     let path_key = decoded(raw)?;
-    if !may_be_verb && let Some(redirect) = redirect(&state, &path_key, scheme, &uri, &mut patience).await {
+    if !may_be_verb && let Some(redirect) = redirect(state, &path_key, scheme, uri, &mut patience).await {
         return Ok(redirect);
     }
-    let bytes = body::read(&headers, body, state.settings()).await?;
+    let bytes = body::read(headers, body, state.settings()).await?;
     let intent = match kind {
-        BodyKind::Raw => write(path_key, bytes.to_vec(), None, condition, headers::wants_json(&headers))?,
-        BodyKind::Json => intent(raw, path_key, body::json(&bytes)?, &method, &headers, condition)?,
+        BodyKind::Raw => write(path_key, bytes.to_vec(), None, condition, headers::wants_json(headers))?,
+        BodyKind::Json => intent(raw, path_key, body::json(&bytes)?, method, headers, condition)?,
     };
-    if may_be_verb && let Some(redirect) = redirect(&state, &intent.key, scheme, &uri, &mut patience).await {
+    if may_be_verb && let Some(redirect) = redirect(state, &intent.key, scheme, uri, &mut patience).await {
         return Ok(redirect);
     }
-    carry_out(&state, WriteIntent { ttl, once, ..intent }, patience).await
+    carry_out(state, WriteIntent { ttl, once, ..intent }, patience).await
 }
 
 /// Builds the write request from a JSON body.
@@ -148,16 +177,15 @@ fn removal(key: Vec<u8>, condition: Condition, as_json: bool) -> Result<WriteInt
 }
 
 /// `DELETE`.
-pub(super) async fn remove(CallerState(state): CallerState, request: Request<Body>) -> HandlerResult {
-    let (head, _body) = request.into_parts();
+async fn remove(state: &GatewayState, scheme: &str, head: &Parts) -> HandlerResult {
     let timeout = Query::of(&head.uri, &["timeout_ms"])?.timeout()?;
     let mut patience = timeout.unwrap_or(state.settings().request_timeout);
     let key = decoded(raw_key(&head.uri))?;
     let intent = removal(key, Condition::of(&head.headers)?, headers::wants_json(&head.headers))?;
-    match redirect(&state, &intent.key, scheme(&head.extensions), &head.uri, &mut patience).await {
+    match redirect(state, &intent.key, scheme, &head.uri, &mut patience).await {
         Some(redirect) => Ok(redirect),
         None => {
-            carry_out(&state, WriteIntent { once: headers::idempotency_key(&head.headers)?, ..intent }, patience).await
+            carry_out(state, WriteIntent { once: headers::idempotency_key(&head.headers)?, ..intent }, patience).await
         }
     }
 }
@@ -167,45 +195,49 @@ async fn carry_out(state: &GatewayState, intent: WriteIntent, patience: Duration
         return Err(Failure::new(Code::Unavailable, "this node did not say in time who leads the key's group"));
     }
     let WriteIntent { key, operation, shown, as_json, ttl, once } = intent;
-    let as_commands = ttl.is_some() || once.is_some();
-    let operations = if as_commands {
-        write_as_commands(&operation, ttl).map_err(Failure::bad_request)?
+    let (operations, as_commands) = if ttl.is_some() || once.is_some() {
+        (write_as_commands(&operation, ttl).map_err(Failure::bad_request)?, Some(operation))
     } else {
-        vec![operation.clone()]
+        (vec![operation], None)
     };
     let Written { answer, is_repeated } = state.write(operations, once.as_deref(), Some(patience)).await?;
     let stand = Stand { position: answer.position, term: answer.term };
-    let result = match as_commands {
-        true => Some(result_of_commands(&operation, &answer.value).map_err(Failure::bad_request)?),
-        false => answer.value.into_iter().next(),
+    let result = match &as_commands {
+        Some(operation) => result_of_commands(operation, &answer.value).map_err(Failure::bad_request)?,
+        None => answer.value.into_iter().next().ok_or_else(no_result)?,
     };
-    let Some(result) = result else { return Err(no_result()) };
     let written = items::version_at(answer.position.index, answer.position.position);
-    let mut body = Map::new();
-    insert_bytes(&mut body, "key", &key);
-    stand.insert(&mut body);
-    let (line, version) = match result {
-        OperationResult::Put { replaced } => {
-            body.insert("replaced".into(), replaced.into());
-            (set_line(&key, &shown, stand), Some(written))
+    let object = || {
+        let mut body = Map::new();
+        insert_bytes(&mut body, "key", &key);
+        stand.insert(&mut body);
+        body
+    };
+    // A deleted key has no version.
+    let (version, detail) = match result {
+        OperationResult::Put { replaced } => (Some(written), Some(("replaced", replaced))),
+        OperationResult::Compared { swapped: true, .. } => (Some(written), None),
+        OperationResult::Compared { current, .. } => {
+            return Ok(stand.mark(unexpected_value(object(), current.as_deref())));
         }
-        OperationResult::Compared { swapped: true, .. } => (set_line(&key, &shown, stand), Some(written)),
-        OperationResult::Compared { current, .. } => return Ok(stand.mark(unexpected_value(body, current.as_deref()))),
         OperationResult::ComparedVersion { swapped: false, version } => {
-            return Ok(stand.mark(unexpected_version(body, version)));
+            return Ok(stand.mark(unexpected_version(object(), version)));
         }
-        OperationResult::ComparedVersion { version: 0, .. } => (String::from("✓ Key deleted"), None),
-        OperationResult::ComparedVersion { version, .. } => (set_line(&key, &shown, stand), Some(version)),
-        OperationResult::Deleted { existed } => {
-            body.insert("existed".into(), existed.into());
-            (String::from(if existed { "✓ Key deleted" } else { "✓ Key was not there" }), None)
-        }
+        OperationResult::ComparedVersion { version, .. } => ((version > 0).then_some(version), None),
+        OperationResult::Deleted { existed } => (None, Some(("existed", existed))),
         other => return Err(Failure::new(Code::Internal, format!("answered another operation: {other:?}"))),
     };
-    if let Some(version) = version {
-        body.insert("version".into(), version.into());
-    }
-    let response = if as_json { json_ok(&Value::Object(body)) } else { text_ok(line) };
+    let response = match (version, detail) {
+        _ if as_json => {
+            let mut body = object();
+            body.extend(detail.map(|(name, value)| (name.into(), value.into())));
+            body.extend(version.map(|version| ("version".into(), version.into())));
+            json_ok(&Value::Object(body))
+        }
+        (Some(_), _) => text_ok(set_line(&key, &shown, stand)),
+        (None, Some((_, false))) => text_ok(String::from("✓ Key was not there")),
+        (None, _) => text_ok(String::from("✓ Key deleted")),
+    };
     let response = replayed(stand.mark(response), is_repeated);
     Ok(match version {
         Some(version) => tagged(response, version),
@@ -215,7 +247,9 @@ async fn carry_out(state: &GatewayState, intent: WriteIntent, patience: Duration
 
 fn set_line(key: &[u8], shown: &str, stand: Stand) -> String {
     let (index, term) = (stand.position.index, stand.term);
-    format!("✓ Committed SET {} = {shown} (index: {index}, term: {term})", self::shown(key))
+    let mut line = String::with_capacity(4 * SHOWN_BYTES_MAX);
+    _ = write!(line, "✓ Committed SET {} = {shown} (index: {index}, term: {term})", self::shown(key));
+    line
 }
 
 fn unexpected_value(mut body: Map<String, Value>, current: Option<&[u8]>) -> Response<Body> {
@@ -239,9 +273,9 @@ fn precondition_failed(mut body: Map<String, Value>, message: &str) -> Response<
 }
 
 /// `GET` and `HEAD`.
-pub(super) async fn get(CallerState(state): CallerState, request: Request<Body>) -> HandlerResult {
+async fn get(state: &GatewayState, head: &Parts) -> HandlerResult {
     const KNOWN: [&str; 4] = ["consistency", "max_staleness_ms", "timeout_ms", "key"];
-    let (uri, headers) = (request.uri(), request.headers());
+    let Parts { uri, headers, .. } = head;
     let raw = raw_key(uri);
     let query = Query::of(uri, if raw == "get" { &KNOWN } else { &KNOWN[..3] })?;
     let (consistency, staleness) = query.freshness()?;
@@ -284,14 +318,13 @@ fn found_value(key: &[u8], value: &[u8], version: u64, stand: Stand, as_json: bo
     let is_text = std::str::from_utf8(value).is_ok();
     let content_type = if is_text { "text/plain; charset=utf-8" } else { "application/octet-stream" };
     let mut response = answer::response(StatusCode::OK, content_type, value.to_vec());
+    // Over HTTP/2, hyper gives an empty body no length.
+    if value.is_empty() {
+        response.headers_mut().insert(CONTENT_LENGTH, 0.into());
+    }
     // Values are arbitrary client data, so a browser must not render them as a page.
     response.headers_mut().insert(X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
     response
-}
-
-/// The request's URL scheme, which redirects keep.
-fn scheme(extensions: &Extensions) -> &'static str {
-    if extensions.get::<Secured>().is_some() { "https" } else { "http" }
 }
 
 /// A redirect to the leader, if that is another node with a known address. The lookup time is deducted from `patience`.
@@ -302,8 +335,11 @@ async fn redirect(
     uri: &Uri,
     patience: &mut Duration,
 ) -> Option<Response<Body>> {
+    if state.writes_here(key) {
+        return None;
+    }
     let asked = Instant::now();
-    let place = state.place_of(key, *patience).await;
+    let place = Box::pin(state.place_of(key, *patience)).await;
     *patience = patience.saturating_sub(asked.elapsed());
     let WriteRoute::Elsewhere { group, leader, http: Some(address), .. } = place else { return None };
     let path = uri.path_and_query().map_or(uri.path(), |path| path.as_str());
@@ -324,8 +360,8 @@ fn raw_key(uri: &Uri) -> &str {
 
 /// Formats bytes for a text response.
 fn shown(bytes: &[u8]) -> String {
-    match std::str::from_utf8(bytes) {
-        Ok(text) if bytes.len() <= SHOWN_BYTES_MAX && !text.chars().any(char::is_control) => text.to_owned(),
+    match (bytes.len() <= SHOWN_BYTES_MAX).then(|| std::str::from_utf8(bytes)) {
+        Some(Ok(text)) if !text.chars().any(char::is_control) => text.to_owned(),
         _ => format!("({} bytes)", bytes.len()),
     }
 }
@@ -379,7 +415,8 @@ mod tests {
             let fake = Fake::start().await;
             let state = fake.state(|settings| (settings.request_bytes_max, settings.proxy) = (70 << 10, true));
             let request = Request::put("/kv/k").header("content-type", "text/plain").body(vec![b'v'; 70 << 10].into());
-            let refused = set(CallerState(state), request.unwrap()).await.unwrap_err();
+            let (head, body) = request.unwrap().into_parts();
+            let refused = set(&state, "http", &head, body).await.unwrap_err();
             assert_eq!((refused.code, fake.script().requests), (Code::TooLarge, 0));
         });
     }

@@ -20,7 +20,7 @@ mod body;
 mod cluster;
 mod commands;
 mod headers;
-mod kv;
+pub(crate) mod kv;
 mod list;
 mod pprof;
 mod query;
@@ -53,7 +53,7 @@ pub fn router(state: &GatewayState) -> Router {
 /// The client routes, limited by `requests_max`.
 fn clients(state: &GatewayState) -> Router {
     Router::new()
-        .route("/kv/{*key}", put(kv::set).post(kv::set).get(kv::get).delete(kv::remove))
+        .route(kv::ROUTE, put(kv::routed).post(kv::routed).get(kv::routed).delete(kv::routed))
         .route("/kv", get(list::list))
         .route(BATCH, post(batch::batch))
         .route("/commands", post(commands::run))

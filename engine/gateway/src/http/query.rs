@@ -89,6 +89,9 @@ impl Query {
 
 /// Percent-decodes part of a path.
 pub(super) fn decoded(text: &str) -> Result<Vec<u8>, Failure> {
+    if !text.contains('%') {
+        return Ok(text.into());
+    }
     let is_escape = |rest: &str| {
         let digits = rest.as_bytes().get(..2);
         digits.is_some_and(|digits| digits.iter().all(u8::is_ascii_hexdigit))

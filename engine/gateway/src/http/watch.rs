@@ -67,6 +67,8 @@ pub(super) async fn watch(CallerState(state): CallerState, request: Request) -> 
     let body = Body::from_stream(stream.map(Ok::<_, Infallible>));
     let mut response = answer::response(StatusCode::OK, "text/event-stream", body);
     response.headers_mut().insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
+    // Otherwise nginx holds the events back until its buffer is full.
+    response.headers_mut().insert("x-accel-buffering", HeaderValue::from_static("no"));
     Ok(response)
 }
 

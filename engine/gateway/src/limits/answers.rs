@@ -29,14 +29,14 @@ use std::time::Duration;
 
 use axum::body::{Body, Bytes, HttpBody, to_bytes};
 use axum::extract::{Request, State as Shared};
-use axum::http::{HeaderMap, Method, Version, request};
+use axum::http::{HeaderMap, Method, StatusCode, Version, request};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use http_body_util::BodyExt;
 use hyper::body::{Frame, SizeHint};
+use tokio::runtime::Handle;
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore};
-use tokio::time::{Instant, sleep_until, timeout_at};
-use tonic::codegen::Service;
+use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 
 use super::bodies::{Bodies, BodyShare};
 use crate::errors::{Code, Failure};
@@ -88,9 +88,9 @@ impl ClientOutbox {
     }
 
     /// Waits until the connection may start another read.
-    async fn turn(&self) -> Option<Arc<OwnedSemaphorePermit>> {
+    async fn turn(&self) -> Option<OwnedSemaphorePermit> {
         let units = self.turn.load(Ordering::Relaxed);
-        Arc::clone(&self.turns).acquire_many_owned(units).await.ok().map(Arc::new)
+        Arc::clone(&self.turns).acquire_many_owned(units).await.ok()
     }
 
     /// Uses the size of a read's response as the estimate for the next read.
@@ -115,7 +115,11 @@ impl ClientOutbox {
                 Some(Some(until)) if until <= Instant::now() => return,
                 Some(Some(until)) => sleep_until(until).await,
                 Some(None) => pending().await,
-                None => self.begun.notified().await,
+                None => {
+                    // Most responses are gone before this runs. Without the sleep, each would wake the task once more.
+                    self.begun.notified().await;
+                    sleep(patience).await;
+                }
             }
         }
     }
@@ -127,6 +131,9 @@ fn units(bytes: usize) -> u32 {
 
 /// A response's permits from the connection's budget and from the global budget.
 type Space = Option<(OwnedSemaphorePermit, OwnedSemaphorePermit)>;
+
+/// A handler at work.
+pub(crate) type Handling = Pin<Box<dyn Future<Output = Response> + Send>>;
 
 /// The limits for one class of requests.
 #[derive(Clone, Debug)]
@@ -141,13 +148,13 @@ pub(crate) struct Lane {
 
 impl Lane {
     /// The lane for clients: at most `requests_max` concurrent requests each for HTTP and gRPC.
-    pub(crate) fn of_clients(settings: &Settings) -> Self {
+    pub(crate) fn of_clients(settings: &Settings) -> Arc<Self> {
         Self::new(settings, settings.answers_bytes_max).beside()
     }
 
     /// The lane for operators: unlimited concurrency, and never blocked by clients.
-    pub(crate) fn of_operators(settings: &Settings) -> Self {
-        Self::new(settings, settings.answers_bytes_max / CONNECTIONS_FULL)
+    pub(crate) fn of_operators(settings: &Settings) -> Arc<Self> {
+        Arc::new(Self::new(settings, settings.answers_bytes_max / CONNECTIONS_FULL))
     }
 
     fn new(settings: &Settings, bytes_max: usize) -> Self {
@@ -157,18 +164,41 @@ impl Lane {
     }
 
     /// A lane that shares this byte budget but has its own concurrency limit.
-    pub(crate) fn beside(&self) -> Self {
-        Self { places: Some(Arc::new(Semaphore::new(self.settings.requests_max))), ..self.clone() }
+    pub(crate) fn beside(&self) -> Arc<Self> {
+        Arc::new(Self { places: Some(Arc::new(Semaphore::new(self.settings.requests_max))), ..self.clone() })
     }
 
-    /// Admits a gRPC write that can start immediately, returning its connection and permit. Otherwise `None`.
-    fn admit_write(&self, request: &Request) -> Option<(Arc<ClientOutbox>, OwnedSemaphorePermit)> {
-        let is_write = is_grpc(request.headers()) && !may_be_long(request) && !is_stream(request.uri().path());
-        let connection = request.extensions().get::<Arc<ClientOutbox>>()?;
-        if !is_write || connection.space.available_permits() == 0 {
-            return None;
+    /// Lets `handle` answer a request, within the limits.
+    pub(crate) async fn serve(
+        self: Arc<Self>,
+        connection: Arc<ClientOutbox>,
+        mut request: Request,
+        mut handle: impl FnMut(Request) -> Handling,
+    ) -> Response {
+        let is_grpc = is_grpc(request.headers());
+        let share = self.bodies.count(&mut request);
+        let answer = match self.places.clone().map(Semaphore::try_acquire_owned).transpose() {
+            Err(_) => Err(Failure::new(Code::Overloaded, "this node serves as many requests as it may")),
+            Ok(_place) if is_grpc && is_stream(request.uri().path()) => Ok(handle(request).await),
+            // Boxed, so that the future of a plain write stays small.
+            Ok(place) if may_be_long(&request) || connection.space.available_permits() == 0 => {
+                Box::pin(deliver(&self, connection, request, handle, place)).await
+            }
+            Ok(place) => {
+                let mut response = handle(request).await;
+                whole(response.body_mut()).await.and_then(|(bytes, trailers)| {
+                    let space = self.space_now(&connection, bytes.len()).ok_or_else(|| dropped(response.status()))?;
+                    *response.body_mut() =
+                        Body::new(Outgoing { bytes, trailers, hold: Hold::new(connection, place, space) });
+                    Ok(response)
+                })
+            }
+        };
+        match BodyShare::check(share.as_deref()).and(answer) {
+            Ok(response) => response,
+            Err(failure) if is_grpc => status::of(failure).into_http(),
+            Err(failure) => failure.into_response(),
         }
-        Some((Arc::clone(connection), self.places.clone()?.try_acquire_owned().ok()?))
     }
 
     fn units_of(&self, connection: &ClientOutbox, bytes: usize) -> u32 {
@@ -231,97 +261,28 @@ async fn with_whole_body(request: Request, settings: &Settings) -> Result<Again,
 }
 
 /// Middleware that applies a lane's limits to requests and responses.
-pub(crate) async fn bounded(Shared(lane): Shared<Lane>, request: Request, next: Next) -> Response {
-    serve(&lane, request, next).await
+pub(crate) async fn bounded(Shared(lane): Shared<Arc<Lane>>, request: Request, next: Next) -> Response {
+    let connection = request.extensions().get::<Arc<ClientOutbox>>().cloned();
+    let connection = connection.unwrap_or_else(|| Arc::new(ClientOutbox::new(&lane.settings)));
+    lane.serve(connection, request, move |request| Box::pin(next.clone().run(request))).await
 }
 
-/// Applies a lane's limits to one service.
-#[derive(Clone, Debug)]
-pub(crate) struct Bounded<S> {
-    pub(crate) lane: Lane,
-    pub(crate) service: S,
-}
-
-impl<S: Routes> Service<Request> for Bounded<S> {
-    type Response = Response;
-    type Error = Infallible;
-    type Future = Pin<Box<dyn Future<Output = Result<Response, Infallible>> + Send>>;
-
-    fn poll_ready(&mut self, context: &mut Context<'_>) -> Poll<Result<(), Infallible>> {
-        self.service.poll_ready(context)
-    }
-
-    fn call(&mut self, request: Request) -> Self::Future {
-        let lane = self.lane.clone();
-        let Some((connection, place)) = lane.admit_write(&request) else {
-            let service = self.service.clone();
-            return Box::pin(async move { Ok(serve(&lane, request, service).await) });
-        };
-        // This call never waits for budget and is never repeated, so its future is small.
-        let (request, share) = lane.bodies.count(request);
-        let answer = self.service.call(request);
-        Box::pin(async move {
-            let (head, body) = answer.await.into_response().into_parts();
-            let body = whole(body).await.and_then(|(bytes, trailers)| {
-                BodyShare::check(share.as_deref())?;
-                let space = lane.space_now(&connection, bytes.len()).ok_or_else(lost)?;
-                Ok(Body::new(Outgoing { bytes, trailers, hold: Hold::new(connection, Some(place), space) }))
-            });
-            Ok(body.map_or_else(|failure| status::of(failure).into_http(), |body| Response::from_parts(head, body)))
-        })
-    }
-}
-
-/// A service that handles admitted requests.
-pub(crate) trait Routes:
-    Service<Request, Response: IntoResponse, Error = Infallible, Future: Send> + Clone + Send + 'static
-{
-}
-
-impl<S> Routes for S where
-    S: Service<Request, Response: IntoResponse, Error = Infallible, Future: Send> + Clone + Send + 'static
-{
-}
-
-async fn serve(lane: &Lane, request: Request, routes: impl Routes) -> Response {
-    let is_grpc = is_grpc(request.headers());
-    let streams = is_grpc && is_stream(request.uri().path());
-    let (request, share) = lane.bodies.count(request);
-    let answer = async {
-        let full = |_| Failure::new(Code::Overloaded, "this node serves as many requests as it may");
-        let places = lane.places.clone();
-        let place = places.map(Semaphore::try_acquire_owned).transpose().map_err(full)?;
-        if streams { Ok(run(routes, request).await) } else { deliver(lane, request, routes, place).await }
-    };
-    let answer = answer.await;
-    match BodyShare::check(share.as_deref()).and(answer) {
-        Ok(response) => response,
-        Err(failure) if is_grpc => status::of(failure).into_http(),
-        Err(failure) => failure.into_response(),
-    }
-}
-
+/// Serves a request that may have to wait: for a turn, or for space.
 async fn deliver(
     lane: &Lane,
+    connection: Arc<ClientOutbox>,
     request: Request,
-    routes: impl Routes,
+    mut handle: impl FnMut(Request) -> Handling,
     place: Option<OwnedSemaphorePermit>,
 ) -> Result<Response, Failure> {
     let settings = &lane.settings;
-    let connection = request.extensions().get::<Arc<ClientOutbox>>().cloned();
-    let connection = connection.unwrap_or_else(|| Arc::new(ClientOutbox::new(settings)));
     let until = Instant::now() + settings.request_timeout;
     let (mut request, mut again) = repeatable(request, settings).await?;
     // HTTP/2 keeps an unread body in memory, where nothing counts it. So it is read before its request waits.
-    let may_wait = may_be_long(&request) || connection.space.available_permits() == 0;
-    if may_wait
-        && request.version() == Version::HTTP_2
-        && !request.body().is_end_stream()
-        && !is_read(request.uri().path())
-    {
-        request = with_whole_body(request, settings).await?.request();
+    if request.version() == Version::HTTP_2 && !request.body().is_end_stream() && !is_read(request.uri().path()) {
+        request = Box::pin(with_whole_body(request, settings)).await?.request();
     }
-    let turn =
+    let mut turn =
         if may_be_long(&request) { timeout_at(until, connection.turn()).await.map_err(|_| full())? } else { None };
     if connection.space.available_permits() == 0 {
         // Wait for budget first: the response would have to wait anyway.
@@ -329,10 +290,10 @@ async fn deliver(
     }
     let (mut space, mut covered) = (None, SHORT_BYTES);
     loop {
-        let (mut head, body) = ask(routes.clone(), request, turn.clone()).await?.into_parts();
+        let (mut head, mut body) = InTurn { handling: Some(handle(request)), turn: &mut turn }.await.into_parts();
         let reported = head.extensions.remove::<Again>();
         again = again.or(reported);
-        let (bytes, trailers) = whole(body).await?;
+        let (bytes, trailers) = whole(&mut body).await?;
         if turn.is_some() {
             connection.has_read(bytes.len());
         }
@@ -345,7 +306,7 @@ async fn deliver(
                     covered = bytes.len();
                     drop(bytes);
                     let Some(again) = &again else {
-                        return Err(if head.status.is_client_error() { full() } else { lost() });
+                        return Err(dropped(head.status));
                     };
                     space = timeout_at(until, lane.space(&connection, covered)).await.map_err(|_| full())?;
                     request = again.request();
@@ -359,7 +320,7 @@ async fn deliver(
 }
 
 /// The bytes of an answer, and its trailers. Answers come in one piece, which is not copied.
-async fn whole(mut body: Body) -> Result<(Bytes, Option<HeaderMap>), Failure> {
+async fn whole(body: &mut Body) -> Result<(Bytes, Option<HeaderMap>), Failure> {
     let (mut bytes, mut trailers) = (Bytes::new(), None);
     while let Some(frame) = body.frame().await {
         match frame.map_err(|error| Failure::new(Code::Internal, error.to_string()))?.into_data() {
@@ -377,23 +338,36 @@ fn may_be_long(request: &Request) -> bool {
     matches!(*request.method(), Method::GET | Method::HEAD) || is_read(path) || path == BATCH
 }
 
-/// Calls the routes. With a turn, the call runs to completion and holds the turn even if the client has left.
-async fn ask(
-    routes: impl Routes,
-    request: Request,
-    turn: Option<Arc<OwnedSemaphorePermit>>,
-) -> Result<Response, Failure> {
-    let Some(turn) = turn else { return Ok(run(routes, request).await) };
-    let asked = tokio::spawn(async move {
-        let response = run(routes, request).await;
-        drop(turn);
-        response
-    });
-    asked.await.map_err(|error| Failure::new(Code::Internal, error.to_string()))
+/// Awaits a handler. If it has a turn and its client leaves, it goes on in a task of its own and keeps the turn.
+struct InTurn<'a> {
+    /// `None` once it has answered.
+    handling: Option<Handling>,
+    turn: &'a mut Option<OwnedSemaphorePermit>,
 }
 
-async fn run(mut routes: impl Routes, request: Request) -> Response {
-    routes.call(request).await.into_response()
+impl Future for InTurn<'_> {
+    type Output = Response;
+
+    fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Response> {
+        let mut handling = self.handling.take().expect("a future is not polled after its end");
+        let polled = handling.as_mut().poll(context);
+        self.handling = polled.is_pending().then_some(handling);
+        polled
+    }
+}
+
+impl Drop for InTurn<'_> {
+    fn drop(&mut self) {
+        if let Some(handling) = self.handling.take()
+            && let Some(turn) = self.turn.take()
+            && let Ok(runtime) = Handle::try_current()
+        {
+            runtime.spawn(async move {
+                handling.await;
+                drop(turn);
+            });
+        }
+    }
 }
 
 fn full() -> Failure {
@@ -401,7 +375,10 @@ fn full() -> Failure {
 }
 
 /// The error for a write whose response was dropped for lack of budget. The write is not repeated.
-fn lost() -> Failure {
+fn dropped(status: StatusCode) -> Failure {
+    if status.is_client_error() {
+        return full();
+    }
     let message = "it may have been done: its answer was dropped, since earlier ones wait to be taken by their clients";
     Failure::new(Code::OutcomeUnknown, message)
 }
@@ -450,7 +427,10 @@ impl AsRef<[u8]> for Piece {
 
 impl Drop for Piece {
     fn drop(&mut self) {
-        self.hold.connection.leaving().taken_at.insert(self.hold.number, Instant::now());
+        // After the last piece the response is forgotten anyway.
+        if Arc::strong_count(&self.hold) > 1 {
+            self.hold.connection.leaving().taken_at.insert(self.hold.number, Instant::now());
+        }
     }
 }
 

@@ -7,20 +7,23 @@
 //! Invariants: a short body never waits. One that has waited too long, or kept the pass too long without ending, breaks
 //! off, so its request has no effect.
 
+use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicBool, AtomicUsize};
+use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
 use axum::body::{Body, Bytes, HttpBody};
 use axum::extract::Request;
-use futures_lite::stream::{StreamExt, unfold};
-use http_body_util::{BodyExt, StreamBody};
+use futures_lite::stream::{StreamExt, iter, unfold};
+use http_body_util::{BodyExt, BodyStream, StreamBody};
 use hyper::body::Frame;
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, sleep_until, timeout_at};
 
 use crate::errors::{Code, Failure};
+use crate::request_head::is_grpc;
 use crate::settings::Settings;
 
 /// The number of requests bounds the bodies up to this size.
@@ -75,9 +78,11 @@ impl Bodies {
     }
 
     /// Counts the body of `request` while it is read. The caller keeps the share until it has the answer.
-    pub(crate) fn count(self: &Arc<Self>, request: Request) -> (Request, Option<Arc<BodyShare>>) {
-        if request.body().size_hint().upper().is_some_and(|bytes| bytes <= SHORT_BYTES as u64) {
-            return (request, None);
+    pub(crate) fn count(self: &Arc<Self>, request: &mut Request) -> Option<Arc<BodyShare>> {
+        if request.body().size_hint().upper().is_some_and(|bytes| bytes <= SHORT_BYTES as u64)
+            || is_grpc(request.headers()) && has_arrived_short(request.body_mut())
+        {
+            return None;
         }
         let share = Arc::new(BodyShare {
             all: Arc::clone(self),
@@ -89,9 +94,25 @@ impl Bodies {
         });
         let next =
             async |(mut body, share): (Body, Arc<BodyShare>)| Some((share.next(&mut body).await?, (body, share)));
-        let counted = |body| Body::new(StreamBody::new(unfold((body, Arc::clone(&share)), next).fuse()));
-        (request.map(counted), Some(share))
+        let body = std::mem::take(request.body_mut());
+        *request.body_mut() = Body::new(StreamBody::new(unfold((body, Arc::clone(&share)), next).fuse()));
+        Some(share)
     }
+}
+
+/// Whether all of a body has arrived, and is short. gRPC declares no length, so this looks at the first frame and puts it back.
+fn has_arrived_short(body: &mut Body) -> bool {
+    // No waker is needed, because the handler polls again.
+    let Poll::Ready(first) = Pin::new(&mut *body).poll_frame(&mut Context::from_waker(Waker::noop())) else {
+        return false;
+    };
+    let data = first.as_ref().and_then(|frame| frame.as_ref().ok()?.data_ref());
+    if let Some(data) = data.filter(|data| data.len() <= SHORT_BYTES && body.is_end_stream()) {
+        *body = Body::from(data.clone());
+        return true;
+    }
+    *body = Body::new(StreamBody::new(iter(first).chain(BodyStream::new(std::mem::take(body)))));
+    false
 }
 
 impl BodyShare {
@@ -177,13 +198,19 @@ mod tests {
         Bodies::new(&Settings { bodies_bytes_max: pieces * PIECE_BYTES, body_timeout, ..Settings::default() })
     }
 
+    fn counted(bodies: &Arc<Bodies>, mut request: Request) -> (Request, Option<Arc<BodyShare>>) {
+        let share = bodies.count(&mut request);
+        (request, share)
+    }
+
     /// Reads a body whose pieces arrive in turns with those of others. Returns its share if it was read whole.
     async fn read(bodies: Arc<Bodies>, pieces: usize) -> Option<Arc<BodyShare>> {
         let piece = async |_| {
             yield_now().await;
             Ok::<_, Infallible>(vec![0_u8; PIECE_BYTES])
         };
-        let (request, share) = bodies.count(Request::new(Body::from_stream(tokio_stream::iter(0..pieces).then(piece))));
+        let (request, share) =
+            counted(&bodies, Request::new(Body::from_stream(tokio_stream::iter(0..pieces).then(piece))));
         let is_whole = request.into_body().collect().await.is_ok();
         assert_eq!(BodyShare::check(share.as_deref()).is_ok(), is_whole);
         share.filter(|_| is_whole)
@@ -203,12 +230,25 @@ mod tests {
     }
 
     #[test]
+    fn a_look_at_the_first_frame_loses_no_byte() {
+        run(async {
+            let in_pieces = Body::from_stream(iter([1, 2]).map(|bytes| Ok::<_, Infallible>(vec![7; bytes])));
+            for (mut body, bytes, is_short) in
+                [(vec![7; 3].into(), 3, true), (vec![7; 5_000].into(), 5_000, false), (in_pieces, 3, false)]
+            {
+                assert_eq!(has_arrived_short(&mut body), is_short);
+                assert_eq!(body.collect().await.unwrap().to_bytes(), vec![7; bytes]);
+            }
+        });
+    }
+
+    #[test]
     fn a_body_that_stalls_gives_the_pass_back() {
         run(async {
             let bodies = bodies(1, Duration::from_millis(20));
             let stalled =
                 tokio_stream::once(Ok::<_, Infallible>(vec![0_u8; 2 * PIECE_BYTES])).chain(tokio_stream::pending());
-            let (request, share) = bodies.count(Request::new(Body::from_stream(stalled)));
+            let (request, share) = counted(&bodies, Request::new(Body::from_stream(stalled)));
             assert!(request.into_body().collect().await.is_err() && bodies.pass.available_permits() == 0);
             drop(share);
             assert_eq!(bodies.pass.available_permits(), 1);
@@ -220,12 +260,12 @@ mod tests {
         run(async {
             let bodies = bodies(2, Duration::from_millis(20));
             let read = async |pieces: usize| {
-                let (request, share) = bodies.count(Request::new(Body::from(vec![0; pieces * PIECE_BYTES])));
+                let (request, share) = counted(&bodies, Request::new(Body::from(vec![0; pieces * PIECE_BYTES])));
                 request.into_body().collect().await.ok().and(share)
             };
             let (within, beyond) = (read(2).await, read(100).await);
             assert!(within.is_some() && beyond.is_some() && read(1).await.is_none());
-            let short = bodies.count(Request::new(Body::from(vec![0; SHORT_BYTES]))).0;
+            let short = counted(&bodies, Request::new(Body::from(vec![0; SHORT_BYTES]))).0;
             assert!(short.into_body().collect().await.is_ok());
             drop(within);
             assert!(read(2).await.is_some() && read(3).await.is_none());

@@ -103,11 +103,14 @@ impl Leftovers {
         Some(Self { body, until: Instant::now() + settings.body_timeout, bytes_max, asks_first })
     }
 
-    /// Reads the rest, when the answer is ready.
+    /// Whether the client has more to send.
+    pub(crate) fn are_expected(&self) -> bool {
+        let part = self.body.part();
+        !part.is_over && !part.body.is_end_stream() && (!self.asks_first || part.is_begun)
+    }
+
+    /// Reads the rest, when the answer is ready. After a timeout the response is still sent.
     pub(crate) async fn read(self) {
-        if !self.asks_first || self.body.part().is_begun {
-            // After a timeout the response is still sent.
-            let _ = timeout_at(self.until, self.body.throw_away(self.bytes_max)).await;
-        }
+        let _ = timeout_at(self.until, self.body.throw_away(self.bytes_max)).await;
     }
 }

@@ -29,7 +29,8 @@ const OF_ONE_ADDRESS: &str = "connections are closed, because half of http_conne
 /// The places of all listeners of a gateway.
 pub(crate) struct ConnectionPlaces {
     max: usize,
-    permits: Arc<Semaphore>,
+    /// One for each free place.
+    pub(crate) permits: Arc<Semaphore>,
     started: Instant,
     holders: Mutex<PlaceHolders>,
 }

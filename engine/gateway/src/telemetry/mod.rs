@@ -1,6 +1,6 @@
 //! Tracing: sends spans for requests and for changes of role, leader and term to a collector, by OTLP over gRPC.
 //!
-//! Without [`Telemetry`] in the settings there is no layer and no thread.
+//! Without [`Telemetry`] in the settings there is no span and no thread.
 //!
 //! ```text
 //!   request ── request.rs: from its head to the end of the answer ──────────────┐
@@ -16,7 +16,6 @@ mod request;
 
 use std::time::Duration;
 
-use axum::{Router, middleware};
 use opentelemetry::trace::{Span, SpanKind, TraceId, Tracer, TracerProvider};
 use opentelemetry::{Context, KeyValue};
 use opentelemetry_sdk::Resource;
@@ -29,6 +28,7 @@ use tokio::time::sleep;
 use tracing::debug;
 
 use self::exporter::Exporter;
+pub(crate) use self::request::TracedRequest;
 use crate::settings::{ReplicaChange, Sources, Telemetry};
 
 /// Polling interval for replica state changes.
@@ -73,11 +73,6 @@ impl Spans {
         let provider = SdkTracerProvider::builder().with_span_processor(processor).with_sampler(sampling);
         let provider = provider.with_resource(resource).build();
         Self { node, tracer: provider.tracer("ringraft"), provider }
-    }
-
-    /// Traces the requests of all these routes.
-    pub(crate) fn layer(&self, routes: Router) -> Router {
-        routes.layer(middleware::from_fn_with_state(self.clone(), request::trace))
     }
 
     /// Creates a span for each replica state change, until the future is dropped.
@@ -153,4 +148,4 @@ impl ShouldSample for Sampling {
 }
 
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;

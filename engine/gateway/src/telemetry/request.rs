@@ -11,9 +11,8 @@ use std::pin::Pin;
 use std::task::{self, Poll, ready};
 
 use axum::body::{Body, Bytes, HttpBody};
-use axum::extract::{MatchedPath, Request, State};
+use axum::extract::Request;
 use axum::http::{HeaderMap, HeaderName, Method};
-use axum::middleware::Next;
 use axum::response::Response;
 use hyper::body::{Frame, SizeHint};
 use opentelemetry::propagation::{Extractor, TextMapPropagator};
@@ -24,7 +23,6 @@ use opentelemetry_sdk::trace::Span;
 use tonic::Code;
 
 use super::{Spans, number};
-use crate::auth::origin::Secured;
 use crate::request_head::is_grpc;
 
 /// The suffix of a gRPC service's route.
@@ -47,40 +45,41 @@ static METHODS: [Method; 9] = [
     Method::PATCH,
 ];
 
-/// Makes a span of a request.
-pub(super) async fn trace(State(spans): State<Spans>, request: Request, next: Next) -> Response {
-    let mut call = TracedRequest::begin(&spans, &request);
-    let response = next.run(request).await;
-    if !call.span.is_recording() {
-        return response;
-    }
-    call.answered(&response);
-    response.map(|body| Body::new(TracedBody { body, call }))
-}
-
 /// A request in flight. Its span ends with the response, or when the client stops waiting.
 #[derive(Debug)]
-struct TracedRequest {
+pub(crate) struct TracedRequest {
     span: Span,
     is_grpc: bool,
 }
 
 impl TracedRequest {
-    fn begin(spans: &Spans, request: &Request) -> Self {
+    /// Begins the span of a request, if it is sampled.
+    pub(crate) fn begin(
+        spans: &Spans,
+        request: &Request,
+        route: Option<&str>,
+        scheme: &'static str,
+    ) -> Option<Box<Self>> {
         let parent = TraceContextPropagator::new().extract_with_context(&Context::new(), &Headers(request.headers()));
-        let route = request.extensions().get::<MatchedPath>().map(MatchedPath::as_str);
         let service = route.filter(|_| is_grpc(request.headers())).and_then(|route| route.strip_suffix(GRPC_ROUTE_END));
         // Decide on sampling first, and only name spans that are recorded.
         let builder = spans.tracer.span_builder("").with_kind(SpanKind::Server);
         let mut span = spans.tracer.build_with_context(builder, &parent);
-        if span.is_recording() {
-            span.set_attribute(KeyValue::new("raft.node", number(spans.node)));
-            match service {
-                Some(service) => name_grpc(&mut span, service.trim_start_matches('/'), request.uri().path()),
-                None => name_http(&mut span, request, route),
-            }
+        if !span.is_recording() {
+            return None;
         }
-        Self { span, is_grpc: service.is_some() }
+        span.set_attribute(KeyValue::new("raft.node", number(spans.node)));
+        match service {
+            Some(service) => name_grpc(&mut span, service.trim_start_matches('/'), request.uri().path()),
+            None => name_http(&mut span, request, route, scheme),
+        }
+        Some(Box::new(Self { span, is_grpc: service.is_some() }))
+    }
+
+    /// Lets the span end with the body of this response.
+    pub(crate) fn end_with(mut self, response: Response) -> Response {
+        self.answered(&response);
+        response.map(|body| Body::new(TracedBody { body, call: self }))
     }
 
     /// Records the status from the response head.
@@ -111,13 +110,12 @@ impl TracedRequest {
     }
 }
 
-fn name_http(span: &mut Span, request: &Request, route: Option<&str>) {
+fn name_http(span: &mut Span, request: &Request, route: Option<&str>, scheme: &'static str) {
     // A client can send any text as the method.
     let known = METHODS.iter().find(|known| *known == request.method());
     let name = known.map_or("HTTP", Method::as_str);
     span.update_name(route.map_or_else(|| name.to_owned(), |route| format!("{name} {route}")));
     span.set_attribute(KeyValue::new("http.request.method", known.map_or("_OTHER", Method::as_str)));
-    let scheme = if request.extensions().get::<Secured>().is_some() { "https" } else { "http" };
     span.set_attribute(KeyValue::new("url.scheme", scheme));
     if let Some(route) = route {
         span.set_attribute(KeyValue::new("http.route", route.to_owned()));

@@ -4,6 +4,7 @@ use std::net::TcpListener;
 use std::sync::{Arc, Mutex};
 use std::time::{Instant, SystemTime};
 
+use axum::Router;
 use axum::body::{Body, Bytes};
 use axum::extract::Request;
 use axum::http::{HeaderMap, HeaderValue, StatusCode};
@@ -18,14 +19,16 @@ use opentelemetry_sdk::error::OTelSdkResult;
 use opentelemetry_sdk::trace::{SamplingDecision, SimpleSpanProcessor, SpanData, SpanExporter};
 
 use super::*;
-use crate::auth::origin::Secured;
+use crate::auth::callers::RequestSource;
+use crate::fake::guards;
+use crate::settings::Settings;
 
 const TRACE: &str = "0af7651916cd43dd8448eb211c80319c";
 const PARENT: &str = "b7ad6b7169203331";
 
 /// An in-memory span exporter.
 #[derive(Clone, Debug, Default)]
-struct Memory {
+pub(crate) struct Memory {
     spans: Arc<Mutex<Vec<SpanData>>>,
     resource: Arc<Mutex<Option<Resource>>>,
 }
@@ -42,7 +45,7 @@ impl SpanExporter for Memory {
 }
 
 impl Memory {
-    fn take(&self) -> Vec<SpanData> {
+    pub(crate) fn take(&self) -> Vec<SpanData> {
         self.spans.lock().unwrap().drain(..).collect()
     }
 }
@@ -51,7 +54,7 @@ fn telemetry(sample_ratio: f64) -> Telemetry {
     Telemetry { endpoint: String::from("localhost:4317"), service_name: String::from("store"), sample_ratio }
 }
 
-fn spans(sample_ratio: f64) -> (Spans, Memory) {
+pub(crate) fn spans(sample_ratio: f64) -> (Spans, Memory) {
     let memory = Memory::default();
     (Spans::through(7, &telemetry(sample_ratio), SimpleSpanProcessor::new(memory.clone())), memory)
 }
@@ -80,7 +83,7 @@ fn routes(spans: &Spans) -> Router {
         .route("/kv/{*key}", get(async || "value").put(async || StatusCode::SERVICE_UNAVAILABLE))
         .route("/kv.v1.KVService/{*method}", post(grpc))
         .route("/admin.v1.AdminService/{*method}", post(refused));
-    spans.layer(crate::http::finish(routes))
+    guards(&Settings::default(), Some(spans.clone())).before(routes)
 }
 
 async fn ask(routes: &Router, method: &str, path: &str, headers: &[(&str, &str)]) -> Response {
@@ -127,7 +130,10 @@ async fn names_come_from_routes_and_never_from_keys() {
 async fn the_scheme_is_that_of_the_connection() {
     let (spans, memory) = spans(1.0);
     let plain = || Request::builder().uri("/kv/a");
-    for (request, scheme) in [(plain(), "http"), (plain().extension(Secured), "https")] {
+    for (request, scheme) in [
+        (plain(), "http"),
+        (plain().extension(Arc::new(RequestSource { scheme: "https", ..RequestSource::default() })), "https"),
+    ] {
         drop(TowerToHyperService::new(routes(&spans)).call(request.body(Body::empty()).unwrap()).await.unwrap());
         assert_eq!(attribute(&memory.take()[0], "url.scheme"), scheme);
     }

@@ -5,6 +5,7 @@
 use std::net::{SocketAddr, ToSocketAddrs};
 use std::num::NonZero;
 use std::os::fd::AsRawFd;
+use std::panic::AssertUnwindSafe;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
@@ -30,8 +31,6 @@ const BODY_TIMEOUT_MAX: Duration = Duration::from_secs(10);
 const LOOKUP_PATIENCE: Duration = Duration::from_millis(250);
 /// All threads of the gateway share one client of the cluster, whose single task cannot keep more of them busy.
 const THREADS_MAX: usize = 8;
-/// The most connections that a shard has handed over and the gateway has not taken. Further ones wait in the shard.
-const HANDED_MAX: usize = 16;
 /// Few connections do not lower the limit of watches below this.
 const GATEWAY_WATCHES_MIN: u32 = 256;
 
@@ -48,12 +47,11 @@ pub(crate) fn serve(config: &ValidNodeConfig, tls: &Tls, observer: &mut Observer
     let metrics = observer.clone();
     let record = Box::new(move |protocol, end, time| metrics.record(protocol, end, time));
     let node = OwnNode { address: config.address(config.node(), 0), record: Some(record) };
-    let from_shard = config.shares_port().then(|| {
-        let (sender, receiver) = tokio::sync::mpsc::channel(HANDED_MAX);
-        observer.to_gateway = Some(Arc::new(move |stream| sender.try_send(stream).is_ok()));
-        receiver
-    });
-    let running = launch(Launch { settings, sources, threads, watches_max, stopping, node, from_shard })?;
+    let shares_port = config.shares_port();
+    let running = launch(Launch { settings, sources, threads, watches_max, stopping, node, shares_port })?;
+    if let Some(port) = running.shared_port().map(AssertUnwindSafe) {
+        observer.to_gateway = Some(Arc::new(move |stream| port.offer(stream)));
+    }
     let addresses = running.addresses();
     let Addresses { http, grpc, metrics, pprof } = addresses;
     tracing::info!(?http, ?grpc, ?metrics, ?pprof, threads, "the gateway listens");

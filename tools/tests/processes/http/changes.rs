@@ -60,6 +60,9 @@ impl Events {
         write!(stream, "GET {path} HTTP/1.1\r\nHost: {address}\r\n{headers}\r\n").expect("a request");
         let mut events = Self(BufReader::new(stream));
         assert_eq!(events.line(), "HTTP/1.1 200 OK");
+        let headers: Vec<String> =
+            std::iter::repeat_with(|| events.line()).take_while(|line| !line.is_empty()).collect();
+        assert!(headers.iter().any(|line| line == "x-accel-buffering: no"), "nginx would hold the events back");
         events
     }
 

@@ -1,0 +1,225 @@
+//! Chooses the connection for a request, as the usual clients of each protocol do.
+//!
+//! In a pool or a cluster, a request that no connection takes is *parked*, and sent as soon as one does.
+//! Invariants: a request is redirected at most [`REDIRECTS_MAX`] times; no new one is parked beyond [`PARKED_BYTES_MAX`].
+
+use std::collections::VecDeque;
+use std::collections::vec_deque::Drain;
+use std::net::SocketAddr;
+use std::time::{Duration, Instant};
+
+use ringraft_net::slots;
+
+use super::{Awaited, Pipeline, PipelinedTarget, SentRequest, Wire};
+use crate::clock::Clock;
+use crate::targets::operation::ErrorKind;
+use crate::targets::slot_map::SlotMap;
+use crate::targets::{Busy, Completion};
+
+const REDIRECTS_MAX: u8 = 16;
+/// From its second redirect on, a request waits this long for the nodes to agree.
+const REDIRECT_PAUSE: Duration = Duration::from_millis(10);
+const PARKED_BYTES_MAX: usize = 16 << 20;
+/// One in so many requests takes the connection that has been idle longest, so that no server closes it as unused.
+const OLDEST_EVERY: usize = 16;
+
+/// How a target chooses its links.
+#[derive(Default)]
+pub(super) struct Routing {
+    rule: RoutingRule,
+    /// Oldest first.
+    parked: VecDeque<ParkedRequest>,
+    parked_bytes: usize,
+    /// A request fails when it has been parked so long.
+    timeout: Option<Duration>,
+}
+
+#[derive(Default)]
+enum RoutingRule {
+    /// Each client keeps to one link, and shares it with others.
+    #[default]
+    ByTag,
+    /// A link has one request at a time.
+    Pool {
+        /// The link that was used last is at the back.
+        idle: VecDeque<usize>,
+        requests: usize,
+        /// The pool began with so many links. Further ones go to their addresses, round robin.
+        first_links: usize,
+        links_max: usize,
+    },
+    /// Like `ByTag`, among the links to the master of the key's slot.
+    BySlot { map: SlotMap, links_of_master: Vec<Vec<usize>> },
+}
+
+struct ParkedRequest {
+    request: SentRequest,
+    bytes: Vec<u8>,
+    slot: u16,
+    due: Instant,
+}
+
+impl RoutingRule {
+    /// A link that takes a request now.
+    fn choose(&mut self, links: &[Pipeline], tag: u64, slot: impl FnOnce() -> u16) -> Option<usize> {
+        let client = tag as u32 as usize;
+        match self {
+            Self::ByTag => Some(client % links.len()).filter(|number| links[*number].takes_more()),
+            Self::Pool { idle, requests, .. } => {
+                *requests += 1;
+                let take = || if requests.is_multiple_of(OLDEST_EVERY) { idle.pop_front() } else { idle.pop_back() };
+                std::iter::from_fn(take).find(|number| links[*number].takes_more())
+            }
+            Self::BySlot { map, links_of_master } => {
+                let own = links_of_master.get(if map.masters.len() == 1 { 0 } else { map.master_of(slot()) })?;
+                let number = own[client % own.len()];
+                if links[number].mending {
+                    map.refresh();
+                }
+                links[number].takes_more().then_some(number)
+            }
+        }
+    }
+}
+
+impl Routing {
+    /// Whether a reply may send a request elsewhere.
+    pub(super) fn needs_copies(&self) -> bool {
+        matches!(self.rule, RoutingRule::BySlot { .. })
+    }
+
+    /// Notes that a new or broken link works.
+    pub(super) fn connected(&mut self, link: usize) {
+        if let RoutingRule::Pool { idle, .. } = &mut self.rule
+            && !idle.contains(&link)
+        {
+            idle.push_back(link);
+        }
+    }
+
+    /// Notes the reply to a request. Returns whether the request will be sent again.
+    #[inline]
+    pub(super) fn answered(&mut self, link: usize, request: SentRequest, copy: Drain<'_, u8>, reply: &[u8]) -> bool {
+        match &mut self.rule {
+            RoutingRule::Pool { idle, .. } => idle.push_back(link),
+            RoutingRule::BySlot { map, .. } if request.copy_bytes > 0 && request.redirects < REDIRECTS_MAX => {
+                let Some(slot) = map.follow(reply) else { return false };
+                let due = Instant::now() + if request.redirects == 0 { Duration::ZERO } else { REDIRECT_PAUSE };
+                let request = SentRequest { redirects: request.redirects + 1, ..request };
+                self.park(ParkedRequest { request, bytes: copy.collect(), slot, due });
+                return true;
+            }
+            RoutingRule::ByTag | RoutingRule::BySlot { .. } => {}
+        }
+        false
+    }
+
+    fn park(&mut self, parked: ParkedRequest) {
+        self.parked_bytes += parked.bytes.len();
+        self.parked.push_back(parked);
+    }
+
+    /// Shortens a wait for replies while requests are parked.
+    pub(super) fn shortened(&self, timeout: Duration) -> Duration {
+        if self.parked.is_empty() { timeout } else { timeout.min(REDIRECT_PAUSE) }
+    }
+
+    /// The addresses of the links that should be added to `links`, of which so many are `connecting`.
+    fn missing_links(&mut self, links: &[Pipeline], connecting: usize) -> Vec<SocketAddr> {
+        let mut missing = Vec::new();
+        match &mut self.rule {
+            RoutingRule::ByTag => {}
+            RoutingRule::Pool { first_links, links_max, .. } => {
+                let wanted = (links.len() + self.parked.len().saturating_sub(connecting)).min(*links_max);
+                missing.extend((links.len()..wanted).map(|number| links[number % *first_links].address));
+            }
+            RoutingRule::BySlot { map, links_of_master } => {
+                map.poll();
+                for address in &map.masters[links_of_master.len()..] {
+                    let count = links_of_master[0].len();
+                    links_of_master.push((links.len() + missing.len()..).take(count).collect());
+                    missing.extend(std::iter::repeat_n(*address, count));
+                }
+            }
+        }
+        missing
+    }
+}
+
+impl<W: Wire> PipelinedTarget<W> {
+    /// Sends each request on an idle connection. If there is none, it opens another, up to `links_max`.
+    pub(crate) fn into_pool(mut self, links_max: usize) -> Self {
+        let first_links = self.links.len();
+        self.routing.rule =
+            RoutingRule::Pool { idle: (0..first_links).rev().collect(), requests: 0, first_links, links_max };
+        self
+    }
+
+    /// Lets parked requests fail after `timeout`, so that none is sent when nobody awaits it any more.
+    pub(crate) fn with_timeout(mut self, timeout: Duration) -> Self {
+        self.routing.timeout = Some(timeout);
+        self
+    }
+
+    /// Sends each request to the master of its slot. The links must go round robin over the masters of `map`.
+    pub(in crate::targets) fn route_by(&mut self, map: SlotMap) {
+        let masters = map.masters.len();
+        let links_of_master = (0..masters).map(|first| (first..self.links.len()).step_by(masters).collect()).collect();
+        self.routing.rule = RoutingRule::BySlot { map, links_of_master };
+    }
+
+    /// Lets `encode` append a request for `key` to a link, or parks it.
+    pub(super) fn queue(
+        &mut self,
+        key: &[u8],
+        tag: u64,
+        awaited: Awaited,
+        encode: impl FnOnce(&W, &mut Vec<u8>) -> Result<(), Busy>,
+    ) -> Result<(), Busy> {
+        let request = SentRequest { tag, awaited, copy_bytes: 0, redirects: 0 };
+        let Routing { rule, parked, parked_bytes, .. } = &mut self.routing;
+        let must_queue_up = matches!(rule, RoutingRule::Pool { .. }) && !parked.is_empty();
+        if !must_queue_up && let Some(number) = rule.choose(&self.links, tag, || slots::slot(key)) {
+            return self.queue_on(number, request, encode);
+        }
+        if matches!(rule, RoutingRule::ByTag) || *parked_bytes >= PARKED_BYTES_MAX {
+            return Err(Busy);
+        }
+        let mut bytes = Vec::new();
+        encode(&self.wire, &mut bytes)?;
+        self.routing.park(ParkedRequest { request, bytes, slot: slots::slot(key), due: Instant::now() });
+        Ok(())
+    }
+
+    /// Sends the parked requests that a link takes, and adds the links that the others need.
+    pub(super) fn send_parked(&mut self, completions: &mut Vec<Completion>) {
+        let now = Instant::now();
+        for _ in 0..self.routing.parked.len() {
+            if matches!(&self.routing.rule, RoutingRule::Pool { idle, .. } if !idle.iter().any(|link| self.links[*link].takes_more()))
+            {
+                break;
+            }
+            let Some(parked) = self.routing.parked.pop_front() else { break };
+            self.routing.parked_bytes -= parked.bytes.len();
+            if self.routing.timeout.is_some_and(|timeout| now.saturating_duration_since(parked.due) > timeout) {
+                let result = Err(ErrorKind::Timeout);
+                completions.push(Completion { tag: parked.request.tag, at_ns: self.clock.now(), result, entry: None });
+            } else if parked.due > now || self.send_one(&parked).is_err() {
+                self.routing.park(parked);
+            }
+        }
+        let connecting = self.broken.iter().filter(|link| !self.links[**link].has_failed).count();
+        for address in self.routing.missing_links(&self.links, connecting) {
+            self.broken.push(self.links.len());
+            self.links.push(Pipeline::new(address, None));
+        }
+    }
+
+    fn send_one(&mut self, parked: &ParkedRequest) -> Result<(), Busy> {
+        let number = self.routing.rule.choose(&self.links, parked.request.tag, || parked.slot).ok_or(Busy)?;
+        self.queue_on(number, parked.request, |_, output| {
+            output.extend_from_slice(&parked.bytes);
+            Ok(())
+        })
+    }
+}

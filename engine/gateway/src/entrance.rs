@@ -1,0 +1,148 @@
+//! The way of a request from its connection to its handler.
+//!
+//! ```text
+//!   /kv/{key}, KVService ─────────────┐
+//!                                     ├─▶ guards ─▶ limits of its lane ─▶ handler
+//!   any other path ─────▶ the router ─┘
+//! ```
+//! The router clones its layers for each request, which costs more than the handler of a put. So requests for keys skip it.
+//!
+//! Invariants:
+//! - Every request passes [`Guards::pass`]: metrics, traces, credentials, `Host` and `Origin`, and the draining of its body.
+//! - A request that is refused there takes neither a permit nor memory for its body.
+
+use std::convert::Infallible;
+use std::pin::Pin;
+use std::sync::Arc;
+
+use axum::Router;
+use axum::extract::{MatchedPath, Request, State};
+use axum::middleware::{Next, from_fn_with_state};
+use axum::response::{IntoResponse, Response};
+use tower::Service;
+
+use crate::auth::callers::{self, RequestSource};
+use crate::auth::origin;
+use crate::counting::CountedRequest;
+use crate::grpc::keys::{self, KeyCalls};
+use crate::http::{self, kv};
+use crate::limits::answers::ClientOutbox;
+use crate::limits::leftovers::Leftovers;
+use crate::settings::OwnNode;
+use crate::state::GatewayState;
+use crate::telemetry::{Spans, TracedRequest};
+
+/// The future of a response.
+pub(crate) type Answering = Pin<Box<dyn Future<Output = Result<Response, Infallible>> + Send>>;
+
+/// The steps that all requests of a gateway share.
+pub(crate) struct Guards {
+    pub(crate) state: GatewayState,
+    pub(crate) node: Arc<OwnNode>,
+    pub(crate) spans: Option<Spans>,
+}
+
+impl Guards {
+    /// Checks a request, and lets `handle` answer it. `route` is the pattern that its path has matched.
+    fn pass<F: Future<Output = Response> + Send + 'static>(
+        &self,
+        source: &RequestSource,
+        route: Option<&str>,
+        mut request: Request,
+        handle: impl FnOnce(Request) -> F,
+    ) -> Answering {
+        let settings = self.state.settings();
+        let counted = CountedRequest::of(&request, &self.node);
+        let traced = self.spans.as_ref().and_then(|spans| TracedRequest::begin(spans, &request, route, source.scheme));
+        let leftovers = Leftovers::of(&mut request, settings);
+        let refusal = callers::refusal(&request, &source.identity, &self.state)
+            .or_else(|| origin::refusal(&request, source.is_loopback, settings).map(IntoResponse::into_response));
+        let answer = match refusal {
+            Some(refusal) => Err(Box::new(refusal)),
+            None => Ok(Box::pin(handle(request))),
+        };
+        Box::pin(async move {
+            let response = match answer {
+                Ok(handled) => handled.await,
+                Err(refusal) => *refusal,
+            };
+            if let Some(leftovers) = leftovers.filter(Leftovers::are_expected) {
+                Box::pin(leftovers.read()).await;
+            }
+            if let Some(counted) = counted {
+                counted.answered(&response);
+            }
+            Ok(match traced {
+                Some(traced) => traced.end_with(response),
+                None => response,
+            })
+        })
+    }
+
+    /// Puts the guards before all routes, and before the answers for unknown routes and methods.
+    pub(crate) fn before(self: &Arc<Self>, routes: Router) -> Router {
+        http::finish(routes).layer(from_fn_with_state(Arc::clone(self), pass_routed))
+    }
+}
+
+async fn pass_routed(State(guards): State<Arc<Guards>>, request: Request, next: Next) -> Result<Response, Infallible> {
+    let source = RequestSource::of(request.extensions());
+    let route = request.extensions().get::<MatchedPath>().cloned();
+    guards.pass(&source, route.as_ref().map(MatchedPath::as_str), request, |request| next.run(request)).await
+}
+
+/// What a listener serves.
+pub(crate) struct Entrance {
+    guards: Arc<Guards>,
+    router: Router,
+    has_http_keys: bool,
+    grpc_keys: Option<Arc<KeyCalls>>,
+}
+
+impl Entrance {
+    /// Serves only these routes.
+    pub(crate) fn of_routes(guards: &Arc<Guards>, routes: Router) -> Self {
+        Self { guards: Arc::clone(guards), router: guards.before(routes), has_http_keys: false, grpc_keys: None }
+    }
+
+    /// Serves HTTP, gRPC, or both.
+    pub(crate) fn of_clients(guards: &Arc<Guards>, has_http: bool, has_grpc: bool) -> Self {
+        let state = &guards.state;
+        let routes = if has_http { http::router(state) } else { Router::new() };
+        let routes = if has_grpc { routes.merge(crate::grpc::router(state)) } else { routes };
+        let grpc_keys = has_grpc.then(|| Arc::new(KeyCalls::new(state)));
+        Self { has_http_keys: has_http, grpc_keys, ..Self::of_routes(guards, routes) }
+    }
+
+    /// Answers a request. `connection` describes the connection that it came on.
+    pub(crate) fn call(
+        &self,
+        connection: &Arc<RequestSource>,
+        outbox: &Arc<ClientOutbox>,
+        mut request: Request,
+    ) -> Answering {
+        let source = connection.with_token_of(request.headers());
+        let outbox = Arc::clone(outbox);
+        if self.has_http_keys && kv::is_direct(&request) {
+            let state = self.guards.state.clone();
+            let lane = state.clients_lane();
+            let of_handler = Arc::clone(&source);
+            let handle = move |request| kv::answer(&state, &of_handler, request);
+            return self.guards.pass(&source, Some(kv::ROUTE), request, |request| lane.serve(outbox, request, handle));
+        }
+        if let Some(calls) = self.grpc_keys.clone().filter(|_| request.uri().path().starts_with(keys::PREFIX)) {
+            let lane = Arc::clone(&calls.lane);
+            let of_handler = Arc::clone(&source);
+            let handle = move |request| calls.answer(&of_handler, request);
+            return self
+                .guards
+                .pass(&source, Some(keys::ROUTE), request, |request| lane.serve(outbox, request, handle));
+        }
+        request.extensions_mut().insert(source);
+        request.extensions_mut().insert(outbox);
+        Box::pin(self.router.clone().call(request))
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,158 @@
+//! The guards hold on every route, with and without the router.
+
+use std::sync::mpsc;
+
+use ringraft_access::Access;
+use ringraft_client::Options;
+use ringraft_client::tokio::Client;
+use ringraft_net::tls::Proven;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpStream;
+
+use super::*;
+use crate::auth::callers::ClientIdentity;
+use crate::auth::unverified::UnverifiedClient;
+use crate::fake::{Fake, OTHER, run, serve_clients, until};
+use crate::settings::{Settings, Sources};
+use crate::state::ClientNames;
+use crate::telemetry::tests::spans;
+
+/// Writes a whole request before it looks at the answer, as most clients do.
+async fn exchange(address: &str, head: &str, length: usize) -> String {
+    let mut stream = TcpStream::connect(address).await.unwrap();
+    stream.write_all(format!("{head}\r\nHost: x\r\nConnection: close\r\n").as_bytes()).await.unwrap();
+    stream.write_all(format!("Content-Length: {length}\r\n\r\n").as_bytes()).await.unwrap();
+    for piece in vec![b'v'; length].chunks(16 << 10) {
+        stream.write_all(piece).await.unwrap_or_else(|error| panic!("{head}: {error}"));
+        tokio::task::yield_now().await;
+    }
+    let mut answer = String::new();
+    stream.read_to_string(&mut answer).await.unwrap_or_else(|error| panic!("{head}: {error}"));
+    answer
+}
+
+#[test]
+fn whoever_is_answered_early_can_write_to_the_end() {
+    run(async {
+        let fake = Fake::start().await;
+        fake.script().leader = OTHER;
+        let state = fake.state(|settings| settings.body_bytes_max = 1 << 20);
+        assert!(state.view_now().await.is_some());
+        let (address, _stop) = serve_clients(&state).await;
+        let raw = "Content-Type: text/plain";
+        for (head, length, status) in [
+            (format!("PUT /kv/k HTTP/1.1\r\n{raw}"), 1 << 20, 307),
+            (format!("PUT /kv/k?x=1 HTTP/1.1\r\n{raw}"), 1 << 20, 400),
+            (format!("PUT /kv/k HTTP/1.1\r\n{raw}\r\nContent-Encoding: gzip"), 1 << 20, 415),
+            (String::from("PUT /kv/k HTTP/1.1\r\nContent-Type: image/png"), 1 << 20, 415),
+            (String::from("DELETE /kv/k HTTP/1.1"), 1 << 20, 307),
+            (String::from("POST /batch?x=1 HTTP/1.1"), 1 << 20, 400),
+            (String::from("POST /batch HTTP/1.1"), 3 << 20, 413),
+            (String::from("POST /admin/transfer?x=1 HTTP/1.1"), 1 << 20, 400),
+            (String::from("PATCH /kv/k HTTP/1.1"), 1 << 20, 405),
+            (String::from("PUT /nowhere HTTP/1.1"), 1 << 20, 404),
+        ] {
+            let answer = exchange(&address, &head, length).await;
+            assert!(answer.starts_with(&format!("HTTP/1.1 {status}")), "{head}: {answer}");
+        }
+    });
+}
+
+#[test]
+fn whoever_asks_first_is_not_made_to_send_a_body() {
+    run(async {
+        let fake = Fake::start().await;
+        let state = fake.state(|_| {});
+        let (address, _stop) = serve_clients(&state).await;
+        let mut stream = TcpStream::connect(&address).await.unwrap();
+        let head = "PUT /nowhere HTTP/1.1\r\nHost: x\r\nExpect: 100-continue\r\nContent-Length: 9\r\n\r\n";
+        stream.write_all(head.as_bytes()).await.unwrap();
+        let mut begin = [0; 12];
+        stream.read_exact(&mut begin).await.unwrap();
+        assert_eq!(&begin, b"HTTP/1.1 404");
+    });
+}
+
+/// Requests for keys on each way: past the router, past tonic too, and through the router.
+const REQUESTS: [(&str, &str, &[u8]); 11] = [
+    ("PUT", "/kv/k", br#"{"value":"v"}"#),
+    ("POST", "/kv/k", br#"{"value":"v"}"#),
+    ("GET", "/kv/k", b""),
+    ("DELETE", "/kv/k", b""),
+    ("POST", "/kv.v1.KVService/Put", KEY_MESSAGE),
+    ("POST", "/kv.v1.KVService/Get", KEY_MESSAGE),
+    ("POST", "/kv.v1.KVService/Delete", KEY_MESSAGE),
+    ("HEAD", "/kv/k", b""),
+    ("GET", "/kv?prefix=k", b""),
+    ("POST", "/batch", br#"{"operations":[{"op":"get","key":"k"}]}"#),
+    ("POST", "/commands", br#"{"commands":[["GET","k"]]}"#),
+];
+const KEY_MESSAGE: &[u8] = b"\0\0\0\0\x03\x0a\x01k";
+const USERS: &[u8] = br#"{"format":1,"epoch":1,"enforced":true,"roles":{},"users":{
+    "ada":{"roles":["admin"],"certificates":["ada.example"]},"guest":{"roles":[],"certificates":["guest.example"]}}}"#;
+
+fn named(name: &str) -> ClientIdentity {
+    ClientIdentity::Named(ClientNames { proven: Proven::named([format!("{name}.example")]), ..ClientNames::default() })
+}
+
+/// Sends a request, and checks that it is counted once and traced once. Returns its HTTP or gRPC status, or `passed` as soon
+/// as it reaches the cluster.
+async fn outcome(
+    requests_max: usize,
+    identity: ClientIdentity,
+    header: [&str; 2],
+    (method, path, body): (&str, &str, &'static [u8]),
+) -> String {
+    let fake = Fake::start().await;
+    let settings = Settings { requests_max, proxy: true, ..fake.state(|_| {}).settings().clone() };
+    let options = Options { endpoints: vec![fake.address], ..Options::default() };
+    let sources = Sources { access: Arc::new(|| Arc::new(Access::read(USERS, [7; 16]))), ..Sources::default() };
+    let state = GatewayState::new(settings.clone(), sources, Client::start(options).unwrap());
+    let (record, counted) = mpsc::channel();
+    let node = Arc::new(OwnNode { address: None, record: Some(Box::new(move |_, end, _| record.send(end).unwrap())) });
+    let (spans, traced) = spans(1.0);
+    let entrance = Entrance::of_clients(&Arc::new(Guards { state, node, spans: Some(spans) }), true, true);
+    let source = Arc::new(RequestSource { identity, is_loopback: true, scheme: "https" });
+    let is_grpc = path.starts_with(keys::PREFIX);
+    let kind = if is_grpc { "application/grpc" } else { "application/json" };
+    let request = Request::builder().method(method).uri(path).header("content-type", kind).header(header[0], header[1]);
+    let outbox = Arc::new(ClientOutbox::new(&settings));
+    let outcome = tokio::select! {
+        Ok(response) = entrance.call(&source, &outbox, request.body(body.into()).unwrap()) => {
+            let code = response.headers().get("grpc-status").map(|code| code.to_str().unwrap().to_owned());
+            code.unwrap_or_else(|| response.status().as_str().to_owned())
+        }
+        () = until(|| fake.script().requests > 0) => String::from("passed"),
+    };
+    assert_eq!(counted.try_iter().count(), 1, "{method} {path}");
+    let route = if path == "/kv/k" { kv::ROUTE } else { path.split('?').next().unwrap() };
+    let name = if is_grpc { path[1..].to_owned() } else { format!("{method} {route}") };
+    assert_eq!(traced.take().iter().map(|span| &span.name).collect::<Vec<_>>(), [&name]);
+    outcome
+}
+
+#[test]
+fn every_guard_holds_on_every_route() {
+    run(async {
+        let own = ["host", "localhost"];
+        let without_token = ClientIdentity::Unnamed(UnverifiedClient::new([127, 0, 0, 1].into()));
+        for (requests_max, identity, header, expected) in [
+            (9, named("ada"), ["host", "evil.example"], ["403", "403"]),
+            (9, named("ada"), ["origin", "http://evil.example"], ["403", "403"]),
+            (9, without_token, own, ["401", "16"]),
+            (9, named("unknown"), own, ["403", "7"]),
+            (9, named("guest"), own, ["403", "7"]),
+            (0, named("ada"), own, ["429", "8"]),
+            (9, named("ada"), own, ["passed", "passed"]),
+        ] {
+            for request @ (method, path, _) in REQUESTS {
+                let expected = expected[usize::from(path.starts_with(keys::PREFIX))];
+                assert_eq!(
+                    outcome(requests_max, identity.clone(), header, request).await,
+                    expected,
+                    "{method} {path} {header:?}"
+                );
+            }
+        }
+    });
+}

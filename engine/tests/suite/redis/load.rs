@@ -162,9 +162,14 @@ fn a_handover_that_fails_leaves_no_hole() {
         cluster.nodes[to as usize - 1].paused = true;
         client.offer(&mut cluster, &vec![line.to_owned(); 1_100]);
         cluster.administrate(client.node, &AdminRequest::Transfer { group: group_of("k"), to });
+        client.tick(&mut cluster);
+        assert!(client.replies.is_empty(), "the commands wait for the handover");
         let replies = client.await_lines(&mut cluster, 1_100);
         let done = replies.iter().filter(|reply| reply.starts_with(':')).count();
         assert_eq!(replies[..done], counted(done), "{line}");
+        assert!(replies[done..].iter().all(|reply| reply.starts_with("-TRYAGAIN")), "{line}");
+        cluster.tick(3);
+        assert_eq!(client.answer(&mut cluster, &["INCR", "k"]), format!(":{}", done + 1), "{line}");
     }
 }
 

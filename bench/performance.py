@@ -2,7 +2,7 @@
 """Measures every figure of the manual with the current build, and rewrites the tables and plots that show them.
 
 It compares with the rivals that are installed (bench/rivals.sh): etcd, and Valkey or else Redis. Apart from the builds it
-takes at most an hour; run nothing else meanwhile. If a measurement fails, no page is changed.
+takes about an hour; run nothing else meanwhile. If a measurement fails, no page is changed.
 """
 
 import argparse
@@ -15,8 +15,9 @@ import sys
 import tempfile
 from pathlib import Path
 
-from figures import matrix, pages, size, tables
+from figures import comparison, matrix, pages, size, tables
 from figures.lab import CHECKOUT, WAL_BENCH, WAL_RIVAL, Failure, Lab
+from figures.quiet import disk_gate
 
 PLOTS = ("sweep/latency.svg", "sweep/cpu.svg", "main/latency-over-time.svg")
 STOPS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
@@ -42,7 +43,8 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--dir", type=Path, default=Path("/var/tmp"), help="a directory on the disk to measure (/var/tmp)")
     parser.add_argument("--check", action="store_true", help="one short round of each; print the tables, and change no page")
-    parser.add_argument("--comparison", action="store_true", help="only print the comparison that the README shows, in 5 minutes")
+    parser.add_argument("--comparison", action="store_true", help="only print the comparison that the README shows, in 10 minutes")
+    parser.add_argument("--gateway", action="store_true", help="only print the figures of HTTP and gRPC, in 10 minutes")
     parser.add_argument(
         "--matrix", nargs="?", const="", metavar="PATTERN",
         help="only print many loads beside Valkey, the worst first, in 10 minutes; or those that match a regular expression",
@@ -50,9 +52,9 @@ def main() -> None:
     parser.add_argument("--capacity", action="store_true", help="only the highest rate within 10 ms, in 3 minutes")
     parser.add_argument("--binary", type=Path, help="measure this binary in place of the release build")
     parser.add_argument("--size", action="store_true", help="only the figures for millions of keys, which are left out otherwise")
-    parser.add_argument("--release", type=Path, help="with --size: the binary of a release to compare with")
+    parser.add_argument("--release", type=Path, help="with --size or --gateway: the binary of a release to compare with")
     arguments = parser.parse_args()
-    is_part = arguments.comparison or arguments.capacity or arguments.size or arguments.matrix is not None
+    is_part = arguments.comparison or arguments.gateway or arguments.capacity or arguments.size or arguments.matrix is not None
     try:
         re.compile(arguments.matrix or "")
     except re.error as error:
@@ -63,11 +65,14 @@ def main() -> None:
         signal.signal(stop, interrupt)
 
     binary = build(arguments.binary, [] if is_part else [WAL_BENCH, WAL_RIVAL])
-    with tempfile.TemporaryDirectory(prefix="ringraft-", dir=arguments.dir.resolve()) as name:
+    with tempfile.TemporaryDirectory(prefix="ringraft-", dir=arguments.dir.resolve()) as name, disk_gate(Path(name)) as when_quiet:
         folder = Path(name)
-        measure = tables.measure_comparison if arguments.comparison else tables.measure
+        measure = comparison.measure_alone if arguments.comparison else tables.measure
         measure = tables.measure_capacity if arguments.capacity else measure
-        lab = Lab(binary, folder, arguments.check)
+        lab = Lab(binary, folder, arguments.check, () if arguments.check else when_quiet)
+        if arguments.gateway:
+            print("\n\n".join(tables.measure_gateway(lab, arguments.release).values()))
+            return
         if arguments.matrix is not None:
             with lab.rivals() as rivals:
                 print(matrix.as_table(matrix.measure(lab, rivals.get("valkey"), arguments.matrix)))

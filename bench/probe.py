@@ -3,12 +3,15 @@
 
     bench/probe.py redis-benchmark REQUESTS ARGUMENT...   its rate and latency, and its own CPU
     bench/probe.py valkey-benchmark REQUESTS ARGUMENT...  the same
+    bench/probe.py wrk PID,... ARGUMENT...                its rate, and the CPU of those servers per request
+    bench/probe.py h2load PID,... ARGUMENT...             the same, for gRPC calls
     bench/probe.py entries BINARY ENDPOINTS ARGUMENT...   `ringraft bench`, and the log entries per put
     bench/probe.py interrupts BINARY ARGUMENT...          `ringraft bench`, and the interrupts between cores per put
 """
 
 import csv
 import json
+import os
 import re
 import resource
 import subprocess
@@ -40,6 +43,31 @@ def benchmark(program: str, requests: str, *arguments: str) -> Report:
     return {"achieved_ops_s": rate, "client_cpu_us": cpu_s * 1e6, "busy": cpu_s * rate, **latencies}
 
 
+def http_load(program: str, servers: str, *arguments: str) -> Report:
+    def cpu_us() -> float:
+        stats = (Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split() for pid in servers.split(","))
+        return sum(int(fields[11]) + int(fields[12]) for fields in stats) * 1e6 / os.sysconf("SC_CLK_TCK")
+
+    def figure(pattern: str, text: str) -> float:
+        return float(found[1]) if (found := re.search(pattern, text)) else 0
+
+    one_call = output(program, *arguments, "-D0", "-n1", "-c1") if program == "h2load" else ""
+    before = cpu_us()
+    text = output(program, *arguments)
+    used_us = cpu_us() - before
+    if program == "wrk":
+        count, rate = figure(r"(\d+) requests in", text), figure(r"Requests/sec: +(\S+)", text)
+        has_failed = "Non-2xx" in text or "Socket errors" in text
+    else:
+        count, rate = figure(r"(\d+) succeeded", text), figure(r"(\S+) req/s,", text)
+        # h2load reads no gRPC status. But a failed call has no message, and later messages are hardly shorter than the first.
+        first_bytes, all_bytes = (figure(r"\((\d+)\) data", of) for of in (one_call, text))
+        has_failed = figure(r"(\d+) failed", text) > 0 or not 0 < (first_bytes - 2) * count <= all_bytes
+    if has_failed or count == 0:
+        sys.exit(f"probe.py: requests have failed:\n{text}")
+    return {"achieved_ops_s": rate, "server_cpu_us_per_op": used_us / count}
+
+
 def entries(binary: str, endpoints: str, *arguments: str) -> Report:
     def count() -> int:
         status = json.loads(output(binary, "status", "--json", "--endpoints", endpoints))
@@ -68,6 +96,7 @@ def interrupts(binary: str, *arguments: str) -> Report:
 
 PROBES: dict[str, Callable[..., Report]] = {"entries": entries, "interrupts": interrupts}
 PROBES |= {program: partial(benchmark, program) for program in ("redis-benchmark", "valkey-benchmark")}
+PROBES |= {program: partial(http_load, program) for program in ("wrk", "h2load")}
 
 if len(sys.argv) < 4 or sys.argv[1] not in PROBES:
     sys.exit(__doc__)

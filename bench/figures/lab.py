@@ -4,6 +4,7 @@ import json
 import os
 import shlex
 import signal
+import socket
 import statistics
 import subprocess
 import sys
@@ -18,9 +19,11 @@ CHECKOUT = Path(__file__).resolve().parents[2]
 WAL_BENCH = "cargo run --quiet --locked --release --manifest-path bench/rivals/Cargo.toml --bin device --".split()
 WAL_RIVAL = "cargo run --quiet --locked --release --manifest-path bench/rivals/Cargo.toml --".split()
 PROBE = CHECKOUT / "bench/probe.py"
-LIMIT_SECONDS = 55 * 60
+LIMIT_SECONDS = 100 * 60
 # For a race that is closer than the noise of a round, which is about a tenth.
 CLOSE_ROUNDS = 15
+
+NAMES = {"valkey": "Valkey", "redis": "Redis", "etcd": "etcd"}
 
 Report = dict[str, Any]
 Command = Sequence[str | Path]
@@ -28,6 +31,15 @@ Command = Sequence[str | Path]
 
 class Failure(Exception):
     """A measurement cannot be made."""
+
+
+def target(name: str, rivals: dict[str, str]) -> str:
+    return f"--target {name} --{name} {rivals[name]}"
+
+
+def free_port() -> int:
+    with socket.create_server(("127.0.0.1", 0)) as free:
+        return int(free.getsockname()[1])
 
 
 @dataclass(frozen=True)
@@ -87,8 +99,9 @@ class Runs:
 
 
 class Lab:
-    def __init__(self, binary: Path, folder: Path, is_check: bool) -> None:
+    def __init__(self, binary: Path, folder: Path, is_check: bool, when_quiet: Command) -> None:
         self.binary, self.folder, self.is_check = binary, folder, is_check
+        self.when_quiet = when_quiet
         self.began = time.monotonic()
         self.steal: list[float] = []
 
@@ -138,14 +151,14 @@ class Lab:
         return report
 
     def bench(self, arguments: str) -> Report:
-        report = self.json([self.binary, "bench", "--json", *arguments.split()])
+        report = self.json([*self.when_quiet, self.binary, "bench", "--json", *arguments.split()])
         if report.get("steal_percent") is not None:
             self.steal.append(report["steal_percent"])
         return report
 
     def in_turns(self, loads: dict[str, str], rounds: int, program: Command = ()) -> dict[str, Runs]:
         """Runs a program in turns with each of these arguments. By default it is `ringraft bench`."""
-        start = shlex.join(map(str, program or [self.binary, "bench", "--json"]))
+        start = shlex.join(map(str, [*self.when_quiet, *(program or [self.binary, "bench", "--json"])]))
         commands = (f"{start} {arguments}" for arguments in loads.values())
         told = self.json([self.binary, "bench", "turns", "--json", "--rounds", str(self.size(rounds, 1)), *commands])
         steals = (report.get("steal_percent") for reports in told["reports"] for report in reports)
@@ -155,13 +168,14 @@ class Lab:
 
     def warm(self, system: str, seconds: int) -> None:
         if seconds and not self.is_check:
-            self.bench(f"{system} --closed --clients 1024 --warmup 0s --duration {seconds}s")
+            self.run([self.binary, "bench", *f"{system} --closed --clients 1024 --warmup 0s --duration {seconds}s".split()])
 
     def age(self, cluster: Cluster) -> None:
         """A new log writes each of its files twice. This writes until the logs have stopped growing, and reuse their files."""
         for _ in range(self.size(12, 0)):
             before = cluster.segments
-            self.bench(f"{cluster.flags} --closed --clients 64 --warmup 0s --keys 100 --value-size 16384 --operations 10000")
+            load = "--closed --clients 64 --warmup 0s --keys 100 --value-size 16384 --operations 10000"
+            self.run([self.binary, "bench", *f"{cluster.flags} {load}".split()])
             if cluster.segments <= before:
                 return
 

@@ -2,13 +2,12 @@
 
 import re
 import shutil
-import socket
 import time
 from collections.abc import Iterator
 from contextlib import ExitStack
 from dataclasses import dataclass
 
-from .lab import PROBE, Cluster, Command, Failure, Lab
+from .lab import PROBE, Cluster, Command, Failure, Lab, free_port
 from .pages import number, ratio, table
 
 ROUNDS = 3
@@ -84,8 +83,7 @@ def leader_port(lab: Lab, cluster: Cluster) -> str:
 
 def secure_port(lab: Lab, port: str, cluster: Cluster) -> str:
     """Lets Valkey accept TLS too, with the certificates of a cluster."""
-    with socket.create_server(("127.0.0.1", 0)) as free:
-        added, tls = str(free.getsockname()[1]), cluster.folder / "tls"
+    added, tls = str(free_port()), cluster.folder / "tls"
     files = f"tls-ca-cert-file {tls}/authority.pem tls-cert-file {tls}/node-1.pem tls-key-file {tls}/node-1.key"
     lab.run(f"valkey-cli -e -p {port} config set {files} tls-port {added}".split())
     return added

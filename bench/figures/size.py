@@ -18,7 +18,7 @@ def measure(lab: Lab, release: Path | None) -> dict[str, str]:
         name = lab.run([binary, "--version"]).split()[1]
         lab.say(f"background work of {name}")
         # A release may fail operations, and then the exit code is 1.
-        with lab.started([lab.binary, "bench", "--json", "--binary", binary, *arguments.split()]) as process:
+        with lab.started([*lab.when_quiet, lab.binary, "bench", "--json", "--binary", binary, *arguments.split()]) as process:
             runs.setdefault(name, []).append(json.loads(process.communicate()[0]))
         lab.say("p99, ms: " + ", ".join(number(phase["p99_us"] / 1000) for phase in runs[name][-1]["phases"]))
     lab.began = time.monotonic()

@@ -10,10 +10,12 @@ import time
 from contextlib import ExitStack
 from pathlib import Path
 
-from . import matrix, scaling
+from . import comparison, gateway, matrix, scaling
+from .comparison import SHAPES, WARM_SECONDS
 from .lab import (
     CHECKOUT,
     CLOSE_ROUNDS,
+    NAMES,
     PROBE,
     WAL_BENCH,
     WAL_RIVAL,
@@ -23,11 +25,10 @@ from .lab import (
     Lab,
     Report,
     Runs,
+    target,
 )
 from .pages import interval, number, ratio, table
 
-NAMES = {"valkey": "Valkey", "redis": "Redis", "etcd": "etcd"}
-SHAPES = {"one node": (1, 1), "three nodes, 1 group": (3, 1), "three nodes, 6 groups": (3, 6)}
 LOADS = {
     "puts, 1 client": "--clients 1",
     "puts, 64 clients": "--clients 64",
@@ -35,7 +36,6 @@ LOADS = {
     "puts, 256 clients with a connection each": "--clients 256 --connections 256",
     "linearizable gets, 256 clients": "--clients 256 --read-percent 100 --keys 2000",
 }
-# With this protocol the generator needs one node that leads all groups.
 REDIS_LOADS = {
     "Redis protocol: puts, 256 clients": "--clients 256",
     "Redis protocol: the same with a connection each": "--clients 256 --connections 256",
@@ -46,12 +46,8 @@ LARGE_LOADS = {
     "gets of 16 KiB, 64 clients": "--clients 64 --read-percent 100 --keys 100 --value-size 16384",
     "puts of 16 KiB, 64 clients": "--clients 64 --keys 100 --value-size 16384",
 }
-DEFAULT = "three nodes, 6 groups"
-HEADLINE = {"puts": "", "gets": "--read-percent 100 --keys 2000", "half of each": "--read-percent 50 --keys 2000"}
-HEADLINE_ROUNDS = 11
 CLOSE = "puts, 256 clients with a connection each"
 SCALED = ("puts, 1,024 clients", CLOSE, "linearizable gets, 256 clients")
-WARM_SECONDS = 5
 VARIANTS = (
     "--nodes 5",
     "--nodes 7",
@@ -78,7 +74,7 @@ def measure(lab: Lab) -> dict[str, str]:
     lab.say("the main job")
     short = "--duration 1s --warmup 0s" if lab.is_check else ""
     main = lab.in_turns({"": short}, 3)[""]
-    lab.run([lab.binary, "bench", "--output", lab.folder / "main", *short.split()])
+    lab.run([*lab.when_quiet, lab.binary, "bench", "--output", lab.folder / "main", *short.split()])
     if (steal := main.median("steal_percent")) >= 5:
         lab.say(f"warning: the host takes {steal:.0f}% of the CPU away, and the latencies will show that")
     blocks = {"main-job": table(("command", *LATENCY_HEAD), [("`ringraft bench`, 3 runs", *latencies(main))])}
@@ -88,7 +84,7 @@ def measure(lab: Lab) -> dict[str, str]:
             clusters = {name: running.enter_context(lab.cluster(*shape, WARM_SECONDS)) for name, shape in SHAPES.items()}
             for name in rivals:
                 lab.warm(target(name, rivals), WARM_SECONDS)
-            blocks |= comparison(lab, clusters, rivals)
+            blocks |= comparison.measure(lab, clusters, rivals)
             runs = throughput(lab, clusters, rivals)
             blocks["throughput"] = throughput_tables(lab, runs, rivals)
             name = "valkey" if "valkey" in rivals else "redis"
@@ -96,11 +92,12 @@ def measure(lab: Lab) -> dict[str, str]:
             blocks["round"] = scaling.round_cost(lab, clusters)
             scaled = {load: f"{closed(lab)} {LOADS[load]}" for load in SCALED}
             blocks["machines"] = scaling.machines(lab, clusters["three nodes, 6 groups"], scaled)
-            blocks["gateway"] = gateway(lab, clusters["three nodes, 1 group"], rivals)
+            blocks["gateway"] = gateway.measure(lab, clusters["three nodes, 1 group"], rivals)
             blocks["capacity"] = capacity(lab, clusters["three nodes, 1 group"], rivals)
             blocks["sweep"] = sweep(lab, clusters["three nodes, 1 group"], rivals)
         blocks["matrix"] = matrix.summary(lab, rivals.get("valkey"))
         blocks["variants"] = variants(lab, rivals)
+    blocks["protocols"] = protocols(lab)
     blocks["fallback"] = fallback(lab)
     blocks["shards"] = scaling.shards(lab)
     blocks |= {"groups": groups(lab), "wal": wal(lab), "restart": restart(lab), "backup": backup(lab)}
@@ -121,10 +118,6 @@ def latencies(runs: Runs) -> list[str]:
 
 def closed(lab: Lab) -> str:
     return f"--closed --warmup 200ms --duration {lab.size(800, 200)}ms"
-
-
-def target(name: str, rivals: dict[str, str]) -> str:
-    return f"--target {name} --{name} {rivals[name]}"
 
 
 def throughput(lab: Lab, clusters: dict[str, Cluster], rivals: dict[str, str]) -> dict[str, dict[str, Runs]]:
@@ -172,27 +165,24 @@ def throughput_tables(lab: Lab, runs: dict[str, dict[str, Runs]], rivals: dict[s
     return "\n\n".join([*parts, note])
 
 
-def gateway(lab: Lab, cluster: Cluster, rivals: dict[str, str]) -> str:
-    lab.say("HTTP and gRPC")
-    systems = {name: f"--protocol {name.lower()} --endpoints {cluster.http} --keep-keys" for name in ("HTTP", "gRPC")}
-    if "etcd" in rivals:
-        systems["etcd"] = target("etcd", rivals)
-    compared = ("HTTP", "gRPC") if "etcd" in rivals else ()
-    rows = []
-    for clients, connections in ((1, 1), (64, 64), (256, 256), (256, 8)):
-        load = f"{closed(lab)} --clients {clients} --connections {connections}"
-        runs = lab.in_turns({name: f"{system} {load}" for name, system in systems.items()}, 3)
-        rates = (number(runs[name].rate) for name in systems)
-        rows.append((str(clients), str(connections), *rates, *(ratio(runs[name].over(runs["etcd"])) for name in compared)))
-    command = f"`ringraft bench --endpoints HTTP_ADDRESSES --keep-keys {closed(lab)} --protocol P --clients N --connections N`"
-    head = ("clients", "connections", *systems, *(f"{name} / etcd" for name in compared))
-    return f"{command}, 3 rounds. Puts per second:\n\n{table(head, rows)}"
+def protocols(lab: Lab) -> str:
+    lab.say("the main job in every protocol")
+    short = f"--warmup {lab.size(2, 0)}s --duration {lab.size(6, 1)}s --protocol"
+    runs = lab.in_turns({name: f"{short} {protocol}" for name, protocol in matrix.SPEAKERS.items()}, 5)
+    rows = [(name, *latencies(of)) for name, of in runs.items()]
+    return f"`ringraft bench {short} PROTOCOL`, 5 rounds:\n\n{table(('protocol', *LATENCY_HEAD), rows)}"
+
+
+def measure_gateway(lab: Lab, release: Path | None) -> dict[str, str]:
+    with lab.rivals() as rivals, lab.cluster(3, 1, 1) as cluster:
+        blocks = {"gateway": gateway.measure(lab, cluster, rivals, release)}
+    return blocks if release else blocks | {"protocols": protocols(lab)}
 
 
 def run_sweep(lab: Lab, cluster: Cluster, rivals: dict[str, str], flags: Command, load: str) -> None:
     # etcd would still work off the higher rates while the next system is measured.
     systems = " ".join([cluster.flags, *(f"--{name} {rivals[name]}" for name in rivals.keys() - {"etcd"})])
-    lab.run([lab.binary, "bench", "sweep", *flags, "--", *f"{systems} {load}".split()])
+    lab.run([*lab.when_quiet, lab.binary, "bench", "sweep", *flags, "--", *f"{systems} {load}".split()])
 
 
 def sweep(lab: Lab, cluster: Cluster, rivals: dict[str, str]) -> str:
@@ -378,42 +368,3 @@ def machine(lab: Lab, main: Runs, rivals: list[Report]) -> str:
         ("rivals", versions or "none is installed"),
     ]
     return table(("the machine", ""), rows)
-
-
-def measure_comparison(lab: Lab) -> dict[str, str]:
-    """Only the blocks of `comparison`."""
-    with lab.rivals() as rivals, ExitStack() as running:
-        clusters = {name: running.enter_context(lab.cluster(*shape, WARM_SECONDS)) for name, shape in SHAPES.items()}
-        for name in rivals:
-            lab.warm(target(name, rivals), WARM_SECONDS)
-        return comparison(lab, clusters, rivals)
-
-
-def comparison(lab: Lab, clusters: dict[str, Cluster], rivals: dict[str, str]) -> dict[str, str]:
-    """The table of the README, and the same with its method. Its runs are long, so that rates and ratios agree."""
-    lab.say("the comparison of the README")
-    load = f"--closed --clients 256 --warmup 300ms --duration {lab.size(1500, 200)}ms"
-    systems = {name: cluster.flags for name, cluster in clusters.items()} | {name: target(name, rivals) for name in rivals}
-    base = next(iter(rivals), DEFAULT)
-
-    def over(runs: dict[str, Runs], name: str) -> str:
-        return "1" if name == base else f"{runs[name].over(runs[base]):.2f} ({interval(*runs[name].interval_over(runs[base]))})"
-
-    headline, rows = [], []
-    for kind, flags in HEADLINE.items():
-        names = systems if kind == "puts" else (DEFAULT, *rivals)
-        runs = lab.in_turns({name: f"{systems[name]} {load} {flags}" for name in names}, HEADLINE_ROUNDS)
-        headline.append((kind, *(number(runs[name].rate) for name in (DEFAULT, *rivals)), over(runs, DEFAULT)))
-        for name, of in runs.items():
-            costs = (number(of.median("latency_us.p99") / 1000), number(of.median("server_cpu_us_per_op")))
-            rows.append((kind, NAMES.get(name, name), number(of.rate), over(runs, name), *costs))
-    times = f"times {NAMES.get(base, base)} (95% interval)"
-    method = (
-        f"`ringraft bench --endpoints NODES --keep-keys {load}`, {HEADLINE_ROUNDS} rounds in turns. "
-        "Loads with gets add `--read-percent N --keys 2000`."
-    )
-    head = ("256 clients", "system", "per second", times, "p99, ms", "CPU per operation, us")
-    return {
-        "headline": table(("256 clients, per second", "ringraft", *(NAMES[name] for name in rivals), times), headline),
-        "comparison": f"{method}\n\n{table(head, rows)}",
-    }

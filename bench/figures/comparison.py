@@ -65,7 +65,11 @@ def measure(lab: Lab, clusters: dict[str, Cluster], rivals: dict[str, str]) -> d
         if "etcd" in rivals:
             systems["three nodes of etcd"] = target("etcd", rivals)
             alike.append((THREE, "three nodes of etcd"))
-        runs = {kind: lab.in_turns({name: f"{at} {load} {flags}" for name, at in systems.items()}, ROUNDS) for kind, flags in LOADS.items()}
+        runs = {}
+        for kind, flags in LOADS.items():
+            # Gets would wait behind the `WAITAOF` of other clients on their connection, which no careful client does.
+            fair = {name: at for name, at in systems.items() if kind != "half of each" or "WAITAOF" not in name}
+            runs[kind] = lab.in_turns({name: f"{at} {load} {flags}" for name, at in fair.items()}, ROUNDS)
     parts = (
         f"`ringraft bench --endpoints NODES --keep-keys {load}`, {ROUNDS} rounds in turns. "
         "Loads with gets add `--read-percent N --keys 2000`. Operations per second:",
@@ -77,6 +81,8 @@ def measure(lab: Lab, clusters: dict[str, Cluster], rivals: dict[str, str]) -> d
 
 
 def over(runs: dict[str, Runs], ours: str, theirs: str) -> str:
+    if theirs not in runs:
+        return ""
     return f"{runs[ours].over(runs[theirs]):.2f} ({interval(*runs[ours].interval_over(runs[theirs]))})"
 
 
@@ -85,14 +91,15 @@ def rates(runs: dict[str, dict[str, Runs]]) -> str:
     for name, puts in runs["puts"].items():
         # The generator finds only the primary's process.
         cpu_us = "" if "replicas" in name else number(puts.median("server_cpu_us_per_op"))
-        rows.append((name, *(number(of[name].rate) for of in runs.values()), number(puts.median("latency_us.p99") / 1000), cpu_us))
+        per_load = (number(of[name].rate) if name in of else "" for of in runs.values())
+        rows.append((name, *per_load, number(puts.median("latency_us.p99") / 1000), cpu_us))
     return table(("system", *LOADS, "p99 of puts, ms", "CPU per put, us"), rows)
 
 
 def headline(runs: dict[str, dict[str, Runs]], pairs: list[tuple[str, str]]) -> str:
     rows = []
     for ours, theirs in pairs:
-        ratios = (number(of[ours].over(of[theirs])) for of in runs.values())
+        ratios = (number(of[ours].over(of[theirs])) if theirs in of else "" for of in runs.values())
         rows.append((ours.split(",")[0], number(runs["puts"][ours].rate), theirs, number(runs["puts"][theirs].rate), *ratios))
     return table(("ringraft", "puts/s", "rival", "puts/s", *(f"ratio: {kind}" for kind in LOADS)), rows)
 

@@ -1,9 +1,11 @@
 //! Membership changes in a cluster of in-memory disks: growing, shrinking, replacing, interrupted anywhere.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use crate::cluster::{Cluster, get, group_of, put, value};
 use ringraft_engine::ports::settings::SnapshotSettings;
+use ringraft_engine::shard::board::NodeBoard;
 use ringraft_engine::shard::replicas::ReplicaError;
 use ringraft_engine::shard::startup::RestoreError;
 use ringraft_engine::shard::{ConfigurationError, Shard};
@@ -524,4 +526,41 @@ fn links_follow_the_nodes() {
     cluster.retarget(group(), &[1, 2, 3], &[]);
     cluster.settle_members(group());
     check(&mut cluster, 0..10);
+}
+
+#[test]
+fn a_node_that_had_no_space_is_not_added_when_it_falls_silent() {
+    let mut cluster = Cluster::founded(2, 1, SnapshotSettings::default());
+    cluster.leader(group());
+    for number in 0..40 {
+        assert!(matches!(cluster.ask(1, &put(&key(number), &"x".repeat(50_000))), Some(Outcome::Done(_))));
+    }
+    let mut board = NodeBoard::new(Arc::clone(cluster.nodes[1].shard.topology()));
+    board.resources_mut().memory_budget_bytes = 1 << 20;
+    for _ in 0..60 {
+        cluster.nodes[1].shard.exchange(&mut board);
+        cluster.tick(1);
+    }
+    cluster.retarget(group(), &[1, 2], &[]);
+    cluster.tick(5);
+    assert_eq!(cluster.status(1, group()).change, "no_room");
+    cluster.crash(2);
+    cluster.tick(500);
+    assert!(!cluster.nodes[0].shard.membership(group()).expect("a replica").members.contains(NodeId(2)));
+}
+
+#[test]
+fn a_topology_is_not_written_again_while_it_may_still_be_committed() {
+    let mut cluster = Cluster::new(3);
+    let leader = cluster.leader(0);
+    let (place, before) = (leader as usize - 1, cluster.status(leader, 0).last_index);
+    (1..).zip(&mut cluster.nodes).for_each(|(id, node)| node.flushing = id == leader);
+    let mut board = NodeBoard::new(Arc::clone(cluster.nodes[place].shard.topology()));
+    for _ in 0..400 {
+        cluster.nodes[place].shard.exchange(&mut board); // a new cluster writes its first topology
+        cluster.tick(1);
+    }
+    assert_eq!(cluster.find_leader(0), Some(leader));
+    let status = cluster.status(leader, 0);
+    assert_eq!((status.commit_index, status.last_index), (before, before + 1));
 }

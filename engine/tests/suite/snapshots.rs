@@ -1,10 +1,11 @@
 //! Snapshots in a cluster of in-memory disks: they are taken during writes, bound the log, and serve lagging followers
 //! and restarts.
 
-use crate::cluster::{Cluster, get, group_of, put, settings, value, with};
+use crate::cluster::{Cluster, get, group_of, put, settings, value, wal_config, with};
 use ringraft_engine::ports::settings::SnapshotSettings;
 use ringraft_engine::snapshot::{ChunkBytes, load_group, load_newest};
-use ringraft_net::wire::{AdminReply, AdminRequest, OperationResult, Outcome};
+use ringraft_net::wire::{AdminReply, AdminRequest, OperationResult, Outcome, SnapshotPiece, begin_snapshot_piece};
+use ringraft_wal::mem::MemDisk;
 
 /// A snapshot every few dozen entries, in chunks of one block.
 fn eager() -> SnapshotSettings {
@@ -132,7 +133,7 @@ fn a_damaged_snapshot_falls_back_to_the_one_before_and_two_damaged_ones_are_an_e
     let names: Vec<_> = names.into_iter().filter(|name| name.group == group).collect();
     names.iter().for_each(|name| damage(&mut cluster, *name, 2));
     let recovered = {
-        let config = crate::cluster::wal_config(victim);
+        let config = wal_config(victim);
         cluster.nodes[place].shard.disk().recover(&config).expect("the log itself is whole")
     };
     let disk = cluster.nodes[place].shard.disk();
@@ -249,4 +250,55 @@ fn a_replica_stops_if_a_leader_contradicts_its_snapshot() {
     write(&mut cluster, 400, 1);
     cluster.restart(1);
     cluster.tick(100);
+}
+
+#[test]
+fn a_leader_takes_a_new_snapshot_however_often_it_fails_to_send_its_damaged_ones() {
+    let (mut cluster, group) = (Cluster::with(3, eager()), group_of("{k}"));
+    let leader = cluster.leader(group);
+    let (place, away) = (leader as usize - 1, leader % 3 + 1);
+    cluster.crash(away);
+    write(&mut cluster, 0, 300);
+    cluster.administrate(leader, &AdminRequest::Snapshot { group });
+    cluster.tick(40);
+    write(&mut cluster, 300, 1); // too little for a snapshot to fall due
+    cluster.nodes[place].shard.disk().snapshots_mut().values_mut().for_each(|file| file.fill(0));
+    cluster.restart(away);
+    cluster.tick(100);
+    assert!(cluster.nodes[place].shard.status().counters.snapshots_failed > 0);
+    same_state(&mut cluster, 3);
+}
+
+#[test]
+fn a_received_snapshot_keeps_its_file_while_it_waits_for_space_in_the_log() {
+    let (mut cluster, group) = (Cluster::with(3, eager()), group_of("{k}"));
+    cluster.crash(3);
+    write(&mut cluster, 0, 5);
+    let leader = cluster.leader(group);
+    cluster.administrate(leader, &AdminRequest::Snapshot { group });
+    cluster.tick(20);
+    let term = cluster.status(leader, group).term;
+    let (name, file) = cluster.disk_now(leader).snapshots_mut().pop_last().expect("a snapshot");
+    (1..=2).for_each(|node| cluster.crash(node));
+
+    let mut full = MemDisk::new(&wal_config(3), 0);
+    full.files_max = Some(0);
+    cluster.restart_with(3, full);
+    let (last_index, file_bytes) = (name.index, file.len() as u64);
+    for (offset, chunk) in (0..).step_by(4096).zip(file.chunks(4096)) {
+        let piece = SnapshotPiece { group, term, last_term: term, last_index, offset, file_bytes };
+        let mut bytes = Vec::new();
+        let mut frame = begin_snapshot_piece(&mut bytes, &piece);
+        frame.bytes().extend_from_slice(chunk);
+        frame.finish();
+        cluster.deliver(leader, 3, &bytes);
+    }
+    cluster.tick(20);
+    assert_eq!(cluster.status(3, group).last_applied, 0, "it waits");
+    assert!(cluster.nodes[2].shard.disk().snapshots().contains_key(&name));
+
+    cluster.nodes[2].shard.disk().files_max = None;
+    cluster.tick(100);
+    cluster.restart(3);
+    assert_eq!(cluster.status(3, group).last_applied, last_index);
 }

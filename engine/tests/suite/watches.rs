@@ -1,9 +1,13 @@
 //! Watches through whole shards: every replica delivers the same changes, once and in order, and reports when they are
 //! no longer kept.
 
-use crate::cluster::{Cluster, GROUPS, group_of, put};
+use std::sync::Arc;
+
+use crate::cluster::{Cluster, GROUPS, group_of, put, settings, with};
 use ringraft_engine::ports::settings::SnapshotSettings;
+use ringraft_engine::shard::board::NodeBoard;
 use ringraft_engine::snapshot::ChunkBytes;
+use ringraft_net::redis::reply::command;
 use ringraft_net::wire::items::{all_items, index_of_version};
 use ringraft_net::wire::{Operation, Outcome, Request, WatchEnd, WatchEvent, WatchRequest};
 
@@ -275,4 +279,59 @@ fn a_replica_that_gets_a_snapshot_or_restarts_says_what_it_cannot_tell() {
     write(&mut cluster, 650..655, 100);
     cluster.tick(4);
     assert_eq!(changes(&cluster, new).0.len(), 5);
+}
+
+#[test]
+fn a_flush_ends_only_the_watches_that_are_not_past_it() {
+    let (mut cluster, group, leader) = started();
+    let lagging = leader % 3 + 1;
+    cluster.cut.push((leader, lagging));
+    done(&mut cluster, vec![Operation::Command { group: Some(group), text: command(&[b"FLUSHALL"]) }]);
+    let flush = cluster.status(leader, group).last_applied;
+    write(&mut cluster, 0..3, 1);
+    let [before, past] = [flush, flush + 1].map(|from| cluster.watch(lagging, &request(group, from, "")));
+    assert!(cluster.status(lagging, group).last_applied < flush);
+    cluster.cut.clear();
+    write(&mut cluster, 3..4, 1);
+    cluster.tick(40);
+    assert_eq!(end(&cluster, before), Some((WatchEnd::Compacted, flush + 1)));
+    assert_eq!((changes(&cluster, past).0.len(), end(&cluster, past)), (4, None));
+}
+
+#[test]
+fn a_follower_whose_disk_is_stalled_sends_its_watches_away() {
+    let (mut cluster, group, leader) = started();
+    let stalled = leader % 3 + 1;
+    let watch = cluster.watch(stalled, &request(group, 0, ""));
+    cluster.nodes[stalled as usize - 1].flushing = false;
+    write(&mut cluster, 0..5, 10);
+    cluster.tick(100);
+    assert_eq!(cluster.status(stalled, group).leader, Some(leader));
+    let refused = cluster.watch(stalled, &request(group, 0, ""));
+    assert_eq!([watch, refused].map(|watch| end(&cluster, watch)), [Some((WatchEnd::Unavailable, 0)); 2]);
+}
+
+#[test]
+fn a_node_that_forgets_the_users_sends_its_watches_to_another() {
+    let (mut cluster, group, leader) = started();
+    let watch = cluster.watch(leader, &request(group, 0, ""));
+    let shard = &mut cluster.nodes[leader as usize - 1].shard;
+    let mut board = NodeBoard::new(Arc::clone(shard.topology()));
+    shard.exchange(&mut board);
+    shard.exchange(&mut board.with_users([7; 16], None));
+    assert_eq!(shard.take_dismissed().len(), 1);
+    let refused = cluster.watch(leader, &request(group, 0, ""));
+    assert_eq!([watch, refused].map(|watch| end(&cluster, watch)), [Some((WatchEnd::Unavailable, 0)); 2]);
+}
+
+#[test]
+fn a_frame_of_changes_keeps_to_the_bound_on_replies() {
+    const BYTES_MAX: usize = 8 << 10;
+    let mut cluster = Cluster::of([with(settings(1, 1), |own| own.live.reply_bytes_max = BYTES_MAX)].into_iter());
+    write(&mut cluster, 0..20, 1_000);
+    let watch = cluster.watch(1, &request(group_of("{k}"), 1, ""));
+    cluster.tick(4);
+    assert_eq!((changes(&cluster, watch).0.len(), end(&cluster, watch)), (20, None));
+    let fits = |event: &WatchEvent| matches!(event, WatchEvent::Changes { items, .. } if items.len() <= BYTES_MAX);
+    assert!(cluster.answers.watch_events[&watch].iter().all(fits));
 }

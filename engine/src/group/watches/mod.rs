@@ -339,3 +339,22 @@ impl Watches {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_replica_is_stuck_while_it_is_behind_and_applies_nothing_between_two_checks() {
+        let watches = Watches::default();
+        let is_stuck = |applied, is_behind| {
+            watches.check_progress(applied, is_behind, false);
+            watches.is_stuck.get()
+        };
+        assert!(!is_stuck(5, false));
+        assert!(!is_stuck(5, true), "it has only just fallen behind");
+        assert!(is_stuck(5, true));
+        assert!(!is_stuck(6, true), "it catches up");
+        assert!(!is_stuck(6, false), "the group is idle");
+    }
+}

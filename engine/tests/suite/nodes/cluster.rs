@@ -170,6 +170,17 @@ impl TestCluster {
         self.node(id).start();
     }
 
+    /// Restarts a stopped node whose shard 0 has given up its log. No host takes the steps of that repair.
+    pub(crate) fn start_repairing(&mut self, id: u64) {
+        let (node, config) = (self.node(id), wal_config(id, 0));
+        node.start();
+        let disk = MemDisk::new(&config, 3);
+        let recovered = disk.recover(&config).expect("an empty log");
+        let mut shard = Shard::repairing(settings(node, 0), config, recovered, disk);
+        let client = shard.clients().open().expect("space");
+        node.process.as_mut().expect("it runs").shards[0] = TestShard { shard, client, flushing: true };
+    }
+
     /// Starts a node with an empty directory and the topology that it would get from a member.
     pub(crate) fn boot_joining(&mut self, id: u64) {
         let known = Arc::clone(self.newest());

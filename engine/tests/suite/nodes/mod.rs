@@ -251,6 +251,17 @@ fn nodes_that_have_only_each_other_admit_unknown_nodes_until_they_hear_a_leader(
 }
 
 #[test]
+fn a_node_follows_the_topology_while_its_first_shard_is_repaired() {
+    let mut cluster = cluster(3);
+    cluster.crash(1);
+    cluster.start_repairing(1);
+    grow(&mut cluster, &[4]);
+    cluster.tick(60);
+    assert!(!cluster.node(1).held().contains(&0), "it cannot read the topology from group 0");
+    assert!(cluster.node(1).shard(1).topology().node(NodeId(4)).is_some());
+}
+
+#[test]
 fn who_founded_a_cluster_alone_and_lost_its_lead_is_found_by_the_others() {
     let mut cluster = cluster(1);
     cluster.boot_joining(2);

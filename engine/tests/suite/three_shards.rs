@@ -146,6 +146,7 @@ fn a_leader_that_can_read_nothing_for_its_followers_steps_down() {
     for number in 0..200 {
         assert!(cluster.ask(leader, &put("a", &format!("{number}{large}"))).is_some());
     }
+    cluster.tick(100); // the last writes of the log end, so that only reads meet the stall
     cluster.nodes[leader as usize - 1].flushing = false;
     cluster.restart(slow);
     cluster.tick(120);

@@ -341,6 +341,14 @@ mod tests {
     }
 
     #[test]
+    fn a_shard_does_not_spend_what_the_others_may_have_spent() {
+        let memory = MemoryLimits { until_starving_bytes: 1_000, until_wait_bytes: 1_000, ..MemoryLimits::NONE };
+        let capacity = Capacity::new(TickLimits { memory, shards: 2, lent_bytes: 200, ..Capacity::default().limits });
+        assert_eq!(capacity.growth_bytes(Ceiling::Budget), 300);
+        assert!(capacity.fits_beside(299) && !capacity.fits_beside(300));
+    }
+
+    #[test]
     fn a_group_that_becomes_the_largest_of_a_shard_needs_its_space_twice() {
         let takes = |largest: u64, file: u64| {
             let node = HealthReport { largest_snapshot_bytes: largest << 20, ..health([999, 84, 0]) };

@@ -384,7 +384,57 @@ pub(super) fn new_offsets(
 
 #[cfg(test)]
 mod tests {
+    use ringraft_raft::{Config, HardState, LogTerms, Membership, Memberships};
+
     use super::*;
+
+    /// A replica that has just started.
+    fn started() -> (LogTime, RaftCore, Peers) {
+        let config = Config::new(NodeId(1), 0).validate().expect("valid");
+        let members = Memberships::new(Membership::new([1, 2, 3].map(NodeId).into()));
+        let core = RaftCore::new(config, members, HardState::default(), LogTerms::default());
+        (LogTime::default(), core, Peers::new([], 0))
+    }
+
+    #[test]
+    fn a_time_from_the_disk_does_not_gain_the_uptime_of_the_machine() {
+        const UPTIME_US: u64 = 3_600_000_000;
+        let (mut time, core, peers) = started();
+        time.follow(7_000, &core, &peers, 0); // the host has not shown its clock yet
+        time.follow(7_000, &core, &peers, UPTIME_US);
+        assert_eq!(time.counted_ms(UPTIME_US + 5_000), 7_005);
+    }
+
+    #[test]
+    fn reads_go_by_the_reading_of_a_replica_that_lacks_the_last_time() {
+        let (mut time, core, peers) = started();
+        time.follow(7_000, &core, &peers, 1_000_000);
+        let told = LogTimeReading {
+            log_ms: 6_000,
+            now_ms: 15_000,
+            group: 0,
+            has_run: true,
+            is_counting: false,
+            is_question: false,
+        };
+        time.on_reading(NodeId(2), &told, &core, &peers, 1_000_000);
+        let now = Now { clock_us: 1_005_000, unix_ms: 20_000 };
+        assert_eq!(time.now_ms(now, &StateMachine::new(GroupId(0), crate::limits::Limits::default())), 15_005);
+        assert_eq!(time.counted_ms(now.clock_us), 7_005, "the count stays");
+    }
+
+    #[test]
+    fn the_entries_of_a_new_leader_make_no_earlier_time_younger() {
+        let (mut time, core, peers) = started();
+        time.on_append(1, 4, 1_000_000);
+        time.on_append(2, 5, 8_000_000);
+        time.on_append(2, 6, 9_000_000);
+        for (term, index, log_ms, age_ms) in [(1, 5, 7_000, 8_000), (2, 7, 15_000, 0)] {
+            time.moved_at = EntryId { term, index };
+            time.follow(log_ms, &core, &peers, 9_000_000);
+            assert_eq!(time.counted_ms(9_000_000), log_ms + age_ms, "term {term}");
+        }
+    }
 
     #[test]
     fn a_late_time_is_dated_back_only_as_far_as_this_shard_has_stood_still() {

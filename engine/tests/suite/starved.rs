@@ -1,9 +1,15 @@
 //! Replicas that have no memory for their log. The simulator seldom reaches these cases, because its clients keep writing.
 
+mod counted;
+mod full_log;
+
 use std::sync::Arc;
 
+use ringraft_engine::ports::settings::SnapshotSettings;
 use ringraft_engine::shard::board::NodeBoard;
-use ringraft_net::wire::{Operation, Outcome, Request};
+use ringraft_engine::topology::Topology;
+use ringraft_net::wire::{AdminRequest, Operation, Outcome, Request};
+use ringraft_raft::NodeId;
 
 use crate::cluster::{Cluster, group_of, put, settings};
 
@@ -21,20 +27,50 @@ fn write(cluster: &mut Cluster, deletes: bool) {
     }
 }
 
-/// Runs ticks in which the `small` nodes have the budget, and must keep to it.
-fn run(cluster: &mut Cluster, small: &[u64], ticks: u32) {
+/// Runs ticks. Before each, the nodes measure themselves against what `provide` puts on their boards.
+fn run_with(cluster: &mut Cluster, ticks: u32, provide: impl Fn(u64, &mut NodeBoard)) {
     for _ in 0..ticks {
         for (id, node) in (1..).zip(&mut cluster.nodes).filter(|(_, node)| node.up) {
             let mut board = NodeBoard::new(Arc::clone(node.shard.topology()));
-            if small.contains(&id) {
-                board.resources_mut().memory_budget_bytes = BUDGET_BYTES;
-                board.start_as(false, BUDGET_BYTES, false);
-                assert!(node.shard.state_memory_bytes() <= BUDGET_BYTES / 8 * 9, "node {id}");
-            }
+            provide(id, &mut board);
             node.shard.exchange(&mut board);
+            // The targets of the test overrule those of the topology.
+            for (group, target) in &cluster.targets {
+                node.shard.set_target(*group, target.clone());
+            }
         }
         cluster.tick(1);
     }
+}
+
+/// Gives the budget to a node that had `before_bytes` until its start.
+fn limit_memory(board: &mut NodeBoard, before_bytes: u64) {
+    board.resources_mut().memory_budget_bytes = BUDGET_BYTES;
+    board.start_as(false, before_bytes, false);
+}
+
+/// Runs ticks in which the `small` nodes have the budget, and must keep to it.
+fn run(cluster: &mut Cluster, small: &[u64], ticks: u32) {
+    for _ in 0..ticks {
+        run_with(cluster, 1, |id, board| {
+            if small.contains(&id) {
+                limit_memory(board, BUDGET_BYTES);
+            }
+        });
+        for id in small {
+            assert!(cluster.nodes[*id as usize - 1].shard.state_memory_bytes() <= BUDGET_BYTES / 8 * 9, "node {id}");
+        }
+    }
+}
+
+/// Returns a follower that has held more than the budget, and has just restarted.
+fn restart_outgrown_follower(cluster: &mut Cluster) -> u64 {
+    write(cluster, false);
+    cluster.tick(100);
+    let follower = cluster.leader(group_of("{k}")) % 3 + 1;
+    cluster.crash(follower);
+    cluster.restart(follower);
+    follower
 }
 
 #[test]
@@ -68,4 +104,70 @@ fn a_leader_waits_for_a_larger_voter_before_it_passes_its_budget() {
     cluster.restart(3);
     run(&mut cluster, &[1, 2], 200);
     assert_eq!(cluster.find_leader(group), Some(3));
+}
+
+#[test]
+fn a_follower_does_not_wait_for_ever_for_work_that_may_free_memory() {
+    let mut cluster = Cluster::new(3);
+    let small = cluster.leader(group_of("{k}")) % 3 + 1;
+    cluster.crash(small);
+    write(&mut cluster, false);
+    write(&mut cluster, true);
+    cluster.restart(small);
+    // Its board has a second shard, which never finishes loading its snapshots.
+    let addresses = vec![String::from("127.0.0.1:1"), String::from("127.0.0.1:2")];
+    let two_shards = Arc::new(Topology::initial([(NodeId(small), addresses)], 2, 2, 64).unwrap());
+    for (ticks, installed) in [(100, 0), (300, 1)] {
+        run_with(&mut cluster, ticks, |id, board| {
+            if id == small {
+                *board = NodeBoard::new(Arc::clone(&two_shards));
+                limit_memory(board, BUDGET_BYTES);
+            }
+        });
+        assert_eq!(cluster.nodes[small as usize - 1].shard.snapshots_installed(), installed);
+    }
+}
+
+#[test]
+fn a_follower_passes_only_a_budget_that_was_lowered() {
+    for (before_bytes, passes) in [(BUDGET_BYTES, false), (4 * BUDGET_BYTES, true)] {
+        let mut cluster = Cluster::new(3);
+        let small = restart_outgrown_follower(&mut cluster);
+        run_with(&mut cluster, 200, |id, board| {
+            if id == small {
+                limit_memory(board, before_bytes);
+            }
+        });
+        let held_bytes = cluster.nodes[small as usize - 1].shard.state_memory_bytes();
+        assert_eq!(held_bytes > BUDGET_BYTES / 8 * 9, passes, "{held_bytes} after a budget of {before_bytes}");
+    }
+}
+
+#[test]
+fn a_new_leader_hands_over_however_long_it_has_waited_as_a_follower() {
+    let (mut cluster, group) = (Cluster::new(3), group_of("{k}"));
+    let small = restart_outgrown_follower(&mut cluster);
+    // That is longer than a leader tries to hand over.
+    run(&mut cluster, &[small], 40 * settings(1, 3).report_ticks);
+    let leader = cluster.leader(group);
+    cluster.administrate(leader, &AdminRequest::Transfer { group, to: small });
+    cluster.settle();
+    assert_eq!(cluster.status(small, group).role, "leader");
+    run(&mut cluster, &[small], 200);
+    assert_ne!(cluster.leader(group), small);
+}
+
+#[test]
+fn the_only_voter_stays_until_its_starved_successor_has_a_smaller_snapshot() {
+    let (mut cluster, group) = (Cluster::founded(2, 1, SnapshotSettings::default()), group_of("{k}"));
+    write(&mut cluster, false);
+    write(&mut cluster, true);
+    cluster.retarget(group, &[1], &[2]);
+    // The learner reports that it is starved, but has not asked for a snapshot yet.
+    run(&mut cluster, &[2], settings(1, 2).report_ticks + 5);
+    assert_eq!(cluster.nodes[1].shard.snapshots_installed(), 0);
+    cluster.retarget(group, &[2], &[]);
+    run(&mut cluster, &[2], 200);
+    assert_eq!(cluster.status(2, group).voters, [2]);
+    assert_eq!(cluster.nodes[1].shard.snapshots_installed(), 1);
 }

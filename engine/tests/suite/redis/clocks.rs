@@ -140,3 +140,48 @@ fn the_time_without_a_leader_counts_although_the_last_entry_was_not_known_to_be_
     let late_ms = (left[1..].parse::<u64>().unwrap() + passed_ms).checked_sub(100_000);
     assert!(passed_ms > 4_000 && late_ms.is_some_and(|ms| ms < 300), "{left} after {passed_ms} ms");
 }
+
+/// A cluster in which all nodes know of a lock of 100 s. Returns it, a client of its leader, and when the lock ends.
+fn with_a_lock() -> (Cluster, Client, u64) {
+    let mut cluster = Cluster::new(3);
+    let leader = cluster.leader(0);
+    cluster.tick(45); // after two reports they know each other's clocks
+    let mut client = Client::new(&mut cluster, leader);
+    assert_eq!(client.ask(&mut cluster, &format!("SET {} me EX 100", key(0, 0))), "+OK\r\n");
+    let end_ms = true_ms(&cluster) + 100_000;
+    cluster.tick(5);
+    (cluster, client, end_ms)
+}
+
+/// Lets four seconds pass, also on the machines that are down, and restarts `node`. Returns when that lock ends then.
+fn end_after_an_outage(cluster: &mut Cluster, node: u64) -> u64 {
+    cluster.tick(400);
+    cluster.nodes.iter_mut().filter(|node| !node.up).for_each(|node| node.clock_us += 400 * TICK_US);
+    let restarted_ms = true_ms(cluster);
+    cluster.restart(node);
+    cluster.tick(100);
+    let leader = cluster.find_leader(0).expect("a leader");
+    let left = Client::new(cluster, leader).ask(cluster, &format!("PTTL {}", key(0, 0)));
+    restarted_ms + 100 * TICK_US / 1_000 + left[1..].trim_end().parse::<u64>().unwrap()
+}
+
+#[test]
+fn a_leader_that_lost_its_majority_keeps_its_count_when_it_applies_its_own_last_time() {
+    let (mut cluster, mut client, end_ms) = with_a_lock();
+    (1..=3).filter(|node| *node != client.node).for_each(|node| cluster.crash(node));
+    assert_eq!(client.ask(&mut cluster, &format!("INCR {}", key(0, 1))), "");
+    let found_ms = end_after_an_outage(&mut cluster, client.node % 3 + 1);
+    assert!((end_ms..end_ms + 20).contains(&found_ms), "{found_ms} instead of {end_ms}");
+}
+
+#[test]
+fn the_time_without_a_leader_counts_although_the_only_witness_lacks_the_last_time() {
+    let (mut cluster, mut client, end_ms) = with_a_lock();
+    let successor = client.node % 3 + 1;
+    let witness = successor % 3 + 1;
+    cluster.cut.push((client.node, witness));
+    assert_eq!(client.answer(&mut cluster, &["INCR", &key(0, 1)]), ":1");
+    [client.node, successor].into_iter().for_each(|node| cluster.crash(node));
+    let found_ms = end_after_an_outage(&mut cluster, successor);
+    assert!((end_ms..end_ms + 20).contains(&found_ms), "{found_ms} instead of {end_ms}");
+}

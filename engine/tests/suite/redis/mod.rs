@@ -7,6 +7,7 @@ mod errors;
 mod expiry;
 mod inline;
 mod load;
+mod lock_queue;
 mod masters;
 mod multi;
 mod openings;

@@ -1,4 +1,6 @@
-//! A seed always gives the same run. Seeds that once found a bug now pass, and so do fifty others.
+//! A seed always gives the same run. Fifty seeds pass, and so does every scenario.
+//!
+//! No seed is kept for a fault that it has found, because any change gives it another run. A fix gets a direct test.
 
 use ringraft_sim::runner::{Campaign, campaign};
 use ringraft_sim::scenario::{SCENARIOS, run_scenario};
@@ -42,22 +44,7 @@ fn campaign_of_repeats_gives_the_same_runs() {
 
 #[test]
 #[ignore = "a long campaign: bash .ci/run campaigns"]
-fn campaign_of_seeds_that_found_something_finds_nothing_now() {
-    let text = include_str!("../seeds.txt");
-    let lines = text.lines().filter(|line| !line.starts_with('#') && !line.is_empty());
-    let seeds: Vec<u64> = lines.map(|line| line.split_whitespace().next().unwrap().parse().unwrap()).collect();
-    assert!(!seeds.is_empty());
-    let all = Campaign { first: 0, behind: seeds.len() as u64, within: None, jobs: JOBS, keep_going: false };
-    let summary = campaign(&all, |index| run_seed(seeds[index as usize], TraceMode::Hash), |_, _| {});
-    if let Some((index, _)) = summary.violations.first() {
-        assert_clean(seeds[*index as usize]);
-    }
-    assert_eq!((summary.seeds, summary.violations), (all.behind, Vec::new()));
-}
-
-#[test]
-#[ignore = "a long campaign: bash .ci/run campaigns"]
-fn campaign_of_fifty_more_seeds_finds_nothing() {
+fn campaign_of_fifty_seeds_finds_nothing() {
     let first = 1_000_000;
     let fresh = Campaign { first, behind: first + 50, within: None, jobs: JOBS, keep_going: false };
     let summary = campaign(&fresh, |seed| run_seed(seed, TraceMode::Hash), |_, _| {});

@@ -44,6 +44,8 @@ use crate::watch::system::{Sampler, listening_processes};
 
 /// The messages that may wait for the collector, besides two for each thread.
 const QUEUED_MAX: usize = 64;
+/// A pool begins with a connection for each request of this time. Opening them during a stall would prolong that.
+const POOL_MS: u64 = 25;
 /// The most HTTP connections in the pools of all threads. They fit into the usual limit of 1,024 open files.
 const POOL_MAX: usize = 512;
 /// The threads begin so long after they were started.
@@ -443,8 +445,11 @@ fn connect(
             Box::new(RingraftTarget::connect(endpoints, connections, consistency, timeout, &args.tls, clock)?)
         }
         (_, Protocol::Http) if args.may_pool => {
-            let target = RingraftHttpTarget::connect(endpoints, endpoints.len(), consistency, clock)?;
-            Box::new(target.into_pool(POOL_MAX / args.run.threads as usize).with_timeout(timeout))
+            let of_thread = |count: usize| count / args.run.threads as usize;
+            let expected = if args.closed { args.clients.into() } else { args.rate.saturating_mul(POOL_MS) / 1_000 };
+            let first = of_thread(POOL_MAX.min(expected as usize)).max(endpoints.len());
+            let target = RingraftHttpTarget::connect(endpoints, first, consistency, clock)?;
+            Box::new(target.into_pool(of_thread(POOL_MAX)).with_timeout(timeout))
         }
         (_, Protocol::Http) => Box::new(RingraftHttpTarget::connect(endpoints, connections, consistency, clock)?),
         (_, Protocol::Grpc) => {

@@ -5,6 +5,9 @@
 //! - **Entry.** An entry that was committed with this shard's acknowledgement is durable on another voter too. A leader
 //!   stops counting those acknowledgements when it is asked, but may have used them until then, with a follower that had
 //!   already answered. So the bounds come from a round that began after every node had answered one before.
+//!
+//! A round waits for its slowest node, and the members of a group may change meanwhile. So a round counts only if the one
+//! before had the same nodes, and a repair gives up only if both rounds found the same logs.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -38,8 +41,8 @@ pub(super) enum NoBound {
 pub(super) struct Inquiry {
     pub(super) question: RepairQuestion,
     answers: BTreeMap<NodeId, RepairAnswer>,
-    /// The nodes that answered the round before.
-    earlier: BTreeSet<NodeId>,
+    /// The answers of the round before.
+    earlier: BTreeMap<NodeId, RepairAnswer>,
     /// The nodes that have given up their own log.
     pub(super) repairing: BTreeSet<NodeId>,
 }
@@ -47,7 +50,7 @@ pub(super) struct Inquiry {
 impl Inquiry {
     pub(super) fn new(incarnation: u64) -> Self {
         let question = RepairQuestion { incarnation, round: 0 };
-        Self { question, answers: BTreeMap::new(), earlier: BTreeSet::new(), repairing: BTreeSet::new() }
+        Self { question, answers: BTreeMap::new(), earlier: BTreeMap::new(), repairing: BTreeSet::new() }
     }
 
     pub(super) fn on_answer(&mut self, from: NodeId, answer: RepairAnswer) {
@@ -87,16 +90,28 @@ impl Inquiry {
         }
         let mut answers = std::mem::take(&mut self.answers);
         answers.retain(|node, _| witnesses.contains(node));
-        let earlier = std::mem::replace(&mut self.earlier, answers.keys().copied().collect());
+        let earlier = std::mem::replace(&mut self.earlier, answers);
         self.question.round += 1;
-        let of_group =
-            |(at, group)| bound(group, &answers.values().map(|answer| answer.groups[at]).collect::<Vec<_>>());
-        self.earlier.is_subset(&earlier).then(|| groups.enumerate().map(of_group).collect())
+        if !self.earlier.keys().eq(earlier.keys()) {
+            return None;
+        }
+        let of_group = |(at, group)| {
+            let [before, now] = [&earlier, &self.earlier]
+                .map(|answers| answers.values().map(|answer| answer.groups[at]).collect::<Vec<GroupWitness>>());
+            match bound(group, &now) {
+                Err(NoBound::OnlyCopy(_)) if !before.iter().map(last).eq(now.iter().map(last)) => None,
+                found => Some(found),
+            }
+        };
+        groups.enumerate().map(of_group).collect()
     }
 }
 
+fn last(witness: &GroupWitness) -> EntryId {
+    EntryId { term: witness.last_term, index: witness.last_index }
+}
+
 fn bound(group: GroupId, witnesses: &[GroupWitness]) -> Result<Bound, NoBound> {
-    let last = |witness: &GroupWitness| EntryId { term: witness.last_term, index: witness.last_index };
     let best = witnesses.iter().filter(|witness| witness.knows_voters).max_by_key(|witness| last(witness));
     // A learner may be ahead of all voters, and nobody could be elected with its last entry as the floor.
     let highest = witnesses.iter().filter(|witness| witness.is_voter).map(last).max();
@@ -176,6 +191,39 @@ mod tests {
         let (question, groups) = (inquiry.question, vec![holder(1, 1, 1)]);
         inquiry.on_answer(NodeId(3), RepairAnswer { question, epoch: 2, members: Vec::new(), groups });
         assert_eq!((end(&mut inquiry), inquiry.question.round), (None, 0));
+    }
+
+    fn learner(last_index: u64) -> GroupWitness {
+        GroupWitness { is_voter: false, ..holder(1, 1, last_index) }
+    }
+
+    /// The floor that each round ends with, if these are the answers of node 2, node 3 and so on.
+    fn floors(rounds: &[&[GroupWitness]]) -> Vec<Option<Result<u64, NoBound>>> {
+        let mut inquiry = Inquiry::new(7);
+        let floor = |witnesses: &&[GroupWitness]| {
+            let nodes: Vec<u64> = (2..).take(witnesses.len()).collect();
+            nodes.iter().zip(*witnesses).for_each(|(node, witness)| answer(&mut inquiry, *node, &nodes, *witness));
+            Some(end(&mut inquiry)?.map(|bounds| bounds[0].floor.index))
+        };
+        rounds.iter().map(floor).collect()
+    }
+
+    #[test]
+    fn learners_are_asked_again_if_the_voter_is_removed_during_the_round() {
+        let found = floors(&[&[learner(5), learner(5), holder(1, 1, 5)], &[learner(5); 2], &[holder(1, 1, 8); 2]]);
+        assert_eq!(found, [None, None, Some(Ok(8))]);
+    }
+
+    #[test]
+    fn a_learner_is_asked_again_if_the_voter_leaves_the_group_during_the_round() {
+        let gone = GroupWitness::default();
+        let found = floors(&[&[learner(5), holder(1, 1, 5)], &[learner(5), gone], &[holder(1, 1, 8), gone]]);
+        assert_eq!(found, [None, None, Some(Ok(8))]);
+    }
+
+    #[test]
+    fn a_repair_gives_up_if_two_rounds_find_the_same_learners_and_no_voter() {
+        assert_eq!(floors(&[&[learner(5); 2], &[learner(5); 2]]), [None, Some(Err(NoBound::OnlyCopy(GROUP)))]);
     }
 
     #[test]

@@ -67,6 +67,5 @@ impl<D: Disk> Wal<D> {
             self.close_open();
             _ = self.leave_segment(disk); // without a free file, a later tick tries again
         }
-        self.segments.release_dead();
     }
 }

@@ -50,7 +50,8 @@ impl<D: Disk> Wal<D> {
     /// Bytes that the log can take before a segment is reclaimed, also in files that it may still make.
     #[must_use]
     pub fn spare_bytes(&self) -> u64 {
-        if self.refused.is_empty() { self.segments.spare_bytes(&self.config) } else { 0 }
+        let mark_bytes = self.more_mark_blocks() * self.config.block_bytes as u64;
+        if self.refused.is_empty() { self.segments.spare_bytes(&self.config).saturating_sub(mark_bytes) } else { 0 }
     }
 
     /// Removes the last file if it is not needed, or leaves it if it is the active one.
@@ -63,11 +64,8 @@ impl<D: Disk> Wal<D> {
             let ticket = self.tickets.take();
             self.segments.removing = Some(ticket);
             disk.submit(DiskOperation::CreateSegment { ticket, file, bytes: 0, room: 0 });
-        } else if self.open.is_none()
-            && self.segments.writes_to_surplus(&self.config)
-            && self.leave_segment(disk).is_ok()
-        {
-            self.segments.release_dead();
+        } else if self.open.is_none() && self.segments.writes_to_surplus(&self.config) {
+            _ = self.leave_segment(disk); // or at a later tick
         }
     }
 

@@ -210,10 +210,21 @@ impl<D: Disk> Wal<D> {
     fn kept_blocks(&self, purpose: Purpose) -> u64 {
         match purpose {
             _ if self.segments.free_count() > 0 => 0,
-            Purpose::Entry => self.config.reserved_blocks(),
-            Purpose::HardState => (self.config.reserved_blocks() / 4).max(1),
+            Purpose::Entry => self.config.reserved_blocks() + self.more_mark_blocks(),
+            Purpose::HardState => self.least_mark_blocks() + self.more_mark_blocks(),
             Purpose::SnapshotMark => 0,
         }
+    }
+
+    /// The part of the reserve that is only for snapshot marks.
+    fn least_mark_blocks(&self) -> u64 {
+        (self.config.reserved_blocks() / 4).max(1)
+    }
+
+    /// How much that part grows with many groups. To free a segment, each may need a batch for the mark of a new snapshot.
+    pub(crate) fn more_mark_blocks(&self) -> u64 {
+        let blocks = (self.groups.len() as u64).min(self.config.segment_blocks() * 2 / 3);
+        blocks.saturating_sub(self.least_mark_blocks())
     }
 
     fn check_order(&mut self, group: u32, index: u64) -> Result<(), WalError> {

@@ -268,6 +268,8 @@ impl<D: Disk> Wal<D> {
         self.make_segments(disk);
         self.shrink(disk);
         self.go_on_retiring(disk);
+        // Whatever has emptied a segment, such as a leader that replaced its entries.
+        self.segments.release_dead();
         self.mark_when_idle(disk);
     }
 
@@ -275,7 +277,8 @@ impl<D: Disk> Wal<D> {
     #[must_use]
     pub fn wants_mark(&self) -> bool {
         let durable = self.durable_sequence;
-        let spare = self.segments.free_count() > 0 || self.segments.blocks_left() > self.config.reserved_blocks() + 1;
+        let spare = self.segments.free_count() > 0
+            || self.segments.blocks_left() > self.config.reserved_blocks() + self.more_mark_blocks() + 1;
         durable > 0 && durable == self.accepted_sequence() && self.marks < IDLE_MARKS && spare && self.poison.is_none()
     }
 

@@ -374,3 +374,42 @@ fn a_file_stays_if_the_disk_cannot_count_one_less() {
     log.flushed_entries(1, 81, 180, 100);
     assert!(log.restarted().wal.entry_place(1, 180).is_some());
 }
+
+#[test]
+fn a_segment_is_freed_when_a_leader_has_replaced_its_last_entries() {
+    let mut log = Log::new(config());
+    log.flushed_entries(1, 1, 40, 100);
+    log.flushed_entry(1, 2, 1, 100);
+    log.ticks(1);
+    assert_eq!(log.wal.stats().segments, 1);
+    (2..=100).for_each(|index| log.flushed_entry(1, 2, index, 100));
+    assert!(log.restarted().wal.entry_place(1, 1).is_some());
+}
+
+#[test]
+fn a_segment_that_holds_only_votes_is_freed() {
+    let mut log = Log::new(config());
+    for term in 1..=200 {
+        log.hard_state(1, term, None);
+        log.flush();
+        log.ticks(1);
+    }
+    assert_eq!(log.wal.stats().segments, 1);
+    assert_eq!(log.restarted().wal.hard_state(1).map(|state| state.current_term), Some(200));
+}
+
+#[test]
+fn a_full_log_has_space_for_a_snapshot_mark_of_each_group() {
+    let mut log = Log::with(WalConfig { segments_max: 4, ..small() });
+    (2..=12).for_each(|group| log.flushed_entry(group, 1, 1, 100));
+    let last = log.fill_up();
+    while log.wal.append_hard_state(1, 1, None, &mut log.disk).is_ok() {
+        log.flush();
+    }
+    for (group, index) in (2..=12).map(|group| (group, 1)).chain([(1, last)]) {
+        log.mark(group, index, false);
+        log.flush();
+        log.reclaim(group, index + 1);
+    }
+    assert_eq!(log.wal.stats().segments, 1);
+}

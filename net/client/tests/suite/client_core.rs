@@ -110,6 +110,18 @@ fn two_nodes_that_name_each_other_are_not_asked_in_a_tight_loop() {
 }
 
 #[test]
+fn a_hint_to_a_node_that_knows_no_leader_does_not_hide_the_other_nodes() {
+    let mut world = World::new(1, 1, options());
+    // Node 1 is cut off, and node 2 has no replica and guesses node 1.
+    let reply = |turn| Verdict::Answer(Outcome::NotLeader { group: 0, leader: (turn % 2 == 1).then_some(1) });
+    world.cluster.script = (0..1000).map(reply).collect();
+    world.get(1, "a");
+    world.run(2_000_000, 1);
+    let asked: Vec<u64> = world.cluster.received.iter().map(|received| received.node).collect();
+    assert!(asked.starts_with(&[1, 2, 1]) && asked.contains(&3), "{asked:?}");
+}
+
+#[test]
 fn moved_leads_to_the_right_shard() {
     let mut world = World::new(4, 2, options());
     let address = address(1, 1).to_string();

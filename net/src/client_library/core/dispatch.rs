@@ -396,10 +396,14 @@ impl Core {
             return;
         }
         state.leader = Some(place);
-        state.guess = place;
         if state.attempts < REDIRECTS_AT_ONCE {
+            state.guess = place;
             state.attempts += 1;
         } else {
+            // If this hint is wrong too, the search goes on behind the node that gave it, so that it reaches every node.
+            if state.guess == self.routing.endpoints[asked as usize].node_place {
+                state.guess = (state.guess + 1) % self.routing.nodes.len();
+            }
             self.pause(group, 0, now_us);
         }
     }

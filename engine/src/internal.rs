@@ -1,6 +1,7 @@
 //! What only the other crates of this repository use. It is no part of the promise.
 
 pub use crate::capacity::disk::ShardFiles;
+pub use crate::cluster_health::{ClusterReport, Resharding};
 pub use crate::config::local::{IoBackend, LocalSettings};
 pub use crate::data_dir::{Carry, Files, Layout, NewShard, ShardFolders, Step, Task, layout, next_steps};
 pub use crate::host::bare_log::BareLog;

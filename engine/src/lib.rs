@@ -5,6 +5,7 @@
 pub mod address;
 mod background;
 mod capacity;
+mod cluster_health;
 mod compat;
 pub mod config;
 mod data_dir;

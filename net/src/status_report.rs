@@ -84,6 +84,8 @@ pub struct ShardReport {
     pub caveats: Vec<String>,
     /// For how long each kind of background work has been under way, if at all.
     pub background_us: BTreeMap<String, u64>,
+    /// Those of `peers_connected` that have not answered for seconds. TCP takes longer to give such a link up.
+    pub silent_peers: Vec<u64>,
     /// A [`StatusRefusal`] has a text here, so it does not parse as a status.
     #[serde(skip_serializing)]
     pub error: (),

@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::thread;
 
 use anyhow::{Context, Result, bail};
+use ringraft_engine::internal::ClusterReport;
 use ringraft_net::internal::{ReplicaReport, ShardReport, StatusRefusal};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -99,6 +100,20 @@ pub struct ClusterStatus {
 }
 
 impl ClusterStatus {
+    /// All fields, with their types.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn report(&self) -> ClusterReport {
+        let whole = |shard: &ShardStatus| ShardReport {
+            groups: shard.groups.iter().map(GroupStatus::report).collect(),
+            ..shard.report()
+        };
+        ClusterReport {
+            shards: self.shards.iter().map(whole).collect(),
+            silent: self.unreachable.iter().map(|silent| (silent.address.clone(), silent.error.clone())).collect(),
+        }
+    }
+
     /// The [report](ShardStatus::report) of each shard.
     #[doc(hidden)]
     pub fn reports(&self) -> impl Iterator<Item = ShardReport> + Clone {

@@ -35,7 +35,7 @@ const UNSAFE_FILES: [&str; 13] = [
     "tools/src/command/shared/signals.rs",
 ];
 /// The layers of the engine, from the top. Each module imports only from lower layers.
-const ENGINE_LAYERS: [&[&str]; 13] = [
+const ENGINE_LAYERS: [&[&str]; 14] = [
     &["compat", "internal"],
     &["host", "recover"],
     &["repair"],
@@ -47,6 +47,7 @@ const ENGINE_LAYERS: [&[&str]; 13] = [
     &["ports"],
     &["metrics", "rounds", "snapshot", "topology"],
     &["background", "capacity", "data_dir"],
+    &["cluster_health"],
     &["state_machine"],
     &["address", "exit", "limits", "opening", "payload", "planted", "rules"],
 ];

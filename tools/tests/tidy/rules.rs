@@ -170,6 +170,7 @@ pub(crate) fn deciders_are_pure(files: &[SourceFile]) -> Vec<String> {
         "engine/src/ports/",
         "engine/src/background/",
         "engine/src/capacity/",
+        "engine/src/cluster_health/",
         "engine/src/rounds/",
         "engine/src/shard/",
         "engine/src/state_machine/",

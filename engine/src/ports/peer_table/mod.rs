@@ -106,6 +106,12 @@ impl PeerTable {
         self.latest(node).map(|peer| &peer.report)
     }
 
+    /// The peers whose link stands, but whose reports have stopped.
+    pub(crate) fn silent(&self) -> impl Iterator<Item = NodeId> {
+        let is_silent = |peer: &PeerHealth| peer.is_linked && !peer.is_younger(FRESH_US, self.now_us);
+        self.peers.keys().copied().filter(move |node| self.latest(*node).is_some_and(is_silent))
+    }
+
     /// The reports that [`Self::health`] knows.
     pub(crate) fn health_of_all(&self) -> impl Iterator<Item = &HealthReport> {
         self.peers.keys().filter_map(|node| self.health(*node))

@@ -237,7 +237,9 @@ impl<D: Disk> Shard<D> {
     }
 
     /// What a client gets. [`ShardStatus`] is frozen, so every new key is a field of [`ShardReport`].
-    pub(in crate::shard) fn status_json(&self) -> String {
+    #[doc(hidden)]
+    #[must_use]
+    pub fn status_json(&self) -> String {
         let mut frozen = self.status();
         let groups = std::mem::take(&mut frozen.groups); // a thousand of them would be slow to parse
         let common = match serde_json::to_string(&frozen).and_then(|text| ShardReport::parse(&text)) {
@@ -269,6 +271,7 @@ impl<D: Disk> Shard<D> {
             background_us: self.io.background.named_times_us().map(|(task, us)| (task.to_owned(), us)).collect(),
             zone: topology.zone(self.settings.node).map(str::to_owned),
             stopped_by_zones: if self.settings.shard == 0 { topology.stopped_by_zones() } else { BTreeMap::new() },
+            silent_peers: self.io.peers.table.silent().map(|node| node.0).collect(),
             ..common
         };
         serde_json::to_string(&status).unwrap_or_else(|error| error_json(&error.to_string()))

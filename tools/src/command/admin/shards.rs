@@ -54,14 +54,14 @@ pub(super) fn run(&Shards { shards, ref target, .. }: &Shards) -> Result<Command
     let before = observe()?;
     // The leader of group 0 refuses this, unless it runs 0.1.1.
     let may_be_unguarded = shards.is_none() && before.reports().any(|shard| shard.release.is_empty());
-    if let Some(change) = Resharding::of(&before).filter(|_| may_be_unguarded) {
+    if let Some(change) = Resharding::of(&before.report()).filter(|_| may_be_unguarded) {
         let is_split = !change.changed.is_empty() && !change.unchanged.is_empty();
         ensure!(!is_split, "not done: the running nodes must have the same number first. {change}");
     }
     let request = shards.map_or(AdminCommand::EndResharding, AdminCommand::BeginResharding).request();
     let deadline = Instant::now() + target.timeout();
     // Halfway, group 0 may have no leader to ask.
-    let is_recorded = Resharding::of(&before).is_some_and(|change| Some(change.shards) == shards);
+    let is_recorded = Resharding::of(&before.report()).is_some_and(|change| Some(change.shards) == shards);
     match if is_recorded { Changed::Accepted } else { admin::change_nodes(&target.endpoints()?, &request, deadline)? } {
         Changed::Accepted => {}
         Changed::Refused(AdminReply::Refused { code: AdminRefusal::NotAllowed, .. }) if has_old_node(&before) => {
@@ -75,7 +75,7 @@ pub(super) fn run(&Shards { shards, ref target, .. }: &Shards) -> Result<Command
     let deadline = Instant::now() + target.timeout();
     let change = loop {
         let status = observe()?;
-        let change = Resharding::of(&status);
+        let change = Resharding::of(&status.report());
         let is_known = match (&change, shards) {
             (Some(change), Some(_)) => change.unaware.is_empty() && status.unreachable.is_empty(),
             (None, Some(shards)) => target.topology()?.shards == shards,

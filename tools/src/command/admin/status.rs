@@ -6,10 +6,10 @@ use anyhow::Result;
 use clap::Args;
 use comfy_table::Table;
 use ringraft_net::wire::Topology;
+use ringraft_tools::admin;
 use ringraft_tools::greeting::SeveralClusters;
 use ringraft_tools::resharding::{self, Resharding};
 use ringraft_tools::status::{self, ClusterStatus};
-use ringraft_tools::{admin, health};
 
 use super::tls;
 use crate::command::shared::client::{ClusterArgs, or_own_node};
@@ -24,7 +24,7 @@ Examples:
 
 Exit code 1: a group has no leader that serves requests, a shard does not reply, a disk is full, the nodes belong to different clusters, a group has fewer copies than it should, or a replica cannot get back until you act. The lines below the table say what to do.
 
-While the cluster refuses writes for lack of memory, a warning on standard error says so.";
+While the cluster refuses writes for lack of memory, or one node does not reach another, a warning on standard error says so.";
 
 /// The most groups that one line names; `--json` has all.
 const GROUPS_NAMED_MAX: usize = 24;
@@ -128,7 +128,7 @@ pub(crate) fn print(status: &ClusterStatus, as_json: bool) -> Result<CommandOutc
         for node in status.joining_nodes() {
             println!("node {node} is still joining");
         }
-        Resharding::of(status).iter().for_each(|change| println!("{change}"));
+        Resharding::of(&status.report()).iter().for_each(|change| println!("{change}"));
         zone_risks(status).for_each(|line| println!("{line}"));
         let short = status.groups_short_of_voters();
         if let Some((voters, wanted)) = short.values().min() {
@@ -143,7 +143,7 @@ pub(crate) fn print(status: &ClusterStatus, as_json: bool) -> Result<CommandOutc
             println!("next step for the security of this cluster: {}", step.text);
         }
     }
-    for warning in health::write_refusals(status) {
+    for warning in status.report().warnings() {
         eprintln!("ringraft: warning: {warning}");
     }
     Ok(if is_whole(status) { SUCCESS } else { FAILURE })
@@ -221,7 +221,7 @@ pub(crate) fn is_whole(status: &ClusterStatus) -> bool {
         && status.full_nodes().is_empty()
         && status.nodes_where(|shard| shard.needs_operator).is_empty()
         && status.groups_short_of_voters().is_empty()
-        && Resharding::of(status).is_none_or(|change| !change.has_ended)
+        && Resharding::of(&status.report()).is_none_or(|change| !change.has_ended)
         && groups.count() > 0
         && led
 }

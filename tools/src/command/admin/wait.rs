@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::Result;
 use clap::Args;
-use ringraft_tools::{health, resharding};
+use ringraft_tools::resharding;
 use serde_json::json;
 
 use crate::command::shared::client::ClusterArgs;
@@ -20,10 +20,11 @@ Examples:
   ringraft wait --healthy --node 2 --timeout-ms 600000 --endpoints 10.0.0.1:7100
 
 In a script, stop the node only if the command succeeds: `ringraft wait ... && ssh node-2 reboot`.
+The other replicas of its groups must have caught up, and must reach each other.
 A cluster of one or two nodes never stays healthy without one of them. While a cluster changes its number of \
 shards, --node allows the restart of a node that has the old number, although its groups may pause.
 
-While the cluster refuses writes for lack of memory, a warning says so. It does not change the exit code, because \
+While the cluster refuses writes for lack of memory, or one node does not reach another, a warning says so. A warning does not change the exit code, because \
 a restart may be the remedy. With --json, a script finds it in `warnings`.
 
 Exit code 1: it was not so within --timeout-ms; the message says why. The command checks at least twice, and a check takes up \
@@ -57,10 +58,10 @@ pub(crate) fn run(arguments: &Wait) -> Result<CommandOutcome> {
                 if let Some(node) = node.filter(|node| topology.nodes.iter().all(|known| known.node != *node)) {
                     return Err(Usage::of(format!("the cluster has no node {node}")).into());
                 }
-                let status = resharding::status(&mut topology);
-                let problems = health::problems(&topology, &before, &status, *node);
-                before = health::commits(&status);
-                (problems, health::write_refusals(&status))
+                let report = resharding::status(&mut topology).report();
+                let problems = report.problems(&topology, &before, *node);
+                before = report.commits();
+                (problems, report.warnings())
             }
             Err(error) => (vec![format!("{error:#}")], Vec::new()),
         };

@@ -1,0 +1,212 @@
+//! Judges from the status of all shards whether a cluster is healthy, or would stay healthy without one of its nodes.
+//!
+//! `ringraft wait` and the simulator's operator both ask here.
+//! Two consecutive polls show whether the members keep up: entries committed at the first must be applied everywhere at
+//! the second.
+//! Invariant: missing information counts as a problem.
+
+mod resharding;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use ringraft_net::internal::{ReplicaReport, ShardReport};
+use ringraft_net::wire::Topology;
+
+pub use self::resharding::Resharding;
+
+/// The maximum number of groups named in one problem.
+const NAMED_MAX: usize = 4;
+
+/// The result of one poll.
+#[derive(Debug, Default)]
+pub struct ClusterReport {
+    /// The shards that have answered.
+    pub shards: Vec<ShardReport>,
+    /// The address and the error of each other one.
+    pub silent: Vec<(String, String)>,
+}
+
+/// The replicas of one group and their shards, by node.
+type Replicas<'a> = BTreeMap<u64, (&'a ShardReport, &'a ReplicaReport)>;
+
+impl ClusterReport {
+    /// The highest known commit index of each group, for the next poll.
+    #[must_use]
+    pub fn commits(&self) -> BTreeMap<u32, u64> {
+        let mut commits = BTreeMap::new();
+        for replica in self.shards.iter().flat_map(|shard| &shard.groups) {
+            let known = commits.entry(replica.group).or_insert(0);
+            *known = replica.commit_index.max(*known);
+        }
+        commits
+    }
+
+    /// The reasons why the cluster is not healthy, one sentence each. With `without`, the reasons not to stop that node;
+    /// its own health is then ignored. `before` holds the [`Self::commits`] of an earlier poll.
+    #[must_use]
+    pub fn problems(&self, topology: &Topology, before: &BTreeMap<u32, u64>, without: Option<u64>) -> Vec<String> {
+        let mut problems = self.of_nodes(topology, without);
+        // In a change of the number of shards, only the restart that takes it further is allowed.
+        let change = Resharding::of(self);
+        let is_next = |change: &Resharding| {
+            change.unaware.is_empty() && without.is_some_and(|node| change.unchanged.contains(&node))
+        };
+        problems.extend(change.iter().filter(|change| !is_next(change)).map(Resharding::to_string));
+        let mut groups: BTreeMap<String, Vec<u32>> = BTreeMap::new();
+        for group in 0..topology.groups {
+            for problem in of_group(&self.replicas(group), before.get(&group).copied(), without, change.as_ref()) {
+                groups.entry(problem).or_default().push(group);
+            }
+        }
+        problems.extend(groups.into_iter().map(|(problem, groups)| format!("{}: {problem}", named(&groups))));
+        problems
+    }
+
+    /// What an operator should know, although it is none of the [`Self::problems`]. A restart may be its remedy, and must
+    /// stay possible.
+    #[must_use]
+    pub fn warnings(&self) -> Vec<String> {
+        let is_full = |shard: &ShardReport| shard.room.is_some_and(|room| room.memory_room_bytes == Some(0));
+        let refusals = self.nodes_where(is_full).into_iter().filter_map(|node| self.write_refusal(node));
+        refusals.chain(self.missing_links()).collect()
+    }
+
+    /// The warning for a node that is out of memory, if it votes in any group.
+    fn write_refusal(&self, node: u64) -> Option<String> {
+        let replicas = self.shards.iter().filter(|shard| shard.node == node).flat_map(|shard| &shard.groups);
+        let voting = replicas.filter(|replica| replica.voters.contains(&node) || replica.outgoing.contains(&node));
+        let mut groups: Vec<u32> = voting.map(|replica| replica.group).collect();
+        groups.sort_unstable();
+        (!groups.is_empty()).then(|| {
+            format!(
+                "writes that add data are refused in {}: node {node} is out of memory. Delete keys, or raise its \
+                 memory_bytes_max",
+                named(&groups)
+            )
+        })
+    }
+
+    /// A warning for each two running members of which one does not reach the other.
+    fn missing_links(&self) -> BTreeSet<String> {
+        let running = || self.shards.iter().filter(|shard| !shard.stopping);
+        let change = Resharding::of(self);
+        let mut warnings = BTreeSet::new();
+        for from in running() {
+            let is_peer = |to: &&ShardReport| {
+                (to.shard, &to.cluster_id) == (from.shard, &from.cluster_id)
+                    && change.as_ref().is_none_or(|change| change.are_alike(from.node, to.node))
+            };
+            let missing = running().filter(is_peer).filter_map(|to| missing_link(from, to.node));
+            warnings.extend(missing.map(|link| {
+                format!(
+                    "{link}, so groups may stop if another node does. If this lasts, check the addresses and firewalls of both"
+                )
+            }));
+        }
+        warnings
+    }
+
+    fn is_one_cluster(&self) -> bool {
+        let named = self.shards.iter().map(|shard| &shard.cluster_id).filter(|id| !id.is_empty());
+        named.collect::<BTreeSet<_>>().len() <= 1
+    }
+
+    fn nodes_where(&self, holds: impl Fn(&ShardReport) -> bool) -> BTreeSet<u64> {
+        self.shards.iter().filter(|shard| holds(shard)).map(|shard| shard.node).collect()
+    }
+
+    fn replicas(&self, group: u32) -> Replicas<'_> {
+        let all = self.shards.iter().flat_map(|shard| shard.groups.iter().map(move |replica| (shard, replica)));
+        all.filter(|(_, replica)| replica.group == group).map(|found| (found.0.node, found)).collect()
+    }
+
+    fn of_nodes(&self, topology: &Topology, without: Option<u64>) -> Vec<String> {
+        let mut problems = Vec::new();
+        let counts = |node: &u64| Some(*node) != without;
+        for (address, error) in &self.silent {
+            let node = topology.nodes.iter().find(|node| node.addresses.contains(address)).map(|node| node.node);
+            if node.as_ref().is_none_or(counts) {
+                let name = node.map_or_else(|| address.clone(), |node| format!("node {node}"));
+                problems.push(format!("{name} does not answer: {error}"));
+            }
+        }
+        let listed_in = |list: fn(&ShardReport) -> &[u64]| self.shards.iter().flat_map(list).copied().collect();
+        for (nodes, what) in [
+            (listed_in(|shard| &shard.doubled_nodes), "runs twice"),
+            (self.nodes_where(|shard| !shard.missing_founders.is_empty()), "is new and waits for other nodes"),
+            (listed_in(|shard| &shard.joining_nodes), "is still joining"),
+            (self.nodes_where(|shard| shard.stopping), "is stopping"),
+            (self.nodes_where(|shard| shard.wal.full), "has a full disk"),
+            (self.nodes_where(|shard| shard.disk_stalled), "has a disk that does not answer"),
+            (self.nodes_where(|shard| shard.repair.is_some()), "repairs a damaged log"),
+            (self.nodes_where(|shard| !shard.damaged_files.is_empty()), "replaces a damaged file"),
+        ] {
+            problems.extend(nodes.into_iter().filter(counts).map(|node| format!("node {node} {what}")));
+        }
+        problems.dedup();
+        problems
+    }
+}
+
+fn named(groups: &[u32]) -> String {
+    let named: Vec<String> = groups.iter().take(NAMED_MAX).map(u32::to_string).collect();
+    let more = groups.len().saturating_sub(NAMED_MAX);
+    let more = if more == 0 { String::new() } else { format!(" and {more} more") };
+    format!("group {}{more}", named.join(", "))
+}
+
+/// The sentence for a shard that has no link to the node `peer`, or hears nothing from it.
+fn missing_link(shard: &ShardReport, peer: u64) -> Option<String> {
+    if shard.node != peer && !shard.peers_connected.contains(&peer) {
+        return Some(format!("node {} does not reach node {peer}", shard.node));
+    }
+    shard.silent_peers.contains(&peer).then(|| format!("node {peer} does not reach node {}", shard.node))
+}
+
+fn of_group(
+    replicas: &Replicas<'_>,
+    committed: Option<u64>,
+    without: Option<u64>,
+    resharding: Option<&Resharding>,
+) -> Vec<String> {
+    let are_alike = |one, other| resharding.is_none_or(|change| change.are_alike(one, other));
+    let is_halved = |(shard, replica): &(&ShardReport, &ReplicaReport)| {
+        let alike = replica.voters.iter().filter(|voter| are_alike(shard.node, **voter));
+        !replica.voters.is_empty() && 2 * alike.count() == replica.voters.len()
+    };
+    if resharding.is_some() && replicas.values().any(is_halved) {
+        return Vec::new(); // it has no majority until the next node has restarted
+    }
+    let leaders = replicas.values().filter(|(_, replica)| replica.role == "leader" && replica.serving);
+    let Some((leading, leader)) = leaders.max_by_key(|(_, replica)| replica.term) else {
+        return vec!["no leader serves requests".to_owned()];
+    };
+    let voters = &leader.voters;
+    let mut problems = Vec::new();
+    if (voters.len() as u64) < leading.voters_wanted {
+        problems.push(format!("it has {} of {} voters", voters.len(), leading.voters_wanted));
+    }
+    if leader.is_changing() {
+        problems.push("its members are being changed".to_owned());
+        return problems;
+    }
+    let stays = |member: &&u64| Some(**member) != without && are_alike(leading.node, **member);
+    if let Some(node) = without.filter(|node| voters.contains(node)) {
+        if resharding.is_none() && (voters.len() - 1) * 2 <= voters.len() {
+            problems
+                .push(format!("without node {node} it has no majority, since {} of its members vote", voters.len()));
+        }
+        let staying = || voters.iter().filter(stays).filter_map(|voter| Some(replicas.get(voter)?.0));
+        problems.extend(staying().flat_map(|from| staying().filter_map(|to| missing_link(from, to.node))));
+    }
+    let follows = |replica: &ReplicaReport| (replica.term, replica.leader) == (leader.term, Some(leading.node));
+    for member in voters.iter().chain(&leader.learners).filter(stays) {
+        match replicas.get(member) {
+            Some((_, replica)) if !follows(replica) => problems.push(format!("node {member} does not hear the leader")),
+            Some((_, replica))
+                if replica.serving && committed.is_some_and(|committed| replica.last_applied >= committed) => {}
+            _ => problems.push(format!("node {member} has not caught up")),
+        }
+    }
+    problems
+}

@@ -80,7 +80,7 @@ pub(crate) struct TickLimits {
     pub(crate) disk: DiskLimits,
     /// The bytes that the log can take before only deletes get in.
     pub(crate) log_bytes: i64,
-    /// The log cannot grow, and nothing is about to free a part of it.
+    /// The log is full, and has been for seconds, or the kernel gives it no more space.
     pub(crate) is_log_stuck: bool,
     /// A backup still reads an older snapshot, whose space the next one needs.
     pub(crate) is_held_by_backup: bool,

@@ -31,7 +31,8 @@ pub(crate) enum LeaderChange {
     HandOver,
     /// Hand over to a voter that is fit to lead, because this one is full, slow or drained. If that fails, keep leading.
     Relieve,
-    /// Step down at once, because the disk has stalled (etcd #15247). A reachable voter is told to start an election.
+    /// Step down at once, because the disk has stalled (etcd #15247), or this leader cannot commit.
+    /// A reachable voter is told to start an election.
     StepDown,
     /// Hand over to the node that the cluster prefers, if that node keeps up.
     Prefer(NodeId),

@@ -300,7 +300,7 @@ impl Group {
         io: &mut Io<D>,
     ) -> Result<(), PeerError> {
         let requests = self.replication.check_records(append, records)?;
-        if !io.storage.wal.has_room(records.len()) {
+        if !io.storage.has_space_to_follow(self.id(), records.len()) {
             io.counters.appends_refused_full += 1;
             self.asked_us = Some(io.now_us);
             return Ok(()); // the leader sends them again
@@ -475,6 +475,11 @@ impl Group {
     pub(crate) fn move_tail<D: Disk>(&mut self, end: Index, io: &mut Io<D>) {
         self.replication.core.recall_commit(self.replication.committed_before);
         self.tail.begin(self.id(), end, &self.replication.core, &mut io.storage);
+    }
+
+    /// Whether [`Self::move_tail`] needs nothing but space.
+    pub(crate) fn has_movable_tail<D: Disk>(&self, io: &Io<D>) -> bool {
+        tail::is_movable(self.core(), &io.storage)
     }
 
     /// Gives a completed operation on a snapshot file to the part that has started it.

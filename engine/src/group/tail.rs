@@ -16,12 +16,15 @@ pub(crate) struct TailMover {
     records: Vec<u8>,
 }
 
-fn can_move<D: Disk>(core: &RaftCore, storage: &Storage<D>) -> bool {
-    let bytes = core.uncommitted_bytes() as usize;
+/// Whether the uncommitted entries of a replica may move, if the log has space for them.
+pub(super) fn is_movable<D: Disk>(core: &RaftCore, storage: &Storage<D>) -> bool {
     core.leader().is_none()
         && core.durable_index() == core.last().index
-        && bytes <= storage.wal.rewrite_bytes_max()
-        && storage.wal.has_room(bytes)
+        && core.uncommitted_bytes() as usize <= storage.wal.rewrite_bytes_max()
+}
+
+fn can_move<D: Disk>(core: &RaftCore, storage: &Storage<D>) -> bool {
+    is_movable(core, storage) && storage.wal.has_room(core.uncommitted_bytes() as usize)
 }
 
 impl TailMover {

@@ -45,6 +45,8 @@ pub(crate) enum FileOwner {
 pub(crate) struct Storage<D: Disk> {
     pub(crate) wal: Wal<D>,
     pub(crate) disk: D,
+    /// Unless it is empty, the log takes the entries of other leaders only for these groups.
+    pub(crate) reserved_for: Vec<GroupId>,
     fatal: Option<Fatal>,
     read_owners: BTreeMap<ReadTicket, ReadOwner>,
     file_owners: BTreeMap<Ticket, FileOwner>,
@@ -57,11 +59,18 @@ impl<D: Disk> Storage<D> {
         Self {
             wal,
             disk,
+            reserved_for: Vec::new(),
             fatal: None,
             read_owners: BTreeMap::new(),
             file_owners: BTreeMap::new(),
             abandoned: Vec::new(),
         }
+    }
+
+    /// Whether the log takes so many bytes of entries from the leader of a group.
+    #[inline]
+    pub(crate) fn has_space_to_follow(&self, group: GroupId, bytes: usize) -> bool {
+        self.wal.has_room(bytes) && (self.reserved_for.is_empty() || self.reserved_for.contains(&group))
     }
 
     /// Stops the node, because its data cannot be written or trusted any more. Only the first reason is kept.

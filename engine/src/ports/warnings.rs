@@ -81,10 +81,6 @@ impl Warnings {
         self.open.get_mut(topic).into_iter().for_each(|open| open.until_us = 0);
     }
 
-    pub(crate) fn has(&self, topic: &str) -> bool {
-        self.open.get(topic).is_some_and(|open| self.now_us < open.until_us)
-    }
-
     /// The present warnings.
     pub(crate) fn texts(&self) -> impl Iterator<Item = &str> {
         self.open.values().filter(|open| self.now_us < open.until_us).map(|open| &open.text[..])
@@ -122,7 +118,7 @@ mod tests {
             if second < 90 {
                 warnings.state("memory", format!("at {second}"));
             }
-            assert_eq!((warnings.has("memory"), warnings.texts().count()), (second < 92, usize::from(second < 92)));
+            assert_eq!(warnings.texts().count(), usize::from(second < 92));
             logged.extend(warnings.take_lines().into_iter().map(|line| line.text));
         }
         assert_eq!(logged, [Some(String::from("at 0")), Some(String::from("at 60")), None]);

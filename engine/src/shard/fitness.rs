@@ -4,13 +4,15 @@
 //! not, so a slow disk, a distant or lossy network and a starved process all show in one number.
 //!
 //! ```text
-//!   fit ── far slower than two peers for three seconds, or drained ──> it hands its groups over, and gets none
+//!   fit ── far slower than two peers for three seconds, drained, or a stuck log ──> it hands its groups over, and gets none
 //! ```
 //! Invariant: only a comparison makes a shard slow. So a cluster that is evenly slow, evenly distant or merely busy keeps
 //! its leaders. `ports/peer_table/standings.rs` keeps a node waiting after its trouble has ended.
 
+use std::collections::BTreeMap;
+
 use ringraft_net::internal::{HealthReport, STANDING_SINCE, Standing};
-use ringraft_raft::NodeId;
+use ringraft_raft::{GroupId, Index, NodeId, RaftCore};
 use ringraft_wal::Disk;
 
 use super::port::FitnessPort;
@@ -39,6 +41,8 @@ pub(super) struct Fitness {
     cost: WriteCost,
     slow_reports: u32,
     full_reports: u32,
+    /// By group and commit index: the report intervals in a row in which its leader here was blocked.
+    blocked_reports: BTreeMap<(GroupId, Index), u32>,
     /// Whether the shard should be given groups to lead.
     is_fit: bool,
     /// An operator has told the node to lead no group.
@@ -143,7 +147,7 @@ impl Fitness {
     }
 
     /// Once a second: finds out whether this shard should lead, and hands its groups over if not.
-    pub(super) fn update<D: Disk>(&mut self, stalled: bool, shard: &mut FitnessPort<'_, D>) {
+    pub(super) fn update<D: Disk>(&mut self, stalled: bool, is_log_stuck: bool, shard: &mut FitnessPort<'_, D>) {
         self.cost = self.measure(shard);
         let (peers, own) = (&*shard.peers, self.cost);
         let costs = peers.nodes().filter_map(|node| {
@@ -160,7 +164,7 @@ impl Fitness {
         let is_young = shard.ticks <= u64::from(SLOW_REPORTS * shard.settings.report_ticks);
         let applies =
             shard.groups.iter().any(|group| !group.state.is_serving() && (is_young || group.core().leader().is_some()));
-        let gives_up = self.is_slow() || self.is_drained;
+        let gives_up = self.is_slow() || self.is_drained || is_log_stuck;
         self.is_fit = !gives_up && self.full_reports == 0 && !applies && !stalled;
         self.warn(shard);
         if gives_up && shard.groups.iter().any(Group::is_leader) {
@@ -170,6 +174,17 @@ impl Fitness {
                 }
             });
         }
+    }
+
+    /// Once a second: returns the groups whose leader here has been [blocked](is_blocked) at one commit index for seconds.
+    pub(super) fn blocked_groups<D: Disk>(&mut self, shard: &FitnessPort<'_, D>) -> Vec<GroupId> {
+        let before = std::mem::take(&mut self.blocked_reports);
+        for group in shard.groups.iter().filter(|group| group.is_leader() && is_blocked(group.core(), shard)) {
+            let position = (group.id(), group.core().commit_index());
+            self.blocked_reports.insert(position, before.get(&position).unwrap_or(&0) + 1);
+        }
+        let late = self.blocked_reports.extract_if(.., |_, reports| *reports >= SLOW_REPORTS);
+        late.map(|((group, _), _)| group).collect()
     }
 
     fn warn<D: Disk>(&self, shard: &mut FitnessPort<'_, D>) {
@@ -186,4 +201,24 @@ impl Fitness {
             shard.warnings.state("the speed of the network", text);
         }
     }
+}
+
+/// Whether a leader can commit only with voters that it does not reach, because others are full, stalled or under repair.
+///
+/// Full ones answer heartbeats, so Raft keeps the leader, although a successor might reach a majority with space. A voter that
+/// merely lags is no reason: each new leader would send it its snapshot from the beginning.
+fn is_blocked<D: Disk>(core: &RaftCore, shard: &FitnessPort<'_, D>) -> bool {
+    let (peers, me, members) = (&*shard.peers, shard.settings.node, core.membership());
+    let stall_us = u64::from(shard.settings.live.disk_stall_ticks) * shard.settings.consensus.tick_us;
+    let is_writing = |report: &HealthReport| report.free_space_bytes > 0 && report.flush_us < stall_us;
+    let can_append = |node| match node == me {
+        true => !shard.storage.wal.waits_for_space(),
+        false => peers.table.health(node).is_none_or(is_writing) && !peers.table.lacks_log(node),
+    };
+    let is_reached = |node| node == me || peers.is_connected(node) && peers.table.silent().all(|silent| silent != node);
+    let helps = |node| can_append(node) && is_reached(node);
+    core.commit_index() < core.last().index
+        && !members.has_quorum(helps)
+        && members.has_quorum(can_append)
+        && members.voters().iter().any(|node| *node != me && helps(*node))
 }

@@ -262,7 +262,8 @@ impl<D: Disk> Shard<D> {
         self.watch_disk();
         self.io.warnings.tick(self.io.now_us);
         if self.settings.is_report_due(self.ticks) {
-            self.fitness.update(self.stalled, &mut port!(self).for_fitness());
+            self.fitness.update(self.stalled, self.io.capacity.limits().is_log_stuck, &mut port!(self).for_fitness());
+            self.step_down_if_blocked();
             self.resources.report(&self.fitness, &mut port!(self));
             self.clocks.warn(self.io.clock_off_ms(), &mut port!(self).observing());
             self.stragglers.observe(&mut port!(self).observing());
@@ -296,6 +297,15 @@ impl<D: Disk> Shard<D> {
                 if let Some((index, hash)) = group.state.digests().of_round(self.ticks / digest_ticks) {
                     self.io.peers.send_digest(group.id(), index, hash);
                 }
+            }
+        }
+    }
+
+    /// Such a leader cannot hand over in the usual way, which waits for its entries to be committed.
+    fn step_down_if_blocked(&mut self) {
+        for group in self.fitness.blocked_groups(&port!(self).for_fitness()) {
+            if let Some(group) = self.groups.get_mut(group) {
+                group.change_leader(LeaderChange::StepDown, &mut self.io);
             }
         }
     }

@@ -27,6 +27,7 @@ mod insiders;
 mod instruments;
 mod joins;
 mod library;
+mod liveness;
 mod load;
 mod load_report;
 mod load_targets;

@@ -173,6 +173,11 @@ impl Snapshots {
         (files.clone().count(), files.map(bytes).sum())
     }
 
+    /// Whether a new snapshot lacks only the space for its mark in the log.
+    pub(crate) fn await_mark(&self) -> bool {
+        self.taker.awaits_mark() || self.receiver.awaits_mark()
+    }
+
     /// Whether it sends a snapshot to a member.
     pub(crate) fn is_sending(&self) -> bool {
         self.sender.is_active()

@@ -317,6 +317,11 @@ impl SnapshotReceiver {
         matches!(receiving.stage, ReceiveStage::Complete(_))
     }
 
+    /// Whether the snapshot is complete, and the log has had no space for its mark.
+    pub(super) fn awaits_mark(&self) -> bool {
+        matches!(self.receiving, Some(Receiving { stage: ReceiveStage::Complete(_), .. }))
+    }
+
     /// Takes the snapshot out if it is complete and the log has space for its mark.
     pub(super) fn take_complete<D: Disk>(
         &mut self,

@@ -191,6 +191,11 @@ impl SnapshotTaker {
         }
     }
 
+    /// Whether the file is finished, and the log has had no space for its mark.
+    pub(super) fn awaits_mark(&self) -> bool {
+        self.taking.as_ref().is_some_and(|taking| taking.stage == TakeStage::Finished)
+    }
+
     /// Appends the mark once the file is finished.
     pub(super) fn proceed<D: Disk>(
         &mut self,

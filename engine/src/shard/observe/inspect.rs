@@ -61,6 +61,21 @@ impl<D: Disk> Shard<D> {
         self.groups.get(GroupId(group))?.core().term_at(index)
     }
 
+    /// The bytes of the entries that the replica of a group does not know to be committed.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn uncommitted_bytes(&self, group: u32) -> u64 {
+        self.groups.get(GroupId(group)).map_or(0, |replica| replica.core().uncommitted_bytes())
+    }
+
+    /// Whether the log begins with a finished segment of which it needs no entry.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn has_dead_segment(&self) -> bool {
+        let wal = &self.io.storage.wal;
+        wal.stats().segments > 1 && wal.oldest_segment_groups().is_empty()
+    }
+
     /// Whether a group's replica holds a lease when this node's clock shows `now_us`.
     #[must_use]
     pub fn holds_lease(&self, group: u32, now_us: u64) -> bool {

@@ -1,7 +1,7 @@
 //! Measures the memory and the disk of a shard once per tick, sets its capacity, and reports to its peers and its operator.
 //!
 //! `capacity/memory.rs` and `capacity/disk.rs` do the arithmetic. This part adds what depends on time: a write waits for
-//! memory or space that is being freed, but not for ever.
+//! memory or space that is being freed, but not for ever. A log that has had no space for that long is *stuck*, whatever the cause.
 //! Invariant: nothing else sets `Io::capacity`.
 
 use ringraft_net::internal::HealthReport;
@@ -12,7 +12,7 @@ use super::sizes::{ENTRY_BYTES, GroupSizes};
 use crate::capacity::disk::{DiskLimits, DiskMeasurement, VolumeShare};
 use crate::capacity::memory::{MemoryLimits, MemoryMeasurement, MemoryUse};
 use crate::capacity::{self, Capacity, TickLimits};
-use crate::ports::warnings::{OUTGROWN, SNAPSHOTS};
+use crate::ports::warnings::OUTGROWN;
 use crate::shard::board::NodeBoard;
 use crate::shard::fitness::Fitness;
 use crate::shard::port::{HealthPort, ShardPort};
@@ -207,21 +207,16 @@ impl HealthMonitor {
         self.is_under_quota = board.resources().is_under_quota;
         let disk =
             DiskLimits::of(&DiskMeasurement { volume_bytes: self.volume.map(|part| part.own_bytes), ..measured });
-        if !disk.log_must_shrink {
+        let log_bytes = storage.wal.spare_bytes().cast_signed() - disk.log_reserve_bytes;
+        let is_writing = storage.wal.in_flight() > 0 || storage.wal.is_making_segment();
+        let is_log_full = disk.log_must_shrink || log_bytes <= 0 || !is_writing && !storage.has_space_to_lead();
+        if !is_log_full {
             self.log_fitted_at = shard.ticks;
         }
-        let log_bytes = storage.wal.spare_bytes().cast_signed() - disk.log_reserve_bytes;
         let is_held_by_backup = shard.io.snapshots.is_crowded
             && shard.groups.iter().any(|group| group.snapshots.are_held_by_backup(storage));
-        let is_at_limit = log.files >= config.segments_max && log.segments <= 1;
-        let is_log_stuck = log.disk_full || is_at_limit || is_held_by_backup || shard.io.warnings.has(SNAPSHOTS);
-        let free_space_bytes = if is_log_stuck && log_bytes <= 0 {
-            disk.free_bytes.min(log_bytes)
-        } else if disk.log_must_shrink && (is_log_stuck || is_late(self.log_fitted_at, shard.ticks, shard.settings)) {
-            disk.free_bytes.min(0)
-        } else {
-            disk.free_bytes
-        };
+        let is_log_stuck = is_log_full && (log.disk_full || is_late(self.log_fitted_at, shard.ticks, shard.settings));
+        let free_space_bytes = if is_log_stuck { disk.free_bytes.min(log_bytes).min(0) } else { disk.free_bytes };
         let health = HealthReport {
             memory_bytes: memory.used_bytes,
             memory_budget_bytes: board.resources().memory_budget_bytes,
@@ -309,7 +304,8 @@ impl HealthMonitor {
             )
         } else if !is_too_small {
             format!(
-                "the log is full: it has reached segments_max, or snapshots fail. {RESULT} a snapshot frees a part of it"
+                "the log is full: it has reached segments_max or its share of the volume, and snapshots fail, are slow, or wait \
+                 for a group without a majority. {RESULT} a snapshot frees a part of it"
             )
         } else if self.is_under_quota {
             format!(

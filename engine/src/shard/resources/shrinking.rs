@@ -72,11 +72,19 @@ impl Shrinking {
     /// After a measurement: lets the log follow its volume and its data.
     pub(super) fn limit_log<D: Disk>(&self, sizes: &GroupSizes, shard: &mut ShardPort<'_, D>) {
         let (files_kept, files_max) = (self.files_kept(sizes, shard), shard.io.capacity.limits().disk.files_max);
-        let files_max = match awaits_commit(shard) {
-            true => (shard.io.storage.wal.stats().files + 1).clamp(files_max, files_max.saturating_add(FILES_SHORT)),
-            false => files_max,
-        };
-        shard.io.storage.wal.limit_files(files_kept, files_max);
+        let log = shard.io.storage.wal.stats();
+        let last_file = files_max.saturating_add(FILES_SHORT);
+        let is_borrowing = log.pool_free == 0 && needs_space_to_shrink(shard);
+        let files = log.files + u32::from(is_borrowing);
+        shard
+            .io
+            .storage
+            .wal
+            .limit_files(files_kept, if is_borrowing { files.clamp(files_max, last_file) } else { files_max });
+        // If other groups filled the last file that the log may borrow, nothing could ever free it.
+        let is_last = files >= last_file && log.pool_free <= 1 && log.segments > 1;
+        shard.io.storage.reserved_for =
+            if is_last { holders(shard).into_iter().map(Group::id).collect() } else { Vec::new() };
     }
 
     /// On each tick: tells the groups what they must release.
@@ -109,7 +117,7 @@ impl Shrinking {
         {
             for (group, end) in shard.io.storage.wal.oldest_segment_groups() {
                 let Some(group) = shard.groups.get_mut(GroupId(group)) else { continue };
-                if shard.settings.is_report_due(shard.ticks) {
+                if is_urgent || shard.settings.is_report_due(shard.ticks) {
                     group.move_tail(end, shard.io);
                 }
                 let applied = group.state.last_applied();
@@ -163,14 +171,23 @@ impl Shrinking {
     }
 }
 
-/// Whether the log is full, and begins with entries whose commit lacks only space: for a vote, or a new leader's first entry.
-/// No snapshot can free those, so the log may pass its limit. Any earlier, the other groups would fill that file too.
-fn awaits_commit<D: Disk>(shard: &ShardPort<'_, D>) -> bool {
-    let is_open = |(id, end)| {
-        let group = shard.groups.get(GroupId(id));
-        group.is_some_and(|group| group.core().commit_index() + 1 < end && group.could_commit(shard.io.now_us))
-    };
-    !shard.io.storage.has_space_to_lead() && shard.io.storage.wal.oldest_segment_groups().into_iter().any(is_open)
+/// The groups that have uncommitted entries in the oldest segment.
+fn holders<'a, D: Disk>(shard: &'a ShardPort<'_, D>) -> Vec<&'a Group> {
+    let holder = |(id, end)| shard.groups.get(GroupId(id)).filter(|group| group.core().commit_index() + 1 < end);
+    shard.io.storage.wal.oldest_segment_groups().into_iter().filter_map(holder).collect()
+}
+
+/// Whether the log is full, and would free its oldest segment if it could write a little more. It may then pass its limit.
+/// Any earlier, other writes would fill that file too.
+fn needs_space_to_shrink<D: Disk>(shard: &ShardPort<'_, D>) -> bool {
+    let storage = &shard.io.storage;
+    let holders = holders(shard);
+    // A commit needs a vote, or the first entry of a new leader.
+    let for_commit = !storage.has_space_to_lead() && holders.iter().any(|group| group.could_commit(shard.io.now_us));
+    let for_move = holders.iter().any(|group| !storage.wal.has_room(group.core().uncommitted_bytes() as usize));
+    let for_mark = shard.groups.iter().any(|group| group.snapshots.await_mark());
+    let can_let_go = |group: &&Group| group.has_movable_tail(shard.io) || group.snapshots.await_mark();
+    for_commit || (for_move || for_mark) && holders.iter().all(can_let_go)
 }
 
 /// Takes the snapshots that lower the replay peak, or free the index of the log.

@@ -57,6 +57,8 @@ pub(crate) enum Event {
     Operator,
     /// The administrator of users and rights takes a step.
     Users,
+    /// The prober looks at its probes, and begins the next ones.
+    Probes,
     /// The tenant puts or deletes a value.
     Tenant,
     /// The watchers and lockers look at their timers.

@@ -115,6 +115,10 @@ pub(crate) enum FaultAction {
         target: FaultTarget,
         for_us: u64,
     },
+    KillFollowers {
+        group: u32,
+        down_us: u64,
+    },
     PauseFollowers {
         group: u32,
         for_us: u64,
@@ -301,6 +305,9 @@ pub(crate) enum Undo {
 pub(crate) fn script_of_shortage(plan: &RunPlan) -> Vec<(u64, FaultAction)> {
     let (for_us, ending) = (60_000_000, ProcessEnding::Killed);
     let kill = |target, at_us, down_us| (at_us, FaultAction::Crash { target, ending, down_us });
+    if let Some(group) = plan.resources.deserted_group {
+        return vec![(3_000_000, FaultAction::KillFollowers { group, down_us: 8_000_000 })];
+    }
     match plan.resources.shortage {
         Some(Shortage::Memory) if plan.nodes > plan.founders => {
             vec![(8_000_000, FaultAction::Change(OperatorTask::Add))]
@@ -426,6 +433,30 @@ pub(crate) fn draw_inside_change(target: FaultTarget, plan: &RunPlan, random: &m
         5 => FaultAction::Trap { target, trap: *random.pick(&Trap::ALL), ending, down_us },
         6 | 7 => FaultAction::Mislead { for_us: 2_000_000 + for_us },
         _ => FaultAction::CrashAll { ending, down_us: down_us / 4 },
+    }
+}
+
+/// Draws a fault that a node of the minority gets last, and so keeps while the majority is healed.
+pub(crate) fn draw_lasting(node: usize, plan: &RunPlan, random: &mut Random) -> Option<FaultAction> {
+    let target = FaultTarget::Node(node);
+    let for_us = 1_000_000;
+    let other = (node + 1 + random.below(plan.nodes as u64 - 1) as usize) % plan.nodes;
+    let cuts = [
+        Cut::Isolate(target),
+        Cut::Deaf(target),
+        Cut::Mute(target),
+        Cut::OneWay(node, other),
+        Cut::OneWay(other, node),
+    ];
+    match random.below(12) {
+        _ if plan.resources.shortage.is_some() => None, // its checker relies on having no other fault
+        0 | 1 => Some(FaultAction::Crash { target, ending: ProcessEnding::Killed, down_us: for_us }),
+        2 => Some(FaultAction::Crash { target, ending: ProcessEnding::PowerLost, down_us: for_us }),
+        3 => Some(FaultAction::Pause { target, for_us }),
+        4 => Some(FaultAction::Stall { target, for_us }),
+        5 => Some(FaultAction::Full { target, for_us }),
+        6..=9 => Some(FaultAction::Cut { cut: *random.pick(&cuts), for_us }),
+        _ => None,
     }
 }
 

@@ -4,7 +4,7 @@
 //! the connection ends. The path between two hosts can be blocked in either direction (bytes wait and are
 //! retransmitted), be slow, or corrupt data.
 //!
-//! Invariants: arrival times within a stream never decrease. A link is removed once both sides have left it.
+//! Invariants: the parts of a stream arrive in order. A link is removed once both sides have left it.
 //! The network schedules no events: calls return the new due time of a stream's front, if any. It does not parse
 //! frames.
 
@@ -75,6 +75,10 @@ pub(crate) struct SimLink {
     acceptor_left: bool,
     to_dialer: SimStream,
     to_acceptor: SimStream,
+    /// The side whose machine has no power, and so sends no reset.
+    unpowered: Option<Side>,
+    /// The other side has sent something meanwhile, and repeats it.
+    is_unanswered: bool,
 }
 
 impl SimLink {
@@ -149,7 +153,7 @@ pub(crate) type Due = (LinkId, Side, u64);
 /// How long sent bytes may stay unacknowledged (`TCP_USER_TIMEOUT` of the production sockets).
 const USER_TIMEOUT_US: u64 = 10_000_000;
 /// How long an idle connection to a powered-off host survives, given the keepalive probes of the production sockets.
-pub(crate) const KEEPALIVE_US: u64 = 15_000_000;
+const KEEPALIVE_US: u64 = 15_000_000;
 /// Bytes a socket takes before a write has to wait.
 pub(crate) const SOCKET_BYTES: usize = 128 << 10;
 
@@ -208,7 +212,16 @@ impl Network {
         let id = LinkId(self.next_link);
         self.next_link += 1;
         let (to_dialer, to_acceptor) = (SimStream::default(), SimStream::default());
-        let link = SimLink { dialer, acceptor, dialer_left: false, acceptor_left: false, to_dialer, to_acceptor };
+        let link = SimLink {
+            dialer,
+            acceptor,
+            dialer_left: false,
+            acceptor_left: false,
+            to_dialer,
+            to_acceptor,
+            unpowered: None,
+            is_unanswered: false,
+        };
         self.links.insert(id, link);
         let due = self.push(id, Side::Acceptor, Delivery::Open, now_us);
         (id, due)
@@ -271,9 +284,10 @@ impl Network {
     }
 
     /// One side loses power. Only a prefix of its in-flight data arrives. The other side finds out through its
-    /// keepalive probes.
+    /// keepalive probes, or by a reset after the [reboot](Self::reboot).
     pub(crate) fn fall_silent(&mut self, id: LinkId, side: Side, now_us: u64) -> Option<Due> {
         let link = self.links.get_mut(&id)?;
+        link.unpowered = Some(side);
         if !link.has_left(side.other()) {
             let stream = link.stream(side.other());
             let kept = self.random.below(stream.parts.len() as u64 + 1) as usize;
@@ -282,6 +296,30 @@ impl Network {
             stream.last_us = stream.last_us.max(now_us + KEEPALIVE_US);
         }
         self.leave(id, side, now_us)
+    }
+
+    /// A node has power again. Its kernel resets each old connection on which the other side sends.
+    pub(crate) fn reboot(&mut self, node: usize, now_us: u64) -> Vec<Due> {
+        let mut repeating = Vec::new();
+        for (id, link) in &mut self.links {
+            let is_own = |side: &Side| matches!(link.party(*side), Party::Shard { node: of, .. } if of == node);
+            if let Some(side) = link.unpowered.filter(is_own) {
+                link.unpowered = None;
+                repeating.extend(link.is_unanswered.then_some((*id, side.other())));
+            }
+        }
+        repeating.into_iter().filter_map(|(id, sender)| self.reset(id, sender, now_us + RESEND_US)).collect()
+    }
+
+    /// Lets `side` read the end at `at_us`, even if it would have waited for a timeout.
+    fn reset(&mut self, id: LinkId, side: Side, at_us: u64) -> Option<Due> {
+        let Some((end_us, Delivery::End)) = self.links.get_mut(&id)?.stream(side).parts.back_mut() else {
+            return self.push(id, side, Delivery::End, at_us);
+        };
+        (at_us < *end_us).then(|| {
+            *end_us = at_us;
+            (id, side, at_us)
+        })
     }
 
     /// Breaks the connection and loses a suffix of the in-flight data in both directions.
@@ -309,7 +347,8 @@ impl Network {
             if link.has_left(sender) || part == Delivery::End {
                 return None;
             }
-            return self.push(id, sender, Delivery::End, now_us + delay_us);
+            link.is_unanswered = link.unpowered.is_some();
+            return if link.is_unanswered { None } else { self.reset(id, sender, now_us + 2 * delay_us) };
         }
         let stream = link.stream(receiver);
         if stream.parts.back().is_some_and(|(_, last)| *last == Delivery::End) {
@@ -429,6 +468,22 @@ impl Network {
     /// Congests a path from now on: it carries half of the traffic, and the rest queues up.
     pub(crate) fn congest(&mut self, from: usize, to: usize, now_us: u64, until_us: u64) {
         self.way(from, to).congested_us = (now_us, until_us);
+    }
+
+    /// Lets the paths that are slow now stay so until they are healed.
+    pub(crate) fn prolong_delays(&mut self, now_us: u64) {
+        self.ways.iter_mut().filter(|way| now_us < way.slow_until_us).for_each(|way| way.slow_until_us = u64::MAX);
+    }
+
+    /// Whether any path is blocked or slow.
+    pub(crate) fn has_faults(&self, now_us: u64) -> bool {
+        self.ways.iter().any(|way| way.blocked > 0 || now_us < way.slow_until_us)
+    }
+
+    /// Clears the faults between two hosts.
+    pub(crate) fn heal_between(&mut self, one: usize, other: usize) {
+        *self.way(one, other) = NetworkPath::default();
+        *self.way(other, one) = NetworkPath::default();
     }
 
     /// Clears the faults on all paths.

@@ -152,6 +152,8 @@ pub(crate) struct SimNode {
     pub(crate) removed: bool,
     /// Its process was started with half its budget.
     pub(crate) has_lowered_budget: bool,
+    /// The faults are over for it, except that it may be lost.
+    pub(crate) is_healed: bool,
 }
 
 impl SimNode {
@@ -169,6 +171,7 @@ impl SimNode {
             access: None,
             removed: false,
             has_lowered_budget: false,
+            is_healed: false,
             directory: Directory::default(),
             media: Vec::new(),
             repairs: BTreeMap::new(),

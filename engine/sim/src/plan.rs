@@ -88,6 +88,8 @@ pub(crate) struct DiskPace {
 #[derive(Clone, Debug)]
 pub(crate) struct RunPlan {
     pub(crate) seed: u64,
+    /// It is written by hand, so it keeps its whole load, and all its nodes are healed at once.
+    pub(crate) is_scenario: bool,
     /// The total number of nodes: first the founders, then those that may join.
     pub(crate) nodes: usize,
     pub(crate) founders: usize,
@@ -219,7 +221,6 @@ impl RunPlan {
         handicap::draw(&mut plan);
         shortage::draw(&mut plan);
         tenants::draw(&mut plan);
-        draw_lulls(&mut plan);
         plan.calendar = Calendar::draw(seed, plan.nodes, plan.faults_until_us);
         if plan.calendar.jumps() && plan.resources.shortage.is_none() && Random::stream(seed, "locks").chance(600_000) {
             plan.commands_per_million = 300_000;
@@ -233,6 +234,7 @@ impl RunPlan {
         let tick_us = 25 * MILLISECOND_US;
         Self {
             seed,
+            is_scenario: false,
             nodes,
             founders: nodes,
             replication_factor: nodes as u32,
@@ -368,35 +370,6 @@ fn draw_faults(plan: &mut RunPlan, random: &mut Random) {
     plan.faults = Fault::ALL.iter().map(switch).collect();
     plan.fault_pause_us = random.magnitude(200 * MILLISECOND_US, 4 * SECOND_US);
     plan.faults_until_us = plan.faults_from_us + random.between(5 * SECOND_US, 25 * SECOND_US);
-}
-
-/// Gives some plans only rare faults that hinder no other node, so that `checkers/service.rs` can judge the time between them.
-fn draw_lulls(plan: &mut RunPlan) {
-    use Fault::{ClientRestart, Damage, DeadDisk, GracefulStop, Kill, ReadError, Transfer, Wipe, WriteError};
-    /// These seeds of `tests/seeds.txt` would lose the faults with which they found something.
-    const WITHOUT: [u64; 12] = [
-        137,
-        1_027,
-        4_107,
-        4_358,
-        10_128,
-        11_468,
-        18_423,
-        107_612,
-        6_001_862,
-        742_989_829_801,
-        2_902_330_232_536,
-        1_795_289_362_000_032,
-    ];
-    let is_taken = plan.resources.shortage.is_some() || plan.resources.tenancy.is_some() || plan.handicapped.is_some();
-    if is_taken || WITHOUT.contains(&plan.seed) || !Random::stream(plan.seed, "lulls").chance(150_000) {
-        return;
-    }
-    let kept = [Kill, GracefulStop, WriteError, ReadError, Damage, Wipe, DeadDisk, ClientRestart, Transfer];
-    Fault::ALL.into_iter().filter(|fault| !kept.contains(fault)).for_each(|fault| plan.set_weight(fault, 0));
-    plan.fault_pause_us = 8 * SECOND_US;
-    plan.faults_until_us = 30 * SECOND_US;
-    plan.away_us = (2 * SECOND_US, 20 * SECOND_US);
 }
 
 fn draw_wal(random: &mut Random) -> WalConfig {

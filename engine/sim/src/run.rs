@@ -1,7 +1,8 @@
 //! One run: the phases, from an empty cluster to the last comparison.
 //!
 //! ```text
-//!   start --> faults and load --> heal --> all nodes get one number of shards --> load with the handicap alone
+//!   start --> faults and load --> heal a majority, and then all (liveness.rs) --> lift the limits
+//!         --> all nodes get one number of shards --> load with the handicap alone
 //!         --> load until all have caught up --> calls end --> members settle (settle.rs) --> converge
 //!         --> read everything --> watches end --> compare
 //! ```
@@ -28,8 +29,8 @@ use crate::node::{Lost, Process};
 use crate::plan::RunPlan;
 use crate::statistics::Statistics;
 use crate::trace::TraceMode;
-use crate::world::World;
 use crate::world::load::{self, Freshness};
+use crate::world::{World, probes};
 
 /// The result of a run.
 #[derive(Clone, Debug)]
@@ -44,8 +45,9 @@ pub struct RunOutcome {
     pub statistics: Statistics,
 }
 
-/// The load continues for this long after the faults, and then until every replica has caught up, which it must within this.
-const CALM_US: u64 = 2_000_000;
+/// The events that the faults of a random plan may take under the whole load.
+const FAULT_EVENTS_MAX: u64 = 120_000;
+/// The load continues until every replica has caught up, which it must within this.
 const CATCH_UP_US: u64 = 60_000_000;
 /// A node with a handicap is watched for this long, once it has had the time to lose its groups.
 const WATCH_US: u64 = 8_000_000;
@@ -83,12 +85,15 @@ pub(crate) fn run(plan: RunPlan, script: &[(u64, FaultAction)], mode: TraceMode,
 
 fn phases(world: &mut World, script: &[(u64, FaultAction)]) -> Checked {
     begin(world, script);
-    let faults_until_us = world.plan.faults_until_us;
-    world.run_until(faults_until_us)?;
-    world.heal()?;
+    world.run_until(world.plan.faults_until_us)?;
+    world.events.after(0, Event::Probes);
+    if !world.plan.is_scenario {
+        world.judge_majority()?;
+    }
+    world.judge_all()?;
+    world.lift_limits()?;
     world.finish_resharding()?;
     judge_leaders(world)?;
-    world.run_until(world.now_us() + CALM_US)?;
     catch_up(world)?;
     world.clients_active = false;
     end_of_calls(world)?;
@@ -118,6 +123,11 @@ fn begin(world: &mut World, script: &[(u64, FaultAction)]) {
     if !world.watchers.is_empty() || !world.lockers.is_empty() {
         world.events.at(0, Event::Watchers);
     }
+    if !world.plan.is_scenario {
+        world.events_max = FAULT_EVENTS_MAX;
+    }
+    let plan = format!("{:?}", world.plan);
+    world.note(format_args!("{plan}"));
     world.clear_handicap();
     if let Some(handicapped) = world.plan.handicapped {
         world.events.at(handicapped.from_us, Event::Act(FaultAction::Handicap));
@@ -149,10 +159,9 @@ fn judge_leaders(world: &mut World) -> Checked {
     let Some(handicapped) = world.plan.handicapped else { return Ok(()) };
     let mut leaders = leaders::Leaders::default();
     world.run_until(world.now_us() + leaders::HAND_OVER_US / 2)?; // a rolling restart may go on
-    let deaf_until_us = (0..world.plan.nodes).map(|node| world.checkers.chronicle.deaf_until_us(node));
     // The last steps of a fault may begin after the others have ended.
     let hindered_until_us = world.checkers.chronicle.hindered_until_us(world.now_us(), world.now_us());
-    let from_us = deaf_until_us.chain(hindered_until_us).fold(world.now_us(), u64::max) + leaders::HAND_OVER_US / 2;
+    let from_us = hindered_until_us.unwrap_or(world.now_us()) + leaders::HAND_OVER_US / 2;
     while world.now_us() < from_us {
         world.run_until(from_us.min(world.now_us() + STEP_US))?;
         if let Some(node) = handicapped.node {
@@ -304,9 +313,7 @@ impl World {
 fn probe(world: &mut World) -> Checked {
     let mut asked = Vec::new();
     for group in 0..world.plan.groups {
-        let key = (0..).map(|number: u32| format!("probe{number}").into_bytes());
-        let mine = |key: &Vec<u8>| ringraft_net::slots::group_of_key(key, world.plan.groups) == group;
-        let Some(key) = key.into_iter().find(mine) else { continue };
+        let key = probes::key_of(group, &world.plan);
         asked.push(vec![Operation::Put { key, value: format!("probe of group {group}").into_bytes() }]);
     }
     for (_, keys) in load::all_keys(&world.plan.load.clone()) {

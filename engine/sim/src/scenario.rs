@@ -569,7 +569,8 @@ pub fn run_scenario(scenario: &Scenario, seed: u64, mode: TraceMode) -> RunOutco
 #[doc(hidden)]
 pub fn run_counting(scenario: Option<&Scenario>, seed: u64, mode: TraceMode, excused: &mut Excused) -> RunOutcome {
     let Some(scenario) = scenario else { return caught(|| run::run(RunPlan::draw(seed), &[], mode, excused)) };
-    let mut outcome = caught(|| run::run((scenario.plan)(seed), &(scenario.script)(), mode, excused));
+    let plan = || RunPlan { is_scenario: true, ..(scenario.plan)(seed) };
+    let mut outcome = caught(|| run::run(plan(), &(scenario.script)(), mode, excused));
     let (calls, done) = (outcome.statistics.calls, outcome.statistics.done);
     if outcome.violation.is_none() && done * 100 < calls * scenario.done_percent_min {
         let seen = format!("{done} of {calls} calls were done, at least {}% must be", scenario.done_percent_min);

@@ -1,4 +1,4 @@
-//! What really happened to the nodes, in true time. The checkers of locks and of service judge by it.
+//! What really happened to the nodes, in true time. The checkers of locks and of users judge by it.
 //!
 //! No node knows any of this.
 
@@ -6,7 +6,6 @@ use std::collections::BTreeMap;
 
 use ringraft_engine::shard::Shard;
 
-use crate::network::KEEPALIVE_US;
 use crate::node::{Process, SimNode};
 
 /// After a fault of the network, broken links need this long to come back.
@@ -43,8 +42,6 @@ pub(crate) struct Chronicle {
     held_since_us: BTreeMap<(usize, u32), u64>,
     /// The node and the time of each end of a process.
     ends: Vec<(usize, u64)>,
-    /// By node: until when the others may send into connections that ended with its power.
-    deaf_until_us: BTreeMap<usize, u64>,
     pub(super) elections: Vec<Election>,
 }
 
@@ -88,15 +85,6 @@ impl Chronicle {
     pub(crate) fn process_ends(&mut self, node: usize, now_us: u64) {
         self.held_since_us.retain(|(holder, _), _| *holder != node);
         self.ends.push((node, now_us));
-    }
-
-    pub(crate) fn power_is_lost(&mut self, node: usize, now_us: u64) {
-        self.deaf_until_us.insert(node, now_us + KEEPALIVE_US + RECOVERY_US);
-    }
-
-    /// Until when a node may hear nothing, because it has lost its power.
-    pub(crate) fn deaf_until_us(&self, node: usize) -> u64 {
-        self.deaf_until_us.get(&node).copied().unwrap_or(0)
     }
 
     /// Whether a process of the node ended within a period.

@@ -46,12 +46,15 @@ pub(crate) struct DataSize {
     sizes: Vec<(u64, u64)>,
     /// By group: its memory after each entry.
     by_index: Vec<Vec<u64>>,
+    /// The snapshots of all groups while they have no keys.
+    pub(crate) empty_snapshot_bytes: u64,
 }
 
 impl DataSize {
     pub(super) fn new(groups: u32, limits: Limits) -> Self {
-        let machines = (0..groups).map(|group| StateMachine::new(GroupId(group), limits)).collect();
-        Self { machines, sizes: Vec::new(), by_index: vec![vec![0]; groups as usize] }
+        let machines: Vec<_> = (0..groups).map(|group| StateMachine::new(GroupId(group), limits)).collect();
+        let empty_snapshot_bytes = machines.iter().map(StateMachine::snapshot_bytes).sum();
+        Self { machines, empty_snapshot_bytes, sizes: Vec::new(), by_index: vec![vec![0]; groups as usize] }
     }
 
     /// Applies what was committed since the last call, and notes the size.
@@ -70,6 +73,11 @@ impl DataSize {
     /// The memory and the snapshots of all groups when they were last weighed.
     pub(crate) fn newest(&self) -> (u64, u64) {
         (self.sizes.last().map_or(0, |(_, bytes)| *bytes), self.machines.iter().map(StateMachine::snapshot_bytes).sum())
+    }
+
+    /// The most memory that the data has needed. A start may pass through that again.
+    pub(crate) fn largest_bytes(&self) -> u64 {
+        self.sizes.iter().map(|(_, bytes)| *bytes).max().unwrap_or(0)
     }
 
     /// Checks that the replicas of a node which serve would fit together, each with its largest size since its snapshot.

@@ -24,11 +24,13 @@
 //! | only real losses are reported | `losses` | every turn |
 //! | a ready replica has applied the earlier commits | `readiness` | every turn |
 //! | a leader with a stalled disk steps down | `stalled_leader` | every tick |
+//! | a segment that no group needs is freed | `dead_segments` | every few ticks |
 //! | a cluster without space refuses and stays up | `shortage` | every tick, every refusal |
 //! | a node stays within 9/8 of its budget; data that fits is not refused | `memory` | every turn, every start, every refusal |
 //! | every node goes by the present users | `users` | every second |
 //! | no zone holds a majority, if there are three | `zones` | after the faults |
-//! | a majority serves its clients; stale reads go on without one | `service` | every second |
+//! | a healthy majority serves its clients, also after a stop that `wait` allows | `service` | after the faults |
+//! | stale reads go on without a majority | `stale_reads` | every second |
 //! | a slow, distant, flapping or drained node does not lead | `leaders` | after the faults |
 //! | every replica catches up while the load goes on | `catch_up` | after the faults |
 //! | commands take effect as they are answered | `commands` | end |
@@ -57,6 +59,7 @@ pub(crate) mod commands;
 mod commit_rule;
 mod committed;
 mod cursors;
+mod dead_segments;
 pub(crate) mod disk_logs;
 pub(crate) mod durability;
 mod election_safety;
@@ -76,15 +79,16 @@ pub(crate) mod pipelines;
 mod promises;
 mod readiness;
 mod repairs;
-mod service;
+pub(crate) mod service;
 pub(crate) mod shortage;
+mod stale_reads;
 pub(crate) mod staleness;
 mod stalled_leader;
 mod state_hash;
 #[cfg(test)]
 mod testing;
 pub(crate) mod turns;
-mod users;
+pub(crate) mod users;
 pub(crate) mod watches;
 pub(crate) mod zones;
 
@@ -171,6 +175,7 @@ pub(crate) struct Checkers {
     durability: durability::Durability,
     bounds: bounds::ShardBounds,
     stalled: stalled_leader::StalledLeader,
+    dead_segments: dead_segments::DeadSegments,
     pub(crate) readiness: readiness::Readiness,
     commit_rule: commit_rule::CommitRule,
     members: membership::MembershipChecker,
@@ -178,6 +183,7 @@ pub(crate) struct Checkers {
     repairs: repairs::Repairs,
     pub(crate) chronicle: chronicle::Chronicle,
     pub(crate) service: service::Service,
+    stale_reads: stale_reads::StaleReads,
     users: users::Users,
     pub(crate) excused: excused::Excused,
     pub(crate) memory: memory::DataSize,
@@ -197,6 +203,7 @@ impl Checkers {
             cursors: cursors::Cursors::new(nodes, groups, usize::from(SHARDS_MAX)),
             durability: durability::Durability::new(nodes, groups),
             bounds: bounds::ShardBounds::new(plan),
+            dead_segments: dead_segments::DeadSegments::default(),
             stalled: stalled_leader::StalledLeader::new(plan),
             readiness: readiness::Readiness::default(),
             commit_rule: commit_rule::CommitRule::new(nodes, groups),
@@ -205,6 +212,7 @@ impl Checkers {
             repairs: repairs::Repairs::default(),
             chronicle: chronicle::Chronicle::default(),
             service: service::Service::default(),
+            stale_reads: stale_reads::StaleReads::default(),
             users: users::Users::default(),
             excused: excused::Excused::default(),
             memory: memory::DataSize::new(plan.groups, plan.limits),
@@ -379,6 +387,7 @@ impl Checkers {
 
     /// Checks a shard after one of its ticks.
     pub(crate) fn tick(&mut self, node: usize, shard: usize, machine: &Shard<SimDisk>) -> Checked {
+        self.dead_segments.tick(node, shard, machine)?;
         self.stalled.tick(node, shard, machine)
     }
 
@@ -460,21 +469,22 @@ impl Checkers {
         self.durability.forget(node);
     }
 
-    /// Notes which replicas run, and checks that their groups serve.
-    pub(crate) fn each_second(&mut self, plan: &RunPlan, nodes: &[SimNode], now_us: u64) -> Checked {
+    /// Notes which replicas run, checks stale reads and users, and counts the excuses.
+    pub(crate) fn each_second(&mut self, plan: &RunPlan, nodes: &[SimNode], has_faults: bool, now_us: u64) -> Checked {
         self.chronicle.observe(nodes, now_us);
-        let is_service_judged = self.service.check(plan, nodes, (&self.chronicle, &self.losses), now_us)?;
-        let are_users_judged = plan.users && self.users.check(nodes, &self.chronicle, now_us)?;
-        let (resources, has_faults) = (&plan.resources, now_us < plan.faults_until_us);
+        self.stale_reads.check(nodes, &self.chronicle)?;
+        self.excused.count("service", self.service.groups().next().is_none());
+        if plan.users {
+            self.excused.count("users", !self.users.check(nodes, &self.chronicle, now_us)?);
+        }
+        let resources = &plan.resources;
         let has_loser = (0..nodes.len())
             .any(|node| nodes[node].lost.is_some() && !nodes[node].is_burnt() || self.losses.is_short(node));
         for (checker, applies, is_excused) in [
-            ("service", true, !is_service_judged),
-            ("users", plan.users, !are_users_judged),
             ("locks", plan.commands_per_million > 0, self.chronicle.hindered_until_us(now_us, now_us).is_some()),
             ("memory", resources.tenancy.is_some(), has_faults && nodes.iter().any(|node| node.has_lowered_budget)),
             ("shortage", resources.volume_bytes.is_some(), has_faults && resources.shortage.is_none()),
-            ("leaders", plan.handicapped.is_some(), now_us < plan.faults_until_us + leaders::HAND_OVER_US),
+            ("leaders", plan.handicapped.is_some(), has_faults),
             ("catch_up", true, has_faults),
             ("zones", plan.zones > 0, has_faults),
             ("readiness", true, self.readiness.has_loose_frames),
@@ -483,7 +493,11 @@ impl Checkers {
             ("committed", true, nodes.iter().any(SimNode::is_damaged)),
         ] {
             if applies {
-                self.excused.count(checker, is_excused.into(), 1);
+                self.excused.count(checker, is_excused);
+            }
+            let has_subject = has_faults || !matches!(checker, "memory" | "shortage");
+            if applies && has_subject && !is_excused && now_us > plan.faults_from_us {
+                self.excused.set_judged(checker, true);
             }
         }
         Ok(())
@@ -502,6 +516,11 @@ impl Checkers {
     /// Checks every observed state against the replay of the archive at the same index.
     pub(crate) fn compare_states(&self, group: u32, replayed: &Replayed) -> Checked {
         self.hashes.compare(group, &replayed.hashes)
+    }
+
+    /// The members of a group by its committed entries.
+    pub(crate) fn committed_members(&self, group: u32) -> &Membership {
+        self.members.at(group, self.archive.last_index(group))
     }
 
     /// Everything that was committed.

@@ -11,7 +11,7 @@ use super::chronicle::{Cause, Chronicle};
 use crate::node::{Process, SimNode};
 
 /// A link needs a second to come up, and the nodes compare their users once a second.
-const LAG_S: usize = 4;
+pub(crate) const LAG_S: usize = 4;
 
 /// The last seconds.
 #[derive(Debug, Default)]
@@ -45,7 +45,6 @@ impl Users {
         let has_run = |node: &usize| {
             self.0.iter().all(|second| second.running_members.contains(node))
                 && !chronicle.has_ended(*node, then.at_us, now_us)
-                && chronicle.deaf_until_us(*node) <= then.at_us
         };
         if chronicle.was_hindered(Cause::Network, then.at_us) || !has_run(&then.leader) {
             return Ok(false);

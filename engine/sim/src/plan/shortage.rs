@@ -1,7 +1,7 @@
 //! The part of a plan in which a resource runs out: memory or the volume.
 //!
 //! Some seeds are about one shortage alone, so that `checkers/shortage.rs` can demand more than safety. Some others get
-//! tight memory or small volumes on top of their faults. Every shortage ends with the faults.
+//! tight memory or small volumes on top of their faults. The limits stay until all nodes are healed and all groups serve.
 //! This part draws last and from its own stream, so it does not affect the other seeds.
 
 use super::{MILLISECOND_US, RunPlan, SECOND_US, Tenancy};
@@ -40,12 +40,14 @@ pub(crate) struct Resources {
     pub(crate) has_one_log: bool,
     /// A node that is killed, when, and for how long.
     pub(crate) away: Option<(usize, u64, u64)>,
+    /// The followers of this group are killed together, and return together.
+    pub(crate) deserted_group: Option<u32>,
 }
 
 impl RunPlan {
     /// The resident memory that a node's host sees.
     pub(crate) fn resident_bytes(&self, node: usize, now_us: u64) -> u64 {
-        if !self.resources.is_squeezed || now_us >= self.faults_until_us {
+        if !self.resources.is_squeezed {
             return 0;
         }
         let random = &mut Random::stream(self.seed ^ (node as u64 + 1) << 32 ^ (now_us / (2 * SECOND_US)), "resident");
@@ -83,6 +85,7 @@ pub(super) fn draw(plan: &mut RunPlan) {
         4 => (Shortage::SmallVolume, RunPlan::hoarding(seed, nodes, random.between(1, 4) as u32, 4)),
         5 => (Shortage::FullVolume, RunPlan::hoarding(seed, nodes, random.between(1, 4) as u32, 600)),
         6 => (Shortage::FilledDisks, RunPlan::hoarding(seed, nodes, 1, 40)),
+        7 | 8 => return *plan = with_stranded_entries(seed, random),
         _ => {
             if random.chance(200_000) {
                 (plan.resources.is_squeezed, plan.resources.budget_bytes) = (true, vec![SQUEEZED_BYTES; plan.nodes]);
@@ -109,6 +112,17 @@ pub(super) fn draw(plan: &mut RunPlan) {
             (plan.wal.segment_bytes, plan.load.mix) = (512 << 10, [0, 0, 200, 1, 0, 0, 0]);
         }
     }
+}
+
+/// Five nodes with small volumes, of which three hold each group. One leader is left with entries that it cannot commit, while
+/// the other groups of its shard fill the log behind them.
+fn with_stranded_entries(seed: u64, random: &mut Random) -> RunPlan {
+    let mut plan = RunPlan::hoarding(seed, 5, random.between(3, 6) as u32, 16);
+    plan.replication_factor = 3;
+    plan.load.pause_us = random.between(15, 40) * MILLISECOND_US;
+    plan.resources.volume_bytes = Some(random.between(8, 12) * plan.wal.segment_bytes);
+    plan.resources.deserted_group = Some(random.between(1, u64::from(plan.groups) - 1) as u32);
+    plan
 }
 
 /// Budgets of 3 MiB and clients with 7 MB of data. One node is like the others or smaller, and stays, is away, or joins.

@@ -12,10 +12,10 @@ use ringraft_client::internal::Reply;
 use ringraft_client::{Action, Address, ClientError, ConnectionId, Core, Limits, Options, Submission};
 use ringraft_net::wire::{self, Operation, OperationRef};
 
-use super::World;
 use super::commands::COMMAND;
 use super::load::{Freshness, RequestGenerator};
 use super::users::GUEST;
+use super::{Stage, World};
 use crate::checkers::{Checked, Violation, shortage};
 use crate::events::Event;
 use crate::history::{CallOutcome, ClientCall, Ended};
@@ -297,13 +297,13 @@ impl World {
                 CallOutcome::Unknown => self.statistics.unknown += 1,
             }
             let is_done = matches!(outcome, CallOutcome::Done { .. });
-            if outcome == CallOutcome::Failed && self.active_faults.over {
+            if outcome == CallOutcome::Failed && self.stage > Stage::Faults {
                 self.trace.line(now_us, format_args!("a call of client {client} fails: {error}"));
             }
             self.trace.event(now_us, 7, tag, position.index << 2 | outcome_code(&outcome));
             call.ended = Some(Ended { returned: now_us, outcome });
-            if !self.plan.users || client != GUEST {
-                self.checkers.service.on_call(call, &self.plan, &error);
+            if client == self.plan.prober() {
+                self.prober.note_error(tag as usize, error);
             }
             if is_done && client == GUEST && !is_command {
                 self.users.check(call)?;

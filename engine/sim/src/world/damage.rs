@@ -48,7 +48,7 @@ impl World {
 
     /// Aims damage at a node while a destroyed machine leaves the cluster. The repair then waits for that machine.
     pub(super) fn damage_during_removal(&mut self, node: usize) {
-        if !self.plan.repairs || self.active_faults.over {
+        if !self.plan.repairs || self.are_faults_over() {
             return;
         }
         let target = FaultTarget::Node(node);
@@ -83,7 +83,7 @@ impl World {
             place.damaged_groups.clear();
             self.statistics.nodes_healed += 1;
             self.note(format_args!("n{} is healed", node + 1));
-        } else if self.active_faults.over && place.media.iter().any(|medium| medium.needs_start()) {
+        } else if place.media.iter().any(|medium| medium.needs_start()) && self.are_faults_over() {
             self.stop_gracefully(node, 10_000);
         }
         Ok(())

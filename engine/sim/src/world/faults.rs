@@ -27,7 +27,7 @@ const AMBUSH_US: u64 = 150_000;
 impl World {
     /// The nemesis draws its next fault, if it is still allowed to.
     pub(crate) fn nemesis(&mut self) -> Checked {
-        if self.active_faults.over || self.now_us() >= self.plan.faults_until_us {
+        if self.are_faults_over() || self.now_us() >= self.plan.faults_until_us {
             return Ok(());
         }
         let random = &mut self.streams.nemesis;
@@ -43,8 +43,9 @@ impl World {
     /// May schedule a fault for a leader that has just proposed a membership change.
     pub(crate) fn ambush(&mut self, node: usize) {
         let per_million = self.plan.members.as_ref().map_or(0, |members| members.ambush_per_million);
+        let is_over = self.are_faults_over();
         let random = &mut self.streams.nemesis;
-        if self.active_faults.over || self.events.now_us() >= self.plan.faults_until_us || !random.chance(per_million) {
+        if is_over || !random.chance(per_million) {
             return;
         }
         let action = nemesis::draw_inside_change(FaultTarget::Node(node), &self.plan, random);
@@ -123,6 +124,7 @@ impl World {
                     self.crash(node, ending, down_us + later_us)?;
                 }
             }
+            FaultAction::KillFollowers { group, down_us } => self.kill_followers(group, down_us)?,
             FaultAction::Trap { target, trap, ending, down_us } => {
                 let node = self.aim(target);
                 self.nodes[node].trap = Some(SetTrap { trap, ending, down_us, tripped: false });
@@ -194,7 +196,7 @@ impl World {
     /// Hides new topologies from a node, then makes it leader. It first hands over the groups that it leads, because a
     /// membership change cannot proceed under a leader that does not know of it.
     fn mislead(&mut self, for_us: u64) {
-        if self.active_faults.over {
+        if self.are_faults_over() {
             return;
         }
         let (teller, node) = (self.aim(FaultTarget::Leader(0)), self.aim(FaultTarget::Follower(0)));
@@ -212,12 +214,18 @@ impl World {
     }
 
     fn crash(&mut self, node: usize, ending: ProcessEnding, down_us: u64) -> Checked {
-        if self.active_faults.over || self.nodes[node].state == SimNodeState::Down {
+        if self.are_faults_over() || self.nodes[node].state == SimNodeState::Down {
             return Ok(());
         }
         self.statistics.crashes += 1;
         self.note(format_args!("n{} crashes: {ending:?}", node + 1));
         self.end_process(node, ending, Some(down_us))
+    }
+
+    fn kill_followers(&mut self, group: u32, down_us: u64) -> Checked {
+        let leader = self.aim(FaultTarget::Leader(group));
+        let members = self.checkers.committed_members(group).members().into_iter().map(|member| member.0 as usize - 1);
+        members.filter(|node| *node != leader).try_for_each(|node| self.crash(node, ProcessEnding::Killed, down_us))
     }
 
     fn undo_after(&mut self, for_us: u64, undo: Undo) {
@@ -341,7 +349,7 @@ impl World {
         number
     }
 
-    fn clients_hosts(&self) -> impl Iterator<Item = usize> + use<> {
+    pub(super) fn clients_hosts(&self) -> impl Iterator<Item = usize> + use<> {
         self.plan.nodes..self.plan.nodes + self.clients.len()
     }
 
@@ -476,42 +484,6 @@ impl World {
             Undo::Full(node) => self.nodes[node].trouble.full = false,
             Undo::Overload => self.active_faults.overload = false,
             Undo::Flap { node, period_us, times } => self.flap(node, period_us, times),
-        }
-        Ok(())
-    }
-
-    /// Ends all temporary faults. Lost nodes stay lost.
-    pub(crate) fn heal(&mut self) -> Checked {
-        self.note(format_args!("all faults end"));
-        self.active_faults.epoch += 1;
-        self.active_faults.over = true;
-        self.active_faults.corrupt_per_million = 0;
-        self.active_faults.hazard = None;
-        self.active_faults.overload = false;
-        self.active_faults.cuts.clear();
-        self.network.heal();
-        let now_us = self.now_us();
-        for node in 0..self.plan.nodes {
-            let place = &mut self.nodes[node];
-            place.trap = None;
-            place.trouble.full = false;
-            place.trouble.slow_us = 0;
-            place.trouble.failing_creates = 0;
-            place.trouble.failing_snapshot_writes = 0;
-            if place.trouble.stalled_until_us != u64::MAX {
-                place.trouble.stalled_until_us = place.trouble.stalled_until_us.min(now_us);
-            }
-            if place.lost != Some(Lost::DeadDisk) {
-                place.trouble.failing_writes = 0;
-                place.trouble.failing_reads = 0;
-            }
-            let incarnation = place.incarnation;
-            match place.state {
-                SimNodeState::Down if place.may_start() => self.start_after(node, 100_000),
-                SimNodeState::Down => {}
-                SimNodeState::Paused => self.resume(node, incarnation)?,
-                SimNodeState::Opening | SimNodeState::Running => {}
-            }
         }
         Ok(())
     }

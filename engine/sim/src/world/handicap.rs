@@ -2,7 +2,7 @@
 
 use ringraft_net::internal::AdminCommand;
 
-use super::World;
+use super::{Stage, World};
 use crate::checkers::Checked;
 use crate::events::Event;
 use crate::nemesis::{Cut, FaultAction, FaultTarget};
@@ -35,10 +35,19 @@ impl World {
 
     /// Begins a period of the handicap.
     pub(super) fn apply_handicap(&mut self) -> Checked {
+        if self.plan.handicapped.is_some() {
+            self.events.after(PERIOD_US, Event::Act(FaultAction::Handicap));
+        }
+        self.impose_handicap()
+    }
+
+    /// Puts the handicap in force, except on healed nodes during the trials of liveness.
+    pub(super) fn impose_handicap(&mut self) -> Checked {
+        self.clear_handicap();
         let Some(Handicapped { handicap, node, .. }) = self.plan.handicapped else { return Ok(()) };
-        self.events.after(PERIOD_US, Event::Act(FaultAction::Handicap));
         for node in node.map_or(0..self.plan.nodes, |node| node..node + 1) {
             match handicap {
+                _ if self.stage < Stage::Unlimited && self.nodes[node].is_healed => {}
                 Handicap::SlowDisk => self.nodes[node].trouble.handicap_us = SLOW_DISK_US,
                 Handicap::Distant => self.network.uplinks[node].one_way_us = 60_000,
                 Handicap::Lossy => self.network.uplinks[node].lost_per_million = 200_000,

@@ -8,7 +8,7 @@ use ringraft_engine::ports::fatal::Fatal;
 use ringraft_engine::ports::io::Now;
 use ringraft_engine::shard::shutdown::End;
 
-use super::World;
+use super::{Stage, World};
 use crate::checkers::turns::WorkBefore;
 use crate::checkers::{Checked, Violation, memory, shortage};
 use crate::disk::{DiskVerdict, OperationKind, ProcessEnding};
@@ -65,7 +65,7 @@ impl World {
         self.exchange(node, shard)?;
         let Some(host) = self.nodes[node].host(incarnation, shard) else { return Ok(()) };
         self.checkers.tick(node, shard, host.server.shard())?;
-        if !self.active_faults.over {
+        if self.stage < Stage::Unlimited {
             shortage::tick(&self.plan, node, host.server.shard())?;
         }
         self.events.after(tick_us, Event::Tick { node, incarnation, shard });
@@ -171,9 +171,6 @@ impl World {
             let extra_us = random.below(self.nodes[node].trouble.slow_us + self.nodes[node].trouble.handicap_us + 1);
             let delay_us = mean_us / 4 + random.waiting_us(mean_us) + extra_us;
             self.statistics.disk_operations += 1;
-            if matches!(kind, OperationKind::Create) {
-                self.checkers.service.made_file_us = self.checkers.service.made_file_us.max(self.now_us() + delay_us);
-            }
             self.events.after(delay_us, Event::DiskDone { node, shard, operation: name });
             if let Some(trap) = trap {
                 self.nodes[node].trip(trap);
@@ -242,7 +239,7 @@ impl World {
 
     /// The size of each node's volume, while it is small.
     pub(crate) fn volume_bytes(&self) -> Option<u64> {
-        self.plan.resources.volume_bytes.filter(|_| !self.active_faults.over)
+        self.plan.resources.volume_bytes.filter(|_| self.stage < Stage::Unlimited)
     }
 
     /// Decides an operation's result from the disk's current faults.
@@ -360,7 +357,6 @@ impl World {
         let now_us = self.now_us();
         if ending == ProcessEnding::PowerLost {
             self.nodes[node].booted_us = now_us;
-            self.checkers.chronicle.power_is_lost(node, now_us);
         }
         let mine = self.network.links_of(|party| matches!(party, Party::Shard { node: of, .. } if of == node));
         for (link, side) in mine {

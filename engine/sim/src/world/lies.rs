@@ -50,7 +50,7 @@ impl World {
     pub(crate) fn lose_tail(&mut self, node: usize, down_us: u64) -> Checked {
         let place = &self.nodes[node];
         let is_sound = place.state == SimNodeState::Running && place.lost.is_none();
-        if self.active_faults.over || !is_sound || self.losers_beside(node) + 1 > (self.plan.nodes - 1) / 2 {
+        if self.are_faults_over() || !is_sound || self.losers_beside(node) + 1 > (self.plan.nodes - 1) / 2 {
             return Ok(());
         }
         self.end_process(node, ProcessEnding::PowerLost, Some(down_us))?;
@@ -74,7 +74,7 @@ impl World {
             self.nodes[node].trap = Some(set);
         }
         self.statistics.losses_told += u64::from(seen.aware.is_some());
-        let may_lie = self.plan.weight(Fault::LyingDisk) > 0 && !self.active_faults.over;
+        let may_lie = self.plan.weight(Fault::LyingDisk) > 0 && !self.are_faults_over();
         if !may_lie || self.now_us() >= self.plan.faults_until_us {
             return;
         }

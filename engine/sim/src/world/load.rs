@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 use ringraft_net::wire::{Consistency, Operation, OperationResult};
 
-use super::World;
+use super::{Stage, World};
 use crate::checkers::Checked;
 use crate::events::Event;
 use crate::plan::{ClientLoad, RunPlan};
@@ -20,6 +20,8 @@ const KEYS_PER_TAG: u64 = 3;
 const KNOWN_MAX: usize = 64;
 /// During overload, a client's request rate and its limit of outstanding requests grow by this factor.
 const OVERLOAD: u64 = 12;
+/// A light load is this many times slower than the planned one.
+const LIGHT_LOAD: u64 = 16;
 
 /// How recent the state that a read sees must be.
 #[derive(Clone, Copy, Debug)]
@@ -171,6 +173,16 @@ pub(crate) fn all_keys(load: &ClientLoad) -> impl Iterator<Item = (u64, Vec<Vec<
 }
 
 impl World {
+    /// How many times slower than planned the clients are now. A run that has spent its budget of events goes on with a light
+    /// load, until all nodes are healed: they must catch up under the whole load.
+    pub(super) fn load_divisor(&self) -> u64 {
+        let is_spent = match self.stage {
+            Stage::Faults | Stage::Majority => self.trace.events() > self.events_max,
+            Stage::Healed | Stage::Unlimited => false,
+        };
+        if is_spent { LIGHT_LOAD } else { 1 }
+    }
+
     /// A client generates a request and schedules its next one.
     pub(crate) fn client_ask(&mut self, client: usize, generation: u32) -> Checked {
         if self.clients[client].generation != generation || !self.clients_active {
@@ -178,7 +190,8 @@ impl World {
         }
         let factor = if self.active_faults.overload { OVERLOAD } else { 1 };
         let load = &self.plan.load;
-        let pause_us = 1 + self.clients[client].generator.random.waiting_us(load.pause_us / factor);
+        let mean_us = load.pause_us * self.load_divisor() / factor;
+        let pause_us = 1 + self.clients[client].generator.random.waiting_us(mean_us);
         let outstanding_max = load.outstanding_max * factor as usize;
         self.events.after(pause_us, Event::ClientAsk { client, generation });
         if self.clients[client].open.len() >= outstanding_max {

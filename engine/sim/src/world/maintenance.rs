@@ -160,8 +160,9 @@ impl World {
 
     /// Ends the process with this chance. Returns whether it is down.
     pub(super) fn crashes(&mut self, node: usize, per_million: u32) -> Result<bool, Violation> {
+        let may_crash = self.nodes[node].state != SimNodeState::Down && !self.are_faults_over();
         let random = &mut self.streams.crash;
-        if self.nodes[node].state != SimNodeState::Down && !self.active_faults.over && random.chance(per_million) {
+        if may_crash && random.chance(per_million) {
             let ending = *random.pick(&[ProcessEnding::Killed, ProcessEnding::PowerLost]);
             let down_us = random.magnitude(2_000, 500_000);
             self.statistics.crashes_in_repairs += u64::from(self.nodes[node].is_damaged());

@@ -17,15 +17,18 @@ mod damage;
 mod faults;
 mod founders;
 mod handicap;
+mod healing;
 mod host;
 mod lies;
 mod listings;
+mod liveness;
 pub(crate) mod load;
 mod lockers;
 mod maintenance;
 mod operator;
 mod peers;
 mod pipelines;
+pub(crate) mod probes;
 mod process;
 mod settle;
 mod shard_changes;
@@ -42,13 +45,14 @@ use self::commands::Commands;
 use self::lockers::Locker;
 use self::operator::Operator;
 use self::pipelines::Pipelines;
+use self::probes::Prober;
 use self::tenant::Tenant;
 use self::users::AccessAdmin;
 use self::watchers::SimWatcher;
 use crate::checkers::{Checked, Checkers};
 use crate::events::{Event, EventQueue};
 use crate::history::History;
-use crate::nemesis::Hazard;
+use crate::nemesis::{FaultAction, Hazard};
 use crate::network::{Arrival, Delivery, Due, LinkId, Network, Party, Side};
 use crate::node::{Deferred, SimNode, SimNodeState};
 use crate::plan::RunPlan;
@@ -79,8 +83,19 @@ pub(crate) struct ActiveFaults {
     pub(crate) next_cut: u64,
     /// Faults of an earlier epoch are over.
     pub(crate) epoch: u32,
-    /// No more faults, crashed nodes come back at once.
-    pub(crate) over: bool,
+}
+
+/// How far a run has got with its faults. `healing.rs` leads from one stage to the next.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Stage {
+    /// Faults come and go.
+    Faults,
+    /// A majority of the nodes is healed, and the others keep their faults.
+    Majority,
+    /// All nodes are healed, but volumes and budgets are as small as before.
+    Healed,
+    /// They have space for any load.
+    Unlimited,
 }
 
 /// One run.
@@ -103,6 +118,10 @@ pub(crate) struct World {
     pub(crate) operator: Operator,
     pub(crate) users: AccessAdmin,
     tenant: Tenant,
+    prober: Prober,
+    pub(crate) stage: Stage,
+    /// The number of events beyond which the load is light.
+    pub(crate) events_max: u64,
     pub(crate) streams: Streams,
     pub(crate) active_faults: ActiveFaults,
     pub(crate) statistics: Statistics,
@@ -122,8 +141,8 @@ impl World {
             made.newcomer = made.founder && plan.founders > 1;
             made
         });
-        // One extra client reads all keys at the end of the run.
-        let clients: Vec<_> = (0..=plan.load.clients).map(|client| SimClient::new(&plan, client)).collect();
+        // One extra client reads all keys at the end of the run, and one is the prober.
+        let clients: Vec<_> = (0..=plan.prober()).map(|client| SimClient::new(&plan, client)).collect();
         let hosts = plan.nodes + clients.len();
         let mut world = Self {
             events: EventQueue::default(),
@@ -141,6 +160,9 @@ impl World {
             operator: Operator::new(&plan),
             users: AccessAdmin::new(&plan),
             tenant: Tenant::default(),
+            prober: Prober::new(&plan),
+            stage: Stage::Faults,
+            events_max: u64::MAX,
             streams: Streams {
                 disk: Random::stream(seed, "disk"),
                 host: Random::stream(seed, "host"),
@@ -158,6 +180,11 @@ impl World {
 
     pub(crate) fn now_us(&self) -> u64 {
         self.events.now_us()
+    }
+
+    /// Whether the time in which faults begin has ended.
+    pub(crate) fn are_faults_over(&self) -> bool {
+        self.stage > Stage::Faults
     }
 
     /// A line of the trace.
@@ -197,6 +224,7 @@ impl World {
             Event::Opened { node, incarnation, shard } => self.opened(node, incarnation, shard),
             Event::Maintain { node, incarnation } => self.maintain(node, incarnation),
             Event::Start { node, attempt } => self.start(node, attempt),
+            Event::Resume { node, .. } if self.keeps_faults(node) => Ok(()),
             Event::Resume { node, incarnation } => self.resume(node, incarnation),
             Event::Arrive { link, side } => {
                 self.trace.event(now_us, 4, link.0, side as u64);
@@ -233,12 +261,14 @@ impl World {
             }
             Event::Tenant => self.tenant_step(),
             Event::Watchers => self.watchers_step(),
+            Event::Probes => self.probes_step(),
+            Event::Act(action) if self.stage == Stage::Majority && action != FaultAction::Handicap => Ok(()),
             Event::Act(action) => self.act(action),
             Event::Undo { undo, epoch } => self.undo(undo, epoch),
             Event::Check => {
                 self.events.after(CHECK_US, Event::Check);
                 self.note_shortage()?;
-                self.checkers.each_second(&self.plan, &self.nodes, now_us)?;
+                self.checkers.each_second(&self.plan, &self.nodes, self.stage < Stage::Unlimited, now_us)?;
                 self.checkers.compare(&self.nodes)
             }
         }
@@ -259,7 +289,8 @@ impl World {
                 let next = self.network.next_due(link, side);
                 self.due(next);
                 // The Redis protocol has no checksums.
-                let part = if self.pipelines.has_link(link) { part } else { self.corrupted(part) };
+                let is_spared = self.pipelines.has_link(link) || self.is_link_healed(link);
+                let part = if is_spared { part } else { self.corrupted(part) };
                 self.deliver(link, side, part)
             }
             Arrival::Later(at_us) => {

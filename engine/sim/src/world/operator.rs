@@ -163,7 +163,7 @@ impl World {
             self.resume_job()?;
         }
         if self.operator.job.is_none() && self.operator.postponed.is_none() && !is_resharding {
-            if !self.active_faults.over {
+            if !self.are_faults_over() {
                 self.operator.think(&self.plan, now_us);
             }
             if let Some(task) = self.operator.tasks.pop_front() {
@@ -197,8 +197,13 @@ impl World {
         let floor = self.plan.members.as_ref().map_or(1, |members| members.floor);
         let new = self.nodes.iter().position(|node| !node.born);
         let may_burn = |node: usize| self.nodes[node].lost.is_none() || newest.removed().contains(&(node as u64 + 1));
-        let one_burns =
-            task != OperatorTask::ReplaceBurnt || (members.len() >= 3 && (0..self.plan.nodes).all(may_burn));
+        // A group may have dropped the last destroyed machine before its successor votes.
+        let can_lose_one = |group| {
+            let committed = self.checkers.committed_members(group);
+            committed.members().into_iter().all(|lost| committed.has_quorum(|member| member != lost))
+        };
+        let one_burns = task != OperatorTask::ReplaceBurnt
+            || (members.len() >= 3 && (0..self.plan.groups).all(can_lose_one) && (0..self.plan.nodes).all(may_burn));
         // Removing the newest node moves its replicas back to their former nodes.
         let newest_goes = task == OperatorTask::Remove && self.operator.random.chance(500_000);
         let old = members.last().copied().filter(|_| newest_goes).unwrap_or_else(|| self.somebody(&members));
@@ -234,8 +239,10 @@ impl World {
 
     pub(crate) fn control_leader(&self) -> Option<usize> {
         let leads = |place: &usize| {
-            let mut views = self.nodes[*place].process.iter().flat_map(Process::shards).flat_map(Shard::group_views);
-            views.any(|view| view.group == 0 && view.role == Role::Leader)
+            let node = &self.nodes[*place];
+            let mut views = node.process.iter().flat_map(Process::shards).flat_map(Shard::group_views);
+            let stays_paused = node.state == SimNodeState::Paused && self.keeps_faults(*place);
+            !stays_paused && views.any(|view| view.group == 0 && view.role == Role::Leader)
         };
         (0..self.nodes.len()).find(leads)
     }

@@ -55,7 +55,7 @@ impl World {
         if !self.clients_active {
             return;
         }
-        self.events.after(STEP_US, Event::Pipelines);
+        self.events.after(STEP_US * self.load_divisor(), Event::Pipelines);
         let (now_us, Pipelines { random, open, all }) = (self.events.now_us(), &mut self.pipelines);
         let tags = load::all_keys(&self.plan.load).take(self.plan.load.hot_tags as usize + 3);
         let hot: Vec<_> = tags.flat_map(|(_, keys)| keys).collect();

@@ -69,6 +69,8 @@ impl World {
         place.has_kept_shards = false;
         let incarnation = place.incarnation;
         let stalled_until_us = place.trouble.stalled_until_us;
+        let due = self.network.reboot(node, self.events.now_us());
+        self.due(due);
         if stalled_until_us == u64::MAX {
             return Ok(()); // the start hangs on the stalled disk
         }
@@ -305,7 +307,7 @@ impl World {
 
     /// Exchanges state between a shard and its node's board, and executes the resulting commands.
     pub(crate) fn exchange(&mut self, node: usize, shard: usize) -> Checked {
-        let (volume_bytes, resident_bytes) = (self.volume_bytes(), self.plan.resident_bytes(node, self.now_us()));
+        let (volume_bytes, resident_bytes) = (self.volume_bytes(), self.resident_bytes(node));
         let allowance = self.allowance(node).unwrap_or_default();
         let media = &self.nodes[node].media;
         let measured = volume_bytes.into_iter().flat_map(|bytes| {

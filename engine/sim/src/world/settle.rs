@@ -74,7 +74,15 @@ impl World {
                 let groups: Vec<_> =
                     status.groups.iter().filter(|group| group.role != "follower" || group.leader.is_none()).collect();
                 let (node, peers, nodes) = (status.node, &status.peers_connected, &status.nodes);
-                format!("n{node} is linked to {peers:?}, leads or wants to {groups:?}, has heard {nodes:?}")
+                let (wal, warnings) = (&status.wal, &status.warnings);
+                let logs = status.groups.iter().map(|of| (of.group, of.first_index, of.commit_index, of.last_index));
+                format!(
+                    "n{node} has {} segments and {} free files with (group, first, committed, last) {:?}, warns {warnings:?}, \
+                     is linked to {peers:?}, leads or wants to {groups:?}, has heard {nodes:?}",
+                    wal.segments,
+                    wal.pool_free,
+                    logs.collect::<Vec<_>>()
+                )
             })
             .collect();
         for line in lines {

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::World;
+use super::{Stage, World};
 use crate::checkers::chronicle::Cause;
 use crate::checkers::{Checked, Violation};
 use crate::disk::{BlockDamage, ProcessEnding};
@@ -13,7 +13,7 @@ use crate::plan::SHARDS_MAX;
 /// After the faults, a change ends within this.
 const FINISH_US: u64 = 90_000_000;
 const STEP_US: u64 = 250_000;
-/// Once in some runs it stops halfway for so long that `checkers/service.rs` demands service.
+/// Once in some runs it stops halfway for so long that nodes on both sides must learn of new users.
 const BREAK_US: u64 = 16_000_000;
 
 impl World {
@@ -43,7 +43,7 @@ impl World {
         if newest.nodes().iter().any(|node| self.nodes[node.id.0 as usize - 1].shards() == newest.wanted_shards()) {
             self.checkers.chronicle.hinder(Cause::Shards, now_us, STEP_US);
         }
-        if now_us < self.operator.next_resharding_us {
+        if now_us < self.operator.next_resharding_us || matches!(self.stage, Stage::Majority | Stage::Healed) {
             return Ok(true);
         }
         let random = &mut self.operator.random;
@@ -60,10 +60,11 @@ impl World {
             self.operator.has_had_break = true;
             self.operator.next_resharding_us += BREAK_US;
         }
-        if self.plan.repairs && !self.active_faults.over && self.operator.random.chance(400_000) {
+        if self.plan.repairs && !self.are_faults_over() && self.operator.random.chance(400_000) {
             let damage = *self.operator.random.pick(&[BlockDamage::BitFlip, BlockDamage::SnapshotBitFlip]);
             self.act(FaultAction::Damage { target: FaultTarget::Node(node), damage })?;
         }
+        self.checkers.service.begin_grace(now_us);
         if self.nodes[node].lost.is_some() || self.operator.random.chance(300_000) {
             self.end_process(node, ProcessEnding::Killed, Some(down_us))?;
         } else {
@@ -81,10 +82,10 @@ impl World {
             let members = newest.nodes().iter().map(|node| &self.nodes[node.id.0 as usize - 1]);
             let running: Vec<u16> = members.filter(|node| node.is_well()).map(SimNode::shards).collect();
             let may_end = running.len() < newest.nodes().len() && running.iter().all(|shards| *shards == running[0]);
-            let is_impatient = may_end && !self.active_faults.over && self.operator.random.chance(300_000);
+            let is_impatient = may_end && !self.are_faults_over() && self.operator.random.chance(300_000);
             return (is_impatient || misses_one && self.unchanged_nodes().is_empty()).then_some(0);
         }
-        if self.active_faults.over || now_us < self.operator.next_resharding_us || !self.operator.is_idle() {
+        if self.are_faults_over() || now_us < self.operator.next_resharding_us || !self.operator.is_idle() {
             return None;
         }
         let most = u32::from(SHARDS_MAX).min(self.plan.groups) as u16;

@@ -116,7 +116,10 @@ impl World {
         match part {
             Delivery::Open => {
                 let here = Party::Shard { node, incarnation, shard };
-                let mut connection = host.server.accepted(link, machine(dialer), machine(here));
+                // Like an operator or a gateway, the prober gets a connection although other clients have taken all theirs.
+                let is_prober = matches!(dialer, Party::Client { client, .. } if client == self.plan.prober());
+                let from = if is_prober { here } else { dialer };
+                let mut connection = host.server.accepted(link, machine(from), machine(here));
                 connection.prove(self.plan.proof(dialer));
                 let (received, reading) = (ReceiveBuffer::new(), Reading::First);
                 host.accepted
@@ -315,7 +318,7 @@ impl World {
             if self.trace.prints() {
                 print_messages(&mut self.trace, now_us, node, peer, bytes);
             }
-            if let Some(hazard) = self.active_faults.hazard {
+            if let Some(hazard) = self.active_faults.hazard.filter(|_| !self.is_link_healed(link)) {
                 self.checkers.readiness.has_loose_frames = true;
                 self.send_loose(node, shard, peer, bytes, hazard);
                 return Ok(bytes.len());

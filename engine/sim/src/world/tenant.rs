@@ -7,8 +7,8 @@ use std::collections::BTreeSet;
 use ringraft_net::slots;
 use ringraft_net::wire::Operation;
 
-use super::World;
 use super::load::Freshness;
+use super::{Stage, World};
 use crate::checkers::chronicle::Cause;
 use crate::checkers::memory::Allowance;
 use crate::checkers::{Checked, shortage};
@@ -76,9 +76,10 @@ impl World {
             return Ok(());
         }
         let (now_us, client) = (self.now_us(), self.plan.load.clients);
-        self.events.after(if self.active_faults.over { self.calm_step_us() } else { STEP_US }, Event::Tenant);
+        let step_us = if self.are_faults_over() { self.calm_step_us() } else { STEP_US };
+        self.events.after(step_us * self.load_divisor(), Event::Tenant);
         self.tenant.is_small_node_enlarged |=
-            self.active_faults.over && self.nodes.iter().any(|node| node.lost.is_some());
+            self.are_faults_over() && self.nodes.iter().any(|node| node.lost.is_some());
         self.checkers.weigh_data(now_us)?;
         if now_us.is_multiple_of(REPLAY_CHECK_US) {
             for (place, node) in self.nodes.iter().enumerate() {
@@ -115,7 +116,7 @@ impl World {
         self.checkers.weigh_data(now_us)?;
         let (memory_bytes, file_bytes) = self.checkers.memory.newest();
         let lacks = |(place, node): (usize, &SimNode)| {
-            let held_bytes = memory_bytes.max(self.plan.resident_bytes(place, now_us));
+            let held_bytes = memory_bytes.max(self.resident_bytes(place));
             node.process.is_some()
                 && (self.allowance(place).is_some_and(|allowance| held_bytes > allowance.budget_bytes / 3 * 2)
                     || self
@@ -124,14 +125,21 @@ impl World {
         };
         if self.nodes.iter().enumerate().any(lacks) {
             self.checkers.chronicle.hinder(Cause::Resources, now_us - 1_000_000, 1_000_000);
+            self.prober.short_at_us = now_us;
         }
         Ok(())
     }
 
-    /// The memory of a node now; `None` if it has no budget. A budget that the data may exceed grows after the faults, but a
+    /// The resident memory that a node's host sees. Until the node is healed, it stays as it was when the faults ended.
+    pub(super) fn resident_bytes(&self, node: usize) -> u64 {
+        let at_us = self.now_us().min(self.plan.faults_until_us);
+        if self.nodes[node].is_healed { 0 } else { self.plan.resident_bytes(node, at_us) }
+    }
+
+    /// The memory of a node now; `None` if it has no budget. A budget that the data may exceed grows in the last stage, but a
     /// small node stays small while no other is lost.
     pub(crate) fn allowance(&self, node: usize) -> Option<Allowance> {
-        let (resources, is_over) = (&self.plan.resources, self.active_faults.over);
+        let (resources, is_over) = (&self.plan.resources, self.stage == Stage::Unlimited);
         let mut budget_bytes = *resources.budget_bytes.get(node)?;
         match resources.tenancy {
             None if is_over => budget_bytes = AMPLE_BYTES,

@@ -5,7 +5,7 @@
 //!   in force without the guest's rights ──> all later requests of the guest fail ──> a change restores the rights
 //! ```
 //! Invariants: the guest is an ordinary client with an ordinary load. All other clients always have full rights. The
-//! guest's rights are restored when the faults end.
+//! guest's rights are restored when all nodes are healed.
 //! Individual rules are not modelled: a client has either all rights or none.
 
 use std::collections::BTreeSet;
@@ -17,12 +17,15 @@ use ringraft_engine::server::Proof;
 use ringraft_engine::shard::{SecuritySettings, Shard};
 use ringraft_net::buffer::ReceiveBuffer;
 use ringraft_net::tls::{self, Mode, Proven};
-use ringraft_net::wire::AdminRequest;
+use ringraft_net::wire::{AdminRequest, Operation};
 
-use super::World;
+use super::load::Freshness;
+use super::{Stage, World, probes};
+use crate::checkers::service::GRACE_US;
+use crate::checkers::users::LAG_S;
 use crate::checkers::{Checked, Violation};
 use crate::events::Event;
-use crate::history::ClientCall;
+use crate::history::{CallOutcome, ClientCall};
 use crate::network::Party;
 use crate::node::{Process, SimNode};
 use crate::plan::RunPlan;
@@ -46,12 +49,14 @@ pub(crate) struct AccessAdmin {
     given_on: u64,
     /// The time since which all nodes bar the guest.
     barred_since_us: Option<u64>,
+    /// The last time at which the newest document did not bar the guest.
+    allowed_at_us: u64,
 }
 
 impl AccessAdmin {
     pub(crate) fn new(plan: &RunPlan) -> Self {
         let random = Random::stream(plan.seed, "changes of users");
-        Self { random, pending: None, correlation: 0, given_on: 0, barred_since_us: None }
+        Self { random, pending: None, correlation: 0, given_on: 0, barred_since_us: None, allowed_at_us: 0 }
     }
 
     /// Checks that a successful call of the guest did not start while the guest was barred.
@@ -132,10 +137,52 @@ impl World {
             self.users.barred_since_us = Some(self.now_us());
             self.note(format_args!("users: the guest can do nothing, by document {epoch}"));
         }
-        let wants_change = if self.active_faults.over { is_barred } else { self.users.random.chance(250_000) };
+        if !is_barred {
+            self.users.allowed_at_us = self.now_us();
+        }
+        let wants_change = match self.stage {
+            Stage::Majority if self.now_us() > self.plan.faults_until_us + GRACE_US => !is_barred,
+            Stage::Faults | Stage::Majority => self.users.random.chance(250_000),
+            Stage::Healed | Stage::Unlimited => is_barred,
+        };
         if wants_change {
             self.ask_for_users(epoch, !is_barred);
         }
+    }
+
+    /// Checks that the healthy majority of group 0 has removed the guest, and that no group with one serves it.
+    pub(super) fn judge_removal(&mut self) -> Checked {
+        const PROPERTY: &str = "a removed user is refused";
+        let lag_us = LAG_S as u64 * 1_000_000;
+        let until_us = self.now_us() + GRACE_US;
+        while self.now_us() < self.users.allowed_at_us + lag_us && self.checkers.service.must_serve(0) {
+            if self.now_us() > until_us {
+                return Err(Violation::new(PROPERTY, "group 0 serves, but takes no change of the users"));
+            }
+            self.run_until(self.now_us() + STEP_US)?;
+        }
+        if !self.checkers.service.must_serve(0) {
+            return Ok(());
+        }
+        for node in self.member_nodes().into_iter().filter(|node| self.is_healthy(*node)) {
+            if self.nodes[node].process.iter().flat_map(Process::shards).any(|shard| !bars(shard.access())) {
+                return Err(Violation::new(PROPERTY, format!("node {} still knows the guest", node + 1)));
+            }
+        }
+        let first = self.history.calls.len();
+        let deadline_us = self.now_us() + 1_000_000;
+        for group in self.checkers.service.groups().collect::<Vec<_>>() {
+            let read = Operation::Get { key: probes::key_of(group, &self.plan) };
+            self.submit(GUEST, vec![read], Freshness::LINEARIZABLE, Some(deadline_us))?;
+        }
+        let calls = first..self.history.calls.len();
+        self.run_until(deadline_us)?;
+        self.checkers.excused.set_judged("users", true);
+        let is_done = |call: &&ClientCall| {
+            call.ended.as_ref().is_some_and(|ended| matches!(ended.outcome, CallOutcome::Done { .. }))
+        };
+        let served = self.history.calls[calls].iter().find(is_done);
+        served.map_or(Ok(()), |call| Err(Violation::new(PROPERTY, format!("this was done: {call:?}"))))
     }
 
     /// Sends the next document to a node, usually the leader of group 0.

@@ -122,6 +122,7 @@ fn one(arguments: &Sim, scenario: Option<&Scenario>, seed: u64) -> Result<Comman
             "violation": run.violation,
             "statistics": run.statistics,
             "excused_percent": excused.percents(),
+            "judged_percent": excused.judged_percents(),
         });
         println!("{}", serde_json::to_string_pretty(&result)?);
         return Ok(CommandOutcome::of(run.violation.is_none()));
@@ -207,6 +208,7 @@ fn as_json(first: u64, summary: &CampaignSummary, excused: &Excused) -> serde_js
         "violations": violations,
         "statistics": summary.statistics,
         "excused_percent": excused.percents(),
+        "judged_percent": excused.judged_percents(),
     })
 }
 
@@ -235,6 +237,9 @@ fn print_statistics(statistics: &Statistics, excused: &Excused) {
         table.add_row([format!("excused {checker}"), format!("{percent}% of the time")]);
     }
     table.add_row(["excused other checkers", "never, where they apply"]);
+    for (checker, percent) in excused.judged_percents() {
+        table.add_row([format!("judged by {checker}"), format!("{percent}% of the seeds to which it applies")]);
+    }
     println!("{table}");
 }
 

@@ -86,6 +86,8 @@ pub struct ShardReport {
     pub background_us: BTreeMap<String, u64>,
     /// Those of `peers_connected` that have not answered for seconds. TCP takes longer to give such a link up.
     pub silent_peers: Vec<u64>,
+    /// The shard started only seconds ago, so its links may still be coming up.
+    pub just_started: bool,
     /// A [`StatusRefusal`] has a text here, so it does not parse as a status.
     #[serde(skip_serializing)]
     pub error: (),

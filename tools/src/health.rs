@@ -89,6 +89,9 @@ mod tests {
                 matches!(&warnings[..], [only] if only.starts_with("node 2 does not reach node 3")),
                 "{warnings:?}"
             );
+            status.shards[2].rest.insert("just_started".into(), json!(true));
+            assert!(status.report().warnings().is_empty());
+            assert_eq!(problems(&topology, &commits(&status), &status, Some(1)).len(), 1);
         }
     }
 

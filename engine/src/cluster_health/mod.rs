@@ -88,7 +88,7 @@ impl ClusterReport {
 
     /// A warning for each two running members of which one does not reach the other.
     fn missing_links(&self) -> BTreeSet<String> {
-        let running = || self.shards.iter().filter(|shard| !shard.stopping);
+        let running = || self.shards.iter().filter(|shard| !shard.stopping && !shard.just_started);
         let change = Resharding::of(self);
         let mut warnings = BTreeSet::new();
         for from in running() {
@@ -99,7 +99,7 @@ impl ClusterReport {
             let missing = running().filter(is_peer).filter_map(|to| missing_link(from, to.node));
             warnings.extend(missing.map(|link| {
                 format!(
-                    "{link}, so groups may stop if another node does. If this lasts, check the addresses and firewalls of both"
+                    "{link}, so the loss of a third node may stop groups. If this lasts, check the logs and firewalls of both"
                 )
             }));
         }

@@ -41,9 +41,11 @@ fn a_node_may_not_be_stopped_while_the_other_two_do_not_reach_each_other() {
 
     let (code, said) = fails(&["wait", "--healthy", "--node=1", "--timeout-ms=2000", "--endpoints", &address]);
     assert!(code == 1 && said.contains("group 0: node 2 does not reach node 3"), "{said}");
-    let status = ringraft(&["status", "--endpoints", &address]);
-    assert!(status.status.success(), "{status:?}");
-    assert!(String::from_utf8_lossy(&status.stderr).contains("warning: node 2 does not reach node 3"), "{status:?}");
+    comes("status warns, and succeeds", || {
+        let status = ringraft(&["status", "--endpoints", &address]);
+        let said = String::from_utf8_lossy(&status.stderr);
+        status.status.success() && said.contains("warning: node 2 does not reach node 3")
+    });
 }
 
 #[test]

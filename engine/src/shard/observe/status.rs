@@ -14,6 +14,9 @@ use crate::shard::control::{ElsewhereStatus, NodeStatus};
 use crate::shard::{RepairStatus, Shard, scrub};
 use crate::topology::{CONTROL_VOTERS_MAX, NodeState};
 
+/// Report intervals after a start in which all peers should have dialled a shard again.
+const LINKING_REPORTS: u64 = 5;
+
 /// The state of one shard.
 #[derive(Clone, Debug, serde::Serialize)]
 pub struct ShardStatus {
@@ -272,6 +275,7 @@ impl<D: Disk> Shard<D> {
             zone: topology.zone(self.settings.node).map(str::to_owned),
             stopped_by_zones: if self.settings.shard == 0 { topology.stopped_by_zones() } else { BTreeMap::new() },
             silent_peers: self.io.peers.table.silent().map(|node| node.0).collect(),
+            just_started: self.ticks < self.settings.reports(LINKING_REPORTS),
             ..common
         };
         serde_json::to_string(&status).unwrap_or_else(|error| error_json(&error.to_string()))

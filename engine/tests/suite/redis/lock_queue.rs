@@ -1,6 +1,6 @@
 //! The commands with which the client library queues for a lock never make two waiters wait for each other.
 
-use ringraft_net::client_library::internal::{Holder, Waiter, WaiterStep};
+use ringraft_client::internal::{Holder, Waiter, WaiterStep};
 use ringraft_net::wire::{Operation, OperationResult, Outcome, Position, Request};
 
 use crate::cluster::{Cluster, group_of};

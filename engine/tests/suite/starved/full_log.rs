@@ -49,6 +49,7 @@ fn with_a_full_log(ballast_bytes: usize) -> (Cluster, u32) {
         assert_eq!(cluster.ask(leader, &put(key, &"x".repeat(ballast_bytes))), None);
     }
     cluster.cut = PARTITION.into();
+    run_on_small_volume(&mut cluster, 1); // renews the credit for writes
     let is_full = (0..1_000).any(|_| !matches!(cluster.ask(1, &put(other_key, "")), Some(Outcome::Done(_))));
     assert!(is_full);
     (cluster, stuck)

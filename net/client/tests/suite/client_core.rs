@@ -113,12 +113,15 @@ fn two_nodes_that_name_each_other_are_not_asked_in_a_tight_loop() {
 fn a_hint_to_a_node_that_knows_no_leader_does_not_hide_the_other_nodes() {
     let mut world = World::new(1, 1, options());
     // Node 1 is cut off, and node 2 has no replica and guesses node 1.
-    let reply = |turn| Verdict::Answer(Outcome::NotLeader { group: 0, leader: (turn % 2 == 1).then_some(1) });
-    world.cluster.script = (0..1000).map(reply).collect();
+    let name = |leader| Outcome::NotLeader { group: 0, leader };
+    world.cluster.fixed_answers = [(1, name(None)), (2, name(Some(1)))].into();
+    world.cluster.leaders = vec![3];
+    world.cluster.reports_leaders = false;
     world.get(1, "a");
     world.run(2_000_000, 1);
     let asked: Vec<u64> = world.cluster.received.iter().map(|received| received.node).collect();
-    assert!(asked.starts_with(&[1, 2, 1]) && asked.contains(&3), "{asked:?}");
+    assert!(asked.starts_with(&[1, 2, 1]) && asked.ends_with(&[3]), "{asked:?}");
+    assert!(world.results()[&1].is_ok());
 }
 
 #[test]

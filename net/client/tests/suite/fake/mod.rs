@@ -63,6 +63,8 @@ pub(crate) struct Cluster {
     pub(crate) received: Vec<Received>,
     /// How to handle the next requests, except `OpenSession`. If empty, requests are applied.
     pub(crate) script: VecDeque<Verdict>,
+    /// The nodes that give every request the same answer, whatever the script says.
+    pub(crate) fixed_answers: BTreeMap<u64, Outcome>,
     /// If set, every `OpenSession` is refused as `Unavailable` with this message.
     pub(crate) no_sessions: Option<String>,
     /// Answers status requests with replies, and requests with statuses.
@@ -105,6 +107,7 @@ impl Cluster {
             watched_at: None,
             watch_answer: (1, Vec::new()),
             reports_leaders: true,
+            fixed_answers: BTreeMap::new(),
             sessions: BTreeMap::new(),
             index: 0,
         }
@@ -167,7 +170,7 @@ impl Cluster {
         let refusal = || self.no_sessions.clone().map(|message| Verdict::Answer(Outcome::Unavailable { message }));
         let verdict = if opens { refusal() } else { self.script.pop_front() }.unwrap_or(Verdict::Apply);
         let answer = |outcome| Some(Reply { position: Position::default(), outcome, term: 0 });
-        match verdict {
+        match self.fixed_answers.get(&node).cloned().map_or(verdict, Verdict::Answer) {
             Verdict::Apply => (Some(self.route(node, shard, request)), false),
             Verdict::Answer(outcome) => (answer(outcome), false),
             Verdict::ApplySilently => {

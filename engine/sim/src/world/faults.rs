@@ -94,10 +94,8 @@ impl World {
         if changing.is_empty() { control } else { Some(*self.streams.nemesis.pick(&changing)) }
     }
 
-    /// Does one action.
-    pub(crate) fn act(&mut self, action: FaultAction) -> Checked {
-        self.note(format_args!("fault: {action:?}"));
-        self.trace.event(self.events.now_us(), 8, 0, 0);
+    /// Tells the chronicle for how long an action hinders the nodes.
+    fn note_hindrance(&mut self, action: FaultAction) {
         if let Some(for_us) = action.hinders_for_us() {
             let is_of_disk = matches!(
                 action,
@@ -113,6 +111,13 @@ impl World {
             };
             self.checkers.chronicle.hinder(cause, self.events.now_us(), for_us);
         }
+    }
+
+    /// Does one action.
+    pub(crate) fn act(&mut self, action: FaultAction) -> Checked {
+        self.note(format_args!("fault: {action:?}"));
+        self.trace.event(self.events.now_us(), 8, 0, 0);
+        self.note_hindrance(action);
         match action {
             FaultAction::Crash { target, ending, down_us } => {
                 let node = self.aim(target);

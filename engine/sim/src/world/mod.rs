@@ -265,13 +265,16 @@ impl World {
             Event::Act(action) if self.stage == Stage::Majority && action != FaultAction::Handicap => Ok(()),
             Event::Act(action) => self.act(action),
             Event::Undo { undo, epoch } => self.undo(undo, epoch),
-            Event::Check => {
-                self.events.after(CHECK_US, Event::Check);
-                self.note_shortage()?;
-                self.checkers.each_second(&self.plan, &self.nodes, self.stage < Stage::Unlimited, now_us)?;
-                self.checkers.compare(&self.nodes)
-            }
+            Event::Check => self.check_all(),
         }
+    }
+
+    /// The checks of each second.
+    fn check_all(&mut self) -> Checked {
+        self.events.after(CHECK_US, Event::Check);
+        self.note_shortage()?;
+        self.checkers.each_second(&self.plan, &self.nodes, self.stage < Stage::Unlimited, self.events.now_us())?;
+        self.checkers.compare(&self.nodes)
     }
 
     /// Schedules the arrivals that a network call returned.

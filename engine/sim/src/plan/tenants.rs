@@ -25,7 +25,8 @@ pub(crate) enum Tenancy {
 /// Gives some plans a tenant.
 pub(super) fn draw(plan: &mut RunPlan) {
     let random = &mut Random::stream(plan.seed, "tenants");
-    if plan.resources.shortage.is_some() || plan.far.is_some() || !random.chance(120_000) {
+    let is_about_shortage = plan.resources.shortage.is_some() || plan.resources.deserted_group.is_some();
+    if is_about_shortage || plan.far.is_some() || !random.chance(120_000) {
         return;
     }
     let node = random.below(plan.founders as u64) as usize;
@@ -110,5 +111,18 @@ impl RunPlan {
     /// Whether a node that starts now has half its budget.
     pub(crate) fn lowers_budget(&self, node: usize, now_us: u64) -> bool {
         self.resources.tenancy == Some(Tenancy::Lowered(node)) && now_us >= self.faults_until_us / 2
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_tenant_leaves_every_plan_consistent() {
+        for RunPlan { seed, load, resources, .. } in (0..5_000).map(RunPlan::draw) {
+            assert!(load.value_bytes_min <= load.value_bytes_max.max(8), "seed {seed}");
+            assert!(resources.deserted_group.is_none() || resources.volume_bytes.is_some(), "seed {seed}");
+        }
     }
 }

@@ -1,11 +1,13 @@
 //! Elections with full logs. Most of them begin with an entry that no snapshot can free, because it is not committed.
 
+use ringraft_net::slots::group_of_key;
+use ringraft_raft::Membership;
 use ringraft_sim::kit::TestShard;
-use ringraft_wal::WalConfig;
 use ringraft_wal::mem::MemDisk;
+use ringraft_wal::{DiskOperation, WalConfig};
 
 use super::*;
-use crate::cluster::{get, value, wal_config, with};
+use crate::cluster::{get, settings_of, value, wal_config, with};
 
 const SEGMENT_BYTES: u64 = 256 << 10;
 const FILES: u32 = 3;
@@ -22,14 +24,13 @@ fn run_on_small_volume(cluster: &mut Cluster, ticks: u32) {
     });
 }
 
-/// Two nodes in a partition, and the group in which both hold that entry. Another group has filled the log of node 1.
-/// Two values of `ballast_bytes` are uncommitted too.
-fn with_a_full_log(ballast_bytes: usize) -> (Cluster, u32) {
-    let stuck = group_of("{k}");
-    let other_key = ["a", "b", "c", "d", "e"].into_iter().find(|key| group_of(key) != stuck).expect("a key");
-    let other = group_of(other_key);
-    let own = |node| with(settings(node, 2), |own| own.initial[other as usize] = settings(node, 1).initial.remove(0));
-    let mut cluster = Cluster::of((1..=2).map(own));
+/// A cluster with these voters for each group. The log of node 1 has `FILES` small files.
+fn with_a_small_log(nodes: u64, voters: &[&[u64]]) -> Cluster {
+    let members = |voters: &&[u64]| Membership::new(voters.iter().copied().map(NodeId).collect());
+    let own = |node| {
+        with(settings_of(node, nodes, voters.len() as u32), |own| own.initial = voters.iter().map(members).collect())
+    };
+    let mut cluster = Cluster::of((1..=nodes).map(own));
     let config = WalConfig {
         segment_bytes: SEGMENT_BYTES,
         batch_bytes_max: 64 << 10,
@@ -39,8 +40,42 @@ fn with_a_full_log(ballast_bytes: usize) -> (Cluster, u32) {
     let config = config.validate(*wal_config(1).identity()).unwrap();
     *cluster.nodes[0] = TestShard::start(own(1), &config, MemDisk::new(&config, FILES)).unwrap();
     cluster.link_all();
-    cluster.retarget(other, &[1], &[]);
+    for (group, voters) in (0..).zip(voters).filter(|(_, voters)| voters.len() < nodes as usize) {
+        cluster.retarget(group, voters, &[]);
+    }
     run_on_small_volume(&mut cluster, 50);
+    cluster
+}
+
+/// One key of each of `N` groups.
+fn keys<const N: usize>() -> [String; N] {
+    std::array::from_fn(|group| {
+        let mut keys = (0..100).map(|number| format!("key{number}"));
+        keys.find(|key| group_of_key(key.as_bytes(), N as u32) == group as u32).expect("a key")
+    })
+}
+
+fn hand_over(cluster: &mut Cluster, group: u32, to: u64) {
+    let leader = cluster.leader(group);
+    cluster.administrate(leader, &AdminRequest::Transfer { group, to });
+    cluster.tick(5);
+    assert_eq!(cluster.leader(group), to);
+}
+
+/// Fills the log of node 1, which is the only voter of the key's group.
+fn fill_log(cluster: &mut Cluster, key: &str) {
+    run_on_small_volume(cluster, 1); // renews the credit for writes
+    let is_full = (0..1_000).any(|_| !matches!(cluster.ask(1, &put(key, "")), Some(Outcome::Done(_))));
+    assert!(is_full);
+}
+
+/// Two nodes in a partition, and the group in which both hold that entry. Another group has filled the log of node 1.
+/// Two values of `ballast_bytes` are uncommitted too.
+fn with_a_full_log(ballast_bytes: usize) -> (Cluster, u32) {
+    let stuck = group_of("{k}");
+    let mut voters: [&[u64]; 2] = [&[1], &[1]];
+    voters[stuck as usize] = &[1, 2];
+    let mut cluster = with_a_small_log(2, &voters);
 
     let leader = cluster.leader(stuck);
     cluster.cut = vec![(3 - leader, leader)];
@@ -49,9 +84,7 @@ fn with_a_full_log(ballast_bytes: usize) -> (Cluster, u32) {
         assert_eq!(cluster.ask(leader, &put(key, &"x".repeat(ballast_bytes))), None);
     }
     cluster.cut = PARTITION.into();
-    run_on_small_volume(&mut cluster, 1); // renews the credit for writes
-    let is_full = (0..1_000).any(|_| !matches!(cluster.ask(1, &put(other_key, "")), Some(Outcome::Done(_))));
-    assert!(is_full);
+    fill_log(&mut cluster, &keys::<2>()[1 - stuck as usize]);
     (cluster, stuck)
 }
 
@@ -88,6 +121,73 @@ fn a_full_log_passes_its_limit_to_move_its_oldest_entries() {
     let (mut cluster, _) = with_a_full_log(0);
     run_on_small_volume(&mut cluster, 200);
     assert!(!cluster.nodes[0].shard.status().wal.full);
+}
+
+#[test]
+fn the_last_file_that_a_log_may_borrow_is_kept_for_its_oldest_entries() {
+    let [stuck_key, busy_key] = keys();
+    let mut cluster = with_a_small_log(4, &[&[1, 2], &[1, 3, 4]]);
+    hand_over(&mut cluster, 0, 1);
+    hand_over(&mut cluster, 1, 3);
+    cluster.cut = PARTITION.into();
+    assert_eq!(cluster.ask(1, &put(&stuck_key, &"x".repeat(20_000))), None);
+
+    // The entry is read slowly for its move, while the other group writes several times as much as the log holds.
+    cluster.nodes[0].flushing = false;
+    let is_no_read = |operation: &DiskOperation<_>| !matches!(operation, DiskOperation::Read { .. });
+    for _ in 0..600 {
+        assert!(matches!(cluster.ask(3, &put(&busy_key, &"x".repeat(3_000))), Some(Outcome::Done(_))));
+        run_on_small_volume(&mut cluster, 1);
+        let shard = &mut cluster.nodes[0].shard;
+        while let Some(place) = shard.disk().pending().iter().position(is_no_read) {
+            let completion = shard.disk().finish(place);
+            shard.disk_done(completion);
+        }
+    }
+    assert_eq!(cluster.nodes[0].shard.disk().files().len(), FILES as usize + 2);
+
+    cluster.nodes[0].flushing = true;
+    run_on_small_volume(&mut cluster, 500);
+    assert_eq!(cluster.status(1, 1).last_applied, cluster.status(3, 1).last_applied);
+}
+
+#[test]
+fn a_full_log_passes_its_limit_for_the_snapshot_that_replaces_its_oldest_entries() {
+    let [stuck_key, _, own_key] = keys();
+    let isolation = [(1, 2), (2, 1), (1, 3), (3, 1)];
+    let mut cluster = with_a_small_log(3, &[&[1, 2, 3], &[1, 2, 3], &[1]]);
+    hand_over(&mut cluster, 0, 1);
+    cluster.cut = isolation.into();
+    for _ in 0..2 {
+        assert_eq!(cluster.ask(1, &put(&stuck_key, &"x".repeat(UNMOVABLE_BYTES))), None);
+    }
+    fill_log(&mut cluster, &own_key);
+    cluster.tick(100);
+
+    // Elections of another group use up the blocks for votes. The node does not measure, so its limit stays.
+    cluster.cut.clear();
+    cluster.tick(10);
+    let refuses_votes = (0..50).any(|round| {
+        hand_over(&mut cluster, 1, 2 + round % 2);
+        cluster.nodes[0].shard.status().counters.messages_refused_full > 0
+    });
+    assert!(refuses_votes);
+
+    // The leader drops its log, so it can only send a snapshot.
+    cluster.cut = isolation.into();
+    cluster.tick(100);
+    let leader = cluster.leader(0);
+    for _ in 0..3 {
+        assert!(matches!(cluster.ask(leader, &put(&stuck_key, "new")), Some(Outcome::Done(_))));
+        cluster.administrate(leader, &AdminRequest::Snapshot { group: 0 });
+        cluster.tick(40);
+    }
+    cluster.cut.clear();
+    cluster.tick(50);
+    assert!(cluster.status(1, 0).last_applied + 1 < cluster.status(leader, 0).first_index);
+
+    run_on_small_volume(&mut cluster, 200);
+    assert_eq!(cluster.status(1, 0).last_applied, cluster.status(leader, 0).last_applied);
 }
 
 #[test]

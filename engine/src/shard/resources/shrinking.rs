@@ -81,10 +81,12 @@ impl Shrinking {
             .storage
             .wal
             .limit_files(files_kept, if is_borrowing { files.clamp(files_max, last_file) } else { files_max });
-        // If other groups filled the last file that the log may borrow, nothing could ever free it.
-        let is_last = files >= last_file && log.pool_free <= 1 && log.segments > 1;
-        shard.io.storage.reserved_for =
-            if is_last { holders(shard).into_iter().map(Group::id).collect() } else { Vec::new() };
+        // If other groups filled the last file that the log may borrow, nothing could ever free it. Their growth may also
+        // lower the limit, so they get no borrowed file at all during the long wait for an election.
+        let has_borrowed = files > files_max && log.pool_free <= 1 && log.segments > 1;
+        let holders = if has_borrowed { holders(shard) } else { Vec::new() };
+        let reserves = files >= last_file || holders.iter().any(|group| group.core().leader().is_none());
+        shard.io.storage.reserved_for = holders.into_iter().filter(|_| reserves).map(Group::id).collect();
     }
 
     /// On each tick: tells the groups what they must release.

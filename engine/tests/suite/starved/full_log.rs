@@ -124,7 +124,7 @@ fn a_full_log_passes_its_limit_to_move_its_oldest_entries() {
 }
 
 #[test]
-fn the_last_file_that_a_log_may_borrow_is_kept_for_its_oldest_entries() {
+fn the_file_that_a_log_has_borrowed_is_kept_for_its_oldest_entries() {
     let [stuck_key, busy_key] = keys();
     let mut cluster = with_a_small_log(4, &[&[1, 2], &[1, 3, 4]]);
     hand_over(&mut cluster, 0, 1);
@@ -144,7 +144,8 @@ fn the_last_file_that_a_log_may_borrow_is_kept_for_its_oldest_entries() {
             shard.disk_done(completion);
         }
     }
-    assert_eq!(cluster.nodes[0].shard.disk().files().len(), FILES as usize + 2);
+    assert_eq!(cluster.nodes[0].shard.disk().files().len(), FILES as usize + 1);
+    assert!(cluster.nodes[0].shard.status().wal.full, "it takes no entries of the other group, and says so");
 
     cluster.nodes[0].flushing = true;
     run_on_small_volume(&mut cluster, 500);

@@ -5,6 +5,10 @@
 #[doc(hidden)]
 pub const LEASE_SUFFIX: &[u8] = b":ringraft-lease";
 
+/// A reserved key that never exists, and the key after it. Every user may read this range, to find out whether a node leads.
+#[doc(hidden)]
+pub const LEADER_CHECK: (&[u8], &[u8]) = (b"\0ringraft/leader", b"\0ringraft/leader\0");
+
 /// The smallest key after all keys that begin with `prefix`; empty if there is none.
 #[must_use]
 pub fn prefix_end(prefix: &[u8]) -> Vec<u8> {

@@ -5,7 +5,7 @@
 
 use std::sync::Arc;
 
-use ringraft_net::keys::{key_behind, prefix_end};
+use ringraft_net::keys::{LEADER_CHECK, key_behind, prefix_end};
 use ringraft_net::redis::commands::{self, Verb};
 use ringraft_net::wire::OperationRef;
 
@@ -171,6 +171,7 @@ fn check(rights: &Rights, operation: &OperationRef<'_>) -> Result<(), Denied> {
                 || Denied::new(format!("user {} may not write any key: no role of the user allows it", rights.user));
             return if writes { Ok(()) } else { Err(denied()) };
         }
+        OperationRef::Range { start, end, .. } if (start, end) == LEADER_CHECK => return Ok(()),
         OperationRef::Range { start, end, .. } => {
             let is_allowed = rights.allow(KeyRight::Read, start, end);
             if is_allowed || key_behind(start) == end {
@@ -372,6 +373,8 @@ mod tests {
             ("prices/", "shop0", false),
             ("orders/", "orders0", false),
             ("", "", false),
+            ("\0ringraft/leader", "\0ringraft/leader\0", true),
+            ("\0ringraft/leader", "z", false),
         ] {
             assert_eq!(range(start, end), allowed, "{start} {end}");
         }

@@ -77,6 +77,7 @@ pub struct Options {
     pub connect_timeout: Duration,
     /// A connection with requests in flight is closed after it has received nothing for this long. A request of more than
     /// 64 KiB gets twice as long after each such failure, because it may still be on its way over a slow link.
+    /// A client with sessions leaves a silent node earlier if another one has taken over.
     pub stall_timeout: Duration,
     /// How long to retry a write that is refused for want of disk space. A node with space may take over meanwhile.
     pub disk_full_patience: Duration,

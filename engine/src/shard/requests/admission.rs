@@ -10,6 +10,7 @@ use std::rc::Rc;
 
 use ringraft_net::buffer::ReceiveBuffer;
 use ringraft_net::frame::Frame;
+use ringraft_net::keys::LEADER_CHECK;
 use ringraft_net::slots;
 use ringraft_net::wire::{
     self, ArchivedRequest, Consistency, OperationRef, Outcome, PROTOCOL_VERSION_BEFORE, Position, RequestClass,
@@ -430,7 +431,7 @@ pub(in crate::shard) const RESERVED_MESSAGE: &str =
 #[inline]
 fn is_reserved(operation: &OperationRef<'_>) -> bool {
     match operation {
-        OperationRef::Range { start, .. } => start.starts_with(RESERVED),
+        OperationRef::Range { start, end, .. } => start.starts_with(RESERVED) && (*start, *end) != LEADER_CHECK,
         _ => operation.keys().any(|key| key.starts_with(RESERVED)),
     }
 }

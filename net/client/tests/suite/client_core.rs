@@ -203,8 +203,9 @@ fn reads_are_sent_again_whatever_happens() {
 }
 
 #[test]
-fn a_silent_leader_is_given_up_and_the_next_one_asked() {
+fn a_silent_leader_is_given_up_even_if_no_node_tells_who_leads() {
     let mut world = World::new(1, 1, options());
+    world.cluster.is_old = true;
     world.put(1, "a");
     world.settle();
     world.silent.insert(1);

@@ -5,6 +5,7 @@
 mod client_blocking;
 mod client_core;
 mod client_exactly_once;
+mod client_failover;
 mod client_reads;
 mod client_sessions;
 mod client_space;

@@ -202,3 +202,13 @@ fn a_watch_that_no_node_takes_ends_with_the_reason() {
     let error = watcher.receive(link, ended(WatchEnd::Overloaded, 0), 0).unwrap_err();
     assert!(error.is_retryable() && error.to_string().contains("no node takes another watch"), "{error}");
 }
+
+#[test]
+fn a_watch_does_not_return_to_the_node_that_it_has_left_whoever_leads_now() {
+    let mut watcher = watcher(1);
+    let old = connects(&mut watcher, 2, 5);
+    watcher.closed(old, None, 0).unwrap();
+    watcher.set_cluster_info(ClusterInfo { leaders: vec![Some(1)], ..info(1) });
+    assert!(matches!(watcher.poll_action(), Some(RefreshTopology { .. })));
+    connects(&mut watcher, 3, 5);
+}

@@ -7,8 +7,9 @@
 //! Replies are handled in `incoming.rs`.
 
 use super::{
-    Action, ConnectionId, Core,
+    Action, ConnectionId, Core, Times,
     connection::{ConnectionState, PooledConnection},
+    overdue::OVERDUE_US,
     protocol::Destination,
     routing::NO_ENDPOINT,
     session::{self, Numbers},
@@ -27,6 +28,8 @@ use crate::{
 const OPENING_MAX: usize = 8;
 /// Number of consecutive redirects that are followed without backoff.
 pub(super) const REDIRECTS_AT_ONCE: u32 = 4;
+/// For so many attempts, the search for a leader pauses a quarter as long at most. By default they outlast an election.
+const ELECTION_ATTEMPTS: u32 = 48;
 /// After this many failed attempts to reach a node, the client checks that it is still a member.
 const ATTEMPTS_UNTIL_REFRESH: u32 = 8;
 /// Maximum number of connections: a table index must fit in 16 bits.
@@ -65,7 +68,7 @@ impl Core {
         let free = match kind {
             RequestKind::Status => true,
             RequestKind::StaleRead | RequestKind::ReplicaRead => true,
-            RequestKind::Read => self.is_first(group, |state| state.reads, now_us),
+            RequestKind::Read | RequestKind::LeaderCheck => self.is_first(group, |state| state.reads, now_us),
             RequestKind::Write | RequestKind::OpenSession => self.is_first(group, |state| state.writes, now_us),
         };
         if !(free && numbered && self.send(index, now_us)) {
@@ -91,7 +94,7 @@ impl Core {
         let (kind, group) = (slot.kind, slot.group as usize);
         let list = match kind {
             RequestKind::Status => &mut self.statuses,
-            RequestKind::Read => &mut self.routing.groups[group].reads,
+            RequestKind::Read | RequestKind::LeaderCheck => &mut self.routing.groups[group].reads,
             RequestKind::StaleRead | RequestKind::ReplicaRead => &mut self.routing.groups[group].replica_reads,
             RequestKind::Write => &mut self.routing.groups[group].writes,
             RequestKind::OpenSession => &mut self.routing.groups[group].opening,
@@ -112,7 +115,7 @@ impl Core {
             }
             SlotLocation::Waiting => match kind {
                 RequestKind::Status => &mut self.statuses,
-                RequestKind::Read => &mut self.routing.groups[group].reads,
+                RequestKind::Read | RequestKind::LeaderCheck => &mut self.routing.groups[group].reads,
                 RequestKind::StaleRead | RequestKind::ReplicaRead => &mut self.routing.groups[group].replica_reads,
                 RequestKind::Write => &mut self.routing.groups[group].writes,
                 RequestKind::OpenSession => &mut self.routing.groups[group].opening,
@@ -129,6 +132,7 @@ impl Core {
             self.note_timer(until);
             return;
         }
+        self.routing.skip_unreachable(group, now_us);
         self.pump_replica_reads(group, now_us);
         while let Some(index) = self.routing.groups[group as usize].reads.front() {
             if !self.send_waiting(index, now_us) {
@@ -197,7 +201,7 @@ impl Core {
     }
 
     #[inline]
-    fn transmit(&mut self, index: u32, place: u32, now_us: u64) {
+    pub(super) fn transmit(&mut self, index: u32, place: u32, now_us: u64) {
         let correlation = self.slab.next_correlation(index);
         let slot = self.slab.get_mut(index);
         frame::set_correlation(&mut slot.frame, correlation);
@@ -209,7 +213,7 @@ impl Core {
         self.slab.push_back(&mut connection.sent, index);
         self.statistics.sends += 1;
         self.mark_writable(place);
-        self.note_timer(now_us + self.times.stall_us);
+        self.note_timer(now_us + self.times.stall_us.min(OVERDUE_US));
     }
 
     #[inline]
@@ -243,14 +247,16 @@ impl Core {
                 }
                 self.routing.target(self.slab.get(index).group)
             }
-            RequestKind::Read | RequestKind::Write | RequestKind::OpenSession => self.routing.target(slot.group),
+            RequestKind::Read | RequestKind::Write | RequestKind::OpenSession | RequestKind::LeaderCheck => {
+                self.routing.target(slot.group)
+            }
         };
         self.ready_connection(endpoint, now_us)
     }
 
     /// The next ready connection of an endpoint; opens those that are missing.
     #[inline]
-    fn ready_connection(&mut self, endpoint: u32, now_us: u64) -> Option<u32> {
+    pub(super) fn ready_connection(&mut self, endpoint: u32, now_us: u64) -> Option<u32> {
         let state = &mut self.routing.endpoints[endpoint as usize];
         if state.connections.len() < self.options.connections {
             self.open_connections(endpoint, now_us);
@@ -304,7 +310,7 @@ impl Core {
         };
         self.statistics.connects += 1;
         self.actions.push_back(Action::Connect { connection: self.id_of(place), address });
-        self.note_timer(now_us + self.times.connect_us);
+        self.note_timer(now_us + self.times.connect_us.min(OVERDUE_US));
         Some(place)
     }
 
@@ -366,7 +372,11 @@ impl Core {
             state.paused_until_us = state.paused_until_us.max(now_us + at_least_us);
             return;
         }
-        let ceiling = ceiling_us(self.times.backoff_min_us, self.times.backoff_max_us, state.attempts).max(at_least_us);
+        let Times { backoff_min_us, mut backoff_max_us, .. } = self.times;
+        if at_least_us == 0 && state.attempts < ELECTION_ATTEMPTS {
+            backoff_max_us = backoff_min_us.max(backoff_max_us / 4);
+        }
+        let ceiling = ceiling_us(backoff_min_us, backoff_max_us, state.attempts).max(at_least_us);
         state.attempts += 1;
         state.paused_until_us = now_us + jittered_us(ceiling, &mut self.random).max(at_least_us);
         let until = state.paused_until_us;
@@ -438,7 +448,7 @@ impl Core {
         state.last_activity_us = now_us;
         state.protocol.greet(state.outgoing.tail());
         self.mark_writable(place);
-        self.note_timer(now_us + self.times.connect_us);
+        self.note_timer(now_us + self.times.connect_us.min(OVERDUE_US));
     }
 
     /// The driver's socket could not connect, or broke. It is gone.

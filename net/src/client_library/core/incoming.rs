@@ -121,6 +121,9 @@ impl Core {
     fn reply(&mut self, index: u32, place: u32, reply: &ArchivedReply, now_us: u64) -> Result<(), String> {
         self.unlist(index);
         if matches!(self.slab.get(index).place, SlotLocation::Abandoned { .. }) {
+            if self.slab.get(index).kind == RequestKind::LeaderCheck {
+                self.leader_checked(index, place, reply, now_us);
+            }
             self.release(index);
             return Ok(());
         }

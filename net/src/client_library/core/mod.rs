@@ -32,6 +32,7 @@ mod incoming;
 mod info;
 pub(crate) mod listing;
 pub(crate) mod lock;
+pub(super) mod overdue;
 pub(super) mod protocol;
 mod routing;
 mod session;
@@ -50,6 +51,7 @@ pub use self::watcher::{WatchAction, WatchLinkId, Watcher};
 use self::{
     completion::CompletionQueue,
     connection::{ConnectionState, PooledConnection},
+    overdue::LeaderChecks,
     routing::Routing,
     slab::{RequestKind, Slab, SlotList, SlotLocation},
 };
@@ -173,6 +175,7 @@ pub struct Core {
     writable: VecDeque<ConnectionId>,
     completions: CompletionQueue,
     bootstrap: Bootstrap,
+    leader_checks: LeaderChecks,
     stale_turn: usize,
     /// The connections that were given up with a long request, since such a request was last answered quickly.
     long_stalls: u32,
@@ -217,6 +220,7 @@ impl Core {
             writable: VecDeque::new(),
             completions: CompletionQueue::default(),
             bootstrap: Bootstrap::default(),
+            leader_checks: LeaderChecks::default(),
             stale_turn: 0,
             long_stalls: 0,
             random: SmallRng::seed_from_u64(options.seed),
@@ -434,7 +438,8 @@ impl Core {
     /// Frees a slot. It must be on no list.
     #[inline]
     fn release(&mut self, index: u32) {
-        self.submitted -= usize::from(self.slab.get(index).kind != RequestKind::OpenSession);
+        let is_internal = matches!(self.slab.get(index).kind, RequestKind::OpenSession | RequestKind::LeaderCheck);
+        self.submitted -= usize::from(!is_internal);
         self.slab.release(index);
     }
 

@@ -33,6 +33,10 @@ impl Destination {
     pub fn shard(cluster: Option<[u8; 16]>, node: u64, shard: u16) -> Self {
         Self { cluster, node, shard }
     }
+
+    pub(in crate::client_library) fn node(self) -> u64 {
+        self.node
+    }
 }
 
 /// A node refused the client or broke the protocol. The connection must be closed.

@@ -221,6 +221,18 @@ impl Routing {
         self.endpoint_of(state.leader.unwrap_or(state.guess), group)
     }
 
+    /// Moves the search for a group's leader past the endpoints that have failed repeatedly, and may not be dialed yet.
+    pub(super) fn skip_unreachable(&mut self, group: u32, now_us: u64) {
+        for _ in 0..self.nodes.len() {
+            let target = self.target(group);
+            let endpoint = &self.endpoints[target as usize];
+            if endpoint.attempts < 2 || endpoint.retry_at_us <= now_us || !endpoint.connections.is_empty() {
+                return;
+            }
+            self.forget_leader(group, target);
+        }
+    }
+
     /// Records that endpoint `asked` does not lead the group. Moves on to the next node unless another leader is known.
     pub(super) fn forget_leader(&mut self, group: u32, asked: u32) {
         let nodes = self.nodes.len();

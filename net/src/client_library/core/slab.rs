@@ -26,6 +26,8 @@ pub(super) enum RequestKind {
     Write,
     /// An internal request that opens a session.
     OpenSession,
+    /// An internal read that shows whether a node leads (`overdue.rs`).
+    LeaderCheck,
     /// State of a shard.
     Status,
 }
@@ -73,7 +75,7 @@ pub(super) struct Slot {
     /// Generation of the session that assigned the sequence.
     pub(super) session_generation: u32,
     pub(super) group: u32,
-    /// The shard asked, for `Status`.
+    /// The shard asked, for `Status`. For a `LeaderCheck`, the node that is silent.
     pub(super) asked: (u64, u16),
     pub(super) generation: u16,
     pub(super) kind: RequestKind,

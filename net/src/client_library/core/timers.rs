@@ -32,6 +32,7 @@ impl Core {
         self.tick_connections(now_us);
         self.tick_requests(now_us);
         self.pump_all(now_us);
+        self.tick_overdue(now_us);
         self.tick_cluster(now_us);
         self.timer_us = self.timer_us.max(now_us + TICK_US_MIN);
     }

@@ -72,6 +72,8 @@ struct WatchedGroup {
     failing_since_us: Option<u64>,
     /// The node to ask, as an offset from the leader in the list of nodes.
     skip: usize,
+    /// The node whose link has just ended. After a change of the leader, `skip` could lead there again.
+    left: Option<u64>,
     /// Set from a node's `Compacted` until the next changes.
     search: Option<Search>,
 }
@@ -169,6 +171,7 @@ impl Watcher {
                 attempts: 0,
                 failing_since_us: None,
                 skip: 0,
+                left: None,
                 search: None,
             }
         };
@@ -262,7 +265,12 @@ impl Watcher {
         let ClusterInfo { cluster, nodes, addresses, leaders, .. } = &self.info;
         let leader = leaders.get(group as usize).copied().flatten();
         let first = nodes.iter().position(|node| Some(*node) == leader).unwrap_or(group as usize);
-        let node = *nodes.get((first + self.groups[group as usize].skip) % nodes.len().max(1))?;
+        let node_at = |skip: usize| nodes.get((first + skip) % nodes.len().max(1)).copied();
+        let watched = &mut self.groups[group as usize];
+        if watched.left.take() == node_at(watched.skip) && watched.search.is_none() {
+            watched.skip += 1;
+        }
+        let node = node_at(watched.skip)?;
         let ((_, last_shard), _) = addresses.range((node, 0)..(node, u16::MAX)).next_back()?;
         let shard = slots::shard_of_group(group, last_shard + 1);
         if let Some(link) = self.links.get(&(node, shard)) {
@@ -342,6 +350,7 @@ impl Watcher {
         let problem =
             node.map_or_else(|| String::from("a node has moved"), |node| format!("no connection to node {node}"));
         for (number, group) in (0..).zip(&mut self.groups).filter(|(_, group)| group.link == Some(link)) {
+            group.left = node;
             group.fail(nodes, now_us);
             group.check_patience(number, nodes, self.patience_us, now_us, &problem)?;
         }

@@ -193,7 +193,8 @@ impl WatchTask {
     async fn perform(&mut self, action: WatchAction, space: Option<&Arc<EventSpace>>) -> Result<(), ClientError> {
         match action {
             WatchAction::Connect(id, address, to) => {
-                self.links.insert(id, self.client.watch_links.subscribe(id, address, to, self.inbox.clone()));
+                let subscription = self.client.watch_links.subscribe(id, address, to, self.inbox.clone(), &self.client);
+                self.links.insert(id, subscription);
             }
             WatchAction::Send(id, request) => {
                 if let Some(link) = self.links.get(&id) {

@@ -9,31 +9,38 @@
 //! - Unread events take at most [`SPACE_BYTES`], plus [`FREE_BYTES`] for each watch. A watch that gets no space loses its
 //!   subscription, and asks again when its reader has caught up. So a slow reader does not hold up the others.
 //! - A link to a node that has stopped answering ends after [`SILENCE`] and [`ANSWER_TIMEOUT`], even if its socket stays open.
+//!   It ends earlier if another node turns out to lead.
 
 use std::collections::BTreeMap;
+use std::future::pending;
 use std::io::ErrorKind;
 use std::panic::RefUnwindSafe;
+use std::pin::Pin;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use crate::tls::Tls;
-use crate::wire::{RefusalCode, WatchEvent, WatchRequest};
+use crate::wire::{Consistency, RefusalCode, WatchEvent, WatchRequest};
 use ::tokio::runtime::Handle;
 use ::tokio::sync::mpsc::{self, UnboundedReceiver, UnboundedSender, WeakUnboundedSender};
 use ::tokio::sync::{OwnedSemaphorePermit, Semaphore, TryAcquireError};
 use ::tokio::time::{Instant, sleep, sleep_until, timeout};
 
+use super::Client;
 use super::page_space::PageSpace;
 use super::shard::ShardConnection;
 use super::stream::NodeStream;
+use crate::client_library::core::overdue::empty_range;
 use crate::client_library::core::{Destination, WatchLinkId};
 use crate::client_library::{Address, ClientError, ConnectionError};
 
 /// The time for a greeting, and for the answer to a request or a probe.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
 /// After this time without an event, a link sends a probe.
-const SILENCE: Duration = Duration::from_secs(3);
+const SILENCE: Duration = Duration::from_millis(400);
+/// The time for the socket to take requests.
+const SEND_TIMEOUT: Duration = Duration::from_secs(6);
 /// A probe is a watch of this group. No cluster has it, so every shard refuses it at once.
 const PROBED_GROUP: u32 = u32::MAX;
 /// The most commands that a link sends in one write.
@@ -161,14 +168,26 @@ impl WatchLinks {
     }
 
     /// Joins the link to a shard, and opens it if need be. Its events carry `link`.
-    pub(super) fn subscribe(&self, link: WatchLinkId, address: Address, to: Destination, inbox: Inbox) -> Subscription {
+    pub(super) fn subscribe(
+        &self,
+        link: WatchLinkId,
+        address: Address,
+        to: Destination,
+        inbox: Inbox,
+        client: &Client,
+    ) -> Subscription {
         let mut links = self.links.lock().unwrap_or_else(PoisonError::into_inner);
         links.retain(|(.., commands)| commands.upgrade().is_some_and(|commands| !commands.is_closed()));
         let open = links.iter().find(|(at, shard, _)| *at == address && *shard == to);
         let commands = open.and_then(|(.., commands)| commands.upgrade()).unwrap_or_else(|| {
             let (commands, queue) = mpsc::unbounded_channel();
             links.push((address.clone(), to, commands.downgrade()));
-            self.runtime.spawn(LinkTask::new(queue, Arc::clone(&self.space)).run(address, to, self.tls.clone()));
+            self.runtime.spawn(LinkTask::new(queue, Arc::clone(&self.space)).run(
+                address,
+                to,
+                self.tls.clone(),
+                client.clone(),
+            ));
             commands
         });
         let number = self.subscriptions.fetch_add(1, Ordering::Relaxed);
@@ -189,6 +208,8 @@ struct LinkTask {
     probe_at: Instant,
     /// The bytes that the connection had received when the last request or probe was sent.
     probed_at_bytes: Option<u64>,
+    /// Ends when a request or a probe is unanswered and another node leads.
+    leader_check: Pin<Box<dyn Future<Output = ()> + Send>>,
     space: Arc<Semaphore>,
     /// It waits for no space before this time.
     patient_from: Instant,
@@ -204,19 +225,20 @@ impl LinkTask {
             probe: WatchRequest { group: PROBED_GROUP, from: 0, prefix: Vec::new() },
             probe_at: Instant::now() + SILENCE,
             probed_at_bytes: None,
+            leader_check: Box::pin(pending()),
             space,
             patient_from: Instant::now(),
         }
     }
 
-    async fn run(mut self, address: Address, to: Destination, tls: Tls) {
+    async fn run(mut self, address: Address, to: Destination, tls: Tls, client: Client) {
         let connect = async {
             let stream = NodeStream::to(&address, &tls).await.map_err(|_| None)?;
             ShardConnection::greet(stream, to).await.map_err(refusal_in)
         };
         let refusal = match timeout(ANSWER_TIMEOUT, connect).await {
             Ok(Ok((mut connection, _))) => {
-                while self.relay(&mut connection).await.is_some() {}
+                while self.relay(&mut connection, &client, to.node()).await.is_some() {}
                 None
             }
             Ok(Err(refusal)) => refusal,
@@ -233,8 +255,9 @@ impl LinkTask {
 
     /// Passes on some commands or one event. Returns `None` when the socket breaks, the node does not answer a probe, or no
     /// watch is left.
-    async fn relay(&mut self, connection: &mut ShardConnection) -> Option<()> {
+    async fn relay(&mut self, connection: &mut ShardConnection, client: &Client, node: u64) -> Option<()> {
         let mut commands = Vec::new();
+        let probed_before = self.probed_at_bytes;
         ::tokio::select! {
             count = self.commands.recv_many(&mut commands, COMMANDS_MAX) => {
                 (count > 0).then_some(())?;
@@ -244,13 +267,23 @@ impl LinkTask {
                 let (correlation, event) = event.ok()?;
                 self.pass_on(correlation, event, connection).await;
                 self.probe_at = Instant::now() + SILENCE;
+                self.leader_check = Box::pin(pending());
             }
             () = sleep_until(self.probe_at) => {
                 self.expect_answer(connection).then_some(())?;
                 connection.conversation().watch_as(0, &self.probe);
             }
+            () = &mut self.leader_check => {
+                self.leader_check = Box::pin(pending());
+                (self.probed_at_bytes != Some(connection.received_bytes())).then_some(())?;
+            }
         }
-        timeout(2 * SILENCE, connection.send()).await.ok()?.ok()
+        if self.probed_at_bytes != probed_before
+            && let Some(group) = self.subscribers.values().find_map(|watch| watch.correlations.keys().next())
+        {
+            self.leader_check = Box::pin(until_another_leads(client.clone(), *group, node));
+        }
+        timeout(SEND_TIMEOUT, connection.send()).await.ok()?.ok()
     }
 
     /// Starts to wait for an answer. Returns `false` if nothing has come since the last such wait began.
@@ -329,6 +362,20 @@ impl LinkTask {
             if since.get_or_insert_with(Instant::now).elapsed() > SPACE_PATIENCE {
                 self.patient_from = Instant::now() + 10 * SPACE_PATIENCE;
             }
+        }
+    }
+}
+
+/// Waits until `node` has owed an answer for [`SILENCE`], and another node has answered a read as the leader of `group`.
+async fn until_another_leads(client: Client, group: u32, node: u64) {
+    loop {
+        sleep(SILENCE).await;
+        if client.request(vec![empty_range(group).into()], Consistency::Linearizable).await.is_err() {
+            return pending().await;
+        }
+        let leader = client.info().await.ok().and_then(|info| *info.leaders.get(group as usize)?);
+        if leader.is_some_and(|leader| leader != node) {
+            return;
         }
     }
 }

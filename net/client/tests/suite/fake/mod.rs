@@ -5,6 +5,7 @@
 use ringraft_net::{
     frame::{self, FrameKind},
     handshake::{Acceptor, Identity},
+    keys::LEADER_CHECK,
     limits::Limits,
     redis::strings,
     slots,
@@ -61,12 +62,14 @@ pub(crate) struct Cluster {
     /// How often each put value was applied.
     pub(crate) applied: BTreeMap<Vec<u8>, u32>,
     pub(crate) received: Vec<Received>,
-    /// How to handle the next requests, except `OpenSession`. If empty, requests are applied.
+    /// How to handle the next requests, except `OpenSession` and leader checks. If empty, requests are applied.
     pub(crate) script: VecDeque<Verdict>,
     /// The nodes that give every request the same answer, whatever the script says.
     pub(crate) fixed_answers: BTreeMap<u64, Outcome>,
     /// If set, every `OpenSession` is refused as `Unavailable` with this message.
     pub(crate) no_sessions: Option<String>,
+    /// Refuses leader checks, as older releases do.
+    pub(crate) is_old: bool,
     /// Answers status requests with replies, and requests with statuses.
     pub(crate) confused: bool,
     /// Nodes that have replicas to watch; `None`: all.
@@ -107,6 +110,7 @@ impl Cluster {
             watched_at: None,
             watch_answer: (1, Vec::new()),
             reports_leaders: true,
+            is_old: false,
             fixed_answers: BTreeMap::new(),
             sessions: BTreeMap::new(),
             index: 0,
@@ -166,9 +170,16 @@ impl Cluster {
 
     fn request(&mut self, node: u64, shard: u16, request: &Request) -> (Option<Reply>, bool) {
         self.received.push(Received { node, shard, request: request.clone() });
-        let opens = matches!(request.operations[..], [Operation::OpenSession { .. }]);
-        let refusal = || self.no_sessions.clone().map(|message| Verdict::Answer(Outcome::Unavailable { message }));
-        let verdict = if opens { refusal() } else { self.script.pop_front() }.unwrap_or(Verdict::Apply);
+        let verdict = match &request.operations[..] {
+            [Operation::OpenSession { .. }] => {
+                self.no_sessions.clone().map(|message| Verdict::Answer(Outcome::Unavailable { message }))
+            }
+            [Operation::Range { start, .. }] if start == LEADER_CHECK.0 => {
+                self.is_old.then(|| Verdict::Answer(Outcome::BadRequest { message: String::from("a reserved key") }))
+            }
+            _ => self.script.pop_front(),
+        };
+        let verdict = verdict.unwrap_or(Verdict::Apply);
         let answer = |outcome| Some(Reply { position: Position::default(), outcome, term: 0 });
         match self.fixed_answers.get(&node).cloned().map_or(verdict, Verdict::Answer) {
             Verdict::Apply => (Some(self.route(node, shard, request)), false),

@@ -1,0 +1,159 @@
+//! Finds out whether a node whose replies are overdue has been replaced.
+//!
+//! A machine that has lost its power closes no connection, so it looks like a slow one. The client therefore sends a *leader
+//! check* to the other nodes in turn: a linearizable read of an empty range, which only the leader can answer.
+//!
+//! Invariants: the client leaves a node only if another one has proved that it leads, or after `stall_timeout`. A check is
+//! never queued or repeated, and the caller sees nothing of it.
+
+use super::{
+    Core,
+    connection::ConnectionState,
+    routing::NO_ENDPOINT,
+    slab::{RequestKind, SlotLocation},
+};
+use crate::keys::LEADER_CHECK;
+use crate::wire::{ArchivedReply, Consistency, OperationRef, Outcome, RequestRef};
+
+/// A connection is overdue if it owes a reply or a greeting, and has received nothing for this long.
+pub(super) const OVERDUE_US: u64 = 100_000;
+/// The time between two checks.
+const PAUSE_US: u64 = 25_000;
+/// The same after a check was denied, as it is by older releases.
+const DENIED_PAUSE_US: u64 = 60_000_000;
+
+/// When the next leader checks may be sent, and to which node.
+#[derive(Debug, Default)]
+pub(super) struct LeaderChecks {
+    next_us: u64,
+    round: usize,
+}
+
+/// A read that costs nothing and needs no permission.
+pub(in crate::client_library) fn empty_range(group: u32) -> OperationRef<'static> {
+    let (start, end) = LEADER_CHECK;
+    OperationRef::Range { group, start, end, limit: 1, keys_only: true }
+}
+
+impl Core {
+    /// Sends one check for each endpoint with an overdue connection.
+    pub(super) fn tick_overdue(&mut self, now_us: u64) {
+        let nodes = self.routing.nodes.len();
+        let mut checked = Vec::new();
+        for place in 0..self.connections.len() as u32 {
+            let Some(overdue_us) = self.overdue_at_us(place).filter(|_| nodes > 1) else { continue };
+            let due_us = overdue_us.max(self.leader_checks.next_us);
+            if now_us < due_us {
+                self.note_timer(due_us);
+                continue;
+            }
+            self.note_timer(now_us + PAUSE_US);
+            let endpoint = self.connections[place as usize].endpoint;
+            if !checked.contains(&endpoint)
+                && let Some(group) = self.waiting_group(place)
+            {
+                checked.push(endpoint);
+                let silent = self.routing.endpoints[endpoint as usize].node_place;
+                let other = (silent + 1 + self.leader_checks.round % (nodes - 1)) % nodes;
+                self.send_leader_check(group, silent, other, now_us);
+            }
+        }
+        if !checked.is_empty() {
+            self.leader_checks.round += 1;
+            self.leader_checks.next_us = now_us + PAUSE_US;
+        }
+    }
+
+    /// When a connection to a known shard becomes overdue; `None` if it owes nothing.
+    fn overdue_at_us(&self, place: u32) -> Option<u64> {
+        let connection = &self.connections[place as usize];
+        let since_us = match connection.state {
+            _ if connection.endpoint == NO_ENDPOINT => return None,
+            ConnectionState::Free => return None,
+            ConnectionState::Connecting | ConnectionState::Greeting => connection.last_activity_us,
+            ConnectionState::Ready => connection.last_activity_us.max(self.slab.get(connection.sent.front()?).sent_us),
+        };
+        Some(since_us + OVERDUE_US)
+    }
+
+    fn is_overdue(&self, place: u32, now_us: u64) -> bool {
+        self.overdue_at_us(place).is_some_and(|overdue_us| overdue_us <= now_us)
+    }
+
+    /// A group whose requests wait for this connection because they need its leader.
+    fn waiting_group(&self, place: u32) -> Option<u32> {
+        let connection = &self.connections[place as usize];
+        if connection.state != ConnectionState::Ready {
+            let mut waiting = (0..self.groups()).filter(|group| !self.routing.groups[*group as usize].is_quiet());
+            return waiting.find(|group| self.routing.target(*group) == connection.endpoint);
+        }
+        let sent = std::iter::successors(connection.sent.front(), |index| self.slab.after(*index));
+        let needs_leader = |kind| matches!(kind, RequestKind::Read | RequestKind::Write | RequestKind::OpenSession);
+        sent.map(|index| self.slab.get(index)).find(|slot| needs_leader(slot.kind)).map(|slot| slot.group)
+    }
+
+    /// Asks the node at the index `other` whether it leads in place of the one at `silent`. Returns the slot of the check.
+    fn send_leader_check(&mut self, group: u32, silent: usize, other: usize, now_us: u64) -> Option<u32> {
+        let place = self.ready_connection(self.routing.endpoint_of(other, group), now_us)?;
+        if self.is_overdue(place, now_us) {
+            return None;
+        }
+        let index = self.slab.take(0, RequestKind::LeaderCheck, u64::MAX)?;
+        let operations = &[empty_range(group)];
+        let request =
+            RequestRef { client: 0, sequence: 0, acknowledged: 0, consistency: Consistency::Linearizable, operations };
+        let slot = self.slab.get_mut(index);
+        slot.group = group;
+        slot.asked = (self.routing.nodes[silent], 0);
+        let bytes = request.append_frame(&mut slot.frame, 0);
+        self.slab.pending_bytes += bytes;
+        self.transmit(index, place, now_us);
+        self.slab.get_mut(index).place = SlotLocation::Abandoned { connection: place };
+        Some(index)
+    }
+
+    /// Handles the reply to a check, which has come on the connection `place`.
+    pub(super) fn leader_checked(&mut self, index: u32, place: u32, reply: &ArchivedReply, now_us: u64) {
+        let slot = self.slab.get(index);
+        let group = slot.group;
+        let Some(silent) = self.routing.place_of(slot.asked.0) else { return };
+        match reply.to_owned_reply().outcome {
+            Outcome::Done(_) => {
+                let leader = self.routing.endpoints[self.connections[place as usize].endpoint as usize].node_place;
+                self.move_to(leader, group, self.routing.endpoint_of(silent, group), now_us);
+            }
+            // Only one hint is followed, because two nodes may name each other.
+            Outcome::NotLeader { leader: Some(hint), .. } if slot.refusals == 0 => {
+                let other = self.routing.place_of(hint).filter(|other| *other != silent);
+                if let Some(check) = other.and_then(|other| self.send_leader_check(group, silent, other, now_us)) {
+                    self.slab.get_mut(check).refusals = 1;
+                }
+            }
+            Outcome::BadRequest { .. } => self.leader_checks.next_us = now_us + DENIED_PAUSE_US,
+            _ => {}
+        }
+    }
+
+    /// Leaves an endpoint that has lost `group` to `leader`, if it is still silent. Its other groups have probably gone there too.
+    fn move_to(&mut self, leader: usize, group: u32, silent: u32, now_us: u64) {
+        let mut overdue = self.routing.endpoints[silent as usize].connections.clone();
+        overdue.retain(|place| self.is_overdue(*place, now_us));
+        if overdue.is_empty() {
+            return;
+        }
+        for other in 0..self.groups() {
+            if self.routing.target(other) == silent {
+                let state = &mut self.routing.groups[other as usize];
+                state.leader = (other == group).then_some(leader);
+                state.guess = leader;
+            }
+        }
+        // A write without a session cannot be repeated, so only its reply can tell its outcome.
+        if self.options.sessions {
+            for place in overdue {
+                self.give_up(place, "it is silent, and another node leads", now_us);
+            }
+        }
+        self.pump_all(now_us);
+    }
+}

@@ -7,9 +7,13 @@
 //! Under load a slice of `b` bytes at a pace of `p` bytes per second puts off the next one of its kind by `b / p`. The
 //! slices thus spread evenly, and prefer the gaps between commit rounds. An idle shard does not wait, nor does work that frees what a shard lacks.
 //!
+//! The shards of a node share its disk and its network. So those that run the same task on them divide its pace, and one
+//! shard with clients holds back the others. Only the pace that a deadline or a growing log needs is a shard's own.
+//!
 //! Invariants:
 //! - A turn begins no slice after [`TURN_BYTES`], however many groups and keys there are.
-//! - Nothing starves: kinds take turns, and so do the groups within a kind. Each kind is due at least once per tick.
+//! - Nothing starves: kinds take turns, and so do the groups within a kind. Each kind is due at least once per tick,
+//!   or per as many ticks as shards share it.
 
 #[cfg_attr(feature = "mutants", path = "planted.rs")]
 mod rules;
@@ -31,6 +35,8 @@ const LOAD_TICKS: u64 = 8;
 const READ_WAIT_US: u64 = 3_300_000;
 /// Snapshots move this many times as fast as the log grows, so that three replicas can take theirs one after the other.
 const LOG_FACTOR: u64 = 3;
+/// A pace is divided among at most so many shards. With a smaller share, the receiver of a snapshot would give up waiting.
+const SHARERS_MAX: u64 = 64;
 
 /// The kinds of long tasks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -62,6 +68,27 @@ impl Task {
         (Self::Scrub, "scrubbing"),
         (Self::Zero, "zeroing_log_files"),
     ];
+
+    /// Whether it loads the disk or the network, and not just the core of its shard.
+    fn is_shared(self) -> bool {
+        matches!(self, Self::Snapshot | Self::Send | Self::Backup | Self::Scrub)
+    }
+}
+
+/// What some shards of a node have been doing lately.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Activity {
+    /// By kind of task: the number of shards that run it.
+    running: [u16; Task::ALL.len()],
+    is_loaded: bool,
+}
+
+impl Activity {
+    /// The activity of both sets of shards.
+    pub(crate) fn with(self, other: Self) -> Self {
+        let running = std::array::from_fn(|task| self.running[task] + other.running[task]);
+        Self { running, is_loaded: self.is_loaded || other.is_loaded }
+    }
 }
 
 /// For how long each kind has been under way, in microseconds.
@@ -89,7 +116,7 @@ impl Pace {
 
     /// The pace that gets through `bytes` in time.
     pub(crate) fn within(bytes: u64, time_ms: u64) -> Self {
-        Self(bytes.saturating_mul(1_000) / time_ms.max(1)).max(Self::RELAXED)
+        Self((bytes.saturating_mul(1_000) / time_ms.max(1)).max(1))
     }
 }
 
@@ -103,6 +130,8 @@ struct Lane {
     due_us: u64,
     /// It has been under way since the last tick.
     is_active: bool,
+    /// For so many more ticks it counts as running, although it may wait for the disk or a peer.
+    running_ticks: u64,
 }
 
 /// A slice that may run now.
@@ -138,11 +167,15 @@ pub(crate) struct Background {
     pub(crate) followed_requests: u64,
     own_requests: u64,
     is_loaded: bool,
+    /// The other shards of the node.
+    pub(crate) others: Activity,
     /// A read has waited for a sort since the last tick, and for how long reads have done so without a break.
     is_read_waiting: bool,
     read_waited_us: u64,
     /// Memory or space is short, so the tasks that give some back do not wait.
     pub(crate) is_pressed: bool,
+    /// The log is far longer than it should be, so snapshots do not wait.
+    pub(crate) is_log_overdue: bool,
     /// What snapshots need to keep ahead of the log.
     log_pace: Pace,
     pub(crate) leftovers: Leftovers,
@@ -160,10 +193,30 @@ impl Background {
         self.is_loaded = served.requests >= before.requests + LOAD_TICKS && now_us > 0;
         let log_bytes = served.log_bytes.saturating_sub(before.log_bytes);
         self.log_pace = Pace::within(LOG_FACTOR * log_bytes, LOAD_TICKS * tick_us / 1_000);
-        for (lane, time_us) in self.lanes.iter_mut().zip(&mut self.times_us) {
-            *time_us += if std::mem::take(&mut lane.is_active) { tick_us } else { 0 };
-            lane.due_us = lane.due_us.min(now_us);
+        for (task, _) in Task::ALL {
+            let latest_us = now_us + (self.sharers(task) - 1) * tick_us;
+            let lane = &mut self.lanes[task as usize];
+            lane.due_us = lane.due_us.min(latest_us);
+            lane.running_ticks = lane.running_ticks.saturating_sub(1);
+            if std::mem::take(&mut lane.is_active) {
+                self.times_us[task as usize] += tick_us;
+                lane.running_ticks = LOAD_TICKS;
+            }
         }
+    }
+
+    /// What the other shards must know of this one.
+    pub(crate) fn activity(&self) -> Activity {
+        Activity { running: self.lanes.map(|lane| u16::from(lane.running_ticks > 0)), is_loaded: self.is_loaded }
+    }
+
+    fn sharers(&self, task: Task) -> u64 {
+        if task.is_shared() { SHARERS_MAX.min(1 + u64::from(self.others.running[task as usize])) } else { 1 }
+    }
+
+    /// This shard's part of a pace of the whole node.
+    pub(crate) fn share(&self, task: Task, pace: Pace) -> Pace {
+        Pace(pace.0 / self.sharers(task))
     }
 
     /// The times of the tasks that have been under way.
@@ -173,7 +226,7 @@ impl Background {
 
     /// Whether work that can wait should.
     pub(crate) fn spares_clients(&self) -> bool {
-        self.is_loaded && !self.is_pressed
+        self.is_loaded && !self.is_pressed && !self.is_log_overdue
     }
 
     /// Takes keys that are no longer needed.
@@ -220,11 +273,13 @@ impl Background {
             let (group, pace) = lane.offer.take_if(|_| lane.due_us <= now_us)?;
             lane.next_group = group.0 + 1;
             self.next_lane = task as usize + 1;
+            let has_clients = self.is_loaded || (task.is_shared() && self.others.is_loaded);
             let pace = match task {
-                _ if !self.is_loaded => Pace::FULL,
+                _ if !has_clients => Pace::FULL,
                 Task::Sort if self.read_waited_us > READ_WAIT_US => Pace::FULL,
                 Task::Sort | Task::Scrub | Task::Defragment | Task::Zero => pace,
                 _ if self.is_pressed => Pace::FULL,
+                Task::Snapshot if self.is_log_overdue => Pace::FULL,
                 Task::Snapshot | Task::Send | Task::Load | Task::Backup | Task::Free => pace.max(self.log_pace),
                 Task::Expire => pace,
             };
@@ -235,7 +290,8 @@ impl Background {
     /// Takes the work that a slice has done.
     pub(crate) fn charge(&mut self, slice: Slice, work_bytes: u64, now_us: u64) {
         let lane = &mut self.lanes[slice.task as usize];
-        lane.due_us = lane.due_us.max(now_us.saturating_sub(2 * SLACK_US)) + work_bytes * 1_000_000 / slice.pace.0;
+        lane.due_us =
+            lane.due_us.max(now_us.saturating_sub(2 * SLACK_US)) + work_bytes * 1_000_000 / slice.pace.0.max(1);
         self.spent_bytes += work_bytes;
         self.slices += 1;
         self.own_requests += u64::from(slice.task == Task::Expire);

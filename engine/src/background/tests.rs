@@ -74,3 +74,37 @@ fn a_sort_hurries_before_its_read_times_out() {
     assert_eq!(pace_after(120..140, Pace::AWAITED), Pace::FULL);
     assert_eq!(pace_after(140..400, Pace::RELAXED), Pace::RELAXED);
 }
+
+/// The MiB that the shards of a node get through in ten seconds, if all run a task in slices of 1 MiB. Only one has clients.
+fn mib_of_node(shards: usize, task: Task) -> u64 {
+    let mut all: Vec<_> = (0..shards).map(|_| Background::default()).collect();
+    let mut mib = 0;
+    for now_us in (0..12_000_000_u64).step_by(1_000) {
+        for shard in 0..shards {
+            if now_us.is_multiple_of(25_000) {
+                all[shard].tick(Served { requests: if shard == 0 { now_us } else { 0 }, log_bytes: 0 }, 25_000, now_us);
+                let others = (0..shards).filter(|other| *other != shard).map(|other| all[other].activity());
+                all[shard].others = others.fold(Activity::default(), Activity::with);
+            }
+            let background = &mut all[shard];
+            background.offer(task, GroupId(0), background.share(task, Pace::BRISK));
+            if let Some(slice) = background.next(now_us) {
+                background.charge(slice, 1 << 20, now_us);
+                mib += u64::from(now_us >= 2_000_000);
+            }
+            background.end_turn(now_us);
+        }
+    }
+    mib
+}
+
+#[test]
+fn the_shards_of_a_node_share_the_pace_of_its_disk_and_network_but_not_that_of_their_cores() {
+    for task in [Task::Snapshot, Task::Send, Task::Backup, Task::Scrub] {
+        for shards in [6, 28] {
+            let mib = mib_of_node(shards, task);
+            assert!((600..=680).contains(&mib), "{task:?} on {shards} shards: {mib}");
+        }
+    }
+    assert!(mib_of_node(6, Task::Free) > 6 * 640);
+}

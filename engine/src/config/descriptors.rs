@@ -9,11 +9,13 @@ use crate::server::HANDSHAKES_MAX;
 const PROCESS: u64 = 32;
 /// Descriptors reserved per shard: rings, timers, epoll sets, directories, snapshots in progress.
 const SHARD: u64 = 22;
+/// Descriptors reserved for the log of a shard at least, because it grows with the data.
+const LOG_FILES_MIN: u32 = 64;
 
 impl NodeConfig {
     /// Descriptors reserved for everything except clients, assuming the usual number of open log files.
     fn descriptors_set_aside(&self) -> u64 {
-        let files = (2 * self.snapshot_segments + self.segment_pool).min(self.segments_max);
+        let files = ((2 * self.snapshot_segments).max(LOG_FILES_MIN) + self.segment_pool).min(self.segments_max);
         let links = 2 * self.peers.0.len() as u64;
         PROCESS + u64::from(self.shards) * (SHARD + u64::from(files) + HANDSHAKES_MAX as u64 + links)
     }

@@ -98,7 +98,7 @@ settings! {
         /// Time between two heartbeats of a leader.
         heartbeat_ticks: u32 = 4, 1..=1_000, "ticks", "RINGRAFT_HEARTBEAT_TICKS", own;
         /// Shortest election timeout: how long a follower waits for a silent leader before it starts an election.
-        /// Each timeout is random, up to election_ticks_max. Must be at least twice heartbeat_ticks.
+        /// Followers try in turn, within election_ticks_max. Must be at least twice heartbeat_ticks.
         election_ticks_min: u32 = 20, 2..=10_000, "ticks", "RINGRAFT_ELECTION_TICKS_MIN", own;
         /// Longest election timeout. Must be at least 1.5 times election_ticks_min, and at least 4 ticks longer.
         election_ticks_max: u32 = 40, 6..=20_000, "ticks", "RINGRAFT_ELECTION_TICKS_MAX", own;
@@ -191,7 +191,8 @@ settings! {
         snapshot_log_entries: u64 = 4_000_000, 16..=1_000_000_000_000, "entries", "RINGRAFT_SNAPSHOT_LOG_ENTRIES", own + reload;
         /// When a shard's log has more files than this, the groups in its oldest file take snapshots, however little
         /// they wrote. The files that snapshot_state_percent asks for do not count: twice that share of all states.
-        snapshot_segments: u32 = 32, 2..=65_536, "files", "RINGRAFT_SNAPSHOT_SEGMENTS", own + reload;
+        /// A shard with many groups may have one file for every 16 of them instead, up to 32.
+        snapshot_segments: u32 = 2, 2..=65_536, "files", "RINGRAFT_SNAPSHOT_SEGMENTS", own + reload;
         /// Speed limit for writing snapshots, in bytes per second and shard.
         snapshot_write_bytes_per_second: u64 = 268_435_456, 1_048_576..=1_099_511_627_776, "bytes", "RINGRAFT_SNAPSHOT_WRITE_BYTES_PER_SECOND", own + reload;
         /// Speed limit for sending snapshots, in bytes per second and shard.

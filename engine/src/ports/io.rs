@@ -56,7 +56,7 @@ impl Budget {
     pub(crate) fn refill(&mut self, settings: &SnapshotSettings) {
         self.write_bytes = settings.write_bytes_per_tick;
         self.send_bytes = settings.send_bytes_per_tick;
-        self.pace = Pace::RELAXED;
+        self.pace = Pace::default();
     }
 }
 

@@ -40,7 +40,7 @@ impl Default for SnapshotSettings {
             log_bytes: 256 << 20,
             state_percent: 100,
             log_entries: 4_000_000,
-            segments: 32,
+            segments: 2,
             chunk_bytes: ChunkBytes::default(),
             write_bytes_per_tick: (256 << 20) / 40,
             send_bytes_per_tick: (128 << 20) / 40,

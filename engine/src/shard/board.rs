@@ -26,6 +26,7 @@ use ringraft_raft::{GroupId, NodeId};
 use self::saving::Saved;
 use super::lifecycle::introductions::Introductions;
 use super::lifecycle::shutdown::NodeLife;
+use crate::background::Activity;
 use crate::capacity::disk::{ShardFiles, VolumeShare};
 use crate::capacity::memory::{MemoryUse, loadable_bytes};
 pub use crate::compat::Supply;
@@ -132,6 +133,7 @@ struct ShardPost {
     left_bytes: Option<i64>,
     /// The least space on its volume with which its data can grow; `None` while the shard starts.
     needed_bytes: Option<u64>,
+    activity: Activity,
 }
 
 /// What the machine gives a node, as its host last saw it.
@@ -419,6 +421,19 @@ impl NodeBoard {
             place.sample = Some(Arc::new(sample));
             place.readings = Some(readings);
         }
+    }
+
+    /// Posts the background work of a shard, and returns that of the others.
+    pub(super) fn exchange_activity(&mut self, shard: u16, own: Activity) -> Activity {
+        let mut others = Activity::default();
+        for (number, place) in (0..).zip(&mut self.places) {
+            if number == shard {
+                place.activity = own;
+            } else {
+                others = others.with(place.activity);
+            }
+        }
+        others
     }
 
     /// The latest sample of each shard, in shard order. Shards without a sample are omitted.

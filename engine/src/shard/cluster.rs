@@ -50,6 +50,7 @@ impl<D: Disk> Shard<D> {
                 replica.change_leader(LeaderChange::Prefer(to), &mut self.io);
             }
         }
+        self.io.background.others = board.exchange_activity(self.settings.shard, self.io.background.activity());
         self.io.tuning = board.tuning.unwrap_or(self.io.tuning);
         if let Some(live) = self.reloads.exchange(board, &mut port!(self).for_reloads()) {
             self.settings.live = live;

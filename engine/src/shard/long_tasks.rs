@@ -78,7 +78,7 @@ impl<D: Disk> Shard<D> {
             background.offer(Task::Defragment, SHARD, pace);
         }
         if self.scrub.may_read {
-            background.offer(Task::Scrub, SHARD, Pace::RELAXED);
+            background.offer(Task::Scrub, SHARD, background.share(Task::Scrub, Pace::RELAXED));
         }
     }
 }

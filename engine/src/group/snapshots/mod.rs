@@ -275,9 +275,11 @@ impl Snapshots {
             self.taker.start(&mut self.catalog, &replication.core, state, port);
         }
         let is_needed = self.catalog.wanted || (self.catalog.was_wanted && self.taker.index().is_some());
-        let asked =
-            self.requests.pace(self.taker.index(), state.machine().snapshot_bytes(), replication.core.config().tick_us);
-        port.budget.pace = port.budget.pace.max(asked.unwrap_or(if is_needed { Pace::BRISK } else { Pace::RELAXED }));
+        let share = |pace| port.background.share(Task::Snapshot, pace);
+        let bytes = state.machine().snapshot_bytes();
+        let asked = self.requests.pace(self.taker.index(), bytes, replication.core.config().tick_us, share);
+        let unasked = share(if is_needed { Pace::BRISK } else { Pace::RELAXED });
+        port.budget.pace = port.budget.pace.max(asked.unwrap_or(unasked));
     }
 
     /// Marks a finished snapshot, and offers the slices that could run now.
@@ -291,8 +293,8 @@ impl Snapshots {
         let loads = self.receiver.has_chunk() || self.loader.as_ref().is_some_and(|loader| loader.may_read());
         for (task, pace) in [
             (Task::Snapshot, self.taker.pace(&state.machine, port)),
-            (Task::Send, self.sender.ready(port).map(|_| Pace::BRISK)),
-            (Task::Backup, self.backups.ready(port).map(|_| Pace::BRISK)),
+            (Task::Send, self.sender.ready(port).map(|_| port.background.share(Task::Send, Pace::BRISK))),
+            (Task::Backup, self.backups.ready(port).map(|_| port.background.share(Task::Backup, Pace::BRISK))),
             (Task::Load, loads.then_some(Pace::AWAITED)),
         ] {
             pace.into_iter().for_each(|pace| port.background.offer(task, self.catalog.group, pace));

@@ -63,15 +63,22 @@ impl SnapshotRequests {
     }
 
     /// Once per tick: the pace that these requests need, if there are any. `taking` is the snapshot under way, which has `bytes`.
-    pub(super) fn pace(&mut self, taking: Option<Index>, bytes: u64, tick_us: u64) -> Option<Pace> {
+    /// `share` gives this shard's part of a pace of the node.
+    pub(super) fn pace(
+        &mut self,
+        taking: Option<Index>,
+        bytes: u64,
+        tick_us: u64,
+        share: impl Fn(Pace) -> Pace,
+    ) -> Option<Pace> {
         let pace = |request: &mut SnapshotRequest| {
             request.left_us = if taking < Some(request.index) { 0 } else { request.left_us.saturating_sub(tick_us) };
             let pace = Pace::within(bytes, request.purpose.within_ms());
             match (request.purpose, request.left_us) {
                 (Purpose::Operator { .. }, 0) => Pace::FULL,
-                (Purpose::Operator { .. }, _) => pace.max(Pace::STEADY),
-                (Purpose::Backup { .. }, 0) => pace.max(Pace::BRISK),
-                (Purpose::Backup { .. }, _) => pace,
+                (Purpose::Operator { .. }, _) => pace.max(share(Pace::STEADY)),
+                (Purpose::Backup { .. }, 0) => pace.max(share(Pace::BRISK)),
+                (Purpose::Backup { .. }, _) => pace.max(share(Pace::RELAXED)),
             }
         };
         self.waiting.iter_mut().map(pace).max()
@@ -157,7 +164,7 @@ mod tests {
             let purpose = Purpose::Operator { timeout_ms: admin_timeout_ms(parsed.tail) };
             let left_us = purpose.within_ms() * 1_000;
             let request = SnapshotRequest { requester: Requester::EPOCH, index: 1, purpose, left_us, ticks_left: 9 };
-            SnapshotRequests { waiting: vec![request] }.pace(Some(1), 100 << 20, 25_000).unwrap()
+            SnapshotRequests { waiting: vec![request] }.pace(Some(1), 100 << 20, 25_000, |pace| pace).unwrap()
         };
         assert_eq!([None, Some(1), Some(u64::MAX)].map(pace), [Pace::FULL, Pace::within(100 << 20, 700), Pace::STEADY]);
     }

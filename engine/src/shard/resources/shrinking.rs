@@ -28,6 +28,11 @@ use crate::shard::port::ShardPort;
 /// Snapshots of a group that are kept: the log goes back to the older one.
 const SNAPSHOTS_KEPT: u64 = 2;
 
+/// A snapshot costs a file and several flushes, however small it is. So a log may have one file for this many groups, up to
+/// the second number of files.
+const GROUPS_PER_FILE: usize = 16;
+const FILES_FOR_GROUPS_MAX: usize = 32;
+
 /// Report intervals between two rounds of snapshots for data that shrinks.
 const SHRINK_REPORTS: u64 = 2;
 
@@ -44,6 +49,11 @@ pub(super) struct Shrinking {
 }
 
 impl SnapshotSettings {
+    /// The settings for a shard with so many replicas.
+    fn for_groups(self, groups: usize) -> Self {
+        Self { segments: self.segments.max((groups / GROUPS_PER_FILE).min(FILES_FOR_GROUPS_MAX)), ..self }
+    }
+
     /// Whether the groups in the log's oldest segment must take snapshots, however little they wrote.
     ///
     /// `state_bytes` is the size of all states. An active group takes a snapshot after each `state_percent` of its
@@ -103,20 +113,20 @@ impl Shrinking {
             || shard.io.storage.wal.retiring().is_some();
         let is_long = log.segments as u32 > files_kept.saturating_sub(shard.io.storage.wal.config().segments_ready) / 2;
         let memory = &shard.io.capacity.limits().memory;
-        // Snapshots may take their time until the log is half as long again as it should be.
-        let shorter = Stats { segments: log.segments - log.segments / 3, ..log };
+        // Snapshots may take their time until the log is half as long again as it should be, and two files longer.
+        let shorter = Stats { segments: log.segments.saturating_sub((log.segments / 3).max(2)), ..log };
         let config = shard.io.storage.wal.config();
-        let is_overdue = shard.settings.live.snapshots.is_too_long(&shorter, config, sizes.state_bytes, 0)
-            || log.segments as u32 > config.segments_max / 2;
+        let settings = shard.settings.live.snapshots.for_groups(shard.groups.iter().count());
+        // A busy log fills several files in a second, so it is checked in each tick.
+        let is_too_long = settings.is_too_long(&log, config, sizes.state_bytes, 0)
+            && settings.is_too_long(&log, config, sizes.state_bytes, kept_bytes(shard));
+        let has_many_files = log.segments as u32 > config.segments_max / 2;
+        shard.io.background.is_log_overdue = settings.is_too_long(&shorter, config, sizes.state_bytes, 0);
         shard.io.background.is_pressed =
-            is_urgent || is_long || is_overdue || memory.is_short || memory.wants_snapshots;
+            is_urgent || is_long || has_many_files || memory.is_short || memory.wants_snapshots;
         // The entries of a long log take memory too.
-        let spares_recovery = !is_long
-            && log.segments as u32 <= shard.io.storage.wal.config().segments_max / 2
-            && shard.io.capacity.health().free_memory_bytes > 0;
-        if log.segments > 1
-            && (is_urgent || is_long || shard.settings.is_report_due(shard.ticks) && is_log_too_long(&log, shard))
-        {
+        let spares_recovery = !is_long && !has_many_files && shard.io.capacity.health().free_memory_bytes > 0;
+        if log.segments > 1 && (is_urgent || is_long || is_too_long) {
             for (group, end) in shard.io.storage.wal.oldest_segment_groups() {
                 let Some(group) = shard.groups.get_mut(GroupId(group)) else { continue };
                 if is_urgent || shard.settings.is_report_due(shard.ticks) {
@@ -231,11 +241,9 @@ pub(super) fn note_crowding<D: Disk>(sizes: &GroupSizes, shard: &mut ShardPort<'
     shard.io.snapshots.is_crowded = is_crowded;
 }
 
-fn is_log_too_long<D: Disk>(log: &Stats, shard: &ShardPort<'_, D>) -> bool {
-    let bytes = |groups: &mut dyn Iterator<Item = &Group>| groups.map(|group| group.state.machine().bytes()).sum();
-    let state_bytes = bytes(&mut shard.groups.iter());
-    let kept_bytes = bytes(&mut shard.groups.iter().filter(|group| group.snapshots.keep_log()));
-    shard.settings.live.snapshots.is_too_long(log, shard.io.storage.wal.config(), state_bytes, kept_bytes)
+/// The size of the states whose groups retain their log for members.
+fn kept_bytes<D: Disk>(shard: &ShardPort<'_, D>) -> u64 {
+    shard.groups.iter().filter(|group| group.snapshots.keep_log()).map(|group| group.state.machine().bytes()).sum()
 }
 
 /// While memory is short, frees the indexes of collections, so that they never take the space of data.
@@ -268,6 +276,12 @@ mod tests {
         assert!(!is_too_long(24, 10, 100) && is_too_long(25, 10, 100), "two snapshots of 10 are kept");
         assert!(!is_too_long(14, 10, 50) && is_too_long(15, 10, 50));
         assert!(is_too_long(5, 10, 0), "nobody asked for more");
+    }
+
+    #[test]
+    fn many_groups_have_a_long_log() {
+        let segments = |groups| SnapshotSettings::default().for_groups(groups).segments;
+        assert_eq!([6, 64, 1_000, 16_384].map(segments), [2, 4, 32, 32]);
     }
 
     #[test]

@@ -5,6 +5,7 @@
 
 use std::cell::Cell;
 use std::path::Path;
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
 use rustix::fs::FallocateFlags;
@@ -23,10 +24,15 @@ const URGENT_PIECE_BYTES: u64 = 1 << 20;
 /// How often to check whether more zeros are due.
 const STEP: Duration = Duration::from_millis(10);
 
+/// The segments that this process is making. Its logs usually share a disk, so they share the lowest rate too.
+static UNDER_WAY: AtomicU32 = AtomicU32::new(0);
+
 /// A requested segment that is to be filled with zeros.
 pub(crate) struct Zeroing {
     pace: ZeroingPace,
-    began: Instant,
+    /// This segment's share of the time from its request until `counted_at`.
+    elapsed: Cell<Duration>,
+    counted_at: Cell<Instant>,
     /// Bytes that the log had written when the segment was requested.
     logged: u64,
     backend: Backend,
@@ -35,11 +41,14 @@ pub(crate) struct Zeroing {
 impl Zeroing {
     /// Starts the pacing now. The log has written `logged` bytes since it was opened.
     pub(crate) fn begin(pace: ZeroingPace, logged: u64, backend: Backend) -> Self {
-        Self { pace, began: Instant::now(), logged, backend }
+        UNDER_WAY.fetch_add(1, Ordering::Relaxed);
+        Self { pace, elapsed: Cell::default(), counted_at: Cell::new(Instant::now()), logged, backend }
     }
 
     fn due(&self, logged: u64) -> u64 {
-        self.pace.due(self.began.elapsed().as_micros() as u64, logged - self.logged)
+        let share = self.counted_at.replace(Instant::now()).elapsed() / UNDER_WAY.load(Ordering::Relaxed);
+        self.elapsed.set(self.elapsed.get() + share);
+        self.pace.due(self.elapsed.get().as_micros() as u64, logged - self.logged)
     }
 
     /// Creates the file and fills it with zeros. `logged` keeps counting meanwhile. Calls `on_progress` after each piece.
@@ -78,5 +87,11 @@ impl Zeroing {
         }
         made.flush(Lane::Background).await.map_err(failed("flush"))?;
         made.close().await.map_err(failed("close"))
+    }
+}
+
+impl Drop for Zeroing {
+    fn drop(&mut self) {
+        UNDER_WAY.fetch_sub(1, Ordering::Relaxed);
     }
 }

@@ -10,7 +10,11 @@
 //!                            [ spare  ]   <- give_back
 //! ```
 //!
+//! Frames with entries or snapshots are *bulk*. While the buffers hold a *burst*, further bulk waits in a line of its own, and
+//! other frames overtake it. So on a full link a heartbeat waits for one burst, and not for the whole queue.
+//!
 //! Invariants:
+//! - Bulk frames keep their order, and so do the other frames.
 //! - Queued plus held bytes never exceed the limit, except for a single oversized frame.
 //! - A frame that does not fit is dropped whole, counted, and reported once through [`Outgoing::take_overflow`], so
 //!   that the Raft cores resend from what the peer acknowledged.
@@ -19,7 +23,12 @@
 //! This module does no I/O and knows no message types.
 
 use rand::{Rng, SeedableRng, rngs::SmallRng};
+use std::collections::VecDeque;
 use std::time::Duration;
+
+/// The largest burst. A queue holds at least [`BURSTS_MIN`] of them.
+const BURST_BYTES_MAX: usize = 1 << 20;
+const BURSTS_MIN: usize = 32;
 
 /// Outgoing bytes of one peer.
 #[derive(Debug)]
@@ -27,6 +36,9 @@ pub struct Outgoing {
     queued: Vec<u8>,
     spare: Vec<u8>,
     held_bytes: usize,
+    /// The bulk frames that wait for space in the buffers, and their total length.
+    bulk: VecDeque<Vec<u8>>,
+    bulk_bytes: usize,
     bytes_max: usize,
     overflow: bool,
     statistics: OutgoingStatistics,
@@ -55,6 +67,8 @@ impl Outgoing {
             queued: Vec::new(),
             spare: Vec::new(),
             held_bytes: 0,
+            bulk: VecDeque::new(),
+            bulk_bytes: 0,
             bytes_max,
             overflow: false,
             statistics: OutgoingStatistics::default(),
@@ -67,9 +81,37 @@ impl Outgoing {
         let before = self.queued.len();
         encode(&mut self.queued);
         let bytes = self.queued.len() - before;
-        let total = self.queued.len() + self.held_bytes;
-        if total > self.bytes_max && total > bytes {
+        let fits = self.admit(bytes, self.bytes(), self.bytes_max);
+        if !fits {
             self.queued.truncate(before);
+        }
+        fits
+    }
+
+    /// Like [`Outgoing::push`], for a bulk frame. It leaves the space of one burst to the other frames.
+    #[doc(hidden)]
+    pub fn push_bulk(&mut self, encode: impl FnOnce(&mut Vec<u8>)) -> bool {
+        if self.bulk.is_empty() && self.bytes() < self.burst_bytes() {
+            return self.push(encode);
+        }
+        let mut frame = Vec::new();
+        encode(&mut frame);
+        let fits = self.admit(frame.len(), self.bytes() + frame.len(), self.bytes_max - self.burst_bytes());
+        if fits && !frame.is_empty() {
+            frame.shrink_to_fit();
+            self.bulk_bytes += frame.len();
+            self.bulk.push_back(frame);
+        }
+        fits
+    }
+
+    fn burst_bytes(&self) -> usize {
+        self.bytes_max.div_ceil(BURSTS_MIN).min(BURST_BYTES_MAX)
+    }
+
+    /// Counts a frame with which the queue has `total` bytes. Returns whether it may stay.
+    fn admit(&mut self, bytes: usize, total: usize, total_max: usize) -> bool {
+        if total > total_max && total > bytes {
             self.overflow = true;
             self.statistics.dropped_frames += 1;
             self.statistics.dropped_bytes += bytes as u64;
@@ -83,20 +125,28 @@ impl Outgoing {
     /// Bytes queued or held by the writer.
     #[must_use]
     pub fn bytes(&self) -> usize {
-        self.queued.len() + self.held_bytes
+        self.queued.len() + self.held_bytes + self.bulk_bytes
     }
 
     /// Nothing is queued.
     #[must_use]
     pub fn is_empty(&self) -> bool {
-        self.queued.is_empty()
+        self.queued.is_empty() && self.bulk.is_empty()
     }
 
-    /// Hands all queued bytes to the writer, which must return the buffer with [`Outgoing::give_back`]. Returns `None`
+    /// Hands the next bytes to the writer, which must return the buffer with [`Outgoing::give_back`]. Returns `None`
     /// if nothing is queued or the writer already holds a buffer.
     pub fn take(&mut self) -> Option<Vec<u8>> {
-        if self.queued.is_empty() || self.held_bytes > 0 {
+        if self.is_empty() || self.held_bytes > 0 {
             return None;
+        }
+        // At least one bulk frame goes along, however many other frames there are.
+        while let Some(frame) = self.bulk.pop_front() {
+            self.bulk_bytes -= frame.len();
+            self.queued.extend_from_slice(&frame);
+            if self.bulk.front().is_some_and(|next| self.queued.len() + next.len() > self.burst_bytes()) {
+                break;
+            }
         }
         self.held_bytes = self.queued.len();
         self.statistics.sends += 1;
@@ -121,8 +171,10 @@ impl Outgoing {
 
     /// Discards the queue after the connection broke. The writer must still return its buffer.
     pub fn disconnected(&mut self) {
-        self.statistics.dropped_bytes += self.queued.len() as u64;
-        self.statistics.dropped_frames += u64::from(!self.queued.is_empty());
+        self.statistics.dropped_bytes += (self.queued.len() + self.bulk_bytes) as u64;
+        self.statistics.dropped_frames += u64::from(!self.is_empty());
+        self.bulk.clear();
+        self.bulk_bytes = 0;
         self.queued.clear();
         self.overflow = false;
     }
@@ -198,6 +250,23 @@ pub fn jittered_us(ceiling_us: u64, random: &mut SmallRng) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_short_frame_overtakes_bulk_even_if_that_has_filled_the_queue() {
+        let mut outgoing = Outgoing::new(BURSTS_MIN * 100);
+        let accepted = (1..=100).take_while(|byte| outgoing.push_bulk(|out| out.extend([*byte; 100]))).count();
+        assert_eq!(accepted, BURSTS_MIN - 1);
+        assert!(outgoing.push(|out| out.push(0)));
+        let mut sent: Vec<u8> = Vec::new();
+        while let Some(buffer) = outgoing.take() {
+            assert!(buffer.len() <= 201);
+            sent.extend(&buffer);
+            outgoing.give_back(buffer);
+        }
+        sent.dedup();
+        assert_eq!(sent, [1, 0].into_iter().chain(2..=accepted as u8).collect::<Vec<u8>>());
+        assert_eq!(outgoing.bytes(), 0);
+    }
 
     #[test]
     fn frames_of_a_turn_go_in_one_buffer_while_another_is_out() {

@@ -155,6 +155,7 @@ mutants! {
     SmallCorrectionIgnored, "small-correction-ignored", "a small correction of the wall clocks is not recorded, and a restart takes it from every lock";
     HalfTransaction, "half-transaction", "a limit refuses one command of a transaction, and the others take effect";
     PipelineHole, "pipeline-hole", "a busy group refuses some commands of a Redis pipeline";
+    RefusalEndsLease, "refusal-ends-lease", "followers vote as soon as their leader refuses connections, although it lives and holds a lease";
 }
 
 const NONE: u32 = u32::MAX;

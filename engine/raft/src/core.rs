@@ -23,7 +23,7 @@ use crate::{
     prng::Prng,
     progress::{HeartbeatAck, Progress},
     ready::{AppendOutcome, Loss, ProgressState, ProposeError, ReadReady, Ready, Role},
-    role::{Follower, RoleState},
+    role::{Follower, RoleState, Succession},
 };
 use alloc::vec::Vec;
 use core::mem;
@@ -56,6 +56,8 @@ pub struct RaftCore {
     /// A node requested this replica's vote since it last followed a leader, so that node counts it as a voter.
     pub(crate) asked_for_vote: bool,
     pub(crate) election_timeout: u32,
+    /// `None` if every election timeout is random.
+    pub(crate) succession: Option<Succession>,
     pub(crate) outbox: Outbox,
     pub(crate) refused_conflicts: u64,
     /// This node votes only for candidates whose log reaches this entry.
@@ -141,6 +143,7 @@ impl RaftCore {
             election_elapsed: 0,
             asked_for_vote: false,
             election_timeout: 0,
+            succession: None,
             outbox: Outbox {
                 reported_hard_state: recovered,
                 reported_commit_index,

@@ -11,7 +11,8 @@
 //! Relations: a node votes once per term, and responds only when the vote is durable. A candidate sends `RequestVote`
 //! only when its own vote and its whole log are durable; otherwise a vote could outlive the log it was granted for. For
 //! `election_ticks_min` after a message from a leader, a node neither becomes a candidate nor votes, even if it learns
-//! of a later term (thesis 4.2.3, 9.6). Leases rely on this. Only a transfer by the leader overrides it.
+//! of a later term (thesis 4.2.3, 9.6). Leases rely on this. Only a transfer by the leader overrides it, or
+//! the end of a leader that was promised no lease (`succession.rs`).
 //!
 //! Deliberately absent: priorities. Leadership transfer is in `transfer.rs`.
 
@@ -138,6 +139,9 @@ impl RaftCore {
         if led || leader.is_some() {
             self.reset_election_timer();
         }
+        if let Some(leader) = leader {
+            self.line_up_behind(leader);
+        }
         self.role = RoleState::Follower(Follower { leader, ..Follower::default() });
     }
 
@@ -168,6 +172,9 @@ impl RaftCore {
         self.asked_for_vote |= !self.has_live_leader();
         let up_to_date = rules::log_is_up_to_date(last, self.log.last());
         let granted = term > current_term && up_to_date && rules::keeps_promises(self, last) && !self.has_live_leader();
+        if term > current_term {
+            self.note_rival(from, last);
+        }
         let term = if granted { term } else { current_term };
         self.send_once_term_is_durable(from, Message::PreVoteResponse { term, granted });
     }

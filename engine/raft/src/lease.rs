@@ -18,6 +18,8 @@
 //! no lease for the rest of the term, because that message may arrive at any later time. A leader has no lease until it
 //! has committed an entry of its own term.
 //!
+//! A host that has sent no `shield_us` may end the period early (`succession.rs`).
+//!
 //! Deliberately absent: clocks, and the decision whether leases may be used; `lease_drift_percent` 100 means never.
 
 use crate::{core::RaftCore, ids::NodeId, role::RoleState, rules};

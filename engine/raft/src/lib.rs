@@ -171,6 +171,7 @@
 extern crate alloc;
 
 mod append;
+mod busy_link;
 mod change;
 mod config;
 mod core;
@@ -195,6 +196,7 @@ mod role;
 #[cfg_attr(feature = "mutants", path = "planted.rs")]
 mod rules;
 mod snapshot;
+mod succession;
 mod transfer;
 
 pub use crate::{

@@ -374,6 +374,12 @@ impl Progress {
         }
     }
 
+    /// Takes one tick out of the wait for a response.
+    pub(crate) fn put_off_resend(&mut self, now: u64) {
+        self.moved_tick = now.min(self.moved_tick + 1);
+        self.retry_tick += u64::from(self.retry_tick > now);
+    }
+
     /// Whether the member is in Replicate with no entries in flight.
     pub(crate) fn is_idle(&self) -> bool {
         self.state == ProgressState::Replicate && self.next_index == self.match_index + 1

@@ -8,7 +8,7 @@
 
 use crate::{
     config::Config,
-    ids::{Index, NodeId},
+    ids::{Index, NodeId, Term},
     log::LogTerms,
     pace::Pace,
     progress::Progress,
@@ -32,6 +32,16 @@ pub(crate) struct Follower {
     pub(crate) match_index: Index,
     /// According to heartbeats, this node acknowledged entries up to here in this term, perhaps before a restart.
     pub(crate) acknowledged: Index,
+}
+
+/// What a replica knows of the succession to its leader.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Succession {
+    pub(crate) is_descending: bool,
+    /// The latest term in which this replica has followed a leader; `None` once it has yielded to a rival.
+    pub(crate) followed_term: Option<Term>,
+    /// The tick at which it last refused a pre-vote because its leader seemed alive.
+    pub(crate) refused_tick: Option<u64>,
 }
 
 /// Votes by voter.

@@ -158,6 +158,11 @@ pub(crate) enum FaultAction {
     Sever {
         target: FaultTarget,
     },
+    /// A firewall resets the links between a node and its peers, and refuses new ones. The node lives, and clients reach it.
+    Refuse {
+        target: FaultTarget,
+        for_us: u64,
+    },
     CorruptBytes {
         per_million: u32,
         for_us: u64,
@@ -256,6 +261,7 @@ impl FaultAction {
             Self::Pause { for_us, .. }
             | Self::PauseFollowers { for_us, .. }
             | Self::Cut { for_us, .. }
+            | Self::Refuse { for_us, .. }
             | Self::CorruptBytes { for_us, .. }
             | Self::Stall { for_us, .. }
             | Self::SlowDisk { for_us, .. }
@@ -398,6 +404,7 @@ pub(crate) fn draw(fault: Fault, plan: &RunPlan, random: &mut Random) -> FaultAc
             let group = random.below(u64::from(groups)) as u32;
             FaultAction::LateAnswers { group, for_us: random.magnitude(500_000, 5_000_000) }
         }
+        Fault::Sever if random.chance(400_000) => FaultAction::Refuse { target, for_us },
         Fault::Sever => FaultAction::Sever { target },
         Fault::CorruptBytes => FaultAction::CorruptBytes { per_million: random.magnitude(500, 50_000) as u32, for_us },
         Fault::Datagrams => {

@@ -406,5 +406,7 @@ pub(crate) enum Reading {
 pub(crate) struct Dialed {
     pub(crate) sender: SenderId,
     pub(crate) received: ReceiveBuffer,
+    /// The other side has accepted the connection.
+    pub(crate) is_open: bool,
     pub(crate) stands: bool,
 }

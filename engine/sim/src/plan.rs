@@ -229,6 +229,13 @@ impl RunPlan {
         plan
     }
 
+    /// The setting of one process. In some seeds, each start of a node may turn its leases off or on again.
+    pub(crate) fn lease_drift_percent(&self, node: usize, incarnation: u32) -> u32 {
+        let is_mixed = !self.is_scenario && Random::stream(self.seed, "mixed leases").chance(300_000);
+        let is_off = Random::stream(self.seed, &format!("leases of {node} at {incarnation}")).chance(500_000);
+        if is_mixed && is_off { 100 } else { self.consensus.lease_drift_percent }
+    }
+
     /// A cluster without faults, as a base for scenarios.
     pub(crate) fn calm(seed: u64, nodes: usize, shards: u16, groups: u32) -> Self {
         let tick_us = 25 * MILLISECOND_US;

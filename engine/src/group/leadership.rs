@@ -27,6 +27,8 @@ const TRANSFER_ELECTIONS: u32 = 2;
 pub(crate) enum LeaderChange {
     /// Start an election here at once.
     Campaign,
+    /// Elect another leader without waiting for the timeout, because the leader's process has ended.
+    Replace,
     /// Hand over to the best reachable voter that was not asked yet, because the node stops.
     HandOver,
     /// Hand over to a voter that is fit to lead, because this one is full, slow or drained. If that fails, keep leading.
@@ -154,6 +156,7 @@ impl Leadership {
         let successors = successors(core, peers);
         match change {
             LeaderChange::Campaign => core.campaign(),
+            LeaderChange::Replace => core.give_up_leader(),
             LeaderChange::StepDown => match successors.first() {
                 Some(successor) => core.step_down_for(*successor),
                 None => core.step_down(),

@@ -426,6 +426,17 @@ impl Group {
         self.advance(Input::Nothing, io);
     }
 
+    /// Handles a heartbeat interval in which the messages of `peer` have waited behind a long frame.
+    pub(crate) fn excuse_silence<D: Disk>(&mut self, peer: NodeId, io: &mut Io<D>) {
+        self.replication.core.excuse_silence(peer);
+        self.advance(Input::Nothing, io);
+    }
+
+    /// Handles a tick in which the link to `peer` is full.
+    pub(crate) fn put_off_resend(&mut self, peer: NodeId) {
+        self.replication.core.put_off_resend(peer);
+    }
+
     /// Handles a peer that has given up its log.
     pub(crate) fn on_log_given_up<D: Disk>(&mut self, peer: NodeId, io: &mut Io<D>) {
         self.on_unreachable(peer, io);

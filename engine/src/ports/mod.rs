@@ -17,6 +17,7 @@ pub mod io;
 pub mod losses;
 pub(crate) mod peer_table;
 pub mod peers;
+mod promise;
 pub(crate) mod protocol_error;
 
 #[cfg_attr(feature = "mutants", path = "planted.rs")]

@@ -5,6 +5,8 @@
 //! loss. When a link breaks, its queue is discarded.
 //! Reconnecting and backoff are in `server/dialed.rs`.
 
+use std::collections::BTreeSet;
+
 use ringraft_net::internal::{HealthReport, STANDING_SINCE};
 use ringraft_net::link::Outgoing;
 use ringraft_net::wire;
@@ -13,6 +15,7 @@ use ringraft_raft::{GroupId, Message, NodeId};
 use super::convert;
 use super::heartbeats::HeartbeatBatch;
 use super::peer_table::PeerTable;
+use super::promise::LeasePromise;
 
 #[derive(Debug)]
 struct Peer {
@@ -25,10 +28,16 @@ struct Peer {
     heartbeats: HeartbeatBatch,
     /// When two processes were last seen running as this node; 0 if never.
     double_us: u64,
+    promise: LeasePromise,
+    /// The groups whose last bulk frame did not fit.
+    crowded_out: BTreeSet<GroupId>,
 }
 
 /// A duplicate node is reported for this long after it was last seen.
 const DOUBLE_REPORTED_US: u64 = 10_000_000;
+
+/// A link is full if its socket has not taken so many bytes.
+const FULL_BYTES: usize = 512 << 10;
 
 /// All peers of a shard.
 #[derive(Debug)]
@@ -53,7 +62,17 @@ impl Peers {
     fn add(&mut self, node: NodeId) {
         let outgoing = Outgoing::new(self.queue_bytes_max);
         let heartbeats = HeartbeatBatch::default();
-        self.peers.push(Peer { node, connected: false, protocol: 0, dirty: false, outgoing, heartbeats, double_us: 0 });
+        self.peers.push(Peer {
+            node,
+            connected: false,
+            protocol: 0,
+            dirty: false,
+            outgoing,
+            heartbeats,
+            double_us: 0,
+            promise: LeasePromise::default(),
+            crowded_out: BTreeSet::new(),
+        });
     }
 
     /// Sets the peers to exactly `nodes`. Returns the peers that were removed.
@@ -73,6 +92,11 @@ impl Peers {
 
     fn find(&mut self, node: NodeId) -> Option<&mut Peer> {
         self.peers.iter_mut().find(|peer| peer.node == node)
+    }
+
+    /// What the followers of this shard promise to the leaders on `node`.
+    pub(crate) fn promise(&mut self, node: NodeId) -> Option<&mut LeasePromise> {
+        self.find(node).map(|peer| &mut peer.promise)
     }
 
     /// Records that two processes run as this node.
@@ -139,6 +163,28 @@ impl Peers {
         }
     }
 
+    /// Like `push`, for entries and snapshots. Other frames may overtake them.
+    fn push_bulk(&mut self, node: NodeId, group: GroupId, encode: impl FnOnce(&mut Vec<u8>)) {
+        if let Some(peer) = self.find(node).filter(|peer| peer.connected) {
+            if peer.outgoing.push_bulk(encode) {
+                peer.dirty = true;
+                peer.crowded_out.remove(&group);
+            } else {
+                peer.crowded_out.insert(group);
+            }
+        }
+    }
+
+    /// Whether the last entries of a group for `node` were dropped, so that no response will come.
+    pub(crate) fn has_crowded_out(&self, node: NodeId, group: GroupId) -> bool {
+        self.peers.iter().any(|peer| peer.node == node && peer.crowded_out.contains(&group))
+    }
+
+    /// The peers that get more bytes than their links carry at the moment.
+    pub(crate) fn with_full_links(&self) -> impl Iterator<Item = NodeId> + '_ {
+        self.peers.iter().filter(|peer| peer.outgoing.bytes() >= FULL_BYTES).map(|peer| peer.node)
+    }
+
     /// Messages dropped because a queue was at its bound or a link broke.
     #[must_use]
     pub fn dropped(&self) -> u64 {
@@ -172,7 +218,10 @@ impl Peers {
         let Some(peer) = self.peers.iter_mut().find(|peer| peer.node == to && peer.connected) else { return };
         peer.dirty |= match convert::to_wire(group, message) {
             Some(message) => peer.outgoing.push(|out| _ = message.append_frame(out)),
-            None => peer.heartbeats.take(group, message, &mut peer.outgoing),
+            None => {
+                let message = peer.promise.on_send(*message, self.table.now_us());
+                peer.heartbeats.take(group, &message, &mut peer.outgoing)
+            }
         };
     }
 
@@ -200,7 +249,7 @@ impl Peers {
         write_records: impl FnOnce(&mut Vec<u8>) -> bool,
     ) -> bool {
         let mut complete = true;
-        self.push(to, |out| {
+        self.push_bulk(to, group, |out| {
             let Some(head) = convert::to_wire(group, message) else { return };
             let mut frame = wire::begin_append(out, &head);
             complete = write_records(frame.bytes());
@@ -213,7 +262,7 @@ impl Peers {
 
     /// Queues a chunk of a snapshot.
     pub(crate) fn send_snapshot_piece(&mut self, to: NodeId, piece: &wire::SnapshotPiece, chunk: &[u8]) {
-        self.push(to, |out| {
+        self.push_bulk(to, GroupId(piece.group), |out| {
             let mut frame = wire::begin_snapshot_piece(out, piece);
             frame.bytes().extend_from_slice(chunk);
             frame.finish();
@@ -292,6 +341,7 @@ impl Peers {
     pub fn give_back(&mut self, node: NodeId, bytes: Vec<u8>) {
         if let Some(peer) = self.find(node) {
             peer.outgoing.give_back(bytes);
+            peer.dirty |= !peer.outgoing.is_empty();
         }
     }
 }

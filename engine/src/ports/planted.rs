@@ -22,3 +22,7 @@ pub(crate) fn may_get_groups(is_fit: bool, is_on_probation: bool) -> bool {
 pub(crate) fn next_probation_us(last_us: u64, least_us: u64) -> u64 {
     if is_active(Mutant::FlappingNodePreferred) { 0 } else { sound::next_probation_us(last_us, least_us) }
 }
+
+pub(crate) fn promise_binds(is_waived: bool, until_us: u64, now_us: u64) -> bool {
+    !is_active(Mutant::RefusalEndsLease) && sound::promise_binds(is_waived, until_us, now_us)
+}

@@ -1,4 +1,4 @@
-//! The rules of clocks and of probation, one function each. `planted.rs` breaks them for the simulator.
+//! The rules of clocks, probation and leases, one function each. `planted.rs` breaks them for the simulator.
 
 /// Clocks that differ by no more than this agree.
 pub(crate) const CLOCKS_APART_MS: u64 = 250;
@@ -38,4 +38,10 @@ pub(crate) fn may_get_groups(is_fit: bool, is_on_probation: bool) -> bool {
 /// A node waits twice as long for groups each time that it has had trouble.
 pub(crate) fn next_probation_us(last_us: u64, least_us: u64) -> u64 {
     (2 * last_us).max(least_us)
+}
+
+/// A follower keeps its promise not to vote even if its leader refuses connections: a firewall does that too (thesis 6.4.1).
+/// Without a waiver it may have promised before its own start.
+pub(crate) fn promise_binds(is_waived: bool, until_us: u64, now_us: u64) -> bool {
+    !is_waived || now_us < until_us
 }

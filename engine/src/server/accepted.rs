@@ -386,6 +386,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
     fn open_link(&mut self, connection: &mut AcceptedConnection<L>, node: NodeId, now_us: u64) {
         let (number, silent) = self.limits.links.accept(node.0, connection.link.clone(), connection.from, now_us);
         connection.role = RemoteRole::Peer { node, number, reported: false };
+        self.shard.peers().promise(node).into_iter().for_each(|promise| promise.on_connected());
         self.end_handshake(connection);
         if let Some((link, from)) = silent {
             self.tell_refused(from, String::from("the node that it speaks as has two newer links"));

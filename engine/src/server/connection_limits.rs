@@ -184,6 +184,11 @@ impl<L> AcceptedLinks<L> {
         now_us >= *accepted.overlap_us.get_or_insert(now_us) + OVERLAP_US_MAX
     }
 
+    /// Whether a link of this node is open.
+    pub(super) fn has_any(&self, node: u64) -> bool {
+        self.of.contains_key(&node)
+    }
+
     /// Forgets a closed link.
     pub(super) fn end(&mut self, node: u64, number: u64) {
         if let Some(of_node) = self.of.get_mut(&node) {

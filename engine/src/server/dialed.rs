@@ -322,6 +322,14 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         }
     }
 
+    /// Notes that nobody listens at the address of a peer. Call [`ShardServer::failed`] too.
+    #[doc(hidden)]
+    pub fn port_is_closed(&mut self, id: SenderId) {
+        if self.sender(id).is_some() && !self.limits.links.has_any(id.node.0) {
+            self.shard.peer_ended(id.node);
+        }
+    }
+
     /// Handles a failed connect or handshake.
     pub fn failed(&mut self, id: SenderId, why: impl Into<NotLinked>, board: &mut NodeBoard) {
         let why = why.into();

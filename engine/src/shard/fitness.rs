@@ -41,6 +41,8 @@ pub(super) struct Fitness {
     cost: WriteCost,
     slow_reports: u32,
     full_reports: u32,
+    /// The tick until which round trips prove nothing, because this shard has filled a link itself.
+    busy_until: u64,
     /// By group and commit index: the report intervals in a row in which its leader here was blocked.
     blocked_reports: BTreeMap<(GroupId, Index), u32>,
     /// Whether the shard should be given groups to lead.
@@ -97,7 +99,10 @@ impl Fitness {
     }
 
     /// On each tick: now and then asks all peers for their standing, and notes those that are absent.
-    pub(super) fn ask_peers<D: Disk>(&self, has_log: bool, shard: &mut FitnessPort<'_, D>) {
+    pub(super) fn ask_peers<D: Disk>(&mut self, has_log: bool, shard: &mut FitnessPort<'_, D>) {
+        if shard.peers.with_full_links().any(|node| shard.peers.table.standing(node).is_some()) {
+            self.busy_until = shard.ticks + shard.settings.reports(SLOW_REPORTS.into());
+        }
         let consensus = &shard.settings.consensus;
         // With the heartbeats, so that an idle shard wakes its peers no more often.
         let heartbeat_ticks = u64::from(consensus.heartbeat_ticks);
@@ -141,8 +146,8 @@ impl Fitness {
         trips_us.sort_unstable();
         // With this node, so many others are a majority.
         let needed = trips_us.len().div_ceil(2);
-        let quorum_us =
-            trips_us[..needed].last().copied().filter(|_| flushed_bytes < BUSY_BYTES).map_or(0, |us| us.max(1));
+        let is_busy = flushed_bytes >= BUSY_BYTES || shard.ticks < self.busy_until;
+        let quorum_us = trips_us[..needed].last().copied().filter(|_| !is_busy).map_or(0, |us| us.max(1));
         WriteCost { quorum_us, flush_us, flushed_bytes }
     }
 

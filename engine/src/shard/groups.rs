@@ -248,6 +248,12 @@ impl Groups {
         }
     }
 
+    /// Visits the replicas that are not quiesced, with a change that gives them no work.
+    pub(crate) fn for_each_awake(&mut self, change: impl FnMut(&mut Group)) {
+        let awake = self.places.iter_mut().filter(|place| place.quiesced.is_none());
+        awake.filter_map(|place| place.replica.as_deref_mut()).for_each(change);
+    }
+
     /// Sets the target members of a replica. It stays quiesced if it has them already.
     pub(crate) fn set_target(&mut self, group: GroupId, target: Target) {
         let is_news = |replica: &Group| replica.members.target() != Some(&target);

@@ -15,6 +15,7 @@ pub mod control;
 mod fitness;
 mod groups;
 pub(crate) mod lifecycle;
+mod links;
 mod long_tasks;
 pub(crate) mod observe;
 mod peer_input;
@@ -38,6 +39,7 @@ use self::groups::Groups;
 use self::lifecycle::founding::Founding;
 use self::lifecycle::reload::Reloads;
 use self::lifecycle::replicas::Replicas;
+use self::links::LinkWatch;
 use self::observe::changes::{Changes, GroupChange};
 use self::observe::clocks::ClockWatch;
 use self::observe::stragglers::Stragglers;
@@ -90,6 +92,7 @@ pub struct Shard<D: Disk> {
     resources: ShardResources,
     clocks: ClockWatch,
     fitness: Fitness,
+    links: LinkWatch,
     stragglers: Stragglers,
     repair: Repair,
     scrub: Scrub,
@@ -159,6 +162,7 @@ impl<D: Disk> Shard<D> {
             resources: ShardResources::default(),
             clocks: ClockWatch::default(),
             fitness: Fitness::default(),
+            links: LinkWatch::default(),
             stragglers: Stragglers::default(),
             repair: Repair::default(),
             scrub: Scrub::default(),
@@ -286,6 +290,7 @@ impl<D: Disk> Shard<D> {
         self.scrub.tick(&mut port!(self).for_scrub());
         self.resources.reclaim(&mut port!(self));
         self.replicas.tick(&mut self.io.storage);
+        self.links.tick(&mut port!(self));
         self.groups.tick(self.settings.live.proposals_max, &mut self.io);
         self.tick_long_tasks();
         self.resources.end_tick(&mut port!(self));
@@ -339,6 +344,7 @@ impl<D: Disk> Shard<D> {
     pub fn peer_connected(&mut self, node: NodeId, protocol: u16) {
         self.control.on_link(node, &port!(self));
         self.io.peers.connected(node, protocol);
+        links::waive_leases(node, &mut port!(self));
         if protocol < ringraft_net::wire::PROTOCOL_VERSION {
             self.groups.for_each(|group| group.mark_busy()); // an idle leader may have to change the rules of commands
         }
@@ -352,6 +358,12 @@ impl<D: Disk> Shard<D> {
     pub fn peer_disconnected(&mut self, node: NodeId) {
         self.io.peers.disconnected(node);
         self.groups.for_each(|group| group.on_unreachable(node, &mut self.io));
+    }
+
+    /// The process of `node` seems to have ended: its links have closed, and its port refuses connections.
+    #[doc(hidden)]
+    pub fn peer_ended(&mut self, node: NodeId) {
+        links::on_ended(node, &mut port!(self));
     }
 
     /// Handles a disk completion.

@@ -44,12 +44,17 @@ impl<D: Disk> Shard<D> {
             self.io.metrics.timeline.caused_by(from.0);
             if parsed.kind == FrameKind::Append {
                 self.redis.note_others(self.io.now_us);
+            } else if parsed.kind == FrameKind::Heartbeats {
+                self.links.on_heartbeats(from);
             }
             match parsed.kind {
                 FrameKind::Report => self.tagged_message(from, Tagged::read(&parsed)?),
                 FrameKind::TransferWish => self.control.gossip.on_transfer_request(parsed.head, &port!(self)),
                 _ => replica_frame(from, &parsed, &mut port!(self)),
             }?;
+        }
+        if start < bytes.len() {
+            self.links.on_partial_frame(from);
         }
         Ok(start)
     }
@@ -60,6 +65,7 @@ impl<D: Disk> Shard<D> {
             Tagged::Report(report) => self.control.gossip.on_report(from, report, shard)?,
             Tagged::Bulletin(told) => self.control.users.on_bulletin(from, &told, &mut shard.io.peers),
             Tagged::Writing => shard.io.snapshots.stagger.on_notice(from),
+            Tagged::NoLeases => shard.io.peers.promise(from).into_iter().for_each(|promise| promise.waive()),
             Tagged::Zone(zone) => self.control.gossip.on_zone(from, zone, shard),
             Tagged::Pins(pins) if pins.node == shard.settings.node.0 => {
                 for group in pins.groups {

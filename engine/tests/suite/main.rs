@@ -5,7 +5,9 @@
 mod allocations;
 mod background;
 mod cluster;
+mod failover;
 mod foreign;
+mod full_link;
 mod losses;
 mod many_groups;
 mod membership;

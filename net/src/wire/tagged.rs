@@ -19,6 +19,7 @@ use crate::frame::{self, Frame, FrameKind};
 
 const REPORT: u32 = 0;
 const WRITING: u32 = 11;
+const NO_LEASES: u32 = 12;
 
 /// The protocol version that introduced [`Tagged::Writing`].
 pub const WRITING_SINCE: u16 = 9;
@@ -26,6 +27,14 @@ pub const WRITING_SINCE: u16 = 9;
 /// Appends that frame, and returns its length.
 pub fn append_writing(out: &mut Vec<u8>) -> usize {
     frame::begin(out, FrameKind::Report, WRITING).finish()
+}
+
+/// The protocol version that introduced [`Tagged::NoLeases`].
+pub const NO_LEASES_SINCE: u16 = 10;
+
+/// Appends that frame, and returns its length.
+pub fn append_no_leases(out: &mut Vec<u8>) -> usize {
+    frame::begin(out, FrameKind::Report, NO_LEASES).finish()
 }
 
 /// The content of a `Report` frame.
@@ -55,6 +64,8 @@ pub enum Tagged {
     Bulletin(Bulletin),
     /// The shard is writing a snapshot.
     Writing,
+    /// The process serves no read by a lease, so its followers need not promise it one.
+    NoLeases,
 }
 
 impl Tagged {
@@ -75,6 +86,7 @@ impl Tagged {
             PINS => view_pins(frame.head).map(Self::Pins),
             BULLETIN => view_bulletin(frame.head).map(Self::Bulletin),
             WRITING if frame.head.is_empty() => Ok(Self::Writing),
+            NO_LEASES if frame.head.is_empty() => Ok(Self::NoLeases),
             ZONE => view_zone(frame.head).map(Self::Zone),
             _ => Err(WireError { type_name: "report of a known kind", bytes: frame.head.len() }),
         }
@@ -92,7 +104,7 @@ mod tests {
         Condition::UNBOUNDED.append_frame(&mut bytes);
         let frame = frame::parse(&bytes, &Limits::PEER).unwrap().unwrap();
         assert_eq!(Tagged::read(&frame), Ok(Tagged::Condition(Condition::UNBOUNDED)));
-        for correlation in [REPAIR_QUESTION, WRITING, u32::MAX] {
+        for correlation in [REPAIR_QUESTION, WRITING, NO_LEASES, u32::MAX] {
             assert!(Tagged::read(&Frame { correlation, ..frame }).is_err(), "{correlation}");
         }
     }

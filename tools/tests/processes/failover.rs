@@ -53,6 +53,18 @@ pub(crate) fn the_log_of_a_node_tells_who_leads_and_who_is_missing() {
 }
 
 #[test]
+fn a_killed_leader_is_replaced_without_an_election_timeout() {
+    let mut shape = shape(3);
+    // The timeout is far longer than the test waits.
+    shape.node_arguments.extend(["--election-ticks-min=10000", "--election-ticks-max=20000"].map(String::from));
+    let mut cluster = TestCluster::start(&shape);
+    let old = cluster.leader(0);
+    cluster.wait_for_equal_replicas(PATIENCE);
+    cluster.kill(old).expect("the leader is killed");
+    assert_ne!(cluster.wait_for_new_leader(old).0, old);
+}
+
+#[test]
 fn a_killed_follower_is_not_noticed_by_writers() {
     let mut shape = shape(3);
     // Long election timeouts prevent a leader change, however slow the machine is.

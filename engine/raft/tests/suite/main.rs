@@ -12,3 +12,4 @@ mod quiesce;
 mod quorum_first;
 mod read_rounds;
 mod scripts;
+mod succession;

@@ -17,7 +17,7 @@ use crate::checkers::chronicle::Cause;
 use crate::disk::{BlockDamage, ProcessEnding};
 use crate::events::Event;
 use crate::nemesis::{self, Cut, FaultAction, FaultTarget, Undo};
-use crate::network::{Party, Side};
+use crate::network::{LinkId, Party, Side};
 use crate::node::{Lost, Process, SetTrap, SimNodeState};
 use crate::plan::Fault;
 
@@ -280,6 +280,18 @@ impl World {
                     }
                 }
             }
+            FaultAction::Refuse { target, for_us } => {
+                let node = self.aim(target);
+                self.active_faults.refusing_until_us.insert(node, now_us + for_us);
+                for (link, _) in
+                    self.network.links_of(|party| matches!(party, Party::Shard { node: of, .. } if of == node))
+                {
+                    if self.is_refused(link) {
+                        let due = self.network.sever(link, now_us);
+                        self.due(due);
+                    }
+                }
+            }
             FaultAction::CorruptBytes { per_million, for_us } => {
                 self.active_faults.corrupt_per_million = per_million;
                 self.undo_after(for_us, Undo::CorruptBytes);
@@ -291,6 +303,14 @@ impl World {
             _ => return self.act_on_disk(action),
         }
         Ok(())
+    }
+
+    /// Whether a firewall refuses this link.
+    pub(super) fn is_refused(&self, link: LinkId) -> bool {
+        let ends = self.network.link(link).map(|link| (link.dialer, link.acceptor));
+        let Some((Party::Shard { node: dialer, .. }, Party::Shard { node: acceptor, .. })) = ends else { return false };
+        let refuses = |node| self.active_faults.refusing_until_us.get(&node) > Some(&self.now_us());
+        refuses(dialer) || refuses(acceptor)
     }
 
     /// Blocks the paths of a partition and returns its number.

@@ -37,6 +37,8 @@ impl World {
         self.active_faults.epoch += 1;
         self.active_faults.overload = false;
         self.network.prolong_delays(self.events.now_us());
+        self.active_faults.refusing_until_us.retain(|_, until_us| *until_us > self.events.now_us());
+        self.active_faults.refusing_until_us.values_mut().for_each(|until_us| *until_us = u64::MAX);
         for node in self.nodes.iter_mut().filter(|node| node.state == SimNodeState::Down) {
             node.starts += 1; // cancels its next start
         }
@@ -53,7 +55,8 @@ impl World {
         let now_us = self.now_us();
         let chronicle = &mut self.checkers.chronicle;
         let faults = &self.active_faults;
-        if self.network.has_faults(now_us) || faults.corrupt_per_million > 0 || faults.hazard.is_some() {
+        let has_broken_links = self.network.has_faults(now_us) || !faults.refusing_until_us.is_empty();
+        if has_broken_links || faults.corrupt_per_million > 0 || faults.hazard.is_some() {
             chronicle.hinder(Cause::Network, now_us, for_us);
         }
         for node in self.nodes.iter_mut().filter(|node| !node.is_healed) {
@@ -78,6 +81,7 @@ impl World {
         for other in (0..self.plan.nodes).filter(|other| self.nodes[*other].is_healed).chain(self.clients_hosts()) {
             self.network.heal_between(node, other);
         }
+        self.active_faults.refusing_until_us.remove(&node);
         self.cancel_coming_faults(node);
         let place = &mut self.nodes[node];
         place.is_healed = true;

@@ -81,6 +81,8 @@ pub(crate) struct ActiveFaults {
     /// The blocked paths of each partition, by its number.
     pub(crate) cuts: BTreeMap<u64, Vec<(usize, usize)>>,
     pub(crate) next_cut: u64,
+    /// By node: until when a firewall refuses the links between it and its peers.
+    pub(crate) refusing_until_us: BTreeMap<usize, u64>,
     /// Faults of an earlier epoch are over.
     pub(crate) epoch: u32,
 }

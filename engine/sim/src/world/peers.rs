@@ -36,7 +36,8 @@ impl World {
                     let dialer = Party::Shard { node, incarnation, shard };
                     let acceptor = Party::Shard { node: peer, incarnation: 0, shard: its_shard };
                     let (link, due) = self.network.dial(dialer, acceptor, now_us);
-                    host.dialed.insert(link, Dialed { sender, received: ReceiveBuffer::new(), stands: false });
+                    host.dialed
+                        .insert(link, Dialed { sender, received: ReceiveBuffer::new(), is_open: false, stands: false });
                     self.due(due);
                     self.events.after(CONNECT_PATIENCE_US, Event::Patience { node, incarnation, shard, link });
                     return;
@@ -69,6 +70,7 @@ impl World {
         match part {
             Delivery::Open => {}
             Delivery::Opened => {
+                dialed.is_open = true;
                 let mut hello = Vec::new();
                 if !host.server.connected(sender, link, board, &mut hello) {
                     return self.end_dialed(node, shard, link, "it is not wanted any more");
@@ -89,6 +91,10 @@ impl World {
                     }
                     AfterGreeting::Over => return self.end_dialed(node, shard, link, "refused"),
                 }
+            }
+            Delivery::End if !dialed.is_open => {
+                host.server.port_is_closed(sender);
+                return self.end_dialed(node, shard, link, "connection refused");
             }
             // Peers never send on this connection after the handshake, so any input ends it.
             Delivery::Bytes(_) | Delivery::End => {

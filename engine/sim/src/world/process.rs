@@ -274,10 +274,11 @@ impl World {
         let (plan, place) = (&self.plan, &self.nodes[node]);
         let id = NodeId(node as u64 + 1);
         let seed = plan.seed ^ id.0.wrapping_mul(0x9E37_79B9_7F4A_7C15);
+        let lease_drift_percent = plan.lease_drift_percent(node, place.incarnation);
         ShardSettings {
             initial: if place.founder { plan.initial_topology().memberships() } else { Vec::new() },
             limits: plan.limits,
-            consensus: Config { id, seed, tick_us: plan.tick_us, ..plan.consensus },
+            consensus: Config { id, seed, tick_us: plan.tick_us, lease_drift_percent, ..plan.consensus },
             entry_bytes_max: plan.entry_bytes_max,
             peer_queue_bytes_max: plan.peer_queue_bytes_max,
             leader_priority: plan.leader_priority(node),

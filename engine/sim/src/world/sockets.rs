@@ -107,7 +107,8 @@ impl World {
     pub(crate) fn accepted_part(&mut self, node: usize, shard: usize, link: LinkId, part: Delivery) -> Checked {
         let now_us = self.now_us();
         let incarnation = self.nodes[node].incarnation;
-        let dialer = self.network.link(link).map(|link| link.dialer);
+        let is_refused = part == Delivery::Open && self.is_refused(link);
+        let dialer = self.network.link(link).map(|link| link.dialer).filter(|_| !is_refused);
         let Some((host, dialer)) = self.nodes[node].host(incarnation, shard).zip(dialer) else {
             let due = self.network.leave(link, Side::Acceptor, now_us); // nobody listens
             self.due(due);

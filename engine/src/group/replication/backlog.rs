@@ -2,7 +2,7 @@
 //!
 //! Invariants: messages leave in the order in which the core made them. At most one read is awaited, and it starts at the
 //! first message. The core's window bounds the backlog. That window is per group, but all groups share the link, so no read
-//! starts while the link is congested.
+//! starts while the link is congested. Cached entries then wait here too, unless the group has none in flight.
 
 use std::collections::VecDeque;
 

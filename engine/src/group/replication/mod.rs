@@ -16,7 +16,7 @@ use std::collections::VecDeque;
 
 use ringraft_raft::{
     AppendOutcome, EntryId, EntryMeta, GroupId, HardState, IncomingEntries, Index, InstallOutcome, Loss, Membership,
-    Message, NodeId, Quiesced, RaftCore, Ready, Role, Term,
+    Message, NodeId, ProgressState, Quiesced, RaftCore, Ready, Role, Term,
 };
 use ringraft_wal::{Disk, Durable, EntryBytes, ReadTicket, SnapshotMark, Wal, WalError, record};
 
@@ -524,11 +524,16 @@ impl EntrySender<'_> {
     }
 
     /// Sends the entries of `message` straight from the WAL's cache. Returns `false`, and sends nothing, if some of them are
-    /// only on the disk.
+    /// only on the disk, or if they would crowd out the entries of other groups on a congested link.
     fn send_cached<D: Disk>(self, to: NodeId, message: Message, wal: &Wal<D>, peers: &mut Peers) -> bool {
         let Message::AppendEntries { term, prev, count, .. } = message else { return true };
         if !self.leads_in(term) {
             return true;
+        }
+        let is_behind_others =
+            |(node, match_index, _, state)| node == to && state == ProgressState::Replicate && match_index < prev.index;
+        if peers.is_congested(to) && self.core.progress().any(is_behind_others) {
+            return false;
         }
         peers.send_append(to, self.group, &self.message(term, prev, count), |tail| {
             for index in prev.index + 1..=prev.index + u64::from(count) {

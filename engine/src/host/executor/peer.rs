@@ -11,7 +11,7 @@ use std::time::Duration;
 use futures_lite::future::{or, zip};
 use ringraft_net::buffer::ReceiveBuffer;
 use ringraft_net::internal::Connection;
-use ringraft_net::socket::SocketOptions;
+use ringraft_net::socket::{SocketOptions, bound_unsent};
 
 use super::accept::{in_time, read_first};
 use super::{ConnectionHandle, ShardHost};
@@ -23,6 +23,8 @@ const LOOKUP_PATIENCE: Duration = Duration::from_secs(5);
 const CONNECT_PATIENCE: Duration = Duration::from_secs(2);
 /// Size of the read that detects a closed link. After the handshake, peers never send on a connection they accepted.
 const NOTHING_BYTES: usize = 64;
+/// What the kernel takes beyond the bytes in flight. No heartbeat can overtake entries there.
+const UNSENT_BYTES_MAX: u32 = 256 << 10;
 
 /// Keeps the link to a peer up for as long as the sender has another step.
 pub(super) async fn link_forever(host: Rc<ShardHost>, sender: SenderId) {
@@ -58,6 +60,10 @@ async fn connect(host: &ShardHost, sender: SenderId, address: SocketAddr) -> Opt
     let link = match or(Connection::connect(address, &SocketOptions::default(), socket_ready), patience).await {
         Ok(stream) => ConnectionHandle::new(stream),
         Err(error) => {
+            if error.kind() == io::ErrorKind::ConnectionRefused {
+                host.server.borrow_mut().port_is_closed(sender);
+                host.work.raise();
+            }
             failed(format!("cannot connect to {address}: {error}"));
             return None;
         }
@@ -76,6 +82,9 @@ async fn connect(host: &ShardHost, sender: SenderId, address: SocketAddr) -> Opt
 /// The dialing side's handshake. Returns whether the link is up.
 async fn greet(host: &ShardHost, sender: SenderId, link: &ConnectionHandle) -> Result<bool, String> {
     let (mut hello, mut received) = (Vec::new(), ReceiveBuffer::new());
+    link.stream()
+        .with_descriptor(|socket| bound_unsent(&socket, UNSENT_BYTES_MAX))
+        .map_err(|error| error.to_string())?;
     if let Some(session) = host.node.tls.dialing(Some(sender.node.0)).map_err(|error| error.to_string())? {
         link.stream().secure(session, &mut received).await.map_err(|error| format!("TLS: {error}"))?;
     }

@@ -78,6 +78,11 @@ impl PeerTable {
         MayLead { if_needed: is_fit, for_balance: rules::may_get_groups(is_fit, self.is_on_probation(node)) }
     }
 
+    /// The latest reading of the monotonic clock.
+    pub(super) fn now_us(&self) -> u64 {
+        self.now_us
+    }
+
     /// Forgets all nodes but these.
     pub(crate) fn keep(&mut self, nodes: &[NodeId]) {
         self.peers.retain(|node, _| nodes.contains(node));

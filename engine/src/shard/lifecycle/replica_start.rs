@@ -69,6 +69,7 @@ pub(in crate::shard) fn make_group(
     let hard_state = hard_state(found, log.last().term);
     let mut core = RaftCore::new(settings.core(group).validate()?, memberships, hard_state, log);
     rules::load_vote_floor(&mut core, floor(found.beginning));
+    core.order_succession(settings.shard % 2 == 1); // so that two nodes share the shards of a dead one
     if hard_state.current_term > 0 {
         core.restarted();
     }

@@ -176,7 +176,7 @@ fn a_full_log_passes_its_limit_for_the_snapshot_that_replaces_its_oldest_entries
 
     // The leader drops its log, so it can only send a snapshot.
     cluster.cut = isolation.into();
-    cluster.tick(100);
+    cluster.tick(SnapshotSettings::default().patience_ticks);
     let leader = cluster.leader(0);
     for _ in 0..3 {
         assert!(matches!(cluster.ask(leader, &put(&stuck_key, "new")), Some(Outcome::Done(_))));

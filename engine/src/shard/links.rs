@@ -1,0 +1,94 @@
+//! Tells the replicas what the links show of a peer, where timeouts alone would mislead them.
+//!
+//! | the links show | so |
+//! |---|---|
+//! | the peer's process has ended | its followers elect at once, unless they have promised a lease |
+//! | a long frame is arriving, and no heartbeat gets past it | that time does not count as silence |
+//! | entries wait for a full link | leaders are slow to send them again |
+//!
+//! Invariant: no timeout is put off for ever. A frame is bounded, and the time counts again when a heartbeat of any group
+//! follows it.
+
+use ringraft_net::internal::{NO_LEASES_SINCE, append_no_leases};
+use ringraft_raft::{GroupId, NodeId};
+use ringraft_wal::Disk;
+
+use super::port::ShardPort;
+use crate::group::Group;
+use crate::group::leadership::LeaderChange;
+
+/// Over a full link, entries that were not acknowledged are sent again after this many times the usual wait.
+const RESEND_FACTOR: u64 = 16;
+
+/// What has arrived from the peers in this heartbeat interval.
+#[derive(Debug, Default)]
+pub(super) struct LinkWatch {
+    /// The peers that have sent a part of a frame.
+    sending: Vec<NodeId>,
+    /// The peers that have sent heartbeats.
+    heard: Vec<NodeId>,
+}
+
+impl LinkWatch {
+    /// The bytes that have just come from `node` end within a frame.
+    pub(super) fn on_partial_frame(&mut self, node: NodeId) {
+        if !self.sending.contains(&node) {
+            self.sending.push(node);
+        }
+    }
+
+    pub(super) fn on_heartbeats(&mut self, node: NodeId) {
+        if !self.heard.contains(&node) {
+            self.heard.push(node);
+        }
+    }
+
+    /// Call it before the tick of the groups.
+    pub(super) fn tick<D: Disk>(&mut self, shard: &mut ShardPort<'_, D>) {
+        if shard.ticks.is_multiple_of(shard.settings.consensus.heartbeat_ticks.into()) {
+            for node in self.sending.drain(..).filter(|node| !self.heard.contains(node)) {
+                // Only a leader has long frames to send, and heartbeats that end the excuse.
+                if !led_by(node, shard).is_empty() {
+                    shard.groups.for_each(|group| group.excuse_silence(node, shard.io));
+                }
+            }
+            self.heard.clear();
+        }
+        if !shard.ticks.is_multiple_of(RESEND_FACTOR) {
+            for node in shard.io.peers.with_full_links() {
+                shard.groups.for_each_awake(|group| {
+                    if !shard.io.peers.has_crowded_out(node, group.id()) {
+                        group.put_off_resend(node);
+                    }
+                });
+            }
+        }
+        // A peer that did not know this node yet has dropped the first waiver.
+        if shard.settings.is_report_due(shard.ticks) {
+            shard.settings.others().for_each(|node| waive_leases(node, shard));
+        }
+    }
+}
+
+/// Tells `node` that its followers need promise no lease, if that is so.
+pub(super) fn waive_leases<D: Disk>(node: NodeId, shard: &mut ShardPort<'_, D>) {
+    if shard.settings.consensus.lease_drift_percent == 100 {
+        shard.io.peers.send_since(NO_LEASES_SINCE, node, append_no_leases);
+    }
+}
+
+/// The links of `node` have closed, and its port refuses connections.
+pub(super) fn on_ended<D: Disk>(node: NodeId, shard: &mut ShardPort<'_, D>) {
+    if shard.io.peers.promise(node).is_none_or(|promise| promise.binds(shard.io.now_us)) {
+        return;
+    }
+    for group in led_by(node, shard) {
+        if let Some(group) = shard.groups.get_mut(group) {
+            group.change_leader(LeaderChange::Replace, shard.io);
+        }
+    }
+}
+
+fn led_by<D: Disk>(node: NodeId, shard: &ShardPort<'_, D>) -> Vec<GroupId> {
+    shard.groups.iter().filter(|group| group.core().leader() == Some(node)).map(Group::id).collect()
+}

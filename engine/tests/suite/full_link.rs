@@ -1,0 +1,70 @@
+//! A link that carries fewer bytes than the clients write slows them down, and deposes nobody.
+
+use ringraft_net::wire::Outcome;
+use ringraft_raft::NodeId;
+
+use crate::cluster::{Cluster, TICK_US, put, settings_of, with};
+
+const GROUPS: u32 = 6;
+
+/// The link from node 1 to a follower.
+#[derive(Default)]
+struct NarrowLink {
+    /// The buffer that is being sent, and how much of it has left.
+    sending: Option<(Vec<u8>, usize)>,
+    received: Vec<u8>,
+    total_bytes: usize,
+}
+
+impl NarrowLink {
+    fn carry(&mut self, cluster: &mut Cluster, to: u64, mut bytes: usize) {
+        let peers = cluster.nodes[0].shard.peers();
+        while bytes > 0
+            && let Some((buffer, start)) = self.sending.take().or_else(|| Some((peers.take_outgoing(NodeId(to))?, 0)))
+        {
+            let end = buffer.len().min(start + bytes);
+            self.received.extend(&buffer[start..end]);
+            self.total_bytes += end - start;
+            bytes -= end - start;
+            if end < buffer.len() {
+                self.sending = Some((buffer, end));
+            } else {
+                peers.give_back(NodeId(to), buffer);
+            }
+        }
+        let taken = cluster.nodes[to as usize - 1].shard.peer_bytes(NodeId(1), &self.received).unwrap();
+        self.received.drain(..taken);
+    }
+}
+
+#[test]
+fn entries_that_take_many_election_timeouts_cause_no_election_and_are_sent_once() {
+    // In the second case, a single entry takes longer than the longest election timeout. In the third, the
+    // groups have more entries than the send queue holds.
+    for (count, value_bytes, queue_bytes) in [(100, 50_000, 8 << 20), (6, 1_000_000, 8 << 20), (100, 50_000, 2 << 20)] {
+        let own = |node| with(settings_of(node, 3, GROUPS), |own| own.peer_queue_bytes_max = queue_bytes);
+        let mut cluster = Cluster::of((1..=3).map(own));
+        cluster.tick(40);
+        assert!((0..GROUPS).all(|group| cluster.find_leader(group) == Some(1)));
+        let value = "x".repeat(value_bytes);
+        let requests: Vec<_> = (0..count).map(|key| cluster.send(1, &put(&key.to_string(), &value))).collect();
+
+        let mut links = [NarrowLink::default(), NarrowLink::default()];
+        for _ in 0..300 {
+            for node in &mut cluster.nodes {
+                node.clock_us += TICK_US;
+                node.show_clock();
+                node.shard.tick();
+            }
+            while cluster.nodes[0].turn().unwrap() {}
+            for (to, link) in (2..).zip(&mut links) {
+                link.carry(&mut cluster, to, 30_000);
+                while cluster.turn(to as usize - 1) {}
+            }
+        }
+        cluster.settle();
+        assert!((0..GROUPS).all(|group| cluster.status(2, group).term == 1));
+        assert!(requests.iter().all(|request| matches!(cluster.answers.replies[request].outcome, Outcome::Done(_))));
+        assert!(links.iter().all(|link| link.total_bytes < count * value_bytes * 11 / 10));
+    }
+}

@@ -15,7 +15,7 @@ import sys
 import tempfile
 from pathlib import Path
 
-from figures import comparison, matrix, pages, size, tables
+from figures import comparison, failover, matrix, pages, size, tables
 from figures.lab import CHECKOUT, WAL_BENCH, WAL_RIVAL, Failure, Lab
 from figures.quiet import disk_gate
 
@@ -50,11 +50,13 @@ def main() -> None:
         help="only print many loads beside Valkey, the worst first, in 10 minutes; or those that match a regular expression",
     )
     parser.add_argument("--capacity", action="store_true", help="only the highest rate within 10 ms, in 3 minutes")
+    parser.add_argument("--failover", action="store_true", help="only the time without a leader, in 3 minutes")
     parser.add_argument("--binary", type=Path, help="measure this binary in place of the release build")
     parser.add_argument("--size", action="store_true", help="only the figures for millions of keys, which are left out otherwise")
     parser.add_argument("--release", type=Path, help="with --size or --gateway: the binary of a release to compare with")
     arguments = parser.parse_args()
-    is_part = arguments.comparison or arguments.gateway or arguments.capacity or arguments.size or arguments.matrix is not None
+    parts = (arguments.comparison, arguments.gateway, arguments.capacity, arguments.failover, arguments.size)
+    is_part = any(parts) or arguments.matrix is not None
     try:
         re.compile(arguments.matrix or "")
     except re.error as error:
@@ -69,6 +71,7 @@ def main() -> None:
         folder = Path(name)
         measure = comparison.measure_alone if arguments.comparison else tables.measure
         measure = tables.measure_capacity if arguments.capacity else measure
+        measure = failover.measure if arguments.failover else measure
         lab = Lab(binary, folder, arguments.check, () if arguments.check else when_quiet)
         if arguments.gateway:
             print("\n\n".join(tables.measure_gateway(lab, arguments.release).values()))

@@ -10,7 +10,7 @@ import time
 from contextlib import ExitStack
 from pathlib import Path
 
-from . import comparison, gateway, matrix, scaling
+from . import comparison, failover, gateway, matrix, scaling
 from .comparison import SHAPES, WARM_SECONDS
 from .lab import (
     CHECKOUT,
@@ -101,7 +101,7 @@ def measure(lab: Lab) -> dict[str, str]:
     blocks["fallback"] = fallback(lab)
     blocks["shards"] = scaling.shards(lab)
     blocks |= {"groups": groups(lab), "wal": wal(lab), "restart": restart(lab), "backup": backup(lab)}
-    blocks |= {"resharding": resharding(lab)}
+    blocks |= {"resharding": resharding(lab)} | failover.measure(lab)
     blocks["machine"] = machine(lab, main, [runs[CLOSE][name].reports[0] for name in rivals])
     p50, p99, *_ = latencies(main)
     blocks["headline-latency"] = f"At 10,000 puts/s, three nodes reply in {p50} ms (median), and 99% within {p99} ms."

@@ -84,7 +84,7 @@ pub struct ShardReport {
     pub caveats: Vec<String>,
     /// For how long each kind of background work has been under way, if at all.
     pub background_us: BTreeMap<String, u64>,
-    /// Those of `peers_connected` that have not answered for seconds. TCP takes longer to give such a link up.
+    /// Those of `peers_connected` that have not answered for seconds, or answer only after an election timeout.
     pub silent_peers: Vec<u64>,
     /// The shard started only seconds ago, so its links may still be coming up.
     pub just_started: bool,

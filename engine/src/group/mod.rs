@@ -236,6 +236,11 @@ impl Group {
             || self.asked_us.is_some_and(|at_us| now_us <= at_us + recent_us)
     }
 
+    /// The size of its leader's latest entries if the log had no space for them, and otherwise 0.
+    pub(crate) fn refused_bytes(&self) -> usize {
+        self.replication.refused.map_or(0, |refused| refused.bytes)
+    }
+
     /// Whether a turn has work to do here.
     pub(crate) fn wants_turn(&self) -> bool {
         !self.idle
@@ -303,8 +308,10 @@ impl Group {
         if !io.storage.has_space_to_follow(self.id(), records.len()) {
             io.counters.appends_refused_full += 1;
             self.asked_us = Some(io.now_us);
+            self.replication.refused = Some(replication::RefusedAppend::new(from, append, records.len()));
             return Ok(()); // the leader sends them again
         }
+        self.replication.refused = None;
         if self.stays_behind(append) {
             return Ok(());
         }

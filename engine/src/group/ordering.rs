@@ -358,6 +358,7 @@ impl Group {
         self.expired_at = None;
         self.follow_log_time(io);
 
+        self.ask_for_refused(io);
         self.replication.append_loss_note(&mut io.storage);
         self.replication.withdraw_if_full(&io.storage);
         if self.leadership.tick() {
@@ -387,6 +388,15 @@ impl Group {
             && !self.is_starved()
             && !keys_will_expire
             && !self.wants_turn();
+    }
+
+    /// Asks for refused entries once the log has space. A leader whose window is full would wait for an election timeout.
+    fn ask_for_refused<D: Disk>(&mut self, io: &mut Io<D>) {
+        let group = self.id();
+        let refused = self.replication.refused.take_if(|refused| io.storage.has_space_to_follow(group, refused.bytes));
+        if let Some(refused) = refused.filter(|refused| self.core().leader() == Some(refused.from)) {
+            self.on_message(refused.from, refused.probe, io);
+        }
     }
 
     /// Lets a leader delete one key that has outlived its lease. Returns whether there is any.

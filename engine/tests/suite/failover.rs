@@ -1,5 +1,6 @@
 //! How soon a lost leader is replaced, and by whom. The election timeout is 10 to 20 ticks.
 
+use ringraft_net::internal::ShardReport;
 use ringraft_net::wire::{AdminRequest, Outcome};
 use ringraft_raft::NodeId;
 
@@ -104,5 +105,19 @@ fn followers_keep_their_promise_to_a_leader_with_leases_and_to_one_of_an_older_r
         assert_led_by(&cluster, 1);
         cluster.tick(4);
         assert_led_by(&cluster, 2);
+    }
+}
+
+#[test]
+fn a_link_that_is_too_slow_for_an_election_is_reported_as_silent() {
+    let mut cluster = led_by_node_1(3, &[], |_| {});
+    for (delay_ticks, expected) in [(4, &[][..]), (30, &[3])] {
+        for _ in 0..5 {
+            cluster.nodes[2].paused = true;
+            cluster.tick(delay_ticks);
+            cluster.resume(3);
+            cluster.settle();
+        }
+        assert_eq!(ShardReport::parse(&cluster.nodes[1].shard.status_json()).unwrap().silent_peers, expected);
     }
 }

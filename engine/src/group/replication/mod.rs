@@ -68,6 +68,22 @@ struct CheckedRecords {
     offsets: Vec<usize>,
 }
 
+/// The latest AppendEntries, if the log had no space for it.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct RefusedAppend {
+    pub(super) from: NodeId,
+    /// The same message without entries. Its rejection makes the leader go back to the first entry that is missing.
+    pub(super) probe: Message,
+    pub(super) bytes: usize,
+}
+
+impl RefusedAppend {
+    pub(super) fn new(from: NodeId, append: &Append, bytes: usize) -> Self {
+        let &Append { term, prev, leader_commit, .. } = append;
+        Self { from, probe: Message::AppendEntries { term, prev, leader_commit, count: 0 }, bytes }
+    }
+}
+
 /// The size of an entry that a leader is about to append.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct EntrySize {
@@ -89,6 +105,7 @@ pub(crate) struct Replication {
     /// One for each follower that this replica has sent entries to.
     backlogs: Vec<Backlog>,
     checked: CheckedRecords,
+    pub(super) refused: Option<RefusedAppend>,
     /// The entries up to this one were known to be committed before this process started.
     pub(crate) committed_before: Index,
 }
@@ -105,6 +122,7 @@ impl Replication {
             installing: None,
             backlogs: Vec::new(),
             checked: CheckedRecords::default(),
+            refused: None,
             committed_before: 0,
         }
     }
@@ -147,6 +165,7 @@ impl Replication {
             && !self.would_elect_itself()
             && self.after_flush.is_empty()
             && self.installing.is_none()
+            && self.refused.is_none()
             && !self.backlogs.iter().any(Backlog::is_paused)
             && self.is_loss_noted(storage)
     }

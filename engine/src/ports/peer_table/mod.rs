@@ -117,6 +117,16 @@ impl PeerTable {
         self.peers.keys().copied().filter(move |node| self.latest(*node).is_some_and(is_silent))
     }
 
+    /// The silent peers, and those whose round trips take `trip_us` or longer.
+    pub(crate) fn silent_or_slower(&self, trip_us: u64) -> impl Iterator<Item = NodeId> {
+        let is_slower = move |node| self.standing(node).is_some() && self.trip_us(node) >= trip_us;
+        let is_silent = |node| self.silent().any(|silent| silent == node);
+        self.peers
+            .keys()
+            .copied()
+            .filter(move |node| is_silent(*node) || self.health(*node).is_some() && is_slower(*node))
+    }
+
     /// The reports that [`Self::health`] knows.
     pub(crate) fn health_of_all(&self) -> impl Iterator<Item = &HealthReport> {
         self.peers.keys().filter_map(|node| self.health(*node))

@@ -138,6 +138,13 @@ impl<D: Disk> Shard<D> {
         }
     }
 
+    /// No election succeeds over a link whose round trip outlasts the timeout, so it counts as silent too.
+    fn silent_peers(&self) -> Vec<u64> {
+        let consensus = &self.settings.consensus;
+        let timeout_us = u64::from(consensus.election_ticks_min) * consensus.tick_us;
+        self.io.peers.table.silent_or_slower(timeout_us.max(1)).map(|node| node.0).collect()
+    }
+
     /// The settings that all nodes must share.
     pub(crate) fn shared_settings(&self) -> &[(String, String)] {
         &self.settings.shared
@@ -274,7 +281,7 @@ impl<D: Disk> Shard<D> {
             background_us: self.io.background.named_times_us().map(|(task, us)| (task.to_owned(), us)).collect(),
             zone: topology.zone(self.settings.node).map(str::to_owned),
             stopped_by_zones: if self.settings.shard == 0 { topology.stopped_by_zones() } else { BTreeMap::new() },
-            silent_peers: self.io.peers.table.silent().map(|node| node.0).collect(),
+            silent_peers: self.silent_peers(),
             just_started: self.ticks < self.settings.reports(LINKING_REPORTS),
             ..common
         };

@@ -63,7 +63,7 @@ impl SnapshotSettings {
     fn is_too_long(&self, log: &Stats, config: &WalConfig, state_bytes: u64, kept_bytes: u64) -> bool {
         let asked_bytes =
             SNAPSHOTS_KEPT * (state_bytes.saturating_mul(u64::from(self.state_percent)) / 100) + kept_bytes;
-        let asked = usize::try_from(asked_bytes.div_ceil(config.segment_bytes)).unwrap_or(usize::MAX);
+        let asked = usize::try_from(asked_bytes / config.segment_bytes).unwrap_or(usize::MAX);
         log.segments > config.segments_max as usize / 2 || log.segments > self.segments.saturating_add(asked)
     }
 }
@@ -194,8 +194,9 @@ fn holders<'a, D: Disk>(shard: &'a ShardPort<'_, D>) -> Vec<&'a Group> {
 fn needs_space_to_shrink<D: Disk>(shard: &ShardPort<'_, D>) -> bool {
     let storage = &shard.io.storage;
     let holders = holders(shard);
-    // A commit needs a vote, or the first entry of a new leader.
-    let for_commit = !storage.has_space_to_lead() && holders.iter().any(|group| group.could_commit(shard.io.now_us));
+    // A commit needs a vote, the first entry of a new leader, or the entries that were refused.
+    let lacks_space = |group: &Group| !storage.has_space_to_lead() || !storage.wal.has_room(group.refused_bytes());
+    let for_commit = holders.iter().any(|group| lacks_space(group) && group.could_commit(shard.io.now_us));
     let for_move = holders.iter().any(|group| !storage.wal.has_room(group.core().uncommitted_bytes() as usize));
     let for_mark = shard.groups.iter().any(|group| group.snapshots.await_mark());
     let can_let_go = |group: &&Group| group.has_movable_tail(shard.io) || group.snapshots.await_mark();

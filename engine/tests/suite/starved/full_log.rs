@@ -191,6 +191,35 @@ fn a_full_log_passes_its_limit_for_the_snapshot_that_replaces_its_oldest_entries
     assert_eq!(cluster.status(1, 0).last_applied, cluster.status(leader, 0).last_applied);
 }
 
+/// Node 2 leads, and writes until node 1 has refused two large entries. A small one would still fit there.
+fn overfill_follower(cluster: &mut Cluster, cut: &[(u64, u64)]) {
+    hand_over(cluster, 0, 2);
+    cluster.cut = cut.into();
+    let has_refused = (0..100).any(|_| {
+        cluster.ask(2, &put("a", &"x".repeat(60_000)));
+        cluster.nodes[0].shard.status().counters.appends_refused_full >= 2
+    });
+    assert!(has_refused);
+    cluster.cut.clear();
+}
+
+#[test]
+fn a_follower_asks_for_the_entries_that_it_has_refused_as_soon_as_it_has_space() {
+    let mut cluster = with_a_small_log(3, &[&[1, 2, 3]]);
+    overfill_follower(&mut cluster, &[]);
+    run_on_small_volume(&mut cluster, 12); // the leader would send them again after 20
+    assert_eq!(cluster.status(1, 0).last_index, cluster.status(2, 0).last_index);
+}
+
+#[test]
+fn a_full_log_passes_its_limit_for_the_large_entries_that_a_new_leader_must_commit() {
+    let mut cluster = with_a_small_log(2, &[&[1, 2]]);
+    overfill_follower(&mut cluster, &[(1, 2)]);
+    cluster.restart(2);
+    run_on_small_volume(&mut cluster, 300);
+    assert_eq!(cluster.status(1, 0).last_applied, cluster.status(2, 0).last_index);
+}
+
 #[test]
 fn a_log_that_stays_without_space_is_reported_as_full() {
     let (mut cluster, _) = with_a_full_log(UNMOVABLE_BYTES);

@@ -212,3 +212,16 @@ fn a_watch_does_not_return_to_the_node_that_it_has_left_whoever_leads_now() {
     assert!(matches!(watcher.poll_action(), Some(RefreshTopology { .. })));
     connects(&mut watcher, 3, 5);
 }
+
+#[test]
+fn a_node_without_a_replica_does_not_send_a_watch_back_to_the_node_that_it_has_left() {
+    let mut watcher = watcher(1);
+    let old = connects(&mut watcher, 2, 5);
+    watcher.closed(old, None, 0).unwrap();
+    watcher.set_cluster_info(ClusterInfo { leaders: vec![Some(3)], ..info(1) });
+    assert!(matches!(watcher.poll_action(), Some(RefreshTopology { .. })));
+    let next = connects(&mut watcher, 1, 5);
+    watcher.receive(next, ended(WatchEnd::NotHere, 0), 0).unwrap();
+    assert!(matches!(watcher.poll_action(), Some(Advance { .. })));
+    connects(&mut watcher, 3, 5);
+}

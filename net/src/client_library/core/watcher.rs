@@ -72,7 +72,7 @@ struct WatchedGroup {
     failing_since_us: Option<u64>,
     /// The node to ask, as an offset from the leader in the list of nodes.
     skip: usize,
-    /// The node whose link has just ended. After a change of the leader, `skip` could lead there again.
+    /// The node whose link has ended, until changes arrive again. It is asked last, although `skip` counts from a new leader.
     left: Option<u64>,
     /// Set from a node's `Compacted` until the next changes.
     search: Option<Search>,
@@ -267,7 +267,8 @@ impl Watcher {
         let first = nodes.iter().position(|node| Some(*node) == leader).unwrap_or(group as usize);
         let node_at = |skip: usize| nodes.get((first + skip) % nodes.len().max(1)).copied();
         let watched = &mut self.groups[group as usize];
-        if watched.left.take() == node_at(watched.skip) && watched.search.is_none() {
+        let has_others = (watched.attempts as usize) < nodes.len();
+        if has_others && watched.left == node_at(watched.skip) && watched.search.is_none() {
             watched.skip += 1;
         }
         let node = node_at(watched.skip)?;
@@ -298,6 +299,7 @@ impl Watcher {
         match event {
             WatchEvent::Changes { next, items, .. } => {
                 (group.attempts, group.failing_since_us, group.search) = (0, None, None);
+                group.left = None;
                 let taken = group.progress.changes(number, next, &items, &mut messages);
                 taken.map_err(|error| ClientError::BadRequest { message: error.to_string() })?;
             }

@@ -196,10 +196,14 @@ fn overfill_follower(cluster: &mut Cluster, cut: &[(u64, u64)]) {
     hand_over(cluster, 0, 2);
     cluster.cut = cut.into();
     let has_refused = (0..100).any(|_| {
-        cluster.ask(2, &put("a", &"x".repeat(60_000)));
+        for _ in 0..4 {
+            cluster.send(2, &put("a", &"x".repeat(60_000)));
+        }
+        cluster.nodes[1].clock_us += 100_000; // a round stops waiting for the one before it
+        cluster.settle();
         cluster.nodes[0].shard.status().counters.appends_refused_full >= 2
     });
-    assert!(has_refused);
+    assert!(has_refused, "{:?}", cluster.status(2, 0));
     cluster.cut.clear();
 }
 
@@ -214,6 +218,8 @@ fn a_follower_asks_for_the_entries_that_it_has_refused_as_soon_as_it_has_space()
 #[test]
 fn a_full_log_passes_its_limit_for_the_large_entries_that_a_new_leader_must_commit() {
     let mut cluster = with_a_small_log(2, &[&[1, 2]]);
+    cluster.restart(2); // until it measures again, it does not spare the small volume
+    cluster.tick(10);
     overfill_follower(&mut cluster, &[(1, 2)]);
     cluster.restart(2);
     run_on_small_volume(&mut cluster, 300);

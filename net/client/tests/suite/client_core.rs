@@ -525,6 +525,7 @@ fn many_connections_are_opened_a_few_at_a_time() {
 fn a_long_request_gets_more_time_after_each_stall() {
     let long = Options { request_timeout: Duration::from_secs(100), ..options() };
     let (stall_us, mut world) = (long.stall_timeout.as_micros() as u64, World::new(1, 1, long));
+    world.cluster.is_old = true; // no leader check cuts a stall short
     world.put(0, "a");
     world.settle();
     world.cluster.script.extend(std::iter::repeat_n(Verdict::Ignore, 3));

@@ -157,6 +157,7 @@ impl RaftCore {
         let index = rules::quorum_index(self, |node| rules::counted_index(self, leader, node));
         if index > self.commit_index && rules::may_commit_by_counting(leader, index) {
             rules::commit_as_leader(self, index);
+            self.prolong_transfer();
             self.confirm_reads();
         }
     }

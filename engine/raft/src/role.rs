@@ -126,6 +126,8 @@ pub(crate) struct ReadRound {
 pub(crate) struct Transfer {
     pub(crate) to: NodeId,
     pub(crate) ticks_left: u32,
+    /// Whether each commit restarts `ticks_left`.
+    pub(crate) waits_for_backlog: bool,
     /// Once `TimeoutNow` is sent: the first read round whose heartbeats follow it.
     pub(crate) sent_before: Option<u64>,
 }

@@ -48,7 +48,7 @@ impl RaftCore {
         if leader.transfer.is_some() {
             return Err(TransferError::Pending);
         }
-        leader.transfer = Some(Transfer { to, ticks_left, sent_before: None });
+        leader.transfer = Some(Transfer { to, ticks_left, waits_for_backlog: false, sent_before: None });
         self.send_to_all();
         self.hand_over();
         self.check();
@@ -107,6 +107,27 @@ impl RaftCore {
         let RoleState::Leader(leader) = &mut self.role else { return };
         if let Some(transfer) = leader.transfer.as_mut().filter(|transfer| transfer.to == peer) {
             transfer.ticks_left = transfer.ticks_left.min(2 * self.config.heartbeat_ticks);
+            transfer.waits_for_backlog = false;
+        }
+    }
+
+    /// Lets each commit restart the timeout of the present transfer, so that a slow leader with a long backlog can hand over.
+    ///
+    /// New writes would wait behind that backlog anyway, and it cannot grow during the transfer.
+    #[doc(hidden)]
+    pub fn let_transfer_wait_for_backlog(&mut self) {
+        if let RoleState::Leader(leader) = &mut self.role
+            && let Some(transfer) = &mut leader.transfer
+        {
+            transfer.waits_for_backlog = true;
+        }
+    }
+
+    /// Restarts the timeout of a transfer that waits for its backlog. Call it after a commit.
+    pub(crate) fn prolong_transfer(&mut self) {
+        let RoleState::Leader(leader) = &mut self.role else { return };
+        if let Some(transfer) = leader.transfer.as_mut().filter(|transfer| transfer.waits_for_backlog) {
+            transfer.ticks_left = self.config.election_ticks_max;
         }
     }
 

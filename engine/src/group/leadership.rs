@@ -12,8 +12,8 @@ use ringraft_raft::{GroupId, NodeId, ProgressState, RaftCore, Role, TransferErro
 use crate::ports::clients::Requester;
 use crate::ports::peers::Peers;
 
-/// An unfit leader waits this many election timeouts between two attempts to hand over.
-const UNFIT_PAUSE_ELECTIONS: u32 = 5;
+/// After a failed attempt to hand over, an unfit leader waits this many election timeouts until the next one.
+const UNFIT_PAUSE_ELECTIONS: u32 = 4;
 
 /// A leader begins at most one handover to a preferred node in this many election timeouts. One that fails holds up
 /// writes for the first of them.
@@ -141,11 +141,13 @@ impl Leadership {
 
     /// Counts one tick. Returns whether to hand over because the shard is unfit. Writes wait during a handover,
     /// so it is tried only now and then.
-    pub(super) fn tick(&mut self) -> bool {
+    pub(super) fn tick(&mut self, core: &RaftCore) -> bool {
         if let Some(pending) = &mut self.pending {
             pending.ticks_left = pending.ticks_left.saturating_sub(1);
         }
-        self.unfit_pause_ticks = self.unfit_pause_ticks.saturating_sub(1);
+        if core.transfer_target().is_none() {
+            self.unfit_pause_ticks = self.unfit_pause_ticks.saturating_sub(1);
+        }
         self.prefer_pause_ticks = self.prefer_pause_ticks.saturating_sub(1);
         self.chosen_ticks = self.chosen_ticks.saturating_sub(1);
         std::mem::take(&mut self.is_unfit) && self.unfit_pause_ticks == 0
@@ -170,6 +172,9 @@ impl Leadership {
                 let Some(to) = successors.into_iter().filter(able).min_by_key(asked_at) else { return false };
                 if core.transfer_leadership(to).is_err() {
                     return false;
+                }
+                if !stops {
+                    core.let_transfer_wait_for_backlog();
                 }
                 self.asked.retain(|asked| *asked != to);
                 self.asked.push(to);

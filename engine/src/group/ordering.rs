@@ -361,7 +361,7 @@ impl Group {
         self.ask_for_refused(io);
         self.replication.append_loss_note(&mut io.storage);
         self.replication.withdraw_if_full(&io.storage);
-        if self.leadership.tick() {
+        if self.leadership.tick(&self.replication.core) {
             self.change_leader(LeaderChange::Relieve, io);
         }
         self.replication.tick(&io.storage);

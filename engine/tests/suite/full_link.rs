@@ -1,5 +1,9 @@
 //! A link that carries fewer bytes than the clients write slows them down, and deposes nobody.
 
+use std::sync::Arc;
+
+use ringraft_engine::shard::board::NodeBoard;
+use ringraft_net::internal::AdminCommand;
 use ringraft_net::wire::Outcome;
 use ringraft_raft::NodeId;
 
@@ -37,6 +41,41 @@ impl NarrowLink {
     }
 }
 
+/// One tick, in which node 1 gets 30,000 bytes to each of the others.
+fn tick(cluster: &mut Cluster, links: &mut [NarrowLink; 2]) {
+    for node in &mut cluster.nodes {
+        node.clock_us += TICK_US;
+        node.show_clock();
+        node.shard.tick();
+    }
+    while cluster.nodes[0].turn().unwrap() {}
+    for (to, link) in (2..).zip(links) {
+        link.carry(cluster, to, 30_000);
+        while cluster.turn(to as usize - 1) {}
+    }
+}
+
+#[test]
+fn a_drained_leader_hands_over_although_its_backlog_outlasts_an_election_timeout() {
+    let mut cluster = Cluster::with_groups(3, 1);
+    cluster.tick(40);
+    assert_eq!(cluster.find_leader(0), Some(1));
+    cluster.administrate(1, &AdminCommand::Drain.request());
+    let mut board = NodeBoard::new(Arc::clone(cluster.nodes[0].shard.topology()));
+    cluster.nodes[0].shard.exchange(&mut board);
+
+    let mut links = [NarrowLink::default(), NarrowLink::default()];
+    let request = put("key", &"x".repeat(50_000));
+    for _ in 0..30 {
+        cluster.send(1, &request);
+    }
+    for _ in 0..300 {
+        cluster.send(1, &request);
+        tick(&mut cluster, &mut links);
+    }
+    assert_ne!(cluster.status(1, 0).role, "leader");
+}
+
 #[test]
 fn entries_that_take_many_election_timeouts_cause_no_election_and_are_sent_once() {
     // In the second case, a single entry takes longer than the longest election timeout. In the third, the
@@ -51,16 +90,8 @@ fn entries_that_take_many_election_timeouts_cause_no_election_and_are_sent_once(
 
         let mut links = [NarrowLink::default(), NarrowLink::default()];
         for _ in 0..300 {
-            for node in &mut cluster.nodes {
-                node.clock_us += TICK_US;
-                node.show_clock();
-                node.shard.tick();
-            }
-            while cluster.nodes[0].turn().unwrap() {}
-            for (to, link) in (2..).zip(&mut links) {
-                link.carry(&mut cluster, to, 30_000);
-                while cluster.turn(to as usize - 1) {}
-            }
+            tick(&mut cluster, &mut links);
+            assert!(!cluster.nodes[0].shard.is_slow(), "its own entries delay the round trips");
         }
         cluster.settle();
         assert!((0..GROUPS).all(|group| cluster.status(2, group).term == 1));

@@ -306,6 +306,30 @@ fn a_transfer_that_does_not_happen_is_given_up() {
 }
 
 #[test]
+fn a_transfer_may_wait_for_a_backlog_while_that_is_being_committed() {
+    for (waits, is_reachable) in [(true, true), (true, false), (false, true)] {
+        let mut solo = Solo::settled_leader(3, 5, &[]);
+        let backlog: Vec<_> = (0..5).map(|_| solo.core.propose(10).unwrap().index).collect();
+        solo.flush();
+        solo.core.transfer_leadership(NodeId(2)).unwrap();
+        if waits {
+            solo.core.let_transfer_wait_for_backlog();
+        }
+        if !is_reachable {
+            solo.core.unreachable(NodeId(2));
+        }
+        for index in backlog {
+            solo.accepted(3, index);
+            solo.tick(solo.core.config().election_ticks_max / 2);
+        }
+        assert_eq!(solo.core.transfer_target().is_some(), waits && is_reachable);
+        solo.accepted(3, solo.core.last().index);
+        solo.tick(solo.core.config().election_ticks_max / 2);
+        assert_eq!((solo.core.role(), solo.core.transfer_target()), (Role::Leader, None), "the target still lags");
+    }
+}
+
+#[test]
 fn nothing_is_handed_over_before_the_leaders_own_entries_are_committed() {
     let mut cluster = Cluster::new(5, 10);
     cluster.elect(1);

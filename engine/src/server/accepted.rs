@@ -388,6 +388,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         connection.role = RemoteRole::Peer { node, number, reported: false };
         self.shard.peers().promise(node).into_iter().for_each(|promise| promise.on_connected());
         self.end_handshake(connection);
+        self.dial_back(node);
         if let Some((link, from)) = silent {
             self.tell_refused(from, String::from("the node that it speaks as has two newer links"));
             self.command(HostCommand::Close(link));

@@ -9,7 +9,7 @@
 //! ```
 //! Invariants:
 //! - When a link breaks, the shard drops its queue, and the Raft cores resume from the peer's last acknowledgement.
-//! - Pauses grow, with jitter from a seeded generator.
+//! - Pauses grow, with jitter from a seeded generator. A pause ends early if a peer whose port was closed dials this shard.
 //! - A name is resolved again for each link, and all its addresses are tried.
 //! - Addresses reported by other nodes are tried in turn with the topology's address. A refusal from such an address
 //!   never makes this node consider itself removed or wiped, and a bulletin from there is ignored.
@@ -24,6 +24,7 @@ use ringraft_net::internal::Tagged;
 use ringraft_net::limits::Limits;
 use ringraft_net::link::Backoff;
 use ringraft_net::wire::{PROTOCOL_VERSION, PROTOCOL_VERSION_BEFORE, RefusalCode};
+use ringraft_raft::NodeId;
 use ringraft_wal::Disk;
 
 use super::send_buffers::Unsent;
@@ -105,6 +106,8 @@ pub(super) struct Sender<L> {
     stage: DialStage<L>,
     /// Whether to back off before the next step.
     pauses: bool,
+    /// Whether the latest attempt has found the peer's port closed.
+    was_port_closed: bool,
     backoff: Backoff,
     last_reason: String,
     pub(super) unsent: Unsent,
@@ -144,6 +147,7 @@ impl<L: Clone> Sender<L> {
             found: Vec::new(),
             stage: DialStage::Away,
             pauses: false,
+            was_port_closed: false,
             backoff: Backoff::new(PAUSE_MIN, PAUSE_MAX, seed),
             last_reason: String::new(),
             unsent: Unsent::default(),
@@ -178,6 +182,7 @@ impl<L: Clone> Sender<L> {
     fn next_name(&mut self) -> String {
         let turn = self.attempts % (self.elsewhere.len() + 1);
         self.attempts = self.attempts.wrapping_add(1);
+        self.was_port_closed = false;
         if turn == 0 { self.address.clone() } else { self.elsewhere[turn - 1].clone() }
     }
 }
@@ -276,6 +281,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         let dialer = Dialer::peer(&identity, id.node.0, attempt.protocol);
         dialer.start(hello);
         attempt.greeting = Some((link, dialer));
+        sender.was_port_closed = false;
         true
     }
 
@@ -325,9 +331,26 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
     /// Notes that nobody listens at the address of a peer. Call [`ShardServer::failed`] too.
     #[doc(hidden)]
     pub fn port_is_closed(&mut self, id: SenderId) {
-        if self.sender(id).is_some() && !self.limits.links.has_any(id.node.0) {
+        let Some(sender) = self.sender(id) else { return };
+        sender.was_port_closed = true;
+        if !self.limits.links.has_any(id.node.0) {
             self.shard.peer_ended(id.node);
         }
+    }
+
+    /// Ends the pause before the next attempt to dial `node`, which has just dialed this shard, and so runs again.
+    ///
+    /// The sender gets a new id, so the task that sleeps under the old one ends when it wakes. Any other failure than a closed
+    /// port keeps its pause, or two nodes whose links break at once could dial each other without a break.
+    pub(super) fn dial_back(&mut self, node: NodeId) {
+        let waits = |sender: &&mut Sender<L>| sender.was_port_closed && matches!(sender.stage, DialStage::Away);
+        let Some(sender) = self.senders.iter_mut().find(|sender| sender.id.node == node).filter(waits) else { return };
+        self.senders_made += 1;
+        let id = SenderId { node, number: self.senders_made };
+        sender.id = id;
+        sender.pauses = false;
+        sender.was_port_closed = false;
+        self.command(HostCommand::Link(id));
     }
 
     /// Handles a failed connect or handshake.

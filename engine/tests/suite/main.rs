@@ -8,6 +8,7 @@ mod cluster;
 mod failover;
 mod foreign;
 mod full_link;
+mod links;
 mod losses;
 mod many_groups;
 mod membership;

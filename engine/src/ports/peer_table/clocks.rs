@@ -120,7 +120,10 @@ impl PeerTable {
         let bounds = voters.iter().filter_map(|node| match self.latest(*node) {
             _ if *node == me => Some((self.clocks.own_ms, self.clocks.own_ms)),
             Some(peer) if peer.report.unix_ms > 0 && self.now_us < peer.at_us + CLOCK_US => {
-                Some(peer.clock_ms(self.now_us))
+                // Without an echo the delay is a guess, and a wrong upper bound would move absolute times. The
+                // agreed time keeps that guess, because a time that is too early makes no key expire.
+                let (low_ms, high_ms) = peer.clock_ms(self.now_us);
+                Some((low_ms, if peer.report.echo_us == 0 { u64::MAX } else { high_ms }))
             }
             _ => None,
         });
@@ -204,6 +207,18 @@ mod tests {
         assert_eq!((bounds(&[DAY_MS, 0, 0]), bounds(&[0, -DAY_MS, 0])), (Some([0, 0]), Some([0, 0])));
         assert_eq!((bounds(&[DAY_MS, 0]), bounds(&[0, -DAY_MS])), (Some([0, DAY_MS]), Some([-DAY_MS, 0])));
         assert_eq!(bounds(&[0]), None);
+    }
+
+    #[test]
+    fn the_first_reports_on_two_links_may_be_any_time_old() {
+        let mut reports = PeerTable::default();
+        reports.observe_time(100_000_000, NOON_MS);
+        for node in [2, 3] {
+            reports
+                .record_health(NodeId(node), HealthReport { unix_ms: NOON_MS - 5_000, ..crate::capacity::UNBOUNDED });
+        }
+        let clocks = reports.voter_clocks(&[1, 2, 3].map(NodeId), NodeId(1)).unwrap();
+        assert!((clocks.earliest_ms..=clocks.latest_ms).contains(&NOON_MS), "{clocks:?}");
     }
 
     #[test]

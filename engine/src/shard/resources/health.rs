@@ -254,10 +254,12 @@ impl HealthMonitor {
         shard.peers.send_health(node, HealthReport { sent_us: shard.now_us, unix_ms, ..self.report });
     }
 
-    /// Takes a peer's report. One without an echo is answered at once, so that the peer can trust this clock.
+    /// Takes a peer's report. If that report or this shard's last one had no echo, answers at once, so that the peer can
+    /// trust this clock.
     pub(super) fn on_report<D: Disk>(&self, from: NodeId, report: HealthReport, shard: &mut HealthPort<'_, D>) {
+        let lacks_echo = report.echo_us == 0 || shard.peers.table.echo_us(from) == 0;
         shard.peers.table.record_health(from, report);
-        if report.echo_us == 0 && report.sent_us > 0 {
+        if lacks_echo && report.sent_us > 0 {
             self.tell(from, shard);
         }
         shard.capacity.lower_credit(report.credit_bytes);

@@ -1,0 +1,111 @@
+//! What two shards do when a link between them comes up.
+
+use std::net::{Ipv4Addr, SocketAddr};
+use std::sync::Arc;
+
+use ringraft_engine::server::{Greeting, HostCommand, Local, SenderId, SenderStep, ShardServer};
+use ringraft_engine::shard::board::NodeBoard;
+use ringraft_net::buffer::ReceiveBuffer;
+use ringraft_net::frame::{self, FrameKind};
+use ringraft_net::internal::Tagged;
+use ringraft_net::limits::Limits;
+use ringraft_net::wire::PROTOCOL_VERSION;
+use ringraft_raft::NodeId;
+use ringraft_sim::kit::TestShard;
+use ringraft_wal::mem::MemDisk;
+
+use crate::cluster::{settings, start_with, wal_config};
+
+/// One of two nodes, with its sender to the other one.
+struct Server {
+    server: ShardServer<MemDisk, ()>,
+    board: NodeBoard,
+    sender: SenderId,
+}
+
+fn next_sender(server: &mut ShardServer<MemDisk, ()>) -> Option<SenderId> {
+    std::iter::from_fn(|| server.next_command()).find_map(|command| match command {
+        HostCommand::Link(sender) => Some(sender),
+        _ => None,
+    })
+}
+
+/// Starts a node, and takes the steps of its sender until that must connect.
+fn dialing(node: u64) -> Server {
+    let config = wal_config(node);
+    let shard = TestShard::start(settings(node, 2), &config, MemDisk::new(&config, 3)).unwrap().shard;
+    let mut board = NodeBoard::new(Arc::clone(shard.topology()));
+    let local = Local {
+        cluster: [7; 16],
+        node,
+        shard: 0,
+        config_digest: 9,
+        instance: node,
+        connections_per_address_max: 8,
+        stop_ticks_max: 10,
+    };
+    let mut server = ShardServer::new(shard, local);
+    server.exchange(&mut board);
+    let sender = next_sender(&mut server).unwrap();
+    let SenderStep::Resolve(name) = server.next_step(sender) else { panic!("it looks the name up first") };
+    server.found(sender, Some(Ok(vec![name.parse::<SocketAddr>().unwrap()])), &mut board);
+    Server { server, board, sender }
+}
+
+#[test]
+fn a_node_dials_back_at_once_only_if_the_port_of_its_peer_was_closed() {
+    for was_port_closed in [true, false] {
+        let Server { mut server, mut board, sender } = dialing(1);
+        if was_port_closed {
+            server.port_is_closed(sender);
+        }
+        server.failed(sender, String::from("no connection"), &mut board);
+        assert!(matches!(server.next_step(sender), SenderStep::Pause(_)));
+
+        let mut peer = dialing(2);
+        let mut hello = Vec::new();
+        assert!(peer.server.connected(peer.sender, (), &peer.board, &mut hello));
+        let mut received = ReceiveBuffer::new();
+        received.extend(&hello);
+        let mut connection = server.accepted((), Ipv4Addr::LOCALHOST.into(), Ipv4Addr::LOCALHOST.into());
+        assert_eq!(server.greet(&mut connection, &mut received, &mut board, 0, &mut Vec::new()), Greeting::Stays);
+
+        let new_sender = next_sender(&mut server);
+        assert_eq!(new_sender.is_some(), was_port_closed);
+        assert_eq!(server.next_step(sender) == SenderStep::End, was_port_closed, "one task dials, never two");
+        assert!(matches!(server.next_step(new_sender.unwrap_or(sender)), SenderStep::Resolve(_)));
+    }
+}
+
+/// Whether each health report in these frames has an echo.
+fn echoes(mut bytes: &[u8]) -> Vec<bool> {
+    let mut found = Vec::new();
+    while let Some(parsed) = frame::parse(bytes, &Limits::PEER).unwrap() {
+        if parsed.kind == FrameKind::Report
+            && let Ok(Tagged::Health(report)) = Tagged::read(&parsed)
+        {
+            found.push(report.echo_us > 0);
+        }
+        bytes = &bytes[parsed.total_bytes..];
+    }
+    found
+}
+
+#[test]
+fn both_sides_get_a_report_with_an_echo_although_one_link_comes_up_later() {
+    let mut nodes = [1, 2].map(|node| start_with(settings(node, 2), MemDisk::new(&wal_config(node), 3)));
+    let mut sent = [Vec::new(), Vec::new()];
+    nodes.iter_mut().for_each(|node| node.show_clock());
+    for linked in 0..2 {
+        nodes[linked].shard.peer_connected(NodeId(2 - linked as u64), PROTOCOL_VERSION);
+        for from in [0, 1].repeat(4) {
+            nodes[from].turn().unwrap();
+            while let Some((_, bytes)) = nodes[from].next_sent() {
+                sent[from].extend(echoes(&bytes));
+                nodes[1 - from].shard.peer_bytes(NodeId(from as u64 + 1), &bytes).unwrap();
+            }
+        }
+    }
+    assert_eq!(sent[0], [false, true]);
+    assert_eq!(sent[1], [true]);
+}

@@ -62,6 +62,7 @@ pub(crate) fn padded(start: &[u8], length: usize) -> Rc<DmaBuffer> {
 
 /// The way to the files of one folder.
 #[derive(Clone, Copy)]
+#[cfg_attr(test, derive(Default))]
 pub(crate) struct Backend {
     /// `None` on a bare executor of glommio.
     pub(crate) host: Option<&'static dyn DiskHost>,

@@ -95,3 +95,18 @@ impl Drop for Zeroing {
         UNDER_WAY.fetch_sub(1, Ordering::Relaxed);
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_segments_of_one_process_share_the_lowest_rate() {
+        let pace = ZeroingPace { bytes: 1 << 40, space: 1 << 40 };
+        let segments = [(); 4].map(|()| Zeroing::begin(pace, 0, Backend::default()));
+        let began = Instant::now() - Duration::from_secs(1);
+        segments.iter().for_each(|segment| segment.counted_at.set(began));
+        let due_bytes: u64 = segments.iter().map(|segment| segment.due(0)).sum();
+        assert!((1..=pace.due(began.elapsed().as_micros() as u64, 0)).contains(&due_bytes));
+    }
+}

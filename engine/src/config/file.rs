@@ -125,8 +125,9 @@ pub(super) fn plain_text(value: &Value) -> String {
     }
 }
 
-/// This setting's default is derived from other settings, so writing it to the default file would change its value.
-const DERIVED: &str = "groups";
+/// The settings whose defaults follow from other settings. The default file does not set them: that would fix the number of
+/// groups, and older releases refuse `snapshot_segments = 0`.
+const DERIVED: [&str; 2] = ["groups", "snapshot_segments"];
 
 /// A configuration file with every setting at its default, each explained where the format has comments.
 #[must_use]
@@ -135,7 +136,7 @@ pub fn default_file(format: Format) -> String {
     if format == Format::Json {
         let table: Map<String, Value> = values
             .into_iter()
-            .filter(|(key, _)| *key != DERIVED)
+            .filter(|(key, _)| !DERIVED.contains(key))
             .map(|(key, value)| (key.to_owned(), json_of(key, &value)))
             .collect();
         return format!("{:#}\n", Value::Object(table));
@@ -152,7 +153,7 @@ pub fn default_file(format: Format) -> String {
         // The user must fill in the settings that have no default.
         let mark = if required.contains(&key) {
             "# required: "
-        } else if key == DERIVED {
+        } else if DERIVED.contains(&key) {
             "# "
         } else {
             ""
@@ -225,9 +226,11 @@ mod tests {
             config.groups = 24;
             config.assign_file(Path::new(name), &text).unwrap();
             assert_eq!(config.groups, 24, "{name} leaves the groups to the number of shards");
+            let mut settings = text.lines().filter(|line| !line.starts_with('#'));
+            assert!(!settings.any(|line| line.contains("snapshot_segments")), "older releases refuse its default");
             let unwrapped = text.replace("\n# ", " ");
             for info in SETTINGS {
-                assert!(text.contains(info.key) || info.key == DERIVED, "{name}: {}", info.key);
+                assert!(text.contains(info.key) || DERIVED.contains(&info.key), "{name}: {}", info.key);
                 assert!(format == Format::Json || unwrapped.contains(info.text.trim()), "{name}: {}", info.key);
             }
         }

@@ -191,8 +191,8 @@ settings! {
         snapshot_log_entries: u64 = 4_000_000, 16..=1_000_000_000_000, "entries", "RINGRAFT_SNAPSHOT_LOG_ENTRIES", own + reload;
         /// When a shard's log has more files than this, the groups in its oldest file take snapshots, however little
         /// they wrote. The files that snapshot_state_percent asks for do not count: twice that share of all states.
-        /// A shard with many groups may have one file for every 16 of them instead, up to 32.
-        snapshot_segments: u32 = 2, 2..=65_536, "files", "RINGRAFT_SNAPSHOT_SEGMENTS", own + reload;
+        /// 0 chooses by the number of the shard's groups: one file for every 16 of them, at least 2 and at most 32.
+        snapshot_segments: u32 = 0, 0..=65_536, "files", "RINGRAFT_SNAPSHOT_SEGMENTS", own + reload;
         /// Speed limit for writing snapshots, in bytes per second and shard.
         snapshot_write_bytes_per_second: u64 = 268_435_456, 1_048_576..=1_099_511_627_776, "bytes", "RINGRAFT_SNAPSHOT_WRITE_BYTES_PER_SECOND", own + reload;
         /// Speed limit for sending snapshots, in bytes per second and shard.

@@ -18,7 +18,7 @@ pub struct SnapshotSettings {
     /// A snapshot is also due when this many entries were applied since the last one.
     pub log_entries: u64,
     /// If the log has more segments than this, the groups in the oldest one take snapshots, however little they wrote.
-    /// The segments that `state_percent` requires do not count.
+    /// The segments that `state_percent` requires do not count. With 0, the number of groups decides.
     pub segments: usize,
     /// Bytes of a full chunk.
     pub chunk_bytes: ChunkBytes,
@@ -40,7 +40,7 @@ impl Default for SnapshotSettings {
             log_bytes: 256 << 20,
             state_percent: 100,
             log_entries: 4_000_000,
-            segments: 2,
+            segments: 0,
             chunk_bytes: ChunkBytes::default(),
             write_bytes_per_tick: (256 << 20) / 40,
             send_bytes_per_tick: (128 << 20) / 40,

@@ -302,3 +302,16 @@ fn a_received_snapshot_keeps_its_file_while_it_waits_for_space_in_the_log() {
     cluster.restart(3);
     assert_eq!(cluster.status(3, group).last_applied, last_index);
 }
+
+#[test]
+fn a_log_that_is_too_long_causes_a_snapshot_before_the_next_report() {
+    let mut cluster = Cluster::with(1, SnapshotSettings { segments: 1, ..SnapshotSettings::default() });
+    cluster.tick(41); // a report is due every 20 ticks
+    let value = "x".repeat(500_000);
+    for _ in 0..20 {
+        assert!(matches!(cluster.ask(1, &put("{k}", &value)), Some(Outcome::Done(_))));
+    }
+    assert_eq!(cluster.status(1, group_of("{k}")).snapshot_index, 0);
+    cluster.tick(15);
+    assert!(cluster.status(1, group_of("{k}")).snapshot_index > 0);
+}

@@ -28,10 +28,12 @@ use crate::shard::port::ShardPort;
 /// Snapshots of a group that are kept: the log goes back to the older one.
 const SNAPSHOTS_KEPT: u64 = 2;
 
-/// A snapshot costs a file and several flushes, however small it is. So a log may have one file for this many groups, up to
-/// the second number of files.
+/// A snapshot costs a file and several flushes, however small it is. So by default a log may have one file for this many groups.
 const GROUPS_PER_FILE: usize = 16;
-const FILES_FOR_GROUPS_MAX: usize = 32;
+/// The fewest files that a log may have by default.
+const DEFAULT_FILES_MIN: usize = 2;
+/// The most files that a log may have by default, beside those for its data.
+const DEFAULT_FILES_MAX: usize = 32;
 
 /// Report intervals between two rounds of snapshots for data that shrinks.
 const SHRINK_REPORTS: u64 = 2;
@@ -51,7 +53,10 @@ pub(super) struct Shrinking {
 impl SnapshotSettings {
     /// The settings for a shard with so many replicas.
     fn for_groups(self, groups: usize) -> Self {
-        Self { segments: self.segments.max((groups / GROUPS_PER_FILE).min(FILES_FOR_GROUPS_MAX)), ..self }
+        match self.segments {
+            0 => Self { segments: (groups / GROUPS_PER_FILE).clamp(DEFAULT_FILES_MIN, DEFAULT_FILES_MAX), ..self },
+            _ => self,
+        }
     }
 
     /// Whether the groups in the log's oldest segment must take snapshots, however little they wrote.
@@ -283,6 +288,13 @@ mod tests {
     fn many_groups_have_a_long_log() {
         let segments = |groups| SnapshotSettings::default().for_groups(groups).segments;
         assert_eq!([6, 64, 1_000, 16_384].map(segments), [2, 4, 32, 32]);
+    }
+
+    #[test]
+    fn a_number_of_files_that_was_set_holds_for_any_number_of_groups() {
+        let segments =
+            |groups| SnapshotSettings { segments: 2, ..SnapshotSettings::default() }.for_groups(groups).segments;
+        assert_eq!([6, 64, 1_000].map(segments), [2, 2, 2]);
     }
 
     #[test]

@@ -101,7 +101,11 @@ impl Shrinking {
         let has_borrowed = files > files_max && log.pool_free <= 1 && log.segments > 1;
         let holders = if has_borrowed { holders(shard) } else { Vec::new() };
         let reserves = files >= last_file || holders.iter().any(|group| group.core().leader().is_none());
-        shard.io.storage.reserved_for = holders.into_iter().filter(|_| reserves).map(Group::id).collect();
+        let mut reserved_for = Vec::new();
+        if reserves {
+            reserved_for.extend(holders.iter().copied().chain(led_by_full_peers(&holders, shard)).map(Group::id));
+        }
+        shard.io.storage.reserved_for = reserved_for;
     }
 
     /// On each tick: tells the groups what they must release.
@@ -194,6 +198,18 @@ fn holders<'a, D: Disk>(shard: &'a ShardPort<'_, D>) -> Vec<&'a Group> {
     shard.io.storage.wal.oldest_segment_groups().into_iter().filter_map(holder).collect()
 }
 
+/// The groups whose entries this log must take so that the `holders` can commit.
+///
+/// A holder with a leader may wait for space on a full peer. The entries that fill that peer's log may in turn wait for space
+/// here. A full peer takes few new writes, so its groups need little more than their backlog.
+fn led_by_full_peers<'a, D: Disk>(holders: &[&Group], shard: &'a ShardPort<'_, D>) -> Vec<&'a Group> {
+    if holders.iter().all(|group| group.core().leader().is_none()) {
+        return Vec::new();
+    }
+    let is_full = |node| shard.io.peers.table.health(node).is_some_and(|report| report.free_space_bytes <= 0);
+    shard.groups.iter().filter(|group| group.core().leader().is_some_and(is_full)).collect()
+}
+
 /// Whether the log is full, and would free its oldest segment if it could write a little more. It may then pass its limit.
 /// Any earlier, other writes would fill that file too.
 fn needs_space_to_shrink<D: Disk>(shard: &ShardPort<'_, D>) -> bool {
@@ -202,10 +218,12 @@ fn needs_space_to_shrink<D: Disk>(shard: &ShardPort<'_, D>) -> bool {
     // A commit needs a vote, the first entry of a new leader, or the entries that were refused.
     let lacks_space = |group: &Group| !storage.has_space_to_lead() || !storage.wal.has_room(group.refused_bytes());
     let for_commit = holders.iter().any(|group| lacks_space(group) && group.could_commit(shard.io.now_us));
+    let was_refused = |group: &Group| group.refused_bytes() > 0 && lacks_space(group);
+    let for_peer = led_by_full_peers(&holders, shard).into_iter().any(was_refused);
     let for_move = holders.iter().any(|group| !storage.wal.has_room(group.core().uncommitted_bytes() as usize));
     let for_mark = shard.groups.iter().any(|group| group.snapshots.await_mark());
     let can_let_go = |group: &&Group| group.has_movable_tail(shard.io) || group.snapshots.await_mark();
-    for_commit || (for_move || for_mark) && holders.iter().all(can_let_go)
+    for_commit || for_peer || (for_move || for_mark) && holders.iter().all(can_let_go)
 }
 
 /// Takes the snapshots that lower the replay peak, or free the index of the log.

@@ -17,8 +17,13 @@ const PARTITION: [(u64, u64); 2] = [(1, 2), (2, 1)];
 
 /// Runs ticks in which the volume of node 1 allows its log only `FILES` files.
 fn run_on_small_volume(cluster: &mut Cluster, ticks: u32) {
+    run_on_small_volumes(cluster, 1, ticks);
+}
+
+/// Runs ticks in which the volumes of the first `small_nodes` allow each log only `FILES` files.
+fn run_on_small_volumes(cluster: &mut Cluster, small_nodes: u64, ticks: u32) {
     run_with(cluster, ticks, |id, board| {
-        if id == 1 {
+        if id <= small_nodes {
             board.resources_mut().volume_bytes = vec![u64::from(FILES + 3) * SEGMENT_BYTES];
         }
     });
@@ -26,24 +31,31 @@ fn run_on_small_volume(cluster: &mut Cluster, ticks: u32) {
 
 /// A cluster with these voters for each group. The log of node 1 has `FILES` small files.
 fn with_a_small_log(nodes: u64, voters: &[&[u64]]) -> Cluster {
+    with_small_logs(nodes, 1, voters)
+}
+
+/// A cluster with these voters for each group. The logs of the first `small_nodes` have `FILES` small files.
+fn with_small_logs(nodes: u64, small_nodes: u64, voters: &[&[u64]]) -> Cluster {
     let members = |voters: &&[u64]| Membership::new(voters.iter().copied().map(NodeId).collect());
     let own = |node| {
         with(settings_of(node, nodes, voters.len() as u32), |own| own.initial = voters.iter().map(members).collect())
     };
     let mut cluster = Cluster::of((1..=nodes).map(own));
-    let config = WalConfig {
-        segment_bytes: SEGMENT_BYTES,
-        batch_bytes_max: 64 << 10,
-        record_bytes_max: 96 << 10,
-        ..WalConfig::default()
-    };
-    let config = config.validate(*wal_config(1).identity()).unwrap();
-    *cluster.nodes[0] = TestShard::start(own(1), &config, MemDisk::new(&config, FILES)).unwrap();
+    for node in 1..=small_nodes {
+        let config = WalConfig {
+            segment_bytes: SEGMENT_BYTES,
+            batch_bytes_max: 64 << 10,
+            record_bytes_max: 96 << 10,
+            ..WalConfig::default()
+        };
+        let config = config.validate(*wal_config(node).identity()).unwrap();
+        *cluster.nodes[node as usize - 1] = TestShard::start(own(node), &config, MemDisk::new(&config, FILES)).unwrap();
+    }
     cluster.link_all();
     for (group, voters) in (0..).zip(voters).filter(|(_, voters)| voters.len() < nodes as usize) {
         cluster.retarget(group, voters, &[]);
     }
-    run_on_small_volume(&mut cluster, 50);
+    run_on_small_volumes(&mut cluster, small_nodes, 50);
     cluster
 }
 
@@ -97,6 +109,32 @@ fn a_full_log_passes_its_limit_once_its_oldest_entries_can_be_committed() {
     run_on_small_volume(&mut cluster, 200);
     let leader = cluster.leader(stuck);
     assert_eq!(cluster.ask(leader, &get("{k}")), value("in doubt"));
+}
+
+#[test]
+fn two_full_logs_whose_oldest_entries_wait_for_each_other_get_free() {
+    let [first_key, second_key, first_filler, second_filler] = keys();
+    let mut cluster = with_small_logs(2, 2, &[&[1, 2], &[1, 2], &[1], &[2]]);
+    hand_over(&mut cluster, 0, 1);
+    hand_over(&mut cluster, 1, 2);
+    run_on_small_volumes(&mut cluster, 2, 1);
+    cluster.cut = PARTITION.into();
+    for (leader, key) in [(1, &first_key), (2, &second_key)].repeat(2) {
+        cluster.nodes[leader as usize - 1].clock_us += 100_000; // a round stops waiting for the one before it
+        assert_eq!(cluster.ask(leader, &put(key, &"x".repeat(UNMOVABLE_BYTES))), None);
+    }
+    for (node, key) in [(1, &first_filler), (2, &second_filler)] {
+        run_on_small_volumes(&mut cluster, 2, 1); // renews the credit for writes
+        cluster.nodes[node as usize - 1].clock_us += 100_000;
+        assert!((0..1_000).any(|_| !matches!(cluster.ask(node, &put(key, "")), Some(Outcome::Done(_)))));
+    }
+    cluster.cut.clear();
+    run_on_small_volumes(&mut cluster, 2, 300);
+    for (node, group) in [(1, 0), (1, 1), (2, 0), (2, 1)] {
+        let status = cluster.status(node, group);
+        assert!(cluster.nodes[node as usize - 1].shard.status().counters.appends_refused_full > 0);
+        assert_eq!((status.keys, status.last_applied), (1, status.last_index), "node {node}, group {group}");
+    }
 }
 
 #[test]

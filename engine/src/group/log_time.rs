@@ -20,7 +20,7 @@ use ringraft_raft::{EntryId, GroupId, Index, NodeId, RaftCore, Role, Term};
 
 use super::rules;
 use crate::ports::io::Now;
-use crate::ports::peer_table::{CLOCKS_APART_MS, VoterClocks};
+use crate::ports::peer_table::{CLOCKS_APART_MS, SLOWER_PPM_MAX, VoterClocks};
 use crate::ports::peers::Peers;
 use crate::state_machine::{Offsets, StateMachine};
 
@@ -64,9 +64,11 @@ impl Timely {
 
     /// The best anchor that follows from a time of the leader of `term`.
     fn anchor(&mut self, term: Term, new: Arrival) -> (u64, u64) {
-        if term != self.term {
+        if term < self.term {
             return (new.time_ms, new.at_us);
         }
+        // A replica may stand still before the leader's first reading has reached it.
+        self.note_rate(term, SLOWER_PPM_MAX);
         if let Some(known) = self.known {
             let Some(since_ms) = new.time_ms.checked_sub(known.time_ms) else { return (known.time_ms, known.at_us) };
             let since_us = (since_ms.min(DATED_MS) + ROUNDING_MS) * (1_000_000 + self.slower_ppm) / 1_000;
@@ -443,6 +445,14 @@ mod tests {
             let late = Arrival { time_ms: 7_099, at_us: 3_000_000, stalled_us };
             assert_eq!(Timely { term: 1, slower_ppm: 100_000, known }.anchor(1, late), (7_099, made_us));
         }
+    }
+
+    #[test]
+    fn a_late_time_is_dated_back_before_the_rate_of_the_leaders_clock_is_known() {
+        let mut timely = Timely::default();
+        timely.anchor(1, Arrival { time_ms: 7_000, at_us: 1_000_000, stalled_us: 0 });
+        let late = Arrival { time_ms: 7_199, at_us: 5_000_000, stalled_us: 3_900_000 };
+        assert_eq!(timely.anchor(1, late), (7_199, 1_250_000));
     }
 
     #[test]

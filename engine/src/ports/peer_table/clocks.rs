@@ -18,7 +18,7 @@ use crate::ports::rules::{self, CLOCKS_APART_MS, MajorityClocks};
 /// A peer's clock counts, with widening bounds, until another one is this much fresher.
 const CLOCK_US: u64 = 20_000_000;
 /// Until it is measured, one monotonic clock may run this much slower than another, in parts per million.
-const SLOWER_PPM_MAX: u64 = 250_000;
+pub(crate) const SLOWER_PPM_MAX: u64 = 250_000;
 /// A shard that has no event for this long has stood still.
 const STALL_US: u64 = 50_000;
 /// The bounds are computed again after this time, if this node's clock is outside them.

@@ -11,7 +11,7 @@ use ringraft_net::internal::{HealthReport, StateSize, StateSizes};
 use ringraft_raft::{GroupId, NodeId};
 
 use self::clocks::OwnClocks;
-pub(crate) use self::clocks::VoterClocks;
+pub(crate) use self::clocks::{SLOWER_PPM_MAX, VoterClocks};
 use self::standings::{OwnStanding, PeerStanding};
 use super::rules;
 pub(crate) use super::rules::CLOCKS_APART_MS;

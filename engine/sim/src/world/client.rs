@@ -247,7 +247,12 @@ impl World {
         if let Some(locker) = self.lockers.get_mut(&client) {
             locker.on_reply(reply, self.events.now_us());
         } else if let Some(listing) = self.watchers.get_mut(&client).and_then(|own| own.listing.as_mut()) {
+            // Under load the next page waits for the watchers' step, so that changes meet a listing that is under way.
+            let goes_on = reply.is_ok() && !self.clients_active;
             listing.on_reply(reply)?;
+            if goes_on {
+                return self.drive_listing(client);
+            }
         }
         Ok(())
     }

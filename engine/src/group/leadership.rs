@@ -32,6 +32,7 @@ pub(crate) enum LeaderChange {
     /// Hand over to the best reachable voter that was not asked yet, because the node stops.
     HandOver,
     /// Hand over to a voter that is fit to lead, because this one is full, slow or drained. If that fails, keep leading.
+    /// The transfer fails only when an election timeout passes without a commit.
     Relieve,
     /// Step down at once, because the disk has stalled (etcd #15247), or this leader cannot commit.
     /// A reachable voter is told to start an election.

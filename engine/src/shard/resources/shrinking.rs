@@ -101,11 +101,7 @@ impl Shrinking {
         let has_borrowed = files > files_max && log.pool_free <= 1 && log.segments > 1;
         let holders = if has_borrowed { holders(shard) } else { Vec::new() };
         let reserves = files >= last_file || holders.iter().any(|group| group.core().leader().is_none());
-        let mut reserved_for = Vec::new();
-        if reserves {
-            reserved_for.extend(holders.iter().copied().chain(led_by_full_peers(&holders, shard)).map(Group::id));
-        }
-        shard.io.storage.reserved_for = reserved_for;
+        shard.io.storage.reserved_for = holders.into_iter().filter(|_| reserves).map(Group::id).collect();
     }
 
     /// On each tick: tells the groups what they must release.
@@ -201,7 +197,7 @@ fn holders<'a, D: Disk>(shard: &'a ShardPort<'_, D>) -> Vec<&'a Group> {
 /// The groups whose entries this log must take so that the `holders` can commit.
 ///
 /// A holder with a leader may wait for space on a full peer. The entries that fill that peer's log may in turn wait for space
-/// here. A full peer takes few new writes, so its groups need little more than their backlog.
+/// here. They get only the first borrowed file: a replica that lags could also fill the last one, which the holders may need.
 fn led_by_full_peers<'a, D: Disk>(holders: &[&Group], shard: &'a ShardPort<'_, D>) -> Vec<&'a Group> {
     if holders.iter().all(|group| group.core().leader().is_none()) {
         return Vec::new();
@@ -219,7 +215,8 @@ fn needs_space_to_shrink<D: Disk>(shard: &ShardPort<'_, D>) -> bool {
     let lacks_space = |group: &Group| !storage.has_space_to_lead() || !storage.wal.has_room(group.refused_bytes());
     let for_commit = holders.iter().any(|group| lacks_space(group) && group.could_commit(shard.io.now_us));
     let was_refused = |group: &Group| group.refused_bytes() > 0 && lacks_space(group);
-    let for_peer = led_by_full_peers(&holders, shard).into_iter().any(was_refused);
+    let is_first_file = storage.wal.stats().files <= shard.io.capacity.limits().disk.files_max;
+    let for_peer = is_first_file && led_by_full_peers(&holders, shard).into_iter().any(was_refused);
     let for_move = holders.iter().any(|group| !storage.wal.has_room(group.core().uncommitted_bytes() as usize));
     let for_mark = shard.groups.iter().any(|group| group.snapshots.await_mark());
     let can_let_go = |group: &&Group| group.has_movable_tail(shard.io) || group.snapshots.await_mark();

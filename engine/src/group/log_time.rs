@@ -177,8 +177,13 @@ impl LogTime {
         self.held_before = held_before;
     }
 
-    /// It gets any such entries, or a snapshot.
-    pub(super) fn on_entries(&mut self, clock_us: u64) {
+    /// It has installed a snapshot. The snapshot's time may be that of a later leader, so earlier times cannot date it.
+    pub(super) fn on_snapshot(&mut self, clock_us: u64) {
+        self.on_entries(clock_us);
+        self.timely.known = None;
+    }
+
+    fn on_entries(&mut self, clock_us: u64) {
         self.made_us = clock_us;
         self.has_new_entries = true;
         self.held_before = None;
@@ -194,6 +199,9 @@ impl LogTime {
         if log_ms > self.log_ms && clock_us > 0 {
             self.log_ms = log_ms;
             if !self.is_counting(core) && !self.is_own {
+                if core.leader().is_some_and(|leader| goes_by_wall_clock(leader, peers)) {
+                    self.timely.known = None;
+                }
                 let held = self.held_before.filter(|held| self.moved_at.index <= held.last_index);
                 let made_us = held.map_or(self.made_us, |held| held.made_us);
                 let stalled_us = peers.table.stalled_until(made_us);
@@ -311,9 +319,9 @@ impl LogTime {
             Box::new(Question { term: core.term(), until_us: clock_us + PATIENCE_US, again_us: 0, answered })
         });
         let has_answered = |node: NodeId| question.answered.contains(&node);
-        let is_older = |node: NodeId| peers.protocol(node).is_some_and(|spoken| spoken < STANDING_SINCE);
         let voters = core.membership().voters().iter().copied();
-        let missing: Vec<NodeId> = voters.filter(|node| !has_answered(*node) && !is_older(*node)).collect();
+        let missing: Vec<NodeId> =
+            voters.filter(|node| !has_answered(*node) && !goes_by_wall_clock(*node, peers)).collect();
         // Before it believes wall clocks, it also waits for voters that have no link yet: one of them may have kept running.
         let knows_enough = match self.has_run {
             true => !missing.iter().any(|node| peers.is_connected(*node)) || core.membership().has_quorum(has_answered),
@@ -343,6 +351,11 @@ impl LogTime {
             self.set(clocks.best_ms, clock_us);
         }
     }
+}
+
+/// Whether `node` is of a release that takes the log's time from its wall clock, and sends no readings.
+fn goes_by_wall_clock(node: NodeId, peers: &Peers) -> bool {
+    peers.protocol(node).is_some_and(|spoken| spoken < STANDING_SINCE)
 }
 
 /// The wall clocks of a group's voters.
@@ -453,6 +466,15 @@ mod tests {
         timely.anchor(1, Arrival { time_ms: 7_000, at_us: 1_000_000, stalled_us: 0 });
         let late = Arrival { time_ms: 7_199, at_us: 5_000_000, stalled_us: 3_900_000 };
         assert_eq!(timely.anchor(1, late), (7_199, 1_250_000));
+    }
+
+    #[test]
+    fn the_time_of_a_snapshot_is_not_dated_back_by_an_earlier_leader() {
+        let (mut time, ..) = started();
+        time.timely.anchor(1, Arrival { time_ms: 7_000, at_us: 1_000_000, stalled_us: 0 });
+        time.on_snapshot(5_000_000);
+        let of_snapshot = Arrival { time_ms: 7_199, at_us: 5_000_000, stalled_us: 3_900_000 };
+        assert_eq!(time.timely.anchor(1, of_snapshot), (7_199, 5_000_000));
     }
 
     #[test]

@@ -252,7 +252,7 @@ impl Group {
     pub(super) fn finish_install<D: Disk>(&mut self, installed: Installed, io: &mut Io<D>) {
         if installed.mark.is_some() {
             self.watches.end_all("this replica has skipped changes with a snapshot; ask another node", &mut io.clients);
-            self.state.log_time.on_entries(io.now_us);
+            self.state.log_time.on_snapshot(io.now_us);
         }
         self.advance(installed.mark.as_ref().map_or(Input::Nothing, Input::Installed), io);
         installed.end_transfer(self.id(), self.core().term(), &mut io.peers);

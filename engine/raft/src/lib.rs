@@ -82,7 +82,7 @@
 //! 20. **[`RaftCore::transfer_leadership`] to a voter that can be reached.** During the transfer, proposals are refused
 //!     with [`ProposeError::Transferring`]: the host queues a bounded number or refuses them. The transfer is over when
 //!     [`RaftCore::transfer_target`] is `None`: another node leads, or this node resumes because the target has
-//!     declined or an election timeout has passed.
+//!     declined or an election timeout has passed. A leader that is unfit may let each commit restart that timeout.
 //! 21. **A node that is leaving must not step `TimeoutNow`**, nor must a node that could not perform a leader's writes.
 //!
 //! ## Leases

@@ -13,6 +13,8 @@
 //! sent. All of this leader's proposals are committed before it hands over, so no request is left with an unknown
 //! outcome. `TimeoutNow` promises nothing: its receiver needs the votes of a quorum like any candidate.
 //!
+//! The host may let each commit restart that election timeout, so that a leader with a long backlog can hand over.
+//!
 //! A node that stops or has no space ignores `TimeoutNow`. Writes wait during a transfer, so the leader must learn that
 //! soon. It sends a heartbeat behind `TimeoutNow`: an answer in the same term shows that the target has not campaigned.
 //! A broken link shows less: the target may be campaigning, and new entries would cost it the election. So the leader

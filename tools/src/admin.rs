@@ -98,15 +98,15 @@ fn address_of(node: &NodeInfo, shard: u16) -> Result<&str> {
 ///
 /// # Errors
 /// When it does not answer in time.
-pub fn ask_node(address: &str, request: &AdminRequest, patience: Duration) -> Result<AdminReply> {
+pub fn ask_node(address: &str, request: &AdminRequest, timeout: Duration) -> Result<AdminReply> {
     let (mut connection, welcome) = connect(address)?;
-    connection.set_timeout(patience)?;
+    connection.set_timeout(timeout)?;
     let reply = connection.administrate(request)?;
     let AdminReply::Moved { shard, .. } = reply else { return Ok(reply) };
     let node = welcome.topology.nodes.iter().find(|node| node.node == welcome.node);
     let address = address_of(node.context("it is not part of the topology it shows")?, shard)?;
     let (mut connection, _) = connect(address)?;
-    connection.set_timeout(patience)?;
+    connection.set_timeout(timeout)?;
     Ok(connection.administrate(request)?)
 }
 

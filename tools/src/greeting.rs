@@ -41,12 +41,12 @@ pub(crate) fn check(found: [u8; 16]) -> Result<()> {
 }
 
 /// Returns the endpoints: first those that have answered, then the silent ones. Those of another cluster than `wanted`
-/// are left out, with a warning. It waits up to `patience` for the first answer.
+/// are left out, with a warning. It waits up to `timeout` for the first answer.
 ///
 /// # Errors
 /// [`SeveralClusters`], or all endpoints belong to other clusters than `wanted`.
-pub fn greet(endpoints: &[String], wanted: Option<[u8; 16]>, patience: Duration) -> Result<Vec<String>> {
-    let answers = answers(endpoints, wanted, patience);
+pub fn greet(endpoints: &[String], wanted: Option<[u8; 16]>, timeout: Duration) -> Result<Vec<String>> {
+    let answers = answers(endpoints, wanted, timeout);
     let mut clusters = BTreeMap::<_, Vec<&str>>::new();
     answers.iter().for_each(|(endpoint, cluster)| clusters.entry(*cluster).or_default().push(endpoint));
     let only = clusters.keys().next().copied().filter(|_| clusters.len() == 1);
@@ -70,17 +70,17 @@ pub fn greet(endpoints: &[String], wanted: Option<[u8; 16]>, patience: Duration)
 }
 
 /// The endpoints that answer in time, in the order of their answers, each with its cluster.
-fn answers(endpoints: &[String], wanted: Option<[u8; 16]>, patience: Duration) -> Vec<(String, [u8; 16])> {
+fn answers(endpoints: &[String], wanted: Option<[u8; 16]>, timeout: Duration) -> Vec<(String, [u8; 16])> {
     let ((sender, receiver), began) = (mpsc::channel(), Instant::now());
     for (endpoint, sender) in endpoints.iter().cloned().zip(std::iter::repeat_n(sender, endpoints.len())) {
         // Nobody waits for the thread of a silent endpoint.
         thread::spawn(move || {
-            if let Ok((_, welcome)) = ShardConnection::open(&endpoint, &credentials::tls(&endpoint), patience) {
+            if let Ok((_, welcome)) = ShardConnection::open(&endpoint, &credentials::tls(&endpoint), timeout) {
                 _ = sender.send((endpoint, welcome.cluster));
             }
         });
     }
-    let (mut answers, mut deadline) = (Vec::new(), began + patience);
+    let (mut answers, mut deadline) = (Vec::new(), began + timeout);
     while let Ok((endpoint, cluster)) = receiver.recv_timeout(deadline.saturating_duration_since(Instant::now())) {
         answers.push((endpoint, cluster));
         if wanted.is_none_or(|wanted| wanted == cluster) {

@@ -62,8 +62,8 @@ fn holds_lock(pid: u32, lock: &Path) -> Option<bool> {
 }
 
 /// Waits until a node's addresses and data directory are free: the kernel takes a while to tear down a killed process.
-pub(crate) fn wait_until_free(addresses: &[&str], data: &Path, patience: Duration) -> Result<()> {
-    let deadline = Instant::now() + patience;
+pub(crate) fn wait_until_free(addresses: &[&str], data: &Path, timeout: Duration) -> Result<()> {
+    let deadline = Instant::now() + timeout;
     loop {
         let taken = addresses.iter().find(|address| ports::is_listened_to(address));
         let is_locked = is_locked(&data.join(LOCK));
@@ -95,7 +95,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let address = listener.local_addr().unwrap().to_string();
-        let wait = |patience| wait_until_free(&[&address], folder.path(), Duration::from_secs(patience));
+        let wait = |timeout| wait_until_free(&[&address], folder.path(), Duration::from_secs(timeout));
         assert!(wait(0).unwrap_err().to_string().contains(&address));
         thread::scope(|scope| {
             let waiting = scope.spawn(|| wait(600));

@@ -135,8 +135,8 @@ impl RingraftTarget {
         Ok(target)
     }
 
-    fn find_cluster(&mut self, patience: Duration) -> Result<(), String> {
-        let deadline = Instant::now() + patience;
+    fn find_cluster(&mut self, timeout: Duration) -> Result<(), String> {
+        let deadline = Instant::now() + timeout;
         let now_us = self.clock.now() / 1_000;
         for client in &mut self.clients {
             client.core.start(now_us);
@@ -145,7 +145,7 @@ impl RingraftTarget {
         while let Some(waiting) = self.clients.iter().find(|client| !client.core.is_ready()) {
             if Instant::now() > deadline {
                 let problem = waiting.core.problem().unwrap_or("no node answered");
-                return Err(format!("no node told the cluster's topology within {patience:?}: {problem}"));
+                return Err(format!("no node told the cluster's topology within {timeout:?}: {problem}"));
             }
             self.poll(TICK, &mut none).map_err(|error| error.to_string())?;
         }

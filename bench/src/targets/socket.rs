@@ -21,7 +21,7 @@ const INPUT_BYTES: usize = 64 * 1024;
 const OUTPUT_BYTES_MAX: usize = 4 * 1024 * 1024;
 const EVENTS_MAX: usize = 256;
 /// How long one of several addresses of a name may take to accept a connection.
-const TRY_PATIENCE: Duration = Duration::from_secs(2);
+const TRY_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A set of connections that are waited for together.
 pub struct Poller {
@@ -290,7 +290,7 @@ pub fn resolve(address: &str) -> Result<SocketAddr, TargetError> {
 }
 
 fn listening(addresses: &[SocketAddr]) -> Option<SocketAddr> {
-    let answers = |address: &&SocketAddr| TcpStream::connect_timeout(address, TRY_PATIENCE).is_ok();
+    let answers = |address: &&SocketAddr| TcpStream::connect_timeout(address, TRY_TIMEOUT).is_ok();
     addresses.iter().filter(|_| addresses.len() > 1).find(answers).or(addresses.first()).copied()
 }
 

@@ -26,12 +26,12 @@ use ringraft_net::tls::Tls;
 use ringraft_net::wire::Topology;
 
 use news::News;
-use polling::{PATIENCE, Received, ShardAddress, ShardPoller};
+use polling::{Received, ShardAddress, ShardPoller, TIMEOUT};
 
 /// How often the answers are collected. A thread that waited for them would have to be woken for each.
 const ROUND: Duration = Duration::from_millis(100);
 /// How long the last answers may take.
-const LAST_PATIENCE: Duration = Duration::from_millis(800);
+const LAST_TIMEOUT: Duration = Duration::from_millis(800);
 /// The most answers that wait to be collected.
 const WAITING_MAX: usize = 4_096;
 
@@ -72,7 +72,7 @@ pub fn watch(
         }
         news.take_ready(clock.now()).into_iter().for_each(tell);
     }
-    let (stopped_ns, deadline) = (clock.now(), Instant::now() + LAST_PATIENCE);
+    let (stopped_ns, deadline) = (clock.now(), Instant::now() + LAST_TIMEOUT);
     for shard in shards.values() {
         // A thread that could not start has nothing to say.
         let _ = shard.send(());
@@ -89,7 +89,7 @@ pub fn watch(
 /// The flushes of each node's logs so far; empty if a shard does not tell.
 pub(crate) fn flushes_by_node(addresses: &[String], tls: &Tls) -> BTreeMap<u64, u64> {
     let ask = |address: &str| {
-        let (mut connection, _) = ShardConnection::open(address, tls, PATIENCE).ok()?;
+        let (mut connection, _) = ShardConnection::open(address, tls, TIMEOUT).ok()?;
         ShardReport::parse(&connection.status().ok()?).ok()
     };
     let shards: Option<Vec<ShardReport>> = thread::scope(|scope| {

@@ -19,7 +19,7 @@ use crate::errors::{Code, Failure};
 use crate::settings::Settings;
 
 /// Longest wait for a connection, and for the status of another node.
-const PATIENCE: Duration = Duration::from_secs(1);
+const TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The reply to an admin request. A refusal is an error.
 pub type AdminAnswer = Result<AdminReply, Failure>;
@@ -99,15 +99,15 @@ pub struct Operator {
     client: Client,
     endpoint: Option<String>,
     node: u64,
-    patience: Duration,
+    time_limit: Duration,
     connector: Connector,
 }
 
 impl Operator {
     pub(crate) fn new(client: Client, settings: &Settings) -> Self {
         let endpoint = settings.endpoints.first().map(ToString::to_string);
-        let connector = Connector { cluster: None, tls: settings.tls.clone(), timeout: PATIENCE };
-        Self { client, endpoint, node: settings.node, patience: settings.request_timeout, connector }
+        let connector = Connector { cluster: None, tls: settings.tls.clone(), timeout: TIMEOUT };
+        Self { client, endpoint, node: settings.node, time_limit: settings.request_timeout, connector }
     }
 
     /// The nodes and the leaders as the local node knows them.
@@ -126,16 +126,16 @@ impl Operator {
     /// The shard does not answer.
     pub async fn status(&self, address: &str) -> Result<String, Failure> {
         let (mut connection, _) = self.connector.open(address).await?;
-        match timeout(PATIENCE, connection.status()).await {
+        match timeout(TIMEOUT, connection.status()).await {
             Ok(status) => status.map_err(|error| unavailable(format_args!("{address}: {error}"))),
-            Err(_) => Err(unavailable(format_args!("{address} does not answer within {PATIENCE:?}"))),
+            Err(_) => Err(unavailable(format_args!("{address} does not answer within {TIMEOUT:?}"))),
         }
     }
 
     /// Fetches the JSON status of each local shard, in shard order. `kept` has the connections from an earlier call.
     ///
     /// # Errors
-    /// A shard does not answer within [`PATIENCE`].
+    /// A shard does not answer within [`TIMEOUT`].
     pub(crate) async fn own_status(&self, kept: Option<StatusLinks>) -> Result<(StatusLinks, Vec<String>), Failure> {
         let asked = async {
             let links = match kept {
@@ -144,8 +144,8 @@ impl Operator {
             };
             links.ask().await
         };
-        let late = |_| unavailable(format_args!("the shards of this node do not answer within {PATIENCE:?}"));
-        timeout(PATIENCE, asked).await.map_err(late)?
+        let late = |_| unavailable(format_args!("the shards of this node do not answer within {TIMEOUT:?}"));
+        timeout(TIMEOUT, asked).await.map_err(late)?
     }
 
     async fn links(&self) -> Result<StatusLinks, Failure> {
@@ -173,10 +173,10 @@ impl Operator {
         let topology = self.connector.open(address_of(known, 0, &topology)?).await?.1.topology;
         let own = topology.nodes.iter().find(|own| own.node == node).unwrap_or(known);
         let (mut connection, _) = self.connector.open(address_of(own, group, &topology)?).await?;
-        match timeout(self.patience, connection.administrate(request)).await {
+        match timeout(self.time_limit, connection.administrate(request)).await {
             Ok(Ok(reply)) => judged(reply),
             Ok(Err(error)) => Err(lost(&error.to_string())),
-            Err(_) => Err(lost(&format!("no answer within {:?}", self.patience))),
+            Err(_) => Err(lost(&format!("no answer within {:?}", self.time_limit))),
         }
     }
 
@@ -185,8 +185,8 @@ impl Operator {
     /// # Errors
     /// The leader refuses, no leader is found in time, or the reply is lost. In the last case the request may have
     /// taken effect.
-    pub async fn ask_leader(&self, group: u32, request: &AdminRequest, patience: Duration) -> AdminAnswer {
-        let deadline = Instant::now() + patience;
+    pub async fn ask_leader(&self, group: u32, request: &AdminRequest, time_limit: Duration) -> AdminAnswer {
+        let deadline = Instant::now() + time_limit;
         let topology = self.topology().await?;
         check_group(&topology, group)?;
         judged(self.connector.ask_leader(topology, group, request, deadline).await?)

@@ -31,7 +31,7 @@ use crate::{http, pacing};
 /// Maximum wait for requests in flight at shutdown.
 const DRAIN: Duration = Duration::from_secs(3);
 /// How long a write is retried on a full disk. By then a node with free space leads, if there is one.
-const DISK_FULL_PATIENCE: Duration = Duration::from_secs(1);
+const DISK_FULL_TIMEOUT: Duration = Duration::from_secs(1);
 /// Maximum wait for blocking work at shutdown, such as a query to a name server that does not answer.
 const LEFT_BEHIND_AFTER: Duration = Duration::from_secs(1);
 /// Connections that the kernel holds until they are accepted.
@@ -195,7 +195,7 @@ fn client(settings: &Settings) -> Result<Client, OptionsError> {
         cluster: settings.cluster,
         in_flight_max: settings.requests_max.clamp(1_024, ringraft_client::IN_FLIGHT_MAX),
         request_timeout: settings.request_timeout,
-        disk_full_patience: DISK_FULL_PATIENCE,
+        disk_full_patience: DISK_FULL_TIMEOUT,
         near: Some(settings.node),
         tls: settings.tls.clone(),
         ..defaults

@@ -33,7 +33,7 @@ const PAUSE: Duration = Duration::from_millis(20);
 /// The most watches at a time, for a gateway that is started without its node's settings.
 pub(crate) const WATCHES_MAX: usize = 256;
 /// A watch ends when no node has served one of its groups for this long. It outlasts several elections.
-const WATCH_PATIENCE: Duration = Duration::from_secs(5);
+const WATCH_TIMEOUT: Duration = Duration::from_secs(5);
 /// Upper bound on a request's encoded size without its operations.
 const REQUEST_BYTES: usize = 1 << 10;
 /// Upper bound on an operation's encoded size without its keys and values.
@@ -401,7 +401,7 @@ impl GatewayState {
     /// Begins a watch. It ends if this node is cut off, so that its client moves; see [`Client::watch_within`].
     pub(crate) async fn watch(&self, prefix: Vec<u8>, from: WatchFrom) -> Result<WatchStream, Unanswered> {
         self.check_watch(&prefix, false)?;
-        let watch = self.inner.client.watch_within(prefix, from, WATCH_PATIENCE).await;
+        let watch = self.inner.client.watch_within(prefix, from, WATCH_TIMEOUT).await;
         Ok(self.inner.client.explained(watch).await?)
     }
 
@@ -409,7 +409,7 @@ impl GatewayState {
     pub(crate) async fn list_and_watch(&self, prefix: Vec<u8>) -> Result<ListWatch, Unanswered> {
         self.check_watch(&prefix, true)?;
         self.take(&self.caller()?, 1, 0)?;
-        let watch = self.inner.client.list_and_watch(prefix, WATCH_PATIENCE).await;
+        let watch = self.inner.client.list_and_watch(prefix, WATCH_TIMEOUT).await;
         Ok(self.inner.client.explained(watch).await?)
     }
 
@@ -524,12 +524,12 @@ impl GatewayState {
         }
     }
 
-    /// Decides which node should handle a write. Falls back to this node if that takes longer than `patience`.
-    pub async fn place_of(&self, key: &[u8], patience: Duration) -> WriteRoute {
+    /// Decides which node should handle a write. Falls back to this node if that takes longer than `time_limit`.
+    pub async fn place_of(&self, key: &[u8], time_limit: Duration) -> WriteRoute {
         if self.writes_here(key) {
             return WriteRoute::Here;
         }
-        timeout(patience, self.place(key)).await.unwrap_or(WriteRoute::Here)
+        timeout(time_limit, self.place(key)).await.unwrap_or(WriteRoute::Here)
     }
 
     /// Whether it is clear without a wait that this node should handle a write.

@@ -48,7 +48,7 @@ pub struct RaftCore {
     pub(crate) now: u64,
     /// The latest time that the host reported.
     pub(crate) observed_us: u64,
-    pub(crate) read_patience_us: u64,
+    pub(crate) read_timeout_us: u64,
     /// The tick of the last message from a leader of any term, or of this replica's restart.
     pub(crate) contact_tick: Option<u64>,
     /// Ticks since the last message from a leader, the last granted vote or the start of an election.
@@ -138,7 +138,7 @@ impl RaftCore {
             role: RoleState::Follower(Follower::default()),
             now: 0,
             observed_us: 0,
-            read_patience_us: 0,
+            read_timeout_us: 0,
             contact_tick: None,
             election_elapsed: 0,
             asked_for_vote: false,

@@ -385,10 +385,10 @@ impl Progress {
         self.state == ProgressState::Replicate && self.next_index == self.match_index + 1
     }
 
-    /// Called once a tick: a stream without progress for `patience` starts over.
-    pub(crate) fn tick(&mut self, log: &LogTerms, now: u64, patience: u32) {
+    /// Called once a tick: a stream without progress for `timeout` starts over.
+    pub(crate) fn tick(&mut self, log: &LogTerms, now: u64, timeout: u32) {
         let streams = self.state == ProgressState::Replicate && self.next_index > self.match_index + 1;
-        if streams && now - self.moved_tick >= u64::from(patience) {
+        if streams && now - self.moved_tick >= u64::from(timeout) {
             self.start_over(log, now);
         }
     }

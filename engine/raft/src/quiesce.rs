@@ -58,7 +58,7 @@ struct QuiescedLeader {
     /// The tick of the next heartbeats.
     due: u64,
     heartbeat_ticks: u32,
-    patience: u32,
+    timeout: u32,
     count: usize,
     peers: [Peer; QUIESCED_PEERS_MAX],
 }
@@ -128,7 +128,7 @@ impl RaftCore {
             observed_us: self.observed_us,
             due: u64::from(self.config.heartbeat_ticks - *heartbeat_elapsed),
             heartbeat_ticks: self.config.heartbeat_ticks,
-            patience: self.config.election_ticks_max,
+            timeout: self.config.election_ticks_max,
             count: peers.len(),
             peers: found,
         })
@@ -225,11 +225,11 @@ impl Quiesced {
             (QuiescedRole::Leader(leading), Message::HeartbeatResponse { term: of, sent_us, shield_us, .. })
                 if of == term =>
             {
-                let (observed_us, patience) = (leading.observed_us, u64::from(leading.patience));
+                let (observed_us, timeout) = (leading.observed_us, u64::from(leading.timeout));
                 let Some(peer) = leading.peers[..leading.count].iter_mut().find(|peer| peer.id == from) else {
                     return QuiescedStep::Wake;
                 };
-                if peer.answered.is_none() && u64::from(peer.silent) + ticks >= patience {
+                if peer.answered.is_none() && u64::from(peer.silent) + ticks >= timeout {
                     return QuiescedStep::Wake; // or the core would go on showing it as silent
                 }
                 peer.answered = Some(ticks);
@@ -246,10 +246,10 @@ impl Quiesced {
 impl QuiescedLeader {
     /// The first tick at which some peer has been silent for too long.
     fn silence(&self) -> u64 {
-        let patience = u64::from(self.patience);
+        let timeout = u64::from(self.timeout);
         let until = |peer: &Peer| match peer.answered {
-            Some(answered) => answered + patience,
-            None => patience.saturating_sub(u64::from(peer.silent)),
+            Some(answered) => answered + timeout,
+            None => timeout.saturating_sub(u64::from(peer.silent)),
         };
         self.peers[..self.count].iter().map(until).min().unwrap_or(u64::MAX)
     }

@@ -10,7 +10,7 @@
 //! committed entry of its own term takes no reads (etcd #7331); at most `READ_ROUNDS_MAX` rounds are in flight. At that
 //! limit the open round waits and collects more reads.
 //!
-//! A host with a timer can save work ([`RaftCore::set_read_patience`]). The first round of each tick goes to all members, and
+//! A host with a timer can save work ([`RaftCore::set_read_timeout`]). The first round of each tick goes to all members, and
 //! the others go only to the quorum that answered first, one at a time. Both limits end for a round that is late.
 //!
 //! Deliberately absent: leases (`lease.rs`), and the reads themselves.
@@ -53,8 +53,8 @@ impl RaftCore {
     /// Lets a round wait this long for the fastest quorum before all members are asked. The host must call
     /// [`RaftCore::ready`] at [`RaftCore::read_deadline_us`]. With 0, the default, every round goes to all.
     #[doc(hidden)]
-    pub fn set_read_patience(&mut self, patience_us: u64) {
-        self.read_patience_us = patience_us;
+    pub fn set_read_timeout(&mut self, timeout_us: u64) {
+        self.read_timeout_us = timeout_us;
     }
 
     /// While it is held, the open round collects reads and does not close. So the rounds of several groups can leave together.
@@ -115,8 +115,8 @@ impl RaftCore {
                 return;
             }
         }
-        let is_patient = self.read_patience_us > 0 && now_us > 0 && leader.reads.waiting.is_empty();
-        leader.reads.deadline_us = is_patient.then_some(now_us + self.read_patience_us);
+        let is_patient = self.read_timeout_us > 0 && now_us > 0 && leader.reads.waiting.is_empty();
+        leader.reads.deadline_us = is_patient.then_some(now_us + self.read_timeout_us);
         if is_patient && leader.reads.raced_at == Some(self.now) && leader.transfer.is_none() {
             leader.reads.asks_fastest = true;
         } else {

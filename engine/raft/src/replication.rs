@@ -33,18 +33,18 @@ impl RaftCore {
 
     /// Heartbeats, stalled streams, check-quorum (thesis 6.2).
     pub(crate) fn tick_leader(&mut self) {
-        let (id, now, patience) = (self.config.id, self.now, self.config.election_ticks_max);
+        let (id, now, timeout) = (self.config.id, self.now, self.config.election_ticks_max);
         let RoleState::Leader(leader) = &mut self.role else { return };
         leader.heartbeat_elapsed += 1;
         leader.left_joint = 0; // retry until the joint configuration is left
         leader.tick_pace(now, &self.log, self.commit_index, &self.config);
         leader.heartbeat_due |= leader.heartbeat_elapsed >= self.config.heartbeat_ticks;
         for peer in &mut leader.peers {
-            peer.tick(&self.log, now, patience);
+            peer.tick(&self.log, now, timeout);
         }
         let in_contact = |node| {
             let peer = leader.peers.iter().find(|peer| peer.id == node);
-            node == id || peer.is_some_and(|peer| now - peer.contact_tick < u64::from(patience))
+            node == id || peer.is_some_and(|peer| now - peer.contact_tick < u64::from(timeout))
         };
         if !self.memberships.current().has_quorum(in_contact) {
             return self.become_follower(self.hard_state.current_term, None);

@@ -46,19 +46,19 @@ impl RaftCore {
     /// holds. Otherwise a fast-growing log would be compacted during each transfer, and the member would receive
     /// snapshots forever.
     ///
-    /// A member is ignored if it was silent for `patience` ticks or lacks more than `bytes_max`: a new snapshot then
+    /// A member is ignored if it was silent for `timeout` ticks or lacks more than `bytes_max`: a new snapshot then
     /// costs less than the log.
     #[must_use]
     pub fn compactable(
         &self,
         index: Index,
         ends: impl Fn(NodeId) -> Option<Index>,
-        patience: u32,
+        timeout: u32,
         bytes_max: u64,
     ) -> Index {
         let RoleState::Leader(leader) = &self.role else { return index };
         let (base, last) = (self.log.base().index, self.log.last().index);
-        let answers = leader.peers.iter().filter(|peer| self.now - peer.contact_tick < u64::from(patience));
+        let answers = leader.peers.iter().filter(|peer| self.now - peer.contact_tick < u64::from(timeout));
         let goes_on = answers.filter_map(|peer| peer.goes_on_behind(&ends));
         let is_worth_it = |from: &Index| *from >= base && self.log.bytes_between(*from, last) <= bytes_max;
         goes_on.filter(is_worth_it).fold(index, Index::min)

@@ -40,7 +40,7 @@ pub(crate) enum Event {
     /// A new connection's handshake is polled again.
     Greet { node: usize, incarnation: u32, shard: usize, link: LinkId },
     /// The timeout for connecting and for the handshake expires.
-    Patience { node: usize, incarnation: u32, shard: usize, link: LinkId },
+    LinkTimeout { node: usize, incarnation: u32, shard: usize, link: LinkId },
     /// The time for sending a client connection's last replies expires.
     Close { node: usize, incarnation: u32, shard: usize, link: LinkId },
     /// A node's housekeeping thread checks whether it has something to write.

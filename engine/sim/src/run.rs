@@ -195,8 +195,8 @@ fn catch_up(world: &mut World) -> Checked {
 
 /// Every call ends, by its deadline at the latest.
 fn end_of_calls(world: &mut World) -> Checked {
-    let patience_us = world.plan.load.request_timeout_us + 2_000_000;
-    let until_us = world.now_us() + patience_us;
+    let timeout_us = world.plan.load.request_timeout_us + 2_000_000;
+    let until_us = world.now_us() + timeout_us;
     while world.clients.iter().any(|client| !client.open.is_empty()) {
         if world.now_us() >= until_us {
             let open: Vec<usize> = world.clients.iter().flat_map(|client| client.open.values().copied()).collect();

@@ -26,7 +26,7 @@ use crate::topology::{NODES_MAX, Topology, TopologyError};
 const REPORT_MS: u64 = 1_000;
 
 /// If a follower does not acknowledge a snapshot chunk within this time, the leader backs off from it for a while.
-const SNAPSHOT_PATIENCE_MS: u64 = 10_000;
+const SNAPSHOT_TIMEOUT_MS: u64 = 10_000;
 
 /// Overhead of an archived request, in addition to its keys and values.
 const REQUEST_OVERHEAD_BYTES: u32 = 1024;
@@ -437,7 +437,7 @@ impl ValidNodeConfig {
                 write_bytes_per_tick: per_tick(self.snapshot_write_bytes_per_second),
                 send_bytes_per_tick: per_tick(self.snapshot_send_bytes_per_second),
                 streams_max: self.snapshot_streams_max as usize,
-                patience_ticks: self.ticks(SNAPSHOT_PATIENCE_MS),
+                patience_ticks: self.ticks(SNAPSHOT_TIMEOUT_MS),
             },
         }
     }

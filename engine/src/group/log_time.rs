@@ -25,7 +25,7 @@ use crate::ports::peers::Peers;
 use crate::state_machine::{Offsets, StateMachine};
 
 /// A new leader waits this long at most for readings and clocks. Another node may need a second to link to it again.
-const PATIENCE_US: u64 = 2_000_000;
+const TIMEOUT_US: u64 = 2_000_000;
 
 /// A time that is lost at an election never comes back, so a leader takes some trouble to lose no more than this.
 const LOSS_MS: u64 = 10;
@@ -316,7 +316,7 @@ impl LogTime {
         self.question.take_if(|question| question.term != core.term());
         let question = self.question.get_or_insert_with(|| {
             let answered = vec![core.config().id];
-            Box::new(Question { term: core.term(), until_us: clock_us + PATIENCE_US, again_us: 0, answered })
+            Box::new(Question { term: core.term(), until_us: clock_us + TIMEOUT_US, again_us: 0, answered })
         });
         let has_answered = |node: NodeId| question.answered.contains(&node);
         let voters = core.membership().voters().iter().copied();

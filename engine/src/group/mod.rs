@@ -109,7 +109,7 @@ impl Group {
     ) -> Self {
         let mut snapshots = Snapshots::new(id, settings.live.snapshots, settings.limits, files);
         snapshots.load_later(&machine);
-        core.set_read_patience(reads::PATIENCE_US);
+        core.set_read_timeout(reads::TIMEOUT_US);
         Self {
             replication: Replication::new(id, core),
             state: AppliedState::new(id, machine, settings.recent_bytes, settings.before),

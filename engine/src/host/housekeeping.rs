@@ -95,7 +95,7 @@ const MISSING_AGAIN: Duration = Duration::from_secs(30);
 
 /// How long a sole founder waits for nodes that know it, counted from the creation of its logs. Longer than the longest
 /// reconnect pause (`PAUSE_MAX` in `server/dialed.rs`).
-const ALONE_PATIENCE: Duration = Duration::from_millis(1_500);
+const ALONE_TIMEOUT: Duration = Duration::from_millis(1_500);
 
 /// Writes the files that the board calls unsaved.
 #[derive(Default)]
@@ -135,7 +135,7 @@ impl FileWriter {
     /// Only one thread at a time may write the identity.
     fn may_take_part(&mut self, node: &NodeContext) -> bool {
         let is_alone = node.board().introductions().is_alone();
-        is_made(node) && (!is_alone || self.alone_since.get_or_insert_with(Instant::now).elapsed() >= ALONE_PATIENCE)
+        is_made(node) && (!is_alone || self.alone_since.get_or_insert_with(Instant::now).elapsed() >= ALONE_TIMEOUT)
     }
 
     fn name_missing_founders(&mut self, node: &NodeContext) {

@@ -32,9 +32,9 @@ impl Lookup {
         Self(answer)
     }
 
-    /// Waits up to `patience` for the result. After a timeout the query continues and can be awaited again.
-    pub(super) async fn answer(&self, patience: Duration) -> Option<LookupResult> {
-        let deadline = Instant::now() + patience;
+    /// Waits up to `timeout` for the result. After a timeout the query continues and can be awaited again.
+    pub(super) async fn answer(&self, timeout: Duration) -> Option<LookupResult> {
+        let deadline = Instant::now() + timeout;
         while self.0.get().is_none() && Instant::now() < deadline {
             sleep(PAUSE).await;
         }

@@ -275,7 +275,7 @@ fn a_follower_that_applies_nothing_gives_its_reads_up_and_still_names_the_leader
 }
 
 #[test]
-fn reads_that_are_answered_in_time_take_no_patience_from_later_ones() {
+fn reads_that_are_answered_in_time_take_no_timeout_from_later_ones() {
     let (mut cluster, _, leader, [node, _]) = written();
     for _ in 0..40 {
         let asked = cluster.send(node, &follower());

@@ -23,13 +23,13 @@ pub struct Console {
 }
 
 impl Console {
-    /// Connects. Each request may take as long as `patience`.
+    /// Connects. Each request may take as long as `timeout`.
     ///
     /// # Errors
     /// When nobody answers.
-    pub fn connect(endpoints: &[String], patience: Duration) -> Result<Self> {
+    pub fn connect(endpoints: &[String], timeout: Duration) -> Result<Self> {
         let runtime = Builder::new_current_thread().enable_all().build().context("cannot start a runtime")?;
-        let options = Options { request_timeout: patience, tls: credentials::tls_of(endpoints), ..Options::default() };
+        let options = Options { request_timeout: timeout, tls: credentials::tls_of(endpoints), ..Options::default() };
         let client = runtime.block_on(Client::connect(endpoints, options)).context("cannot connect")?;
         Ok(Self { runtime, client })
     }

@@ -11,7 +11,7 @@ use anyhow::{Context, Result};
 
 use super::program;
 
-const UNMOUNT_PATIENCE: Duration = Duration::from_secs(10);
+const UNMOUNT_TIMEOUT: Duration = Duration::from_secs(10);
 const FILLER: &str = "filler";
 
 /// A mounted image.
@@ -69,7 +69,7 @@ impl Image {
 impl Drop for Image {
     fn drop(&mut self) {
         // The kernel tears an io_uring down after its process is gone, and holds the files until then.
-        let deadline = Instant::now() + UNMOUNT_PATIENCE;
+        let deadline = Instant::now() + UNMOUNT_TIMEOUT;
         while let Err(error) = program::run("umount", &[&self.at.to_string_lossy()], "") {
             if Instant::now() > deadline {
                 eprintln!("ringraft: {error:#}");

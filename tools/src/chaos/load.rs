@@ -30,12 +30,12 @@ const HOT_KEYS: u32 = 6;
 /// Keys of one tag live in one group, so that a request can name two of them.
 const TAGS: u32 = 3;
 /// Deadlines of calls.
-const PATIENCES: [Duration; 3] = [Duration::from_millis(300), Duration::from_secs(1), Duration::from_secs(5)];
+const TIMEOUTS: [Duration; 3] = [Duration::from_millis(300), Duration::from_secs(1), Duration::from_secs(5)];
 /// One in this many values is long, so that entries, batches and log files come in all sizes.
 const LONG_VALUE_ODDS: u32 = 20;
 const LONG_VALUE_BYTES_MAX: usize = 64 << 10;
-const CONNECT_PATIENCE: Duration = Duration::from_secs(5);
-const READ_BACK_PATIENCE: Duration = Duration::from_secs(20);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
+const READ_BACK_TIMEOUT: Duration = Duration::from_secs(20);
 /// The number of concurrent reads during the final read-back.
 const READERS: usize = 16;
 
@@ -188,7 +188,7 @@ fn run(shared: &Arc<LoadState>, endpoints: &[String], options: LoadOptions) -> R
 
 async fn connect(endpoints: &[String], seed: u64, sessions: bool) -> Result<Client> {
     let options = Options {
-        request_timeout: CONNECT_PATIENCE,
+        request_timeout: CONNECT_TIMEOUT,
         seed,
         sessions,
         tls: credentials::tls_of(endpoints),
@@ -204,10 +204,10 @@ async fn call(
     number: u32,
     operations: Vec<Operation>,
     consistency: Consistency,
-    patience: Duration,
+    timeout: Duration,
 ) -> Result<ClientCall> {
     let invoked = shared.now();
-    let answer = client.request_within(operations.clone(), consistency, Some(patience)).await;
+    let answer = client.request_within(operations.clone(), consistency, Some(timeout)).await;
     let returned = shared.now();
     let outcome = match answer {
         Ok(answer) => {
@@ -251,8 +251,8 @@ impl Worker {
         let mut calls = Vec::new();
         while !self.shared.stop.load(Ordering::Relaxed) {
             let (operations, consistency) = self.choose();
-            let patience = PATIENCES[self.random.random_range(0..PATIENCES.len())];
-            let call = call(&self.shared, &client, self.client, operations, consistency, patience).await?;
+            let timeout = TIMEOUTS[self.random.random_range(0..TIMEOUTS.len())];
+            let call = call(&self.shared, &client, self.client, operations, consistency, timeout).await?;
             self.learn(&call);
             calls.push(call);
             let pause_us = self.random.random_range(0..=2 * self.options.pause_us);
@@ -351,13 +351,13 @@ async fn read_back(
         for key in keys {
             let (shared, client, get) = (Arc::clone(shared), client.clone(), vec![Operation::Get { key: key.clone() }]);
             tasks.spawn(async move {
-                call(&shared, &client, number, get, Consistency::Linearizable, READ_BACK_PATIENCE).await
+                call(&shared, &client, number, get, Consistency::Linearizable, READ_BACK_TIMEOUT).await
             });
         }
         while let Some(read) = tasks.join_next().await {
             let read = read.context("a reader panicked")??;
             let done = matches!(read.ended.as_ref().map(|ended| &ended.outcome), Some(CallOutcome::Done { .. }));
-            ensure!(done, "a key cannot be read back within {READ_BACK_PATIENCE:?}: {:?}", read.operations);
+            ensure!(done, "a key cannot be read back within {READ_BACK_TIMEOUT:?}: {:?}", read.operations);
             calls.push(read);
         }
     }

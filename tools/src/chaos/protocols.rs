@@ -18,7 +18,7 @@ use tonic::transport::{Channel, Endpoint};
 
 use crate::local_cluster::NodeEntry;
 
-const PATIENCE: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Protocol {
@@ -55,7 +55,7 @@ pub(super) enum ProtocolClient {
 
 fn connect(address: &str) -> Result<BufReader<TcpStream>> {
     let stream = TcpStream::connect(address).with_context(|| format!("cannot connect to {address}"))?;
-    stream.set_read_timeout(Some(PATIENCE))?;
+    stream.set_read_timeout(Some(TIMEOUT))?;
     stream.set_nodelay(true)?;
     Ok(BufReader::new(stream))
 }
@@ -74,7 +74,7 @@ impl ProtocolClient {
         Ok(match protocol {
             Protocol::Native => {
                 let options =
-                    Options { disk_full_patience: Duration::ZERO, request_timeout: PATIENCE, ..Options::default() };
+                    Options { disk_full_patience: Duration::ZERO, request_timeout: TIMEOUT, ..Options::default() };
                 Self::Native(BlockingClient::connect(&node.addresses, options)?)
             }
             Protocol::Redis => Self::Redis(connect(&node.addresses[0])?),

@@ -28,7 +28,7 @@ use crate::status::{self, ClusterStatus};
 pub const PATIENCE: Duration = Duration::from_secs(60);
 /// The time allowed for an election with the default timers on a busy machine.
 pub const ELECTION_PATIENCE: Duration = Duration::from_secs(20);
-const SHORT_PATIENCE: Duration = Duration::from_secs(3);
+const SHORT_TIMEOUT: Duration = Duration::from_secs(3);
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// For this long before a power loss, disk requests are delayed by a tenth of it, so that some are in flight.
 const BEFORE_POWER_LOSS: Duration = Duration::from_millis(200);
@@ -221,10 +221,10 @@ impl<'a> ChaosStage<'a> {
     pub fn wait<T>(
         &mut self,
         what: &str,
-        patience: Duration,
+        timeout: Duration,
         mut ask: impl FnMut(&mut Self) -> Result<Option<T>>,
     ) -> Result<T> {
-        let deadline = Instant::now() + patience;
+        let deadline = Instant::now() + timeout;
         loop {
             self.check()?;
             if let Some(answer) = ask(self)? {
@@ -232,7 +232,7 @@ impl<'a> ChaosStage<'a> {
             }
             if Instant::now() >= deadline {
                 let states: Vec<String> = self.ask(&self.ids()).shards.iter().map(describe).collect();
-                bail!("waited {patience:?} in vain for {what}; {}", states.join("; "));
+                bail!("waited {timeout:?} in vain for {what}; {}", states.join("; "));
             }
             thread::sleep(POLL_INTERVAL);
         }
@@ -505,7 +505,7 @@ impl<'a> ChaosStage<'a> {
     /// # Errors
     /// When nobody answers.
     pub fn short_console(&self) -> Result<Console> {
-        Console::connect(&self.cluster.file().endpoints(), SHORT_PATIENCE)
+        Console::connect(&self.cluster.file().endpoints(), SHORT_TIMEOUT)
     }
 
     /// Repairs these nodes, their disks, and their links to each other and to the clients. Other faults remain.

@@ -45,9 +45,9 @@ impl LocalCluster {
         format!("{said}\nDo what this says, then run {command}.{}", self.log_tail(id))
     }
 
-    /// The error message for a cluster that does not serve after `patience`.
-    pub(super) fn why_unserved(&self, status: &ClusterStatus, unserved: &[u32], patience: Duration) -> String {
-        let mut lines = vec![format!("the cluster does not serve after {patience:?}:")];
+    /// The error message for a cluster that does not serve after `timeout`.
+    pub(super) fn why_unserved(&self, status: &ClusterStatus, unserved: &[u32], timeout: Duration) -> String {
+        let mut lines = vec![format!("the cluster does not serve after {timeout:?}:")];
         let mut silent = Vec::new();
         for node in &self.file().nodes {
             if let Some(shard) = status.unreachable.iter().find(|shard| node.addresses.contains(&shard.address)) {

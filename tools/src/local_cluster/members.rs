@@ -23,9 +23,9 @@ use crate::admin::{self, Changed, Goal, TopologyPoller};
 use crate::ports::{self, Http};
 
 /// How long a process may take to end once its node is removed.
-const END_PATIENCE: Duration = Duration::from_secs(10);
+const END_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long the decision about a change may take.
-const DECISION_PATIENCE: Duration = Duration::from_secs(30);
+const DECISION_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Checks that the node to be replaced exists.
 fn check_replaced(topology: &Topology, replaced: Option<u64>) -> Result<()> {
@@ -120,9 +120,9 @@ impl LocalCluster {
     ///
     /// # Errors
     /// When the cluster refuses the node, or the change is not complete in time.
-    pub fn add_node(&mut self, replaced: Option<u64>, patience: Duration, tell: impl FnMut(&str)) -> Result<u64> {
+    pub fn add_node(&mut self, replaced: Option<u64>, timeout: Duration, tell: impl FnMut(&str)) -> Result<u64> {
         let has_http = self.file().nodes.iter().any(|node| node.http.is_some());
-        self.add_node_at(None, if has_http { Http::Free } else { Http::Off }, replaced, patience, tell)
+        self.add_node_at(None, if has_http { Http::Free } else { Http::Off }, replaced, timeout, tell)
     }
 
     /// Like [`LocalCluster::add_node`], with ports as in a [`Shape`].
@@ -134,7 +134,7 @@ impl LocalCluster {
         base_port: Option<u16>,
         http: Http,
         replaced: Option<u64>,
-        patience: Duration,
+        timeout: Duration,
         tell: impl FnMut(&str),
     ) -> Result<u64> {
         let mut watch = TopologyPoller::new(&self.file().endpoints());
@@ -153,7 +153,7 @@ impl LocalCluster {
             return Err(error);
         }
         let goals: Vec<Goal> = [Goal::Active(id)].into_iter().chain(replaced.map(Goal::Removed)).collect();
-        let deadline = Instant::now() + patience;
+        let deadline = Instant::now() + timeout;
         if let Err(error) = self.complete(&mut watch, &goals, Some(id), deadline, tell) {
             // If no node returns the topology, keep the entry: the node may have been admitted.
             if self.running_pid(id).is_none()
@@ -188,15 +188,15 @@ impl LocalCluster {
     ///
     /// # Errors
     /// When the cluster refuses, or it is not complete in time.
-    pub fn remove_node(&mut self, id: u64, patience: Duration, tell: impl FnMut(&str)) -> Result<()> {
+    pub fn remove_node(&mut self, id: u64, timeout: Duration, tell: impl FnMut(&str)) -> Result<()> {
         ensure!(self.file().nodes.iter().any(|node| node.id == id), "there is no node {id}");
         let endpoints = self.file().endpoints();
         let request = AdminRequest::RemoveNode { node: id };
-        match admin::change_nodes(&endpoints, &request, Instant::now() + DECISION_PATIENCE)? {
+        match admin::change_nodes(&endpoints, &request, Instant::now() + DECISION_TIMEOUT)? {
             Changed::Accepted => {}
             Changed::Refused(reply) => bail!("node {id} cannot be removed: {reply:?}"),
         }
-        let deadline = Instant::now() + patience;
+        let deadline = Instant::now() + timeout;
         self.complete(&mut TopologyPoller::new(&endpoints), &[Goal::Removed(id)], None, deadline, tell)?;
         self.end(id)
     }
@@ -241,7 +241,7 @@ impl LocalCluster {
             if !is_gone {
                 self.signal_if_running(id, signal)
                     .with_context(|| format!("node {id} was removed, but its process still runs"))?;
-                is_gone = self.wait_gone(id, END_PATIENCE);
+                is_gone = self.wait_gone(id, END_TIMEOUT);
             }
         }
         self.forget(id)

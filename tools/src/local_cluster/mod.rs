@@ -37,9 +37,9 @@ use crate::status::{self, ClusterStatus};
 use crate::{namespace, process};
 
 /// How long a start waits for the kernel to release a killed node's resources.
-const FREE_PATIENCE: Duration = Duration::from_secs(10);
+const FREE_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long a stop waits for the ports of a node whose process is gone.
-const RELEASE_PATIENCE: Duration = Duration::from_secs(5);
+const RELEASE_TIMEOUT: Duration = Duration::from_secs(5);
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 const BUDGET: &str = "RINGRAFT_MEMORY_BYTES_MAX";
 const SHARE_BYTES_MIN: u64 = 64 << 20;
@@ -312,22 +312,22 @@ impl LocalCluster {
     }
 
     /// Waits for the ports and the lock of a node that has ended: the kernel releases them after the process is gone.
-    fn wait_until_free(&mut self, id: u64, patience: Duration) -> Result<()> {
+    fn wait_until_free(&mut self, id: u64, timeout: Duration) -> Result<()> {
         let entry = self.entry(id)?.clone();
         if entry.namespace.is_some() {
             return Ok(());
         }
         let addresses: Vec<&str> = entry.addresses.iter().chain(&entry.http).map(String::as_str).collect();
-        process::wait_until_free(&addresses, &self.data_directory(id), patience)
+        process::wait_until_free(&addresses, &self.data_directory(id), timeout)
     }
 
     fn spawn(&mut self, id: u64, arguments: &[String]) -> Result<()> {
         ensure!(self.running_pid(id).is_none(), "node {id} runs already");
         ensure!(
-            self.wait_gone(id, FREE_PATIENCE),
+            self.wait_gone(id, FREE_TIMEOUT),
             "node {id} cannot start: its last process was killed and is still there"
         );
-        self.wait_until_free(id, FREE_PATIENCE).with_context(|| format!("node {id} cannot start"))?;
+        self.wait_until_free(id, FREE_TIMEOUT).with_context(|| format!("node {id} cannot start"))?;
         fs::create_dir_all(self.node_directory(id))?;
         let path = self.log_path(id);
         let log = OpenOptions::new().create(true).append(true).open(&path);
@@ -394,9 +394,9 @@ impl LocalCluster {
         Ok(())
     }
 
-    /// Waits until a node has gone; `false` if it has not within `patience`.
-    pub fn wait_gone(&mut self, id: u64, patience: Duration) -> bool {
-        let deadline = Instant::now() + patience;
+    /// Waits until a node has gone; `false` if it has not within `timeout`.
+    pub fn wait_gone(&mut self, id: u64, timeout: Duration) -> bool {
+        let deadline = Instant::now() + timeout;
         let pid = self.file.nodes.iter().find(|node| node.id == id).and_then(|node| node.pid);
         while self.present_pid(id).is_some() || pid.is_some_and(process::is_exiting) {
             if Instant::now() >= deadline {
@@ -407,18 +407,18 @@ impl LocalCluster {
         true
     }
 
-    /// Stops every node that runs: SIGTERM, and SIGKILL to those that are still there after `patience`. Returns when no
+    /// Stops every node that runs: SIGTERM, and SIGKILL to those that are still there after `timeout`. Returns when no
     /// process is left, and says which were stopped and which had to be killed. It also waits a while for their ports.
     ///
     /// # Errors
     /// When a node cannot be signalled.
-    pub fn stop(&mut self, patience: Duration) -> Result<Stopped> {
+    pub fn stop(&mut self, timeout: Duration) -> Result<Stopped> {
         let running: Vec<u64> = self.ids().into_iter().filter(|id| self.running_pid(*id).is_some()).collect();
         for id in &running {
             self.signal_if_running(*id, Signal::TERM)?;
             self.signal_if_running(*id, Signal::CONT)?;
         }
-        let deadline = Instant::now() + patience;
+        let deadline = Instant::now() + timeout;
         let mut killed = Vec::new();
         for id in self.ids() {
             if !self.wait_gone(id, deadline.saturating_duration_since(Instant::now())) {
@@ -430,7 +430,7 @@ impl LocalCluster {
             }
         }
         for id in &running {
-            _ = self.wait_until_free(*id, RELEASE_PATIENCE); // what is still taken then belongs to another process
+            _ = self.wait_until_free(*id, RELEASE_TIMEOUT); // what is still taken then belongs to another process
         }
         Ok(Stopped { stopped: running, killed })
     }
@@ -447,8 +447,8 @@ impl LocalCluster {
     ///
     /// # Errors
     /// When a node exits, or at the deadline. The error names the nodes and quotes the end of their logs.
-    pub fn wait_until_serving(&mut self, patience: Duration) -> Result<ClusterStatus> {
-        let deadline = Instant::now() + patience;
+    pub fn wait_until_serving(&mut self, timeout: Duration) -> Result<ClusterStatus> {
+        let deadline = Instant::now() + timeout;
         loop {
             for id in self.ids() {
                 if let Some(status) = self.exit_status(id) {
@@ -467,7 +467,7 @@ impl LocalCluster {
                 return Ok(status);
             }
             if Instant::now() >= deadline {
-                bail!(self.why_unserved(&status, &unserved, patience));
+                bail!(self.why_unserved(&status, &unserved, timeout));
             }
             thread::sleep(POLL_INTERVAL);
         }

@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 static EXCLUSIVE: Mutex<()> = Mutex::new(());
 
@@ -115,7 +115,7 @@ fn an_interrupted_run_leaves_nothing_behind() {
 
 /// Waits until the nodes of a run have started, or the run has ended.
 fn wait_for_nodes(child: &mut Child) {
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + TIMEOUT;
     while child.try_wait().expect("a child").is_none() && nodes_of(child.id()) < 3 {
         assert!(Instant::now() < deadline, "no nodes are started");
         thread::sleep(Duration::from_millis(20));

@@ -25,7 +25,7 @@ const BOARDS: [(&str, &str); 3] =
     [("raft-cluster", "Cluster Overview"), ("raft-node", "Node Details"), ("raft-performance", "Performance Metrics")];
 
 /// Generous: debug builds share two cores.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 fn deploy() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("deploy")
@@ -119,7 +119,7 @@ impl Loaded {
             metrics.push(address);
         }
         cluster.start().expect("nodes start");
-        cluster.wait_until_serving(PATIENCE).expect("a cluster that serves");
+        cluster.wait_until_serving(TIMEOUT).expect("a cluster that serves");
         let endpoints = cluster.file().endpoints().join(",");
         let load = Command::new(binary)
             .args(["bench", "--rate=400", "--read-percent=30", "--keys=1000", "--duration=10m", "--endpoints"])
@@ -173,7 +173,7 @@ fn every_panel_shows_something_of_a_live_cluster() {
         queries.extend(metrics_in(&alert).into_iter().map(|name| (format!("the alert `{alert}`"), name)));
     }
     assert!(queries.len() > 100, "{}", queries.len());
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + TIMEOUT;
     loop {
         let missing = missing(&prometheus, &queries);
         if missing.is_empty() {

@@ -30,7 +30,7 @@ use crate::harness::{TestCluster, binary, eventually, folder, ringraft, shape, t
 use crate::http::{call, cluster, exchange, get, http};
 use crate::raw::{RawConnection, client_hello};
 
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The information that a stranger can get from a node.
 struct Stranger {
@@ -117,7 +117,7 @@ fn forged_topology() {
     let pairs: Vec<(u64, u64)> = pairs.collect();
     let instances = [1, 2, 3].map(|node| stranger.instance_of(node, &cluster.address(node)));
     // Forged reports from all peers tell each node that all are removed. The fake node that they name confirms it.
-    let all_have_dialed = eventually(PATIENCE, || {
+    let all_have_dialed = eventually(TIMEOUT, || {
         for (from, to) in &pairs {
             let report = Report { node: *from, epoch: 1_000, topology: topology.to_string(), ..Report::default() };
             let mut bytes = Vec::new();
@@ -254,7 +254,7 @@ fn files_are_for_their_owner_alone() {
 /// The number of connections that the other side has not closed.
 fn count_open(connections: &mut [RawConnection]) -> usize {
     let is_open = |connection: &mut RawConnection| {
-        connection.set_patience(Duration::from_millis(1)).expect("a socket");
+        connection.set_timeout(Duration::from_millis(1)).expect("a socket");
         connection.receive_or_end().is_err_and(|error| error.to_string().contains("no answer in time"))
     };
     connections.iter_mut().map(|connection| usize::from(is_open(connection))).sum()
@@ -268,14 +268,14 @@ fn hoarder_of_links() {
     let instance = stranger.instance_of(2, &cluster.address(2));
     let links = (0..40).map(|_| stranger.speak_as(2, instance, 1, &address).expect("nothing tells it from node 2"));
     let mut links: Vec<RawConnection> = links.collect();
-    let few = eventually(PATIENCE, || (count_open(&mut links) <= 2).then_some(()));
+    let few = eventually(TIMEOUT, || (count_open(&mut links) <= 2).then_some(()));
     few.unwrap_or_else(|| panic!("{} links of one member are open", count_open(&mut links)));
     let is_linked = || {
         let status: serde_json::Value =
             serde_json::from_str(&admin::connect(&cluster.address(2)).ok()?.0.status().ok()?).ok()?;
         status["peers_connected"].as_array()?.contains(&json!(1)).then_some(())
     };
-    eventually(PATIENCE, is_linked).expect("node 2 itself is not shut out");
+    eventually(TIMEOUT, is_linked).expect("node 2 itself is not shut out");
 }
 
 #[test]
@@ -290,7 +290,7 @@ fn hoarder_of_half_frames() {
         connections.push(connection);
     }
     // 64 such frames fill 256 MiB.
-    let few = eventually(PATIENCE, || (count_open(&mut connections) <= 65).then_some(()));
+    let few = eventually(TIMEOUT, || (count_open(&mut connections) <= 65).then_some(()));
     few.unwrap_or_else(|| panic!("{} frames of 4 MiB wait for their ends", count_open(&mut connections)));
     assert!(count_open(&mut connections) >= 60, "not more are closed than must be");
     Session::without(&[address]).put("key", "value").expect("the node serves");
@@ -303,7 +303,7 @@ pub(crate) fn socket_from(source: &str, address: &str) -> TcpStream {
     rustix::net::bind(&socket, &source).expect("an address of this machine");
     rustix::net::connect(&socket, &address.parse::<SocketAddr>().expect("an address")).expect("a connection");
     let stream = TcpStream::from(socket);
-    stream.set_read_timeout(Some(PATIENCE)).expect("a socket");
+    stream.set_read_timeout(Some(TIMEOUT)).expect("a socket");
     stream
 }
 
@@ -336,7 +336,7 @@ fn hoarder_of_connections() {
     assert_eq!(beside.len(), 130, "of a machine of the cluster");
     Session::without(std::slice::from_ref(&address)).put("key", "value").expect("others are served");
     drop(idle);
-    let again = eventually(PATIENCE, || connect_from("127.0.0.9", &address));
+    let again = eventually(TIMEOUT, || connect_from("127.0.0.9", &address));
     again.expect("who has closed its connections may come back");
 }
 
@@ -352,7 +352,7 @@ fn who_was_refused_is_in_the_log_and_does_not_fill_it() {
         connection.greet(&Hello { cluster, ..client_hello() }).expect_err("another cluster");
     }
     let read = || fs::read_to_string(cluster.log_path(1)).expect("a log");
-    let reported = eventually(PATIENCE, || read().contains("more connections were refused").then_some(()));
+    let reported = eventually(TIMEOUT, || read().contains("more connections were refused").then_some(()));
     let log = read();
     let lines: Vec<&str> = log.lines().filter(|line| line.contains("a connection was refused")).collect();
     assert!(reported.is_some() && lines.iter().all(|line| line.contains("from=127.0.0.1 ")), "{log}");

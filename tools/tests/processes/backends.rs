@@ -10,7 +10,7 @@ use tempfile::TempDir;
 
 use crate::client::Session;
 use crate::harness::{
-    Places, QUICK_START, SMALL_LOG, START_PATIENCE, binary, eventually, folder, place, ringraft, text,
+    Places, QUICK_START, SMALL_LOG, START_TIMEOUT, binary, eventually, folder, place, ringraft, text,
 };
 use crate::machines::{LoneNode, configure};
 
@@ -43,7 +43,7 @@ impl Machine {
         let node = LoneNode(command.spawn().unwrap());
         let mut session = Session::without(std::slice::from_ref(&self.address));
         let value: String = (0..5_000).map(|number| number.to_string()).collect();
-        let mut put = |key: String| eventually(START_PATIENCE, || session.put(&key, &value).ok()).is_some();
+        let mut put = |key: String| eventually(START_TIMEOUT, || session.put(&key, &value).ok()).is_some();
         assert!(put(format!("snapshot{}", self.starts)), "{}", self.log());
         self.ask(&["wait", "--healthy"]);
         self.ask(&["snapshot", "--all"]);
@@ -116,7 +116,7 @@ fn a_write_that_never_passes_and_one_failed_flush_end_the_node() {
         let mut node = machine.start_odd(kind, "epoll");
         File::create(machine.folder.path().join("armed")).unwrap();
         assert!(!ringraft(&["put", "a", "b", "--timeout-ms=2000", "--endpoints", &machine.address]).status.success());
-        let ended = eventually(START_PATIENCE, || node.0.try_wait().unwrap()).and_then(|ended| ended.code());
+        let ended = eventually(START_TIMEOUT, || node.0.try_wait().unwrap()).and_then(|ended| ended.code());
         // The note that the log writes from time to time may meet the fault before the put does.
         let is_named = [operation, "write wal.reach"].iter().any(|words| machine.log().contains(words));
         assert!(ended == Some(70) && is_named, "{ended:?} {}", machine.log());

@@ -21,7 +21,7 @@ use crate::http;
 use crate::local_cluster::ClusterIn;
 use crate::users::Secured;
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Runs a command that must succeed, and returns its output.
 #[track_caller]
@@ -67,7 +67,7 @@ fn a_backup_under_load_is_restored_to_another_cluster() {
                 }
             }
         });
-        eventually(PATIENCE, || (acknowledged.load(Ordering::Acquire) > 200).then_some(())).expect("it writes");
+        eventually(TIMEOUT, || (acknowledged.load(Ordering::Acquire) > 200).then_some(())).expect("it writes");
         let before = acknowledged.load(Ordering::Acquire);
         does(&["backup", "--to", &file, "--endpoints", &endpoints.join(",")]);
         let after = acknowledged.load(Ordering::Acquire);
@@ -130,7 +130,7 @@ fn each_restore_of_one_backup_gives_higher_tokens() {
         let first = client.watch("job", WatchFrom::Index(highest >> 16)).unwrap().next();
         assert!(matches!(first, Some(Ok(WatchMessage::Compacted { .. }))), "{name}: {first:?}");
         for _ in 0..5 {
-            let token = client.lock("job", "me", PATIENCE, PATIENCE).unwrap().unwrap().token();
+            let token = client.lock("job", "me", TIMEOUT, TIMEOUT).unwrap().unwrap().token();
             assert!(highest.max(floor) < token && token < 1 << 53, "{name}: {token} after {highest}");
             highest = token;
         }

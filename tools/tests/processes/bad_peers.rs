@@ -17,7 +17,7 @@ use crate::client::Session;
 use crate::harness::{TestCluster, binary, eventually, folder, shape};
 use crate::raw::{RawConnection, client_hello};
 
-const PATIENCE: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 
 fn refusal(address: &str, hello: &Hello) -> String {
     let answer = RawConnection::connect(address).and_then(|mut connection| connection.greet(hello));
@@ -158,7 +158,7 @@ fn a_node_of_another_cluster_is_kept_out_and_says_so() {
     let endpoints = cluster.file().endpoints();
     let term = cluster.serve().leaders()[&0].1;
     let stray = Stray::start(&endpoints);
-    let reported = eventually(PATIENCE, || stray.log().contains("belongs to cluster").then_some(()));
+    let reported = eventually(TIMEOUT, || stray.log().contains("belongs to cluster").then_some(()));
     assert!(reported.is_some(), "the stray's log does not tell: {}", stray.log());
     Session::without(&endpoints).put("key", "value").expect("the cluster serves on");
     assert_eq!(cluster.serve().leaders()[&0].1, term, "the stray must not move the term");

@@ -14,8 +14,8 @@ use crate::client::Session;
 use crate::harness::{TestCluster, eventually, shape};
 
 const GROUPS: u32 = 16;
-const WRITE_PATIENCE: Duration = Duration::from_secs(240);
-const CATCH_UP_PATIENCE: Duration = Duration::from_secs(120);
+const WRITE_TIMEOUT: Duration = Duration::from_secs(240);
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(120);
 
 #[test]
 fn a_follower_that_missed_10_000_entries_catches_up() {
@@ -42,12 +42,12 @@ fn catches_up(missed: u64) {
         }
     });
     let all_answer = || Some(status::cluster(&rest)).filter(|status| status.replicas(0).count() == rest.len());
-    let after = last_indexes(&eventually(WRITE_PATIENCE, all_answer).expect("nodes that answer"));
+    let after = last_indexes(&eventually(WRITE_TIMEOUT, all_answer).expect("nodes that answer"));
     println!("{} entries written in {:?}", after - before, start.elapsed());
     assert!(after - before >= missed, "only {} entries were written in {:?}", after - before, start.elapsed());
     cluster.start_node(down).expect("it starts again");
     let start = Instant::now();
-    let status = cluster.wait_for_equal_replicas(CATCH_UP_PATIENCE);
+    let status = cluster.wait_for_equal_replicas(CATCH_UP_TIMEOUT);
     println!("caught up in {:?}", start.elapsed());
     assert_eq!(last_indexes(&status), last_indexes_of(&status, down), "the follower has what the others have");
 }
@@ -68,7 +68,7 @@ fn fill(group: u32, missed: u64, endpoints: &[String], start: Instant) {
     let mut session = Session::without(endpoints);
     for number in 0..=missed / u64::from(GROUPS) {
         session.put(&key, &number.to_string()).expect("a write");
-        assert!(start.elapsed() < WRITE_PATIENCE, "group {group} wrote only {number} entries in {WRITE_PATIENCE:?}");
+        assert!(start.elapsed() < WRITE_TIMEOUT, "group {group} wrote only {number} entries in {WRITE_TIMEOUT:?}");
     }
 }
 

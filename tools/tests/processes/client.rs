@@ -20,14 +20,14 @@ pub(crate) struct Session {
     welcome: Option<Welcome>,
     client: u64,
     sequence: u64,
-    patience: Duration,
+    timeout: Duration,
 }
 
 impl Session {
     /// No session on the server: for reads and writes that may be done twice.
     pub(crate) fn without(endpoints: &[String]) -> Self {
-        let patience = Duration::from_secs(30);
-        Self { endpoints: endpoints.to_vec(), at: 0, connection: None, welcome: None, client: 0, sequence: 0, patience }
+        let timeout = Duration::from_secs(30);
+        Self { endpoints: endpoints.to_vec(), at: 0, connection: None, welcome: None, client: 0, sequence: 0, timeout }
     }
 
     /// Opens a session.
@@ -42,14 +42,14 @@ impl Session {
     }
 
     /// How long one call may take.
-    pub(crate) fn patience(mut self, patience: Duration) -> Self {
-        self.patience = patience;
+    pub(crate) fn timeout(mut self, timeout: Duration) -> Self {
+        self.timeout = timeout;
         self
     }
 
     /// Retries a request until it is answered. Within a session it takes effect only once.
     pub(crate) fn call(&mut self, operations: Vec<Operation>) -> Result<Reply> {
-        let deadline = Instant::now() + self.patience;
+        let deadline = Instant::now() + self.timeout;
         self.sequence += 1;
         let request = Request {
             client: self.client,
@@ -88,7 +88,7 @@ impl Session {
             }
             thread::sleep(PAUSE);
         }
-        bail!("no answer within {:?}; last: {last}", self.patience)
+        bail!("no answer within {:?}; last: {last}", self.timeout)
     }
 
     fn send(&mut self, request: &Request) -> Result<Reply> {

@@ -8,7 +8,7 @@ use ringraft_tools::{ports, status};
 use rustix::fs::{OFlags, fcntl_getfl, fcntl_setfl};
 use rustix::process::{Pid, Signal, kill_process};
 
-use crate::harness::{START_PATIENCE, TestCluster, binary, eventually, folder, place, ringraft, shape};
+use crate::harness::{START_TIMEOUT, TestCluster, binary, eventually, folder, place, ringraft, shape};
 
 /// The exit code that a shell reports for SIGPIPE.
 const READER_GONE: i32 = 141;
@@ -188,7 +188,7 @@ fn goes_on(standard_error: Stdio) {
     let mut node = command(&flags);
     node.args(["--segment-bytes=32MiB", "--segment-pool=1", "--log-level=debug"]).stderr(standard_error);
     let mut node = node.spawn().expect("the binary runs");
-    let leads = eventually(START_PATIENCE, || {
+    let leads = eventually(START_TIMEOUT, || {
         let leaders = status::cluster(std::slice::from_ref(&address)).leaders();
         (!leaders.is_empty() || node.try_wait().expect("a child").is_some()).then_some(leaders)
     });
@@ -197,7 +197,7 @@ fn goes_on(standard_error: Stdio) {
     if ended.is_none() {
         kill_process(Pid::from_child(&node), Signal::TERM).expect("it runs");
     }
-    let status = eventually(START_PATIENCE, || node.try_wait().expect("a child"));
+    let status = eventually(START_TIMEOUT, || node.try_wait().expect("a child"));
     if status.is_none() {
         node.kill().expect("a child");
     }

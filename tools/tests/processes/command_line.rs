@@ -12,7 +12,7 @@ use serde_json::Value;
 
 use crate::harness::{binary, eventually, folder, place, ringraft, ringraft_within, text};
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 const SMALL: [&str; 3] = ["--", "--segment-bytes=32MiB", "--segment-pool=1"];
 
 /// Stops the cluster whatever the test does.
@@ -76,7 +76,7 @@ fn client_commands(dir: &str) {
     }
     // Followers learn of the commit with the next heartbeat.
     let stale = ["get", "--dir", dir, "--consistency", "stale", "--max-staleness-ms", "1000", "greeting"];
-    let read = eventually(PATIENCE, || Some(ringraft(&stale)).filter(|output| output.status.success()));
+    let read = eventually(TIMEOUT, || Some(ringraft(&stale)).filter(|output| output.status.success()));
     assert_eq!(text(&read.expect("a stale read that finds it")), "hello");
     let got: Value = serde_json::from_str(&expect(0, &["get", "--dir", dir, "--json", "greeting"])).expect("JSON");
     assert_eq!((&got["value"], &got["found"]), (&Value::from("hello"), &Value::from(true)), "{got}");
@@ -147,9 +147,8 @@ fn restart_one_node(dir: &str, path: &Path) {
     let file = ClusterFile::read(path).expect("cluster.json");
     let pid = file.nodes[1].pid.and_then(|pid| Pid::from_raw(pid as i32)).expect("a pid");
     kill_process(pid, Signal::KILL).expect("node 2 is killed");
-    let gone = eventually(PATIENCE, || {
-        (ringraft(&["cluster", "status", "--dir", dir]).status.code() == Some(1)).then_some(())
-    });
+    let gone =
+        eventually(TIMEOUT, || (ringraft(&["cluster", "status", "--dir", dir]).status.code() == Some(1)).then_some(()));
     assert!(gone.is_some(), "status must tell of a node that does not answer");
     let started: Value = serde_json::from_str(&expect(0, &["cluster", "start", "--dir", dir, "--json"])).expect("JSON");
     assert_eq!(started["started"], serde_json::json!([2]), "{started}");
@@ -189,7 +188,7 @@ fn wrong_usage_is_reported() {
         (&["wal", "verify", "/nonexistent"], 1, "/nonexistent"),
     ];
     for (arguments, code, expected) in table {
-        let (ended, said) = ringraft_within(PATIENCE, arguments);
+        let (ended, said) = ringraft_within(TIMEOUT, arguments);
         assert_eq!(ended, Some(code), "{arguments:?}: {said}");
         assert!(said.contains(expected), "{arguments:?} said {said:?}, not {expected:?}");
     }
@@ -198,7 +197,7 @@ fn wrong_usage_is_reported() {
 #[test]
 fn an_unreachable_cluster_is_an_error_and_nothing_was_done() {
     let (code, said) =
-        ringraft_within(PATIENCE, &["put", "--endpoints", "127.0.0.1:1", "--timeout-ms", "300", "key", "value"]);
+        ringraft_within(TIMEOUT, &["put", "--endpoints", "127.0.0.1:1", "--timeout-ms", "300", "key", "value"]);
     assert_eq!(code, Some(1), "{said}");
     assert!(said.contains("not done"), "{said}");
 }
@@ -228,12 +227,12 @@ fn node_flags_out_of_range_are_reported_with_their_bounds() {
     ];
     for (flag, expected) in table {
         let arguments = [&["node"][..], &required, &flag.split(' ').collect::<Vec<_>>()].concat();
-        let (code, said) = ringraft_within(PATIENCE, &arguments);
+        let (code, said) = ringraft_within(TIMEOUT, &arguments);
         assert_eq!(code, Some(64), "{flag}: {said}");
         assert!(said.contains(expected), "{flag} said {said:?}, not {expected:?}");
         assert!(!Path::new(&*data).exists(), "{flag}: nothing may be made");
     }
-    let (code, said) = ringraft_within(PATIENCE, &["node", "--id=1"]);
+    let (code, said) = ringraft_within(TIMEOUT, &["node", "--id=1"]);
     assert_eq!(code, Some(64), "{said}");
     assert!(said.contains("is not set"), "{said}");
 }
@@ -319,7 +318,7 @@ fn a_bench_that_is_interrupted_cleans_up() {
     command.args(["bench", "--rate", "200", "--duration", "60s", "--dir"]).arg(folder.path()).args(SMALL);
     let mut child =
         command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).spawn().expect("the binary runs");
-    let nodes = eventually(PATIENCE, || running_nodes(folder.path()));
+    let nodes = eventually(TIMEOUT, || running_nodes(folder.path()));
     std::thread::sleep(Duration::from_secs(2));
     for pid in nodes.iter().flatten() {
         let status = fs::read_to_string(format!("/proc/{pid}/status")).expect("it runs");

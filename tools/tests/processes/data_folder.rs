@@ -9,10 +9,10 @@ use std::time::Duration;
 use ringraft_tools::ports;
 
 use crate::client::Session;
-use crate::harness::{START_PATIENCE, TestCluster, binary, eventually, folder, place, ringraft_within, shape};
+use crate::harness::{START_TIMEOUT, TestCluster, binary, eventually, folder, place, ringraft_within, shape};
 
 const CLUSTER_ID: &str = "000102030405060708090a0b0c0d0e0f";
-const PATIENCE: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Starts a single node on this folder, and returns its exit code and output.
 fn start_on(data: &Path, further: &[&str]) -> (Option<i32>, String) {
@@ -21,7 +21,7 @@ fn start_on(data: &Path, further: &[&str]) -> (Option<i32>, String) {
     let mut arguments = vec!["node", "--id", "1", "--cluster-id", CLUSTER_ID, "--peers", &peers, "--data-dir", &data];
     arguments.extend(["--segment-bytes=32MiB", "--segment-pool=1"]);
     arguments.extend(further);
-    ringraft_within(PATIENCE, &arguments)
+    ringraft_within(TIMEOUT, &arguments)
 }
 
 /// A mounted file system, unmounted when the test ends.
@@ -58,7 +58,7 @@ impl Drop for Mounted {
     fn drop(&mut self) {
         // The kernel tears an io_uring down after its process is gone, and holds the files until then.
         let unmount = || Command::new("umount").arg(&self.at).output().is_ok_and(|output| output.status.success());
-        if eventually(PATIENCE, || unmount().then_some(())).is_none() {
+        if eventually(TIMEOUT, || unmount().then_some(())).is_none() {
             println!("cannot unmount {}", self.at.display());
         }
     }
@@ -119,7 +119,7 @@ fn a_file_system_without_direct_io_is_refused() {
         said.contains("direct I/O") && said.contains("ext4"),
         "the message must say what is missing and the remedy: {said}"
     );
-    let doctor = ringraft_within(PATIENCE, &["doctor", "--seconds", "1", "--data-dir", &mounted.at.to_string_lossy()]);
+    let doctor = ringraft_within(TIMEOUT, &["doctor", "--seconds", "1", "--data-dir", &mounted.at.to_string_lossy()]);
     assert_eq!(doctor.0, Some(1), "{}", doctor.1);
     assert!(doctor.1.contains("direct I/O"), "{}", doctor.1);
 }
@@ -138,7 +138,7 @@ fn the_folder_of_another_node_or_cluster_is_refused() {
     let mut arguments = cluster.arguments(1);
     arguments.retain(|argument| argument != "--stop-on-stdin-end");
     let arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
-    let (code, said) = ringraft_within(PATIENCE, &arguments);
+    let (code, said) = ringraft_within(TIMEOUT, &arguments);
     assert_eq!(code, Some(74), "the folder is in use: {said}");
 }
 
@@ -160,7 +160,7 @@ fn a_copy_that_runs_beside_its_node_is_noticed() {
     }
     second.env("RINGRAFT_LISTEN", format!("127.0.0.1:{}", ports::free_run(1).expect("a port")));
     let mut second = second.stdin(Stdio::null()).stderr(Stdio::null()).spawn().expect("the copy starts");
-    let noticed = eventually(START_PATIENCE, || {
+    let noticed = eventually(START_TIMEOUT, || {
         let (code, said) = status_of(&cluster);
         (code == Some(1) && said.contains("node 3 runs twice")).then_some(())
     });
@@ -173,7 +173,7 @@ fn a_copy_that_runs_beside_its_node_is_noticed() {
 
 /// Exit code and text of `ringraft status`.
 fn status_of(cluster: &TestCluster) -> (Option<i32>, String) {
-    ringraft_within(PATIENCE, &["status", "--endpoints", &cluster.file().endpoints().join(",")])
+    ringraft_within(TIMEOUT, &["status", "--endpoints", &cluster.file().endpoints().join(",")])
 }
 
 #[test]
@@ -182,7 +182,7 @@ fn a_wiped_node_does_not_come_back_under_its_old_name() {
     cluster.kill(3).expect("a node is killed");
     fs::remove_dir_all(cluster.data_directory(3)).expect("its disk is lost");
     cluster.start_node(3).expect("the process starts");
-    let ended = eventually(PATIENCE, || cluster.exit_status(3));
+    let ended = eventually(TIMEOUT, || cluster.exit_status(3));
     assert_eq!(ended.and_then(|status| status.code()), Some(64), "{}", cluster.log_tail(3));
     assert!(cluster.log_tail(3).contains("lost"), "{}", cluster.log_tail(3));
 }
@@ -214,7 +214,7 @@ fn segments_of(log: &Path) -> Vec<PathBuf> {
 
 fn expect_refusal(cluster: &mut TestCluster, reason: &str) {
     cluster.start_node(1).expect("the process starts");
-    let ended = eventually(PATIENCE, || cluster.exit_status(1));
+    let ended = eventually(TIMEOUT, || cluster.exit_status(1));
     assert_eq!(ended.and_then(|status| status.code()), Some(65), "{}", cluster.log_tail(1));
     assert!(cluster.log_tail(1).contains(reason), "{reason}: {}", cluster.log_tail(1));
 }

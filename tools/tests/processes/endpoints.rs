@@ -3,14 +3,14 @@
 use ringraft_tools::local_cluster::{Lifetime, LocalCluster};
 use rustix::process::Signal;
 
-use crate::harness::{START_PATIENCE, TestCluster, binary, folder, ringraft, shape, text};
+use crate::harness::{START_TIMEOUT, TestCluster, binary, folder, ringraft, shape, text};
 
 #[test]
 fn endpoints_of_two_clusters_are_refused_unless_one_is_named() {
     let (meant, own) = (TestCluster::start(&shape(1)), folder());
     let mut other = LocalCluster::create(own.path(), binary(), Lifetime::Tied, &shape(1)).unwrap();
     other.start().unwrap();
-    other.wait_until_serving(START_PATIENCE).unwrap();
+    other.wait_until_serving(START_TIMEOUT).unwrap();
     let (right, wrong, id) = (meant.address(1), other.file().endpoints().join(","), meant.file().cluster_id.clone());
     let run = |line: &str, endpoints: &str| {
         let output = ringraft(&line.split(' ').chain(["--endpoints", endpoints]).collect::<Vec<_>>());

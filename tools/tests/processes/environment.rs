@@ -7,7 +7,7 @@ use ringraft_tools::ports;
 use rustix::process::{Pid, Signal, kill_process};
 
 use crate::client::Session;
-use crate::harness::{START_PATIENCE, binary, eventually, folder, place};
+use crate::harness::{START_TIMEOUT, binary, eventually, folder, place};
 
 fn flags(data: &std::path::Path, address: &str) -> Vec<String> {
     let mut flags =
@@ -85,7 +85,7 @@ fn idle_connections_leave_descriptors_to_the_log() {
     let mut node = command.spawn().expect("util-linux is there");
     let mut session = Session::without(std::slice::from_ref(&address));
     let value = "x".repeat(1 << 20);
-    let served = eventually(START_PATIENCE, || session.put("key", &value).ok());
+    let served = eventually(START_TIMEOUT, || session.put("key", &value).ok());
     let idle: Vec<_> = [&http, &address]
         .into_iter()
         .flat_map(|address| (0..OPEN_FILES).map(|_| TcpStream::connect(address.as_str())))

@@ -10,29 +10,29 @@ use crate::load::{self, Load};
 
 /// The time limit from the kill to the new leader's first reply, with the default timers.
 const NEW_LEADER_WITHIN: Duration = Duration::from_secs(20);
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 const WRITERS: usize = 8;
 
 #[test]
 fn a_killed_leader_under_load_costs_no_acknowledged_write() {
     let mut cluster = TestCluster::start(&shape(3));
     let endpoints = cluster.file().endpoints();
-    let load = Load::start(&endpoints, WRITERS, PATIENCE);
-    load.wait_for_more(200, PATIENCE);
+    let load = Load::start(&endpoints, WRITERS, TIMEOUT);
+    load.wait_for_more(200, TIMEOUT);
     for round in 0..2 {
         let old = cluster.leader(0);
         cluster.kill(old).expect("the leader is killed");
         let (new, took) = cluster.wait_for_new_leader(old);
         println!("round {round}: node {old} killed, node {new} leads after {took:?}");
         assert!(took < NEW_LEADER_WITHIN, "a new leader took {took:?}");
-        load.wait_for_more(200, PATIENCE);
+        load.wait_for_more(200, TIMEOUT);
         cluster.start_node(old).expect("the old leader starts again");
         cluster.serve();
-        load.wait_for_more(100, PATIENCE);
+        load.wait_for_more(100, TIMEOUT);
     }
     let promises = load.stop();
     load::assert_all_went_on(&promises);
-    cluster.wait_for_equal_replicas(PATIENCE);
+    cluster.wait_for_equal_replicas(TIMEOUT);
     load::check(&endpoints, &promises);
 }
 
@@ -43,7 +43,7 @@ pub(crate) fn the_log_of_a_node_tells_who_leads_and_who_is_missing() {
     let (new, _) = cluster.wait_for_new_leader(old);
     let tells = |cluster: &TestCluster, line: &str| {
         let log = || std::fs::read_to_string(cluster.log_path(new)).expect("a log");
-        let reported = eventually(PATIENCE, || log().lines().any(|reported| reported.contains(line)).then_some(()));
+        let reported = eventually(TIMEOUT, || log().lines().any(|reported| reported.contains(line)).then_some(()));
         assert!(reported.is_some(), "{line}: {}", log());
     };
     tells(&cluster, &format!("leader={new}"));
@@ -59,7 +59,7 @@ fn a_killed_leader_is_replaced_without_an_election_timeout() {
     shape.node_arguments.extend(["--election-ticks-min=10000", "--election-ticks-max=20000"].map(String::from));
     let mut cluster = TestCluster::start(&shape);
     let old = cluster.leader(0);
-    cluster.wait_for_equal_replicas(PATIENCE);
+    cluster.wait_for_equal_replicas(TIMEOUT);
     cluster.kill(old).expect("the leader is killed");
     assert_ne!(cluster.wait_for_new_leader(old).0, old);
 }
@@ -73,15 +73,15 @@ fn a_killed_follower_is_not_noticed_by_writers() {
     let endpoints = cluster.file().endpoints();
     let leader = cluster.leader(0);
     let follower = (1..=3).find(|id| *id != leader).expect("a follower");
-    let load = Load::start(&endpoints, WRITERS, PATIENCE);
-    load.wait_for_more(100, PATIENCE);
+    let load = Load::start(&endpoints, WRITERS, TIMEOUT);
+    load.wait_for_more(100, TIMEOUT);
     cluster.kill(follower).expect("a follower is killed");
-    load.wait_for_more(300, PATIENCE);
+    load.wait_for_more(300, TIMEOUT);
     assert_eq!(cluster.wait_for_new_leader(follower).0, leader, "the leader must not change");
     cluster.start_node(follower).expect("it starts again");
     let promises = load.stop();
     load::assert_all_went_on(&promises);
-    cluster.wait_for_equal_replicas(PATIENCE);
+    cluster.wait_for_equal_replicas(TIMEOUT);
     load::check(&endpoints, &promises);
 }
 
@@ -91,7 +91,7 @@ fn all_nodes_killed_at_once_come_back_with_every_acknowledged_write() {
     let endpoints = cluster.file().endpoints();
     // Use a short timeout, because all nodes will be down. Each writer may be left with one unanswered step.
     let load = Load::start(&endpoints, WRITERS, Duration::from_secs(1));
-    load.wait_for_more(400, PATIENCE);
+    load.wait_for_more(400, TIMEOUT);
     for id in 1..=3 {
         cluster.kill(id).expect("a node is killed");
     }
@@ -100,7 +100,7 @@ fn all_nodes_killed_at_once_come_back_with_every_acknowledged_write() {
     cluster.start().expect("all start again");
     cluster.serve();
     load::check(&endpoints, &promises);
-    cluster.wait_for_equal_replicas(PATIENCE);
+    cluster.wait_for_equal_replicas(TIMEOUT);
 }
 
 #[test]
@@ -109,7 +109,7 @@ fn a_single_node_keeps_what_it_acknowledged() {
     let endpoints = cluster.file().endpoints();
     let mut promises = Vec::new();
     let load = Load::start(&endpoints, 4, Duration::from_secs(1));
-    load.wait_for_more(200, PATIENCE);
+    load.wait_for_more(200, TIMEOUT);
     cluster.kill(1).expect("the node is killed");
     std::thread::sleep(Duration::from_millis(1200));
     promises.extend(load.stop());
@@ -144,5 +144,5 @@ fn several_groups_on_several_shards_serve_after_a_kill() {
         assert_eq!(value, Some(number.to_string()));
     }
     cluster.start_node(old).expect("it starts again");
-    cluster.wait_for_equal_replicas(PATIENCE);
+    cluster.wait_for_equal_replicas(TIMEOUT);
 }

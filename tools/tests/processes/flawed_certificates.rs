@@ -11,7 +11,7 @@ use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, ExtendedKeyUsa
 use ringraft_tools::{authority, ports};
 use rustix::process::{Pid, Signal, kill_process};
 
-use crate::harness::{START_PATIENCE, binary, eventually, folder, place, ringraft};
+use crate::harness::{START_TIMEOUT, binary, eventually, folder, place, ringraft};
 use crate::machines::{LoneNode, configure};
 
 type Root = CertifiedIssuer<'static, KeyPair>;
@@ -51,7 +51,7 @@ fn a_node_warns_and_starts_and_takes_no_worse_certificate_while_it_runs() {
     let log = || fs::read_to_string(folder.join("log")).unwrap();
     let says = |text: &str, times: usize| {
         assert!(
-            eventually(START_PATIENCE, || (log().matches(text).count() >= times).then_some(())).is_some(),
+            eventually(START_TIMEOUT, || (log().matches(text).count() >= times).then_some(())).is_some(),
             "{}",
             log()
         );

@@ -9,7 +9,7 @@ use ringraft_tools::ports;
 use crate::client::Session;
 use crate::harness::{TestCluster, binary, eventually, folder, ringraft_within, shape};
 
-const PATIENCE: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Nodes 1 and 2 acknowledge writes while node 3 is down. Then node 1 goes down, and node 2 restarts wiped as a new
 /// node.
@@ -29,13 +29,13 @@ fn a_wiped_founder_does_not_help_to_forget_what_it_acknowledged() {
     for id in [2, 3] {
         cluster.start_node(id).expect("it starts");
     }
-    let ended = eventually(PATIENCE, || cluster.exit_status(2)).expect("it must not go on");
+    let ended = eventually(TIMEOUT, || cluster.exit_status(2)).expect("it must not go on");
     assert_eq!(ended.code(), Some(exit::IDENTITY_MISMATCH));
     let log = cluster.log_tail(2);
     assert!(log.contains("join --replace 2"), "it names the remedy: {log}");
 
     cluster.start_node(1).expect("it starts");
-    let mut session = Session::without(&cluster.addresses_without(&[2])).patience(PATIENCE);
+    let mut session = Session::without(&cluster.addresses_without(&[2])).timeout(TIMEOUT);
     for number in 0..20 {
         let key = format!("key-{number}");
         assert_eq!(session.get(&key).expect("a majority"), Some("value".into()), "{key} was acknowledged");
@@ -65,7 +65,7 @@ fn a_wiped_node_does_not_found_a_cluster_alone_while_others_know_it() {
     arguments.push(String::from("--init"));
     let arguments: Vec<&str> =
         arguments.iter().map(String::as_str).filter(|word| *word != "--stop-on-stdin-end").collect();
-    let (code, said) = ringraft_within(PATIENCE, &arguments);
+    let (code, said) = ringraft_within(TIMEOUT, &arguments);
     assert_eq!(code, Some(exit::IDENTITY_MISMATCH), "{said}");
     assert!(said.contains("join --replace 3") && !said.contains("it starts to serve"), "{said}");
 }
@@ -84,7 +84,7 @@ fn a_wiped_founder_that_serves_alone_ends_when_a_member_comes_back() {
     let mut joined = spawn(&["join", "--data-dir", &data, "--address", &address, "--seed", &cluster.address(1)]);
     let has_met =
         || std::fs::read_to_string(folder.path().join("data/instances.json")).is_ok_and(|it| it.contains("\"1\""));
-    let met = eventually(PATIENCE, || has_met().then_some(()));
+    let met = eventually(TIMEOUT, || has_met().then_some(()));
     joined.kill().and_then(|()| joined.wait()).expect("a child");
     assert!(met.is_some(), "the new node has met the first one");
 
@@ -92,7 +92,7 @@ fn a_wiped_founder_that_serves_alone_ends_when_a_member_comes_back() {
     std::fs::remove_dir_all(cluster.data_directory(1)).expect("its disk is lost");
     cluster.add_arguments(1, &["--init"]).expect("a node of the cluster");
     cluster.start_node(1).expect("it starts");
-    eventually(PATIENCE, || cluster.log_tail(1).contains("it starts to serve").then_some(())).expect("nobody stops it");
+    eventually(TIMEOUT, || cluster.log_tail(1).contains("it starts to serve").then_some(())).expect("nobody stops it");
     let peers = format!("2={address}");
     let file = cluster.file();
     let (name, groups) = (file.cluster_id.clone(), file.groups.to_string());
@@ -109,7 +109,7 @@ fn a_wiped_founder_that_serves_alone_ends_when_a_member_comes_back() {
         "--groups",
         &groups,
     ]);
-    let ended = eventually(PATIENCE, || cluster.exit_status(1));
+    let ended = eventually(TIMEOUT, || cluster.exit_status(1));
     back.kill().and_then(|()| back.wait()).expect("a child");
     assert_eq!(ended.and_then(|status| status.code()), Some(exit::IDENTITY_MISMATCH), "{}", cluster.log_tail(1));
 }
@@ -122,7 +122,7 @@ fn a_new_cluster_begins_when_its_founders_have_met() {
     for id in [1, 2] {
         cluster.start_node(id).expect("it starts");
     }
-    let said = eventually(PATIENCE, || Some(cluster.log_tail(1)).filter(|log| log.contains("missing=[3]")));
+    let said = eventually(TIMEOUT, || Some(cluster.log_tail(1)).filter(|log| log.contains("missing=[3]")));
     assert!(said.is_some(), "it says whom it waits for: {}", cluster.log_tail(1));
     let status = ringraft_tools::status::cluster(&cluster.addresses_without(&[3]));
     assert!(status.leaders().is_empty());

@@ -14,10 +14,10 @@ use rustix::process::{Pid, Resource, Rlimit, getrlimit, prlimit};
 
 use crate::client::Session;
 use crate::data_folder::Mounted;
-use crate::harness::{START_PATIENCE, TestCluster, binary, eventually, folder, place, ringraft_within, shape};
+use crate::harness::{START_TIMEOUT, TestCluster, binary, eventually, folder, place, ringraft_within, shape};
 use crate::raw::RawConnection;
 
-const PATIENCE: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 const FILE_SYSTEMS: [&str; 2] = ["ext4", "xfs"];
 const IMAGE_BYTES: u64 = 320 << 20;
 const VALUE_BYTES: usize = 64 << 10;
@@ -44,17 +44,17 @@ fn start_on(mounted: &Mounted) -> (LocalCluster, RawConnection, String) {
         .expect("folders");
     symlink(mounted.at.join("data"), cluster.data_directory(1)).expect("a link");
     cluster.start().expect("it starts");
-    cluster.wait_until_serving(START_PATIENCE).expect("it serves");
+    cluster.wait_until_serving(START_TIMEOUT).expect("it serves");
     let address = cluster.file().endpoints()[0].clone();
     let (mut connection, _) = RawConnection::open(&address).expect("a connection");
-    connection.set_patience(PATIENCE).expect("a socket");
+    connection.set_timeout(TIMEOUT).expect("a socket");
     (cluster, connection, address)
 }
 
 fn restart(cluster: &mut LocalCluster) {
     cluster.kill(1).expect("it is killed");
     cluster.start().expect("it starts again");
-    cluster.wait_until_serving(START_PATIENCE).expect("it serves again");
+    cluster.wait_until_serving(START_TIMEOUT).expect("it serves again");
 }
 
 #[test]
@@ -74,10 +74,10 @@ fn refuses_and_resumes(file_system: &str) {
     assert_written(&address, written);
     let wal = status::shard(&address).expect("its status").rest["wal"].clone();
     assert_eq!(wal["full"], true, "{wal}");
-    let (code, said) = ringraft_within(PATIENCE, &["put", "new", "1", "--addr", &address]);
+    let (code, said) = ringraft_within(TIMEOUT, &["put", "new", "1", "--addr", &address]);
     assert!(code != Some(0) && said.contains(&format!("(the node at {address})")), "{said}");
     fs::remove_file(&filler).expect("the filler goes");
-    let resumed = eventually(PATIENCE, || put_one(&mut connection, written).is_ok().then_some(()));
+    let resumed = eventually(TIMEOUT, || put_one(&mut connection, written).is_ok().then_some(()));
     assert!(resumed.is_some(), "writes do not resume by themselves: {:?}", put_one(&mut connection, written));
     restart(&mut cluster);
     assert_written(&address, written + 1);
@@ -87,7 +87,7 @@ fn refuses_and_resumes(file_system: &str) {
 fn a_node_that_may_open_no_more_files_refuses_writes_and_resumes() {
     let mut cluster = TestCluster::start(&shape(1));
     let (mut connection, _) = RawConnection::open(&cluster.address(1)).expect("a connection");
-    connection.set_patience(PATIENCE).expect("a socket");
+    connection.set_timeout(TIMEOUT).expect("a socket");
     put_one(&mut connection, 0).expect("there is space");
     let pid = cluster.running_pid(1).expect("it runs");
     let open = fs::read_dir(format!("/proc/{pid}/fd")).expect("its files").count() as u64;
@@ -97,7 +97,7 @@ fn a_node_that_may_open_no_more_files_refuses_writes_and_resumes() {
     let (written, refusal) = write_until_refused(&mut connection, &cluster);
     assert!(written > 100 && refusal.contains("no more files"), "{written} values, then {refusal}");
     prlimit(process, Resource::Nofile, before).expect("the limit that was");
-    let resumed = eventually(PATIENCE, || put_one(&mut connection, written).is_ok().then_some(()));
+    let resumed = eventually(TIMEOUT, || put_one(&mut connection, written).is_ok().then_some(()));
     assert!(resumed.is_some(), "writes do not resume by themselves: {:?}", put_one(&mut connection, written));
     cluster.kill(1).expect("it is killed");
     cluster.start().expect("it starts again");
@@ -132,15 +132,15 @@ fn a_log_that_shares_its_blocks_with_a_copy_waits_for_space() {
     let filler = fill(&mounted.at, 0);
 
     // The first write meets the shared blocks, and stays under way. The later ones are refused.
-    let delete = || ringraft_within(PATIENCE, &["delete", "absent", "--timeout-ms=3000", "--addr", &address]);
+    let delete = || ringraft_within(TIMEOUT, &["delete", "absent", "--timeout-ms=3000", "--addr", &address]);
     assert!(
-        eventually(PATIENCE, || delete().1.contains("disk of the leader is full").then_some(())).is_some(),
+        eventually(TIMEOUT, || delete().1.contains("disk of the leader is full").then_some(())).is_some(),
         "{:?}",
         delete()
     );
     assert_written(&address, 1);
     fs::remove_file(&filler).expect("the filler goes");
-    assert!(eventually(PATIENCE, || put_one(&mut connection, 1).ok()).is_some(), "{}", cluster.log_tail(1));
+    assert!(eventually(TIMEOUT, || put_one(&mut connection, 1).ok()).is_some(), "{}", cluster.log_tail(1));
     restart(&mut cluster);
     assert_written(&address, 2);
 }
@@ -159,12 +159,12 @@ fn a_node_that_cannot_write_its_vote_names_the_full_disk() {
     let filler = fill(&mounted.at, 0);
     cluster.start().expect("it starts again");
 
-    let get = || ringraft_within(PATIENCE, &["get", "key", "--timeout-ms=2000", "--addr", &address]).1;
-    assert!(eventually(PATIENCE, || get().contains("disk of node 1 is full").then_some(())).is_some(), "{}", get());
+    let get = || ringraft_within(TIMEOUT, &["get", "key", "--timeout-ms=2000", "--addr", &address]).1;
+    assert!(eventually(TIMEOUT, || get().contains("disk of node 1 is full").then_some(())).is_some(), "{}", get());
     let answer = crate::space::redis_at(&address, "GET key");
     assert!(answer.starts_with("-CLUSTERDOWN") && answer.contains("disk of node 1 is full"), "{answer}");
     fs::remove_file(&filler).expect("the filler goes");
-    cluster.wait_until_serving(START_PATIENCE).expect("it serves again");
+    cluster.wait_until_serving(START_TIMEOUT).expect("it serves again");
     assert_written(&address, 1);
 }
 
@@ -181,18 +181,18 @@ fn a_repair_takes_the_space_of_the_damaged_log() {
         cluster.serve();
         let mut session = Session::without(&cluster.file().endpoints());
         (0..50).for_each(|number| session.put(&format!("key-{number}"), "value").expect("a write"));
-        cluster.wait_for_equal_replicas(START_PATIENCE);
+        cluster.wait_for_equal_replicas(START_TIMEOUT);
         cluster.kill(3).expect("it is killed");
         let meta = File::options().write(true).open(mounted.at.join("wal/shard-0/wal.meta")).expect("a log");
         meta.write_all_at(&vec![0; meta.metadata().expect("a size").len() as usize], 0).expect("damage");
         fill(&mounted.at, 20 << 20); // less than one segment
         cluster.start_node(3).expect("it starts");
         let (code, said) = ringraft_within(
-            4 * START_PATIENCE,
+            4 * START_TIMEOUT,
             &["wait", "--healthy", "--timeout-ms=60000", "--addr", &cluster.address(1)],
         );
         assert_eq!(code, Some(0), "{said}{}", cluster.log_tail(3));
-        cluster.wait_for_equal_replicas(START_PATIENCE);
+        cluster.wait_for_equal_replicas(START_TIMEOUT);
     }
 }
 
@@ -204,14 +204,14 @@ fn a_slow_backup_that_holds_the_space_of_the_next_snapshot_is_named() {
     let mounted = Mounted::image_of("ext4", folder.path(), IMAGE_BYTES, "");
     let (_cluster, mut connection, address) = start_on(&mounted);
     let mut put = |number: u64| put_one(&mut connection, number % VALUES);
-    (0..VALUES).for_each(|number| eventually(PATIENCE, || put(number).ok()).expect("the data fits"));
+    (0..VALUES).for_each(|number| eventually(TIMEOUT, || put(number).ok()).expect("the data fits"));
 
     let (mut backup, _) = admin::connect(&address).expect("a connection");
-    backup.set_timeout(PATIENCE).expect("a socket");
+    backup.set_timeout(TIMEOUT).expect("a socket");
     let mut read = |index, offset| backup.administrate(&AdminRequest::ReadSnapshot { group: 0, index, offset });
     let Ok(AdminReply::SnapshotTaken { index, .. }) = read(0, VALUES) else { panic!("no snapshot") };
     let (mut number, mut offset) = (0, 0);
-    let refusal = eventually(4 * PATIENCE, || {
+    let refusal = eventually(4 * TIMEOUT, || {
         let Ok(AdminReply::SnapshotPiece { bytes, .. }) = read(index, offset) else { panic!("the backup has ended") };
         offset += bytes.len() as u64;
         let answers = (0..500).map(|_| {
@@ -222,7 +222,7 @@ fn a_slow_backup_that_holds_the_space_of_the_next_snapshot_is_named() {
     });
     assert!(refusal.as_ref().is_some_and(|refusal| refusal.contains("a backup still reads")), "{refusal:?}");
     drop(backup);
-    assert!(eventually(4 * PATIENCE, || put(0).ok()).is_some(), "writes do not resume: {:?}", put(0));
+    assert!(eventually(4 * TIMEOUT, || put(0).ok()).is_some(), "writes do not resume: {:?}", put(0));
 }
 
 fn value_of(number: u64) -> Vec<u8> {
@@ -246,7 +246,7 @@ fn write_until_refused(connection: &mut RawConnection, cluster: &LocalCluster) -
     for number in 0..10_000 {
         // Near the limit a node slows its writers down.
         let answer = || Some(put_one(connection, number)).filter(|answer| *answer != Err(String::from("overloaded")));
-        match eventually(PATIENCE, answer).expect("the node stays overloaded") {
+        match eventually(TIMEOUT, answer).expect("the node stays overloaded") {
             Ok(()) => {}
             Err(message) if message.starts_with("BROKEN") => panic!("value {number}: {message}{}", cluster.log_tail(1)),
             Err(message) => return (number, message),

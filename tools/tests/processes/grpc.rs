@@ -22,7 +22,7 @@ use rustix::process::Signal;
 use tonic::transport::{Channel, Endpoint};
 use tonic::{Code, Request, Status, Streaming};
 
-use crate::harness::{START_PATIENCE, TestCluster, eventually, folder, place, ringraft, shape, text};
+use crate::harness::{START_TIMEOUT, TestCluster, eventually, folder, place, ringraft, shape, text};
 
 fn block_on<T>(future: impl Future<Output = T>) -> T {
     tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime").block_on(future)
@@ -59,7 +59,7 @@ fn start_with(groups: u32, arguments: &[&str]) -> TestCluster {
             });
             (knows_groups && knows_nodes && knows_roles).then_some(())
         };
-        eventually(START_PATIENCE, knows_all).expect("a node that knows the cluster");
+        eventually(START_TIMEOUT, knows_all).expect("a node that knows the cluster");
     }
     cluster
 }
@@ -231,7 +231,7 @@ async fn events(watch: &mut Streaming<WatchResponse>, count: usize) -> Vec<Event
 /// Transfers a group's leadership to another node. Retries, because the balancer may be moving it too.
 async fn hand_over(node: &mut AdminServiceClient<Channel>, group: u32) -> bool {
     let start = Instant::now();
-    while start.elapsed() < START_PATIENCE {
+    while start.elapsed() < START_TIMEOUT {
         let status = node.get_cluster_status(GetClusterStatusRequest {}).await.expect("an answer").into_inner();
         let status = &status.groups[group as usize];
         let to = status.leader_id % 3 + 1;
@@ -319,7 +319,7 @@ fn errors_say_whether_to_try_again() {
             stat.contains(" (ringraft) T ").then_some(())
         };
         // On a busy machine, threads keep running until the one that handles the signal is scheduled.
-        eventually(START_PATIENCE, is_stopped).expect("a node that is stopped");
+        eventually(START_TIMEOUT, is_stopped).expect("a node that is stopped");
     }
     block_on(async {
         let mut node = kv(&cluster, leader);

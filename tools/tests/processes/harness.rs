@@ -12,7 +12,7 @@ use ringraft_tools::status::{self, ClusterStatus};
 use tempfile::TempDir;
 
 /// Generous: three debug processes and the test share two cores.
-pub(crate) const START_PATIENCE: Duration = Duration::from_secs(30);
+pub(crate) const START_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A cluster waits for about half of its time. With more of them, tests miss their timeouts on a slow machine.
 fn places() -> usize {
@@ -112,7 +112,7 @@ impl TestCluster {
     fn started(mut self) -> Self {
         self.cluster.start().expect("nodes start");
         // A majority serves before the last founder has noted that it was admitted.
-        eventually(START_PATIENCE, || self.serve().newcomers().is_empty().then_some(())).expect("all nodes take part");
+        eventually(START_TIMEOUT, || self.serve().newcomers().is_empty().then_some(())).expect("all nodes take part");
         self
     }
 
@@ -129,7 +129,7 @@ impl TestCluster {
 
     /// Waits until all nodes answer and all groups have leaders that serve.
     pub(crate) fn serve(&mut self) -> ClusterStatus {
-        match self.cluster.wait_until_serving(START_PATIENCE) {
+        match self.cluster.wait_until_serving(START_TIMEOUT) {
             Ok(status) => status,
             Err(error) => panic!("{error:#}"),
         }
@@ -161,7 +161,7 @@ impl TestCluster {
     pub(crate) fn wait_for_new_leader(&self, old: u64) -> (u64, Duration) {
         let addresses = self.addresses_without(&[old]);
         let start = Instant::now();
-        let found = eventually(START_PATIENCE, || {
+        let found = eventually(START_TIMEOUT, || {
             let leaders = status::cluster(&addresses).leaders();
             leaders.get(&0).map(|(node, _)| *node).filter(|node| *node != old)
         });
@@ -169,18 +169,18 @@ impl TestCluster {
     }
 
     /// Waits until all replicas have applied the same entries, and returns the status. Panics on timeout.
-    pub(crate) fn wait_for_equal_replicas(&mut self, patience: Duration) -> ClusterStatus {
+    pub(crate) fn wait_for_equal_replicas(&mut self, timeout: Duration) -> ClusterStatus {
         let addresses = self.cluster.file().addresses();
         let groups = self.cluster.file().groups;
         let nodes = self.cluster.file().nodes.len();
         let mut last = None;
-        let equal = eventually(patience, || {
+        let equal = eventually(timeout, || {
             let status = status::cluster(&addresses);
             let good = (0..groups).all(|group| replicas_are_equal(&status, group, nodes));
             last = Some(status.clone());
             good.then_some(status)
         });
-        equal.unwrap_or_else(|| panic!("replicas differ after {patience:?}: {last:#?}"))
+        equal.unwrap_or_else(|| panic!("replicas differ after {timeout:?}: {last:#?}"))
     }
 }
 
@@ -206,8 +206,8 @@ impl DerefMut for TestCluster {
 }
 
 /// Polls until `ask` returns a value or the timeout expires.
-pub(crate) fn eventually<T>(patience: Duration, mut ask: impl FnMut() -> Option<T>) -> Option<T> {
-    let deadline = Instant::now() + patience;
+pub(crate) fn eventually<T>(timeout: Duration, mut ask: impl FnMut() -> Option<T>) -> Option<T> {
+    let deadline = Instant::now() + timeout;
     loop {
         if let Some(answer) = ask() {
             return Some(answer);
@@ -244,11 +244,11 @@ pub(crate) fn ringraft(arguments: &[&str]) -> Output {
 }
 
 /// Runs the binary, killing it on timeout. Returns the exit code and both outputs.
-pub(crate) fn ringraft_within(patience: Duration, arguments: &[&str]) -> (Option<i32>, String) {
+pub(crate) fn ringraft_within(timeout: Duration, arguments: &[&str]) -> (Option<i32>, String) {
     let mut command = Command::new(binary());
     command.args(arguments).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
     let mut child = command.spawn().expect("the binary runs");
-    let ended = eventually(patience, || child.try_wait().expect("a child"));
+    let ended = eventually(timeout, || child.try_wait().expect("a child"));
     if ended.is_none() {
         child.kill().expect("a child");
     }

@@ -17,7 +17,7 @@ use crate::client::{Session, done};
 use crate::harness::{eventually, folder, ringraft};
 use crate::users::Secured;
 
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Makes this process connect as another user from now on.
 fn become_user(secured: &Secured, name: &str) {
@@ -28,7 +28,7 @@ fn become_user(secured: &Secured, name: &str) {
 /// Sends a request to each node on a new connection, and returns the first reply that is not from a follower.
 fn ask_leader<T>(secured: &Secured, ask: impl Fn(&mut ShardConnection) -> Option<T>) -> T {
     let endpoints = secured.cluster.file().endpoints();
-    let answered = eventually(PATIENCE, || {
+    let answered = eventually(TIMEOUT, || {
         let mut connections = endpoints.iter().map(|address| admin::connect(address).expect("a user may connect").0);
         connections.find_map(|mut connection| ask(&mut connection))
     });

@@ -11,7 +11,7 @@ use serde_json::Value;
 
 use crate::harness::{TestCluster, binary, eventually, folder, ringraft, shape, text};
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// `ringraft join --prepare` for a node in a folder of its own, at a port of its own.
 fn preparing(folder: &Path, seed: &str, more: &[&str]) -> Command {
@@ -45,7 +45,7 @@ fn start(folder: &Path) -> Child {
 /// Waits until these are the nodes of the cluster, and all have caught up.
 fn wait_for_active(seed: &str, ids: &[u64]) {
     let mut last = Value::Null;
-    let active = eventually(PATIENCE, || {
+    let active = eventually(TIMEOUT, || {
         last = serde_json::from_str(&text(&ringraft(&["node", "list", "--json", "--addr", seed]))).ok()?;
         let nodes = last["nodes"].as_array()?.iter();
         let active = nodes.filter(|node| node["state"] == "active" && node["down"] == false);
@@ -109,7 +109,7 @@ fn a_node_joins_a_cluster_that_is_just_starting() {
     let joining = preparing(place.path(), &seed, &[]).spawn().expect("it runs");
     // The cluster has no leader until all three founders have met.
     cluster.start_node(1).expect("it starts");
-    let waits = eventually(PATIENCE, || cluster.log_tail(1).contains("missing=[2, 3]").then_some(()));
+    let waits = eventually(TIMEOUT, || cluster.log_tail(1).contains("missing=[2, 3]").then_some(()));
     assert!(waits.is_some(), "{}", cluster.log_tail(1));
     for id in [2, 3] {
         cluster.start_node(id).expect("it starts");
@@ -124,7 +124,7 @@ fn a_replacement_that_is_taken_back_leaves_the_old_node_in_the_cluster() {
     expect(&preparing(place.path(), &seed, &["--replace=3"]).output().expect("it runs"), 0, "node 4 has joined");
     expect(&ringraft(&["node", "remove", "4", "--wait=60", "--addr", &seed]), 0, "node 3 stays in place of node 4");
     wait_for_active(&seed, &[1, 2, 3]);
-    cluster.wait_for_equal_replicas(PATIENCE);
+    cluster.wait_for_equal_replicas(TIMEOUT);
 }
 
 #[test]

@@ -18,7 +18,7 @@ use ringraft_client::wire::{AdminReply, AdminRequest};
 use ringraft_tools::credentials::Credentials;
 use ringraft_tools::local_cluster::Shape;
 
-use crate::harness::{START_PATIENCE, TestCluster, eventually, folder, shape};
+use crate::harness::{START_TIMEOUT, TestCluster, eventually, folder, shape};
 use crate::users::Secured;
 
 fn start() -> (TestCluster, Vec<String>) {
@@ -61,7 +61,7 @@ async fn the_configuration_example_sees_every_value_in_order() {
     };
     tokio::select! {
         ended = examples::configuration::run(&endpoints, |value| sender.send(value).unwrap()) => panic!("{ended:?}"),
-        checked = tokio::time::timeout(START_PATIENCE, change) => checked.expect("a value was not applied"),
+        checked = tokio::time::timeout(START_TIMEOUT, change) => checked.expect("a value was not applied"),
     }
 }
 
@@ -87,13 +87,13 @@ fn a_blocking_client_logs_in_with_a_token_and_survives_its_leader() {
     let tls = Tls::of_client(Credentials::read(&own.path().join("app.json")).unwrap().dialing().unwrap());
     let endpoints = secured.cluster.file().endpoints();
     for address in &endpoints {
-        eventually(START_PATIENCE, || ShardConnection::open(address, &tls, START_PATIENCE).ok()).expect("a login");
-        assert!(ShardConnection::open(address, &Tls::default(), START_PATIENCE).is_err());
+        eventually(START_TIMEOUT, || ShardConnection::open(address, &tls, START_TIMEOUT).ok()).expect("a login");
+        assert!(ShardConnection::open(address, &Tls::default(), START_TIMEOUT).is_err());
     }
-    let options = Options { tls, request_timeout: START_PATIENCE, ..Options::default() };
+    let options = Options { tls, request_timeout: START_TIMEOUT, ..Options::default() };
     let client = BlockingClient::connect(&endpoints, options).unwrap();
     let mut watch = client.watch("n", WatchFrom::Now).unwrap();
-    assert!(matches!(watch.next_within(START_PATIENCE), Ok(Some(WatchMessage::Started { .. }))));
+    assert!(matches!(watch.next_within(START_TIMEOUT), Ok(Some(WatchMessage::Started { .. }))));
 
     assert_eq!(client.increment("n", 1).unwrap().value, 1);
     let leader = secured.cluster.leader(0);
@@ -101,7 +101,7 @@ fn a_blocking_client_logs_in_with_a_token_and_survives_its_leader() {
     assert_eq!(client.increment("n", 1).unwrap().value, 2);
 
     for value in [b"1", b"2"] {
-        let Ok(Some(WatchMessage::Change(change))) = watch.next_within(START_PATIENCE) else { panic!("no change") };
+        let Ok(Some(WatchMessage::Change(change))) = watch.next_within(START_TIMEOUT) else { panic!("no change") };
         assert_eq!(change.value.unwrap(), value);
     }
     assert!(matches!(client.administrate(0, &AdminRequest::Topology), Ok(AdminReply::Topology { .. })));

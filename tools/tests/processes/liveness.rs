@@ -11,13 +11,13 @@ use ringraft_tools::{ports, status};
 use rustix::process::Signal;
 
 use crate::backup::{does, fails};
-use crate::harness::{START_PATIENCE, TestCluster, eventually, ringraft, shape, text};
+use crate::harness::{START_TIMEOUT, TestCluster, eventually, ringraft, shape, text};
 use crate::http;
 use crate::space::redis_at;
 
 #[track_caller]
 fn comes(what: &str, mut holds: impl FnMut() -> bool) {
-    assert!(eventually(START_PATIENCE, || holds().then_some(())).is_some(), "{what}");
+    assert!(eventually(START_TIMEOUT, || holds().then_some(())).is_some(), "{what}");
 }
 
 fn pin_to_node_1(group: &str, address: &str) {

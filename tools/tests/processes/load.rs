@@ -30,13 +30,13 @@ pub(crate) struct Load {
 }
 
 impl Load {
-    /// Starts writers. `patience` bounds each of their calls.
-    pub(crate) fn start(endpoints: &[String], writers: usize, patience: Duration) -> Self {
+    /// Starts writers. `timeout` bounds each of their calls.
+    pub(crate) fn start(endpoints: &[String], writers: usize, timeout: Duration) -> Self {
         let stop = Arc::new(AtomicBool::new(false));
         let acknowledged = Arc::new(AtomicU64::new(0));
         let start = |writer: usize| {
             let (endpoints, stop, acknowledged) = (endpoints.to_vec(), Arc::clone(&stop), Arc::clone(&acknowledged));
-            thread::spawn(move || count_up(writer, &endpoints, patience, &stop, &acknowledged))
+            thread::spawn(move || count_up(writer, &endpoints, timeout, &stop, &acknowledged))
         };
         let writers = (0..writers).map(start).collect();
         Self { stop, acknowledged, writers }
@@ -48,12 +48,12 @@ impl Load {
     }
 
     /// Waits until `steps` more steps are acknowledged; panics on timeout.
-    pub(crate) fn wait_for_more(&self, steps: u64, patience: Duration) {
-        let (start, deadline) = (self.acknowledged(), Instant::now() + patience);
+    pub(crate) fn wait_for_more(&self, steps: u64, timeout: Duration) {
+        let (start, deadline) = (self.acknowledged(), Instant::now() + timeout);
         while self.acknowledged() < start + steps {
             assert!(
                 Instant::now() < deadline,
-                "only {} of {steps} more steps in {patience:?}",
+                "only {} of {steps} more steps in {timeout:?}",
                 self.acknowledged() - start
             );
             thread::sleep(Duration::from_millis(5));
@@ -70,12 +70,12 @@ impl Load {
 fn count_up(
     writer: usize,
     endpoints: &[String],
-    patience: Duration,
+    timeout: Duration,
     stop: &AtomicBool,
     acknowledged: &AtomicU64,
 ) -> Promised {
     let mut promised = Promised { writer, steps: 0, error: None };
-    let session = Session::open(endpoints, 0).map(|session| session.patience(patience));
+    let session = Session::open(endpoints, 0).map(|session| session.timeout(timeout));
     let mut session = match session {
         Ok(session) => session,
         Err(error) => return Promised { error: Some(format!("{error:#}")), ..promised },

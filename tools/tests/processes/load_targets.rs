@@ -21,7 +21,7 @@ use rustix::process::Signal;
 
 use crate::harness::{TestCluster, eventually, folder, place, shape};
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 fn key(number: u64) -> [u8; KEY_BYTES] {
     format!("bench-{number:010}").into_bytes().try_into().expect("a key")
@@ -40,7 +40,7 @@ struct Probe<T> {
 impl<T: LoadTarget> Probe<T> {
     fn run(&mut self, submit: impl Fn(&mut T, u64) -> Result<(), Busy>) -> Completion {
         let (mut is_taken, mut ends) = (false, Vec::new());
-        let end = eventually(PATIENCE, || {
+        let end = eventually(TIMEOUT, || {
             is_taken = is_taken || submit(&mut self.target, self.clock.now()).is_ok();
             self.target.poll(Duration::from_millis(10), &mut ends).expect("the loop runs");
             ends.pop()
@@ -95,9 +95,9 @@ fn ringraft_swaps_and_scans_over_all_groups() {
     let cluster = TestCluster::start(&Shape { groups: 4, http: Http::Free, ..shape(1) });
     let (native, clock) = (cluster.file().endpoints(), MonotonicClock::start());
     let gateways: Vec<String> = cluster.file().nodes.iter().filter_map(|node| node.http.clone()).collect();
-    let target = RingraftTarget::connect(&native, 2, Linearizable, PATIENCE, &Tls::default(), clock);
+    let target = RingraftTarget::connect(&native, 2, Linearizable, TIMEOUT, &Tls::default(), clock);
     Probe { target: target.expect("native"), clock }.check(0);
-    let target = RingraftGrpcTarget::connect(RingraftApi { consistency: Linearizable }, &gateways, 2, PATIENCE, clock);
+    let target = RingraftGrpcTarget::connect(RingraftApi { consistency: Linearizable }, &gateways, 2, TIMEOUT, clock);
     Probe { target: target.expect("gRPC"), clock }.check(1_000);
     let target = RingraftHttpTarget::connect(&gateways, 2, Linearizable, clock);
     Probe { target: target.expect("HTTP"), clock }.check(2_000);
@@ -110,11 +110,11 @@ fn a_native_client_that_hears_nothing_still_meets_its_deadline() {
     let target = RingraftTarget::connect(&endpoints, 16, Linearizable, timeout, &Tls::default(), clock);
     let mut probe = Probe { target: target.expect("native"), clock };
     let is_written = |probe: &mut Probe<_>| probe.put(&key(0), b"value").result.ok();
-    assert_eq!(eventually(PATIENCE, || is_written(&mut probe)), Some(Observation::Written));
+    assert_eq!(eventually(TIMEOUT, || is_written(&mut probe)), Some(Observation::Written));
     cluster.signal(1, Signal::STOP).expect("the node stands still");
-    assert_eq!(eventually(PATIENCE, || probe.put(&key(0), b"unheard").result.err()), Some(ErrorKind::Timeout));
+    assert_eq!(eventually(TIMEOUT, || probe.put(&key(0), b"unheard").result.err()), Some(ErrorKind::Timeout));
     cluster.signal(1, Signal::CONT).expect("the node goes on");
-    assert_eq!(eventually(PATIENCE, || is_written(&mut probe)), Some(Observation::Written));
+    assert_eq!(eventually(TIMEOUT, || is_written(&mut probe)), Some(Observation::Written));
 }
 
 #[test]
@@ -140,13 +140,13 @@ fn check_rival<T: LoadTarget>(command: &mut Command, port: u16, connect: impl Fn
     let address = format!("127.0.0.1:{port}");
     command.current_dir(data.path()).stdout(Stdio::null()).stderr(Stdio::null());
     let server = Rival(command.spawn().expect("the server is installed"));
-    let target = eventually(PATIENCE, || connect(address.clone(), clock)).expect("it answers");
+    let target = eventually(TIMEOUT, || connect(address.clone(), clock)).expect("it answers");
     let mut probe = Probe { target, clock };
     probe.check(0);
     drop(server);
     assert!(TcpStream::connect(&address).is_err());
     let _server = Rival(command.spawn().expect("it starts again"));
-    eventually(PATIENCE, || probe.put(b"bench-0000000000", b"again").result.ok()).expect("the target goes on");
+    eventually(TIMEOUT, || probe.put(b"bench-0000000000", b"again").result.ok()).expect("the target goes on");
     probe.check(1_000);
 }
 
@@ -157,7 +157,7 @@ fn etcd_swaps_and_scans_also_after_a_restart() {
     let [client, peer] = [port, port + 1].map(|port| format!("http://127.0.0.1:{port}"));
     let mut etcd = Command::new("etcd");
     etcd.args(["--listen-client-urls", &client, "--advertise-client-urls", &client, "--listen-peer-urls", &peer]);
-    check_rival(&mut etcd, port, |address, clock| EtcdTarget::connect(EtcdApi, &[address], 2, PATIENCE, clock).ok());
+    check_rival(&mut etcd, port, |address, clock| EtcdTarget::connect(EtcdApi, &[address], 2, TIMEOUT, clock).ok());
 }
 
 #[test]

@@ -12,7 +12,7 @@ use rustix::process::{Pid, Signal, kill_process};
 use tokio::time::timeout;
 
 use crate::backup::{does, listed};
-use crate::harness::{START_PATIENCE, TestCluster, binary, eventually, ringraft, shape, text};
+use crate::harness::{START_TIMEOUT, TestCluster, binary, eventually, ringraft, shape, text};
 use crate::users::Secured;
 
 const WAITERS: &[u8] = b"job:token{job}:waiters";
@@ -23,12 +23,12 @@ fn start() -> TestCluster {
 }
 
 async fn connect(cluster: &TestCluster) -> Client {
-    let options = Options { request_timeout: START_PATIENCE, ..Options::default() };
+    let options = Options { request_timeout: START_TIMEOUT, ..Options::default() };
     Client::connect(&cluster.file().endpoints(), options).await.expect("a client")
 }
 
 async fn take(client: &Client, ttl: Duration) -> Lock {
-    client.lock("job", "me", ttl, START_PATIENCE).await.expect("an answer").expect("the lock")
+    client.lock("job", "me", ttl, START_TIMEOUT).await.expect("an answer").expect("the lock")
 }
 
 async fn writes(client: &Client, check: (&[u8], u64)) -> bool {
@@ -76,13 +76,13 @@ async fn a_holder_is_told_of_a_loss_and_never_touches_the_next_holder() {
     let first = take(&client, ttl).await;
     client.delete("job").await.unwrap();
     let second = take(&client, ttl).await; // with the same value
-    timeout(START_PATIENCE, first.lost()).await.unwrap();
+    timeout(START_TIMEOUT, first.lost()).await.unwrap();
     assert!(!first.is_held() && !writes(&client, first.check()).await);
     assert!(!first.release().await.unwrap());
     assert!(writes(&client, second.check()).await);
 
     (1..=3).for_each(|id| cluster.kill(id).unwrap());
-    timeout(START_PATIENCE, second.lost()).await.unwrap();
+    timeout(START_TIMEOUT, second.lost()).await.unwrap();
     (1..=3).for_each(|id| cluster.start_node(id).unwrap());
     let third = take(&client, LONG).await;
     assert!(third.token() > second.token() && !second.is_held() && !writes(&client, second.check()).await);
@@ -95,7 +95,7 @@ async fn becomes(client: &Client, words: &[&[u8]], number: i64) {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
     };
-    timeout(START_PATIENCE, reached).await.expect("that number");
+    timeout(START_TIMEOUT, reached).await.expect("that number");
 }
 
 #[tokio::test]
@@ -144,7 +144,7 @@ async fn neither_a_dead_waiter_nor_a_long_name_keeps_a_free_lock_from_anybody() 
     let longest = "x".repeat(2_044);
     let first = client.lock(&*longest, "me", LONG, Duration::ZERO).await.unwrap().unwrap();
     assert!(client.lock(&*longest, "me", LONG, Duration::from_millis(200)).await.unwrap().is_none());
-    let (second, _) = tokio::join!(client.lock(&*longest, "me", LONG, START_PATIENCE), first.release());
+    let (second, _) = tokio::join!(client.lock(&*longest, "me", LONG, START_TIMEOUT), first.release());
     assert!(second.unwrap().is_some());
 }
 
@@ -170,7 +170,7 @@ fn a_waiter_outlasts_an_outage_and_a_killed_holder_leaves_no_key() {
     }
     cluster.start_node(1).unwrap();
     assert_eq!(waiters.each_mut().map(exit_code), [Some(0); 2]);
-    eventually(START_PATIENCE, || listed(&endpoints).is_empty().then_some(())).expect("no key is left");
+    eventually(START_TIMEOUT, || listed(&endpoints).is_empty().then_some(())).expect("no key is left");
 }
 
 #[test]
@@ -183,7 +183,7 @@ fn list_and_watch_show_the_lease_and_the_queue_only_on_request() {
         .args(["lock", "job", "--wait-ms=120000", "--endpoints", &endpoints, "--", "true"])
         .spawn()
         .unwrap();
-    eventually(START_PATIENCE, || (run("list --lock-keys").lines().count() == 5).then_some(())).expect("it queues");
+    eventually(START_TIMEOUT, || (run("list --lock-keys").lines().count() == 5).then_some(())).expect("it queues");
 
     assert_eq!(run("list --keys-only"), "job\njob:token{job}\n");
     assert_eq!(run("list --prefix job:token{job}:").lines().count(), 3);
@@ -264,14 +264,14 @@ fn holder(endpoints: &str, flags: &[&str], script: &str) -> (Child, String) {
 }
 
 fn exit_code(child: &mut Child) -> Option<i32> {
-    eventually(START_PATIENCE, || child.try_wait().expect("a child")).expect("it ends").code()
+    eventually(START_TIMEOUT, || child.try_wait().expect("a child")).expect("it ends").code()
 }
 
 #[track_caller]
 fn ends(pid: &str) {
     let runs =
         || std::fs::read_to_string(Path::new("/proc").join(pid).join("stat")).is_ok_and(|stat| !stat.contains(") Z"));
-    eventually(START_PATIENCE, || (!runs()).then_some(())).expect("the process ends");
+    eventually(START_TIMEOUT, || (!runs()).then_some(())).expect("the process ends");
 }
 
 #[test]

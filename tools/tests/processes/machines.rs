@@ -12,7 +12,7 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 use crate::client::Session;
-use crate::harness::{START_PATIENCE, TestCluster, binary, eventually, folder, place, ringraft, shape, text};
+use crate::harness::{START_TIMEOUT, TestCluster, binary, eventually, folder, place, ringraft, shape, text};
 
 /// Writes the configuration of a lone node with further settings. Returns its path and the node's address.
 pub(crate) fn configure(folder: &Path, data: &Path, further: &str) -> (String, String) {
@@ -125,7 +125,7 @@ fn a_node_serves_from_a_partition_once_its_blocks_fit_the_sectors() {
     let (config, address) = configure(folder, &data, "");
     let _node = LoneNode::start(&config, &["--init"]);
     let mut session = Session::without(&[address]);
-    assert!(eventually(START_PATIENCE, || session.put("key", "value").ok()).is_some());
+    assert!(eventually(START_TIMEOUT, || session.put("key", "value").ok()).is_some());
 }
 
 #[test]
@@ -189,7 +189,7 @@ fn a_client_that_pauses_its_reading_keeps_its_connection() {
     cluster.free_places();
     std::thread::sleep(Duration::from_secs(15)); // longer than a node waits for another node
     let mut replies = vec![0; GETS * ("$1048576\r\n".len() + value.len() + 2)];
-    client.set_read_timeout(Some(START_PATIENCE)).expect("an option");
+    client.set_read_timeout(Some(START_TIMEOUT)).expect("an option");
     client.read_exact(&mut replies).expect("all replies arrive");
     assert!(replies.ends_with(b"x\r\n"));
 }
@@ -213,6 +213,6 @@ fn a_prepared_folder_starts_a_secured_node_and_is_never_overwritten() {
     let _node = LoneNode::start(&path("prod/node-1/node.toml"), &["--init", "--io-backend=auto"]);
     let (endpoints, credentials) = (format!("--endpoints=127.0.0.1:{port}"), path("prod/operator/admin.json"));
     let put = ["put", "key", "value", &endpoints, "--credentials", &credentials];
-    assert!(eventually(START_PATIENCE, || ringraft(&put).status.success().then_some(())).is_some());
+    assert!(eventually(START_TIMEOUT, || ringraft(&put).status.success().then_some(())).is_some());
     assert!(!ringraft(&["status", &endpoints]).status.success(), "without credentials");
 }

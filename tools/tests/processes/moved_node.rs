@@ -7,7 +7,7 @@ use ringraft_tools::{ports, status};
 
 use crate::backup::{does, fails};
 use crate::client::Session;
-use crate::harness::{START_PATIENCE, TestCluster, binary, eventually, ringraft_within, shape};
+use crate::harness::{START_TIMEOUT, TestCluster, binary, eventually, ringraft_within, shape};
 
 /// A node process that stops when this is dropped.
 struct Node(Child);
@@ -33,7 +33,7 @@ fn free_address() -> String {
 
 /// Waits until all these nodes have the same applied index and leader.
 fn are_equal(addresses: &[String]) -> bool {
-    let equal = eventually(START_PATIENCE, || {
+    let equal = eventually(START_TIMEOUT, || {
         let status = status::cluster(addresses);
         let applied: Vec<_> = status.replicas(0).map(|(_, replica)| (replica.last_applied, replica.leader)).collect();
         let is_equal = applied.len() == addresses.len() && applied.windows(2).all(|pair| pair[0] == pair[1]);
@@ -49,7 +49,7 @@ fn a_node_moves_to_another_address() {
     let to = |address: &str, more: &[&str]| {
         let endpoints = others.join(",");
         let arguments = ["node", "move", "3", "--address", address, "--endpoints", &endpoints];
-        ringraft_within(START_PATIENCE, &[&arguments, more].concat())
+        ringraft_within(START_TIMEOUT, &[&arguments, more].concat())
     };
     let (code, said) = fails(&["node", "add", "3", "--address", &new, "--endpoints", &others[0]]);
     assert!(code == 1 && said.contains("`ringraft node move`"), "it is no new node: {said}");
@@ -66,7 +66,7 @@ fn a_node_moves_to_another_address() {
     cluster.kill(1).expect("it ends");
     cluster.start_node(1).expect("it starts");
     let log = cluster.log_path(1);
-    let warned = eventually(START_PATIENCE, || {
+    let warned = eventually(START_TIMEOUT, || {
         let text = fs::read_to_string(&log).ok()?;
         text.lines().any(|line| line.contains("WARN") && line.contains(&old) && line.contains(&new)).then_some(())
     });

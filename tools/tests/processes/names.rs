@@ -9,7 +9,7 @@ use std::process::{Child, Command, Stdio};
 
 use ringraft_tools::{admin, ports};
 
-use crate::harness::{START_PATIENCE, TestCluster, binary, eventually, folder, place, shape};
+use crate::harness::{START_TIMEOUT, TestCluster, binary, eventually, folder, place, shape};
 
 const SILENT: &str = "silent.invalid:7100";
 
@@ -31,7 +31,7 @@ impl WithoutNames {
     }
 
     fn exit_code(&mut self) -> Option<i32> {
-        eventually(START_PATIENCE, || self.0.try_wait().expect("a child")).expect("it ends").code()
+        eventually(START_TIMEOUT, || self.0.try_wait().expect("a child")).expect("it ends").code()
     }
 }
 
@@ -52,7 +52,7 @@ fn a_node_listens_and_stops_although_the_name_of_a_peer_never_resolves() {
     let node = ["node", "--init", "--id=1", "--data-dir=data", "--stop-on-stdin-end", &peers, &id, &http];
     let small = ["--segment-bytes=32MiB", "--segment-pool=1", "--open-network=on", "--log-level=error"];
     let mut node = WithoutNames::start(folder.path(), &[&node[..], &small].concat());
-    eventually(START_PATIENCE, || admin::connect(&own).ok()).expect("it listens");
+    eventually(START_TIMEOUT, || admin::connect(&own).ok()).expect("it listens");
     // Without a leader, the gateway tries every node.
     let refused = crate::http::get(&format!("127.0.0.1:{}", first + 1), "/kv/k?timeout_ms=500");
     assert_eq!(refused.status, 503, "{}", refused.text());

@@ -16,7 +16,7 @@ use rustix::process::Signal;
 use crate::harness::{TestCluster, eventually, shape};
 use crate::load::Load;
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A running watch, and what it has told.
 struct Watch {
@@ -65,14 +65,14 @@ impl Watch {
     }
 
     fn wait_for(&self, begin: &str) {
-        assert!(eventually(PATIENCE, || self.events(begin).pop()).is_some(), "no \"{begin}\": {:?}", self.told());
+        assert!(eventually(TIMEOUT, || self.events(begin).pop()).is_some(), "no \"{begin}\": {:?}", self.told());
     }
 
     /// Waits until a node tells anew what it has used.
     fn wait_for_use(&self, id: u64) {
         let now_ns = self.clock.now();
         let is_use = |news: &NodeNews| matches!(*news, NodeNews::Used { at_ns, node, cpu_us: Some(1..), log_flushes: Some(_) } if node == id && at_ns > now_ns);
-        eventually(PATIENCE, || self.told().iter().any(is_use).then_some(())).expect("it tells what it has used");
+        eventually(TIMEOUT, || self.told().iter().any(is_use).then_some(())).expect("it tells what it has used");
     }
 }
 
@@ -81,13 +81,13 @@ pub(crate) fn a_pause_a_dead_leader_and_every_entry_are_told() {
     let leader = cluster.leader(0);
     let paused = leader % 3 + 1;
     let watch = Watch::during(cluster.address(leader), |watch| {
-        let load = Load::start(&cluster.file().endpoints(), 2, PATIENCE);
+        let load = Load::start(&cluster.file().endpoints(), 2, TIMEOUT);
         (1..=3).for_each(|node| watch.wait_for_use(node));
         cluster.signal(paused, Signal::STOP).expect("it runs");
         thread::sleep(Duration::from_secs(1));
         cluster.signal(paused, Signal::CONT).expect("it runs");
         watch.wait_for(&format!("node {paused} did not answer for "));
-        load.wait_for_more(50, PATIENCE);
+        load.wait_for_more(50, TIMEOUT);
         cluster.kill(leader).expect("it runs");
         let (next, _) = cluster.wait_for_new_leader(leader);
         watch.wait_for(&format!("node {next} leads "));
@@ -109,10 +109,10 @@ fn a_node_that_joins_or_restarts_in_a_secured_cluster_is_followed() {
     let mut cluster = TestCluster::start(&Shape { secure: true, shards: 2, groups: 2, ..shape(1) });
     Watch::during(cluster.address(1), |watch| {
         watch.wait_for_use(1);
-        let reply = admin::ask_node(&cluster.address(1), &AdminRequest::Snapshot { group: 0 }, PATIENCE);
+        let reply = admin::ask_node(&cluster.address(1), &AdminRequest::Snapshot { group: 0 }, TIMEOUT);
         assert!(!matches!(reply, Err(_) | Ok(AdminReply::Refused { .. })), "{reply:?}");
         watch.wait_for("node 1 has a new snapshot of group 0");
-        let added = cluster.add_node(None, PATIENCE, |_| {}).expect("it joins");
+        let added = cluster.add_node(None, TIMEOUT, |_| {}).expect("it joins");
         watch.wait_for(&format!("node {added} joins the cluster"));
         watch.wait_for_use(added);
         cluster.kill(added).expect("it runs");

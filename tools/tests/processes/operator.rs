@@ -11,7 +11,7 @@ use serde_json::Value;
 
 use crate::harness::{TestCluster, binary, eventually, folder, ringraft, shape, text};
 
-const PATIENCE: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Runs the binary with this standard input.
 fn fed(arguments: &[&str], input: &str) -> Output {
@@ -170,7 +170,7 @@ fn a_configuration_is_read_again() {
     assert!(doomed["warnings"].to_string().contains("would not start"), "{doomed}");
     let pairs: String = (0..100).map(|number| format!("key-{number}=1\n")).collect();
     expect(&fed(&["put-batch", "--addr", &address, "--in-flight", "1"], &pairs), 0);
-    let taken = eventually(PATIENCE, || {
+    let taken = eventually(TIMEOUT, || {
         let status = json_of_status(&address);
         (status["shards"][0]["counters"]["snapshots_taken"].as_u64()? > 0).then_some(())
     });
@@ -182,7 +182,7 @@ fn a_configuration_is_read_again() {
     let pid = cluster.file().nodes[0].pid.and_then(|pid| Pid::from_raw(pid as i32)).expect("a pid");
     kill_process(pid, Signal::HUP).expect("it runs");
     let log = cluster.log_path(1);
-    let reported = eventually(PATIENCE, || {
+    let reported = eventually(TIMEOUT, || {
         let text = fs::read_to_string(&log).ok()?;
         (text.matches("was read again").count() >= 5).then_some(())
     });
@@ -239,8 +239,8 @@ fn configurations_are_printed_checked_and_shown() {
 fn the_next_node_may_stop_when_the_one_before_is_back() {
     let mut cluster = TestCluster::start(&shape(3));
     let addresses = cluster.addresses_without(&[]).join(",");
-    let wait = |node: &str, patience: &str| {
-        ringraft(&["wait", "--healthy", "--node", node, "--timeout-ms", patience, "--json", "--addr", &addresses])
+    let wait = |node: &str, timeout: &str| {
+        ringraft(&["wait", "--healthy", "--node", node, "--timeout-ms", timeout, "--json", "--addr", &addresses])
     };
     assert_eq!(json_of(&wait("2", "20000"), 0), serde_json::json!({ "healthy": true, "problems": [], "warnings": [] }));
     expect(&wait("4", "20000"), 2);

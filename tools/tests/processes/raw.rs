@@ -59,7 +59,7 @@ impl RawConnection {
 
     /// Like `connect`, with other credentials than those of the cluster's folder.
     pub(crate) fn connect_with(address: &str, tls: &Tls) -> Result<Self> {
-        let stream = BlockingStream::connect(address, tls, PATIENCE)?;
+        let stream = BlockingStream::connect(address, tls, TIMEOUT)?;
         Ok(Self { stream, received: ReceiveBuffer::new(), correlation: 0 })
     }
 
@@ -155,7 +155,7 @@ impl RawConnection {
     ///
     /// # Errors
     /// When the time is 0.
-    pub(crate) fn set_patience(&mut self, patience: Duration) -> Result<()> {
-        Ok(self.stream.set_read_timeout(patience)?)
+    pub(crate) fn set_timeout(&mut self, timeout: Duration) -> Result<()> {
+        Ok(self.stream.set_read_timeout(timeout)?)
     }
 }

@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use crate::backup::{Stopped, does, fails, listed};
 use crate::client::Session;
-use crate::harness::{START_PATIENCE, TestCluster, folder, shape};
+use crate::harness::{START_TIMEOUT, TestCluster, folder, shape};
 
 const GROUPS: u32 = 6;
 const SURVIVORS: [u64; 2] = [1, 3];
@@ -97,7 +97,7 @@ fn survivors_of_a_lost_majority_give_a_new_cluster() {
         assert!(head(backup) == head(&format!("{backup}.again")), "a second export is no younger");
         assert!(does(&["backup", "verify", backup]).contains(" of 6 groups"), "each gives a part");
     }
-    let started = disaster.cluster.start_node(1).is_ok() && disaster.cluster.wait_gone(1, START_PATIENCE);
+    let started = disaster.cluster.start_node(1).is_ok() && disaster.cluster.wait_gone(1, START_TIMEOUT);
     let log = fs::read_to_string(disaster.cluster.log_path(1)).expect("it has a log");
     assert!(started && log.contains("must not start again"), "{log}");
 

@@ -26,7 +26,7 @@ use tempfile::TempDir;
 
 use crate::backup::{does, fails};
 use crate::client::done;
-use crate::harness::{Places, START_PATIENCE, binary, eventually, folder, place};
+use crate::harness::{Places, START_TIMEOUT, binary, eventually, folder, place};
 use crate::local_cluster::ClusterIn;
 use crate::raw::{RawConnection, client_hello};
 
@@ -88,20 +88,20 @@ impl Released {
             self.start();
             self.has_the_keys_and_users(self.folder.path());
             self.gives_the_replies(self.cluster.file(), |_| true);
-            self.cluster.stop(START_PATIENCE).unwrap();
+            self.cluster.stop(START_TIMEOUT).unwrap();
         }
     }
 
     fn start(&mut self) {
         self.cluster.start().unwrap();
-        self.cluster.wait_until_serving(START_PATIENCE).unwrap();
+        self.cluster.wait_until_serving(START_TIMEOUT).unwrap();
     }
 
     /// Waits until the status of a node's first shard satisfies `holds`.
     fn shows(&self, node: usize, holds: impl Fn(&Value) -> bool) {
         let address = &self.cluster.file().endpoints()[node - 1];
         let status = || serde_json::from_str(&admin::connect(address).ok()?.0.status().ok()?).ok();
-        assert!(eventually(START_PATIENCE, || status().filter(&holds)).is_some(), "{:?}", status());
+        assert!(eventually(START_TIMEOUT, || status().filter(&holds)).is_some(), "{:?}", status());
     }
 
     /// Every log replays to the state that the release had. No node runs for this, because a leader adds entries.
@@ -150,7 +150,7 @@ impl Released {
     }
 
     fn has_the_users(&self, file: &ClusterFile, certificates: &Path) {
-        let document = eventually(START_PATIENCE, || {
+        let document = eventually(START_TIMEOUT, || {
             file.endpoints().iter().find_map(|address| {
                 match admin::connect(address).ok()?.0.administrate(&AdminRequest::Access).ok()? {
                     AdminReply::Access { text } => serde_json::from_str::<Value>(&text).ok(),
@@ -186,7 +186,7 @@ impl Released {
             if exchange["what"].as_str().is_some_and(|what| what.contains("EXPIRETIME")) {
                 // After a stop of all nodes, a report of a clock that is slow to arrive lengthens a time to live.
                 let later = integer(&reply) - integer(&expected);
-                assert!((0..START_PATIENCE.as_millis() as i64).contains(&later), "{}: {later}", exchange["what"]);
+                assert!((0..START_TIMEOUT.as_millis() as i64).contains(&later), "{}: {later}", exchange["what"]);
             } else {
                 assert_eq!(reply.outcome, expected.outcome, "{}", exchange["what"]);
             }
@@ -245,7 +245,7 @@ fn client(file: &ClusterFile, user: Option<&Tls>) -> impl FnMut(&[u8]) -> Reply 
     };
     move |request| {
         let ask_all = || file.addresses().into_iter().find_map(|address| ask_one(address, request));
-        eventually(START_PATIENCE, ask_all).expect("a shard answers")
+        eventually(START_TIMEOUT, ask_all).expect("a shard answers")
     }
 }
 
@@ -335,7 +335,7 @@ fn a_new_waiter_queues_behind_those_of_the_release() {
     let mut lock = Command::new(binary());
     lock.args(["lock", "--dir", &directory, "held", "--wait-ms=120000", "--"]).arg(binary()).args(list_waiters);
     let waiter = lock.stdout(Stdio::piped()).spawn().unwrap();
-    eventually(START_PATIENCE, || (does(&list_waiters).lines().count() == 3).then_some(())).expect("it queues");
+    eventually(START_TIMEOUT, || (does(&list_waiters).lines().count() == 3).then_some(())).expect("it queues");
     for key in old_waiters.lines() {
         does(&["delete", "--dir", &directory, key]);
     }
@@ -349,7 +349,7 @@ fn zones_a_drain_and_a_held_lock_stay() {
         let mut released = Released::unpack(release, "operated");
         released.cluster.start_node(3).unwrap(); // alone, so that its zone can only come from its files
         released.shows(2, |status| status["zone"] == "rack-3" && status["drained"] == true);
-        released.cluster.stop(START_PATIENCE).unwrap();
+        released.cluster.stop(START_TIMEOUT).unwrap();
         released.opens_whole();
         // The command line follows the addresses in the data, so it gets a restored cluster.
         let directory = released.path("restored");

@@ -10,11 +10,11 @@ use std::path::Path;
 
 use rustix::process::Signal;
 
-use crate::harness::{START_PATIENCE, TestCluster, eventually, ringraft, ringraft_within, shape, text};
+use crate::harness::{START_TIMEOUT, TestCluster, eventually, ringraft, ringraft_within, shape, text};
 
 #[track_caller]
 fn expect(code: i32, arguments: &[&str], said: &str) {
-    let (found, output) = ringraft_within(START_PATIENCE, &[&["repair"], arguments].concat());
+    let (found, output) = ringraft_within(START_TIMEOUT, &[&["repair"], arguments].concat());
     assert!(found == Some(code) && output.contains(said), "{arguments:?}: {found:?}, {output}");
 }
 
@@ -40,7 +40,7 @@ fn a_lone_node_that_was_given_up_stops_once_and_has_lost_nothing() {
     fs::write(&marker, "").unwrap();
     expect(0, &[&path], "given up before");
     cluster.start_node(1).unwrap();
-    let ended = eventually(START_PATIENCE, || cluster.exit_status(1)).expect("it stops");
+    let ended = eventually(START_TIMEOUT, || cluster.exit_status(1)).expect("it stops");
     assert_eq!(ended.code(), Some(65));
     assert!(cluster.log_tail(1).contains("no other node has all of group 0"), "{}", cluster.log_tail(1));
     assert!(!marker.exists() && !data.join("wal/shard-0.new").exists());
@@ -52,12 +52,12 @@ fn a_lone_node_that_was_given_up_stops_once_and_has_lost_nothing() {
 /// Runs a command against these nodes.
 pub(crate) fn run(cluster: &TestCluster, nodes: &[u64], words: &[&str]) -> (Option<i32>, String) {
     let endpoints: Vec<String> = nodes.iter().map(|node| cluster.address(*node)).collect();
-    ringraft_within(4 * START_PATIENCE, &[words, &["--endpoints", &endpoints.join(",")]].concat())
+    ringraft_within(4 * START_TIMEOUT, &[words, &["--endpoints", &endpoints.join(",")]].concat())
 }
 
 pub(crate) fn stop(cluster: &mut TestCluster, node: u64) {
     cluster.signal(node, Signal::TERM).unwrap();
-    assert!(cluster.wait_gone(node, START_PATIENCE));
+    assert!(cluster.wait_gone(node, START_TIMEOUT));
 }
 
 /// Overwrites the start of every segment of a node's log with zeros.
@@ -79,7 +79,7 @@ fn with_an_erased_log() -> (TestCluster, [u64; 3]) {
     let mut cluster = TestCluster::start(&shape);
     let whole = cluster.leader(0);
     let [erased, lagging] = [whole % 3 + 1, (whole + 1) % 3 + 1];
-    cluster.wait_for_equal_replicas(START_PATIENCE);
+    cluster.wait_for_equal_replicas(START_TIMEOUT);
     stop(&mut cluster, lagging);
     assert_eq!(run(&cluster, &[whole], &["put", "new", "kept", "--timeout-ms=30000"]).0, Some(0));
     stop(&mut cluster, erased);
@@ -94,7 +94,7 @@ fn an_erased_log_is_repaired_and_helps_no_lagging_node_to_lead() {
     [erased, lagging].into_iter().for_each(|node| cluster.start_node(node).unwrap());
     let waits =
         |(code, said): &(Option<i32>, String)| *code == Some(1) && said.contains(&format!("waits for node {whole}"));
-    assert!(eventually(START_PATIENCE, || Some(run(&cluster, &[lagging], &["status"])).filter(waits)).is_some());
+    assert!(eventually(START_TIMEOUT, || Some(run(&cluster, &[lagging], &["status"])).filter(waits)).is_some());
     cluster.start_node(whole).unwrap();
     assert_eq!(run(&cluster, &[lagging], &["wait", "--healthy", "--timeout-ms=60000"]).0, Some(0));
     assert_eq!(run(&cluster, &[lagging], &["get", "new"]).1.trim(), "kept");
@@ -106,10 +106,10 @@ fn a_node_stops_and_keeps_its_log_when_the_others_have_lost_committed_entries() 
     fs::remove_file(cluster.data_directory(erased).join("wal/shard-0/wal.reach")).unwrap();
     [erased, lagging].into_iter().for_each(|node| cluster.start_node(node).unwrap());
     let written = || (run(&cluster, &[lagging], &["put", "other", "history"]).0 == Some(0)).then_some(());
-    assert!(eventually(START_PATIENCE, written).is_some(), "nothing tells these two of the loss");
+    assert!(eventually(START_TIMEOUT, written).is_some(), "nothing tells these two of the loss");
     for _ in 0..2 {
         cluster.start_node(whole).unwrap();
-        let ended = eventually(START_PATIENCE, || cluster.exit_status(whole)).expect("it stops");
+        let ended = eventually(START_TIMEOUT, || cluster.exit_status(whole)).expect("it stops");
         let said = cluster.log_tail(whole);
         assert!(!ended.success() && said.contains("the others have lost acknowledged writes"), "{said}");
     }
@@ -131,7 +131,7 @@ fn a_dead_node_is_removed_while_a_repair_waits_for_it() {
     erase(&cluster.data_directory(4));
     cluster.start_node(4).unwrap();
     let calls = || ringraft_tools::status::cluster(&[cluster.address(4)]).nodes_with("needs_operator").pop_first();
-    assert_eq!(eventually(START_PATIENCE, calls), Some(4));
+    assert_eq!(eventually(START_TIMEOUT, calls), Some(4));
     let (code, said) = run(&cluster, &[1], &["status"]);
     assert!(code == Some(1) && said.contains("remove it if it is lost"), "{said}");
     let (code, said) = run(&cluster, &[1, 2, 3], &["node", "remove", "5", "--wait=90", "--timeout-ms=30000"]);

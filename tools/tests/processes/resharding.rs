@@ -12,7 +12,7 @@ use ringraft_tools::local_cluster::Shape;
 use ringraft_tools::status;
 
 use crate::backup::listed;
-use crate::harness::{START_PATIENCE, TestCluster, eventually, ringraft_within, shape};
+use crate::harness::{START_TIMEOUT, TestCluster, eventually, ringraft_within, shape};
 use crate::repair::{erase, erase_log, run, stop};
 
 fn cluster_with_keys(nodes: u64, arguments: &[&str]) -> TestCluster {
@@ -32,15 +32,15 @@ fn cluster_with_keys(nodes: u64, arguments: &[&str]) -> TestCluster {
 #[track_caller]
 fn says(cluster: &TestCluster, code: i32, words: &[&str], part: &str) {
     let nodes: Vec<u64> = cluster.file().nodes.iter().map(|node| node.id).collect();
-    let patience = ["--timeout-ms", if code == 0 || words.contains(&"--end") { "60000" } else { "3000" }];
-    let (found, output) = run(cluster, &nodes, &[words, &patience].concat());
+    let timeout = ["--timeout-ms", if code == 0 || words.contains(&"--end") { "60000" } else { "3000" }];
+    let (found, output) = run(cluster, &nodes, &[words, &timeout].concat());
     assert!(found == Some(code) && output.contains(part), "{words:?}: {found:?}, {output}");
 }
 
 /// Starts a node, and returns its number of shards.
 fn start(cluster: &mut TestCluster, node: u64) -> usize {
     cluster.start_node(node).unwrap();
-    let first = eventually(START_PATIENCE, || status::shard(&cluster.address(node)).ok());
+    let first = eventually(START_TIMEOUT, || status::shard(&cluster.address(node)).ok());
     first.unwrap_or_else(|| panic!("{}", cluster.log_tail(node))).rest["shard_addresses"].as_array().unwrap().len()
 }
 
@@ -114,9 +114,7 @@ fn a_node_that_cannot_follow_restarts_only_once_and_status_fails() {
     fs::rename(&own, &elsewhere).and_then(|()| std::os::unix::fs::symlink(&elsewhere, &own)).unwrap();
     cluster.start_node(3).unwrap();
     let log = || fs::read_to_string(cluster.log_path(3)).unwrap();
-    assert!(
-        eventually(START_PATIENCE, || log().split_once("is a link")?.1.contains("serving").then_some(())).is_some()
-    );
+    assert!(eventually(START_TIMEOUT, || log().split_once("is a link")?.1.contains("serving").then_some(())).is_some());
     says(&cluster, 1, &["wait", "--healthy"], "node 3 is cut off");
     says(&cluster, 1, &["status"], "node 3 is cut off");
     assert_eq!(log().matches("it starts again").count(), 1);
@@ -187,7 +185,7 @@ fn a_node_keeps_its_number_while_its_log_cannot_move_and_finishes_after_a_crash(
     // As after a crash that came when the new log had taken its place.
     fs::write(data.join("RESHARDING"), "1").unwrap();
     fs::write(data.join("identity.json"), identity).unwrap();
-    let (code, said) = ringraft_within(START_PATIENCE, &["repair", &data.to_string_lossy()]);
+    let (code, said) = ringraft_within(START_TIMEOUT, &["repair", &data.to_string_lossy()]);
     assert!(code == Some(1) && said.contains("was interrupted"), "{said}");
     assert_eq!(start(&mut cluster, 1), 1);
     says(&cluster, 0, &["wait", "--healthy"], "");
@@ -214,7 +212,7 @@ fn new_logs_are_not_filled_with_zeros_while_the_node_is_down() {
     // The start ends after the change, because it cannot read this.
     fs::write(cluster.data_directory(1).join("instances.json"), "").unwrap();
     cluster.start_node(1).unwrap();
-    assert!(eventually(START_PATIENCE, || cluster.exit_status(1)).is_some());
+    assert!(eventually(START_TIMEOUT, || cluster.exit_status(1)).is_some());
     let log = cluster.data_directory(1).join("wal/shard-0");
     let first = fs::File::open(log.join("0000.segment")).unwrap();
     rustix::fs::fadvise(&first, 0, None, rustix::fs::Advice::DontNeed).unwrap();

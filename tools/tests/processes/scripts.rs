@@ -6,7 +6,7 @@ use std::process::{Command, Output, Stdio};
 
 use serde_json::Value;
 
-use crate::harness::{START_PATIENCE, TestCluster, binary, eventually, folder, place, shape, text};
+use crate::harness::{START_TIMEOUT, TestCluster, binary, eventually, folder, place, shape, text};
 
 /// The smallest log files.
 const SMALL: [&str; 3] = ["--", "--segment-bytes=32MiB", "--segment-pool=1"];
@@ -65,7 +65,7 @@ fn a_cluster_by_script_from_start_to_stop() {
     let _stopped = Stopped(folder.path());
     assert!(expect(0, folder.path(), "run_cluster.sh", &start).contains("serving: 1 group(s)"));
     let status = || Some(run(folder.path(), "run_cluster.sh", &["status"])).filter(|output| output.status.success());
-    let status = eventually(START_PATIENCE, status).expect("nodes that answer");
+    let status = eventually(START_TIMEOUT, status).expect("nodes that answer");
     assert!(text(&status).contains("leader"));
     assert!(expect(0, folder.path(), "run_cluster.sh", &["leader"]).contains("group 0  node"));
     assert!(expect(0, folder.path(), "run_cluster.sh", &["stop"]).contains("stopped 3 node(s)"));

@@ -16,7 +16,7 @@ use serde_json::json;
 use socket2::{Domain, Socket, Type};
 
 use crate::backup::{does, fails};
-use crate::harness::{SMALL_LOG, START_PATIENCE, binary, eventually, folder, place, ringraft, shape, text};
+use crate::harness::{SMALL_LOG, START_TIMEOUT, binary, eventually, folder, place, ringraft, shape, text};
 use crate::http;
 use crate::machines::LoneNode;
 
@@ -39,7 +39,7 @@ fn grpc_get(address: &str) -> String {
 
 #[track_caller]
 fn comes(part: &str, look: impl Fn() -> String) {
-    assert!(eventually(START_PATIENCE, || look().contains(part).then_some(())).is_some(), "no {part} in {}", look());
+    assert!(eventually(START_TIMEOUT, || look().contains(part).then_some(())).is_some(), "no {part} in {}", look());
 }
 
 #[test]
@@ -100,7 +100,7 @@ fn surplus_clients_of_a_shared_port_get_a_reply() {
             let socket = Socket::new(Domain::IPV4, Type::STREAM, None).unwrap();
             socket.bind(&SocketAddr::from(([127, 0, 0, from], 0)).into()).unwrap();
             socket.connect(&at.parse::<SocketAddr>().unwrap().into()).unwrap();
-            socket.set_read_timeout(Some(START_PATIENCE)).unwrap();
+            socket.set_read_timeout(Some(START_TIMEOUT)).unwrap();
             socket.send(b"GET /livez HTTP/1.1\r\nHost: localhost\r\n\r\n").unwrap();
             TcpStream::from(socket)
         };

@@ -23,7 +23,7 @@ use crate::harness::{QUICK_START, TestCluster, assert_refused, eventually, folde
 use crate::http;
 use crate::raw::{RawConnection, client_hello};
 
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Runs a get without `--dir`, with or without credentials. Returns the exit code and the output.
 fn get(address: &str, credentials: Option<&Path>) -> (Option<i32>, String) {
@@ -66,7 +66,7 @@ pub(crate) fn a_secured_cluster_serves_its_users_and_nobody_else() {
     let other = folder();
     let stranger = Authority::create(other.path(), &id).and_then(|authority| authority.user("admin", 30));
     assert_get_is_refused(&endpoints[0], Some(&stranger.expect("anybody can make an authority")), "another authority");
-    let log = eventually(PATIENCE, || cluster.log_tail(1).contains("TLS: ").then_some(()));
+    let log = eventually(TIMEOUT, || cluster.log_tail(1).contains("TLS: ").then_some(()));
     log.unwrap_or_else(|| panic!("{}", cluster.log_tail(1)));
     let plain = http::exchange(
         cluster.file().nodes[0].http.as_ref().expect("HTTP"),
@@ -104,7 +104,7 @@ pub(crate) fn a_secured_cluster_serves_its_users_and_nobody_else() {
     ]);
     let said = String::from_utf8_lossy(&join.stderr);
     assert!(join.status.code() == Some(2) && said.contains("this node would not"), "{said}");
-    let added = cluster.add_node(None, PATIENCE, |_| {}).expect("a new node gets a certificate");
+    let added = cluster.add_node(None, TIMEOUT, |_| {}).expect("a new node gets a certificate");
     cluster.serve();
     assert_eq!(added, 4);
 }
@@ -118,7 +118,7 @@ fn a_cluster_whose_certificates_have_ended_starts_again() {
     thread::sleep(Duration::from_secs(2));
     for node in 1..=3 {
         cluster.signal(node, Signal::TERM).expect("it runs");
-        assert!(cluster.wait_gone(node, PATIENCE), "{}", cluster.log_tail(node));
+        assert!(cluster.wait_gone(node, TIMEOUT), "{}", cluster.log_tail(node));
     }
     (1..=3).for_each(|node| cluster.start_node(node).expect("it starts"));
     cluster.serve();
@@ -208,7 +208,7 @@ impl Prepared {
             let file = self.certificates.path().join(format!("node-{node}.toml"));
             write_settings(&file, mode, self.certificates.path(), node);
             self.cluster.signal(node, Signal::TERM).expect("it runs");
-            assert!(self.cluster.wait_gone(node, PATIENCE), "{}", self.cluster.log_tail(node));
+            assert!(self.cluster.wait_gone(node, TIMEOUT), "{}", self.cluster.log_tail(node));
             self.cluster.start_node(node).expect("it starts");
             self.cluster.serve();
         }
@@ -226,7 +226,7 @@ impl Prepared {
     /// Makes node 1 reload its certificate, and waits for this text in its log.
     fn reload(&mut self, said: &str) {
         self.cluster.signal(1, Signal::HUP).expect("it runs");
-        let reported = eventually(PATIENCE, || self.cluster.log_tail(1).contains(said).then_some(()));
+        let reported = eventually(TIMEOUT, || self.cluster.log_tail(1).contains(said).then_some(()));
         reported.unwrap_or_else(|| panic!("{}", self.cluster.log_tail(1)));
     }
 }
@@ -279,7 +279,7 @@ fn renew(own: &mut Prepared) {
     assert_eq!((get(&own.endpoints[0], Some(&own.ada)).0, ends()), (Some(0), before));
     authority.node(1, &[], 180).expect("a new certificate");
     own.cluster.signal(1, Signal::HUP).expect("it runs");
-    eventually(PATIENCE, || (ends() > before).then_some(())).expect("it is taken");
+    eventually(TIMEOUT, || (ends() > before).then_some(())).expect("it is taken");
     assert_eq!(get(&own.endpoints[0], Some(&own.ada)).0, Some(0));
 }
 

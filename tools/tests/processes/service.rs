@@ -10,7 +10,7 @@ use rustix::process::{Pid, Signal, kill_process};
 
 use crate::harness::{binary, folder, ringraft, text};
 
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 #[test]
 fn a_formatted_node_tells_its_service_manager_how_it_is() {
@@ -29,13 +29,13 @@ fn a_formatted_node_tells_its_service_manager_how_it_is() {
     assert_eq!(other.status.code(), Some(66), "{other:?}");
 
     let socket = UnixDatagram::bind(&address).expect("a socket");
-    socket.set_read_timeout(Some(PATIENCE)).expect("a patience");
+    socket.set_read_timeout(Some(TIMEOUT)).expect("a timeout");
     let mut command = Command::new(binary());
     command.args(["node", "--stop-on-stdin-end"]).args(&settings).env("NOTIFY_SOCKET", &address);
     command.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null()); // it ends with the test
     let mut node = command.spawn().expect("it runs");
     let expect_message = |expected: &str| {
-        let (mut buffer, deadline) = ([0; 256], Instant::now() + PATIENCE);
+        let (mut buffer, deadline) = ([0; 256], Instant::now() + TIMEOUT);
         loop {
             let count = socket.recv(&mut buffer).expect(expected);
             if String::from_utf8_lossy(&buffer[..count]).lines().any(|line| line == expected) {

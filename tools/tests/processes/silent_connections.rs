@@ -8,7 +8,7 @@ use ringraft_tools::local_cluster::{Http, Shape};
 use rustix::net::{AddressFamily, SocketType, bind, connect, socket};
 
 use crate::backup::does;
-use crate::harness::{START_PATIENCE, TestCluster, eventually, shape};
+use crate::harness::{START_TIMEOUT, TestCluster, eventually, shape};
 use crate::http;
 
 /// Many times the places of a listener, but within its backlog and the usual limit of open files.
@@ -34,7 +34,7 @@ fn silent(address: &str, sources: usize) -> Vec<TcpStream> {
 #[track_caller]
 fn expect_line(cluster: &TestCluster, line: &str, count_max: usize) {
     let count = || fs::read_to_string(cluster.log_path(1)).expect("a log").matches(line).count();
-    let count = eventually(START_PATIENCE, || Some(count()).filter(|count| *count > 0));
+    let count = eventually(START_TIMEOUT, || Some(count()).filter(|count| *count > 0));
     assert!(count.is_some_and(|count| count <= count_max), "{count:?} {}", cluster.log_tail(1));
 }
 

@@ -15,7 +15,7 @@ use tokio::task::JoinSet;
 use tonic::transport::Endpoint;
 
 use crate::backup::does;
-use crate::harness::{START_PATIENCE, TestCluster, eventually, folder, ringraft, shape, text};
+use crate::harness::{START_TIMEOUT, TestCluster, eventually, folder, ringraft, shape, text};
 use crate::http;
 
 fn redis(cluster: &TestCluster, line: &str) -> String {
@@ -60,7 +60,7 @@ fn a_full_node_refuses_only_what_adds_bytes_also_above_its_budget() {
     assert!(redis(&cluster, "INFO memory").contains("\r\nmaxmemory:67108864\r\n"));
     assert!(redis(&cluster, "CONFIG GET maxmemory").contains("67108864"));
     let status = || String::from_utf8_lossy(&ringraft(&["status", "--addr", &address]).stdout).into_owned();
-    assert!(eventually(START_PATIENCE, || status().contains("node 1: out of memory").then_some(())).is_some());
+    assert!(eventually(START_TIMEOUT, || status().contains("node 1: out of memory").then_some(())).is_some());
     assert!(status().contains(" of 64 MiB of memory; data can grow by 0 MiB"), "{}", status());
     let warns = |line: &str| {
         let output = ringraft(&line.split(' ').chain(["--addr", &address]).collect::<Vec<_>>());
@@ -78,7 +78,7 @@ fn a_full_node_refuses_only_what_adds_bytes_also_above_its_budget() {
     assert!(redis(&cluster, "RENAME 1 {1}x").starts_with("-OOM"), "with a put of the old name it would add a value");
     does(&["backup", "--addr", &address, "--to", &target.path().join("backup").to_string_lossy()]);
     assert_eq!(redis(&cluster, "FLUSHALL"), "+OK\r\n");
-    assert!(eventually(START_PATIENCE, || (put(&cluster, 150).status == 200).then_some(())).is_some());
+    assert!(eventually(START_TIMEOUT, || (put(&cluster, 150).status == 200).then_some(())).is_some());
     assert_eq!(["status", "wait --healthy"].map(warns), [false; 2]);
 }
 
@@ -105,7 +105,7 @@ fn a_node_whose_pages_are_mostly_empty_takes_writes_again() {
                 assert!(!answers.iter().any(|answer| answer.starts_with("-OOM")), "{}: {answers:?}", keys[0]);
                 answers.iter().all(|answer| answer == "+OK").then_some(())
             };
-            assert!(eventually(START_PATIENCE, is_done).is_some(), "{}", keys[0]);
+            assert!(eventually(START_TIMEOUT, is_done).is_some(), "{}", keys[0]);
         }
         for keys in keys.chunks(1_000) {
             let gone = keys.chunks(10).flat_map(|ten| &ten[1..]);
@@ -134,7 +134,7 @@ fn data_that_moves_from_tag_to_tag_is_not_refused() {
             assert_ne!(reply.status, 507, "{}", reply.text());
             (reply.status == 200).then_some(())
         };
-        assert!(eventually(START_PATIENCE, is_done).is_some(), "{op} {tag} {chunk}");
+        assert!(eventually(START_TIMEOUT, is_done).is_some(), "{op} {tag} {chunk}");
     };
     for (old, new) in [("none", "a"), ("a", "b"), ("b", "c")] {
         for chunk in 0..80 {
@@ -155,7 +155,7 @@ fn the_buffers_of_a_burst_leave_the_data_its_space() {
         does(&["put-batch", &file.to_string_lossy(), "--addr", &address, "--timeout-ms=60000"]);
         let adds =
             || ringraft(&["put", &format!("new-{round}"), "1", "--addr", &address]).status.success().then_some(());
-        assert!(eventually(START_PATIENCE, adds).is_some(), "after round {round}: {}", cluster.log_tail(1));
+        assert!(eventually(START_TIMEOUT, adds).is_some(), "after round {round}: {}", cluster.log_tail(1));
     }
 }
 
@@ -183,7 +183,7 @@ fn the_sockets_of_clients_that_do_not_read_hold_little() {
             .sum()
     };
     // Their share is 16 MiB. Sockets that the node has closed count too.
-    assert!(eventually(START_PATIENCE, || (unsent_bytes() < 16 << 20).then_some(())).is_some(), "{}", unsent_bytes());
+    assert!(eventually(START_TIMEOUT, || (unsent_bytes() < 16 << 20).then_some(())).is_some(), "{}", unsent_bytes());
     drop(clients);
 }
 
@@ -200,7 +200,7 @@ fn an_emptied_store_gives_its_files_back_and_keeps_the_answers_of_idempotent_req
     (0..400).for_each(|number| _ = put(&cluster, number).ok());
     assert!(bytes() > 200 << 20);
     assert_eq!(redis(&cluster, "FLUSHALL"), "+OK\r\n");
-    assert!(eventually(START_PATIENCE, || (bytes() < 100 << 20).then_some(())).is_some(), "{} bytes", bytes());
+    assert!(eventually(START_TIMEOUT, || (bytes() < 100 << 20).then_some(())).is_some(), "{} bytes", bytes());
     once();
     assert_eq!(redis(&cluster, "EXISTS once"), ":0\r\n", "it was not done again");
 }
@@ -249,7 +249,7 @@ fn the_limit_of_keys_is_reloaded_and_its_refusals_are_counted() {
     assert!(counters["redis_keys_refused"] == 1 && counters["turns"].as_u64() > Some(0), "{counters}");
     let metrics = || http::get(&http::http(&cluster, 1), "/metrics").text();
     let is_counted = || metrics().contains("\nringraft_redis_keys_refused_total 1\n").then_some(());
-    assert!(eventually(START_PATIENCE, is_counted).is_some());
+    assert!(eventually(START_TIMEOUT, is_counted).is_some());
     fs::write(&file, "redis_keys_max = 100").expect("a file");
     does(&["config", "reload", "--addr", &cluster.address(1)]);
     assert!(redis(&cluster, "KEYS *").starts_with("*2\r\n"));

@@ -8,7 +8,7 @@ use ringraft_net::wire::{self, Consistency, Operation, OperationResult, Outcome,
 use rustix::process::Signal;
 
 use crate::client::Session;
-use crate::harness::{START_PATIENCE, TestCluster, eventually, shape};
+use crate::harness::{START_TIMEOUT, TestCluster, eventually, shape};
 use crate::raw::RawConnection;
 
 const KEY: &str = "watched";
@@ -38,7 +38,7 @@ fn a_leader_that_slept_through_an_election_serves_no_stale_read() {
         }
         let reported = answers.iter().flatten().count();
         println!("round {round}: {reported} of {READERS} readers were answered: {:?}", answers.first());
-        let after = eventually(START_PATIENCE, || RawConnection::open(&address).ok());
+        let after = eventually(START_TIMEOUT, || RawConnection::open(&address).ok());
         let mut after = after.expect("the woken node takes connections").0;
         ask(&mut after);
         if let Some(outcome) = answer(&mut after) {

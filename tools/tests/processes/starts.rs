@@ -9,9 +9,9 @@ use ringraft_tools::status;
 use rustix::process::Signal;
 
 use crate::client::Session;
-use crate::harness::{START_PATIENCE, TestCluster, binary, eventually, folder, place, shape};
+use crate::harness::{START_TIMEOUT, TestCluster, binary, eventually, folder, place, shape};
 
-const PATIENCE: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 
 #[test]
 fn a_node_that_is_killed_while_it_is_made_is_made_by_the_next_start() {
@@ -31,7 +31,7 @@ fn a_node_that_is_killed_while_it_is_made_is_made_by_the_next_start() {
     for some in clusters.chunks_mut(3) {
         some.iter_mut().for_each(|cluster| cluster.start().expect("it begins again"));
         for cluster in some {
-            cluster.wait_until_serving(START_PATIENCE).expect("it serves");
+            cluster.wait_until_serving(START_TIMEOUT).expect("it serves");
             Session::without(&cluster.file().endpoints()).put("key", "value").expect("a write");
             cluster.kill(1).expect("it runs");
         }
@@ -45,7 +45,7 @@ fn a_shard_knows_its_volume_before_it_serves() {
     let addresses = cluster.file().addresses();
     for start in ["a new log", "a restart"] {
         cluster.start().expect("it begins");
-        let first = eventually(START_PATIENCE, || status::shard(&addresses[0]).ok()).expect("it replies");
+        let first = eventually(START_TIMEOUT, || status::shard(&addresses[0]).ok()).expect("it replies");
         assert!(first.report().room.and_then(|room| room.disk_room_bytes).is_some(), "{start}");
         cluster.kill(1).expect("it is killed");
     }
@@ -57,10 +57,10 @@ fn a_node_warns_if_it_can_no_longer_measure_its_volume() {
     let log = cluster.data_directory(1).join("wal/shard-0");
     // The log opens this file by its path, once.
     let has_reach = || log.join("wal.reach").metadata().ok().filter(|file| file.len() > 0);
-    eventually(PATIENCE, has_reach).expect("wal.reach is written");
+    eventually(TIMEOUT, has_reach).expect("wal.reach is written");
     std::fs::rename(&log, log.with_file_name("elsewhere")).expect("it is moved");
     let warns = || cluster.log_tail(1).contains("free disk space cannot be measured").then_some(());
-    assert!(eventually(START_PATIENCE, warns).is_some(), "{}", cluster.log_tail(1));
+    assert!(eventually(START_TIMEOUT, warns).is_some(), "{}", cluster.log_tail(1));
 }
 
 #[test]
@@ -73,17 +73,17 @@ fn a_start_waits_for_the_writes_of_the_process_before_it() {
     // An unfinished write holds the open file and its lock, as this handle does.
     let segment = cluster.data_directory(1).join("wal/shard-0/0000.segment");
     let late = File::options().write(true).open(segment).expect("the log is there");
-    eventually(PATIENCE, || late.try_lock().ok()).expect("the kernel lets go of the file");
+    eventually(TIMEOUT, || late.try_lock().ok()).expect("the kernel lets go of the file");
     let addresses = cluster.file().addresses();
 
     cluster.start().expect("it begins");
-    let says_so = eventually(PATIENCE, || cluster.log_tail(1).contains("0000.segment").then_some(()));
+    let says_so = eventually(TIMEOUT, || cluster.log_tail(1).contains("0000.segment").then_some(()));
     sleep(Duration::from_secs(2)); // longer than the watchdog waits
     assert!(cluster.exit_status(1).is_none(), "to wait is not to hang: {}", cluster.log_tail(1));
     assert!(status::cluster(&addresses).shards.is_empty(), "it serves over a file that is written to");
     assert!(says_so.is_some(), "it says what it waits for: {}", cluster.log_tail(1));
     cluster.signal(1, Signal::TERM).expect("it runs");
-    let ended = eventually(PATIENCE, || cluster.exit_status(1));
+    let ended = eventually(TIMEOUT, || cluster.exit_status(1));
     assert_eq!(ended.and_then(|status| status.code()), Some(0), "{}", cluster.log_tail(1));
 
     cluster.start().expect("it begins");
@@ -99,7 +99,7 @@ fn a_node_that_ends_behind_the_look_for_those_that_run_is_started() {
     let mut second = LocalCluster::open(&folder, binary(), Lifetime::Tied).expect("it is there");
     second.start().expect("all of them run");
     cluster.kill(2).expect("it runs");
-    second.wait_until_serving(START_PATIENCE).expect("all of them run again");
+    second.wait_until_serving(START_TIMEOUT).expect("all of them run again");
     assert_eq!([1, 2, 3].map(|node| second.has_started(node)), [false, true, false]);
 }
 
@@ -109,7 +109,7 @@ fn the_error_of_a_start_names_the_node_the_reason_and_the_remedy() {
     cluster.kill(2).expect("it runs");
     std::fs::write(cluster.data_directory(2).join("identity.json"), "{}").expect("a damaged file");
     cluster.start().expect("the processes start");
-    let error = cluster.wait_until_serving(START_PATIENCE).expect_err("node 2 cannot run").to_string();
+    let error = cluster.wait_until_serving(START_TIMEOUT).expect_err("node 2 cannot run").to_string();
     let log = std::fs::read_to_string(cluster.log_path(2)).expect("it has one");
     let [first, second] = [0, 1].map(|line| error.lines().nth(line).unwrap_or_default());
     assert!(

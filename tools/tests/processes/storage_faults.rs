@@ -17,7 +17,7 @@ use ringraft_wal::record;
 use crate::client::Session;
 use crate::harness::{QUICK_START, TestCluster, eventually, shape};
 
-const PATIENCE: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 const BLOCK: usize = 4096;
 const KEYS: usize = 40;
 /// A restart writes only within this prefix of a segment.
@@ -222,7 +222,7 @@ fn write_keys(cluster: &TestCluster) {
         let before = [1, 2, 3].map(|id| (id, count(id)));
         session.put(&format!("key-{number}"), &value(number)).expect("a write");
         let is_written = || before.iter().all(|(id, before)| count(*id) > *before).then_some(());
-        eventually(PATIENCE, is_written).expect("a new batch on every node");
+        eventually(TIMEOUT, is_written).expect("a new batch on every node");
     }
 }
 
@@ -252,7 +252,7 @@ fn restore(cluster: &mut TestCluster, snapshots: &[Snapshot]) {
 fn start_alone(cluster: &mut TestCluster, id: u64) -> Option<i32> {
     cluster.start_node(id).expect("the process starts");
     let address = cluster.address(id);
-    let started = eventually(PATIENCE, || match cluster.exit_status(id) {
+    let started = eventually(TIMEOUT, || match cluster.exit_status(id) {
         Some(status) => Some(Some(status.code().unwrap_or(-1))),
         None => status::shard(&address).is_ok().then_some(None),
     });
@@ -274,7 +274,7 @@ fn try_case(cluster: &mut TestCluster, case: &Case) {
             cluster.start().expect("the others start");
             cluster.serve();
             assert_everything_is_there(cluster, &case.name);
-            cluster.wait_for_equal_replicas(PATIENCE);
+            cluster.wait_for_equal_replicas(TIMEOUT);
         }
     }
 }
@@ -288,7 +288,7 @@ fn try_two(cluster: &mut TestCluster, snapshots: &[Snapshot]) {
         assert_eq!(start_alone(cluster, id), Some(65), "{}", cluster.log_tail(id));
     }
     assert_eq!(start_alone(cluster, 2), None, "{}", cluster.log_tail(2));
-    let mut session = Session::without(&[cluster.address(2)]).patience(Duration::from_secs(2));
+    let mut session = Session::without(&[cluster.address(2)]).timeout(Duration::from_secs(2));
     assert!(session.get("key-0").is_err(), "one of three serves");
     restore(cluster, snapshots);
 }
@@ -299,10 +299,10 @@ fn damaged_disks_are_recovered_or_refused() {
     shape.node_arguments.push(String::from(QUICK_START));
     let mut cluster = TestCluster::start(&shape);
     write_keys(&cluster);
-    cluster.wait_for_equal_replicas(PATIENCE);
+    cluster.wait_for_equal_replicas(TIMEOUT);
     // An idle log is marked at its end, after a while.
     let is_marked = |id| (!batches(&segment(&cluster.data_directory(id), 0)).1.is_empty()).then_some(());
-    eventually(PATIENCE, || [1, 3, 2].into_iter().try_for_each(is_marked)).expect("marks");
+    eventually(TIMEOUT, || [1, 3, 2].into_iter().try_for_each(is_marked)).expect("marks");
     // Node 2 goes first: if it outlived its leader, it could write a vote behind its marks.
     [2, 1, 3].into_iter().for_each(|id| cluster.kill(id).expect("it is killed"));
     let snapshots: Vec<Snapshot> = (1..=3).map(|id| Snapshot::of(&cluster.data_directory(id))).collect();

@@ -10,7 +10,7 @@ use ringraft_tools::ports;
 use rustix::process::Signal;
 
 use crate::backup::{does, fails};
-use crate::harness::{START_PATIENCE, TestCluster, binary, eventually, folder, place, ringraft, shape, text};
+use crate::harness::{START_TIMEOUT, TestCluster, binary, eventually, folder, place, ringraft, shape, text};
 use crate::http::{self, http};
 use crate::machines::{LoneNode, configure};
 
@@ -28,7 +28,7 @@ fn logging(config: &str, more: &[&str], log: &Path, is_journal: bool) -> LoneNod
 #[track_caller]
 fn line_with(log: &Path, part: &str) -> String {
     let all = || fs::read_to_string(log).unwrap_or_default();
-    let line = eventually(START_PATIENCE, || all().lines().find(|line| line.contains(part)).map(String::from));
+    let line = eventually(START_TIMEOUT, || all().lines().find(|line| line.contains(part)).map(String::from));
     line.unwrap_or_else(|| panic!("{part:?} is not in\n{}", all()))
 }
 
@@ -48,16 +48,16 @@ fn a_stopping_node_is_not_ready_but_serves_until_its_delay_is_over() {
     let mut cluster = http::cluster(&delayed);
     let address = http(&cluster, 1);
     let says =
-        |part: &str| eventually(START_PATIENCE, || http::get(&address, "/readyz").text().contains(part).then_some(()));
+        |part: &str| eventually(START_TIMEOUT, || http::get(&address, "/readyz").text().contains(part).then_some(()));
     says("\"ok\"").expect("it is ready");
     cluster.signal(1, Signal::TERM).expect("it runs");
     says("this node is stopping").expect("it is not ready");
     http::send(&address, "PUT /kv/late", &serde_json::json!({ "value": "1" })).ok();
     let wait = ["wait", "--healthy", "--timeout-ms=500", "--endpoints", &cluster.address(1)];
-    eventually(START_PATIENCE, || fails(&wait).1.contains("node 1 is stopping").then_some(()))
+    eventually(START_TIMEOUT, || fails(&wait).1.contains("node 1 is stopping").then_some(()))
         .expect("it is not counted on");
     cluster.free_places();
-    assert!(cluster.wait_gone(1, START_PATIENCE) && cluster.exit_status(1).is_some_and(|status| status.success()));
+    assert!(cluster.wait_gone(1, START_TIMEOUT) && cluster.exit_status(1).is_some_and(|status| status.success()));
 }
 
 #[test]
@@ -114,7 +114,7 @@ fn status_through_a_tunnel_advises_no_move() {
     let (config, _) = configure(folder.path(), &folder.path().join("data"), &format!("listen = '{tunnel}'\n"));
     let _node = logging(&config, &[], &folder.path().join("log"), false);
     let status = || Some(fails(&["status", "--endpoints", &tunnel]).1).filter(|said| said.contains("node 1 answers"));
-    let said = eventually(START_PATIENCE, status).expect("it answers");
+    let said = eventually(START_TIMEOUT, status).expect("it answers");
     assert!(said.contains("tunnel") && !said.contains("node move"), "{said}");
 }
 
@@ -129,7 +129,7 @@ fn a_backup_of_four_nodes_reports_no_failure_and_shows_in_the_metrics() {
         fails(&["backup", "--to", &folder.path().join("b").to_string_lossy(), "--endpoints", &endpoints]);
     assert!(code == 0 && !said.contains("replica"), "{said}");
     let time =
-        eventually(START_PATIENCE, || Some(time()).filter(|time| *time > 0.0)).expect("one node has sent its end");
+        eventually(START_TIMEOUT, || Some(time()).filter(|time| *time > 0.0)).expect("one node has sent its end");
     assert!((1.7e9..3.4e9).contains(&time), "{time}");
 }
 
@@ -143,10 +143,10 @@ fn a_handover_is_no_unplanned_election_and_a_crash_is() {
     let next = cluster.leader(0) % 3 + 1;
     http::lead(&cluster, next, 0);
     let has_planned = || (counts(&cluster, &[next]).1 >= 1.0).then_some(());
-    eventually(START_PATIENCE, has_planned).expect("the handover counts among all elections only");
+    eventually(START_TIMEOUT, has_planned).expect("the handover counts among all elections only");
     let others: Vec<u64> = (1..=3).filter(|node| *node != next).collect();
     let unplanned = |cluster: &TestCluster| metric(cluster, &others, "ringraft_unplanned_elections_total");
     let before = unplanned(&cluster);
     cluster.kill(next).expect("it ends");
-    eventually(START_PATIENCE, || (unplanned(&cluster) > before).then_some(())).expect("the crash counts");
+    eventually(START_TIMEOUT, || (unplanned(&cluster) > before).then_some(())).expect("the crash counts");
 }

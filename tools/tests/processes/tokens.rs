@@ -20,7 +20,7 @@ use crate::harness::{assert_refused, binary, eventually, folder, text};
 use crate::raw::{RawConnection, client_hello};
 use crate::users::Secured;
 
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A cluster with a user `shop`, who has rights below `shop/`.
 fn with_shop() -> Secured {
@@ -118,7 +118,7 @@ fn a_token_that_is_removed_or_has_ended_counts_for_nothing() {
     secured.allows("admin", "access token shop --name laptop --remove");
     let reasons = ["no user has a token", "no user of this cluster has this token"];
     assert_refused(&reasons, |timeout| secured.says_to(&shop, &format!("get shop/1 {timeout}")));
-    let ended = eventually(PATIENCE, || watch.try_wait().expect("it is there"));
+    let ended = eventually(TIMEOUT, || watch.try_wait().expect("it is there"));
     assert_eq!(ended.expect("the watch ends").code(), Some(1));
 }
 

@@ -19,7 +19,7 @@ use tokio::runtime::{Builder, Runtime};
 use tonic::transport::{Endpoint, Server, server::TcpIncoming};
 use tonic::{Request, Response, Status};
 
-use crate::harness::{START_PATIENCE, TestCluster, eventually, ringraft_within, shape};
+use crate::harness::{START_TIMEOUT, TestCluster, eventually, ringraft_within, shape};
 use crate::http;
 
 const PARENT: &str = "b7ad6b7169203331";
@@ -87,7 +87,7 @@ impl Collector {
     /// Waits for `count` spans of a trace.
     fn wait_for(&self, trace: &str, count: usize) -> Vec<ExportedSpan> {
         let id = u128::from_str_radix(trace, 16).expect("a trace id").to_be_bytes();
-        let found = eventually(START_PATIENCE, || {
+        let found = eventually(START_TIMEOUT, || {
             let exported = self.exported(|exported| exported.span.trace_id == id);
             (exported.len() >= count).then_some(exported)
         });
@@ -154,7 +154,7 @@ fn requests_and_elections_reach_a_collector() {
     let (http_trace, grpc_trace, last_trace) = ("1".repeat(32), "2".repeat(32), "3".repeat(32));
     let sampled = |trace: &str| format!("00-{trace}-{PARENT}-01");
 
-    let written = eventually(START_PATIENCE, || (put(&address, None) == 200).then_some(()));
+    let written = eventually(START_TIMEOUT, || (put(&address, None) == 200).then_some(()));
     written.expect("a node that takes writes");
     assert_eq!(put(&address, Some(&format!("00-{}-{PARENT}-00", "4".repeat(32)))), 200);
     assert_eq!(put(&address, Some(&sampled(&http_trace))), 200);
@@ -184,7 +184,7 @@ fn requests_and_elections_reach_a_collector() {
     // Pending spans are exported before the node exits.
     assert_eq!(put(&address, Some(&sampled(&last_trace))), 200);
     cluster.signal(leader, Signal::TERM).expect("a node that runs");
-    assert!(cluster.wait_gone(leader, START_PATIENCE) && cluster.exit_status(leader).is_some_and(|end| end.success()));
+    assert!(cluster.wait_gone(leader, START_TIMEOUT) && cluster.exit_status(leader).is_some_and(|end| end.success()));
     collector.wait_for(&last_trace, 1);
 
     let requests = collector.exported(ExportedSpan::is_of_request);
@@ -208,7 +208,7 @@ fn elections_are_reported(collector: &Collector, leader: u64) {
     };
     for id in 1..=3 {
         let knows = || of_node(id).into_iter().find(|exported| exported.attribute("raft.leader") == leader.to_string());
-        let exported = eventually(START_PATIENCE, knows).unwrap_or_else(|| panic!("{id}: {:#?}", of_node(id)));
+        let exported = eventually(START_TIMEOUT, knows).unwrap_or_else(|| panic!("{id}: {:#?}", of_node(id)));
         let role = if id == leader { "leader" } else { "follower" };
         assert_eq!((exported.attribute("raft.role").as_str(), exported.attribute("raft.group").as_str()), (role, "0"));
         assert!(exported.attribute("raft.term").parse::<u64>().is_ok_and(|term| term > 0));
@@ -232,20 +232,20 @@ fn without_a_collector_requests_go_on() {
     let nobody = TcpListener::bind("127.0.0.1:0").expect("a socket").local_addr().expect("an address").to_string();
     let mut cluster = TestCluster::start(&traced(1, &nobody, "1"));
     let address = http::http(&cluster, 1);
-    let written = eventually(START_PATIENCE, || (put(&address, None) == 200).then_some(()));
+    let written = eventually(START_TIMEOUT, || (put(&address, None) == 200).then_some(()));
     written.expect("a node that takes writes");
     let warned = || {
         assert_eq!(put(&address, None), 200);
         cluster.log_tail(1).contains("the collector does not take spans").then_some(())
     };
-    eventually(START_PATIENCE, warned).expect("a warning");
+    eventually(START_TIMEOUT, warned).expect("a warning");
     for _ in 0..20 {
         let begin = Instant::now();
         assert_eq!(put(&address, None), 200);
         assert!(begin.elapsed() < Duration::from_secs(5));
     }
     cluster.signal(1, Signal::TERM).expect("a node that runs");
-    assert!(cluster.wait_gone(1, START_PATIENCE) && cluster.exit_status(1).is_some_and(|end| end.success()));
+    assert!(cluster.wait_gone(1, START_TIMEOUT) && cluster.exit_status(1).is_some_and(|end| end.success()));
 }
 
 #[test]
@@ -262,7 +262,7 @@ fn settings_of_tracing_are_refused_by_name() {
         ),
         ("--tracing-service-name=", "tracing_service_name"),
     ] {
-        let (code, said) = ringraft_within(START_PATIENCE, &["node", "--id=1", flag]);
+        let (code, said) = ringraft_within(START_TIMEOUT, &["node", "--id=1", flag]);
         assert!(code == Some(64) && said.contains(says), "{flag}: {code:?} {said}");
     }
 }

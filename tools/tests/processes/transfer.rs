@@ -8,7 +8,7 @@ use serde_json::Value;
 use crate::harness::{TestCluster, eventually, ringraft, ringraft_within, shape, text};
 use crate::load::{self, Load};
 
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 /// Far below the election timeouts used here, so an ordinary election cannot pass for a transfer.
 const HANDED_OVER_WITHIN: Duration = Duration::from_secs(10);
 const LONG_ELECTIONS: [&str; 2] = ["--election-ticks-min=800", "--election-ticks-max=1600"];
@@ -26,15 +26,15 @@ fn transfer(cluster: &TestCluster, arguments: &[&str]) -> (Option<i32>, Value) {
 pub(crate) fn leadership_goes_around_under_load_and_no_request_is_lost() {
     let mut cluster = TestCluster::start_alone(&shape(3));
     let endpoints = cluster.file().endpoints();
-    let load = Load::start(&endpoints, 4, PATIENCE);
-    load.wait_for_more(100, PATIENCE);
+    let load = Load::start(&endpoints, 4, TIMEOUT);
+    load.wait_for_more(100, TIMEOUT);
     for to in [1, 2, 3, 1] {
         let start = Instant::now();
         let (code, answer) = transfer(&cluster, &["--to", &to.to_string()]);
         println!("to node {to}: {answer} in {:?}", start.elapsed());
         assert_eq!((code, &answer["leader"]), (Some(0), &Value::from(to)), "{answer}");
         assert_eq!(cluster.leader(0), to);
-        load.wait_for_more(100, PATIENCE);
+        load.wait_for_more(100, TIMEOUT);
     }
     let (code, answer) = transfer(&cluster, &[]);
     assert_eq!(code, Some(0), "{answer}");
@@ -44,10 +44,10 @@ pub(crate) fn leadership_goes_around_under_load_and_no_request_is_lost() {
     assert!(is_pinned());
     assert_eq!(transfer(&cluster, &["--undo"]), (Some(0), answer));
     assert!(!is_pinned());
-    load.wait_for_more(100, PATIENCE);
+    load.wait_for_more(100, TIMEOUT);
     let promises = load.stop();
     load::assert_all_went_on(&promises);
-    cluster.wait_for_equal_replicas(PATIENCE);
+    cluster.wait_for_equal_replicas(TIMEOUT);
     load::check(&endpoints, &promises);
 }
 
@@ -70,7 +70,7 @@ fn what_cannot_be_done_is_said_and_leadership_stays() {
     assert!(code == Some(1) && reported.contains(&answer["error"]), "{answer}");
     cluster.kill(to).expect("a node is killed");
     // Retry until the leader has noticed the kill.
-    let refused = eventually(PATIENCE, || {
+    let refused = eventually(TIMEOUT, || {
         let (code, answer) = transfer(&cluster, &["--to", &to.to_string()]);
         (code == Some(1) && answer["error"] == "Unreachable").then_some(())
     });
@@ -82,23 +82,23 @@ pub(crate) fn a_leader_that_stops_in_order_leaves_a_leader_behind() {
     shape.node_arguments.extend(LONG_ELECTIONS.map(String::from));
     let mut cluster = TestCluster::start_alone(&shape);
     let endpoints = cluster.file().endpoints();
-    let load = Load::start(&endpoints, 4, PATIENCE);
-    load.wait_for_more(100, PATIENCE);
+    let load = Load::start(&endpoints, 4, TIMEOUT);
+    load.wait_for_more(100, TIMEOUT);
     for _ in 0..2 {
         let old = cluster.leader(0);
         cluster.signal(old, Signal::TERM).expect("the leader is asked to stop");
         let (new, took) = cluster.wait_for_new_leader(old);
         println!("node {old} stops, node {new} leads after {took:?}");
         assert!(took < HANDED_OVER_WITHIN, "it took {took:?}");
-        assert!(cluster.wait_gone(old, PATIENCE), "it stops");
+        assert!(cluster.wait_gone(old, TIMEOUT), "it stops");
         assert_eq!(cluster.exit_status(old).and_then(|status| status.code()), Some(0));
-        load.wait_for_more(100, PATIENCE);
+        load.wait_for_more(100, TIMEOUT);
         cluster.start_node(old).expect("it starts again");
         cluster.serve();
     }
     let promises = load.stop();
     load::assert_all_went_on(&promises);
-    cluster.wait_for_equal_replicas(PATIENCE);
+    cluster.wait_for_equal_replicas(TIMEOUT);
     load::check(&endpoints, &promises);
 }
 
@@ -109,7 +109,7 @@ fn a_drained_node_leads_nothing_also_after_a_restart_until_that_is_undone() {
     let mut cluster = TestCluster::start(&shape);
     let endpoints = cluster.file().endpoints();
     let run = |words: &[&str]| {
-        let (code, said) = ringraft_within(3 * PATIENCE, &[words, &["--endpoints", &endpoints.join(",")]].concat());
+        let (code, said) = ringraft_within(3 * TIMEOUT, &[words, &["--endpoints", &endpoints.join(",")]].concat());
         assert_eq!(code, Some(0), "{words:?}: {said}");
         said
     };
@@ -126,7 +126,7 @@ fn a_drained_node_leads_nothing_also_after_a_restart_until_that_is_undone() {
     assert!(run(&["status"]).contains(&format!("node {node} is drained")));
     assert!(run(&["node", "drain", &id, "--undo"]).contains("may lead again"));
     assert!(!cluster.data_directory(node).join("DRAINED").exists());
-    assert!(eventually(3 * PATIENCE, || leads(&mut cluster).then_some(())).is_some(), "it gets its share back");
+    assert!(eventually(3 * TIMEOUT, || leads(&mut cluster).then_some(())).is_some(), "it gets its share back");
 }
 
 #[test]
@@ -135,7 +135,7 @@ fn a_drain_that_nobody_can_relieve_says_so() {
     let address = cluster.address(1);
     for (node, code, expected) in [("1", 1, "still leads the groups [0]"), ("2", 2, "no node 2")] {
         let (found, said) =
-            ringraft_within(PATIENCE, &["node", "drain", node, "--timeout-ms=5000", "--endpoints", &address]);
+            ringraft_within(TIMEOUT, &["node", "drain", node, "--timeout-ms=5000", "--endpoints", &address]);
         assert!(found == Some(code) && said.contains(expected), "{found:?} {said}");
     }
     assert!(ringraft(&["put", "key", "value", "--endpoints", &address]).status.success());

@@ -17,7 +17,7 @@ use ringraft_net::limits::Limits;
 use ringraft_net::wire::{self, RefusalCode, Refused, Topology, Welcome};
 
 use crate::backup::fails;
-use crate::harness::{START_PATIENCE, TestCluster, eventually, shape};
+use crate::harness::{START_TIMEOUT, TestCluster, eventually, shape};
 use crate::released_data::{FIRST, Released};
 
 /// Answers `count` greetings at `address` like a node that accepts only the protocol version `accepted`.
@@ -54,7 +54,7 @@ fn a_node_keeps_its_old_log_while_a_peer_runs_the_first_release() {
     let before = files_in(&data);
     peer(address, Some(3), 2);
     cluster.start_node(2).unwrap();
-    let ended = eventually(START_PATIENCE, || cluster.exit_status(2));
+    let ended = eventually(START_TIMEOUT, || cluster.exit_status(2));
     let said = cluster.log_tail(2);
     assert_eq!(ended.and_then(|status| status.code()), Some(exit::USAGE), "{said}");
     assert!(said.contains(&format!("node 3 at {address} runs the first release")), "{said}");
@@ -68,7 +68,7 @@ fn a_peer_that_refuses_every_version_is_not_taken_for_the_first_release() {
     let cluster = &mut released.cluster;
     peer(&cluster.file().endpoints()[1], None, 2);
     cluster.start_node(2).unwrap();
-    let answer = eventually(START_PATIENCE, || ringraft_tools::status::shard(&cluster.file().endpoints()[0]).ok());
+    let answer = eventually(START_TIMEOUT, || ringraft_tools::status::shard(&cluster.file().endpoints()[0]).ok());
     assert!(answer.is_some(), "{}", cluster.log_tail(2));
 }
 

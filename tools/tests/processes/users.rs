@@ -17,7 +17,7 @@ use rustix::process::Signal;
 use crate::harness::{Places, TestCluster, binary, eventually, exclusive, place, ringraft, shape, text};
 use crate::repair::stop;
 
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A secured cluster, with its folder of certificates.
 pub(crate) struct Secured {
@@ -200,14 +200,14 @@ fn rights_that_are_taken_are_gone_at_once_and_a_node_helps_out() {
     let (sender, received) = mpsc::channel();
     let lines = BufReader::new(watch.stdout.take().expect("piped")).lines();
     let reader = thread::spawn(move || lines.map_while(Result::ok).for_each(|line| _ = sender.send(line)));
-    let received = eventually(PATIENCE, || {
+    let received = eventually(TIMEOUT, || {
         secured.allows("ada", "put shop/1 seen");
         received.try_recv().ok()
     });
     assert!(received.expect("it watches").contains("shop/1"));
 
     secured.allows("ada", "access role shop --read shop/ --write shop/");
-    let ended = eventually(PATIENCE, || watch.try_wait().expect("it is there"));
+    let ended = eventually(TIMEOUT, || watch.try_wait().expect("it is there"));
     assert_eq!(ended.expect("the watch ends").code(), Some(1));
     reader.join().expect("the reader ends with it");
     secured.allows("shop", "get shop/1");
@@ -255,7 +255,7 @@ fn check_audit_log(secured: &Secured) {
     ];
     let missing = |log: &str| expected.iter().copied().filter(|line| !log.contains(line)).collect::<Vec<_>>();
     let log = || (1..=3).map(read).collect::<String>();
-    let found = eventually(PATIENCE, || missing(&log()).is_empty().then_some(()));
+    let found = eventually(TIMEOUT, || missing(&log()).is_empty().then_some(()));
     found.unwrap_or_else(|| panic!("{:?} are missing in {}", missing(&log()), log()));
 }
 
@@ -273,12 +273,12 @@ fn a_node_that_was_away_lets_nobody_in_by_rights_that_are_gone() {
     let leader = secured.cluster.leader(0);
     let away = (1..=3).find(|node| *node != leader).expect("there are three");
     secured.cluster.signal(away, Signal::KILL).expect("it runs");
-    assert!(secured.cluster.wait_gone(away, PATIENCE));
+    assert!(secured.cluster.wait_gone(away, TIMEOUT));
     secured.allows("admin", "access user temp --remove");
     secured.cluster.start_node(away).expect("it starts");
     // The node must refuse from the start, even through its HTTP server, which itself has full rights.
     let mut seen = Vec::new();
-    let refused = eventually(PATIENCE, || {
+    let refused = eventually(TIMEOUT, || {
         seen.extend(secured.curl_at(away as usize, "temp", "GET", "/kv/key", 5));
         seen.iter().any(|status| status == "403").then_some(())
     });
@@ -313,10 +313,10 @@ fn a_node_without_memory_for_group_0_refuses_a_removed_user() {
     let puts: String = (0..48).map(|number| format!("k{number}\t{}\n", "x".repeat(900_000))).collect();
     std::fs::write(&batch, puts).expect("there is space");
     let is_written = || secured.says("admin", &format!("put-batch {}", batch.display())).0 == 0;
-    assert!(eventually(2 * PATIENCE, || is_written().then_some(())).is_some());
+    assert!(eventually(2 * TIMEOUT, || is_written().then_some(())).is_some());
     secured.cluster.signal(3, Signal::CONT).expect("it runs");
     assert!(
-        eventually(PATIENCE, || secured.says("admin", "status").1.contains("has no memory").then_some(())).is_some()
+        eventually(TIMEOUT, || secured.says("admin", "status").1.contains("has no memory").then_some(())).is_some()
     );
     secured.allows("admin", "access user temp --remove");
     for method in ["GET", "DELETE"] {

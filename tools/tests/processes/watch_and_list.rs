@@ -15,7 +15,7 @@ use tokio::runtime::Builder;
 
 use crate::harness::{TestCluster, binary, folder, ringraft, ringraft_within, shape, text};
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 const KEYS: u32 = 40;
 const ROUNDS: u32 = 3;
 
@@ -36,14 +36,14 @@ fn a_watch_leaves_a_frozen_node() {
     let leader = cluster.leader(0);
     let runtime = Builder::new_current_thread().enable_all().build().expect("a runtime");
     runtime.block_on(async {
-        let options = Options { request_timeout: PATIENCE, ..Options::default() };
+        let options = Options { request_timeout: TIMEOUT, ..Options::default() };
         let client = Client::connect(&cluster.file().endpoints(), options).await.expect("a client");
         client.put("other", "the client knows the leader now").await.expect("a write");
         let mut watch = client.watch("key", WatchFrom::Now).await.expect("a watch");
         assert!(matches!(watch.next().await, Some(Ok(WatchMessage::Started { .. }))));
         cluster.signal(leader, Signal::STOP).expect("the leader is frozen");
         client.put("key", "new").await.expect("a write");
-        let next = tokio::time::timeout(PATIENCE, watch.next()).await;
+        let next = tokio::time::timeout(TIMEOUT, watch.next()).await;
         cluster.signal(leader, Signal::CONT).expect("it goes on");
         assert!(matches!(next, Ok(Some(Ok(WatchMessage::Change(_))))), "{next:?}");
     });
@@ -55,11 +55,11 @@ fn a_watch_goes_on_without_gaps_or_duplicates_when_leaders_are_killed() {
     let endpoints = cluster.file().endpoints();
     let runtime = Builder::new_current_thread().enable_all().build().expect("a runtime");
     runtime.block_on(async {
-        let options = Options { request_timeout: PATIENCE, ..Options::default() };
+        let options = Options { request_timeout: TIMEOUT, ..Options::default() };
         let client = Client::connect(&endpoints, options).await.expect("a client");
         let mut watch = client.watch("key-", WatchFrom::Index(1)).await.expect("a watch");
         let mut seen: BTreeMap<Vec<u8>, Vec<(u64, Vec<u8>)>> = BTreeMap::new();
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + TIMEOUT;
         for round in 0..ROUNDS {
             write(&client, round).await;
             client.put("other", "not watched").await.expect("a write");
@@ -132,12 +132,12 @@ fn list_and_watch_on_the_command_line() {
 #[tokio::test]
 async fn a_list_and_its_changes_have_no_gap_while_keys_are_written() {
     let cluster = TestCluster::start(&Shape { groups: 6, ..shape(3) });
-    let options = Options { request_timeout: PATIENCE, ..Options::default() };
+    let options = Options { request_timeout: TIMEOUT, ..Options::default() };
     let client = Client::connect(&cluster.file().endpoints(), options).await.unwrap();
     write(&client, 0).await;
     let last = 9;
     let follow = async || {
-        let mut watch = client.list_and_watch("key-", PATIENCE).await.unwrap();
+        let mut watch = client.list_and_watch("key-", TIMEOUT).await.unwrap();
         assert_eq!(watch.next().await.unwrap().unwrap(), ListWatchMessage::Reset);
         let (mut rounds, mut is_complete) = (BTreeMap::new(), false);
         while !is_complete || rounds.values().any(|round| *round < last) {
@@ -160,7 +160,7 @@ async fn a_list_and_its_changes_have_no_gap_while_keys_are_written() {
         tokio::time::sleep(Duration::from_millis(ms)).await;
         follow().await;
     };
-    tokio::time::timeout(PATIENCE, async { tokio::join!(writes, later(0), later(30), later(100)) }).await.unwrap();
+    tokio::time::timeout(TIMEOUT, async { tokio::join!(writes, later(0), later(30), later(100)) }).await.unwrap();
 
     let mut command = Command::new(binary());
     command.args(["watch", "key-00", "--list", "--count", "1", "--endpoints", &cluster.address(1)]);
@@ -178,11 +178,11 @@ async fn a_list_and_its_changes_have_no_gap_while_keys_are_written() {
 async fn a_list_begins_again_when_changes_were_missed_and_other_watches_miss_none() {
     let cluster = TestCluster::start(&shape(1));
     let client = Client::connect(&cluster.file().endpoints(), Options::default()).await.unwrap();
-    let mut watch = client.list_and_watch("key", PATIENCE).await.unwrap();
+    let mut watch = client.list_and_watch("key", TIMEOUT).await.unwrap();
     assert_eq!(watch.next().await.unwrap().unwrap(), ListWatchMessage::Reset);
     assert_eq!(watch.next().await.unwrap().unwrap(), ListWatchMessage::Complete);
     // The first watch is not read meanwhile, which must not hold up the second.
-    let mut reader = client.list_and_watch("key", PATIENCE).await.unwrap();
+    let mut reader = client.list_and_watch("key", TIMEOUT).await.unwrap();
     while reader.next().await.unwrap().unwrap() != ListWatchMessage::Complete {}
     for round in 0..120 {
         client.put("key", vec![round; 1_000_000]).await.unwrap();
@@ -217,7 +217,7 @@ async fn a_watch_counts_once_however_many_groups_it_covers_and_a_refusal_is_told
     }
     for flags in [&[][..], &["--list"]] {
         let (code, said) =
-            ringraft_within(PATIENCE, &[&["watch", "key", "--endpoints", &cluster.address(1)], flags].concat());
+            ringraft_within(TIMEOUT, &[&["watch", "key", "--endpoints", &cluster.address(1)], flags].concat());
         assert!(code == Some(1) && said.contains("watches_max"), "{code:?}: {said}");
     }
     client.put("key", "1").await.unwrap();
@@ -225,7 +225,7 @@ async fn a_watch_counts_once_however_many_groups_it_covers_and_a_refusal_is_told
         assert!(matches!(watch.next().await, Some(Ok(WatchMessage::Change(_)))));
     }
     watches.pop();
-    let mut another = client.list_and_watch("key", PATIENCE).await.unwrap();
+    let mut another = client.list_and_watch("key", TIMEOUT).await.unwrap();
     assert_eq!(another.next().await.unwrap().unwrap(), ListWatchMessage::Reset, "a dropped watch makes space");
 }
 
@@ -233,7 +233,7 @@ async fn a_watch_counts_once_however_many_groups_it_covers_and_a_refusal_is_told
 async fn a_large_import_waits_for_its_turn_and_costs_a_watcher_of_other_keys_nothing() {
     let (cluster, own) = (TestCluster::start(&Shape { groups: 6, ..shape(1) }), folder());
     let client = Client::connect(&cluster.file().endpoints(), Options::default()).await.unwrap();
-    let mut watch = client.list_and_watch("config/", PATIENCE).await.unwrap();
+    let mut watch = client.list_and_watch("config/", TIMEOUT).await.unwrap();
     while watch.next().await.unwrap().unwrap() != ListWatchMessage::Complete {}
     let line = |number| format!("config/{number}\t1\nblob/{number}\t{}\n", "x".repeat(1_000_000));
     let file = own.path().join("pairs.tsv");
@@ -256,7 +256,7 @@ async fn listings_that_pause_hold_up_no_other_and_lose_no_key() {
     }
     let mut paused = Vec::new();
     for _ in 0..40 {
-        let mut watch = client.list_and_watch("{key}", PATIENCE).await.unwrap();
+        let mut watch = client.list_and_watch("{key}", TIMEOUT).await.unwrap();
         assert_eq!(watch.next().await.unwrap().unwrap(), ListWatchMessage::Reset);
         assert!(matches!(watch.next().await, Some(Ok(ListWatchMessage::Change(_)))));
         paused.push(watch);

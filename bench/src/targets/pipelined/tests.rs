@@ -10,7 +10,7 @@ use socket2::SockRef;
 use super::super::redis::{RedisTarget, RedisWire};
 use super::*;
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Replies `+OK` to every read. Assumes one command in flight at a time.
 fn answer_all(listener: TcpListener) {
@@ -28,7 +28,7 @@ fn answer_all(listener: TcpListener) {
 fn put(target: &mut PipelinedTarget<RedisWire>, link: u64) -> Option<Result<Observation, ErrorKind>> {
     let operation = Operation { kind: OperationKind::Put, key: b"key-000000000001", value: b"value" };
     target.submit(&operation, link, 0).ok()?;
-    let (deadline, mut ends) = (Instant::now() + PATIENCE, Vec::new());
+    let (deadline, mut ends) = (Instant::now() + TIMEOUT, Vec::new());
     while !ends.iter().any(|end: &Completion| end.tag == link) {
         assert!(Instant::now() < deadline, "no answer over link {link}");
         target.poll(Duration::from_millis(1), &mut ends).unwrap();
@@ -47,7 +47,7 @@ fn other_links_go_on_while_one_is_mended() {
     drop(bad.accept().unwrap());
     let waiting: Vec<BufferedSocket> = (0..4).map(|_| BufferedSocket::begin(addresses[1]).unwrap()).collect();
     assert!(TcpStream::connect_timeout(&addresses[1], Duration::from_millis(50)).is_err(), "its queue is not full");
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + TIMEOUT;
     while !(target.links[1].mending && target.links[1].connection.is_some()) {
         assert!(Instant::now() < deadline, "it is not mended");
         assert_eq!(put(&mut target, 0), Some(Ok(Observation::Written)));
@@ -56,7 +56,7 @@ fn other_links_go_on_while_one_is_mended() {
     assert_eq!(put(&mut target, 0), Some(Ok(Observation::Written)));
     drop(waiting);
     answer_all(bad);
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + TIMEOUT;
     while put(&mut target, 1) != Some(Ok(Observation::Written)) {
         assert!(Instant::now() < deadline, "not connected again");
         target.poll(Duration::from_millis(1), &mut Vec::new()).unwrap();
@@ -92,7 +92,7 @@ fn serve(listener: TcpListener, answer: impl Fn(&str) -> Option<String> + Clone 
 
 /// Sends puts as fast as the target takes them, and returns their results.
 fn put_many(target: &mut RedisTarget, count: u64) -> Vec<Result<Observation, ErrorKind>> {
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + TIMEOUT;
     let mut tags = (0..count).peekable();
     let mut ends = Vec::new();
     while ends.len() < count as usize {

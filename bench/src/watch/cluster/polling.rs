@@ -25,7 +25,7 @@ use ringraft_net::wire::{AdminReply, AdminRequest, EntryTimes, Topology, Welcome
 type Result<T> = std::result::Result<T, Box<dyn std::error::Error>>;
 
 /// How long a shard may take to answer.
-pub(super) const PATIENCE: Duration = Duration::from_secs(2);
+pub(super) const TIMEOUT: Duration = Duration::from_secs(2);
 
 /// How often a thread asks for a sign of life, and looks what else is due.
 const STEP_NS: u64 = 100_000_000;
@@ -116,7 +116,7 @@ impl ShardPoller {
 
     /// Connects, and passes on the topology of the greeting.
     fn open(&self, address: &str) -> Result<(ShardConnection, Welcome)> {
-        let (connection, welcome) = ShardConnection::open(address, &self.tls, PATIENCE)?;
+        let (connection, welcome) = ShardConnection::open(address, &self.tls, TIMEOUT)?;
         self.send(Received::Topology { at_ns: self.clock.now(), topology: welcome.topology.clone() });
         Ok((connection, welcome))
     }

@@ -25,9 +25,9 @@ impl UnverifiedClient {
         self.is_known.store(true, Ordering::Relaxed);
     }
 
-    /// Returns if no valid token arrives within `patience`, so that such connections cannot crowd out others.
-    pub(crate) async fn is_idle(&self, patience: Duration) {
-        sleep(patience).await;
+    /// Returns if no valid token arrives within `timeout`, so that such connections cannot crowd out others.
+    pub(crate) async fn is_idle(&self, timeout: Duration) {
+        sleep(timeout).await;
         if self.is_known.load(Ordering::Relaxed) {
             std::future::pending::<()>().await;
         }

@@ -83,8 +83,8 @@ impl AdminService for AdminApi {
         message: Request<GetNodeInfoRequest>,
     ) -> Result<Response<GetNodeInfoResponse>, Status> {
         let state = self.state(&message, ClusterRight::Status)?;
-        let CallContext { timeout: patience, .. } = CallContext::of(state.clone(), message.metadata())?;
-        let reported = timeout(patience, cluster::node_info(&state)).await;
+        let CallContext { timeout: time_limit, .. } = CallContext::of(state.clone(), message.metadata())?;
+        let reported = timeout(time_limit, cluster::node_info(&state)).await;
         reported.unwrap_or_else(|_| Err(status::too_late())).map(Response::new)
     }
 
@@ -93,8 +93,8 @@ impl AdminService for AdminApi {
         message: Request<GetClusterStatusRequest>,
     ) -> Result<Response<GetClusterStatusResponse>, Status> {
         let state = self.state(&message, ClusterRight::Status)?;
-        let CallContext { timeout: patience, .. } = CallContext::of(state.clone(), message.metadata())?;
-        let reported = timeout(patience, cluster::status(&state)).await;
+        let CallContext { timeout: time_limit, .. } = CallContext::of(state.clone(), message.metadata())?;
+        let reported = timeout(time_limit, cluster::status(&state)).await;
         reported.unwrap_or_else(|_| Err(status::too_late())).map(Response::new)
     }
 
@@ -155,11 +155,11 @@ impl AdminService for AdminApi {
         message: Request<TakeSnapshotRequest>,
     ) -> Result<Response<TakeSnapshotResponse>, Status> {
         let state = self.state(&message, ClusterRight::Operate)?;
-        let CallContext { timeout: patience, .. } = CallContext::of(state.clone(), message.metadata())?;
+        let CallContext { timeout: time_limit, .. } = CallContext::of(state.clone(), message.metadata())?;
         let TakeSnapshotRequest { group, node } = *message.get_ref();
         let asked = AdminRequest::Snapshot { group };
         let operator = state.operate(ClusterRight::Operate, &asked).map_err(status::of)?;
-        let answer = timeout(patience, async {
+        let answer = timeout(time_limit, async {
             let node = if node == 0 { leader(operator, group).await? } else { node };
             operator.ask_node(node, group, &asked).await.map_err(status::of)
         });

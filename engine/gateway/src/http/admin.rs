@@ -98,8 +98,8 @@ pub(super) async fn remove_named(CallerState(state): CallerState, uri: Uri) -> H
 }
 
 async fn change(state: &GatewayState, node: u64, request: AdminRequest) -> HandlerResult {
-    let patience = state.settings().request_timeout;
-    match state.operate(ClusterRight::Nodes, &request)?.ask_leader(CONTROL_GROUP, &request, patience).await? {
+    let timeout = state.settings().request_timeout;
+    match state.operate(ClusterRight::Nodes, &request)?.ask_leader(CONTROL_GROUP, &request, timeout).await? {
         AdminReply::Topology { text, .. } => {
             let topology: Value = serde_json::from_str(&text).unwrap_or(Value::Null);
             let mut body = json!({ "id": node, "accepted": true, "topology": topology });
@@ -146,8 +146,8 @@ pub(super) async fn transfer(CallerState(state): CallerState, request: Request<B
         (None, true) => AdminCommand::Unpin(group).request(),
         (to, false) => AdminRequest::Transfer { group, to: to.map_or(Ok(0), |to| to.id())? },
     };
-    let patience = state.settings().request_timeout;
-    match state.operate(ClusterRight::Operate, &request)?.ask_leader(group, &request, patience).await? {
+    let timeout = state.settings().request_timeout;
+    match state.operate(ClusterRight::Operate, &request)?.ask_leader(group, &request, timeout).await? {
         AdminReply::Transferred { group, leader, term } => {
             Ok(json_ok(&json!({ "group": group, "leaderId": leader, "term": term })))
         }

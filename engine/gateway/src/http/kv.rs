@@ -90,7 +90,7 @@ pub(crate) fn answer(state: &GatewayState, source: &RequestSource, request: Requ
 async fn set(state: &GatewayState, scheme: &str, head: &Parts, body: Body) -> HandlerResult {
     let Parts { uri, headers, method, .. } = head;
     let query = Query::of(uri, &["timeout_ms", "ttl_ms", "keep_ttl"])?;
-    let mut patience = query.timeout()?.unwrap_or(state.settings().request_timeout);
+    let mut time_left = query.timeout()?.unwrap_or(state.settings().request_timeout);
     let ttl_ms = query.number("ttl_ms", TTL_MS_MAX)?;
     if ttl_ms == Some(0) {
         return Err(Failure::bad_request("ttl_ms must be at least 1; without it the key stays"));
@@ -101,7 +101,7 @@ async fn set(state: &GatewayState, scheme: &str, head: &Parts, body: Body) -> Ha
     let raw = raw_key(uri);
     let may_be_verb = kind == BodyKind::Json && matches!(raw, "put" | "del");
     let path_key = decoded(raw)?;
-    if !may_be_verb && let Some(redirect) = redirect(state, &path_key, scheme, uri, &mut patience).await {
+    if !may_be_verb && let Some(redirect) = redirect(state, &path_key, scheme, uri, &mut time_left).await {
         return Ok(redirect);
     }
     let bytes = body::read(headers, body, state.settings()).await?;
@@ -109,10 +109,10 @@ async fn set(state: &GatewayState, scheme: &str, head: &Parts, body: Body) -> Ha
         BodyKind::Raw => write(path_key, bytes.to_vec(), None, condition, headers::wants_json(headers))?,
         BodyKind::Json => intent(raw, path_key, body::json(&bytes)?, method, headers, condition)?,
     };
-    if may_be_verb && let Some(redirect) = redirect(state, &intent.key, scheme, uri, &mut patience).await {
+    if may_be_verb && let Some(redirect) = redirect(state, &intent.key, scheme, uri, &mut time_left).await {
         return Ok(redirect);
     }
-    carry_out(state, WriteIntent { ttl, once, ..intent }, patience).await
+    carry_out(state, WriteIntent { ttl, once, ..intent }, time_left).await
 }
 
 /// Builds the write request from a JSON body.
@@ -179,19 +179,19 @@ fn removal(key: Vec<u8>, condition: Condition, as_json: bool) -> Result<WriteInt
 /// `DELETE`.
 async fn remove(state: &GatewayState, scheme: &str, head: &Parts) -> HandlerResult {
     let timeout = Query::of(&head.uri, &["timeout_ms"])?.timeout()?;
-    let mut patience = timeout.unwrap_or(state.settings().request_timeout);
+    let mut time_left = timeout.unwrap_or(state.settings().request_timeout);
     let key = decoded(raw_key(&head.uri))?;
     let intent = removal(key, Condition::of(&head.headers)?, headers::wants_json(&head.headers))?;
-    match redirect(state, &intent.key, scheme, &head.uri, &mut patience).await {
+    match redirect(state, &intent.key, scheme, &head.uri, &mut time_left).await {
         Some(redirect) => Ok(redirect),
         None => {
-            carry_out(state, WriteIntent { once: headers::idempotency_key(&head.headers)?, ..intent }, patience).await
+            carry_out(state, WriteIntent { once: headers::idempotency_key(&head.headers)?, ..intent }, time_left).await
         }
     }
 }
 
-async fn carry_out(state: &GatewayState, intent: WriteIntent, patience: Duration) -> HandlerResult {
-    if patience.is_zero() {
+async fn carry_out(state: &GatewayState, intent: WriteIntent, time_left: Duration) -> HandlerResult {
+    if time_left.is_zero() {
         return Err(Failure::new(Code::Unavailable, "this node did not say in time who leads the key's group"));
     }
     let WriteIntent { key, operation, shown, as_json, ttl, once } = intent;
@@ -200,7 +200,7 @@ async fn carry_out(state: &GatewayState, intent: WriteIntent, patience: Duration
     } else {
         (vec![operation], None)
     };
-    let Written { answer, is_repeated } = state.write(operations, once.as_deref(), Some(patience)).await?;
+    let Written { answer, is_repeated } = state.write(operations, once.as_deref(), Some(time_left)).await?;
     let stand = Stand { position: answer.position, term: answer.term };
     let result = match &as_commands {
         Some(operation) => result_of_commands(operation, &answer.value).map_err(Failure::bad_request)?,
@@ -327,20 +327,20 @@ fn found_value(key: &[u8], value: &[u8], version: u64, stand: Stand, as_json: bo
     response
 }
 
-/// A redirect to the leader, if that is another node with a known address. The lookup time is deducted from `patience`.
+/// A redirect to the leader, if that is another node with a known address. The lookup time is deducted from `time_left`.
 async fn redirect(
     state: &GatewayState,
     key: &[u8],
     scheme: &str,
     uri: &Uri,
-    patience: &mut Duration,
+    time_left: &mut Duration,
 ) -> Option<Response<Body>> {
     if state.writes_here(key) {
         return None;
     }
     let asked = Instant::now();
-    let place = Box::pin(state.place_of(key, *patience)).await;
-    *patience = patience.saturating_sub(asked.elapsed());
+    let place = Box::pin(state.place_of(key, *time_left)).await;
+    *time_left = time_left.saturating_sub(asked.elapsed());
     let WriteRoute::Elsewhere { group, leader, http: Some(address), .. } = place else { return None };
     let path = uri.path_and_query().map_or(uri.path(), |path| path.as_str());
     let location = HeaderValue::try_from(format!("{scheme}://{address}{path}")).ok()?;

@@ -102,8 +102,8 @@ impl ClientOutbox {
         self.leaving.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Returns once a response has made no progress for `patience`.
-    pub(crate) async fn is_stalled(&self, patience: Duration) {
+    /// Returns once a response has made no progress for `timeout`.
+    pub(crate) async fn is_stalled(&self, timeout: Duration) {
         loop {
             let oldest = {
                 let mut leaving = self.leaving();
@@ -111,14 +111,14 @@ impl ClientOutbox {
                 leaving.is_watched = oldest.is_some();
                 oldest
             };
-            match oldest.map(|taken_at| taken_at.checked_add(patience)) {
+            match oldest.map(|taken_at| taken_at.checked_add(timeout)) {
                 Some(Some(until)) if until <= Instant::now() => return,
                 Some(Some(until)) => sleep_until(until).await,
                 Some(None) => pending().await,
                 None => {
                     // Most responses are gone before this runs. Without the sleep, each would wake the task once more.
                     self.begun.notified().await;
-                    sleep(patience).await;
+                    sleep(timeout).await;
                 }
             }
         }

@@ -52,7 +52,7 @@ pub(crate) struct Bodies {
     pass: Semaphore,
     waiting: Semaphore,
     /// From the beginning of a request, how long its body may wait.
-    patience: Duration,
+    timeout: Duration,
 }
 
 /// What one body holds. Dropping it gives that back.
@@ -73,7 +73,7 @@ impl Bodies {
             pass: Semaphore::new(1),
             waiting: Semaphore::new(waiting_max(settings)),
             // The other half is left for reading it.
-            patience: settings.body_timeout / 2,
+            timeout: settings.body_timeout / 2,
         })
     }
 
@@ -86,7 +86,7 @@ impl Bodies {
         }
         let share = Arc::new(BodyShare {
             all: Arc::clone(self),
-            until: Instant::now() + self.patience,
+            until: Instant::now() + self.timeout,
             read_bytes: 0.into(),
             held_bytes: 0.into(),
             has_pass: false.into(),
@@ -118,7 +118,7 @@ fn has_arrived_short(body: &mut Body) -> bool {
 impl BodyShare {
     async fn next(&self, body: &mut Body) -> Option<Result<Frame<Bytes>, axum::Error>> {
         let frame = if self.has_pass.load(Relaxed) {
-            let read = Box::pin(timeout_at(self.until + self.all.patience, body.frame())).await;
+            let read = Box::pin(timeout_at(self.until + self.all.timeout, body.frame())).await;
             read.unwrap_or_else(|_| Some(Err(self.refuse())))
         } else {
             body.frame().await

@@ -7,7 +7,7 @@
 //!   shards ── board ── Sources::changes, twice a second ── a span per change ───┴─▶ queue ── thread: batches ──▶ collector
 //! ```
 //! Invariants: shards never create or send spans; a request never waits for the collector, since a full queue drops
-//! spans; spans contain no keys or values; shutdown waits at most [`FLUSH_PATIENCE`] for the collector.
+//! spans; spans contain no keys or values; shutdown waits at most [`FLUSH_TIMEOUT`] for the collector.
 //!
 //! Metrics belong to the engine.
 
@@ -40,7 +40,7 @@ const BATCH_MAX: usize = 512;
 /// How long a span waits for its batch to fill.
 const BATCH_DELAY: Duration = Duration::from_secs(1);
 /// Maximum wait for the collector at shutdown.
-const FLUSH_PATIENCE: Duration = Duration::from_secs(2);
+const FLUSH_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Creates spans and queues them for export.
 #[derive(Clone, Debug)]
@@ -87,7 +87,7 @@ impl Spans {
     pub(crate) async fn finish(self, sources: &Sources) {
         self.report_changes(sources);
         // This runtime does the sending, so the blocking wait must run on another thread.
-        let flushed = spawn_blocking(move || self.provider.shutdown_with_timeout(FLUSH_PATIENCE)).await;
+        let flushed = spawn_blocking(move || self.provider.shutdown_with_timeout(FLUSH_TIMEOUT)).await;
         if !matches!(flushed, Ok(Ok(()))) {
             debug!(?flushed, "the last spans are dropped");
         }

@@ -286,5 +286,5 @@ async fn without_a_collector_requests_go_on_and_the_end_is_bounded() {
     let asked = begin.elapsed();
     spans.finish(&Sources::default()).await;
     let finished = begin.elapsed() - asked;
-    assert!(finished < FLUSH_PATIENCE + Duration::from_secs(8), "{finished:?}");
+    assert!(finished < FLUSH_TIMEOUT + Duration::from_secs(8), "{finished:?}");
 }

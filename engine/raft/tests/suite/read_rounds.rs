@@ -3,7 +3,7 @@
 use crate::common::solo::{Solo, answer, rejected};
 use ringraft_raft::{Message, NodeId};
 
-const PATIENCE_US: u64 = 100;
+const TIMEOUT_US: u64 = 100;
 
 fn asked(solo: &mut Solo) -> Vec<u64> {
     let heartbeats = solo.ready().messages.into_iter().filter(|(_, sent)| matches!(sent, Message::Heartbeat { .. }));
@@ -18,7 +18,7 @@ fn read(solo: &mut Solo) -> (u64, Vec<u64>) {
 /// A leader whose first round these followers have answered, in this order.
 fn after_race(order: &[u64]) -> Solo {
     let mut solo = Solo::settled_leader(order.len() as u64 + 1, 5, &[]);
-    solo.core.set_read_patience(PATIENCE_US);
+    solo.core.set_read_timeout(TIMEOUT_US);
     solo.core.observe_time(1_000);
     let (round, nodes) = read(&mut solo);
     assert_eq!(nodes.len(), order.len());
@@ -47,10 +47,10 @@ fn only_the_fastest_quorum_is_asked_until_the_next_tick() {
 fn a_silent_follower_delays_one_round_until_its_deadline() {
     let mut solo = after_race(&[3, 2]);
     let (round, _) = read(&mut solo);
-    assert_eq!(solo.core.read_deadline_us(), Some(1_000 + PATIENCE_US));
-    solo.core.observe_time(1_000 + PATIENCE_US - 1);
+    assert_eq!(solo.core.read_deadline_us(), Some(1_000 + TIMEOUT_US));
+    solo.core.observe_time(1_000 + TIMEOUT_US - 1);
     assert_eq!(asked(&mut solo), []);
-    solo.core.observe_time(1_000 + PATIENCE_US);
+    solo.core.observe_time(1_000 + TIMEOUT_US);
     assert_eq!(asked(&mut solo), [2, 3]);
     answer(&mut solo, 2, round);
     assert_eq!(read(&mut solo), (round + 1, vec![2, 3]));
@@ -63,7 +63,7 @@ fn rounds_overlap_only_where_they_are_late() {
     let mut solo = after_race(&[3, 2]);
     let (round, _) = read(&mut solo);
     assert_eq!(read(&mut solo), (round + 1, vec![]));
-    solo.core.observe_time(1_000 + PATIENCE_US);
+    solo.core.observe_time(1_000 + TIMEOUT_US);
     assert_eq!(read(&mut solo), (round + 1, vec![2, 3]));
     assert_eq!(read(&mut solo), (round + 2, vec![2, 3]));
 }

@@ -238,7 +238,7 @@ impl World {
             }
             Event::Link { .. }
             | Event::Greet { .. }
-            | Event::Patience { .. }
+            | Event::LinkTimeout { .. }
             | Event::Close { .. }
             | Event::Housekeeping { .. }
             | Event::Kept { .. } => self.timer(event),

@@ -85,7 +85,7 @@ pub(crate) struct Operator {
 /// Group 0 lives in this shard.
 const CONTROL_SHARD: usize = 0;
 /// The timeout after which the operator retries a request.
-const PATIENCE_US: u64 = 6_000_000;
+const TIMEOUT_US: u64 = 6_000_000;
 /// The chance that a removal in progress is hidden from one node.
 const MISLED_PER_MILLION: u32 = 400_000;
 /// The minimum interval between the operator's steps.
@@ -302,7 +302,7 @@ impl World {
         let (mut bytes, mut received) = (Vec::new(), ReceiveBuffer::new());
         request.append_frame(&mut bytes, self.operator.correlation);
         received.extend(&bytes);
-        let (incarnation, until_us) = (self.nodes[node].incarnation, self.now_us() + PATIENCE_US);
+        let (incarnation, until_us) = (self.nodes[node].incarnation, self.now_us() + TIMEOUT_US);
         let Some(host) = self.nodes[node].host(incarnation, CONTROL_SHARD) else { return };
         let shard = host.server.shard_mut();
         let Some(connection) = shard.clients().open() else { return };

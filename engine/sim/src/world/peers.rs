@@ -6,7 +6,7 @@ use ringraft_engine::server::{AfterGreeting, SenderId, SenderStep};
 use ringraft_net::buffer::ReceiveBuffer;
 
 use super::World;
-use super::sockets::HANDSHAKE_PATIENCE_US;
+use super::sockets::HANDSHAKE_TIMEOUT_US;
 use crate::checkers::Checked;
 use crate::events::Event;
 use crate::network::{Delivery, LinkId, Party, Side};
@@ -14,7 +14,7 @@ use crate::node::Dialed;
 use crate::plan;
 
 /// As in the production host.
-const CONNECT_PATIENCE_US: u64 = 2_000_000;
+const CONNECT_TIMEOUT_US: u64 = 2_000_000;
 /// The chance per million that a name lookup times out.
 const UNRESOLVED_PER_MILLION: u32 = 10_000;
 
@@ -39,7 +39,7 @@ impl World {
                     host.dialed
                         .insert(link, Dialed { sender, received: ReceiveBuffer::new(), is_open: false, stands: false });
                     self.due(due);
-                    self.events.after(CONNECT_PATIENCE_US, Event::Patience { node, incarnation, shard, link });
+                    self.events.after(CONNECT_TIMEOUT_US, Event::LinkTimeout { node, incarnation, shard, link });
                     return;
                 }
                 SenderStep::Pause(time) => {
@@ -77,7 +77,7 @@ impl World {
                 }
                 let due = self.network.send(link, Side::Dialer, hello, now_us);
                 self.due(due);
-                self.events.after(HANDSHAKE_PATIENCE_US, Event::Patience { node, incarnation, shard, link });
+                self.events.after(HANDSHAKE_TIMEOUT_US, Event::LinkTimeout { node, incarnation, shard, link });
             }
             Delivery::Bytes(bytes) if !dialed.stands => {
                 dialed.received.extend(&bytes);

@@ -21,7 +21,7 @@ pub(super) const STEP_US: u64 = 250_000;
 /// The most probes per second, of all groups together.
 const RATE_MAX: u64 = 12;
 /// A probe has this long, and the time for three elections: a leader outside the majority may fail at any time.
-const PATIENCE_US: u64 = 5_000_000;
+const TIMEOUT_US: u64 = 5_000_000;
 const ELECTIONS: u64 = 3;
 /// Nodes may refuse puts for this long after the data was last seen not to fit.
 const SHORT_US: u64 = 5_000_000;
@@ -87,8 +87,8 @@ impl RunPlan {
         self.load.clients + 1
     }
 
-    fn probe_patience_us(&self) -> u64 {
-        PATIENCE_US + ELECTIONS * u64::from(self.consensus.election_ticks_max) * self.tick_us
+    fn probe_timeout_us(&self) -> u64 {
+        TIMEOUT_US + ELECTIONS * u64::from(self.consensus.election_ticks_max) * self.tick_us
     }
 }
 
@@ -201,7 +201,7 @@ impl World {
         let probes = &mut self.prober.groups[group as usize];
         let Some(call) = probes.call.map(|call| &self.history.calls[call]) else { return Ok(()) };
         let Some(ended) = &call.ended else { return Ok(()) };
-        if ended.outcome == CallOutcome::Unknown && now_us < probes.began_us + self.plan.probe_patience_us() {
+        if ended.outcome == CallOutcome::Unknown && now_us < probes.began_us + self.plan.probe_timeout_us() {
             return self.send_probe(group);
         }
         probes.call = None;
@@ -233,7 +233,7 @@ impl World {
             _ => Operation::Delete { key },
         };
         probes.call = Some(call);
-        let deadline_us = probes.began_us + self.plan.probe_patience_us();
+        let deadline_us = probes.began_us + self.plan.probe_timeout_us();
         self.submit(self.plan.prober(), vec![operation], Freshness::LINEARIZABLE, Some(deadline_us))
     }
 }

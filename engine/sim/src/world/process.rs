@@ -35,7 +35,7 @@ pub(super) const SPACE_SEGMENTS: u32 = 1 << 16;
 /// Pause between two tries to lock the files of a log (as in the production disk).
 pub(super) const LOCK_PAUSE_US: u64 = 10_000;
 /// How long a graceful stop may take (as in the production host).
-const STOP_PATIENCE_US: u64 = 3_000_000;
+const STOP_TIMEOUT_US: u64 = 3_000_000;
 /// The delay before a start that hit a full disk is retried.
 const FULL_RETRY_US: u64 = 1_000_000;
 /// Time between two comparisons of the replicas' state hashes.
@@ -264,7 +264,7 @@ impl World {
             config_digest: self.plan.seed ^ u64::from(self.nodes[node].shards()),
             instance: self.nodes[node].instance,
             connections_per_address_max: CONNECTIONS_PER_ADDRESS_MAX,
-            stop_ticks_max: self.plan.ticks(STOP_PATIENCE_US),
+            stop_ticks_max: self.plan.ticks(STOP_TIMEOUT_US),
         };
         machine.tune(self.plan.tuning());
         Ok(Ok(SimHost::new(ShardServer::new(machine, local))))

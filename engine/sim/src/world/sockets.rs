@@ -22,7 +22,7 @@ use crate::node::{Deferred, InboundLink, Reading, SimNodeState, Writer};
 use crate::trace::Trace;
 
 /// As in the production host.
-pub(crate) const HANDSHAKE_PATIENCE_US: u64 = 3_000_000;
+pub(crate) const HANDSHAKE_TIMEOUT_US: u64 = 3_000_000;
 /// The interval for polling whether an introduction is durable (as in the production host).
 const HOUSEKEEPING_PAUSE_US: u64 = 5_000;
 /// The maximum delay before a new peer is dialed.
@@ -42,7 +42,7 @@ impl World {
     pub(crate) fn timer(&mut self, event: Event) -> Checked {
         let (Event::Link { node, incarnation, .. }
         | Event::Greet { node, incarnation, .. }
-        | Event::Patience { node, incarnation, .. }
+        | Event::LinkTimeout { node, incarnation, .. }
         | Event::Close { node, incarnation, .. }
         | Event::Housekeeping { node, incarnation, .. }
         | Event::Kept { node, incarnation }) = event
@@ -62,7 +62,7 @@ impl World {
                 return self.obey(node, shard);
             }
             Event::Greet { shard, link, .. } => return self.read(node, shard, link),
-            Event::Patience { shard, link, .. } => return self.handshake_took_too_long(node, shard, link),
+            Event::LinkTimeout { shard, link, .. } => return self.handshake_took_too_long(node, shard, link),
             Event::Close { shard, link, .. } => self.forget_accepted(node, shard, link),
             Event::Housekeeping { round, .. } => self.keep(node, round),
             Event::Kept { .. } => self.kept(node),
@@ -127,7 +127,7 @@ impl World {
                     .insert(link, InboundLink { connection, received, unread: 0, reading, is_deferred: false });
                 let due = self.network.accept(link, here, now_us);
                 self.due(due);
-                self.events.after(HANDSHAKE_PATIENCE_US, Event::Patience { node, incarnation, shard, link });
+                self.events.after(HANDSHAKE_TIMEOUT_US, Event::LinkTimeout { node, incarnation, shard, link });
             }
             Delivery::Bytes(bytes) => {
                 let Some(accepted) = host.accepted.get_mut(&link) else { return Ok(()) };

@@ -26,7 +26,7 @@ use self::queue::{Lane, ReadQueue, ReadWait};
 use crate::ports::peers::Peers;
 
 /// How long a read round waits for the fastest followers, before it asks the others too.
-pub(super) const PATIENCE_US: u64 = 1_000;
+pub(super) const TIMEOUT_US: u64 = 1_000;
 
 /// Identifies a ReadIndex request among all that a node ever sends for a group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -34,13 +34,13 @@ const RETRY_PAUSE: Duration = Duration::from_millis(100);
 const LAST_WORDS: Duration = Duration::from_millis(100);
 /// Time that a client which is refused at once gets to show its protocol.
 const FIRST_WORDS: Duration = Duration::from_millis(20);
-const HANDSHAKE_PATIENCE: Duration = Duration::from_secs(3);
+const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(3);
 /// The same for a connection to a node that takes TLS. A client that is short of CPU and opens many connections works on
 /// all of them at once. If places are short, a slow handshake gives up its own earlier.
-const TLS_PATIENCE: Duration = Duration::from_secs(30);
+const TLS_TIMEOUT: Duration = Duration::from_secs(30);
 /// How long a client may read nothing, or acknowledge nothing, before the kernel ends its connection. It is far above
 /// the limit between nodes, because a program may stand still in a debugger or while its machine swaps.
-const CLIENT_PATIENCE: Duration = Duration::from_secs(600);
+const CLIENT_TIMEOUT: Duration = Duration::from_secs(600);
 /// What the kernel keeps for a client beyond the bytes in flight. It is enough to keep a fast link busy between two turns.
 const UNSENT_BYTES_MAX: u32 = 128 << 10;
 /// A connection that sends without a pause gives way to the others after this much.
@@ -75,16 +75,16 @@ pub(in crate::host) async fn accept_forever(host: Rc<ShardHost>, listener: TcpLi
 /// Serves a connection from its first frame to its end.
 async fn welcome(host: Rc<ShardHost>, link: ConnectionHandle, mut connection: AcceptedConnection<ConnectionHandle>) {
     let mut received = ReceiveBuffer::new();
-    let (patience, mut is_late) =
-        (if host.node.tls.mode() == Mode::Off { HANDSHAKE_PATIENCE } else { TLS_PATIENCE }, false);
+    let (timeout, mut is_late) =
+        (if host.node.tls.mode() == Mode::Off { HANDSHAKE_TIMEOUT } else { TLS_TIMEOUT }, false);
     let late = async {
-        sleep(patience).await;
+        sleep(timeout).await;
         is_late = true;
         Ok(Greeted::Refused)
     };
     let greeted = or(greet(&host, &link, &mut connection, &mut received), late).await;
     if is_late {
-        host.server.borrow_mut().refused(&connection, format!("it has not finished its handshake within {patience:?}"));
+        host.server.borrow_mut().refused(&connection, format!("it has not finished its handshake within {timeout:?}"));
     }
     let client = connection.client();
     let reading = async {
@@ -109,11 +109,11 @@ async fn welcome(host: Rc<ShardHost>, link: ConnectionHandle, mut connection: Ac
 
 /// Runs a handshake with a timeout.
 pub(super) async fn in_time<T>(handshake: impl Future<Output = Result<T, String>>) -> Result<T, String> {
-    let patience = async {
-        sleep(HANDSHAKE_PATIENCE).await;
-        Err(format!("no handshake within {HANDSHAKE_PATIENCE:?}"))
+    let timeout = async {
+        sleep(HANDSHAKE_TIMEOUT).await;
+        Err(format!("no handshake within {HANDSHAKE_TIMEOUT:?}"))
     };
-    or(handshake, patience).await
+    or(handshake, timeout).await
 }
 
 /// How a handshake has ended.
@@ -258,7 +258,7 @@ impl ShardHost {
         mut received: ReceiveBuffer,
     ) {
         if connection.client().is_some() {
-            let options = SocketOptions { user_timeout: Some(CLIENT_PATIENCE), ..SocketOptions::default() };
+            let options = SocketOptions { user_timeout: Some(CLIENT_TIMEOUT), ..SocketOptions::default() };
             let bounded = link.stream().with_descriptor(|socket| socket::bound_unsent(&socket, UNSENT_BYTES_MAX));
             if link.stream().configure(&options).and(bounded).is_err() {
                 return;

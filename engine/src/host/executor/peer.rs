@@ -19,8 +19,8 @@ use crate::host::lookup::Lookup;
 use crate::host::waiting::{sleep, socket_ready};
 use crate::server::{AfterGreeting, SenderId, SenderStep, To};
 
-const LOOKUP_PATIENCE: Duration = Duration::from_secs(5);
-const CONNECT_PATIENCE: Duration = Duration::from_secs(2);
+const LOOKUP_TIMEOUT: Duration = Duration::from_secs(5);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 /// Size of the read that detects a closed link. After the handshake, peers never send on a connection they accepted.
 const NOTHING_BYTES: usize = 64;
 /// What the kernel takes beyond the bytes in flight. No heartbeat can overtake entries there.
@@ -35,7 +35,7 @@ pub(super) async fn link_forever(host: Rc<ShardHost>, sender: SenderId) {
             SenderStep::Resolve(name) => {
                 let name = host.node.moved.get(&name).unwrap_or(&name);
                 let lookup = asked.take().unwrap_or_else(|| Lookup::begin(name));
-                let found = lookup.answer(LOOKUP_PATIENCE).await;
+                let found = lookup.answer(LOOKUP_TIMEOUT).await;
                 asked = found.is_none().then_some(lookup);
                 host.server.borrow_mut().found(sender, found, &mut host.node.board());
             }
@@ -53,11 +53,11 @@ pub(super) async fn link_forever(host: Rc<ShardHost>, sender: SenderId) {
 /// Connects and runs the handshake. Returns `None` on failure, of which the server has then been notified.
 async fn connect(host: &ShardHost, sender: SenderId, address: SocketAddr) -> Option<ConnectionHandle> {
     let failed = |reason: String| host.server.borrow_mut().failed(sender, reason, &mut host.node.board());
-    let patience = async {
-        sleep(CONNECT_PATIENCE).await;
+    let timeout = async {
+        sleep(CONNECT_TIMEOUT).await;
         Err(io::ErrorKind::TimedOut.into())
     };
-    let link = match or(Connection::connect(address, &SocketOptions::default(), socket_ready), patience).await {
+    let link = match or(Connection::connect(address, &SocketOptions::default(), socket_ready), timeout).await {
         Ok(stream) => ConnectionHandle::new(stream),
         Err(error) => {
             if error.kind() == io::ErrorKind::ConnectionRefused {

@@ -3,7 +3,7 @@
 //! That release and this one refuse each other, and it cannot read a converted log. A node that converted would serve
 //! with neither binary.
 //!
-//! Invariant: the check comes before the first write to the log, and takes at most [`PATIENCE`]. A peer that does not
+//! Invariant: the check comes before the first write to the log, and takes at most [`TIMEOUT`]. A peer that does not
 //! answer is taken to be stopped.
 
 use std::io::{Read, Write};
@@ -24,7 +24,7 @@ use crate::host::{HostError, NodeContext};
 const OLD_PROTOCOL: u16 = 3;
 /// A version that all later releases accept from a client.
 const NEXT_PROTOCOL: u16 = 6;
-const PATIENCE: Duration = Duration::from_secs(3);
+const TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Fails if a log would be converted although a peer runs that release.
 pub(in crate::host) fn check(config: &ValidNodeConfig, node: &NodeContext) -> Result<(), HostError> {
@@ -44,7 +44,7 @@ pub(in crate::host) fn check(config: &ValidNodeConfig, node: &NodeContext) -> Re
             .map_err(|error| HostError::Setup { what: "the check of the peers' release", reason: error.to_string() })?;
     }
     drop(found);
-    let Ok((peer, address)) = old_peers.recv_timeout(PATIENCE) else { return Ok(()) };
+    let Ok((peer, address)) = old_peers.recv_timeout(TIMEOUT) else { return Ok(()) };
     let reason = format!(
         "node {peer} at {address} runs the first release (protocol {OLD_PROTOCOL}), which cannot talk to this one. The log is not \
          converted, so you can start this node with the old binary again. To upgrade, stop all nodes first \
@@ -62,10 +62,10 @@ fn runs_old_release(address: &str, cluster: [u8; 16]) -> bool {
 
 /// The outcome of a handshake; `None` if nobody answers.
 fn greet(address: &str, dialer: &Dialer) -> Option<Result<(), HandshakeError>> {
-    let mut stream = address.to_socket_addrs().ok()?.find_map(|to| TcpStream::connect_timeout(&to, PATIENCE).ok())?;
+    let mut stream = address.to_socket_addrs().ok()?.find_map(|to| TcpStream::connect_timeout(&to, TIMEOUT).ok())?;
     let (mut hello, mut received, mut piece) = (Vec::new(), Vec::new(), [0; 4_096]);
     dialer.start(&mut hello);
-    stream.set_read_timeout(Some(PATIENCE)).and_then(|()| stream.write_all(&hello)).ok()?;
+    stream.set_read_timeout(Some(TIMEOUT)).and_then(|()| stream.write_all(&hello)).ok()?;
     loop {
         let count = stream.read(&mut piece).ok().filter(|count| *count > 0)?;
         received.extend_from_slice(&piece[..count]);

@@ -113,11 +113,11 @@ const STOP_MS: u64 = 3_000;
 const LISTEN_RETRIES: u32 = 20;
 const LISTEN_PAUSE: Duration = Duration::from_millis(100);
 /// Timeout for resolving the node's own name.
-const LISTEN_LOOKUP_PATIENCE: Duration = Duration::from_secs(5);
+const LISTEN_LOOKUP_TIMEOUT: Duration = Duration::from_secs(5);
 
 async fn listen(shard: u16, config: &ValidNodeConfig) -> Result<TcpListener, String> {
     let address = config.listen_address(shard);
-    let found = Lookup::begin(&address).answer(LISTEN_LOOKUP_PATIENCE).await;
+    let found = Lookup::begin(&address).answer(LISTEN_LOOKUP_TIMEOUT).await;
     let found = found.ok_or_else(|| {
         format!("cannot resolve {address}: no name server answers. Use a numeric address for --listen")
     })?;

@@ -104,14 +104,14 @@ pub(super) async fn run<T: 'static>(spin: Duration, main: impl Future<Output = T
             epoll::close();
             return main.await;
         }
-        let patience =
+        let timeout =
             if RUNNABLE.with_borrow(|tasks| tasks.is_empty()) { timers::time_to_next(now) } else { Duration::ZERO };
         let spins = now < *idle_since.get_or_insert(now) + spin;
-        let own_sleep = if spins { Duration::ZERO } else { patience };
+        let own_sleep = if spins { Duration::ZERO } else { timeout };
         match &ring {
             None => epoll::sleep_and_wake(own_sleep),
             Some(ring) if OWES_PASS.take() => sleep_in_glommio(ring, Duration::ZERO).await,
-            Some(ring) if GLOMMIO_USERS.get() > 0 => sleep_in_glommio(ring, patience).await,
+            Some(ring) if GLOMMIO_USERS.get() > 0 => sleep_in_glommio(ring, timeout).await,
             Some(_) => {
                 ring::submit_and_sleep(own_sleep);
                 ring::wake_completed();

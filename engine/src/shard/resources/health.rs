@@ -19,7 +19,7 @@ use crate::shard::port::{HealthPort, ShardPort};
 use crate::shard::settings::ShardSettings;
 
 /// Report intervals for which writes wait for a shard. Then its disk counts as full, or its peers go on without its memory.
-const PATIENCE_REPORTS: u64 = 2;
+const TIMEOUT_REPORTS: u64 = 2;
 
 /// The limits that a measurement has found, without their credits.
 pub(in crate::shard) struct Pressure {
@@ -82,7 +82,7 @@ fn is_news(told: &HealthReport, now: &HealthReport) -> bool {
 }
 
 fn is_late(fitted_at: u64, ticks: u64, settings: &ShardSettings) -> bool {
-    ticks > fitted_at + settings.reports(PATIENCE_REPORTS)
+    ticks > fitted_at + settings.reports(TIMEOUT_REPORTS)
 }
 
 impl HealthMonitor {

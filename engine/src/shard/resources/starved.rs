@@ -24,7 +24,7 @@ use crate::ports::io::Io;
 use crate::shard::port::ShardPort;
 
 /// Report intervals for which a replica waits before it looks for another way.
-const PATIENCE_REPORTS: u64 = 1;
+const TIMEOUT_REPORTS: u64 = 1;
 /// It waits this many times as long while other work may free memory. A busy node may never end such work.
 const FREEING_FACTOR: u64 = 8;
 /// Report intervals for which a leader tries to hand over.
@@ -44,7 +44,7 @@ pub(super) fn tick<D: Disk>(
     budget_before: u64,
     shard: &mut ShardPort<'_, D>,
 ) {
-    let patience_ticks = shard.settings.reports(PATIENCE_REPORTS);
+    let patience_ticks = shard.settings.reports(TIMEOUT_REPORTS);
     let own = *shard.io.capacity.health();
     let is_reloading = rules::is_lowered(own.memory_budget_bytes, budget_before)
         && own.free_memory_bytes <= 0
@@ -134,7 +134,7 @@ fn warn<D: Disk>(group: &Group, others: usize, io: &mut Io<D>) {
 
 /// Whether a follower has waited in vain, and could hold the present state of its group in place of its own.
 fn wants_snapshot<D: Disk>(group: &Group, shard: &ShardPort<'_, D>) -> bool {
-    let has_waited = group.state.memory.starved_ticks() >= shard.settings.reports(PATIENCE_REPORTS);
+    let has_waited = group.state.memory.starved_ticks() >= shard.settings.reports(TIMEOUT_REPORTS);
     if !has_waited || !group.is_starved() || group.snapshots.incoming_bytes() > 0 {
         return false;
     }

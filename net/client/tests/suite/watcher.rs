@@ -172,7 +172,7 @@ fn an_idle_watch_refreshes_the_topology_every_ten_seconds() {
 }
 
 #[test]
-fn a_watch_ends_when_every_node_was_asked_in_vain_for_its_patience() {
+fn a_watch_ends_when_every_node_was_asked_in_vain_for_its_timeout() {
     let mut watcher = watcher(1).with_patience(5_000_000);
     let fail = |watcher: &mut Watcher, now_us| {
         let Some(&Send(link, _)) = tick(watcher, now_us).last() else { panic!("no request") };

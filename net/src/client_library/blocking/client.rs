@@ -87,9 +87,9 @@ impl BlockingClient {
         &self,
         prefix: impl Into<Vec<u8>>,
         from: WatchFrom,
-        patience: Duration,
+        timeout: Duration,
     ) -> Result<BlockingWatch, ClientError> {
-        let stream = self.driver.runtime.block_on(self.client.watch_within(prefix, from, patience))?;
+        let stream = self.driver.runtime.block_on(self.client.watch_within(prefix, from, timeout))?;
         Ok(BlockingWatch { stream, driver: Arc::clone(&self.driver) })
     }
 
@@ -100,9 +100,9 @@ impl BlockingClient {
     pub fn list_and_watch(
         &self,
         prefix: impl Into<Vec<u8>>,
-        patience: Duration,
+        timeout: Duration,
     ) -> Result<BlockingListWatch, ClientError> {
-        let watch = self.driver.runtime.block_on(self.client.list_and_watch(prefix, patience))?;
+        let watch = self.driver.runtime.block_on(self.client.list_and_watch(prefix, timeout))?;
         Ok(BlockingListWatch { watch, driver: Arc::clone(&self.driver) })
     }
 
@@ -115,9 +115,9 @@ impl BlockingClient {
         name: impl Into<Vec<u8>>,
         value: impl Into<Vec<u8>>,
         ttl: Duration,
-        patience: Duration,
+        timeout: Duration,
     ) -> Result<Option<BlockingLock>, ClientError> {
-        let lock = self.driver.runtime.block_on(self.client.lock(name, value, ttl, patience))?;
+        let lock = self.driver.runtime.block_on(self.client.lock(name, value, ttl, timeout))?;
         Ok(lock.map(|lock| BlockingLock { lock, driver: Arc::clone(&self.driver) }))
     }
 

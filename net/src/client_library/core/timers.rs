@@ -19,7 +19,7 @@ use crate::client_library::ClientError;
 const TICK_US_MIN: u64 = 1_000;
 /// A longer request may take a slow link more time than a node needs to answer.
 pub(super) const LONG_REQUEST_BYTES: usize = 64 << 10;
-/// The patience with such a request doubles at most this often.
+/// The timeout with such a request doubles at most this often.
 const LONG_STALLS_MAX: u32 = 8;
 
 impl Core {
@@ -52,8 +52,8 @@ impl Core {
                     let Some(oldest) = connection.sent.front() else { continue };
                     let oldest = self.slab.get(oldest);
                     let is_long = oldest.frame.len() > LONG_REQUEST_BYTES;
-                    let patience_us = self.times.stall_us << if is_long { self.long_stalls } else { 0 };
-                    let due_us = connection.last_activity_us.max(oldest.sent_us) + patience_us;
+                    let timeout_us = self.times.stall_us << if is_long { self.long_stalls } else { 0 };
+                    let due_us = connection.last_activity_us.max(oldest.sent_us) + timeout_us;
                     self.long_stalls = (self.long_stalls + u32::from(is_long && now_us >= due_us)).min(LONG_STALLS_MAX);
                     (due_us, "it owed an answer for too long")
                 }

@@ -11,7 +11,7 @@
 //! 3. wait until [`Watcher::next_deadline_us`], or until there is something for [`Watcher::receive`] or [`Watcher::closed`].
 //!
 //! Invariants: a group is watched on at most one link, and its events from other links are ignored. A watch with a
-//! patience ends when every node was asked for a group in vain, for that long. Any watch ends when it cannot begin
+//! timeout ends when every node was asked for a group in vain, for that long. Any watch ends when it cannot begin
 //! because the nodes have too many.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -114,17 +114,17 @@ impl WatchedGroup {
         self.attempts as usize >= nodes
     }
 
-    /// Fails if every node has been tried and the patience is used up. `problem` is the latest failure.
-    fn check_patience(
+    /// Fails if every node has been tried and the timeout is used up. `problem` is the latest failure.
+    fn check_timeout(
         &self,
         number: u32,
         nodes: usize,
-        patience_us: u64,
+        timeout_us: u64,
         now_us: u64,
         problem: &str,
     ) -> Result<(), ClientError> {
         let failing_us = self.failing_since_us.map_or(0, |since_us| now_us - since_us);
-        if (self.attempts as usize) < nodes || failing_us < patience_us {
+        if (self.attempts as usize) < nodes || failing_us < timeout_us {
             return Ok(());
         }
         let milliseconds = failing_us / 1_000;
@@ -154,7 +154,7 @@ pub struct Watcher {
     next_link: u64,
     /// The nodes that refused this client since the last event.
     refused_by: BTreeSet<u64>,
-    patience_us: u64,
+    timeout_us: u64,
     actions: VecDeque<WatchAction>,
 }
 
@@ -184,15 +184,15 @@ impl Watcher {
             links: BTreeMap::new(),
             next_link: 0,
             refused_by: BTreeSet::new(),
-            patience_us: u64::MAX,
+            timeout_us: u64::MAX,
             actions: VecDeque::new(),
         }
     }
 
     /// Lets the watch end with an error when no node has served one of its groups for this long.
     #[must_use]
-    pub fn with_patience(self, patience_us: u64) -> Self {
-        Self { patience_us, ..self }
+    pub fn with_patience(self, timeout_us: u64) -> Self {
+        Self { timeout_us, ..self }
     }
 
     /// Leaves out all other groups, if one is given.
@@ -288,7 +288,7 @@ impl Watcher {
     /// Handles an event that arrived on a link.
     ///
     /// # Errors
-    /// The node rejects the watch, its changes are malformed, or the patience is used up.
+    /// The node rejects the watch, its changes are malformed, or the timeout is used up.
     pub fn receive(&mut self, link: WatchLinkId, event: WatchEvent, now_us: u64) -> Result<(), ClientError> {
         self.refused_by.clear();
         let (WatchEvent::Changes { group: number, .. } | WatchEvent::Ended { group: number, .. }) = event;
@@ -322,7 +322,7 @@ impl Watcher {
                     return Err(ClientError::unavailable(format!("no node takes another watch; last: {message}")));
                 }
                 self.info_is_old |= has_asked_all;
-                group.check_patience(number, self.info.nodes.len(), self.patience_us, now_us, &message)?;
+                group.check_timeout(number, self.info.nodes.len(), self.timeout_us, now_us, &message)?;
             }
         }
         if messages.is_empty() && group.progress.next() > 0 {
@@ -344,7 +344,7 @@ impl Watcher {
     ///
     /// # Errors
     /// Most nodes refuse this client. One refusal is not enough, because that node may not know a new user yet. Or the
-    /// patience is used up.
+    /// timeout is used up.
     pub fn closed(&mut self, link: WatchLinkId, refusal: Option<ClientError>, now_us: u64) -> Result<(), ClientError> {
         let node = self.links.extract_if(.., |_, open| open.id == link).next().map(|((node, _), _)| node);
         self.info_is_old = true;
@@ -354,7 +354,7 @@ impl Watcher {
         for (number, group) in (0..).zip(&mut self.groups).filter(|(_, group)| group.link == Some(link)) {
             group.left = node;
             group.fail(nodes, now_us);
-            group.check_patience(number, nodes, self.patience_us, now_us, &problem)?;
+            group.check_timeout(number, nodes, self.timeout_us, now_us, &problem)?;
         }
         let Some(refusal) = refusal else { return Ok(()) };
         self.refused_by.extend(node);

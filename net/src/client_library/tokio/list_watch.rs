@@ -22,7 +22,7 @@ const RETRY_PAUSE: Duration = Duration::from_millis(50);
 pub struct ListWatch {
     client: Client,
     changes: WatchStream,
-    patience: Duration,
+    timeout: Duration,
     listing: Listing,
     unread: Page,
     has_failed: bool,
@@ -30,7 +30,7 @@ pub struct ListWatch {
 
 impl Client {
     /// Reports the present keys that begin with `prefix`, says when they are complete, and goes on with their changes.
-    /// It needs the rights to read and to watch them. It ends with an error when no node has served it for `patience`,
+    /// It needs the rights to read and to watch them. It ends with an error when no node has served it for `timeout`,
     /// which may be [`Duration::MAX`].
     ///
     /// # Errors
@@ -38,12 +38,12 @@ impl Client {
     pub async fn list_and_watch(
         &self,
         prefix: impl Into<Vec<u8>>,
-        patience: Duration,
+        timeout: Duration,
     ) -> Result<ListWatch, ClientError> {
         let prefix = prefix.into();
-        let changes = self.watch_within(prefix.clone(), WatchFrom::Now, patience).await?;
+        let changes = self.watch_within(prefix.clone(), WatchFrom::Now, timeout).await?;
         let listing = Listing::new(prefix, self.known_info().await?.groups);
-        Ok(ListWatch { client: self.clone(), changes, patience, listing, unread: Page::default(), has_failed: false })
+        Ok(ListWatch { client: self.clone(), changes, timeout, listing, unread: Page::default(), has_failed: false })
     }
 }
 
@@ -90,7 +90,7 @@ impl ListWatch {
         let began = Instant::now();
         let (Answer { value: (bytes, more), position, .. }, space) = loop {
             match self.ask_for_page(range.clone()).await {
-                Err(error) if error.is_retryable() && began.elapsed() < self.patience => sleep(RETRY_PAUSE).await,
+                Err(error) if error.is_retryable() && began.elapsed() < self.timeout => sleep(RETRY_PAUSE).await,
                 answer => break answer?,
             }
         };

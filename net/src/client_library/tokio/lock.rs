@@ -107,7 +107,7 @@ impl Lock {
 }
 
 impl Client {
-    /// Takes the lock `name`. If somebody else has it, waits for up to `patience`, and then returns `None`: zero tries
+    /// Takes the lock `name`. If somebody else has it, waits for up to `timeout`, and then returns `None`: zero tries
     /// once, and [`Duration::MAX`] waits for good. Waiters get the lock in the order of their arrival. One that dies holds up
     /// the others for its `ttl`: at least 3 s and at most 10 s.
     ///
@@ -116,19 +116,19 @@ impl Client {
     /// It needs the rights to read, write and watch the keys that begin with `name`.
     ///
     /// # Errors
-    /// [`ClientError`]; `BadRequest` if `ttl` is below 100 ms. An error that may pass is returned only after `patience`.
+    /// [`ClientError`]; `BadRequest` if `ttl` is below 100 ms. An error that may pass is returned only after `timeout`.
     pub async fn lock(
         &self,
         name: impl Into<Vec<u8>>,
         value: impl Into<Vec<u8>>,
         ttl: Duration,
-        patience: Duration,
+        timeout: Duration,
     ) -> Result<Option<Lock>, ClientError> {
         let (client, name, value) = (self.clone(), name.into(), value.into());
         let (mut reply, answer) = oneshot::channel();
         // The task outlives a call that is cancelled, to leave the queue or to release what it has just won.
         ::tokio::spawn(async move {
-            let lock = client.lock_unless(name, value, (ttl, patience), reply.closed()).await;
+            let lock = client.lock_unless(name, value, (ttl, timeout), reply.closed()).await;
             _ = reply.send(lock);
         });
         answer.await.map_err(|_| ClientError::Closed { outcome_unknown: true })?
@@ -140,14 +140,14 @@ impl Client {
         &self,
         name: Vec<u8>,
         value: Vec<u8>,
-        (ttl, patience): (Duration, Duration),
+        (ttl, timeout): (Duration, Duration),
         cancelled: impl Future<Output = ()>,
     ) -> Result<Option<Lock>, ClientError> {
         if !(TTL_MIN..=TIME_MAX).contains(&ttl) {
             let message = format!("the time to live of a lock is {ttl:?}: it must be from {TTL_MIN:?} to 100 years");
             return Err(ClientError::BadRequest { message });
         }
-        let deadline_us = lock_clock_us() + micros(patience.min(TIME_MAX));
+        let deadline_us = lock_clock_us() + micros(timeout.min(TIME_MAX));
         let mut waiter = Waiter::new(name, value, micros(ttl), deadline_us, SmallRng::from_os_rng().random())?;
         let mut cancelled = pin!(cancelled);
         let mut open: Option<(KeyWatch, WatchStream)> = None;

@@ -56,7 +56,7 @@ impl WatchStream {
     /// Waits for the next message. Returns `None` after an error has ended the watch. Cancelling the wait loses no message.
     ///
     /// # Errors
-    /// The client was closed, the cluster refuses the watch or has too many, a node sent malformed changes, or the patience of
+    /// The client was closed, the cluster refuses the watch or has too many, a node sent malformed changes, or the timeout of
     /// [`Client::watch_within`] is used up.
     pub async fn next(&mut self) -> Option<Result<WatchMessage, ClientError>> {
         self.space = None;
@@ -98,7 +98,7 @@ impl Client {
         self.watch_within(prefix, from, Duration::MAX).await
     }
 
-    /// Like [`Client::watch`], but the watch ends with an error when no node has served one of its groups for `patience`.
+    /// Like [`Client::watch`], but the watch ends with an error when no node has served one of its groups for `timeout`.
     ///
     /// # Errors
     /// [`ClientError`].
@@ -106,9 +106,9 @@ impl Client {
         &self,
         prefix: impl Into<Vec<u8>>,
         from: WatchFrom,
-        patience: Duration,
+        timeout: Duration,
     ) -> Result<WatchStream, ClientError> {
-        self.watch_groups(prefix.into(), &from, patience, None).await
+        self.watch_groups(prefix.into(), &from, timeout, None).await
     }
 
     /// Watches all groups, or `only` one.
@@ -116,7 +116,7 @@ impl Client {
         &self,
         prefix: Vec<u8>,
         from: &WatchFrom,
-        patience: Duration,
+        timeout: Duration,
         only: Option<u32>,
     ) -> Result<WatchStream, ClientError> {
         if prefix.len() > KEY_BYTES_MAX {
@@ -130,7 +130,7 @@ impl Client {
         let (inbox, events) = Inbox::new();
         let mut task = WatchTask {
             client: self.clone(),
-            watcher: Watcher::new(info, prefix, from, 0).with_patience(micros(patience)).only(only),
+            watcher: Watcher::new(info, prefix, from, 0).with_patience(micros(timeout)).only(only),
             links: BTreeMap::new(),
             inbox,
             events,

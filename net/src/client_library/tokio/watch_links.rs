@@ -55,7 +55,7 @@ pub(super) const FREE_BYTES: usize = 16 << 10;
 const EVENT_BYTES: usize = 256;
 /// A link waits this long for space, because the readers may just be busy. If that is in vain, it does not wait again for
 /// ten times as long.
-const SPACE_PATIENCE: Duration = Duration::from_millis(200);
+const SPACE_TIMEOUT: Duration = Duration::from_millis(200);
 const SPACE_PAUSE: Duration = Duration::from_millis(2);
 /// A watch with this many unread bytes is behind. No link waits for it.
 const BEHIND_BYTES: usize = 2 << 20;
@@ -359,8 +359,8 @@ impl LinkTask {
                 return permit.map(|mut permit| permit.split(bytes));
             }
             sleep(SPACE_PAUSE).await;
-            if since.get_or_insert_with(Instant::now).elapsed() > SPACE_PATIENCE {
-                self.patient_from = Instant::now() + 10 * SPACE_PATIENCE;
+            if since.get_or_insert_with(Instant::now).elapsed() > SPACE_TIMEOUT {
+                self.patient_from = Instant::now() + 10 * SPACE_TIMEOUT;
             }
         }
     }

@@ -31,7 +31,7 @@ pub use faults::Settings;
 use file_system::FileSystem;
 use files::Files;
 
-const UNMOUNT_PATIENCE: Duration = Duration::from_secs(10);
+const UNMOUNT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The effect of a power loss on unflushed writes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -131,7 +131,7 @@ impl Drop for FaultyDisk {
         self.power_on();
         let Some(session) = self.session.take() else { return };
         // The kernel tears an io_uring down after its process is gone, and holds the files until then.
-        let deadline = Instant::now() + UNMOUNT_PATIENCE;
+        let deadline = Instant::now() + UNMOUNT_TIMEOUT;
         while let Err(error) = unmount(&self.mounted_at) {
             if Instant::now() > deadline {
                 // Keep the session: remaining users of the mount are served until this process ends.

@@ -8,7 +8,7 @@ use anyhow::{Context, Result};
 use super::super::stage::ChaosStage;
 
 /// Longest a change may take.
-const CHANGE_PATIENCE: Duration = Duration::from_secs(120);
+const CHANGE_TIMEOUT: Duration = Duration::from_secs(120);
 /// This founder stays, because the clients of the final read-back know only the founders.
 const STAYS: u64 = 3;
 /// Writes acknowledged between two changes.
@@ -20,7 +20,7 @@ pub(super) fn grow_and_shrink(stage: &mut ChaosStage<'_>) -> Result<()> {
     }
     for _ in 0..4 {
         let oldest = oldest(stage)?;
-        stage.cluster.remove_node(oldest, CHANGE_PATIENCE, |_| {})?;
+        stage.cluster.remove_node(oldest, CHANGE_TIMEOUT, |_| {})?;
         stage.note(format!("node {oldest} is removed: {} nodes", stage.ids().len()));
         stage.progress(WRITES)?;
     }
@@ -33,7 +33,7 @@ pub(super) fn grow_and_shrink(stage: &mut ChaosStage<'_>) -> Result<()> {
 }
 
 fn add(stage: &mut ChaosStage<'_>, replaced: Option<u64>) -> Result<()> {
-    let id = stage.cluster.add_node(replaced, CHANGE_PATIENCE, |_| {})?;
+    let id = stage.cluster.add_node(replaced, CHANGE_TIMEOUT, |_| {})?;
     let old = replaced.map(|old| format!(" in the place of node {old}")).unwrap_or_default();
     stage.note(format!("node {id} has joined{old}: {} nodes", stage.ids().len()));
     stage.progress(WRITES)

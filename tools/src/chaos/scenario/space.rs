@@ -15,7 +15,7 @@ const VALUE_BYTES: usize = 64 << 10;
 /// The gateway tries for a second before it reports a full disk. So it takes more clients and larger values there.
 const AT_DISKS: Flood = Flood { clients: 96, value_bytes: 256 << 10, cause: DISK_FULL };
 const AT_MEMORY: Flood = Flood { clients: 16, value_bytes: VALUE_BYTES, cause: OUT_OF_MEMORY };
-const RESUME_PATIENCE: Duration = Duration::from_secs(10);
+const RESUME_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// How the clients write, and why they must be refused.
 #[derive(Clone, Copy)]
@@ -70,7 +70,7 @@ fn flood(stage: &mut ChaosStage<'_>, flood: Flood, space: fn(RoomReport) -> Opti
             }
         })?;
         let deleted = Instant::now();
-        stage.wait("writes to resume", RESUME_PATIENCE, |stage| {
+        stage.wait("writes to resume", RESUME_TIMEOUT, |stage| {
             let put =
                 |client: &mut _, key: &str| Ok(matches!(ask(client, key, KeyAction::Put(&value))?, KeyAnswer::Done));
             Ok(each_key(stage, protocol, 1, &[0], put)?.pop())

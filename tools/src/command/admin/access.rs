@@ -70,7 +70,7 @@ Examples:
 /// The interval for polling whether a change is in force.
 const PAUSE: Duration = Duration::from_millis(100);
 /// How long to wait for a node that does not answer.
-const SILENT_PATIENCE: Duration = Duration::from_secs(2);
+const SILENT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Shows and changes the users of a secured cluster, and what they may do.
 #[derive(Debug, Subcommand)]
@@ -338,7 +338,7 @@ fn wait_for(target: &ClusterArgs, epoch: u64, deadline: Instant) -> Vec<String> 
             status.nodes_where(|shard| shard.access_epoch < epoch).into_iter().map(|node| format!("node {node}"));
         let silent = status.unreachable.iter().map(|silent| silent.address.clone());
         let behind: BTreeSet<String> = behind.chain(silent).collect();
-        let is_waited_for = behind.len() > status.unreachable.len() || started.elapsed() < SILENT_PATIENCE;
+        let is_waited_for = behind.len() > status.unreachable.len() || started.elapsed() < SILENT_TIMEOUT;
         if behind.is_empty() || !is_waited_for || Instant::now() >= deadline {
             return behind.into_iter().collect();
         }

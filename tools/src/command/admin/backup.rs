@@ -52,9 +52,9 @@ Exit code 1: the backup is damaged or not complete.";
 /// node still answers other requests.
 const SILENCE: Duration = Duration::from_secs(10);
 /// How long the nodes together may take for the snapshot of one group.
-const SNAPSHOT_PATIENCE: Duration = Duration::from_secs(1_800);
+const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(1_800);
 /// How long to wait for a lagging replica before trying another.
-const LAG_PATIENCE: Duration = Duration::from_secs(3);
+const LAG_TIMEOUT: Duration = Duration::from_secs(3);
 const PAUSE: Duration = Duration::from_millis(50);
 /// The interval between progress lines.
 const REPORT_EVERY: Duration = Duration::from_secs(5);
@@ -209,7 +209,7 @@ async fn copy_group(
     let mut nodes: Vec<_> = topology.nodes.iter().collect();
     nodes.sort_by_key(|node| (failed.contains(&node.node), Some(node.node) == leader)); // followers have more time
     let (bytes_before, reader_before) = (out.bytes, out.reader.clone());
-    let (mut problems, deadline) = (Vec::new(), Instant::now() + SNAPSHOT_PATIENCE);
+    let (mut problems, deadline) = (Vec::new(), Instant::now() + SNAPSHOT_TIMEOUT);
     for node in nodes.iter().cycle().take(ATTEMPTS.max(nodes.len())) {
         let addresses = admin::own_addresses(node).unwrap_or_else(|_| node.addresses.clone());
         let Ok(shards @ 1..) = u16::try_from(addresses.len()) else { continue };
@@ -253,7 +253,7 @@ fn await_snapshot(address: &str, group: u32, needed: u64, deadline: Instant) -> 
         };
         match answer {
             AdminReply::SnapshotTaken { index, .. } => return Ok((connection, index)),
-            AdminReply::Refused { code: AdminRefusal::Pending, .. } if begun.elapsed() < LAG_PATIENCE => {
+            AdminReply::Refused { code: AdminRefusal::Pending, .. } if begun.elapsed() < LAG_TIMEOUT => {
                 thread::sleep(PAUSE);
             }
             AdminReply::Refused { message, .. } => bail!("{message}"),

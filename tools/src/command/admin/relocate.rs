@@ -95,8 +95,8 @@ fn who_answers(address: &str) -> Result<String> {
     Ok(format!("node {} of cluster {}", welcome.node, ClusterId(welcome.cluster)))
 }
 
-fn wait(address: &str, wanted: &str, patience: Duration) -> bool {
-    let (deadline, mut reported) = (Instant::now() + patience, String::new());
+fn wait(address: &str, wanted: &str, timeout: Duration) -> bool {
+    let (deadline, mut reported) = (Instant::now() + timeout, String::new());
     while Instant::now() < deadline {
         let problem = match who_answers(address) {
             Ok(found) if found == wanted => return true,

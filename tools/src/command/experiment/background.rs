@@ -16,7 +16,7 @@ use ringraft_tools::status::{self, ClusterStatus};
 use rustix::process::Signal;
 use tokio::task::JoinSet;
 
-use super::testbed::{PATIENCE, Testbed};
+use super::testbed::{TIMEOUT, Testbed};
 use crate::command::shared::client::runtime;
 
 const CALM: Duration = Duration::from_secs(10);
@@ -63,7 +63,7 @@ impl Work {
     pub(super) fn prepare(self, load: &Arguments, testbed: &mut Testbed<'_>) -> Result<()> {
         let mut full = load.clone();
         (full.bench.closed, full.bench.clients, full.bench.warmup) = (true, 1_024, Duration::ZERO);
-        (full.bench.read_percent, full.bench.timeout, full.run.verify) = (0, PATIENCE, false);
+        (full.bench.read_percent, full.bench.timeout, full.run.verify) = (0, TIMEOUT, false);
         match self {
             Self::Nothing => {
                 eprintln!("writing {} keys", count(load.keys as f64));
@@ -165,7 +165,7 @@ fn run(testbed: &Testbed<'_>, words: &[&str]) -> Result<()> {
     let mut command = Command::new(&testbed.executable);
     command.args(words).arg("--dir").arg(testbed.folder.path()).env_clear().stdout(Stdio::null());
     if words[0] != "list" {
-        command.args(["--timeout-ms", &PATIENCE.as_millis().to_string()]);
+        command.args(["--timeout-ms", &TIMEOUT.as_millis().to_string()]);
     }
     let output = command.output().with_context(|| format!("cannot run {}", testbed.executable.display()))?;
     ensure!(
@@ -179,7 +179,7 @@ fn run(testbed: &Testbed<'_>, words: &[&str]) -> Result<()> {
 
 fn stop(testbed: &mut Testbed<'_>, id: u64) -> Result<()> {
     testbed.cluster.signal(id, Signal::TERM)?;
-    ensure!(testbed.cluster.wait_gone(id, PATIENCE), "node {id} does not stop");
+    ensure!(testbed.cluster.wait_gone(id, TIMEOUT), "node {id} does not stop");
     Ok(())
 }
 
@@ -194,7 +194,7 @@ fn write_expiring_keys(load: &Arguments, testbed: &Testbed<'_>) -> Result<()> {
     /// The warm-up of a step, and the load before it.
     const LEAD: Duration = Duration::from_secs(2);
     let (endpoints, batches) = (testbed.cluster.file().endpoints(), load.keys.div_ceil(EXPIRING_PART * BATCH_KEYS));
-    let options = Options { tls: credentials::tls_of(&endpoints), request_timeout: PATIENCE, ..Options::default() };
+    let options = Options { tls: credentials::tls_of(&endpoints), request_timeout: TIMEOUT, ..Options::default() };
     let deadline = runtime()?.block_on(async {
         let (client, began) = (Client::connect(&endpoints, options).await?, Instant::now());
         for_each_key(&client, batches, "SET", "v".repeat(load.value_size.min(1_024) as usize)).await?;

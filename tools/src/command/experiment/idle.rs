@@ -18,7 +18,7 @@ use ringraft_bench::system::Sampler;
 use ringraft_tools::status::{self, ClusterStatus};
 use serde::Serialize;
 
-use super::testbed::{START_PATIENCE, STOP_PATIENCE, Testbed, servers};
+use super::testbed::{START_TIMEOUT, STOP_TIMEOUT, Testbed, servers};
 
 /// The measurements after one start of all nodes.
 #[derive(Clone, Debug, Serialize)]
@@ -39,7 +39,7 @@ struct Phase {
 /// Measures a newly started cluster. `started` is the start time of its first process.
 pub(super) fn run(bench: &BenchArgs, testbed: &mut Testbed<'_>, started: Instant) -> Result<()> {
     let first = counted(bench, testbed, "first start", started)?;
-    testbed.cluster.stop(STOP_PATIENCE)?;
+    testbed.cluster.stop(STOP_TIMEOUT)?;
     let started = Instant::now();
     testbed.cluster.start()?;
     let second = counted(bench, testbed, "restart", started)?;
@@ -48,7 +48,7 @@ pub(super) fn run(bench: &BenchArgs, testbed: &mut Testbed<'_>, started: Instant
 }
 
 fn counted(bench: &BenchArgs, testbed: &mut Testbed<'_>, phase: &'static str, started: Instant) -> Result<Phase> {
-    let status = &testbed.cluster.wait_until_serving(START_PATIENCE)?;
+    let status = &testbed.cluster.wait_until_serving(START_TIMEOUT)?;
     let elected = started.elapsed();
     eprintln!("{phase}: all groups have a leader after {:.2} s", elected.as_secs_f64());
     testbed.sleep(bench.warmup)?;

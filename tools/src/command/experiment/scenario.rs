@@ -21,7 +21,7 @@ use serde::Serialize;
 
 use super::background::Work;
 use super::outage::{Outage, OutageKind};
-use super::testbed::{PATIENCE, Testbed};
+use super::testbed::{TIMEOUT, Testbed};
 use crate::command::shared::outcome::{COMPARE_FAILED, CommandOutcome};
 
 /// The duration of a baseline phase without any change.
@@ -216,12 +216,12 @@ fn take(load: &Arguments, testbed: &mut Testbed<'_>, outage: &mut Option<Outage>
         }
         Step::During(work) => work.take(load, testbed),
         Step::Add => {
-            let id = cluster.add_node(None, PATIENCE, tell)?;
+            let id = cluster.add_node(None, TIMEOUT, tell)?;
             Ok(format!("add node {id}"))
         }
         Step::RemoveOldest => {
             let id = oldest()?;
-            cluster.remove_node(id, PATIENCE, tell)?;
+            cluster.remove_node(id, TIMEOUT, tell)?;
             Ok(format!("remove node {id}"))
         }
         Step::ReplaceWiped => {
@@ -229,7 +229,7 @@ fn take(load: &Arguments, testbed: &mut Testbed<'_>, outage: &mut Option<Outage>
             cluster.kill(old)?;
             let data = cluster.data_directory(old);
             fs::remove_dir_all(&data).with_context(|| format!("cannot wipe {}", data.display()))?;
-            let id = cluster.add_node(Some(old), PATIENCE, tell)?;
+            let id = cluster.add_node(Some(old), TIMEOUT, tell)?;
             Ok(format!("wipe node {old}, replace it by {id}"))
         }
         Step::Sleep | Step::Kill => {

@@ -17,10 +17,10 @@ use ringraft_tools::local_cluster::{ClusterFile, Lifetime, LocalCluster, Shape};
 use ringraft_tools::{credentials, status};
 use tempfile::TempDir;
 
-pub(super) const START_PATIENCE: Duration = Duration::from_secs(30);
-pub(super) const STOP_PATIENCE: Duration = Duration::from_secs(10);
+pub(super) const START_TIMEOUT: Duration = Duration::from_secs(30);
+pub(super) const STOP_TIMEOUT: Duration = Duration::from_secs(10);
 /// The longest wait for anything else that the cluster has to do.
-pub(super) const PATIENCE: Duration = Duration::from_secs(300);
+pub(super) const TIMEOUT: Duration = Duration::from_secs(300);
 /// The polling interval.
 const POLL: Duration = Duration::from_millis(10);
 /// Longer than any work, so that the end of the work ends the load.
@@ -65,12 +65,12 @@ impl<'a> Testbed<'a> {
         };
         let mut cluster = LocalCluster::create(folder.path(), &executable, Lifetime::Tied, shape)?;
         cluster.start()?;
-        let caveats = cluster.wait_until_serving(START_PATIENCE)?.caveats();
+        let caveats = cluster.wait_until_serving(START_TIMEOUT)?.caveats();
         Ok(Self { cluster, folder, executable, clock: MonotonicClock::start(), caveats, stop })
     }
 
     pub(super) fn stop(mut self) -> Result<()> {
-        self.cluster.stop(STOP_PATIENCE)?;
+        self.cluster.stop(STOP_TIMEOUT)?;
         drop(self.cluster);
         self.folder.close().context("cannot remove the folder of the cluster")
     }
@@ -139,12 +139,12 @@ impl<'a> Testbed<'a> {
 
     /// Polls until `poll` returns a value.
     pub(super) fn wait<T>(&self, what: &str, mut poll: impl FnMut() -> Option<T>) -> Result<T> {
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + TIMEOUT;
         loop {
             if let Some(answer) = poll() {
                 return Ok(answer);
             }
-            ensure!(Instant::now() < deadline, "waited {PATIENCE:?} in vain for {what}");
+            ensure!(Instant::now() < deadline, "waited {TIMEOUT:?} in vain for {what}");
             self.sleep(POLL)?;
         }
     }

@@ -231,7 +231,7 @@ pub(crate) fn run(arguments: ClusterCommand) -> Result<CommandOutcome> {
 
 const PAUSE: Duration = Duration::from_millis(100);
 /// Long, because a node that joins a restored cluster must receive all the data.
-const JOIN_PATIENCE: Duration = Duration::from_secs(3_600);
+const JOIN_TIMEOUT: Duration = Duration::from_secs(3_600);
 
 /// The number of groups of a new cluster.
 fn groups(arguments: &Start) -> u32 {
@@ -291,15 +291,15 @@ fn start(arguments: &Start) -> Result<CommandOutcome> {
         );
     }
     cluster.start()?;
-    let patience = Duration::from_secs(arguments.patience_seconds);
-    let mut status = wait_until_linked(&mut cluster, patience)?;
+    let timeout = Duration::from_secs(arguments.patience_seconds);
+    let mut status = wait_until_linked(&mut cluster, timeout)?;
     if !arguments.restore.is_empty() {
         while (cluster.file().nodes.len() as u64) < arguments.nodes.unwrap_or(3) {
-            cluster.add_node_at(arguments.port, http, None, JOIN_PATIENCE, |line| eprintln!("ringraft: {line}"))?;
+            cluster.add_node_at(arguments.port, http, None, JOIN_TIMEOUT, |line| eprintln!("ringraft: {line}"))?;
         }
         wait_for_replicas(&cluster)?;
         cluster.finish_restore()?;
-        status = wait_until_linked(&mut cluster, patience)?;
+        status = wait_until_linked(&mut cluster, timeout)?;
     }
     let ids = cluster.file().nodes.iter().map(|node| node.id);
     let started: Vec<u64> = ids.filter(|id| cluster.has_started(*id)).collect();
@@ -323,15 +323,15 @@ fn start(arguments: &Start) -> Result<CommandOutcome> {
 
 /// Waits until the cluster serves, and each node has a link to another one. A majority serves without the others, and a
 /// node that all its peers refuse still answers.
-fn wait_until_linked(cluster: &mut LocalCluster, patience: Duration) -> Result<ClusterStatus> {
-    let (deadline, has_peers) = (Instant::now() + patience, cluster.file().nodes.len() > 1);
+fn wait_until_linked(cluster: &mut LocalCluster, timeout: Duration) -> Result<ClusterStatus> {
+    let (deadline, has_peers) = (Instant::now() + timeout, cluster.file().nodes.len() > 1);
     let is_alone = |shard: &&ShardStatus| has_peers && shard.shard == 0 && shard.report().peers_connected.is_empty();
     loop {
-        let status = cluster.wait_until_serving(patience)?;
+        let status = cluster.wait_until_serving(timeout)?;
         let Some(&ShardStatus { node, .. }) = status.shards.iter().find(is_alone) else { return Ok(status) };
         ensure!(
             Instant::now() < deadline,
-            "node {node} runs, but no other node has accepted it after {patience:?}: do what its log says, or give it more \
+            "node {node} runs, but no other node has accepted it after {timeout:?}: do what its log says, or give it more \
              time (--patience-seconds){}",
             cluster.log_tail(node)
         );
@@ -341,7 +341,7 @@ fn wait_until_linked(cluster: &mut LocalCluster, patience: Duration) -> Result<C
 
 /// Waits until every group is fully replicated. Before that, losing a node may lose data.
 fn wait_for_replicas(cluster: &LocalCluster) -> Result<()> {
-    let (file, deadline) = (cluster.file(), Instant::now() + JOIN_PATIENCE);
+    let (file, deadline) = (cluster.file(), Instant::now() + JOIN_TIMEOUT);
     let shared = TopologyPoller::new(&file.endpoints()).look()?.shared.clone();
     let factor = shared.iter().find(|(key, _)| key == "replication_factor").and_then(|(_, value)| value.parse().ok());
     let wanted = factor.unwrap_or(1).min(file.nodes.len());
@@ -449,8 +449,8 @@ fn open(directory: &Path) -> Result<LocalCluster> {
 
 fn add(arguments: &Add) -> Result<CommandOutcome> {
     let mut cluster = open(&arguments.dir)?;
-    let patience = Duration::from_secs(arguments.timeout);
-    let id = cluster.add_node(arguments.replace, patience, |line| eprintln!("{line}"))?;
+    let timeout = Duration::from_secs(arguments.timeout);
+    let id = cluster.add_node(arguments.replace, timeout, |line| eprintln!("{line}"))?;
     let addresses = cluster.file().nodes.iter().find(|node| node.id == id).map(|node| node.addresses.clone());
     if arguments.json {
         println!("{}", json!({ "added": id, "addresses": addresses, "removed": arguments.replace }));
@@ -461,8 +461,8 @@ fn add(arguments: &Add) -> Result<CommandOutcome> {
 }
 
 fn remove(arguments: &Remove) -> Result<CommandOutcome> {
-    let patience = Duration::from_secs(arguments.timeout);
-    open(&arguments.dir)?.remove_node(arguments.node, patience, |line| eprintln!("{line}"))?;
+    let timeout = Duration::from_secs(arguments.timeout);
+    open(&arguments.dir)?.remove_node(arguments.node, timeout, |line| eprintln!("{line}"))?;
     if arguments.json {
         println!("{}", json!({ "removed": arguments.node }));
     } else {

@@ -60,7 +60,7 @@ again. Other exit codes are those of `ringraft node`.";
 /// The pause between attempts.
 const PAUSE: Duration = Duration::from_millis(200);
 /// How long a port may be in use: the kernel takes a while to release those of a killed node.
-const PORT_PATIENCE: Duration = Duration::from_secs(2);
+const PORT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Joins a running cluster as a new node, and runs that node.
 #[derive(Debug, Args)]
@@ -224,7 +224,7 @@ fn join(arguments: &Join, newcomer: &Newcomer, seeds: &[String]) -> Result<Resul
             eprintln!("ringraft: warning: the other nodes have zones, and this one counts as its own: give it --zone");
         }
         let identity = NodeIdentity::join(&node.config, &view.shared, &view.topology)?;
-        until(Instant::now() + PORT_PATIENCE, || check_addresses(&node.config, arguments.makes_a_change()))?;
+        until(Instant::now() + PORT_TIMEOUT, || check_addresses(&node.config, arguments.makes_a_change()))?;
         let instance = identity.instance();
         let request = match arguments.replace {
             Some(old) => AdminRequest::ReplaceNode { old, node: id, addresses, instance },

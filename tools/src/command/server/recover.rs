@@ -50,7 +50,7 @@ Examples:
 The node in this directory never starts again.";
 
 /// How long a lost node may take to answer.
-const ANSWER_PATIENCE: Duration = Duration::from_secs(1);
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(1);
 /// With more groups, only the sums are printed.
 const LINES_MAX: usize = 32;
 /// The largest report or plan: several times that of a cluster with the most groups.
@@ -176,7 +176,7 @@ fn plan(arguments: &MakePlan) -> Result<CommandOutcome> {
 
 fn answers(address: &str) -> bool {
     let found = address.to_socket_addrs().into_iter().flatten();
-    found.into_iter().any(|address| TcpStream::connect_timeout(&address, ANSWER_PATIENCE).is_ok())
+    found.into_iter().any(|address| TcpStream::connect_timeout(&address, ANSWER_TIMEOUT).is_ok())
 }
 
 fn print(plan: &RecoveryPlan, reports: &[FolderReport], file: &Path) {

@@ -28,7 +28,7 @@ const BODY_FACTOR: usize = 2;
 /// The maximum time to receive a body. A shorter timeout for the head lowers it too.
 const BODY_TIMEOUT_MAX: Duration = Duration::from_secs(10);
 /// How long the start waits for the names of other nodes. The gateway learns all nodes from its own one anyway.
-const LOOKUP_PATIENCE: Duration = Duration::from_millis(250);
+const LOOKUP_TIMEOUT: Duration = Duration::from_millis(250);
 /// All threads of the gateway share one client of the cluster, whose single task cannot keep more of them busy.
 const THREADS_MAX: usize = 8;
 /// Few connections do not lower the limit of watches below this.
@@ -153,7 +153,7 @@ fn endpoints(config: &ValidNodeConfig) -> Result<Vec<SocketAddr>> {
     let others = config.addresses().into_iter().filter(|(node, _)| *node != config.node());
     let others = others.filter_map(|(_, addresses)| addresses.into_iter().next());
     thread::scope(|scope| {
-        let lookups: Vec<_> = others.map(|name| scope.spawn(move || resolve_within(&name, LOOKUP_PATIENCE))).collect();
+        let lookups: Vec<_> = others.map(|name| scope.spawn(move || resolve_within(&name, LOOKUP_TIMEOUT))).collect();
         endpoints.extend(lookups.into_iter().filter_map(|lookup| lookup.join().ok()?.ok()).flatten());
     });
     Ok(endpoints)

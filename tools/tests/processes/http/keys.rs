@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use ringraft_tools::local_cluster::Shape;
 use serde_json::{Value, json};
 
-use super::{PATIENCE, call, cluster, get, http, lead, send, three};
+use super::{TIMEOUT, call, cluster, get, http, lead, send, three};
 use crate::harness::{eventually, shape};
 
 const JSON: (&str, &str) = ("Accept", "application/json");
@@ -117,7 +117,7 @@ fn every_consistency_reads_at_every_node() {
         }
         let stale =
             || Some(get(&address, "/kv/k?consistency=stale&max_staleness_ms=10000")).filter(|read| read.status == 200);
-        assert_eq!(eventually(PATIENCE, stale).expect("it arrives").text(), "v");
+        assert_eq!(eventually(TIMEOUT, stale).expect("it arrives").text(), "v");
     }
 }
 
@@ -152,7 +152,7 @@ fn a_proxy_passes_writes_on_and_survives_the_leader() {
     send(&address, "PUT /kv/k", &json!({ "value": "1" })).ok();
     cluster.kill(1).expect("it ran");
     // The gateway uses its own session, so the write takes effect at most once despite the failover.
-    let written = eventually(PATIENCE, || {
+    let written = eventually(TIMEOUT, || {
         let reply = send(&address, "PUT /kv/k?timeout_ms=10000", &json!({ "value": "2" }));
         assert!(matches!(reply.status, 200 | 503 | 504), "{} {}", reply.status, reply.text());
         (reply.status == 200).then_some(())
@@ -179,6 +179,6 @@ fn without_a_majority_nothing_is_acknowledged() {
     let stale = get(&address, "/kv/k?consistency=stale").ok();
     assert!(matches!(stale.text().as_str(), "1" | "2"), "{}", stale.text());
     assert_eq!(get(&address, "/livez").status, 200);
-    let unready = eventually(PATIENCE, || (get(&address, "/readyz").status == 503).then_some(()));
+    let unready = eventually(TIMEOUT, || (get(&address, "/readyz").status == 503).then_some(()));
     unready.expect("a leader without a majority steps down");
 }

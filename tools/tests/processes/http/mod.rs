@@ -20,7 +20,7 @@ use serde_json::{Value, json};
 use crate::harness::{TestCluster, eventually, shape};
 
 /// Longest wait for an answer.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(20);
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(20);
 
 /// An answer.
 #[derive(Debug)]
@@ -74,8 +74,8 @@ impl Reply {
 /// Opens a connection with read and write timeouts.
 pub(crate) fn connect(address: &str) -> TcpStream {
     let stream = TcpStream::connect(address).unwrap_or_else(|error| panic!("{address}: {error}"));
-    stream.set_read_timeout(Some(PATIENCE)).expect("a socket");
-    stream.set_write_timeout(Some(PATIENCE)).expect("a socket");
+    stream.set_read_timeout(Some(TIMEOUT)).expect("a socket");
+    stream.set_write_timeout(Some(TIMEOUT)).expect("a socket");
     stream
 }
 
@@ -130,14 +130,14 @@ pub(crate) fn http(cluster: &TestCluster, id: u64) -> String {
 /// Makes a node the leader of a group, and waits until all nodes know.
 pub(crate) fn lead(cluster: &TestCluster, id: u64, group: u32) {
     let any = http(cluster, id);
-    let done = eventually(PATIENCE, || {
+    let done = eventually(TIMEOUT, || {
         let reply = send(&any, "POST /admin/transfer", &json!({ "group": group, "to": id }));
         (reply.status == 200).then_some(())
     });
     done.expect("a transfer");
     for node in &cluster.file().nodes {
         let address = http(cluster, node.id);
-        let known = eventually(PATIENCE, || {
+        let known = eventually(TIMEOUT, || {
             let status = get(&address, "/cluster/status");
             let row = (status.status == 200).then(|| status.json())?["groups"][group as usize].clone();
             (row["leaderId"] == id && get(&address, "/readyz").status == 200).then_some(())
@@ -145,7 +145,7 @@ pub(crate) fn lead(cluster: &TestCluster, id: u64, group: u32) {
         known.unwrap_or_else(|| panic!("node {} does not know that node {id} leads", node.id));
     }
     // Nodes learn each other's addresses from reports, which arrive once a second.
-    let connected = eventually(PATIENCE, || {
+    let connected = eventually(TIMEOUT, || {
         let all = cluster.file().nodes.iter().all(|node| {
             let nodes = get(&http(cluster, node.id), "/cluster/nodes").json();
             let rows = nodes["nodes"].as_array().cloned().unwrap_or_default();

@@ -6,13 +6,13 @@ use std::time::Duration;
 use ringraft_tools::local_cluster::Shape;
 use serde_json::{Value, json};
 
-use super::{PATIENCE, call, cluster, get, http, send};
+use super::{TIMEOUT, call, cluster, get, http, send};
 use crate::harness::{eventually, ringraft, shape, text};
 
 #[test]
 fn every_group_has_a_row_and_every_node_its_addresses() {
     let cluster = cluster(&Shape { groups: 3, shards: 2, ..shape(3) });
-    let connected = eventually(PATIENCE, || {
+    let connected = eventually(TIMEOUT, || {
         let nodes = get(&http(&cluster, 2), "/cluster/nodes").ok().json()["nodes"].clone();
         let all = nodes.as_array().unwrap().iter().all(|row| row["httpAddr"].is_string() && row["alive"] == true);
         all.then_some(nodes)
@@ -30,7 +30,7 @@ fn every_group_has_a_row_and_every_node_its_addresses() {
         assert_eq!(row["grpcAddr"], row["httpAddr"], "one port");
     }
     // Leadership is still being balanced in the first seconds.
-    let all_led = eventually(PATIENCE, || {
+    let all_led = eventually(TIMEOUT, || {
         let nodes = get(&http(&cluster, 1), "/cluster/nodes").ok().json()["nodes"].clone();
         let led: u64 = nodes.as_array().unwrap().iter().filter_map(|row| row["groupsLed"].as_u64()).sum();
         (led == 3).then_some(())
@@ -54,7 +54,7 @@ fn a_node_that_joins_serves_http_too() {
     let id = cluster.add_node(None, Duration::from_secs(60), |_| {}).expect("a node joins");
     let address = http(&cluster, id);
     for asked in [&address, &http(&cluster, 1)] {
-        let whole = eventually(PATIENCE, || {
+        let whole = eventually(TIMEOUT, || {
             let status = get(asked, "/cluster/status");
             let status = (status.status == 200).then(|| status.json())?;
             let groups = status["groups"].as_array()?.len();
@@ -62,7 +62,7 @@ fn a_node_that_joins_serves_http_too() {
         });
         whole.unwrap_or_else(|| panic!("{}", get(asked, "/cluster/status").text()));
     }
-    let written = eventually(PATIENCE, || {
+    let written = eventually(TIMEOUT, || {
         let reply = send(&address, "PUT /kv/k", &json!({ "value": "v" }));
         let place = reply.header("location").trim_start_matches("http://").split('/').next().unwrap_or_default();
         let reply = if reply.status == 307 { send(place, "PUT /kv/k", &json!({ "value": "v" })) } else { reply };
@@ -77,7 +77,7 @@ fn leaders_hand_over_and_replicas_take_snapshots() {
     let cluster = cluster(&shape(3));
     let address = http(&cluster, 1);
     for to in [json!(2), json!("node3"), json!("1")] {
-        let reply = eventually(PATIENCE, || {
+        let reply = eventually(TIMEOUT, || {
             Some(send(&address, "POST /admin/transfer", &json!({ "to": to }))).filter(|reply| reply.status == 200)
         });
         let reply = reply.expect("a transfer").json();

@@ -160,15 +160,15 @@ pub(crate) fn run(arguments: &RunLocked) -> Result<CommandOutcome> {
 /// Waits for the cluster and for the lock, until `--wait-ms` or a signal ends that.
 async fn take(arguments: &RunLocked, family: &Family) -> Result<Option<Lock>> {
     let began = Instant::now();
-    let patience = || arguments.wait_ms.map_or(Duration::MAX, Duration::from_millis).saturating_sub(began.elapsed());
+    let timeout = || arguments.wait_ms.map_or(Duration::MAX, Duration::from_millis).saturating_sub(began.elapsed());
     let cancelled = async || _ = family.stage.subscribe().wait_for(|stage| *stage != LockStage::Waiting).await;
     let client = tokio::select! {
-        client = connect(arguments, patience) => client?,
+        client = connect(arguments, timeout) => client?,
         () = cancelled() => return Ok(None),
     };
     let own = || format!("{}:{}", rustix::system::uname().nodename().to_string_lossy(), std::process::id());
     let value = arguments.value.clone().unwrap_or_else(own);
-    let times = (Duration::from_millis(arguments.ttl_ms), patience());
+    let times = (Duration::from_millis(arguments.ttl_ms), timeout());
     let lock = client.lock_unless(arguments.name.clone().into(), value.into(), times, cancelled()).await;
     // The command has not run, whatever became of the request.
     client.explained(lock).await.map_err(|error| anyhow!("cannot take the lock {:?}: {error}", arguments.name))
@@ -176,7 +176,7 @@ async fn take(arguments: &RunLocked, family: &Family) -> Result<Option<Lock>> {
 
 async fn connect(
     RunLocked { target, name, wait_ms, .. }: &RunLocked,
-    patience: impl Fn() -> Duration,
+    timeout: impl Fn() -> Duration,
 ) -> Result<Client> {
     let may_retry = wait_ms.is_some() || !target.has_timeout();
     let mut has_warned = false;
@@ -185,7 +185,7 @@ async fn connect(
             Err(error)
                 if matches!(error.downcast_ref(), Some(ConnectError::NoAnswer { .. } | ConnectError::Resolve(_)))
                     && may_retry
-                    && !patience().is_zero() =>
+                    && !timeout().is_zero() =>
             {
                 if !std::mem::replace(&mut has_warned, true) {
                     let cause = error.chain().nth(1).unwrap_or(&*error);

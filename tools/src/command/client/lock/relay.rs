@@ -18,7 +18,7 @@ use crate::command::shared::signals::{self, Inherited, SignalSet};
 /// systemd sends a signal to one process after the other. The witness waits so long for its own.
 const SPREAD: Duration = Duration::from_millis(20);
 /// The longest wait for the witness, or for a waiter to leave its queue.
-const PATIENCE: Duration = Duration::from_secs(1);
+const TIMEOUT: Duration = Duration::from_secs(1);
 
 /// How far `ringraft lock` has come.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -73,12 +73,12 @@ fn handle(signal: i32, sender: i32, Family { witness, supervisor, stage }: &Fami
         cancels
     });
     if is_cancelled {
-        thread::sleep(PATIENCE);
+        thread::sleep(TIMEOUT);
         signals::die_of(signal);
     }
     while let Ok(Some(_late)) = witness.channel.receive::<bool>(Duration::ZERO) {}
     witness.channel.send(&(signal, sender));
-    let is_for_group = matches!(witness.channel.receive(PATIENCE), Ok(Some(true)));
+    let is_for_group = matches!(witness.channel.receive(TIMEOUT), Ok(Some(true)));
     if signal == SIGTSTP && SignalSet::pending().contains(SIGCONT) {
         return;
     }

@@ -23,7 +23,7 @@ use crate::command::shared::outcome::{
 use crate::command::shared::removal::remove;
 
 /// Longest wait until a change of nodes is complete.
-const CHANGE_PATIENCE: Duration = Duration::from_secs(600);
+const CHANGE_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// A shell's connection to its cluster.
 pub(super) struct ShellSession<'a> {
@@ -157,14 +157,14 @@ impl<'a> ShellSession<'a> {
         {
             return Ok(refused(&reply, self.target.json));
         }
-        let deadline = Instant::now() + CHANGE_PATIENCE;
+        let deadline = Instant::now() + CHANGE_TIMEOUT;
         let complete = admin::wait_for(&mut TopologyPoller::new(&endpoints), &Goal::of(request), deadline, |line| {
             eprintln!("{line}");
         })?;
         ensure!(
             complete,
             "the change is not complete after {} s; the cluster continues with it",
-            CHANGE_PATIENCE.as_secs()
+            CHANGE_TIMEOUT.as_secs()
         );
         self.print(|| json!({ "complete": true }), "done");
         Ok(SUCCESS)

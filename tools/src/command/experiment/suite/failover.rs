@@ -14,7 +14,7 @@ use serde_json::json;
 
 use super::Suite;
 use super::section::{self, Section, seconds};
-use crate::command::experiment::testbed::{PATIENCE, Testbed};
+use crate::command::experiment::testbed::{TIMEOUT, Testbed};
 
 /// The time between two kills.
 const CALM: Duration = Duration::from_secs(1);
@@ -77,7 +77,7 @@ fn kill(testbed: &mut Testbed<'_>) -> Result<Kill> {
     testbed.sleep(CALM)?;
     let started_ns = testbed.now();
     testbed.cluster.start_node(old)?;
-    testbed.cluster.wait_until_serving(PATIENCE).with_context(|| format!("node {old} does not come back"))?;
+    testbed.cluster.wait_until_serving(TIMEOUT).with_context(|| format!("node {old} does not come back"))?;
     eprintln!("  node {old} was killed, node {new} leads");
     Ok(Kill { old, new, killed_ns, gone_ns, elected_ns, started_ns })
 }

@@ -31,9 +31,9 @@ pub(super) fn examine(folder: &Path, backend: IoBackend, block_bytes: usize, sec
         findings.push(Finding::new("polled I/O", Level::Warn, text, remedy));
     }
     if usable {
-        let patience = Duration::from_secs(seconds);
-        findings.push(flushes(folder, Method::WriteThenSync, patience));
-        findings.push(flushes(folder, Method::SyncedWrite, patience));
+        let timeout = Duration::from_secs(seconds);
+        findings.push(flushes(folder, Method::WriteThenSync, timeout));
+        findings.push(flushes(folder, Method::SyncedWrite, timeout));
     }
     findings
 }
@@ -129,8 +129,8 @@ impl Method {
     }
 }
 
-fn flushes(folder: &Path, method: Method, patience: Duration) -> Finding {
-    match measure(folder, method, patience) {
+fn flushes(folder: &Path, method: Method, timeout: Duration) -> Finding {
+    match measure(folder, method, timeout) {
         Ok((histogram, rate)) => {
             let [p50, p99, p999] = [0.5, 0.99, 0.999].map(|quantile| histogram.value_at_quantile(quantile));
             let max = histogram.max();
@@ -150,13 +150,13 @@ fn flushes(folder: &Path, method: Method, patience: Duration) -> Finding {
 }
 
 /// The median of a direct write of 4 KiB and its fdatasync, in microseconds.
-pub(super) fn flush_p50_us(folder: &Path, patience: Duration) -> Result<u64> {
-    Ok(measure(folder, Method::WriteThenSync, patience)?.0.value_at_quantile(0.5))
+pub(super) fn flush_p50_us(folder: &Path, timeout: Duration) -> Result<u64> {
+    Ok(measure(folder, Method::WriteThenSync, timeout)?.0.value_at_quantile(0.5))
 }
 
 /// The median time, in microseconds, until a majority of `nodes` concurrent 4 KiB flushes to separate files completes.
 /// This is the minimum commit latency of nodes that share one disk.
-pub(super) fn majority_flush_p50_us(folder: &Path, nodes: u64, patience: Duration) -> Result<u64> {
+pub(super) fn majority_flush_p50_us(folder: &Path, nodes: u64, timeout: Duration) -> Result<u64> {
     let scratches = (0..nodes)
         .map(|node| Scratch::create(folder, &format!("node-{node}"), OFlags::DIRECT, FILE_BLOCKS))
         .collect::<std::io::Result<Vec<_>>>()?;
@@ -193,7 +193,7 @@ pub(super) fn majority_flush_p50_us(folder: &Path, nodes: u64, patience: Duratio
             times.sort_unstable();
             let Some(majority) = times.get(nodes / 2) else { break };
             histogram += majority.duration_since(before).as_micros() as u64;
-            if failed.is_err() || start.elapsed() > patience {
+            if failed.is_err() || start.elapsed() > timeout {
                 break;
             }
         }
@@ -204,7 +204,7 @@ pub(super) fn majority_flush_p50_us(folder: &Path, nodes: u64, patience: Duratio
     Ok(histogram.value_at_quantile(0.5))
 }
 
-fn measure(folder: &Path, method: Method, patience: Duration) -> Result<(Histogram<u64>, f64)> {
+fn measure(folder: &Path, method: Method, timeout: Duration) -> Result<(Histogram<u64>, f64)> {
     let flags = match method {
         Method::WriteThenSync => OFlags::DIRECT,
         Method::SyncedWrite => OFlags::DIRECT | DSYNC,
@@ -219,7 +219,7 @@ fn measure(folder: &Path, method: Method, patience: Duration) -> Result<(Histogr
             Method::SyncedWrite => scratch.write(turn)?,
         }
         histogram.record(before.elapsed().as_micros() as u64)?;
-        if start.elapsed() > patience {
+        if start.elapsed() > timeout {
             break;
         }
     }

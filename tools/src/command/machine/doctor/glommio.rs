@@ -17,7 +17,7 @@ use rustix::process::Resource;
 use crate::command::shared::own_addresses;
 
 const BLOCK_BYTES: usize = 4096;
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 pub(super) fn probe(node: &NodeConfig, folders: &[PathBuf]) -> Result<()> {
     raise_limit(Resource::Nofile);
@@ -36,8 +36,8 @@ pub(super) fn probe(node: &NodeConfig, folders: &[PathBuf]) -> Result<()> {
     };
     thread::Builder::new().spawn(move || done.send(try_executors(&node, trial)))?;
     Ok(is_done
-        .recv_timeout(PATIENCE)
-        .map_err(|_| anyhow!("an executor did not finish a small file within {PATIENCE:?}"))??)
+        .recv_timeout(TIMEOUT)
+        .map_err(|_| anyhow!("an executor did not finish a small file within {TIMEOUT:?}"))??)
 }
 
 /// Whether the port of the node's first shard is taken.

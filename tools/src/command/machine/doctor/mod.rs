@@ -41,12 +41,12 @@ Exit code 0: a node can run here, perhaps with warnings. Exit code 1: something 
 /// flush of a majority when all `nodes` share that folder's disk.
 pub(crate) fn floor(folder: &Path, nodes: u64) -> Result<Floor> {
     let round_trip_us = network::measure()?.value_at_quantile(0.5) as f64;
-    let flush_us = disk::flush_p50_us(folder, FLOOR_PATIENCE)? as f64;
-    let majority_flush_us = disk::majority_flush_p50_us(folder, nodes, FLOOR_PATIENCE)? as f64;
+    let flush_us = disk::flush_p50_us(folder, FLOOR_TIMEOUT)? as f64;
+    let majority_flush_us = disk::majority_flush_p50_us(folder, nodes, FLOOR_TIMEOUT)? as f64;
     Ok(Floor { flush_us, round_trip_us, majority_flush_us })
 }
 
-const FLOOR_PATIENCE: Duration = Duration::from_millis(500);
+const FLOOR_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// Checks whether this machine can run a node: kernel, io_uring, limits, direct I/O, flush latency, loopback, settings
 /// that slow it down, and what is open.

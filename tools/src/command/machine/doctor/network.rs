@@ -14,7 +14,7 @@ use crate::command::shared::own_addresses;
 
 const MESSAGE_BYTES: usize = 64;
 const ROUND_TRIPS: u32 = 2_000;
-const PATIENCE: Duration = Duration::from_secs(5);
+const TIMEOUT: Duration = Duration::from_secs(5);
 const WARN_P50_US: u64 = 1_000;
 
 /// Warns of each address that the node would wait for.
@@ -52,7 +52,7 @@ pub(super) fn measure() -> Result<Histogram<u64>> {
     let (mut other, _) = listener.accept()?;
     for end in [&stream, &other] {
         end.set_nodelay(true)?;
-        end.set_read_timeout(Some(PATIENCE))?;
+        end.set_read_timeout(Some(TIMEOUT))?;
     }
     let echo = std::thread::spawn(move || {
         pin(1);
@@ -70,7 +70,7 @@ fn ask(stream: &mut TcpStream) -> Result<Histogram<u64>> {
     pin(0);
     let mut histogram = Histogram::new(3)?;
     let mut message = [1; MESSAGE_BYTES];
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + TIMEOUT;
     for _ in 0..ROUND_TRIPS {
         let start = Instant::now();
         stream.write_all(&message)?;

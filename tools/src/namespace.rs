@@ -18,7 +18,7 @@ pub const FOLDER: &str = "/run/netns";
 /// Moves the calling thread into a namespace.
 ///
 /// # Errors
-/// When there is no such namespace or the rights are missing.
+/// When there is no such namespace or the permissions are missing.
 pub fn enter(name: &str) -> Result<()> {
     let path = Path::new(FOLDER).join(name);
     let file = File::open(&path).with_context(|| format!("cannot open {}", path.display()))?;

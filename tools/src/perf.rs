@@ -57,7 +57,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(20);
 const START_TIME_MAX: Duration = Duration::from_secs(60);
 /// The number of error lines to keep from `perf`; its usage text follows them.
 const SAID_LINES: usize = 4;
-const RIGHTS: &str = "run this as root, or allow it with `sysctl kernel.perf_event_paranoid=-1`; a node that is a service also \
+const PERMISSIONS: &str = "run this as root, or allow it with `sysctl kernel.perf_event_paranoid=-1`; a node that is a service also \
                       needs the drop-in profiling.conf (tools/docs/profiling.md, Profile a service)";
 
 /// Checks that this user may record processes, including their kernel stacks.
@@ -73,7 +73,7 @@ pub fn check() -> Result<()> {
         ),
         _ => anyhow::Error::new(error).context("cannot run `perf`"),
     })?;
-    ensure!(tried.status.success(), "`perf` may not look into the kernel: {RIGHTS}");
+    ensure!(tried.status.success(), "`perf` may not look into the kernel: {PERMISSIONS}");
     Ok(())
 }
 
@@ -153,7 +153,7 @@ pub fn record(
     }
     let status = perf.wait()?;
     let first_lines = said.lines().take(SAID_LINES).collect::<Vec<_>>().join("\n");
-    ensure!(status.success(), "`perf` failed ({status}): {RIGHTS}\n{first_lines}");
+    ensure!(status.success(), "`perf` failed ({status}): {PERMISSIONS}\n{first_lines}");
     Ok(Recording { processes, threads })
 }
 

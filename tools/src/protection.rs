@@ -57,7 +57,7 @@ pub fn nodes(status: &ClusterStatus) -> Vec<NodeProtection> {
     nodes
 }
 
-/// The operator's next step at Unix time `now`; `None` if the cluster is secured and enforces per-user rights.
+/// The operator's next step at Unix time `now`; `None` if the cluster is secured and enforces per-user permissions.
 #[must_use]
 pub fn next_step(nodes: &[NodeProtection], all_answered: bool, now: Duration) -> Option<Recommendation> {
     let pressing = |text: String| Some(Recommendation { text, is_pressing: true });
@@ -99,7 +99,7 @@ pub fn next_step(nodes: &[NodeProtection], all_answered: bool, now: Duration) ->
     }
     (!nodes.iter().all(|node| node.access_enforced)).then(|| Recommendation {
         text: String::from(
-            "every user may do everything: create users with rights of their own, and run `ringraft access on` \
+            "every user may do everything: create users with permissions of their own, and run `ringraft access on` \
              (tools/docs/security.md)",
         ),
         is_pressing: false,

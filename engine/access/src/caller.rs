@@ -17,29 +17,29 @@ const SHOWN_BYTES: usize = 64;
 /// The permissions of a role.
 #[derive(Debug, Default)]
 pub(crate) struct Allowed {
-    /// Key rights by prefix.
+    /// Key permissions by prefix.
     pub(crate) keys: Vec<(Box<[u8]>, Vec<KeyRight>)>,
     pub(crate) cluster: Vec<ClusterRight>,
 }
 
 /// A user's permissions: the union of those of the user's roles.
 #[derive(Debug, Default)]
-pub(crate) struct Rights {
+pub(crate) struct Permissions {
     pub(crate) user: String,
     pub(crate) roles: Vec<Arc<Allowed>>,
     pub(crate) limits: UserLimits,
-    /// The rights may be out of date. Cluster rights still apply, but key rights do not.
+    /// The permissions may be out of date. Cluster permissions still apply, but key permissions do not.
     pub(crate) are_old: bool,
 }
 
-impl Rights {
+impl Permissions {
     /// Whether a single prefix with this right covers all keys in `start..end`.
     fn allow(&self, right: KeyRight, start: &[u8], end: &[u8]) -> bool {
         let has = |prefix: &[u8]| {
             let behind = prefix_end(prefix);
             start.starts_with(prefix) && (behind.is_empty() || (!end.is_empty() && end <= behind.as_slice()))
         };
-        self.keys().any(|(prefix, rights)| rights.contains(&right) && has(prefix))
+        self.keys().any(|(prefix, permissions)| permissions.contains(&right) && has(prefix))
     }
 
     fn keys(&self) -> impl Iterator<Item = &(Box<[u8]>, Vec<KeyRight>)> {
@@ -47,32 +47,32 @@ impl Rights {
     }
 
     fn allow_key(&self, right: KeyRight, key: &[u8]) -> bool {
-        self.keys().any(|(prefix, rights)| rights.contains(&right) && key.starts_with(prefix))
+        self.keys().any(|(prefix, permissions)| permissions.contains(&right) && key.starts_with(prefix))
     }
 }
 
-/// The sender of a request, with its rights.
+/// The sender of a request, with its permissions.
 #[derive(Clone, Debug, Default)]
-pub struct Caller(Option<Arc<Rights>>);
+pub struct Caller(Option<Arc<Permissions>>);
 
 impl Caller {
-    /// An unrestricted caller: a node, or anyone while rights are not enforced.
+    /// An unrestricted caller: a node, or anyone while permissions are not enforced.
     pub const UNBOUND: Self = Self(None);
 
-    /// A caller without any rights.
+    /// A caller without any permissions.
     #[must_use]
     pub fn nobody() -> Self {
         Self(Some(Arc::default()))
     }
 
-    /// Whether this is the caller without any rights.
+    /// Whether this is the caller without any permissions.
     #[must_use]
     pub fn is_nobody(&self) -> bool {
         self.name() == Some("") // no user has this name
     }
 
-    pub(crate) fn user(rights: Arc<Rights>) -> Self {
-        Self(Some(rights))
+    pub(crate) fn user(permissions: Arc<Permissions>) -> Self {
+        Self(Some(permissions))
     }
 
     /// Checks that the caller may perform all these operations.
@@ -83,8 +83,8 @@ impl Caller {
     pub fn check<'a>(&self, operations: impl IntoIterator<Item = OperationRef<'a>>) -> Result<(), Denied> {
         match &self.0 {
             None => Ok(()),
-            Some(rights) if rights.are_old => Err(Denied::until_known()),
-            Some(rights) => operations.into_iter().try_for_each(|operation| check(rights, &operation)),
+            Some(permissions) if permissions.are_old => Err(Denied::until_known()),
+            Some(permissions) => operations.into_iter().try_for_each(|operation| check(permissions, &operation)),
         }
     }
 
@@ -93,14 +93,14 @@ impl Caller {
     /// # Errors
     /// Permission is denied.
     pub fn check_watch(&self, prefix: &[u8]) -> Result<(), Denied> {
-        let Some(rights) = &self.0 else { return Ok(()) };
-        if rights.are_old {
+        let Some(permissions) = &self.0 else { return Ok(()) };
+        if permissions.are_old {
             return Err(Denied::until_known());
         }
-        if rights.allow_key(KeyRight::Watch, prefix) {
+        if permissions.allow_key(KeyRight::Watch, prefix) {
             Ok(())
         } else {
-            Err(denied(rights, "watch keys that begin with", prefix))
+            Err(denied(permissions, "watch keys that begin with", prefix))
         }
     }
 
@@ -110,7 +110,7 @@ impl Caller {
     /// The caller lacks `right`.
     pub fn check_cluster(&self, right: ClusterRight) -> Result<(), Denied> {
         match &self.0 {
-            Some(rights) if !rights.roles.iter().any(|role| role.cluster.contains(&right)) => {
+            Some(permissions) if !permissions.roles.iter().any(|role| role.cluster.contains(&right)) => {
                 let what = match right {
                     ClusterRight::Status => "see the status of the cluster",
                     ClusterRight::Operate => "operate the cluster",
@@ -120,7 +120,7 @@ impl Caller {
                 };
                 Err(Denied::new(format!(
                     "user {} may not {what}: the user needs a role with --cluster {}",
-                    rights.user,
+                    permissions.user,
                     right.name()
                 )))
             }
@@ -132,23 +132,23 @@ impl Caller {
     #[inline]
     #[must_use]
     pub fn limits(&self) -> Option<(&str, &UserLimits)> {
-        let rights = self.0.as_ref().filter(|rights| !rights.limits.are_none())?;
-        Some((rights.user.as_str(), &rights.limits))
+        let permissions = self.0.as_ref().filter(|permissions| !permissions.limits.are_none())?;
+        Some((permissions.user.as_str(), &permissions.limits))
     }
 
     #[cfg(test)]
     pub(crate) fn limited(user: &str, limits: UserLimits) -> Self {
-        Self::user(Arc::new(Rights { user: user.to_owned(), limits, ..Rights::default() }))
+        Self::user(Arc::new(Permissions { user: user.to_owned(), limits, ..Permissions::default() }))
     }
 
-    /// The user's name; `None` for a node, or if rights are not enforced.
+    /// The user's name; `None` for a node, or if permissions are not enforced.
     #[must_use]
     pub fn name(&self) -> Option<&str> {
-        self.0.as_ref().map(|rights| rights.user.as_str())
+        self.0.as_ref().map(|permissions| permissions.user.as_str())
     }
 }
 
-fn check(rights: &Rights, operation: &OperationRef<'_>) -> Result<(), Denied> {
+fn check(permissions: &Permissions, operation: &OperationRef<'_>) -> Result<(), Denied> {
     let (needed, verb): (&[KeyRight], _) = match *operation {
         OperationRef::Get { .. } => (&[KeyRight::Read], "read"),
         OperationRef::Put { .. } | OperationRef::Delete { .. } | OperationRef::CompareVersion { .. } => {
@@ -157,43 +157,44 @@ fn check(rights: &Rights, operation: &OperationRef<'_>) -> Result<(), Denied> {
         OperationRef::CompareAndSet { .. } => (&[KeyRight::Read, KeyRight::Write], "read and write"),
         OperationRef::Check { key, .. } => {
             // A version check reveals no more than a conditional write does.
-            let is_allowed = [KeyRight::Read, KeyRight::Write].iter().any(|right| rights.allow_key(*right, key));
-            return if is_allowed { Ok(()) } else { Err(denied(rights, "read or write the key", key)) };
+            let is_allowed = [KeyRight::Read, KeyRight::Write].iter().any(|right| permissions.allow_key(*right, key));
+            return if is_allowed { Ok(()) } else { Err(denied(permissions, "read or write the key", key)) };
         }
-        OperationRef::Command { text, .. } => return check_command(rights, text),
+        OperationRef::Command { text, .. } => return check_command(permissions, text),
         OperationRef::Clock { .. } => {
             return Err(Denied::new(String::from("only the leader of a group tells the time")));
         }
         OperationRef::OpenSession { .. } => {
             // Only writers need sessions, and opening too many evicts those of other clients.
-            let writes = rights.keys().any(|(_, rights)| rights.contains(&KeyRight::Write));
-            let denied =
-                || Denied::new(format!("user {} may not write any key: no role of the user allows it", rights.user));
+            let writes = permissions.keys().any(|(_, permissions)| permissions.contains(&KeyRight::Write));
+            let denied = || {
+                Denied::new(format!("user {} may not write any key: no role of the user allows it", permissions.user))
+            };
             return if writes { Ok(()) } else { Err(denied()) };
         }
         OperationRef::Range { start, end, .. } if (start, end) == LEADER_CHECK => return Ok(()),
         OperationRef::Range { start, end, .. } => {
-            let is_allowed = rights.allow(KeyRight::Read, start, end);
+            let is_allowed = permissions.allow(KeyRight::Read, start, end);
             if is_allowed || key_behind(start) == end {
-                return if is_allowed { Ok(()) } else { Err(denied(rights, "read the key", start)) };
+                return if is_allowed { Ok(()) } else { Err(denied(permissions, "read the key", start)) };
             }
             let end = if end.is_empty() { String::from("the end") } else { format!("\"{}\"", shown(end)) };
-            return Err(denied(rights, &format!("read all keys up to {end} from"), start));
+            return Err(denied(permissions, &format!("read all keys up to {end} from"), start));
         }
     };
     let key = operation.key().unwrap_or_default();
-    let is_allowed = needed.iter().all(|right| rights.allow_key(*right, key));
-    if is_allowed { Ok(()) } else { Err(denied(rights, &format!("{verb} the key"), key)) }
+    let is_allowed = needed.iter().all(|right| permissions.allow_key(*right, key));
+    if is_allowed { Ok(()) } else { Err(denied(permissions, &format!("{verb} the key"), key)) }
 }
 
-/// A command needs the same rights on each of its keys. A group-wide command needs them on all keys that it may
+/// A command needs the same permissions on each of its keys. A group-wide command needs them on all keys that it may
 /// concern.
-fn check_command(rights: &Rights, text: &[u8]) -> Result<(), Denied> {
+fn check_command(permissions: &Permissions, text: &[u8]) -> Result<(), Denied> {
     let parsed = commands::parse(text);
     let reads = parsed.as_ref().is_some_and(|(command, _)| command.reads());
     let is_once = parsed.is_some_and(|(command, _)| command.verb == Verb::Once);
-    if is_once && ![KeyRight::Read, KeyRight::Write].iter().all(|right| rights.allow(*right, b"", b"")) {
-        return Err(denied(rights, "read and write all keys from", b"")); // it affects other clients' replies
+    if is_once && ![KeyRight::Read, KeyRight::Write].iter().all(|right| permissions.allow(*right, b"", b"")) {
+        return Err(denied(permissions, "read and write all keys from", b"")); // it affects other clients' replies
     }
     let (needed, verb): (&[KeyRight], _) = match (reads, commands::is_blind(text)) {
         (true, _) => (&[KeyRight::Read], "read"),
@@ -203,18 +204,18 @@ fn check_command(rights: &Rights, text: &[u8]) -> Result<(), Denied> {
     let mut keys = commands::keys(text).peekable();
     if keys.peek().is_none() {
         let prefix = matched_prefix(text);
-        if !needed.iter().all(|right| rights.allow_key(*right, &prefix)) {
+        if !needed.iter().all(|right| permissions.allow_key(*right, &prefix)) {
             let what = if prefix.is_empty() { "all keys from" } else { "all keys that begin with" };
-            return Err(denied(rights, &format!("{verb} {what}"), &prefix));
+            return Err(denied(permissions, &format!("{verb} {what}"), &prefix));
         }
     }
     if commands::parse(text).is_some_and(|(command, _)| command.verb == Verb::Copy) {
         let needed = keys.zip([(KeyRight::Read, "read the key"), (KeyRight::Write, "write the key")]);
-        let mut missing = needed.filter(|(key, (right, _))| !rights.allow_key(*right, key));
-        return missing.next().map_or(Ok(()), |(key, (_, verb))| Err(denied(rights, verb, key)));
+        let mut missing = needed.filter(|(key, (right, _))| !permissions.allow_key(*right, key));
+        return missing.next().map_or(Ok(()), |(key, (_, verb))| Err(denied(permissions, verb, key)));
     }
-    match keys.find(|key| !needed.iter().all(|right| rights.allow_key(*right, key))) {
-        Some(key) => Err(denied(rights, &format!("{verb} the key"), key)),
+    match keys.find(|key| !needed.iter().all(|right| permissions.allow_key(*right, key))) {
+        Some(key) => Err(denied(permissions, &format!("{verb} the key"), key)),
         None => Ok(()),
     }
 }
@@ -244,8 +245,8 @@ fn matched_prefix(text: &[u8]) -> Vec<u8> {
     }
 }
 
-fn denied(rights: &Rights, what: &str, key: &[u8]) -> Denied {
-    Denied::new(format!("user {} may not {what} \"{}\": no role of the user allows it", rights.user, shown(key)))
+fn denied(permissions: &Permissions, what: &str, key: &[u8]) -> Denied {
+    Denied::new(format!("user {} may not {what} \"{}\": no role of the user allows it", permissions.user, shown(key)))
 }
 
 fn shown(key: &[u8]) -> String {
@@ -289,9 +290,13 @@ mod tests {
         use KeyRight::{Read, Watch, Write};
         let keys =
             [("shop/", vec![Read, Write]), ("prices/", vec![Read]), ("orders/", vec![Write]), ("a\u{7f}", vec![Watch])];
-        let keys = keys.map(|(prefix, rights)| (prefix.as_bytes().into(), rights)).into();
+        let keys = keys.map(|(prefix, permissions)| (prefix.as_bytes().into(), permissions)).into();
         let allowed = Arc::new(Allowed { keys, cluster: vec![ClusterRight::Status] });
-        Caller::user(Arc::new(Rights { user: String::from("shop"), roles: vec![allowed], ..Rights::default() }))
+        Caller::user(Arc::new(Permissions {
+            user: String::from("shop"),
+            roles: vec![allowed],
+            ..Permissions::default()
+        }))
     }
 
     fn may(operation: OperationRef<'_>) -> bool {
@@ -323,7 +328,7 @@ mod tests {
     }
 
     #[test]
-    fn a_command_needs_its_rights_for_each_of_its_keys() {
+    fn a_command_needs_its_permissions_for_each_of_its_keys() {
         let may = |line: &str| {
             let words: Vec<&[u8]> = line.split(' ').map(str::as_bytes).collect();
             let (text, group) =
@@ -353,7 +358,8 @@ mod tests {
     fn sessions_are_for_those_who_write() {
         assert!(may(OperationRef::OpenSession { group: 0 }));
         let reader = Allowed { keys: vec![(Box::from(&b""[..]), vec![KeyRight::Read])], cluster: Vec::new() };
-        let reader = Rights { user: String::from("reader"), roles: vec![Arc::new(reader)], ..Rights::default() };
+        let reader =
+            Permissions { user: String::from("reader"), roles: vec![Arc::new(reader)], ..Permissions::default() };
         assert!(Caller::user(Arc::new(reader)).check([OperationRef::OpenSession { group: 0 }]).is_err());
     }
 
@@ -381,7 +387,7 @@ mod tests {
     }
 
     #[test]
-    fn watches_and_the_cluster_have_rights_of_their_own() {
+    fn watches_and_the_cluster_have_permissions_of_their_own() {
         let caller = shop();
         assert!(caller.check_watch(b"a\x7fb").is_ok() && caller.check_watch(b"shop/").is_err());
         assert!(caller.check_watch(b"a").is_err() && caller.check_watch(b"").is_err());
@@ -392,7 +398,7 @@ mod tests {
     }
 
     #[test]
-    fn a_scan_needs_rights_only_to_what_its_pattern_can_match() {
+    fn a_scan_needs_permissions_only_to_what_its_pattern_can_match() {
         let may = |line: &str| {
             let text = reply::command(&line.split(' ').map(str::as_bytes).collect::<Vec<_>>());
             shop().check([OperationRef::Command { group: Some(0), text: &text }]).is_ok()

@@ -51,7 +51,7 @@ pub enum KeyRight {
 }
 
 impl KeyRight {
-    /// All key rights.
+    /// All key permissions.
     pub const ALL: [Self; 3] = [Self::Read, Self::Write, Self::Watch];
 
     /// Its name in the document.
@@ -82,7 +82,7 @@ pub enum ClusterRight {
 }
 
 impl ClusterRight {
-    /// All cluster rights.
+    /// All cluster permissions.
     pub const ALL: [Self; 5] = [Self::Status, Self::Operate, Self::Nodes, Self::Access, Self::Backup];
 
     /// Its name in the document.
@@ -135,7 +135,7 @@ pub struct KnownToken {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct User {
-    /// The user has the rights of all these roles.
+    /// The user has the permissions of all these roles.
     pub roles: BTreeSet<String>,
     /// DNS names of the user's certificates, in addition to those that `ringraft tls user` creates.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
@@ -152,10 +152,10 @@ pub struct User {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct AccessRole {
-    /// Key rights by prefix. The empty prefix matches all keys.
+    /// Key permissions by prefix. The empty prefix matches all keys.
     #[serde(default)]
     pub keys: BTreeMap<String, BTreeSet<KeyRight>>,
-    /// Rights on the cluster.
+    /// Permissions on the cluster.
     #[serde(default)]
     pub cluster: BTreeSet<ClusterRight>,
 }

@@ -1,11 +1,11 @@
-//! Access control: a cluster's users, their roles, and the rights of each role.
+//! Access control: a cluster's users, their roles, and the permissions of each role.
 //!
 //! ```text
 //!   Document (JSON, in group 0) ──▶ Access ── names of a certificate ──▶ Caller ── operation ──▶ allowed, or Denied
 //! ```
 //! Shards and gateways use the same rules.
 //!
-//! Invariants: a node's certificate has all rights, so its holder is never locked out; while the users are unknown or
+//! Invariants: a node's certificate has all permissions, so its holder is never locked out; while the users are unknown or
 //! unreadable, only nodes are admitted; a denial names the user and the missing right.
 //!
 //! This crate does no I/O and reads no clock.

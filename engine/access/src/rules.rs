@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use ringraft_net::tls;
 
-use crate::caller::{Allowed, Caller, Rights};
+use crate::caller::{Allowed, Caller, Permissions};
 use crate::document::{ADMIN, AccessRole, ClusterRight, Document, KeyRight, User};
 
 /// The access rules as this node knows them.
@@ -21,12 +21,12 @@ pub struct Access {
 
 #[derive(Clone, Debug)]
 enum Rule {
-    /// Any client that can connect has all rights. A client with a token needs one of these tokens.
-    Open { node: String, tokens: BTreeSet<String>, old: Option<Arc<Rights>> },
+    /// Any client that can connect has all permissions. A client with a token needs one of these tokens.
+    Open { node: String, tokens: BTreeSet<String>, old: Option<Arc<Permissions>> },
     /// Only nodes may do anything.
     Closed { node: String, reason: &'static str },
     /// Users may do what their roles allow.
-    Enforced { node: String, by_name: BTreeMap<String, Arc<Rights>> },
+    Enforced { node: String, by_name: BTreeMap<String, Arc<Permissions>> },
 }
 
 /// Why a client has no access at all.
@@ -80,10 +80,11 @@ impl Access {
                 let by_name = document.users.iter().flat_map(|(name, user)| {
                     let own_roles = user.roles.iter().filter_map(|role| roles.get(role.as_str())).cloned().collect();
                     let (user_name, limits) = (name.clone(), user.limits);
-                    let rights = Arc::new(Rights { user: user_name, roles: own_roles, limits, are_old: false });
+                    let permissions =
+                        Arc::new(Permissions { user: user_name, roles: own_roles, limits, are_old: false });
                     let own = format!("user-{name}.{node}");
                     let names = user.certificates.iter().cloned().chain([own]).chain(tokens(user));
-                    names.map(move |name| (name, Arc::clone(&rights)))
+                    names.map(move |name| (name, Arc::clone(&permissions)))
                 });
                 (document.epoch, Rule::Enforced { by_name: by_name.collect(), node })
             }
@@ -99,7 +100,7 @@ impl Access {
         Self { text: Some(text.to_vec()), epoch, rule, removed: Vec::new() }
     }
 
-    /// Marks the rules as possibly out of date: users keep their cluster rights but cannot access keys. A cluster that
+    /// Marks the rules as possibly out of date: users keep their cluster permissions but cannot access keys. A cluster that
     /// never had users is unaffected.
     #[must_use]
     pub fn of_old(mut self) -> Self {
@@ -108,13 +109,13 @@ impl Access {
         {
             let everything = AccessRole { cluster: ClusterRight::ALL.into(), ..AccessRole::default() };
             let (user, roles) = (String::from("(not known yet)"), vec![allowed(&everything)]);
-            *old = Some(Arc::new(Rights { user, roles, are_old: true, ..Rights::default() }));
+            *old = Some(Arc::new(Permissions { user, roles, are_old: true, ..Permissions::default() }));
         }
         if let Rule::Enforced { by_name, .. } = &mut self.rule {
-            for rights in by_name.values_mut() {
-                let Rights { user, roles, limits, .. } = &**rights;
+            for permissions in by_name.values_mut() {
+                let Permissions { user, roles, limits, .. } = &**permissions;
                 let (user, roles, limits) = (user.clone(), roles.clone(), *limits);
-                *rights = Arc::new(Rights { user, roles, limits, are_old: true });
+                *permissions = Arc::new(Permissions { user, roles, limits, are_old: true });
             }
         }
         self
@@ -168,14 +169,16 @@ impl Access {
             Rule::Open { tokens, .. } if is_token && !names.iter().any(|name| tokens.contains(name)) => {
                 Err(Refusal::NoToken)
             }
-            Rule::Open { node, old: Some(rights), .. } if !names.contains(node) => Ok(Caller::user(Arc::clone(rights))),
+            Rule::Open { node, old: Some(permissions), .. } if !names.contains(node) => {
+                Ok(Caller::user(Arc::clone(permissions)))
+            }
             Rule::Open { .. } => Ok(Caller::UNBOUND),
             Rule::Closed { node, .. } | Rule::Enforced { node, .. } if names.contains(node) => Ok(Caller::UNBOUND),
             Rule::Closed { reason, .. } => Err(Refusal::NotKnown(reason)),
             Rule::Enforced { by_name, .. } => {
-                let rights = names.iter().find_map(|name| by_name.get(name));
+                let permissions = names.iter().find_map(|name| by_name.get(name));
                 let nobody = if is_token { Refusal::NoToken } else { Refusal::NoUser };
-                rights.map(|rights| Caller::user(Arc::clone(rights))).ok_or(nobody)
+                permissions.map(|permissions| Caller::user(Arc::clone(permissions))).ok_or(nobody)
             }
         }
     }
@@ -187,12 +190,13 @@ fn tokens(user: &User) -> impl Iterator<Item = String> + '_ {
 }
 
 fn allowed(role: &AccessRole) -> Arc<Allowed> {
-    let keys = role.keys.iter().map(|(prefix, rights)| (prefix.as_bytes().into(), rights.iter().copied().collect()));
+    let keys =
+        role.keys.iter().map(|(prefix, permissions)| (prefix.as_bytes().into(), permissions.iter().copied().collect()));
     let all = role.cluster.contains(&ClusterRight::Backup).then(|| (Box::default(), vec![KeyRight::Read]));
     Arc::new(Allowed { keys: keys.chain(all).collect(), cluster: role.cluster.iter().copied().collect() })
 }
 
-/// The rights of each role, including [`ADMIN`].
+/// The permissions of each role, including [`ADMIN`].
 fn roles(document: &Document) -> BTreeMap<&str, Arc<Allowed>> {
     let everything =
         AccessRole { keys: [(String::new(), KeyRight::ALL.into())].into(), cluster: ClusterRight::ALL.into() };
@@ -210,8 +214,8 @@ mod tests {
     const CLUSTER: [u8; 16] = [0xab; 16];
 
     fn document(enforced: bool) -> Document {
-        let role = |prefix: &str, rights: &[KeyRight]| AccessRole {
-            keys: [(String::from(prefix), rights.iter().copied().collect())].into(),
+        let role = |prefix: &str, permissions: &[KeyRight]| AccessRole {
+            keys: [(String::from(prefix), permissions.iter().copied().collect())].into(),
             cluster: [ClusterRight::Status].into(),
         };
         let user = |roles: &[&str], certificates: &[&str]| User {
@@ -259,7 +263,7 @@ mod tests {
     }
 
     #[test]
-    fn a_token_is_its_user_whether_rights_count_or_not() {
+    fn a_token_is_its_user_whether_permissions_count_or_not() {
         let [hash, other] = ["a", "b"].map(|digit| digit.repeat(64));
         for enforced in [false, true] {
             let mut document = document(enforced);
@@ -288,7 +292,7 @@ mod tests {
     }
 
     #[test]
-    fn rights_that_may_be_gone_do_not_count_for_keys() {
+    fn permissions_that_may_be_gone_do_not_count_for_keys() {
         let access = Access::read(document(true).encode().as_bytes(), CLUSTER);
         let names = [format!("user-ada.{}", tls::name(CLUSTER, None))];
         let get = || [OperationRef::Get { key: b"k" }];
@@ -296,7 +300,7 @@ mod tests {
         let caller = access.of_old().caller(&names).unwrap();
         assert!(caller.check(get()).unwrap_err().is_temporary() && caller.check_watch(b"").unwrap_err().is_temporary());
         caller.check_cluster(ClusterRight::Access).expect("he may have to repair the cluster");
-        // Rights may be enforced by now.
+        // Permissions may be enforced by now.
         let off = Access::read(document(false).encode().as_bytes(), CLUSTER).of_old();
         assert!(off.caller(&names).unwrap().check(get()).unwrap_err().is_temporary());
         let node = [tls::name(CLUSTER, None)];

@@ -1,5 +1,5 @@
 //! Connections send arbitrary input to a secured node, before and after authentication. None may make it panic, exhaust
-//! its memory or exceed the user's rights.
+//! its memory or exceed the user's permissions.
 //!
 //! Frames have valid checksums, so that their contents are parsed. They arrive in pieces.
 #![no_main]

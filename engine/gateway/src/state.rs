@@ -52,7 +52,7 @@ pub struct GatewayState {
 /// The caller that a state acts for.
 #[derive(Clone, Debug)]
 enum Who {
-    /// No caller and no rights: the router's own state.
+    /// No caller and no permissions: the router's own state.
     Nobody,
     /// A monitoring client, which only reaches metrics and node status.
     Watcher,
@@ -186,7 +186,7 @@ impl GatewayState {
         Self { inner, who: Who::Nobody }
     }
 
-    /// A copy of the state with this client's rights.
+    /// A copy of the state with this client's permissions.
     ///
     /// # Errors
     /// The client has no access at all.
@@ -203,7 +203,7 @@ impl GatewayState {
         Self { inner: Arc::clone(&self.inner), who: Who::Watcher }
     }
 
-    /// The caller's current rights. They may change during a long request.
+    /// The caller's current permissions. They may change during a long request.
     fn caller(&self) -> Result<Caller, Failure> {
         let proven = match &self.who {
             Who::Nobody => return Ok(Caller::nobody()),
@@ -280,7 +280,7 @@ impl GatewayState {
         caller.check_cluster(right).map_err(|denied| self.refused(&caller, action, forbidden(&denied)))
     }
 
-    /// Checks that the caller may perform all these operations, and returns its rights.
+    /// Checks that the caller may perform all these operations, and returns its permissions.
     ///
     /// # Errors
     /// Permission is denied.
@@ -341,7 +341,7 @@ impl GatewayState {
         timeout: Option<Duration>,
     ) -> Result<Answer<Vec<OperationResult>>, Unanswered> {
         self.fits(&operations)?;
-        // Cap a user's timeout, so that no request runs long after the user's rights are revoked.
+        // Cap a user's timeout, so that no request runs long after the user's permissions are revoked.
         let is_bound = caller.name().is_some();
         let timeout =
             timeout.map(|timeout| if is_bound { timeout.min(self.inner.settings.request_timeout) } else { timeout });

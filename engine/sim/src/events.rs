@@ -55,7 +55,7 @@ pub(crate) enum Event {
     Nemesis,
     /// The operator checks for work.
     Operator,
-    /// The administrator of users and rights takes a step.
+    /// The administrator of users and permissions takes a step.
     Users,
     /// The prober looks at its probes, and begins the next ones.
     Probes,

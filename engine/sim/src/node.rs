@@ -303,7 +303,7 @@ impl Process {
     }
 }
 
-/// The thread that persists the node's introductions, topology and access rights.
+/// The thread that persists the node's introductions, topology and access permissions.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Housekeeping {
     /// Numbers the current sleep. An early wake-up raises it, which cancels the old timer.

@@ -142,7 +142,7 @@ pub(crate) struct RunPlan {
     pub(crate) commands_per_million: u32,
     /// Clients send `FLUSHALL`, at most once to each group.
     pub(crate) flushes: bool,
-    /// Clients have certificates, and one of them has rights that change.
+    /// Clients have certificates, and one of them has permissions that change.
     pub(crate) users: bool,
     /// Whether damaged nodes repair themselves, and shards scrub their files.
     pub(crate) repairs: bool,

@@ -22,7 +22,7 @@ pub const IDENTITY: &str = "identity.json";
 pub const TOPOLOGY: &str = "topology.json";
 /// The data directories of the nodes that it has met.
 pub const INSTANCES: &str = "instances.json";
-/// The newest users and rights that it knows.
+/// The newest users and permissions that it knows.
 pub const ACCESS: &str = "access.json";
 /// The memory budget within which it has last held its replicas, in bytes; 0 for none.
 pub const BUDGET: &str = "BUDGET";

@@ -1,5 +1,5 @@
 //! The housekeeping thread does a node's blocking file work. It persists the newest topology, the introductions of other
-//! nodes, this node's own admission and drain, the access rights and the audit log. It also reloads the configuration on request
+//! nodes, this node's own admission and drain, the access permissions and the audit log. It also reloads the configuration on request
 //! and warns before the certificate expires.
 //!
 //! It communicates through the board and never wakes an executor, so it may wait for a slow disk.

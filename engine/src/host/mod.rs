@@ -119,7 +119,7 @@ pub enum HostError {
     },
     /// Access control is enforced, but this node's TLS setting does not let it authenticate users.
     #[error(
-        "the users of this cluster have limited rights, but tls is `{tls}` on this node, so that it cannot tell who they are: set \
+        "the users of this cluster have limited permissions, but tls is `{tls}` on this node, so that it cannot tell who they are: set \
          tls = require. If you want to go back, run `ringraft access off` at another node first, and then remove access.json \
          from the data directory of this one"
     )]
@@ -297,7 +297,7 @@ struct NodeContext {
     moved: BTreeMap<String, String>,
     /// TLS for outgoing and incoming connections.
     tls: Tls,
-    /// The access rights, as shard 0 knows them.
+    /// The access permissions, as shard 0 knows them.
     access: RwLock<Arc<Access>>,
     audit: AuditLog,
     /// The housekeeping thread. It is woken when a shard waits for one of its writes.
@@ -391,12 +391,12 @@ impl NodeContext {
         })
     }
 
-    /// The current access rights.
+    /// The current access permissions.
     fn access(&self) -> Arc<Access> {
         Arc::clone(&self.access.read().unwrap_or_else(PoisonError::into_inner))
     }
 
-    /// Publishes the board's access rights to threads other than the shards. Takes the write lock only on a change.
+    /// Publishes the board's access permissions to threads other than the shards. Takes the write lock only on a change.
     fn follow_access(&self, newest: &Arc<Access>) {
         if !Arc::ptr_eq(&self.access(), newest) {
             *self.access.write().unwrap_or_else(PoisonError::into_inner) = Arc::clone(newest);

@@ -31,7 +31,7 @@ pub(super) type ToGateway = Arc<dyn Fn(TcpStream) -> bool + Send + Sync + RefUnw
 #[derive(Clone, Default)]
 pub struct Observer {
     node: Arc<OnceLock<Arc<NodeContext>>>,
-    /// The access rights that apply until the node runs.
+    /// The access permissions that apply until the node runs.
     access: Arc<Access>,
     stopping: Arc<AtomicBool>,
     /// Those of the gateway.
@@ -98,7 +98,7 @@ impl Observer {
         render_readings(NodeReadings { sample: NodeSample::new(samples, process), readings, requests })
     }
 
-    /// The current access rights. Before the node runs, only nodes have rights, unless TLS is off.
+    /// The current access permissions. Before the node runs, only nodes have permissions, unless TLS is off.
     #[must_use]
     pub fn access(&self) -> Arc<Access> {
         self.node.get().map_or_else(|| Arc::clone(&self.access), |node| node.access())

@@ -1,6 +1,6 @@
-//! `access.json` in the data directory: the last access rights that the node knew.
+//! `access.json` in the data directory: the last access permissions that the node knew.
 //!
-//! Invariants: the file applies only until the node receives the rights from group 0, which replace it. So the node
+//! Invariants: the file applies only until the node receives the permissions from group 0, which replace it. So the node
 //! also stores the fact that there are no users.
 
 use std::io;
@@ -12,7 +12,7 @@ use super::HostError;
 use crate::config::ValidNodeConfig;
 use crate::data_dir::layout::ACCESS as NAME;
 
-/// Reads the stored access rights; `None` if the file does not exist.
+/// Reads the stored access permissions; `None` if the file does not exist.
 ///
 /// # Errors
 /// The file cannot be read, or access control is enforced and this node cannot authenticate users.

@@ -14,8 +14,8 @@
 //! - Neither do many long replies: a turn produces `SLICE_BYTES` of them, and connections are served round-robin.
 
 mod audit;
+mod permissions;
 mod reply_queue;
-mod rights;
 #[cfg(test)]
 mod tests;
 
@@ -59,7 +59,7 @@ pub struct ConnectionId {
 }
 
 impl ConnectionId {
-    /// Sends the writes of scripts, whose rights were checked command by command. The correlation is their slot.
+    /// Sends the writes of scripts, whose permissions were checked command by command. The correlation is their slot.
     pub(crate) const SCRIPTS: Self = Self { slot: u32::MAX, generation: 1 };
 }
 
@@ -76,7 +76,7 @@ impl Requester {
     /// An internal requester that needs no reply. Its replies are discarded like those to a closed connection.
     pub(crate) const NOBODY: Self = Self { connection: ConnectionId { slot: u32::MAX, generation: 0 }, correlation: 0 };
 
-    /// The internal requester for writes of the access rights.
+    /// The internal requester for writes of the access permissions.
     pub(crate) const USERS: Self = Self { correlation: 1, ..Self::NOBODY };
 
     /// The internal requester for the time entries that a leader writes.
@@ -110,7 +110,7 @@ pub(crate) struct HeldRead {
 struct ClientState {
     generation: u32,
     open: bool,
-    /// The names in the client's certificate. `caller` holds its rights.
+    /// The names in the client's certificate. `caller` holds its permissions.
     names: Arc<[String]>,
     caller: Caller,
     /// The client's address.
@@ -159,7 +159,7 @@ pub struct Clients {
     scratch: Vec<u8>,
     /// Usage of this shard by rate-limited users.
     usages: Usages,
-    /// The empty rights that apply to closed connections.
+    /// The empty permissions that apply to closed connections.
     nobody: Caller,
     audit: Audit,
     /// The number of watches on all connections.
@@ -195,12 +195,12 @@ impl Clients {
         }
     }
 
-    /// Registers a connection with unrestricted rights; `None` if the connection limit is reached.
+    /// Registers a connection with unrestricted permissions; `None` if the connection limit is reached.
     pub fn open(&mut self) -> Option<ConnectionId> {
         self.open_for(Arc::default(), Caller::UNBOUND)
     }
 
-    /// Like `open`, for a client with these certificate names and the rights of `caller`.
+    /// Like `open`, for a client with these certificate names and the permissions of `caller`.
     pub fn open_for(&mut self, names: Arc<[String]>, caller: Caller) -> Option<ConnectionId> {
         if self.open_count() >= self.connections_max {
             return None;

@@ -1,4 +1,4 @@
-//! Loads the snapshot files of a folder, and tells damage from other causes: rights, limits, or a bug.
+//! Loads the snapshot files of a folder, and tells damage from other causes: permissions, limits, or a bug.
 
 use std::collections::BTreeMap;
 use std::fs::File;

@@ -37,7 +37,7 @@ use crate::shard::board::{Board, NodeBoard};
 pub const READ_BYTES_MIN: usize = 32 << 10;
 /// Time for sending the remaining replies after a bad frame, or after the client has closed its side.
 const LAST_REPLIES: Duration = Duration::from_millis(20);
-/// For this many ticks after the start, clients wait instead of being refused while the access rights are unknown.
+/// For this many ticks after the start, clients wait instead of being refused while the access permissions are unknown.
 const USERS_TICKS: u64 = 50;
 /// Extra connections per address that may handshake, so that peers are not refused because of clients on their machine.
 const HANDSHAKES_PER_ADDRESS_MAX: usize = 64;
@@ -125,7 +125,7 @@ impl<L> AcceptedConnection<L> {
 pub enum Greeting {
     /// Read more bytes, then call again.
     Read,
-    /// Call again shortly: an introduction is not durable yet, or the access rights are not known yet.
+    /// Call again shortly: an introduction is not durable yet, or the access permissions are not known yet.
     Wait,
     /// Send the answer. Pass all further bytes to [`ShardServer::received`].
     Stays,
@@ -360,7 +360,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         if !self.shard.clients().has_room(is_of_cluster) {
             return Err(ConnectionRefusal::TooManyClients);
         }
-        // Use the shard's copy of the rights: when that copy changes, the shard rechecks all admitted clients.
+        // Use the shard's copy of the permissions: when that copy changes, the shard rechecks all admitted clients.
         let names = connection.names();
         let caller = self.shard.access().caller(&names)?;
         if let Some(count) = self.shard.clients().too_many_of(&caller) {

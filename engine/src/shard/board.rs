@@ -168,11 +168,11 @@ pub struct Protection {
     pub plain_connections_ever: u64,
 }
 
-/// The access rights, as the node knows them.
+/// The access permissions, as the node knows them.
 #[derive(Clone, Debug, Default)]
 struct NodeAccess {
     access: Arc<Access>,
-    /// Until group 0 supplies the rights: the placeholder for unknown rights, and the rights stored on disk.
+    /// Until group 0 supplies the permissions: the placeholder for unknown permissions, and the permissions stored on disk.
     unconfirmed: Option<(Arc<Access>, Option<Arc<Access>>)>,
 }
 
@@ -255,7 +255,7 @@ impl NodeBoard {
         self
     }
 
-    /// Sets up access control for a node whose clients present certificates. The stored rights `kept` do not apply at
+    /// Sets up access control for a node whose clients present certificates. The stored permissions `kept` do not apply at
     /// once, because they may be outdated.
     #[must_use]
     pub fn with_users(mut self, cluster: [u8; 16], kept: Option<Access>) -> Self {
@@ -267,29 +267,29 @@ impl NodeBoard {
         self
     }
 
-    /// The current access rights.
+    /// The current access permissions.
     #[must_use]
     pub fn access(&self) -> &Arc<Access> {
         &self.users.access
     }
 
-    /// Whether the rights were read from group 0 since this node started.
+    /// Whether the permissions were read from group 0 since this node started.
     #[must_use]
     pub fn is_access_confirmed(&self) -> bool {
         self.users.unconfirmed.is_none()
     }
 
-    /// The epoch of the stored rights until then, or 0.
+    /// The epoch of the stored permissions until then, or 0.
     pub(super) fn kept_access_epoch(&self) -> u64 {
         self.users.unconfirmed.as_ref().and_then(|(_, kept)| kept.as_ref()).map_or(0, |kept| kept.epoch())
     }
 
-    /// Sets the rights that were read from group 0.
+    /// Sets the permissions that were read from group 0.
     pub(super) fn set_access(&mut self, access: Arc<Access>) {
         self.users = NodeAccess { access, unconfirmed: None };
     }
 
-    /// Sets whether the stored rights apply while group 0 has not supplied any.
+    /// Sets whether the stored permissions apply while group 0 has not supplied any.
     pub(super) fn count_kept_access(&mut self, counts: bool) {
         if let Some((unknown, Some(kept))) = &self.users.unconfirmed {
             self.users.access = Arc::clone(if counts { kept } else { unknown });

@@ -180,13 +180,13 @@ impl<D: Disk> Shard<D> {
         }
     }
 
-    /// The rights that this shard enforces.
+    /// The permissions that this shard enforces.
     #[must_use]
     pub fn access(&self) -> &Access {
         &self.control.users.access
     }
 
-    /// Takes the clients that have lost all rights, with the reason. The host closes their connections.
+    /// Takes the clients that have lost all permissions, with the reason. The host closes their connections.
     pub fn take_dismissed(&mut self) -> Vec<(ConnectionId, String)> {
         std::mem::take(&mut self.control.users.dismissed)
     }

@@ -21,7 +21,7 @@ pub(crate) fn disk_is_stalled(ticks_without_progress: u64, stall_ticks: u32) -> 
     ticks_without_progress >= u64::from(stall_ticks)
 }
 
-/// Changed rights also apply to clients that are already connected. Returns the connections to close, with the reasons.
+/// Changed permissions also apply to clients that are already connected. Returns the connections to close, with the reasons.
 #[inline]
 pub(crate) fn reauthorize_clients(clients: &mut Clients, access: &Access) -> Vec<(ConnectionId, String)> {
     clients.look_up(access)

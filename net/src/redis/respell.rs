@@ -10,7 +10,7 @@
 //! | a bound of scores that is empty, or only `(` | `0`, `(0` | an error |
 //! | a bound of scores beyond the range of a double | `inf`, `-inf` | an error |
 //!
-//! Invariant: the name and the keys stay as they are, so the command needs the same rights.
+//! Invariant: the name and the keys stay as they are, so the command needs the same permissions.
 
 use super::commands::{self, Verb};
 use super::reply;

@@ -25,7 +25,7 @@ impl Cgroup {
             (PathBuf::from(ROOT), "memory.max", "memory.swap.max")
         };
         let folder = parent.join(format!("ringraft-chaos-{}-{id}", std::process::id()));
-        let needs = || format!("needs a memory cgroup in {}, and the rights of root", parent.display());
+        let needs = || format!("needs a memory cgroup in {}, and the permissions of root", parent.display());
         fs::create_dir(&folder).with_context(needs)?;
         let made = Self { folder };
         fs::write(made.folder.join(limit), bytes.to_string()).with_context(needs)?;

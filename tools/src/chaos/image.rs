@@ -26,7 +26,7 @@ impl Image {
     /// Makes a file system of `bytes` in `file` and mounts it at `at`, which is then an empty folder.
     ///
     /// # Errors
-    /// When a program or the rights are missing.
+    /// When a program or the permissions are missing.
     pub fn mount(file: &Path, bytes: u64, at: &Path) -> Result<Self> {
         fs::create_dir_all(at).with_context(|| format!("cannot make {}", at.display()))?;
         let image = File::create(file).and_then(|image| image.set_len(bytes));

@@ -5,7 +5,7 @@
 //! the replicas must be equal, and no node may have exited unless the scenario expected it.
 //!
 //! ```text
-//!   runner ── rights ──▶ skipped: reason
+//!   runner ── permissions ──▶ skipped: reason
 //!     │
 //!     └▶ stage ── cluster   processes of `ringraft node`
 //!         │   ├── network   namespaces, bridge, dropped packets

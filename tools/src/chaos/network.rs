@@ -63,7 +63,7 @@ impl Network {
     /// Makes the namespaces, links and the bridge.
     ///
     /// # Errors
-    /// When the rights or a program are missing; what was made is removed again.
+    /// When the permissions or a program are missing; what was made is removed again.
     pub fn create(nodes: u64) -> Result<Self> {
         ensure!(nodes < CLIENTS_HOST, "at most {} nodes", CLIENTS_HOST - 1);
         remove_stale();

@@ -39,13 +39,13 @@ impl Need {
     pub fn probe(self, folder: &Path) -> Result<()> {
         match self {
             Self::Network => network().context(
-                "needs network namespaces and nft (Debian packages iproute2 and nftables), and the rights of root",
+                "needs network namespaces and nft (Debian packages iproute2 and nftables), and the permissions of root",
             ),
             Self::Disk => {
-                disk(folder).context("needs FUSE (/dev/fuse), and the rights of root or Debian package fuse3")
+                disk(folder).context("needs FUSE (/dev/fuse), and the permissions of root or Debian package fuse3")
             }
             Self::Image => image(folder)
-                .context("needs mkfs.ext4 and mount (Debian packages e2fsprogs, mount), and the rights of root"),
+                .context("needs mkfs.ext4 and mount (Debian packages e2fsprogs, mount), and the permissions of root"),
         }
     }
 }

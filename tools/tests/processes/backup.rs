@@ -236,7 +236,7 @@ fn only_what_an_attempt_has_made_goes_with_it() {
 }
 
 #[test]
-fn users_and_their_rights_are_restored() {
+fn users_and_their_permissions_are_restored() {
     let (_place, parent) = (crate::harness::place(), folder());
     let [old, new] = ["old", "new"].map(|name| parent.path().join(name));
     let backup = parent.path().join("backup").display().to_string();

@@ -1,4 +1,4 @@
-//! Attacks by users with few rights who send raw protocol frames, and by a man in the middle.
+//! Attacks by users with few permissions who send raw protocol frames, and by a man in the middle.
 //!
 //! Each test runs the real binary; `tools/docs/security.md` says what is protected.
 
@@ -36,7 +36,7 @@ fn ask_leader<T>(secured: &Secured, ask: impl Fn(&mut ShardConnection) -> Option
 }
 
 #[test]
-fn few_rights_get_nobody_further_by_raw_frames() {
+fn few_permissions_get_nobody_further_by_raw_frames() {
     let secured = Secured::start();
     for name in ["shop", "thief"] {
         secured.certificate(name);
@@ -94,11 +94,11 @@ fn few_rights_get_nobody_further_by_raw_frames() {
     assert_eq!(victim.get("shop/secret").expect("a right").as_deref(), Some("2"));
 
     become_user(&secured, "thief");
-    change_nodes_without_rights(&secured);
+    change_nodes_without_permissions(&secured);
 }
 
 /// join_without_rights, remove_by_reader
-fn change_nodes_without_rights(secured: &Secured) {
+fn change_nodes_without_permissions(secured: &Secured) {
     let addresses = vec![String::from("127.0.0.1:1")];
     for request in [
         AdminRequest::AddNode { node: 9, addresses: addresses.clone(), instance: 1 },

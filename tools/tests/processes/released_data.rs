@@ -117,7 +117,7 @@ impl Released {
         }
     }
 
-    /// Compares every key, value and version of the cluster in `directory`, and tries the rights of its users.
+    /// Compares every key, value and version of the cluster in `directory`, and tries the permissions of its users.
     fn has_the_keys_and_users(&self, directory: &Path) {
         let file = ClusterFile::read(directory).unwrap();
         let listed = self.reported["list"].as_array().unwrap().iter();
@@ -172,8 +172,8 @@ impl Released {
             let writes = |prefix: &str| {
                 may(Operation::CompareVersion { key: format!("{prefix}/none").into(), version: 1, value: None })
             };
-            let rights = [user, "shop", other].map(|prefix| (reads(prefix), writes(prefix)));
-            assert_eq!(rights, [(true, true), (true, false), (false, false)], "{user}");
+            let permissions = [user, "shop", other].map(|prefix| (reads(prefix), writes(prefix)));
+            assert_eq!(permissions, [(true, true), (true, false), (false, false)], "{user}");
         }
     }
 

@@ -22,7 +22,7 @@ use crate::users::Secured;
 
 const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// A cluster with a user `shop`, who has rights below `shop/`.
+/// A cluster with a user `shop`, who has permissions below `shop/`.
 fn with_shop() -> Secured {
     let secured = Secured::start();
     assert_eq!(curl(&secured, 1, "x: y", "GET", "/livez"), "000", "without users nobody can have a token");
@@ -66,7 +66,7 @@ fn a_token_is_its_user_in_every_protocol() {
     let shop = own.path().join("shop.json");
     secured.allows("admin", &format!("access token shop --to {}", own.path().display()));
     let does = |arguments: &str| secured.says_to(&shop, arguments);
-    assert_eq!(does("put other 1").0, 0, "rights are not enforced yet");
+    assert_eq!(does("put other 1").0, 0, "permissions are not enforced yet");
     secured.allows("admin", "access on");
     assert_eq!(does("put shop/1 one").0, 0);
     assert_eq!(does("get shop/1"), (0, String::from("one")));

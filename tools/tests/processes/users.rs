@@ -183,7 +183,7 @@ fn values_that_commands_read_count_against_the_byte_limit() {
 }
 
 #[test]
-fn rights_that_are_taken_are_gone_at_once_and_a_node_helps_out() {
+fn permissions_that_are_taken_are_gone_at_once_and_a_node_helps_out() {
     let secured = Secured::start();
     ["shop", "ada"].into_iter().for_each(|name| secured.certificate(name));
     secured.allows("admin", "access role shop --read shop/ --write shop/ --watch shop/");
@@ -260,7 +260,7 @@ fn check_audit_log(secured: &Secured) {
 }
 
 #[test]
-fn a_node_that_was_away_lets_nobody_in_by_rights_that_are_gone() {
+fn a_node_that_was_away_lets_nobody_in_by_permissions_that_are_gone() {
     let mut shape = shape(3);
     // The last command must reach the leader before that steps down, and must last until it has.
     shape.node_arguments.extend(["--election-ticks-min=80", "--election-ticks-max=120"].map(String::from));
@@ -276,7 +276,7 @@ fn a_node_that_was_away_lets_nobody_in_by_rights_that_are_gone() {
     assert!(secured.cluster.wait_gone(away, TIMEOUT));
     secured.allows("admin", "access user temp --remove");
     secured.cluster.start_node(away).expect("it starts");
-    // The node must refuse from the start, even through its HTTP server, which itself has full rights.
+    // The node must refuse from the start, even through its HTTP server, which itself has full permissions.
     let mut seen = Vec::new();
     let refused = eventually(TIMEOUT, || {
         seen.extend(secured.curl_at(away as usize, "temp", "GET", "/kv/key", 5));

@@ -1,13 +1,13 @@
 //! Authentication: turns a connection's certificate or a request's token into a [`GatewayState`] with that caller's
-//! rights.
+//! permissions.
 //!
 //! ```text
 //!   Authorization: Bearer TOKEN
 //!   Authorization: Basic base64(ANY:TOKEN)      sent by a browser when the user enters a token
 //! ```
 //! Invariants:
-//! - A request never has the gateway's own rights, which are those of its node. Handlers get their state from here, and
-//!   the router's state has no rights.
+//! - A request never has the gateway's own permissions, which are those of its node. Handlers get their state from here, and
+//!   the router's state has no permissions.
 //! - A certificate takes precedence over a token.
 //! - A request with two tokens is rejected.
 
@@ -77,7 +77,7 @@ impl RequestSource {
         Arc::new(Self { identity, ..**self })
     }
 
-    /// The state with the caller's rights.
+    /// The state with the caller's permissions.
     pub(crate) fn authorize(&self, state: &GatewayState) -> Result<GatewayState, Failure> {
         match &self.identity {
             ClientIdentity::Watching => Ok(state.for_watchers()),
@@ -120,11 +120,11 @@ fn shown(headers: &HeaderMap) -> Result<Proven, TokenError> {
     token?.proven(SystemTime::now())
 }
 
-/// Extracts the state with the caller's rights.
+/// Extracts the state with the caller's permissions.
 #[derive(Debug)]
 pub(crate) struct CallerState(pub(crate) GatewayState);
 
-/// The state with the caller's rights, for gRPC requests.
+/// The state with the caller's permissions, for gRPC requests.
 pub(crate) fn asked(state: &GatewayState, extensions: &Extensions) -> Result<GatewayState, Failure> {
     RequestSource::of(extensions).authorize(state)
 }

@@ -1,12 +1,12 @@
-//! Users: the rights of one client, the guest, are revoked and restored during load and faults.
+//! Users: the permissions of one client, the guest, are revoked and restored during load and faults.
 //!
 //! ```text
 //!   document with the next epoch ── SetAccess ──> group 0 ──> every node uses it, or has it in its folder: in force
-//!   in force without the guest's rights ──> all later requests of the guest fail ──> a change restores the rights
+//!   in force without the guest's permissions ──> all later requests of the guest fail ──> a change restores the permissions
 //! ```
-//! Invariants: the guest is an ordinary client with an ordinary load. All other clients always have full rights. The
-//! guest's rights are restored when all nodes are healed.
-//! Individual rules are not modelled: a client has either all rights or none.
+//! Invariants: the guest is an ordinary client with an ordinary load. All other clients always have full permissions. The
+//! guest's permissions are restored when all nodes are healed.
+//! Individual rules are not modelled: a client has either all permissions or none.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -31,21 +31,21 @@ use crate::node::{Process, SimNode};
 use crate::plan::RunPlan;
 use crate::random::Random;
 
-/// The client whose rights change.
+/// The client whose permissions change.
 pub(crate) const GUEST: usize = 0;
 /// Group 0 lives in this shard.
 const CONTROL_SHARD: usize = 0;
 /// The mean interval between steps.
 const STEP_US: u64 = 150_000;
 
-/// The administrator who changes the rights, and the known state of those rights.
+/// The administrator who changes the permissions, and the known state of those permissions.
 #[derive(Debug)]
 pub(crate) struct AccessAdmin {
     random: Random,
     /// The connection of the last change request. The next step closes it.
     pending: Option<(usize, u32, ConnectionId)>,
     correlation: u32,
-    /// The newest epoch at the last request to restore the rights. That request may still take effect.
+    /// The newest epoch at the last request to restore the permissions. That request may still take effect.
     given_on: u64,
     /// The time since which all nodes bar the guest.
     barred_since_us: Option<u64>,
@@ -63,7 +63,7 @@ impl AccessAdmin {
     pub(crate) fn check(&self, call: &ClientCall) -> Checked {
         let Some(since_us) = self.barred_since_us.filter(|since_us| call.invoked > *since_us) else { return Ok(()) };
         let text = format!("since {since_us} us the client {GUEST} can do nothing, and this was done: {call:?}");
-        Err(Violation::new("nobody does what the users' rights deny", text))
+        Err(Violation::new("nobody does what the users' permissions deny", text))
     }
 }
 
@@ -71,7 +71,7 @@ fn user(client: usize) -> String {
     format!("c{client}")
 }
 
-/// A document that gives every client full rights, except a barred guest. That is removed, or has no role.
+/// A document that gives every client full permissions, except a barred guest. That is removed, or has no role.
 fn document(epoch: u64, clients: usize, is_barred: bool) -> Document {
     let is_removed = |client| is_barred && client == GUEST && epoch % 4 < 2;
     let users = (0..clients).filter(|client| !is_removed(*client)).map(|client| {
@@ -119,7 +119,7 @@ impl RunPlan {
 }
 
 impl World {
-    /// Checks which rights are in force, and occasionally changes them.
+    /// Checks which permissions are in force, and occasionally changes them.
     pub(crate) fn change_users(&mut self) {
         let pause_us = STEP_US / 2 + self.users.random.below(STEP_US);
         self.events.after(pause_us, Event::Users);

@@ -215,7 +215,7 @@ impl ReadServer<'_> {
         let (position, term) = (self.state.position(), self.core.term());
         let unsent_before = replies.clients.unsent_redis_bytes(requester.connection);
         match wire::view_request(request) {
-            // The user may have lost rights while the read waited.
+            // The user may have lost permissions while the read waited.
             Ok(view) if let Err(denied) = replies.clients.check(requester.connection, view.operations()) => {
                 replies.deny(requester, position, denied);
             }

@@ -287,7 +287,7 @@ fn copy(
         write_log(shard, config, own.copied().collect())?;
     }
     if let RestoredUsers::Kept(text) = &plan.users {
-        // With this file, the node refuses to start with a TLS setting that cannot enforce the rights.
+        // With this file, the node refuses to start with a TLS setting that cannot enforce the permissions.
         disk::write(&config.data_dir.join(ACCESS), text).map_err(io_error(&config.data_dir))?;
     }
     finish_creation(&config.data_dir)?;
@@ -379,7 +379,7 @@ fn read_one(
     }
 }
 
-/// The new group of a key. `None` for rights that the new node could not enforce.
+/// The new group of a key. `None` for permissions that the new node could not enforce.
 fn group_for(key: &KeyRecord<'_>, config: &ValidNodeConfig) -> Option<usize> {
     if key.key != ACCESS_KEY {
         return Some(slots::group_of_key(key.key, config.groups) as usize);

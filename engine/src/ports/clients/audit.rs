@@ -39,7 +39,7 @@ impl Clients {
         self.note(id, action, None, 0);
     }
 
-    /// Records a refusal for lack of rights.
+    /// Records a refusal for lack of permissions.
     pub(crate) fn note_denied(&mut self, id: ConnectionId, kind: &'static str, why: &str, now_us: u64) {
         self.note_denied_as(id, kind, kind, why, now_us);
     }

@@ -22,7 +22,7 @@ pub enum Save {
     Admission,
     /// Whether the node is drained.
     Drain(bool),
-    /// The users and their rights.
+    /// The users and their permissions.
     Users(Arc<Access>),
     /// The newest topology.
     Topology(Arc<Topology>),

@@ -11,7 +11,7 @@
 //! The replica of group 0 can be behind for any length of time, for want of memory, space or a link to its leader, while
 //! the node serves other groups. So the nodes compare their users once a second, and the newer document wins.
 //!
-//! Invariants: all shards of a node use the same document. A client that loses all rights is disconnected, and a watch
+//! Invariants: all shards of a node use the same document. A client that loses all permissions is disconnected, and a watch
 //! that is no longer allowed ends. A change replaces exactly the document that its author saw, because its epoch must
 //! be one higher.
 //! The rules themselves are in `engine/access`.
@@ -35,8 +35,8 @@ use crate::shard::rules;
 use crate::state_machine::ACCESS_KEY;
 use crate::topology::CONTROL_GROUP;
 
-/// If group 0 is still unreachable this many ticks after the start, the node uses its stored rights.
-const STORED_RIGHTS_TICKS: u64 = 40;
+/// If group 0 is still unreachable this many ticks after the start, the node uses its stored permissions.
+const STORED_PERMISSIONS_TICKS: u64 = 40;
 
 /// Timeout for an operator's change, in report intervals.
 const CHANGE_REPORTS: u64 = 10;
@@ -48,7 +48,7 @@ const LOCKED_OUT: &str = "after this change you could not change the users any m
 /// A shard's access control state.
 #[derive(Debug, Default)]
 pub(in crate::shard) struct ShardUsers {
-    /// The rights that this shard enforces.
+    /// The permissions that this shard enforces.
     pub(in crate::shard) access: Arc<Access>,
     /// The document in the local replica of group 0. `read_at` is the applied index at the last read, if any.
     stored: Option<Vec<u8>>,
@@ -61,16 +61,16 @@ pub(in crate::shard) struct ShardUsers {
     told: Option<Vec<u8>>,
     /// The epoch of the users in the data directory at the start.
     kept_epoch: u64,
-    /// The number of removed nodes, and whether `newest` was in doubt, when the rights were last published.
+    /// The number of removed nodes, and whether `newest` was in doubt, when the permissions were last published.
     published: Option<(usize, bool)>,
     /// The replica of group 0 follows a leader.
     is_current: bool,
     change: Option<PendingChange>,
-    /// New rights to publish to the other shards.
+    /// New permissions to publish to the other shards.
     news: Option<Arc<Access>>,
-    /// Group 0 is unreachable, so the stored rights apply.
+    /// Group 0 is unreachable, so the stored permissions apply.
     is_cut_off: bool,
-    /// Clients that have lost all rights, with the reason.
+    /// Clients that have lost all permissions, with the reason.
     pub(in crate::shard) dismissed: Vec<(ConnectionId, String)>,
 }
 
@@ -89,7 +89,7 @@ impl ShardUsers {
         let (replica, cluster) = (shard.groups.get(CONTROL_GROUP), shard.settings.security.cluster);
         let serving = replica.filter(|replica| replica.state.is_serving());
         self.is_current = serving.is_some_and(Group::is_current);
-        self.is_cut_off = !replica.is_some_and(Group::is_current) && shard.ticks > STORED_RIGHTS_TICKS;
+        self.is_cut_off = !replica.is_some_and(Group::is_current) && shard.ticks > STORED_PERMISSIONS_TICKS;
         // Without certificates, anybody can speak as a peer.
         if let Some(text) = self.told.take().filter(|_| shard.settings.security.tls == Mode::Require) {
             self.take(Access::read(&text, cluster));
@@ -155,7 +155,7 @@ impl ShardUsers {
         }
     }
 
-    /// Publishes shard 0's rights to the other shards.
+    /// Publishes shard 0's permissions to the other shards.
     pub(in crate::shard) fn publish(&mut self, board: &mut NodeBoard) {
         self.kept_epoch = board.kept_access_epoch();
         match self.news.take() {
@@ -164,7 +164,7 @@ impl ShardUsers {
         }
     }
 
-    /// Adopts the board's rights, and rechecks clients and watches.
+    /// Adopts the board's permissions, and rechecks clients and watches.
     pub(in crate::shard) fn adopt<D: Disk>(&mut self, board: &NodeBoard, shard: &mut UsersPort<'_, D>) {
         if Arc::ptr_eq(&self.access, board.access()) {
             return;

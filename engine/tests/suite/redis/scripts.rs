@@ -86,7 +86,7 @@ fn a_client_that_has_gone_holds_up_no_other() {
 }
 
 #[test]
-fn scripts_that_share_a_request_have_the_rights_and_limits_of_their_own_users() {
+fn scripts_that_share_a_request_have_the_permissions_and_limits_of_their_own_users() {
     let document = br#"{"format":1,"epoch":1,"enforced":true,"roles":{"reader":{"keys":{"":["read"]}}},"users":{
         "ada":{"roles":["admin"],"certificates":["ada.example"]},
         "rita":{"roles":["reader"],"certificates":["rita.example"]},

@@ -30,7 +30,7 @@ pub struct ListWatch {
 
 impl Client {
     /// Reports the present keys that begin with `prefix`, says when they are complete, and goes on with their changes.
-    /// It needs the rights to read and to watch them. It ends with an error when no node has served it for `timeout`,
+    /// It needs the permissions to read and to watch them. It ends with an error when no node has served it for `timeout`,
     /// which may be [`Duration::MAX`].
     ///
     /// # Errors

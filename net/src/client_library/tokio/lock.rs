@@ -113,7 +113,7 @@ impl Client {
     ///
     /// While the lock is held, the key `name` has `value`. So an election is a lock whose value names the leader.
     /// If the holder dies, or this call loses its answer just as it wins, the lock is free again after `ttl`.
-    /// It needs the rights to read, write and watch the keys that begin with `name`.
+    /// It needs the permissions to read, write and watch the keys that begin with `name`.
     ///
     /// # Errors
     /// [`ClientError`]; `BadRequest` if `ttl` is below 100 ms. An error that may pass is returned only after `timeout`.

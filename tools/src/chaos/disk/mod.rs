@@ -66,7 +66,7 @@ impl FaultyDisk {
     /// Mounts the folder `backing` at `at`; both are made if they do not exist.
     ///
     /// # Errors
-    /// When FUSE is not available or the rights are missing.
+    /// When FUSE is not available or the permissions are missing.
     pub fn mount(backing: &Path, at: &Path) -> Result<Self> {
         for folder in [backing, at] {
             fs::create_dir_all(folder).with_context(|| format!("cannot make {}", folder.display()))?;

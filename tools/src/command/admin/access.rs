@@ -1,4 +1,4 @@
-//! `ringraft access`: manages the users of a secured cluster and their rights.
+//! `ringraft access`: manages the users of a secured cluster and their permissions.
 //!
 //! Invariants: exit code 0 means that the cluster has stored the change. A change is applied to the newest access
 //! document, and retried if a concurrent change wins.
@@ -232,9 +232,10 @@ fn check_certificates(target: &ClusterArgs) -> Result<()> {
 
 impl SetRole {
     fn run(&self) -> Result<CommandOutcome> {
-        let rights = [(&self.read, KeyRight::Read), (&self.write, KeyRight::Write), (&self.watch, KeyRight::Watch)];
+        let permissions =
+            [(&self.read, KeyRight::Read), (&self.write, KeyRight::Write), (&self.watch, KeyRight::Watch)];
         let mut role = AccessRole::default();
-        for (prefixes, right) in rights {
+        for (prefixes, right) in permissions {
             prefixes.iter().for_each(|prefix| _ = role.keys.entry(prefix.clone()).or_default().insert(right));
         }
         role.cluster = self.cluster.iter().map(|right| ClusterRight::from(*right)).collect();
@@ -375,9 +376,9 @@ fn show(target: &ClusterArgs) -> Result<CommandOutcome> {
     });
     println!("{}", table::headed(["user", "roles", "other certificates", "tokens", "limits"]).add_rows(users));
     let roles = document.roles.iter().map(|(name, role)| {
-        let keys = role.keys.iter().map(|(prefix, rights)| {
-            let rights: Vec<&str> = rights.iter().map(|right| right.name()).collect();
-            format!("{prefix:?}: {}", rights.join(" "))
+        let keys = role.keys.iter().map(|(prefix, permissions)| {
+            let permissions: Vec<&str> = permissions.iter().map(|right| right.name()).collect();
+            format!("{prefix:?}: {}", permissions.join(" "))
         });
         let cluster = role.cluster.iter().map(|right| String::from(right.name()));
         [name.clone(), keys.collect::<Vec<_>>().join(", "), cluster.collect::<Vec<_>>().join(" ")]

@@ -27,7 +27,7 @@ new versions are higher: the more so, the older the backup is. If another backup
 tls = require.";
 
 const DROPPED: &str = "\
-WARNING: THE RESTORED KEYS ARE NOT PROTECTED. In the backup, users have limited rights. This node does not require TLS, so it \
+WARNING: THE RESTORED KEYS ARE NOT PROTECTED. In the backup, users have limited permissions. This node does not require TLS, so it \
 cannot tell who a user is: the users and roles were left out, and whoever can connect may read, change and delete everything. \
 To keep the protection, delete the restored data, and restore the backup again with tls = require, or with `ringraft cluster \
 start --secure`.";
@@ -118,7 +118,7 @@ fn tell_of(users: &RestoredUsers) {
         RestoredUsers::Dropped => eprintln!("ringraft: {DROPPED}"),
         RestoredUsers::Kept(text) => match Document::decode(text) {
             Ok(Document { users, roles, enforced, .. }) => eprintln!(
-                "ringraft: {} user(s) and {} role(s) are restored, and rights are {}. Their certificates and token files \
+                "ringraft: {} user(s) and {} role(s) are restored, and permissions are {}. Their certificates and token files \
                  work if this node's files are from `ringraft cluster prepare --restore BACKUP --authority OLD`; otherwise \
                  they need new ones",
                 users.len(),

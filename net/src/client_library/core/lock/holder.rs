@@ -49,7 +49,7 @@ impl Holder {
         self.until_us
     }
 
-    /// The commands that take the lock. With `GET` they need the same rights as a renewal.
+    /// The commands that take the lock. With `GET` they need the same permissions as a renewal.
     pub(super) fn claim(&self) -> impl Iterator<Item = Operation> {
         let lock = Operation::command(&[b"SET", &self.name, &self.value, b"GET", b"PX", &milliseconds(self.ttl_us)]);
         [lock, Operation::command(&[b"SET", &self.token_key, &self.value])].into_iter().chain(self.lease())

@@ -36,7 +36,7 @@ const WAITER_INFIX: &[u8] = b":waiter:";
 pub type Reply = Result<(Position, Vec<OperationResult>), ClientError>;
 
 /// The key whose version is the token of the lock `name`: `name:token{name}`, or `name:token` if the name has a `{tag}`.
-/// It is in the lock's group, and whoever has rights to the prefix `name` has them to both.
+/// It is in the lock's group, and whoever has permissions to the prefix `name` has them to both.
 ///
 /// # Errors
 /// The name is empty, or has braces that are no tag.

@@ -77,7 +77,10 @@ pub(super) fn steps(dir: &Path, plan: &Plan, nodes: &[PreparedNode]) -> String {
     if nodes[0].creation == Creation::Join {
         text.push_str("If it runs already, give it the files of that folder and let it reload (SIGHUP).\n");
     } else if scrapes_with_tls(plan, &nodes[0]) {
-        let _ = writeln!(text, "It is the user {SCRAPER}, who needs the right `--cluster status` while rights are on.");
+        let _ = writeln!(
+            text,
+            "It is the user {SCRAPER}, who needs the right `--cluster status` while permissions are on."
+        );
     }
     if first.cpus.0.is_empty() && shards > 1 {
         text.push_str("\nThe shards are not pinned. On a machine, `ringraft tune` proposes `cpus` from the layout of its cores.\n");

@@ -1,7 +1,7 @@
-//! The rights and usage limits of client connections.
+//! The permissions and usage limits of client connections.
 //!
 //! Data path: one comparison for an unrestricted client.
-//! Invariant: a connection has its user's current rights, not those from when it was opened.
+//! Invariant: a connection has its user's current permissions, not those from when it was opened.
 
 use ringraft_access::{Access, Caller};
 use ringraft_net::wire::{OperationRef, Outcome};
@@ -12,7 +12,7 @@ use super::{ClientState, Clients, ConnectionId};
 const WATCHES_PART: usize = 4;
 
 impl Clients {
-    /// The rights of a connection.
+    /// The permissions of a connection.
     #[inline]
     pub(crate) fn caller(&self, id: ConnectionId) -> &Caller {
         let client = self.slots.get(id.slot as usize).filter(|client| client.generation == id.generation);
@@ -45,7 +45,7 @@ impl Clients {
         client.map_or(&[], |client| &client.names)
     }
 
-    /// Refreshes the rights of all connections. Returns those that have lost all rights, with the reason.
+    /// Refreshes the permissions of all connections. Returns those that have lost all permissions, with the reason.
     pub(crate) fn look_up(&mut self, access: &Access) -> Vec<(ConnectionId, String)> {
         let mut dismissed = Vec::new();
         for (slot, client) in (0..).zip(&mut self.slots).filter(|(_, client)| client.open) {

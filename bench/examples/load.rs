@@ -22,7 +22,7 @@ fn main() -> std::process::ExitCode {
                 return 2.into();
             }
         };
-    let written = args.output.as_deref().map_or(Ok(()), |folder| ended.write(folder));
+    let written = args.output.as_deref().map_or(Ok(()), |dir| ended.write(dir));
     let printed = ended.print(args.json);
     let errors = [written.err().map(|error| error.to_string()), printed.err().map(|error| error.to_string())];
     if let Some(error) = errors.into_iter().flatten().next() {

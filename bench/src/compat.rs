@@ -39,7 +39,7 @@ pub struct ClusterUnderLoad<'a> {
     pub servers: &'a [ServerProcess],
     /// Its addresses.
     pub endpoints: &'a [String],
-    /// A writable folder on the cluster's data disk, for the disk probe.
+    /// A writable directory on the cluster's data disk, for the disk probe.
     pub folder: Option<&'a Path>,
     /// Asks the nodes how often they flushed their logs.
     pub count_flushes: Option<&'a CountFlushes<'a>>,
@@ -104,7 +104,7 @@ pub fn run_with(
     };
     let news = (watch_nodes.is_some() || cluster.ask_times.is_some()).then_some(both);
     let asking = Asking { news, flushes: cluster.count_flushes };
-    let place = Cluster { folder: cluster.folder.map(Path::to_owned), ..place(cluster.servers, cluster.endpoints) };
+    let place = Cluster { dir: cluster.folder.map(Path::to_owned), ..place(cluster.servers, cluster.endpoints) };
     measure_asking(&Arguments::of(args.clone(), run.clone()), &place, asking, MonotonicClock::start(), signals)
 }
 

@@ -1,8 +1,8 @@
 //! The load generator of ringraft: open and closed loop, HDR latencies, the same load for rivals.
 //!
-//! It runs outside the servers and sees them as any client does. The `runner` takes a run through four folders:
+//! It runs outside the servers and sees them as any client does. The `runner` takes a run through four directories:
 //!
-//! | folder | job |
+//! | directory | job |
 //! |---|---|
 //! | `load` | decides when an operation is due, and what its latency is |
 //! | `targets` | turns operations into bytes and bytes into completions, so that one loop measures every system |

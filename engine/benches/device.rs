@@ -48,7 +48,7 @@ fn arguments() -> Arguments {
             "--milliseconds" => parsed.slice = Duration::from_millis(number() as u64),
             "--kibibytes" => parsed.sizes = vec![number() << 10],
             "--only" => parsed.only = given.next().expect("a name"),
-            "--directory" => parsed.directory = PathBuf::from(given.next().expect("a folder")),
+            "--directory" => parsed.directory = PathBuf::from(given.next().expect("a directory")),
             "--test" => (parsed.rounds, parsed.slice) = (1, Duration::from_millis(30)),
             _ => {} // ignore arguments that cargo adds
         }
@@ -214,7 +214,7 @@ fn cpu_seconds() -> f64 {
 }
 
 async fn compare(arguments: &Arguments, bytes: usize, json: &mut Vec<String>) {
-    let scratch = tempfile::tempdir_in(&arguments.directory).expect("a scratch folder");
+    let scratch = tempfile::tempdir_in(&arguments.directory).expect("a scratch directory");
     let bare = scratch.path().join("bare");
     zeroed_file(&bare);
     let methods = [
@@ -273,7 +273,7 @@ fn print_rows(bytes: usize, rows: &[Row], json: &mut Vec<String>) {
 
 fn main() {
     let arguments = arguments();
-    fs::create_dir_all(&arguments.directory).expect("the folder");
+    fs::create_dir_all(&arguments.directory).expect("the directory");
     ringraft_heap::start_purging().expect("a thread");
     let ended = BareLog::host(async move || {
         let mut json = Vec::new();

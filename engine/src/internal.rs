@@ -3,7 +3,7 @@
 pub use crate::capacity::disk::ShardFiles;
 pub use crate::cluster_health::{ClusterReport, Resharding};
 pub use crate::config::local::{IoBackend, LocalSettings};
-pub use crate::data_dir::{Carry, Files, Layout, NewShard, ShardFolders, Step, Task, layout, next_steps};
+pub use crate::data_dir::{Carry, Files, Layout, NewShard, ShardDirectories, Step, Task, layout, next_steps};
 pub use crate::host::bare_log::BareLog;
 pub use crate::host::machine::environment::check_cores;
 pub use crate::host::maintenance::reshard::change_shards;

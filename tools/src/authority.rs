@@ -58,7 +58,7 @@ struct NodeFile {
 
 /// The certificate authority of a cluster.
 pub struct Authority {
-    folder: PathBuf,
+    dir: PathBuf,
     cluster_id: String,
     former_cluster_ids: Vec<String>,
     issuer: Issuer<'static, KeyPair>,
@@ -66,30 +66,30 @@ pub struct Authority {
 }
 
 impl Authority {
-    /// Creates an authority in a folder.
+    /// Creates an authority in a directory.
     ///
     /// # Errors
-    /// When the folder already has one, the id is invalid, or the files cannot be written.
-    pub fn create(folder: &Path, cluster_id: &str) -> Result<Self> {
+    /// When the directory already has one, the id is invalid, or the files cannot be written.
+    pub fn create(dir: &Path, cluster_id: &str) -> Result<Self> {
         let key = new_key()?.serialize_pem();
         let issuer = CertifiedIssuer::self_signed(parameters_of_authority(cluster_id), KeyPair::from_pem(&key)?)?;
         let file = AuthorityFile { cluster_id: cluster_id.to_owned(), former_cluster_ids: Vec::new() };
-        Self::store(folder, &key, &issuer.pem(), &file)
+        Self::store(dir, &key, &issuer.pem(), &file)
     }
 
-    /// Copies this authority to a folder, for a cluster that is restored from a backup of the present one. The nodes
+    /// Copies this authority to a directory, for a cluster that is restored from a backup of the present one. The nodes
     /// that the copy signs serve the present cluster's users, and refuse its nodes.
     ///
     /// # Errors
     /// See [`Authority::create`].
     #[doc(hidden)]
-    pub fn succeeded_by(&self, folder: &Path, cluster_id: &str) -> Result<Self> {
-        let path = self.folder.join("authority.pem");
+    pub fn succeeded_by(&self, dir: &Path, cluster_id: &str) -> Result<Self> {
+        let path = self.dir.join("authority.pem");
         let certificate =
             text::read(&path, text::FILE_BYTES_MAX).with_context(|| format!("cannot read {}", path.display()))?;
         let former_cluster_ids = self.cluster_ids().map(str::to_owned).collect();
         let file = AuthorityFile { cluster_id: cluster_id.to_owned(), former_cluster_ids };
-        Self::store(folder, &self.issuer.key().serialize_pem(), &certificate, &file)
+        Self::store(dir, &self.issuer.key().serialize_pem(), &certificate, &file)
     }
 
     /// The clusters that it has signed for, the present one last.
@@ -98,37 +98,35 @@ impl Authority {
         self.former_cluster_ids.iter().chain([&self.cluster_id]).map(String::as_str)
     }
 
-    fn store(folder: &Path, key: &str, certificate: &str, file: &AuthorityFile) -> Result<Self> {
+    fn store(dir: &Path, key: &str, certificate: &str, file: &AuthorityFile) -> Result<Self> {
         cluster(&file.cluster_id)?;
-        fs::create_dir_all(folder).with_context(|| format!("cannot make {}", folder.display()))?;
-        let is_taken =
-            ["authority.key", "authority.pem", "authority.json"].iter().any(|name| folder.join(name).exists());
-        ensure!(!is_taken, "there is an authority in {} already: choose another folder", folder.display());
-        write(&folder.join("authority.key"), key, false)?;
-        write(&folder.join("authority.pem"), certificate, false)?;
-        write(&folder.join("authority.json"), &serde_json::to_string_pretty(file)?, false)?;
-        Self::open(folder)
+        fs::create_dir_all(dir).with_context(|| format!("cannot make {}", dir.display()))?;
+        let is_taken = ["authority.key", "authority.pem", "authority.json"].iter().any(|name| dir.join(name).exists());
+        ensure!(!is_taken, "there is an authority in {} already: choose another directory", dir.display());
+        write(&dir.join("authority.key"), key, false)?;
+        write(&dir.join("authority.pem"), certificate, false)?;
+        write(&dir.join("authority.json"), &serde_json::to_string_pretty(file)?, false)?;
+        Self::open(dir)
     }
 
-    /// Opens the authority in a folder.
+    /// Opens the authority in a directory.
     ///
     /// # Errors
     /// When there is none.
-    pub fn open(folder: &Path) -> Result<Self> {
-        let path = folder.join("authority.json");
+    pub fn open(dir: &Path) -> Result<Self> {
+        let path = dir.join("authority.json");
         let text = text::read(&path, text::FILE_BYTES_MAX).with_context(|| {
             format!(
                 "no authority at {}: cannot read {}; `ringraft tls authority` makes one, and a prepared cluster has it in `operator`",
-                folder.display(),
+                dir.display(),
                 path.display()
             )
         })?;
         let AuthorityFile { cluster_id, former_cluster_ids } =
             serde_json::from_str(&text).context("authority.json is damaged")?;
-        let key =
-            KeyPair::try_from(&tls::read_key(&folder.join("authority.key"))?).context("authority.key is damaged")?;
+        let key = KeyPair::try_from(&tls::read_key(&dir.join("authority.key"))?).context("authority.key is damaged")?;
         let issuer = Issuer::new(parameters_of_authority(former_cluster_ids.first().unwrap_or(&cluster_id)), key);
-        Ok(Self { folder: folder.to_owned(), cluster_id, former_cluster_ids, issuer, renews: false })
+        Ok(Self { dir: dir.to_owned(), cluster_id, former_cluster_ids, issuer, renews: false })
     }
 
     /// Sets whether existing certificates may be replaced.
@@ -147,10 +145,9 @@ impl Authority {
         if let Some(wrong) = hosts.iter().find(|host| !tls::is_host(host)) {
             bail!("{wrong:?} is neither a host name nor an IP address");
         }
-        let file = self.folder.join(format!("node-{id}.json"));
+        let file = self.dir.join(format!("node-{id}.json"));
         let hosts =
-            if hosts.is_empty() && self.renews && self.folder.join(format!("node-{id}.pem")).symlink_metadata().is_ok()
-            {
+            if hosts.is_empty() && self.renews && self.dir.join(format!("node-{id}.pem")).symlink_metadata().is_ok() {
                 let text = text::read(&file, text::FILE_BYTES_MAX).with_context(|| {
                     format!("cannot read {}, which names the hosts of the old certificate: give --host", file.display())
                 })?;
@@ -180,7 +177,7 @@ impl Authority {
         );
         let cluster = cluster(&self.cluster_id)?;
         self.sign(name, vec![format!("user-{name}.{}", tls::name(cluster, None))], days)?;
-        let path = self.folder.join(format!("{name}.json"));
+        let path = self.dir.join(format!("{name}.json"));
         write(&path, &serde_json::to_string_pretty(&self.credentials(name))?, self.renews)?;
         Ok(path)
     }
@@ -197,12 +194,12 @@ impl Authority {
     }
 
     fn sign(&self, owner: &str, names: Vec<String>, days: u32) -> Result<PathBuf> {
-        let [path, key_path] = ["pem", "key"].map(|end| self.folder.join(format!("{owner}.{end}")));
+        let [path, key_path] = ["pem", "key"].map(|end| self.dir.join(format!("{owner}.{end}")));
         let is_taken = [&path, &key_path, &path.with_extension("json")].into_iter().any(|path| path.exists());
         ensure!(
             self.renews || !is_taken,
             "there are files of {owner} in {} already: --renew replaces them",
-            self.folder.display()
+            self.dir.display()
         );
         let mut parameters = CertificateParams::new(names)?;
         parameters.distinguished_name = DistinguishedName::new();
@@ -222,29 +219,28 @@ impl Authority {
     /// The deployed certificate of `owner`, if another authority has issued it.
     fn foreign(&self, owner: &str) -> Option<PathBuf> {
         let identifier = CertificateParams::default().key_identifier(self.issuer.key());
-        Some(self.folder.join(format!("../{owner}/{owner}.pem")))
-            .filter(|path| is_of_other_authority(path, &identifier))
+        Some(self.dir.join(format!("../{owner}/{owner}.pem"))).filter(|path| is_of_other_authority(path, &identifier))
     }
 
     fn write_for(&self, owner: &str, extension: &str, text: &str) -> Result<()> {
         let (name, home) = (format!("{owner}.{extension}"), Path::new("..").join(owner));
-        let (here, there) = (self.folder.join(&name), home.join(&name));
-        let is_deployed = (owner.starts_with("node-") || owner == SCRAPER) && self.folder.join("plan.json").exists();
-        if !is_deployed || !self.folder.join(home).is_dir() || self.foreign(owner).is_some() {
+        let (here, there) = (self.dir.join(&name), home.join(&name));
+        let is_deployed = (owner.starts_with("node-") || owner == SCRAPER) && self.dir.join("plan.json").exists();
+        if !is_deployed || !self.dir.join(home).is_dir() || self.foreign(owner).is_some() {
             return write(&here, text, self.renews);
         }
-        write(&self.folder.join(&there), text, self.renews)?;
+        write(&self.dir.join(&there), text, self.renews)?;
         _ = fs::remove_file(&here); // 0.1.1 kept a second copy
         symlink(there, &here).with_context(|| format!("cannot make the link {}", here.display()))
     }
 
-    /// Renews every certificate in its folder, and passes the path of each to `tell`. Without `days`, each gets the usual time.
+    /// Renews every certificate in its directory, and passes the path of each to `tell`. Without `days`, each gets the usual time.
     ///
     /// # Errors
     /// When a file cannot be read or written. The certificates before it are renewed.
     #[doc(hidden)]
     pub fn renew_all(self, days: Option<u32>, tell: impl Fn(&Path)) -> Result<()> {
-        let mut paths = fs::read_dir(&self.folder)?.map(|entry| Ok(entry?.path())).collect::<Result<Vec<_>>>()?;
+        let mut paths = fs::read_dir(&self.dir)?.map(|entry| Ok(entry?.path())).collect::<Result<Vec<_>>>()?;
         paths.retain(|path| path.extension().is_some_and(|end| end == "pem") && path.with_extension("json").exists());
         paths.sort();
         let this = self.renewing(true);
@@ -324,18 +320,18 @@ mod tests {
 
     #[test]
     fn what_it_signs_can_be_used_and_is_never_written_over() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let made = Authority::create(folder.path(), ID).expect("an authority");
+        let dir = tempfile::tempdir().expect("a directory");
+        let made = Authority::create(dir.path(), ID).expect("an authority");
         let certificate = made.node(3, &[String::from("db3.example"), String::from("10.0.0.3")], 30).expect("a node's");
-        let credentials = Authority::open(folder.path()).expect("it is there").user("ada", 30).expect("a user's");
-        let file = |name: &str| folder.path().join(name);
+        let credentials = Authority::open(dir.path()).expect("it is there").user("ada", 30).expect("a user's");
+        let file = |name: &str| dir.path().join(name);
         let files = Files { certificate, key: file("node-3.key"), authorities: file("authority.pem") };
         let keys = Keys::read(cluster(ID).expect("an id"), &files).expect("they belong together");
         assert!(keys.is_of_node(3) && !keys.is_of_node(4));
         Credentials::read(&credentials).and_then(|credentials| credentials.dialing()).expect("they can be used");
         let again = made.node(3, &[], 30).expect_err("it exists").to_string();
         assert!(again.contains("--renew replaces them"), "{again}");
-        Authority::open(folder.path()).expect("it is there").renewing(true).node(3, &[], 60).expect("a new one");
+        Authority::open(dir.path()).expect("it is there").renewing(true).node(3, &[], 60).expect("a new one");
         let kept = fs::read_to_string(file("node-3.json")).expect("it is there");
         assert!(kept.contains("db3.example"), "{kept}");
         assert!(made.node(4, &[String::from("bad host/")], 30).is_err());
@@ -345,25 +341,25 @@ mod tests {
         for name in ["", "a/b", "Ada", "node-3", "authority"] {
             assert!(made.user(name, 30).is_err(), "{name:?}");
         }
-        assert!(Authority::create(folder.path(), ID).is_err() && Authority::create(&file("x"), "12").is_err());
+        assert!(Authority::create(dir.path(), ID).is_err() && Authority::create(&file("x"), "12").is_err());
     }
 
     #[test]
     fn its_files_and_credentials_can_be_used_after_windows_has_saved_them() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let file = |name: &str| folder.path().join(name);
-        Authority::create(folder.path(), ID).and_then(|made| made.user("ada", 30)).expect("a user's");
+        let dir = tempfile::tempdir().expect("a directory");
+        let file = |name: &str| dir.path().join(name);
+        Authority::create(dir.path(), ID).and_then(|made| made.user("ada", 30)).expect("a user's");
         let token = tls::Token::create(u64::MAX).expect("a token");
         let json = serde_json::json!({
             "cluster_id": format!("{ID} "), "token": format!(" {}\r\n", token.secret()), "authorities": "authority.pem",
         });
         write(&file("SHOP.JSON"), &json.to_string(), false).expect("a file");
-        for entry in fs::read_dir(folder.path()).expect("a folder").flatten() {
+        for entry in fs::read_dir(dir.path()).expect("a directory").flatten() {
             let text = format!("\u{feff}{}", fs::read_to_string(entry.path()).expect("a text").replace('\n', "\r\n"));
             fs::write(entry.path(), text.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<_>>())
                 .expect("a file");
         }
-        let signed = Authority::open(folder.path()).and_then(|opened| opened.user("bob", 30)).expect("a user's");
+        let signed = Authority::open(dir.path()).and_then(|opened| opened.user("bob", 30)).expect("a user's");
         for path in [file("ada.json"), signed, file("SHOP.JSON")] {
             let read = Credentials::read(&path).expect("credentials");
             read.dialing().expect("they can be used");

@@ -13,7 +13,7 @@ use ringraft_net::text;
 use ringraft_net::tls::{Dialing, Files, Keys, Tls, Token, check_private};
 use serde::{Deserialize, Serialize};
 
-/// The file for `--credentials`. Its paths are relative to its folder. A node's configuration file can supply the same
+/// The file for `--credentials`. Its paths are relative to its directory. A node's configuration file can supply the same
 /// information.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct Credentials {
@@ -78,9 +78,9 @@ impl Credentials {
             Err(error) => bail!("{} is no credentials file: {}", path.display(), text::explained(error, &text)),
         };
         read.token.iter_mut().chain([&mut read.cluster_id]).for_each(|text| *text = text.trim().to_owned());
-        let folder = path.parent().unwrap_or(Path::new("."));
-        read.authorities = folder.join(read.authorities);
-        [&mut read.certificate, &mut read.key].into_iter().flatten().for_each(|named| *named = folder.join(&named));
+        let dir = path.parent().unwrap_or(Path::new("."));
+        read.authorities = dir.join(read.authorities);
+        [&mut read.certificate, &mut read.key].into_iter().flatten().for_each(|named| *named = dir.join(&named));
         if read.token.is_some() {
             check_private(path)?;
         }

@@ -1,4 +1,4 @@
-//! Chooses a folder on a real disk for temporary clusters.
+//! Chooses a directory on a real disk for temporary clusters.
 
 use std::path::{Path, PathBuf};
 
@@ -7,15 +7,15 @@ use rustix::fs::statfs;
 /// File systems that live in memory, by their magic numbers: tmpfs and ramfs.
 const IN_MEMORY: [i64; 2] = [0x0102_1994, 0x8584_58f6];
 
-/// The temporary folder or, if that is in memory, the current folder: an fdatasync in memory costs nothing.
+/// The temporary directory or, if that is in memory, the current directory: an fdatasync in memory costs nothing.
 #[must_use]
 pub fn real_folder() -> PathBuf {
     let temporary = std::env::temp_dir();
     if is_in_memory(&temporary) { PathBuf::from(".") } else { temporary }
 }
 
-fn is_in_memory(folder: &Path) -> bool {
-    statfs(folder).is_ok_and(|found| IN_MEMORY.contains(&found.f_type))
+fn is_in_memory(dir: &Path) -> bool {
+    statfs(dir).is_ok_and(|found| IN_MEMORY.contains(&found.f_type))
 }
 
 #[cfg(test)]

@@ -1,6 +1,6 @@
 //! Identifies the process of a node, and checks whether a new process can replace it.
 //!
-//! Invariants: a process is the node if it holds the lock of the node's data directory, even if the folder was renamed.
+//! Invariants: a process is the node if it holds the lock of the node's data directory, even if the directory was renamed.
 //! Only before it holds a lock does its command line identify it. A killed process does not count as running, although
 //! it keeps its command line, files and lock until the kernel has torn it down.
 
@@ -92,19 +92,19 @@ mod tests {
 
     #[test]
     fn what_a_node_needs_is_waited_for_and_named() {
-        let folder = tempfile::tempdir().unwrap();
+        let dir = tempfile::tempdir().unwrap();
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let address = listener.local_addr().unwrap().to_string();
-        let wait = |timeout| wait_until_free(&[&address], folder.path(), Duration::from_secs(timeout));
+        let wait = |timeout| wait_until_free(&[&address], dir.path(), Duration::from_secs(timeout));
         assert!(wait(0).unwrap_err().to_string().contains(&address));
         thread::scope(|scope| {
             let waiting = scope.spawn(|| wait(600));
             drop(listener);
             waiting.join().unwrap().unwrap();
         });
-        let lock = File::create(folder.path().join(LOCK)).unwrap();
+        let lock = File::create(dir.path().join(LOCK)).unwrap();
         lock.lock().unwrap();
-        assert!(wait(0).unwrap_err().to_string().contains(&*folder.path().to_string_lossy()));
+        assert!(wait(0).unwrap_err().to_string().contains(&*dir.path().to_string_lossy()));
         drop(lock);
         wait(0).unwrap();
     }
@@ -131,9 +131,9 @@ mod tests {
     }
 
     #[test]
-    fn a_lock_is_known_under_another_name_of_its_folder() {
-        let folder = tempfile::tempdir().unwrap();
-        let [before, after, other] = ["before", "after", "other"].map(|name| folder.path().join(name));
+    fn a_lock_is_known_under_another_name_of_its_directory() {
+        let dir = tempfile::tempdir().unwrap();
+        let [before, after, other] = ["before", "after", "other"].map(|name| dir.path().join(name));
         let pid = std::process::id();
         for data in [&before, &other] {
             fs::create_dir(data).unwrap();

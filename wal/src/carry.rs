@@ -25,7 +25,7 @@ pub enum Carried {
     Beginning(u32, Beginning),
     /// Term and vote.
     HardState(u32, HardState),
-    /// A snapshot, whose file the new folder needs too.
+    /// A snapshot, whose file the new directory needs too.
     Mark(u32, SnapshotMark),
     /// An entry, which is at this place of the old log.
     Entry(RecordPlace),

@@ -118,7 +118,7 @@ impl ValidConfig {
     }
 
     /// This configuration with the salt of a `wal.meta` ([`Meta::salt`](crate::format::meta::Meta::salt)), to recover its log.
-    /// Opening a folder does this. Without it the salt is 0, which suits a log in memory.
+    /// Opening a directory does this. Without it the salt is 0, which suits a log in memory.
     #[must_use]
     pub fn with_salt(&self, salt: Option<u32>) -> Self {
         Self { salt, ..self.clone() }

@@ -43,11 +43,11 @@ pub enum OpenStep {
     Lock(FileNumber),
     /// Flush this file.
     Flush(FileNumber),
-    /// Flush the folder: names, sizes and `wal.meta` as they were found.
-    FlushFolder,
+    /// Flush the directory: names, sizes and `wal.meta` as they were found.
+    FlushDirectory,
 }
 
-/// A file in a WAL's folder that an operation can refer to.
+/// A file in a WAL's directory that an operation can refer to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum FileName {
     /// A segment of the log.
@@ -131,7 +131,7 @@ pub enum DiskOperation<B> {
         length: usize,
     },
     /// Flush a part file, check that it has this size, give it its final name (in place of a file of that name) and flush
-    /// the folder.
+    /// the directory.
     FinishSnapshot {
         /// Comes back with the completion.
         ticket: Ticket,
@@ -151,7 +151,7 @@ pub enum DiskOperation<B> {
         /// A multiple of the block size.
         length: usize,
     },
-    /// Remove a file and flush the folder. A missing file is not an error.
+    /// Remove a file and flush the directory. A missing file is not an error.
     RemoveSnapshot {
         /// Comes back with the completion.
         ticket: Ticket,

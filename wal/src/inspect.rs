@@ -1,6 +1,6 @@
-//! Shows, checks and reads a WAL folder: for `ringraft wal inspect`, `ringraft wal verify` and `ringraft recover`.
+//! Shows, checks and reads a WAL directory: for `ringraft wal inspect`, `ringraft wal verify` and `ringraft recover`.
 //!
-//! It reads through the page cache and writes nothing. Only [`Log`] takes locks, so in the folder of a running node the
+//! It reads through the page cache and writes nothing. Only [`Log`] takes locks, so in the directory of a running node the
 //! end of the log may look torn.
 //! Invariant: [`verify`] and [`Log`] decide exactly as a start would, because they run the same recovery.
 
@@ -11,7 +11,7 @@ use std::thread;
 use std::time::Duration;
 
 use crate::config::{ValidConfig, WalConfig, WalIdentity};
-use crate::directory::folder;
+use crate::directory::dir;
 use crate::directory::lock::try_lock;
 use crate::disk::FileNumber;
 use crate::format::meta::{self, Meta};
@@ -34,7 +34,7 @@ pub struct DumpOptions {
     pub group: Option<u32>,
 }
 
-/// Why a folder cannot be shown.
+/// Why a directory cannot be shown.
 #[derive(Debug, thiserror::Error)]
 pub enum InspectError {
     /// A file cannot be read, or the output not written.
@@ -45,7 +45,7 @@ pub enum InspectError {
         /// The error.
         error: io::Error,
     },
-    /// The folder is not a sound WAL.
+    /// The directory is not a sound WAL.
     #[error(transparent)]
     Recovery(#[from] RecoveryError),
 }
@@ -116,7 +116,7 @@ pub struct VerifyReport {
 }
 
 impl VerifyReport {
-    /// Whether a node would start from this folder.
+    /// Whether a node would start from this directory.
     #[must_use]
     pub fn is_sound(&self) -> bool {
         self.error.is_none()
@@ -127,14 +127,14 @@ fn failed(what: &Path) -> impl FnOnce(io::Error) -> InspectError {
     move |error| InspectError::Io { what: what.display().to_string(), error }
 }
 
-/// Reads `wal.meta` and derives a configuration to read the folder with.
+/// Reads `wal.meta` and derives a configuration to read the directory with.
 fn read_meta(directory: &Path) -> Result<(Meta, ValidConfig), InspectError> {
     let path = directory.join(meta::FILE_NAME);
     let meta = match fs::read(&path) {
         Ok(bytes) => Meta::decode(&bytes)?,
         Err(error)
             if error.kind() == io::ErrorKind::NotFound
-                && folder::has_segments(directory).map_err(failed(directory))? =>
+                && checks::has_segments(directory).map_err(failed(directory))? =>
         {
             return Err(RecoveryError::MetaMissing.into());
         }
@@ -166,10 +166,10 @@ fn read_segment(directory: &Path, meta: &Meta, file: FileNumber) -> Result<Vec<u
     Ok(image)
 }
 
-/// Checks a folder the way a start does, without changing it.
+/// Checks a directory the way a start does, without changing it.
 ///
 /// # Errors
-/// The folder cannot be read, or `wal.meta` is damaged. Damage in the log is in the report.
+/// The directory cannot be read, or `wal.meta` is damaged. Damage in the log is in the report.
 pub fn verify(directory: &Path) -> Result<VerifyReport, InspectError> {
     let (meta, config) = read_meta(directory)?;
     let mut report = VerifyReport {
@@ -178,15 +178,15 @@ pub fn verify(directory: &Path) -> Result<VerifyReport, InspectError> {
         segment_bytes: meta.segment_bytes,
         files: meta.file_count,
         segments: Vec::new(),
-        snapshots: folder::snapshots(directory).map_err(failed(directory))?.0,
+        snapshots: checks::snapshots(directory).map_err(failed(directory))?.0,
         groups: Vec::new(),
         last_sequence: 0,
         notes: Vec::new(),
         error: None,
     };
-    report.error = folder::uncounted(directory, meta.file_count).map_err(failed(directory))?;
+    report.error = checks::uncounted(directory, meta.file_count).map_err(failed(directory))?;
     let mut recovery = Recovery::new(&config, meta.file_count);
-    recovery.reach(&folder::reach(directory));
+    recovery.reach(&checks::reach(directory));
     report.snapshots.iter().for_each(|file| recovery.snapshot(*file));
     for number in 0..meta.file_count {
         let file = FileNumber(number);
@@ -235,10 +235,10 @@ impl Log {
     /// lacks the start of its log would stop a node but is no error here; [`Recovered::check_snapshots`] detects it.
     ///
     /// # Errors
-    /// The folder cannot be read, or the damage affects all groups.
+    /// The directory cannot be read, or the damage affects all groups.
     pub fn open(directory: &Path) -> Result<Self, InspectError> {
         let (meta, config) = read_meta(directory)?;
-        if let Some(error) = folder::uncounted(directory, meta.file_count).map_err(failed(directory))? {
+        if let Some(error) = checks::uncounted(directory, meta.file_count).map_err(failed(directory))? {
             return Err(error.into());
         }
         let files = || (0..meta.file_count).map(FileNumber);
@@ -249,8 +249,8 @@ impl Log {
             }
         }
         let mut recovery = Recovery::new(&config, meta.file_count);
-        recovery.reach(&folder::reach(directory));
-        let (snapshots, _) = folder::snapshots(directory).map_err(failed(directory))?;
+        recovery.reach(&checks::reach(directory));
+        let (snapshots, _) = checks::snapshots(directory).map_err(failed(directory))?;
         snapshots.into_iter().for_each(|file| recovery.snapshot(file));
         for file in files() {
             recovery.scanned(scan::scan(&config, file, &read_segment(directory, &meta, file)?)?);

@@ -13,7 +13,7 @@
 //!
 //! The format and the decisions of recovery are in `FORMAT.md`. [`Wal`] decides and never waits; a [`Disk`] does the
 //! I/O. The parts: [`record`] and [`batch`] define the encoding, [`recovery`] reads it, [`glommio`] and [`mem`] are the
-//! disks, [`snapshots`] handles snapshot marks and files, [`inspect`] displays a folder.
+//! disks, [`snapshots`] handles snapshot marks and files, [`inspect`] displays a directory.
 //!
 //! The host's duties:
 //! 1. recover ([`recovery::Recovery`], or [`glommio::open`] which does it), then [`Wal::new`];

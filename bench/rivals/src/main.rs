@@ -216,7 +216,7 @@ fn median(values: impl Iterator<Item = f64>) -> f64 {
 }
 
 async fn compare(load: LogWorkload, rounds: usize, slice: Duration, directory: &Path) -> String {
-    let scratch = tempfile::tempdir_in(directory).expect("a scratch folder");
+    let scratch = tempfile::tempdir_in(directory).expect("a scratch directory");
     let mut rival = Rival::new(&scratch.path().join("raft-engine"), load.groups);
     rival.run(load, slice); // its files are filled in advance, so this is all the warm-up that it needs
     let mut ours = RingraftWal::new(&scratch.path().join("wal"), load).await;
@@ -258,12 +258,12 @@ fn main() {
             "--milliseconds" => {
                 slice = Duration::from_millis(given.next().and_then(|value| value.parse().ok()).expect("a number"));
             }
-            "--directory" => directory = PathBuf::from(given.next().expect("a folder")),
+            "--directory" => directory = PathBuf::from(given.next().expect("a directory")),
             "--test" => (rounds, slice) = (1, Duration::from_millis(50)),
             other => panic!("unknown argument {other}"),
         }
     }
-    fs::create_dir_all(&directory).expect("the folder");
+    fs::create_dir_all(&directory).expect("the directory");
     ringraft_heap::start_purging().expect("a thread");
     let ended = BareLog::host(async move || {
         let mut json = Vec::new();

@@ -22,7 +22,7 @@ use crate::watch::nodes::EVENTS_MAX;
 use crate::watch::steps::StepSums;
 use crate::watch::system::DeviceNumber;
 
-/// The report in the folder of `--output`.
+/// The report in the directory of `--output`.
 pub(crate) const REPORT: &str = "report.json";
 
 /// What is kept of one system beside its report. As JSON it is what neither the report nor the interval log has.
@@ -162,9 +162,9 @@ impl Ended {
     }
 
     /// Writes the files of `--output`.
-    pub fn write(&self, folder: &Path) -> Result<(), BenchError> {
-        let error = |name: &str, source| BenchError::Output { path: folder.join(name).display().to_string(), source };
-        let write = |name: &str, text: &str| fs::write(folder.join(name), text).map_err(|source| error(name, source));
+    pub fn write(&self, dir: &Path) -> Result<(), BenchError> {
+        let error = |name: &str, source| BenchError::Output { path: dir.join(name).display().to_string(), source };
+        let write = |name: &str, text: &str| fs::write(dir.join(name), text).map_err(|source| error(name, source));
         write(REPORT, &(self.json() + "\n"))?;
         let judged = self.judged();
         for (system, recording) in judged.systems().zip(&self.recordings) {
@@ -193,11 +193,11 @@ impl Ended {
     }
 }
 
-/// Creates the `--output` folder before the run. Fails if it already holds a report.
-pub fn prepare_output(folder: &Path) -> Result<(), BenchError> {
-    let error = |source| BenchError::Output { path: folder.display().to_string(), source };
-    fs::create_dir_all(folder).map_err(error)?;
-    let path = folder.join(REPORT);
+/// Creates the `--output` directory before the run. Fails if it already holds a report.
+pub fn prepare_output(dir: &Path) -> Result<(), BenchError> {
+    let error = |source| BenchError::Output { path: dir.display().to_string(), source };
+    fs::create_dir_all(dir).map_err(error)?;
+    let path = dir.join(REPORT);
     if path.try_exists().map_err(error)? {
         return Err(BenchError::Exists { path: path.display().to_string() });
     }
@@ -210,14 +210,14 @@ mod tests {
 
     #[test]
     fn a_report_that_is_there_already_is_refused() {
-        let folder = tempfile::tempdir().unwrap();
-        let output = folder.path().join("a/b");
+        let dir = tempfile::tempdir().unwrap();
+        let output = dir.path().join("a/b");
         prepare_output(&output).unwrap();
         prepare_output(&output).unwrap();
         fs::write(output.join("report.json"), "kept").unwrap();
         let error = prepare_output(&output).unwrap_err().to_string();
         assert!(error.contains("report.json exists already"), "{error}");
         assert_eq!(fs::read_to_string(output.join("report.json")).unwrap(), "kept");
-        assert!(prepare_output(&output.join("report.json")).is_err(), "no folder");
+        assert!(prepare_output(&output.join("report.json")).is_err(), "no directory");
     }
 }

@@ -47,7 +47,7 @@ pub enum BenchError {
     /// Stopped before anything was measured.
     #[error("stopped before anything was measured")]
     Interrupted,
-    /// The folder of `--output` holds a report.
+    /// The directory of `--output` holds a report.
     #[error("{path} exists already: give another --output, or move it away")]
     Exists {
         /// The report.

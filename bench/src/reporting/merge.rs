@@ -1,4 +1,4 @@
-//! `bench merge`: one report from the `--output` folders of generators that loaded one system at the same time.
+//! `bench merge`: one report from the `--output` directories of generators that loaded one system at the same time.
 //!
 //! Counts, rates and histograms add up exactly. Every generator saw the whole cost of the servers, so those are averaged.
 
@@ -39,17 +39,17 @@ fn problem(path: &Path, problem: impl Into<String>) -> MergeError {
 
 /// The files of one generator.
 struct Generator {
-    folder: PathBuf,
+    dir: PathBuf,
     report: BenchReport,
     recording: Recording,
 }
 
 impl Generator {
-    /// `path` is the folder, or a file in it.
+    /// `path` is the directory, or a file in it.
     fn read(path: &Path) -> Result<Self, MergeError> {
-        let folder = if path.is_file() { path.parent().unwrap_or(path) } else { path };
+        let dir = if path.is_file() { path.parent().unwrap_or(path) } else { path };
         let read = |name: &str| {
-            let path = folder.join(name);
+            let path = dir.join(name);
             text::read(&path, FILE_BYTES_MAX)
                 .map(|text| (text, path.clone()))
                 .map_err(|error| problem(&path, error.to_string()))
@@ -91,7 +91,7 @@ impl Generator {
                 && (0.0..=WINDOW_NS_MAX as f64 / 1e9).contains(&event.length_s)
         };
         if !recording.findings.events.listed.iter().all(is_inside) {
-            return Err(problem(&folder.join(REPORT), "it has an event that is not in its window"));
+            return Err(problem(&dir.join(REPORT), "it has an event that is not in its window"));
         }
         let errors = window.intervals.iter().fold(0, |sum, interval| interval.errors.saturating_add(sum));
         if errors != system.errors || (window.window_ns as f64 / 1e9 - system.duration_s).abs() > 0.001 {
@@ -106,7 +106,7 @@ impl Generator {
                 format!("it is cut off or of another run: its latencies are not those of {REPORT}"),
             ));
         }
-        Ok(Self { folder: folder.to_owned(), report, recording })
+        Ok(Self { dir: dir.to_owned(), report, recording })
     }
 
     /// Start and end of its window, in nanoseconds since 1970.
@@ -129,22 +129,22 @@ impl Generator {
                 ("value size", format!("{} to {}", system.value_bytes, findings.value_bytes_max)),
             ]
         };
-        let (name, ours, theirs) = (other.folder.display(), self.times(), other.times());
+        let (name, ours, theirs) = (other.dir.display(), self.times(), other.times());
         if let Some((ours, theirs)) = load(self).into_iter().zip(load(other)).find(|pair| pair.0 != pair.1) {
             return Err(problem(
-                &self.folder,
+                &self.dir,
                 format!("its {} is {}, and that of {name} is {}", ours.0, ours.1, theirs.1),
             ));
         }
         if ours == theirs && self.recording.total.response() == other.recording.total.response() {
-            return Err(problem(&self.folder, format!("it is the same run as {name}")));
+            return Err(problem(&self.dir, format!("it is the same run as {name}")));
         }
         let shared = ours.1.min(theirs.1).saturating_sub(ours.0) as f64 / (ours.1.max(theirs.1) - theirs.0) as f64;
         if shared < SHARED_MIN {
             let advice =
                 "give all generators the same --start-at, --warmup and --duration, and keep their clocks right";
             return Err(problem(
-                &self.folder,
+                &self.dir,
                 format!("it measured only {:.0}% of the time together with {name}; {advice}", shared * 100.0),
             ));
         }
@@ -152,12 +152,12 @@ impl Generator {
     }
 }
 
-/// Reads the folders and merges them. The machine and the flags in the report are those of the first to begin.
+/// Reads the directories and merges them. The machine and the flags in the report are those of the first to begin.
 pub fn merge(paths: &[PathBuf]) -> Result<Ended, MergeError> {
     let mut all = paths.iter().map(|path| Generator::read(path)).collect::<Result<Vec<_>, _>>()?;
     if let Some(merged) = all.iter().find(|it| all.len() > 1 && it.recording.findings.generator.processes > 1) {
         return Err(problem(
-            &merged.folder,
+            &merged.dir,
             "it is a merged report, whose runs could count twice: give those runs instead",
         ));
     }
@@ -165,7 +165,8 @@ pub fn merge(paths: &[PathBuf]) -> Result<Ended, MergeError> {
     for (place, later) in all.iter().enumerate() {
         all[..place].iter().try_for_each(|earlier| later.check_beside(earlier))?;
     }
-    let mut report = all.first().ok_or_else(|| problem(Path::new("bench merge"), "no folder is given"))?.report.clone();
+    let mut report =
+        all.first().ok_or_else(|| problem(Path::new("bench merge"), "no directory is given"))?.report.clone();
     let mut recording = merged_recording(&all);
     add_counts(&mut report.system, &all);
     average_costs(&mut report.system, &all);

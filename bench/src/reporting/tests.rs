@@ -74,10 +74,10 @@ impl MadeUpDay {
             samples,
             window_start_ns: 0,
         };
-        let folder = tempfile::tempdir().unwrap();
-        ended.write(folder.path()).unwrap();
-        let merged = super::merge::merge(&[folder.path().to_owned()]).unwrap();
-        ([ended.figures(), merged.figures()], std::fs::read_to_string(folder.path().join("report.html")).unwrap())
+        let dir = tempfile::tempdir().unwrap();
+        ended.write(dir.path()).unwrap();
+        let merged = super::merge::merge(&[dir.path().to_owned()]).unwrap();
+        ([ended.figures(), merged.figures()], std::fs::read_to_string(dir.path().join("report.html")).unwrap())
     }
 }
 

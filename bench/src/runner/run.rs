@@ -68,12 +68,12 @@ pub(crate) fn measure_asking(
     // A sleep of 100 us must not become 150: the default slack is 50 us. A refusal costs only precision.
     let _ = rustix::thread::set_current_timer_slack(std::num::NonZeroU64::new(1_000));
     let started_unix_s = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |elapsed| elapsed.as_secs());
-    let disk = cluster.folder.as_deref().map(measure_disk).transpose().map_err(BenchError::Disk)?;
+    let disk = cluster.dir.as_deref().map(measure_disk).transpose().map_err(BenchError::Disk)?;
     let mut systems = Vec::new();
     for name in args.systems() {
         let mut system = SystemRounds::new(name, args, cluster, asking)?;
-        let is_there = |folder| name == TargetName::Ringraft || system.sampler.is_on_disk_of(folder);
-        system.disk = disk.as_ref().filter(|_| cluster.folder.as_deref().is_some_and(is_there));
+        let is_there = |dir| name == TargetName::Ringraft || system.sampler.is_on_disk_of(dir);
+        system.disk = disk.as_ref().filter(|_| cluster.dir.as_deref().is_some_and(is_there));
         systems.push(system);
     }
     // Report an unreachable rival before spending time on the other systems.
@@ -110,9 +110,9 @@ pub(crate) fn measure_asking(
     })
 }
 
-/// Probes a folder's disk while the cluster is idle.
-fn measure_disk(folder: &Path) -> std::io::Result<(Scratch, BareReport)> {
-    let scratch = machine::scratch(folder)?;
+/// Probes a directory's disk while the cluster is idle.
+fn measure_disk(dir: &Path) -> std::io::Result<(Scratch, BareReport)> {
+    let scratch = machine::scratch(dir)?;
     let bare = machine::bare(&scratch)?;
     Ok((scratch, bare))
 }

@@ -45,8 +45,8 @@ pub struct Cluster {
     pub endpoints: Vec<String>,
     /// Its native addresses, which are asked for events, costs and steps; all of them if `servers` are given.
     pub watched: Vec<String>,
-    /// A writable folder on its data disk, for the disk probe.
-    pub folder: Option<PathBuf>,
+    /// A writable directory on its data disk, for the disk probe.
+    pub dir: Option<PathBuf>,
 }
 
 /// Tells the news of the cluster that has these native addresses until `stop` is set, and once more after that.

@@ -75,16 +75,16 @@ pub fn facts(devices: &BTreeSet<DeviceNumber>) -> HostFacts {
 }
 
 fn disk(device: DeviceNumber) -> DiskFacts {
-    let folder = fs::canonicalize(device.sysfs()).unwrap_or_default();
+    let dir = fs::canonicalize(device.sysfs()).unwrap_or_default();
     // A partition has no queue of its own; its parent has.
-    let whole = match folder.parent() {
-        Some(parent) if !folder.join("queue").exists() => parent.to_path_buf(),
-        _ => folder.clone(),
+    let whole = match dir.parent() {
+        Some(parent) if !dir.join("queue").exists() => parent.to_path_buf(),
+        _ => dir.clone(),
     };
     let attribute = |name: &str| text(&whole.join(name).to_string_lossy());
     let (filesystem, mount_point) = mount(device).unwrap_or_default();
     DiskFacts {
-        device: folder.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default(),
+        device: dir.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default(),
         filesystem,
         mount_point,
         model: attribute("device/model"),

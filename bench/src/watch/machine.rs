@@ -90,9 +90,9 @@ pub struct Watched {
     pub log_flushes: Vec<BTreeMap<u64, u64>>,
 }
 
-/// A file to flush in `folder`.
-pub fn scratch(folder: &Path) -> std::io::Result<Scratch> {
-    Scratch::create(folder, "beside", OFlags::DIRECT, BLOCKS)
+/// A file to flush in `dir`.
+pub fn scratch(dir: &Path) -> std::io::Result<Scratch> {
+    Scratch::create(dir, "beside", OFlags::DIRECT, BLOCKS)
 }
 
 /// Probes the idle machine for a second.
@@ -367,8 +367,8 @@ mod tests {
 
     #[test]
     fn the_watch_ends_with_its_channel_and_asks_the_nodes_at_the_edges() {
-        let folder = tempfile::tempdir().unwrap();
-        let scratch = Scratch::create(folder.path(), "a", OFlags::empty(), 4).unwrap();
+        let dir = tempfile::tempdir().unwrap();
+        let scratch = Scratch::create(dir.path(), "a", OFlags::empty(), 4).unwrap();
         let asked = std::sync::atomic::AtomicU64::new(0);
         let count = || BTreeMap::from([(1, asked.fetch_add(1, std::sync::atomic::Ordering::Relaxed))]);
         let (edge, edges) = std::sync::mpsc::channel();

@@ -29,15 +29,15 @@ impl Scratch {
     /// direct I/O if the file system has none.
     ///
     /// # Errors
-    /// The folder is not writable, or does not support these flags.
-    pub fn create(folder: &Path, name: &str, flags: OFlags, blocks: u64) -> io::Result<Self> {
-        let path = folder.join(format!(".ringraft-probe-{}-{name}", std::process::id()));
+    /// The directory is not writable, or does not support these flags.
+    pub fn create(dir: &Path, name: &str, flags: OFlags, blocks: u64) -> io::Result<Self> {
+        let path = dir.join(format!(".ringraft-probe-{}-{name}", std::process::id()));
         let mut plain =
             File::create(&path).map_err(|error| said(&format!("cannot create {}", path.display()), &error))?;
         let mut scratch = Self { file: plain.try_clone()?, path, blocks, block: AlignedBlock::new(5) };
         let zeros = vec![0; BLOCK_BYTES];
         for _ in 0..blocks {
-            plain.write_all(&zeros).map_err(|error| said("cannot write to the folder", &error))?;
+            plain.write_all(&zeros).map_err(|error| said("cannot write to the directory", &error))?;
         }
         plain.sync_all()?;
         let open = |flags: OFlags| {
@@ -120,15 +120,15 @@ mod tests {
 
     #[test]
     fn the_file_keeps_its_size_and_goes_away() {
-        let folder = tempfile::tempdir().unwrap();
-        let scratch = Scratch::create(folder.path(), "a", OFlags::empty(), 2).unwrap();
+        let dir = tempfile::tempdir().unwrap();
+        let scratch = Scratch::create(dir.path(), "a", OFlags::empty(), 2).unwrap();
         for number in 0..5 {
             scratch.flush(number).unwrap();
         }
         assert_eq!(std::fs::read(&scratch.path).unwrap(), [5; 2 * BLOCK_BYTES]);
         drop(scratch);
-        assert_eq!(folder.path().read_dir().unwrap().count(), 0);
-        let nowhere = folder.path().join("nowhere");
+        assert_eq!(dir.path().read_dir().unwrap().count(), 0);
+        let nowhere = dir.path().join("nowhere");
         let error = Scratch::create(&nowhere, "a", OFlags::empty(), 2).unwrap_err().to_string();
         assert!(error.contains("cannot create") && error.contains("nowhere"), "{error}");
     }

@@ -47,7 +47,7 @@ impl DeviceNumber {
         }
     }
 
-    /// The folder of the device in sysfs.
+    /// The directory of the device in sysfs.
     #[must_use]
     pub fn sysfs(self) -> String {
         format!("/sys/dev/block/{}:{}", self.major, self.minor)
@@ -118,10 +118,10 @@ impl Sampler {
         &self.devices
     }
 
-    /// Whether the servers' files are on the disk of this folder.
+    /// Whether the servers' files are on the disk of this directory.
     #[must_use]
-    pub fn is_on_disk_of(&self, folder: &Path) -> bool {
-        fs::metadata(folder).is_ok_and(|metadata| self.devices.contains(&DeviceNumber::of(metadata.st_dev())))
+    pub fn is_on_disk_of(&self, dir: &Path) -> bool {
+        fs::metadata(dir).is_ok_and(|metadata| self.devices.contains(&DeviceNumber::of(metadata.st_dev())))
     }
 
     /// Takes one sample. `completed` is the answer count, later used for per-operation figures.
@@ -253,9 +253,8 @@ fn parse_device(stat: &str) -> Option<DeviceCounters> {
 
 /// The block devices that hold regular files a process has open.
 fn devices_of(pid: u32) -> BTreeSet<DeviceNumber> {
-    let Ok(folder) = fs::read_dir(format!("/proc/{pid}/fd")) else { return BTreeSet::new() };
-    folder
-        .flatten()
+    let Ok(dir) = fs::read_dir(format!("/proc/{pid}/fd")) else { return BTreeSet::new() };
+    dir.flatten()
         .filter_map(|entry| fs::metadata(entry.path()).ok())
         .filter(fs::Metadata::is_file)
         .map(|metadata| DeviceNumber::of(metadata.st_dev()))

@@ -151,14 +151,14 @@ fn a_failed_write_may_take_effect_in_a_later_round_and_failed_reads_at_the_end_a
     assert_eq!(ended.verification(), ["redis was linearizable: 4 operations checked"]);
 }
 
-fn written(ended: &Ended, folder: PathBuf) -> PathBuf {
-    fs::create_dir(&folder).unwrap();
-    ended.write(&folder).unwrap();
-    folder
+fn written(ended: &Ended, dir: PathBuf) -> PathBuf {
+    fs::create_dir(&dir).unwrap();
+    ended.write(&dir).unwrap();
+    dir
 }
 
-fn report(folder: &Path) -> Value {
-    serde_json::from_str(&fs::read_to_string(folder.join("report.json")).unwrap()).unwrap()
+fn report(dir: &Path) -> Value {
+    serde_json::from_str(&fs::read_to_string(dir.join("report.json")).unwrap()).unwrap()
 }
 
 #[test]
@@ -173,7 +173,7 @@ fn the_page_loads_nothing_and_keeps_markup_as_text() {
     assert!(place("p99 / valkey") < place(" up with 500 ops/s") && place(" up with 500 ops/s") < place("valkey p99"));
 }
 
-/// The folders of two generators that ran at the same time.
+/// The directories of two generators that ran at the same time.
 fn two_generators(parent: &Path) -> [PathBuf; 2] {
     let address = serve(Planted::Nothing).0;
     let start_at = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs() + 3;
@@ -187,9 +187,9 @@ fn two_generators(parent: &Path) -> [PathBuf; 2] {
 #[test]
 fn two_reports_merge_into_one_and_wrong_ones_are_refused() {
     let temporary = tempfile::tempdir().unwrap();
-    let folders = two_generators(temporary.path());
-    let merged = written(&merge(&folders).unwrap(), temporary.path().join("both"));
-    let ([first, second], both) = ([report(&folders[0]), report(&folders[1])], report(&merged));
+    let dirs = two_generators(temporary.path());
+    let merged = written(&merge(&dirs).unwrap(), temporary.path().join("both"));
+    let ([first, second], both) = ([report(&dirs[0]), report(&dirs[1])], report(&merged));
     for path in
         ["/operations", "/offered_ops_s", "/get/latency_us/samples", "/service_us/samples", "/generator/threads"]
     {
@@ -200,28 +200,28 @@ fn two_reports_merge_into_one_and_wrong_ones_are_refused() {
     assert_eq!(slowest(&both), slowest(&first).max(slowest(&second)));
     assert_eq!(merge(&[merged.join("redis.hlog")]).unwrap().report.system.operations, 4_000);
 
-    let refusal = |folders: &[PathBuf]| merge(folders).err().unwrap().to_string();
-    assert!(refusal(&[folders[0].clone(), folders[0].clone()]).contains("is the same run"));
-    assert!(refusal(&[merged, folders[0].clone()]).contains("is a merged report"));
+    let refusal = |dirs: &[PathBuf]| merge(dirs).err().unwrap().to_string();
+    assert!(refusal(&[dirs[0].clone(), dirs[0].clone()]).contains("is the same run"));
+    assert!(refusal(&[merged, dirs[0].clone()]).contains("is a merged report"));
     let verified = run(&serve(Planted::Nothing).0, "--duration 10ms --read-percent 30 --keys 5 --verify");
     let verified = written(&verified, temporary.path().join("verified"));
-    assert!(refusal(&[folders[0].clone(), verified]).contains("its use of keys is 5"));
+    assert!(refusal(&[dirs[0].clone(), verified]).contains("its use of keys is 5"));
     let later = run(&serve(Planted::Nothing).0, "--rate 1000 --duration 200ms --read-percent 30 --preload never");
-    assert!(refusal(&[folders[0].clone(), written(&later, temporary.path().join("later"))]).contains("--start-at"));
-    let log = fs::read_to_string(folders[1].join("redis.hlog")).unwrap();
-    fs::write(folders[1].join("redis.hlog"), format!("\u{feff}{}", log.replace('\n', "\r\n"))).unwrap();
-    assert_eq!(merge(&folders).unwrap().report.system.operations, 4_000);
-    fs::write(folders[1].join("redis.hlog"), log.lines().take(20).collect::<Vec<_>>().join("\n")).unwrap();
-    assert!(refusal(&folders).contains("redis.hlog: it is cut off"));
-    fs::copy(folders[0].join("redis.hlog"), folders[1].join("redis.hlog")).unwrap();
-    assert!(refusal(&folders).contains("redis.hlog: "));
-    let mut foreign = report(&folders[1]);
+    assert!(refusal(&[dirs[0].clone(), written(&later, temporary.path().join("later"))]).contains("--start-at"));
+    let log = fs::read_to_string(dirs[1].join("redis.hlog")).unwrap();
+    fs::write(dirs[1].join("redis.hlog"), format!("\u{feff}{}", log.replace('\n', "\r\n"))).unwrap();
+    assert_eq!(merge(&dirs).unwrap().report.system.operations, 4_000);
+    fs::write(dirs[1].join("redis.hlog"), log.lines().take(20).collect::<Vec<_>>().join("\n")).unwrap();
+    assert!(refusal(&dirs).contains("redis.hlog: it is cut off"));
+    fs::copy(dirs[0].join("redis.hlog"), dirs[1].join("redis.hlog")).unwrap();
+    assert!(refusal(&dirs).contains("redis.hlog: "));
+    let mut foreign = report(&dirs[1]);
     foreign["events"] = serde_json::json!([{ "at_s": 1e308, "kind": "steal", "text": "" }]);
-    fs::write(folders[1].join("report.json"), foreign.to_string()).unwrap();
-    assert!(refusal(&folders).contains("an event that is not in its window"));
+    fs::write(dirs[1].join("report.json"), foreign.to_string()).unwrap();
+    assert!(refusal(&dirs).contains("an event that is not in its window"));
     foreign["target"] = "\u{1b}[2J\n".repeat(100_000).into();
-    fs::write(folders[1].join("report.json"), foreign.to_string()).unwrap();
-    let said = refusal(&folders);
+    fs::write(dirs[1].join("report.json"), foreign.to_string()).unwrap();
+    let said = refusal(&dirs);
     assert!(said.contains("report.json") && said.len() < 4_000 && !said.contains(char::is_control), "{}", said.len());
 }
 

@@ -29,7 +29,7 @@ pub(crate) enum Trap {
     Elected,
     /// The node is about to send to its peers.
     BeforeSend,
-    /// The node is opening its data folder.
+    /// The node is opening its data directory.
     Opening,
 }
 

@@ -95,7 +95,7 @@ pub(crate) struct SimNode {
     pub(crate) directory: Directory,
     /// By shard: the log that it uses, or has used last.
     pub(crate) media: Vec<Medium>,
-    /// The shards that have folders of a repair, and whether a damaged log is among them.
+    /// The shards that have directories of a repair, and whether a damaged log is among them.
     pub(crate) repairs: BTreeMap<usize, bool>,
     /// The groups whose log was damaged since the node was last whole.
     pub(crate) damaged_groups: BTreeSet<u32>,
@@ -128,9 +128,9 @@ pub(crate) struct SimNode {
     pub(crate) trap: Option<SetTrap>,
     pub(crate) deferred: Vec<Deferred>,
     pub(crate) starts: u32,
-    /// It has a data folder: it founded the cluster, or was told to join it.
+    /// It has a data directory: it founded the cluster, or was told to join it.
     pub(crate) born: bool,
-    /// A process has made its data folder (`identity.json`).
+    /// A process has made its data directory (`identity.json`).
     pub(crate) has_identity: bool,
     /// Its logs were not all durable yet (`identity.json`).
     pub(crate) being_made: bool,
@@ -138,7 +138,7 @@ pub(crate) struct SimNode {
     pub(crate) makes_logs: bool,
     /// It is one of the cluster's initial nodes.
     pub(crate) founder: bool,
-    /// Distinguishes its data folder from all others.
+    /// Distinguishes its data directory from all others.
     pub(crate) instance: u64,
     /// It is a founder that has not met enough of the others yet (`identity.json`).
     pub(crate) newcomer: bool,
@@ -203,9 +203,9 @@ impl SimNode {
         self.media.len() as u16
     }
 
-    /// The log in a folder.
-    pub(crate) fn log_in(&mut self, folder: &Path) -> Option<&mut Medium> {
-        let id = self.directory.log_in(folder)?;
+    /// The log in a directory.
+    pub(crate) fn log_in(&mut self, dir: &Path) -> Option<&mut Medium> {
+        let id = self.directory.log_in(dir)?;
         self.media.iter_mut().chain(&mut self.directory.unused).find(|medium| medium.id == id)
     }
 
@@ -265,7 +265,7 @@ impl SimNode {
         self.lost == Some(Lost::Damaged) && !self.removed
     }
 
-    /// Whether it may be started: it has a folder, and the cluster has not removed it.
+    /// Whether it may be started: it has a directory, and the cluster has not removed it.
     pub(crate) fn may_start(&self) -> bool {
         self.born && !self.removed
     }

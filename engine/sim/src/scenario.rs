@@ -395,7 +395,7 @@ pub const SCENARIOS: &[Scenario] = &[
     scenario("stall-leader-disk", 50, three, stall_leader_disk, "a leader's disk stands still for 1 s, then for 5 s"),
     scenario("stall-for-ever", 60, three, disk_stalls_for_ever, "a leader's disk never answers again"),
     scenario("corrupt-minority", 80, three, corrupt_minority, "durable blocks of one node go bad, then it restarts"),
-    scenario("wiped-node", 60, three, wiped_node_stays_away, "a leader comes back with an empty folder"),
+    scenario("wiped-node", 60, three, wiped_node_stays_away, "a leader comes back with an empty directory"),
     scenario("enospc-comes-and-goes", 40, busy, disk_fills_and_empties, "no segment can be made for a while"),
     scenario(
         "hang-while-full",

@@ -32,7 +32,7 @@ pub struct SettingInfo {
 }
 
 impl SettingInfo {
-    /// Whether the value names a file or a folder.
+    /// Whether the value names a file or a directory.
     pub(super) fn is_path(&self) -> bool {
         self.bounds.starts_with("a path")
     }

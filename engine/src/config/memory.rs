@@ -58,7 +58,7 @@ impl NodeConfig {
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct MemoryLimit {
     pub(crate) bytes: u64,
-    /// The folder of the cgroup of version 2 that has this limit.
+    /// The directory of the cgroup of version 2 that has this limit.
     cgroup: Option<PathBuf>,
 }
 
@@ -80,24 +80,19 @@ impl MemoryLimit {
                 _ => continue,
             };
             // A container may see its own cgroup as the root, whatever the path says.
-            for folder in
-                Path::new(path.trim_start_matches('/')).ancestors().map(|folder| root.join(mount).join(folder))
-            {
-                let number = |name| read(&folder.join(name)).trim().parse::<u64>().ok();
+            for dir in Path::new(path.trim_start_matches('/')).ancestors().map(|dir| root.join(mount).join(dir)) {
+                let number = |name| read(&dir.join(name)).trim().parse::<u64>().ok();
                 let found = if is_version_2 {
                     [number("memory.max"), number("memory.high")]
                 } else {
                     // Only version 1 tells the limits of the parents that a cgroup namespace hides.
                     [
                         number("memory.limit_in_bytes"),
-                        figure(&read(&folder.join("memory.stat")), "hierarchical_memory_limit"),
+                        figure(&read(&dir.join("memory.stat")), "hierarchical_memory_limit"),
                     ]
                 };
                 limits.extend(
-                    found
-                        .into_iter()
-                        .flatten()
-                        .map(|bytes| Self { bytes, cgroup: is_version_2.then(|| folder.clone()) }),
+                    found.into_iter().flatten().map(|bytes| Self { bytes, cgroup: is_version_2.then(|| dir.clone()) }),
                 );
             }
         }
@@ -106,7 +101,7 @@ impl MemoryLimit {
 
     /// What the kernel charges against this limit for sockets and its own tables, and cannot take back.
     pub(crate) fn kernel_bytes(&self) -> u64 {
-        let stat = self.cgroup.as_ref().map(|folder| read(&folder.join("memory.stat"))).unwrap_or_default();
+        let stat = self.cgroup.as_ref().map(|dir| read(&dir.join("memory.stat"))).unwrap_or_default();
         ["sock", "slab_unreclaimable", "pagetables", "kernel_stack"]
             .into_iter()
             .filter_map(|name| figure(&stat, name))
@@ -153,7 +148,7 @@ mod tests {
         assert_eq!(limit(first, &[(root, "6000\n")]), Some(6_000), "a container sees its cgroup as the root");
         let stat = ("sys/fs/cgroup/memory/memory.stat", "rss 7\nhierarchical_memory_limit 5000\n");
         assert_eq!(limit(first, &[(root, "6000\n"), stat]), Some(5_000), "a parent outside the namespace");
-        assert_eq!(MemoryLimit::under(Path::new("/no such folder")), None);
+        assert_eq!(MemoryLimit::under(Path::new("/no such directory")), None);
     }
 
     #[test]

@@ -339,8 +339,8 @@ fn a_shard_without_a_configuration_runs_with_the_defaults() {
 }
 
 fn read_file(name: &str, bytes: &[u8]) -> Result<Resolved, String> {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join(name);
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join(name);
     std::fs::write(&path, bytes).unwrap();
     NodeArgs { config: Some(path), ..NodeArgs::default() }.resolve_file().map_err(|error| error.to_string())
 }

@@ -16,11 +16,11 @@ use crate::rules;
 /// The logs to read, and the logs to write.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Carry {
-    /// The folder of each old shard; `None` if its log was given up.
+    /// The directory of each old shard; `None` if its log was given up.
     pub sources: Vec<Option<PathBuf>>,
     /// The new number of shards.
     pub shards: u16,
-    /// The shards that get a log, and its folder.
+    /// The shards that get a log, and its directory.
     pub(crate) targets: Vec<(u16, PathBuf)>,
     /// An earlier start has given up the damaged sources already.
     pub(crate) is_resumed: bool,
@@ -33,11 +33,11 @@ pub struct Carry {
 pub struct NewShard {
     /// Its shard.
     pub shard: u16,
-    /// Its folder.
-    pub folder: PathBuf,
+    /// Its directory.
+    pub dir: PathBuf,
     /// Its records in their order, each with the number of its source.
     pub records: Vec<(usize, Carried)>,
-    /// If it lacks a group: the folder to create as the sign of its repair.
+    /// If it lacks a group: the directory to create as the sign of its repair.
     pub repair_sign: Option<PathBuf>,
 }
 
@@ -51,7 +51,7 @@ impl Carry {
     }
 
     /// Release 0.1.1 wrote no log for a shard that would get a damaged group, but only an empty `REPAIRING`. While that
-    /// folder is in place the shard has had no replica, so the old logs still hold all that it has promised.
+    /// directory is in place the shard has had no replica, so the old logs still hold all that it has promised.
     pub(crate) fn left_undone(shards: u16, layout: &Layout, files: &impl Files) -> Option<Self> {
         let old_shards = Some(layout.retired().count_shards(files)).filter(|count| *count > 0)?;
         let is_empty = |shard: &u16| {
@@ -94,7 +94,7 @@ impl Carry {
         let is_damaged = move |group: u32| {
             logs[source_of(group)].as_ref().is_none_or(|log| self.may_lack_sources && !log.groups.contains_key(&group))
         };
-        self.targets.iter().cloned().map(move |(shard, folder)| {
+        self.targets.iter().cloned().map(move |(shard, dir)| {
             let own: Vec<u32> = (u32::from(shard)..groups).step_by(self.shards.into()).collect();
             let lost = rules::lost_groups(&own, is_damaged);
             let is_carried = |group| shard_of_group(group, self.shards) == shard && !lost.contains(&group);
@@ -103,8 +103,8 @@ impl Carry {
             for (source, log) in logs.iter().enumerate() {
                 records.extend(log.iter().flat_map(|log| log.carried(is_carried)).map(|record| (source, record)));
             }
-            let repair_sign = (!lost.is_empty()).then(|| folder.with_extension("damaged"));
-            NewShard { shard, folder, records, repair_sign }
+            let repair_sign = (!lost.is_empty()).then(|| dir.with_extension("damaged"));
+            NewShard { shard, dir, records, repair_sign }
         })
     }
 }

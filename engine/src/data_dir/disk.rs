@@ -8,7 +8,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
-use super::layout::ShardFolders;
+use super::layout::ShardDirectories;
 use super::{Files, Step};
 
 /// Bytes freed at a time, and the pause after that. To free a gigabyte at once can stall all flushes of a disk.
@@ -23,9 +23,8 @@ impl Files for OnDisk {
         path.exists()
     }
 
-    fn list(&self, folder: &Path) -> Vec<PathBuf> {
-        let mut paths: Vec<_> =
-            fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path()).collect();
+    fn list(&self, dir: &Path) -> Vec<PathBuf> {
+        let mut paths: Vec<_> = fs::read_dir(dir).into_iter().flatten().flatten().map(|entry| entry.path()).collect();
         paths.sort();
         paths
     }
@@ -42,7 +41,7 @@ impl Files for OnDisk {
 /// Carries out a step. The caller does those that write logs or identities.
 pub(crate) fn perform(step: &Step) -> io::Result<()> {
     match step {
-        Step::CreateFolder(path) => fs::create_dir_all(path).and_then(|()| flush_parent(path)),
+        Step::CreateDirectory(path) => fs::create_dir_all(path).and_then(|()| flush_parent(path)),
         Step::Write(path, text) => write(path, text.as_bytes()),
         Step::Rename(from, to) => {
             fs::rename(from, to).and_then(|()| flush_parent(to)).and_then(|()| flush_parent(from))
@@ -62,7 +61,7 @@ pub(crate) fn write(path: &Path, bytes: &[u8]) -> io::Result<()> {
     flush_parent(path)
 }
 
-/// Removes a file, or a folder with its content, if it is there.
+/// Removes a file, or a directory with its content, if it is there.
 pub(crate) fn remove(path: &Path) -> io::Result<()> {
     match if path.is_dir() { fs::remove_dir_all(path) } else { fs::remove_file(path) } {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
@@ -87,27 +86,27 @@ pub(crate) fn free_slowly(path: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// Makes the entries of a folder durable.
-pub(crate) fn flush(folder: &Path) -> io::Result<()> {
-    File::open(folder)?.sync_all()
+/// Makes the entries of a directory durable.
+pub(crate) fn flush(dir: &Path) -> io::Result<()> {
+    File::open(dir)?.sync_all()
 }
 
 fn flush_parent(path: &Path) -> io::Result<()> {
     flush(path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new(".")))
 }
 
-/// Checks that the folder of a log can be renamed.
+/// Checks that the directory of a log can be renamed.
 pub(crate) fn check_movable(log: &Path) -> io::Result<()> {
     let device = |path: &Path| fs::metadata(path).map(|found| found.dev()).ok();
     if device(log).is_some() && device(log) != device(&log.join("..")) {
         return Err(io::Error::other(
-            "it is a mount point, and a repair must rename it: move its files to a folder on that disk, and link to that",
+            "it is a mount point, and a repair must rename it: move its files to a directory on that disk, and link to that",
         ));
     }
     Ok(())
 }
 
 /// The time since the last repair of a shard. It is zero if the clock was set back.
-pub(crate) fn since_repair(folders: &ShardFolders) -> Option<Duration> {
-    Some(SystemTime::now().duration_since(fs::metadata(&folders.stamp).ok()?.modified().ok()?).unwrap_or_default())
+pub(crate) fn since_repair(dirs: &ShardDirectories) -> Option<Duration> {
+    Some(SystemTime::now().duration_since(fs::metadata(&dirs.stamp).ok()?.modified().ok()?).unwrap_or_default())
 }

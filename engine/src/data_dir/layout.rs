@@ -38,7 +38,7 @@ pub const RECOVERED: &str = "RECOVERED";
 pub const RESHARDING: &str = "RESHARDING";
 /// The node has learned of a change of the number of shards, even if that was taken back.
 pub const RESHARDED: &str = "RESHARDED";
-/// The folder of the logs, unless the node has a `wal_dir`.
+/// The directory of the logs, unless the node has a `wal_dir`.
 pub(crate) const WAL: &str = "wal";
 pub(super) const REPAIRING: &str = "REPAIRING";
 const SHARD: &str = "shard-";
@@ -59,20 +59,20 @@ impl Layout {
         Self { data: data.to_owned(), wal: wal.map_or_else(|| data.join(WAL), Path::to_owned) }
     }
 
-    /// The folder of a shard's log. It may be a link.
+    /// The directory of a shard's log. It may be a link.
     #[must_use]
     pub fn log(&self, shard: u16) -> PathBuf {
         self.wal.join(format!("{SHARD}{shard}"))
     }
 
-    /// All folders of a shard. If that of the log is a link, the others lie beside its target.
+    /// All directories of a shard. If that of the log is a link, the others lie beside its target.
     #[must_use]
-    pub fn shard(&self, shard: u16, files: &impl Files) -> ShardFolders {
+    pub fn shard(&self, shard: u16, files: &impl Files) -> ShardDirectories {
         let log = self.log(shard);
         let log = files.link(&log).map_or(log, |target| self.wal.join(target.components()));
         let [new, next, damaged, stamp] =
             ["new", "next", "damaged", "repaired"].map(|ending| log.with_added_extension(ending));
-        ShardFolders { log, new, next, damaged, stamp }
+        ShardDirectories { log, new, next, damaged, stamp }
     }
 
     /// The marker that forbids a start, if there is one.
@@ -91,12 +91,12 @@ impl Layout {
         Self { wal: self.wal.join("shards.old"), ..self.clone() }
     }
 
-    /// The number of shards, by their folders.
+    /// The number of shards, by their directories.
     pub(super) fn count_shards(&self, files: &impl Files) -> u16 {
         self.of_shards(files).iter().map(|(shard, _)| shard.saturating_add(1)).max().unwrap_or(0)
     }
 
-    /// The files and folders that belong to shards, each with the number of its shard.
+    /// The files and directories that belong to shards, each with the number of its shard.
     pub(super) fn of_shards(&self, files: &impl Files) -> Vec<(u16, PathBuf)> {
         let number = |path: &Path| path.file_prefix()?.to_str()?.strip_prefix(SHARD)?.parse().ok();
         files.list(&self.wal).into_iter().filter_map(|path| Some((number(&path)?, path))).collect()
@@ -105,7 +105,7 @@ impl Layout {
 
 /// The paths of one shard, as in the figure above.
 #[derive(Clone, Debug)]
-pub struct ShardFolders {
+pub struct ShardDirectories {
     /// Its log.
     pub log: PathBuf,
     /// The new log of a repair.
@@ -116,7 +116,7 @@ pub struct ShardFolders {
     pub(crate) stamp: PathBuf,
 }
 
-impl ShardFolders {
+impl ShardDirectories {
     /// Whether an operator has given the log up, or it was removed during a repair.
     #[must_use]
     pub fn is_given_up(&self, files: &impl Files) -> bool {

@@ -20,15 +20,15 @@ mod tests;
 use std::path::{Path, PathBuf};
 
 pub use self::carry::{Carry, NewShard};
-pub use self::layout::{Layout, ShardFolders};
+pub use self::layout::{Layout, ShardDirectories};
 pub use self::rules::next_steps;
 
 /// A read-only view of a real or simulated file system.
 pub trait Files {
-    /// Whether a file or folder exists.
+    /// Whether a file or directory exists.
     fn has(&self, path: &Path) -> bool;
-    /// The entries of a folder, sorted. A missing folder has none.
-    fn list(&self, folder: &Path) -> Vec<PathBuf>;
+    /// The entries of a directory, sorted. A missing directory has none.
+    fn list(&self, dir: &Path) -> Vec<PathBuf>;
     /// The content of a small file.
     fn text(&self, path: &Path) -> Option<String>;
     /// The target of a symbolic link.
@@ -49,7 +49,7 @@ pub enum Task {
     Open(u16),
     /// Makes the next start give the log up.
     GiveUp(u16),
-    /// Makes an empty folder for the new log of a repair.
+    /// Makes an empty directory for the new log of a repair.
     BeginRepair(u16),
     /// Ends a repair that has promised nothing.
     AbandonRepair(u16),
@@ -71,13 +71,13 @@ pub enum Task {
 /// One change of the files.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Step {
-    /// Makes a folder, unless it exists.
-    CreateFolder(PathBuf),
+    /// Makes a directory, unless it exists.
+    CreateDirectory(PathBuf),
     /// Writes a small file atomically.
     Write(PathBuf, String),
-    /// Moves a file or folder atomically.
+    /// Moves a file or directory atomically.
     Rename(PathBuf, PathBuf),
-    /// Removes a file, or a folder with its content. A crash may leave any part of that.
+    /// Removes a file, or a directory with its content. A crash may leave any part of that.
     Remove(PathBuf),
     /// Writes new logs from old ones. A crash may leave any part of them.
     Carry(Carry),

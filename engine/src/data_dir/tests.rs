@@ -43,13 +43,13 @@ fn a_start_finishes_the_renames_of_a_repair_also_behind_a_link() {
         run(Task::GiveUp(0), &layout, 1);
         assert_eq!(run(Task::ReplaceLog(0), &layout, count), count == 5);
         run(Task::Open(0), &layout, usize::MAX);
-        let folders = layout.shard(0, &OnDisk);
+        let dirs = layout.shard(0, &OnDisk);
         assert_eq!(origin(&layout, "shard-0/file"), new);
-        assert_eq!(fs::read_to_string(folders.damaged.join("1/file")).unwrap(), old);
-        assert!(!folders.is_given_up(&OnDisk) && since_repair(&folders).is_some());
-        free_slowly(&folders.damaged).unwrap();
+        assert_eq!(fs::read_to_string(dirs.damaged.join("1/file")).unwrap(), old);
+        assert!(!dirs.is_given_up(&OnDisk) && since_repair(&dirs).is_some());
+        free_slowly(&dirs.damaged).unwrap();
         run(Task::EndRepair(0), &layout, usize::MAX);
-        assert!(!folders.damaged.exists());
+        assert!(!dirs.damaged.exists());
     }
 }
 
@@ -59,8 +59,8 @@ fn a_missing_log_is_not_given_up_unless_a_repair_has_begun() {
     assert!(!layout.shard(0, &OnDisk).is_given_up(&OnDisk));
     run(Task::BeginRepair(1), &layout, usize::MAX);
     run(Task::AbandonRepair(1), &layout, usize::MAX);
-    let folders = layout.shard(1, &OnDisk);
-    assert!(folders.is_given_up(&OnDisk) && OnDisk.list(&folders.new).is_empty());
+    let dirs = layout.shard(1, &OnDisk);
+    assert!(dirs.is_given_up(&OnDisk) && OnDisk.list(&dirs.new).is_empty());
 }
 
 #[test]

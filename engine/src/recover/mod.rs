@@ -1,10 +1,10 @@
 //! Disaster recovery for groups that have permanently lost their majority: builds a backup from the surviving disks.
 //!
 //! ```text
-//!   surviving folders ── inspect ──> a report each ── plan ──> a source for each group ── give ──> backups ── restore
+//!   surviving directories ── inspect ──> a report each ── plan ──> a source for each group ── give ──> backups ── restore
 //! ```
-//! Invariants: a folder is not modified until its export begins. It is then marked first, so that its node never starts
-//! again. A plan is valid only while the folders match their reports. The plan flags every group that may lack
+//! Invariants: a directory is not modified until its export begins. It is then marked first, so that its node never starts
+//! again. A plan is valid only while the directories match their reports. The plan flags every group that may lack
 //! acknowledged writes.
 //! This code never runs in a live node, so it may block. `host/maintenance/restore.rs` creates a new cluster from the backups.
 
@@ -21,13 +21,13 @@ pub use self::survivor::Survivor;
 use crate::exit;
 use crate::identity::IdentityError;
 
-/// Why a folder's data cannot be recovered.
+/// Why a directory's data cannot be recovered.
 #[derive(Debug, thiserror::Error)]
 pub enum RecoverError {
-    /// The folder is not a node's data directory.
+    /// The directory is not a node's data directory.
     #[error("{path} holds no node (there is no identity.json in it): give the data directory of a node", path = path.display())]
     NoNode {
-        /// The folder.
+        /// The directory.
         path: PathBuf,
     },
     /// The log is on another disk.
@@ -55,13 +55,13 @@ pub enum RecoverError {
         /// The cause.
         error: io::Error,
     },
-    /// The plan is for other folders.
-    #[error("the plan does not know node {node}, whose data this is: make a report of this folder, and a new plan")]
+    /// The plan is for other directories.
+    #[error("the plan does not know node {node}, whose data this is: make a report of this directory, and a new plan")]
     NotPlanned {
         /// The node.
         node: u64,
     },
-    /// Something wrote to the folder.
+    /// Something wrote to the directory.
     #[error("the data of node {node} has changed since its report was made: make a new report, and a new plan")]
     Changed {
         /// The node.

@@ -1,4 +1,4 @@
-//! Describes the content of a surviving folder, as text that an operator copies to another machine.
+//! Describes the content of a surviving directory, as text that an operator copies to another machine.
 //!
 //! Invariant: a truncated or modified report is refused.
 
@@ -8,7 +8,7 @@ use xxhash_rust::xxh3::xxh3_64;
 
 const FORMAT: u32 = 1;
 
-/// The report on one folder.
+/// The report on one directory.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct FolderReport {
@@ -17,9 +17,9 @@ pub struct FolderReport {
     pub cluster_id: String,
     /// Groups of the cluster.
     pub groups: u32,
-    /// The node that owns the folder.
+    /// The node that owns the directory.
     pub node: u64,
-    /// Distinguishes the folder from others of the same node. Stored as text, because many programs round large
+    /// Distinguishes the directory from others of the same node. Stored as text, because many programs round large
     /// numbers.
     pub instance: String,
     /// The epoch of the newest topology that this node knew.
@@ -109,7 +109,7 @@ impl FolderReport {
         Ok(Self { digest: String::new(), format: 0, ..report })
     }
 
-    /// The report's digest. It stays the same as long as the folder's content does.
+    /// The report's digest. It stays the same as long as the directory's content does.
     pub(super) fn state(&self) -> String {
         let plain = Self { format: FORMAT, digest: String::new(), ..self.clone() };
         digest_of(&serde_json::to_string(&plain).expect("numbers, lists and texts"))

@@ -1,7 +1,7 @@
-//! Loads the replicas from a stopped node's folder, and applies their whole logs.
+//! Loads the replicas from a stopped node's directory, and applies their whole logs.
 //!
 //! Invariants: the log is read as at startup, so anything that a node would refuse counts as damage here too. Entries
-//! are applied whether committed or not, because no quorum is left to decide. Opening a folder does not modify it. An
+//! are applied whether committed or not, because no quorum is left to decide. Opening a directory does not modify it. An
 //! unreadable group does not affect the other groups.
 //! This needs as much memory as the node did.
 
@@ -32,10 +32,10 @@ use crate::topology::Topology;
 /// Bytes per snapshot slice.
 const SLICE_BYTES: usize = 1 << 20;
 
-/// A surviving folder, locked until this value is dropped.
+/// A surviving directory, locked until this value is dropped.
 #[derive(Debug)]
 pub struct Survivor {
-    /// The report on the folder's content.
+    /// The report on the directory's content.
     pub report: FolderReport,
     directory: PathBuf,
     config: NodeConfig,
@@ -46,10 +46,10 @@ pub struct Survivor {
 }
 
 impl Survivor {
-    /// Reads the whole folder. `wal_directory` is needed if the log is outside the data directory.
+    /// Reads the whole directory. `wal_directory` is needed if the log is outside the data directory.
     ///
     /// # Errors
-    /// The folder holds no node, or an I/O error occurs. Damage to a shard's log goes into the report instead.
+    /// The directory holds no node, or an I/O error occurs. Damage to a shard's log goes into the report instead.
     pub fn open(data_directory: &Path, wal_directory: Option<&Path>) -> Result<Self, RecoverError> {
         let identity = NodeIdentity::of_survivor(data_directory)?;
         let identity = identity.ok_or_else(|| RecoverError::NoNode { path: data_directory.to_owned() })?;
@@ -83,9 +83,9 @@ impl Survivor {
         let mut states = BTreeMap::new();
         let initial = if identity.joined() { Vec::new() } else { founders.memberships() };
         let mut written_s = None;
-        for (shard, folder, groups) in logs(&layout, &config) {
-            written_s = written_s.max(last_write_s(&folder));
-            match Shard::read(&folder, &groups, &config, identity.node(), shard, &initial) {
+        for (shard, dir, groups) in logs(&layout, &config) {
+            written_s = written_s.max(last_write_s(&dir));
+            match Shard::read(&dir, &groups, &config, identity.node(), shard, &initial) {
                 Ok(found) => {
                     report.damage.extend(found.damage);
                     report.replicas.extend(found.replicas);
@@ -100,10 +100,10 @@ impl Survivor {
     }
 
     /// Writes a backup with the groups that the plan assigns to this node, and all other groups empty. No node can
-    /// start from this folder afterwards. The export can be repeated.
+    /// start from this directory afterwards. The export can be repeated.
     ///
     /// # Errors
-    /// The plan is for other folders, or `write` fails.
+    /// The plan is for other directories, or `write` fails.
     pub fn give(
         mut self,
         plan: &RecoveryPlan,
@@ -170,21 +170,21 @@ impl Survivor {
     }
 }
 
-/// The logs to read: the number of each one's shard, its folder, and the groups for which it is the newest.
+/// The logs to read: the number of each one's shard, its directory, and the groups for which it is the newest.
 fn logs(layout: &Layout, config: &NodeConfig) -> Vec<(u16, PathBuf, Vec<u32>)> {
     let groups_of = |shard: u16| (u32::from(shard)..config.groups).step_by(config.shards.into());
     let mut logs: Vec<_> =
         (0..config.shards).map(|shard| (shard, layout.log(shard), groups_of(shard).collect())).collect();
     if let Some(carry) = Carry::left_undone(config.shards, layout, &OnDisk) {
         let groups: Vec<u32> = carry.targets.iter().flat_map(|(shard, _)| groups_of(*shard)).collect();
-        logs.extend((0..).zip(carry.sources).filter_map(|(shard, folder)| Some((shard, folder?, groups.clone()))));
+        logs.extend((0..).zip(carry.sources).filter_map(|(shard, dir)| Some((shard, dir?, groups.clone()))));
     }
     logs
 }
 
-/// When a segment in this folder was last written, in seconds since 1970.
-fn last_write_s(folder: &Path) -> Option<u64> {
-    let files = folder.read_dir().ok()?.flatten().map(|entry| entry.path());
+/// When a segment in this directory was last written, in seconds since 1970.
+fn last_write_s(dir: &Path) -> Option<u64> {
+    let files = dir.read_dir().ok()?.flatten().map(|entry| entry.path());
     let segments = files.filter(|path| path.extension().is_some_and(|extension| extension == "segment"));
     segments.filter_map(|path| u64::try_from(path.metadata().ok()?.mtime()).ok()).max()
 }
@@ -221,16 +221,16 @@ struct Shard {
 
 impl Shard {
     fn read(
-        folder: &Path,
+        dir: &Path,
         groups: &[u32],
         config: &NodeConfig,
         node: u64,
         shard: u16,
         initial: &[Membership],
     ) -> Result<Self, Problem> {
-        let log = Log::open(folder).map_err(|error| match error {
+        let log = Log::open(dir).map_err(|error| match error {
             InspectError::Io { error, .. } if error.kind() == io::ErrorKind::PermissionDenied => {
-                Problem::Refused(folder.to_owned(), error)
+                Problem::Refused(dir.to_owned(), error)
             }
             error => damage_of(&error),
         })?;
@@ -239,7 +239,7 @@ impl Shard {
             return Err(Problem::Damage(format!("this is the log of {}", log.identity())));
         }
         let mut read = |name: SnapshotName, loader: &mut FileLoader| {
-            read_file(&folder.join(name.to_string()), loader, |_| true).map_err(|unloaded| unloaded.text)
+            read_file(&dir.join(name.to_string()), loader, |_| true).map_err(|unloaded| unloaded.text)
         };
         let (mut states, mut members, mut damage) = (BTreeMap::new(), BTreeMap::new(), Vec::new());
         for (group, found) in log.recovered().groups.iter().filter(|(group, _)| groups.contains(group)) {

@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use ringraft_wal::inspect::{InspectError, Log};
 use ringraft_wal::{RecoveryError, WalIdentity};
 
-pub(crate) use self::snapshots::{Unloaded, is_bad_block, load_folder, read_file};
+pub(crate) use self::snapshots::{Unloaded, is_bad_block, load_dir, read_file};
 use crate::config::NodeConfig;
 use crate::data_dir::disk::{self, OnDisk};
 use crate::data_dir::{Layout, Task, next_steps};
@@ -24,10 +24,10 @@ pub enum RepairError {
     /// The node runs, or its identity cannot be read.
     #[error(transparent)]
     Identity(#[from] IdentityError),
-    /// A folder is not what it should be.
+    /// A directory is not what it should be.
     #[error("{}: {problem}", path.display())]
     Folder {
-        /// The folder.
+        /// The directory.
         path: PathBuf,
         /// What is wrong, and the remedy.
         problem: String,
@@ -63,7 +63,7 @@ impl StoppedNode {
     /// Locks the node. `wal_directory` is needed if the log is outside the data directory.
     ///
     /// # Errors
-    /// The node runs, or the folders hold no node.
+    /// The node runs, or the directories hold no node.
     pub fn open(data_directory: &Path, wal_directory: Option<&Path>) -> Result<Self, RepairError> {
         let identity = if data_directory.is_file() { None } else { NodeIdentity::of_survivor(data_directory)? };
         let identity = identity.ok_or_else(|| refused(data_directory, "it is not the data directory of a node"))?;
@@ -94,9 +94,9 @@ impl StoppedNode {
     /// # Errors
     /// Its log is missing, belongs elsewhere, or may not be read.
     pub fn damage(&self, shard: u16) -> Result<Option<String>, RepairError> {
-        let folders = self.layout.shard(shard, &OnDisk);
-        let log = match Log::open(&folders.log) {
-            _ if folders.is_given_up(&OnDisk) || folders.next.exists() => {
+        let dirs = self.layout.shard(shard, &OnDisk);
+        let log = match Log::open(&dirs.log) {
+            _ if dirs.is_given_up(&OnDisk) || dirs.next.exists() => {
                 return Ok(Some(String::from("it was given up before")));
             }
             Ok(log) => log,
@@ -106,25 +106,25 @@ impl StoppedNode {
             }
             Err(InspectError::Io { error, .. }) if error.kind() == io::ErrorKind::NotFound => {
                 return Err(refused(
-                    &folders.log,
+                    &dirs.log,
                     "there is no log. Name the node's wal_dir with --wal-dir, or mount its disk",
                 ));
             }
-            Err(error) => return Err(refused(&folders.log, &error)),
+            Err(error) => return Err(refused(&dirs.log, &error)),
         };
         let cluster = self.config.cluster_id.0;
         if log.identity() != (WalIdentity { cluster, node: self.identity.node(), shard: u32::from(shard) }) {
-            return Err(refused(&folders.log, &format!("this is the log of {}", log.identity())));
+            return Err(refused(&dirs.log, &format!("this is the log of {}", log.identity())));
         }
         let recovered = log.recovered();
         if let Some(missing) = recovered.groups.keys().find_map(|group| recovered.check_snapshots(*group).err()) {
             return Ok(Some(missing.to_string()));
         }
         // With a budget of one byte, every state is only verified.
-        match load_folder(&folders.log, recovered, &self.config, 1, |_| true, |_, _| {}) {
+        match load_dir(&dirs.log, recovered, &self.config, 1, |_| true, |_, _| {}) {
             Ok(_) => Ok(None),
             Err(Unloaded { text, is_damage: true }) => Ok(Some(text)),
-            Err(Unloaded { text, .. }) => Err(refused(&folders.log, &text)),
+            Err(Unloaded { text, .. }) => Err(refused(&dirs.log, &text)),
         }
     }
 
@@ -138,20 +138,17 @@ impl StoppedNode {
     /// Makes the next start give up the log of a shard, and repair it.
     ///
     /// # Errors
-    /// There is no other node, or its folder cannot be written, or could not be renamed.
+    /// There is no other node, or its directory cannot be written, or could not be renamed.
     pub fn give_up(&self, shard: u16) -> Result<(), RepairError> {
-        let folders = self.layout.shard(shard, &OnDisk);
-        if folders.is_given_up(&OnDisk) || folders.next.exists() {
+        let dirs = self.layout.shard(shard, &OnDisk);
+        if dirs.is_given_up(&OnDisk) || dirs.next.exists() {
             Ok(())
         } else if self.is_alone {
-            Err(refused(
-                &folders.log,
-                "its cluster has no other node to get it from. If it is damaged, restore a backup",
-            ))
+            Err(refused(&dirs.log, "its cluster has no other node to get it from. If it is damaged, restore a backup"))
         } else {
             let steps = next_steps(Task::GiveUp(shard), &self.layout, &OnDisk);
-            let marked = disk::check_movable(&folders.log).and_then(|()| steps.iter().try_for_each(disk::perform));
-            marked.map_err(|error| refused(&folders.log, &error))
+            let marked = disk::check_movable(&dirs.log).and_then(|()| steps.iter().try_for_each(disk::perform));
+            marked.map_err(|error| refused(&dirs.log, &error))
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Loads the snapshot files of a folder, and tells damage from other causes: permissions, limits, or a bug.
+//! Loads the snapshot files of a directory, and tells damage from other causes: permissions, limits, or a bug.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -57,9 +57,9 @@ pub(crate) fn read_file(
     }
 }
 
-/// Runs [`load_within`] over the files of a folder. The last file that was tried decides whether a failure is damage.
-pub(crate) fn load_folder(
-    folder: &Path,
+/// Runs [`load_within`] over the files of a directory. The last file that was tried decides whether a failure is damage.
+pub(crate) fn load_dir(
+    dir: &Path,
     recovered: &Recovered,
     config: &NodeConfig,
     budget_bytes: u64,
@@ -68,11 +68,11 @@ pub(crate) fn load_folder(
 ) -> Result<BTreeMap<u32, Loaded>, Unloaded> {
     let mut is_damage = true;
     let read = |name: SnapshotName, loader: &mut FileLoader| {
-        let read = read_file(&folder.join(name.to_string()), loader, &mut goes_on);
+        let read = read_file(&dir.join(name.to_string()), loader, &mut goes_on);
         is_damage = read.as_ref().map_or_else(|unloaded| unloaded.is_damage, |()| !loader.is_complete());
         read.map_err(|unloaded| unloaded.text)
     };
     let loaded =
         load_within(budget_bytes, recovered, crc32c::crc32c(&config.cluster_id.0), config.limits(), read, skipped);
-    loaded.map_err(|error| Unloaded { text: format!("{}: {error}", folder.display()), is_damage })
+    loaded.map_err(|error| Unloaded { text: format!("{}: {error}", dir.display()), is_damage })
 }

@@ -16,19 +16,19 @@ const CLUSTER: [u8; 16] = [7; 16];
 const DAY: Duration = Duration::from_secs(86_400);
 
 pub(crate) struct Authority {
-    folder: PathBuf,
+    dir: PathBuf,
     issuer: CertifiedIssuer<'static, KeyPair>,
 }
 
 impl Authority {
     pub(crate) fn new(name: &str) -> Self {
-        let folder = std::env::temp_dir().join(format!("ringraft-tls-{name}-{}", std::process::id()));
-        fs::create_dir_all(&folder).unwrap();
+        let dir = std::env::temp_dir().join(format!("ringraft-tls-{name}-{}", std::process::id()));
+        fs::create_dir_all(&dir).unwrap();
         let mut parameters = CertificateParams::new(Vec::<String>::new()).unwrap();
         parameters.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
         let issuer = CertifiedIssuer::self_signed(parameters, KeyPair::generate().unwrap()).unwrap();
-        fs::write(folder.join("authority.pem"), issuer.pem()).unwrap();
-        Self { folder, issuer }
+        fs::write(dir.join("authority.pem"), issuer.pem()).unwrap();
+        Self { dir, issuer }
     }
 
     fn files(&self, owner: &str, names: Vec<String>) -> Files {
@@ -41,11 +41,11 @@ impl Authority {
         parameters.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
         parameters.not_after = end.into();
         let certificate = parameters.signed_by(&key, &self.issuer).unwrap();
-        let path = |end: &str| self.folder.join(format!("{owner}.{end}"));
+        let path = |end: &str| self.dir.join(format!("{owner}.{end}"));
         fs::write(path("pem"), certificate.pem()).unwrap();
         fs::write(path("key"), key.serialize_pem()).unwrap();
         fs::set_permissions(path("key"), fs::Permissions::from_mode(0o600)).unwrap();
-        Files { certificate: path("pem"), key: path("key"), authorities: self.folder.join("authority.pem") }
+        Files { certificate: path("pem"), key: path("key"), authorities: self.dir.join("authority.pem") }
     }
 
     pub(crate) fn node(&self, node: u64) -> Keys {
@@ -56,7 +56,7 @@ impl Authority {
 
 impl Drop for Authority {
     fn drop(&mut self) {
-        let _ = fs::remove_dir_all(&self.folder);
+        let _ = fs::remove_dir_all(&self.dir);
     }
 }
 
@@ -118,7 +118,7 @@ fn files_that_cannot_be_used_are_named_with_the_remedy() {
     assert!(problem(&Files { authorities: other.authorities.clone(), ..files.clone() }).contains("has signed it"));
     assert!(problem(&Files { key: other.key.clone(), ..files.clone() }).contains("node-1.pem"));
     assert!(problem(&Files { certificate: files.key.clone(), ..files.clone() }).contains("no certificate in it"));
-    assert!(problem(&Files { key: authority.folder.join("none"), ..files.clone() }).contains("cannot read"));
+    assert!(problem(&Files { key: authority.dir.join("none"), ..files.clone() }).contains("cannot read"));
     fs::set_permissions(&files.key, fs::Permissions::from_mode(0o644)).unwrap();
     assert!(problem(&files).contains("chmod 600"));
 }
@@ -148,7 +148,7 @@ fn an_old_and_a_new_authority_count_side_by_side() {
     let (old, new) = (Authority::new("old"), Authority::new("new"));
     let both = old.issuer.pem() + &new.issuer.pem();
     for authority in [&old, &new] {
-        fs::write(authority.folder.join("authority.pem"), &both).unwrap();
+        fs::write(authority.dir.join("authority.pem"), &both).unwrap();
     }
     let mut sides =
         [Session::dialing(&old.node(1).into(), Some(2)).unwrap(), Session::accepting(&new.node(2)).unwrap()];
@@ -186,7 +186,7 @@ fn a_client_without_a_certificate_begins_with_its_token() {
     let (node, tls) = (authority.node(2), Tls::default());
     tls.set(Mode::Require, Some(node.clone()));
     let token = Token::create(u64::MAX).unwrap();
-    let dialing = Dialing::with_token(CLUSTER, &authority.folder.join("authority.pem"), token.clone()).unwrap();
+    let dialing = Dialing::with_token(CLUSTER, &authority.dir.join("authority.pem"), token.clone()).unwrap();
     let sides = || [Session::dialing(&dialing, None).unwrap(), Session::accepting(&node).unwrap()];
     let refused = talk(&mut sides(), [b"", b""]).unwrap_err().to_string();
     assert!(refused.contains("shows no certificate"), "{refused}");
@@ -204,7 +204,7 @@ fn a_client_without_a_certificate_begins_with_its_token() {
 }
 
 /// A company's chain: a root, an intermediate and a leaf with these usages, which end after these numbers of days.
-fn of_company(folder: &Authority, usages: &[ExtendedKeyUsagePurpose], days: [u32; 3]) -> (Files, [u64; 3]) {
+fn of_company(dir: &Authority, usages: &[ExtendedKeyUsagePurpose], days: [u32; 3]) -> (Files, [u64; 3]) {
     let ends = days.map(|days| SystemTime::now() + days * DAY);
     let parameters = |place: usize| {
         let mut parameters = CertificateParams::new([name(CLUSTER, None)]).unwrap();
@@ -219,18 +219,18 @@ fn of_company(folder: &Authority, usages: &[ExtendedKeyUsagePurpose], days: [u32
     let [root, between, key] = [(); 3].map(|()| KeyPair::generate().unwrap());
     let root = CertifiedIssuer::self_signed(parameters(0), root).unwrap();
     let between = CertifiedIssuer::signed_by(parameters(1), between, &root).unwrap();
-    let files = folder.files("company", Vec::new());
+    let files = dir.files("company", Vec::new());
     fs::write(&files.certificate, parameters(2).signed_by(&key, &between).unwrap().pem() + &between.pem()).unwrap();
     fs::write(&files.key, key.serialize_pem()).unwrap();
-    fs::write(&files.authorities, folder.issuer.pem() + &root.pem()).unwrap();
+    fs::write(&files.authorities, dir.issuer.pem() + &root.pem()).unwrap();
     (files, ends.map(|end| end.duration_since(SystemTime::UNIX_EPOCH).unwrap().as_secs()))
 }
 
 #[test]
 fn a_chain_ends_with_the_first_of_its_certificates() {
-    let folder = Authority::new("ends");
+    let dir = Authority::new("ends");
     for days in [[30, 20, 10], [30, 10, 20], [10, 30, 20]] {
-        let (files, [root, between, leaf]) = of_company(&folder, &[], days);
+        let (files, [root, between, leaf]) = of_company(&dir, &[], days);
         let keys = Keys::read(CLUSTER, &files).unwrap();
         assert_eq!(keys.own_expires(), leaf);
         assert_eq!(
@@ -244,11 +244,11 @@ fn a_chain_ends_with_the_first_of_its_certificates() {
 #[test]
 fn a_certificate_serves_the_usages_that_it_has_and_names_the_others() {
     use ExtendedKeyUsagePurpose::{ClientAuth, CodeSigning, ServerAuth};
-    let folder = Authority::new("usages");
-    let read = |usage| Keys::read(CLUSTER, &of_company(&folder, &[usage], [30, 10, 20]).0);
+    let dir = Authority::new("usages");
+    let read = |usage| Keys::read(CLUSTER, &of_company(&dir, &[usage], [30, 10, 20]).0);
     let meet = |dialer: Keys| {
         talk(
-            &mut [Session::dialing(&dialer.into(), None).unwrap(), Session::accepting(&folder.node(1)).unwrap()],
+            &mut [Session::dialing(&dialer.into(), None).unwrap(), Session::accepting(&dir.node(1)).unwrap()],
             [b"a", b"b"],
         )
     };
@@ -274,7 +274,7 @@ fn both_authorities_count_however_their_files_were_saved_and_joined() {
         |pem| format!("{pem}\x1a").into(),
         |pem| format!("  {}", pem.replace(' ', "\u{a0}").replace('\n', " \n\t")).into(),
     ];
-    let authorities = old.folder.join("both.pem");
+    let authorities = old.dir.join("both.pem");
     for (first, second) in ways.iter().flat_map(|first| ways.iter().map(move |second| (first, second))) {
         fs::write(&authorities, [first(old.issuer.pem()), second(new.issuer.pem())].concat()).unwrap();
         for files in &files {

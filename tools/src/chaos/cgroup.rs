@@ -12,7 +12,7 @@ const ROOT: &str = "/sys/fs/cgroup";
 /// A cgroup.
 #[derive(Debug)]
 pub(super) struct Cgroup {
-    folder: PathBuf,
+    dir: PathBuf,
 }
 
 impl Cgroup {
@@ -24,23 +24,23 @@ impl Cgroup {
         } else {
             (PathBuf::from(ROOT), "memory.max", "memory.swap.max")
         };
-        let folder = parent.join(format!("ringraft-chaos-{}-{id}", std::process::id()));
+        let dir = parent.join(format!("ringraft-chaos-{}-{id}", std::process::id()));
         let needs = || format!("needs a memory cgroup in {}, and the permissions of root", parent.display());
-        fs::create_dir(&folder).with_context(needs)?;
-        let made = Self { folder };
-        fs::write(made.folder.join(limit), bytes.to_string()).with_context(needs)?;
-        let _ = fs::write(made.folder.join(swap), "0"); // a kernel without swap has no such file
+        fs::create_dir(&dir).with_context(needs)?;
+        let made = Self { dir };
+        fs::write(made.dir.join(limit), bytes.to_string()).with_context(needs)?;
+        let _ = fs::write(made.dir.join(swap), "0"); // a kernel without swap has no such file
         Ok(made)
     }
 
     /// A process joins by writing its id into this file.
     pub(super) fn processes(&self) -> PathBuf {
-        self.folder.join("cgroup.procs")
+        self.dir.join("cgroup.procs")
     }
 }
 
 impl Drop for Cgroup {
     fn drop(&mut self) {
-        let _ = fs::remove_dir(&self.folder);
+        let _ = fs::remove_dir(&self.dir);
     }
 }

@@ -12,8 +12,8 @@ pub(super) const SCENARIOS: [&str; 1] = ["locks"];
 /// Where distributions put the library.
 pub(super) fn library() -> Result<PathBuf> {
     let within = fs::read_dir("/usr/lib").into_iter().flatten().flatten().map(|entry| entry.path());
-    let folders = ["/usr/lib", "/usr/lib64", "/usr/local/lib"].map(PathBuf::from).into_iter().chain(within);
-    let mut libraries = folders.map(|folder| folder.join("faketime/libfaketimeMT.so.1"));
+    let dirs = ["/usr/lib", "/usr/lib64", "/usr/local/lib"].map(PathBuf::from).into_iter().chain(within);
+    let mut libraries = dirs.map(|dir| dir.join("faketime/libfaketimeMT.so.1"));
     libraries.find(|library| library.exists()).context("needs libfaketime (Debian package libfaketime)")
 }
 

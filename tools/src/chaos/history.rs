@@ -81,12 +81,12 @@ pub fn longest_gap(history: &History, from: u64, to: u64) -> u64 {
     times.windows(2).map(|pair| pair[1] - pair[0]).max().unwrap_or(0)
 }
 
-/// Writes every call as one line of JSON into a file of the folder.
+/// Writes every call as one line of JSON into a file of the directory.
 ///
 /// # Errors
 /// When the file cannot be written.
-pub fn save(history: &History, folder: &Path) -> Result<()> {
-    let path = folder.join(FILE);
+pub fn save(history: &History, dir: &Path) -> Result<()> {
+    let path = dir.join(FILE);
     let file = File::create(&path).with_context(|| format!("cannot make {}", path.display()))?;
     let mut out = BufWriter::new(file);
     let written = history.calls.iter().try_for_each(|call| writeln!(out, "{}", call_json(call)));

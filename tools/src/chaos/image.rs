@@ -23,7 +23,7 @@ pub struct Image {
 }
 
 impl Image {
-    /// Makes a file system of `bytes` in `file` and mounts it at `at`, which is then an empty folder.
+    /// Makes a file system of `bytes` in `file` and mounts it at `at`, which is then an empty directory.
     ///
     /// # Errors
     /// When a program or the permissions are missing.

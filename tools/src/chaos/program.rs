@@ -28,10 +28,10 @@ pub(super) fn run(name: &str, arguments: &[&str], input: &str) -> Result<String>
     Ok(String::from_utf8_lossy(&output.stdout).into_owned())
 }
 
-/// Looks in the sbin folders first: `PATH` may lack them, even after a user has become root.
+/// Looks in the sbin directories first: `PATH` may lack them, even after a user has become root.
 fn found(name: &str) -> std::path::PathBuf {
-    let folders = ["/usr/sbin", "/sbin"];
-    let found = folders.iter().map(|folder| Path::new(folder).join(name)).find(|path| path.exists());
+    let dirs = ["/usr/sbin", "/sbin"];
+    let found = dirs.iter().map(|dir| Path::new(dir).join(name)).find(|path| path.exists());
     found.unwrap_or_else(|| name.into())
 }
 

@@ -32,19 +32,19 @@ impl Need {
         }
     }
 
-    /// Tries to use the feature, working in `folder`.
+    /// Tries to use the feature, working in `dir`.
     ///
     /// # Errors
     /// Why it is unavailable, and how to get it.
-    pub fn probe(self, folder: &Path) -> Result<()> {
+    pub fn probe(self, dir: &Path) -> Result<()> {
         match self {
             Self::Network => network().context(
                 "needs network namespaces and nft (Debian packages iproute2 and nftables), and the permissions of root",
             ),
             Self::Disk => {
-                disk(folder).context("needs FUSE (/dev/fuse), and the permissions of root or Debian package fuse3")
+                disk(dir).context("needs FUSE (/dev/fuse), and the permissions of root or Debian package fuse3")
             }
-            Self::Image => image(folder)
+            Self::Image => image(dir)
                 .context("needs mkfs.ext4 and mount (Debian packages e2fsprogs, mount), and the permissions of root"),
         }
     }
@@ -56,17 +56,17 @@ fn network() -> Result<()> {
     network.heal()
 }
 
-fn disk(folder: &Path) -> Result<()> {
-    let folder = tempfile::tempdir_in(folder)?;
-    let _disk = FaultyDisk::mount(&folder.path().join("backing"), &folder.path().join("mounted"))?;
-    let file = folder.path().join("mounted/file");
+fn disk(dir: &Path) -> Result<()> {
+    let dir = tempfile::tempdir_in(dir)?;
+    let _disk = FaultyDisk::mount(&dir.path().join("backing"), &dir.path().join("mounted"))?;
+    let file = dir.path().join("mounted/file");
     std::fs::write(&file, "text").context("cannot write to a FUSE file system")?;
     let read = std::fs::read(&file).context("cannot read from a FUSE file system")?;
     anyhow::ensure!(read == b"text", "a FUSE file system does not keep what is written");
     Ok(())
 }
 
-fn image(folder: &Path) -> Result<()> {
-    let folder = tempfile::tempdir_in(folder)?;
-    Image::mount(&folder.path().join("image"), IMAGE_BYTES, &folder.path().join("mounted")).map(drop)
+fn image(dir: &Path) -> Result<()> {
+    let dir = tempfile::tempdir_in(dir)?;
+    Image::mount(&dir.path().join("image"), IMAGE_BYTES, &dir.path().join("mounted")).map(drop)
 }

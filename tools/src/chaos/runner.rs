@@ -1,6 +1,6 @@
-//! Runs scenarios and collects the results. Each run gets its own folder and, if needed, its own network.
+//! Runs scenarios and collects the results. Each run gets its own directory and, if needed, its own network.
 //!
-//! Invariants: a scenario whose needs are not met is skipped, with the reason. The folder of a failed run is kept.
+//! Invariants: a scenario whose needs are not met is skipped, with the reason. The directory of a failed run is kept.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -55,7 +55,7 @@ pub struct RunResult {
     pub summary: Option<RunSummary>,
     /// The journal.
     pub steps: Vec<JournalEntry>,
-    /// The folder with the logs, the history and, if the run failed, the nodes' data.
+    /// The directory with the logs, the history and, if the run failed, the nodes' data.
     pub folder: Option<PathBuf>,
 }
 
@@ -87,7 +87,7 @@ impl RunResult {
             }
             (RunVerdict::Ok, None) => format!("{}: ok after {seconds:.1} s: the loss was found", self.scenario),
             (RunVerdict::Failed, _) => {
-                let kept = self.folder.as_ref().map(|folder| format!("\n  kept: {}", folder.display()));
+                let kept = self.folder.as_ref().map(|dir| format!("\n  kept: {}", dir.display()));
                 format!("{}: FAILED after {seconds:.1} s: {reason}{}", self.scenario, kept.unwrap_or_default())
             }
         }
@@ -98,7 +98,7 @@ impl RunResult {
 #[derive(Debug)]
 pub struct Runner<'a> {
     environment: Environment<'a>,
-    /// Where temporary folders are made: a real disk.
+    /// Where temporary directories are made: a real disk.
     parent: PathBuf,
     /// Where results are kept.
     out: Option<PathBuf>,
@@ -117,7 +117,7 @@ impl<'a> Runner<'a> {
     /// Runs a scenario for the `run`th time.
     ///
     /// # Errors
-    /// When no folder can be made; everything else is part of the result.
+    /// When no directory can be made; everything else is part of the result.
     pub fn run(&mut self, scenario: &ChaosScenario, run: u32) -> Result<RunResult> {
         let seed = self.environment.load.seed.wrapping_add(u64::from(run) - 1);
         let mut result = RunResult {
@@ -135,14 +135,14 @@ impl<'a> Runner<'a> {
         if result.reason.is_some() {
             return Ok(result);
         }
-        let (folder, temporary) = self.folder(scenario, run)?;
+        let (dir, temporary) = self.make_dir(scenario, run)?;
         let environment = Environment { load: LoadOptions { seed, ..self.environment.load }, ..self.environment };
         let journal = Journal::begin(self.quiet);
-        let performance = perform(scenario, environment, &folder, journal);
+        let performance = perform(scenario, environment, &dir, journal);
         let failure = performance.and_then(|performance| settle(scenario, performance, &mut result)).err();
         result.verdict = if failure.is_none() { RunVerdict::Ok } else { RunVerdict::Failed };
         result.reason = failure.map(|error| format!("{error:#}"));
-        self.keep(&mut result, &folder, temporary)?;
+        self.keep(&mut result, &dir, temporary)?;
         Ok(result)
     }
 
@@ -161,32 +161,32 @@ impl<'a> Runner<'a> {
         })
     }
 
-    fn folder(&self, scenario: &ChaosScenario, run: u32) -> Result<(PathBuf, Option<TempDir>)> {
+    fn make_dir(&self, scenario: &ChaosScenario, run: u32) -> Result<(PathBuf, Option<TempDir>)> {
         let Some(out) = &self.out else {
-            let folder = TempDir::with_prefix_in("ringraft-chaos-", &self.parent);
-            let folder = folder.with_context(|| format!("cannot make a folder in {}", self.parent.display()))?;
-            return Ok((folder.path().to_owned(), Some(folder)));
+            let dir = TempDir::with_prefix_in("ringraft-chaos-", &self.parent);
+            let dir = dir.with_context(|| format!("cannot make a directory in {}", self.parent.display()))?;
+            return Ok((dir.path().to_owned(), Some(dir)));
         };
         // Do not overwrite earlier results.
-        let folders = (run..).map(|number| out.join(format!("{}-{number}", scenario.name)));
-        let folder = folders.into_iter().find(|folder| !folder.exists()).context("no number is free")?;
-        fs::create_dir_all(&folder).with_context(|| format!("cannot make {}", folder.display()))?;
-        Ok((folder, None))
+        let dirs = (run..).map(|number| out.join(format!("{}-{number}", scenario.name)));
+        let dir = dirs.into_iter().find(|dir| !dir.exists()).context("no number is free")?;
+        fs::create_dir_all(&dir).with_context(|| format!("cannot make {}", dir.display()))?;
+        Ok((dir, None))
     }
 
     /// Keeps the run's files if they were asked for or the run failed.
-    fn keep(&self, result: &mut RunResult, folder: &Path, temporary: Option<TempDir>) -> Result<()> {
+    fn keep(&self, result: &mut RunResult, dir: &Path, temporary: Option<TempDir>) -> Result<()> {
         let failed = result.verdict == RunVerdict::Failed;
         if !failed {
-            remove_data(folder)?;
+            remove_data(dir)?;
         }
         match temporary {
-            Some(temporary) if !failed => return temporary.close().context("cannot remove the folder of the run"),
+            Some(temporary) if !failed => return temporary.close().context("cannot remove the directory of the run"),
             Some(temporary) => drop(temporary.keep()),
             None => {}
         }
-        result.folder = Some(folder.to_owned());
-        let path = folder.join("result.json");
+        result.folder = Some(dir.to_owned());
+        let path = dir.join("result.json");
         fs::write(&path, serde_json::to_vec_pretty(result)?).with_context(|| format!("cannot write {}", path.display()))
     }
 }
@@ -215,9 +215,9 @@ fn settle(scenario: &ChaosScenario, performance: Performance, result: &mut RunRe
 }
 
 /// Removes the nodes' data, which is not needed after a successful run.
-fn remove_data(folder: &Path) -> Result<()> {
+fn remove_data(directory: &Path) -> Result<()> {
     for node in 1..=9 {
-        let node = folder.join(format!("cluster/node-{node}"));
+        let node = directory.join(format!("cluster/node-{node}"));
         for part in ["data", "backing", "backing.removed"] {
             match fs::remove_dir_all(node.join(part)) {
                 Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
@@ -244,17 +244,17 @@ struct Performance {
 fn perform(
     scenario: &ChaosScenario,
     environment: Environment<'_>,
-    folder: &Path,
+    directory: &Path,
     journal: Journal,
 ) -> Result<Performance> {
     let setup = &scenario.setup;
     let network = if setup.needs.contains(&Need::Network) { Some(Network::create(setup.nodes)?) } else { None };
     let namespace = network.as_ref().map(|network| network.namespace(NetworkMember::Clients));
     namespace::inside(namespace.as_deref(), || {
-        let mut stage = ChaosStage::set(setup, environment, &folder.join("cluster"), network, journal)?;
-        let judged = (scenario.steps)(&mut stage).and_then(|()| verdict::judge(&mut stage, folder));
+        let mut stage = ChaosStage::set(setup, environment, &directory.join("cluster"), network, journal)?;
+        let judged = (scenario.steps)(&mut stage).and_then(|()| verdict::judge(&mut stage, directory));
         if let Some(load) = stage.load.take() {
-            history::save(&load.stop()?, folder)?;
+            history::save(&load.stop()?, directory)?;
         }
         let elapsed_ms = milliseconds(stage.journal.elapsed());
         let (failovers_ms, steps) = (stage.failovers_ms.clone(), stage.journal.steps().to_vec());

@@ -60,7 +60,7 @@ impl<'a> ChaosStage<'a> {
     pub fn set(
         setup: &Setup,
         environment: Environment<'a>,
-        folder: &Path,
+        dir: &Path,
         network: Option<Network>,
         journal: Journal,
     ) -> Result<Self> {
@@ -79,7 +79,7 @@ impl<'a> ChaosStage<'a> {
             node_arguments,
             secure: false,
         };
-        let mut cluster = LocalCluster::create(folder, environment.executable, Lifetime::Tied, &shape)?;
+        let mut cluster = LocalCluster::create(dir, environment.executable, Lifetime::Tied, &shape)?;
         for (id, arguments) in (1..).zip(setup.node_arguments) {
             cluster.add_arguments(id, arguments)?;
         }
@@ -115,13 +115,13 @@ impl<'a> ChaosStage<'a> {
 
     fn prepare_disks(&mut self, setup: &Setup) -> Result<()> {
         for id in self.ids() {
-            let (folder, data) = (self.cluster.node_directory(id), self.cluster.data_directory(id));
+            let (dir, data) = (self.cluster.node_directory(id), self.cluster.data_directory(id));
             if setup.needs.contains(&Need::Disk) {
-                self.disks.insert(id, FaultyDisk::mount(&folder.join("backing"), &data)?);
+                self.disks.insert(id, FaultyDisk::mount(&dir.join("backing"), &data)?);
             }
             if setup.needs.contains(&Need::Image) {
-                std::fs::create_dir_all(&folder)?;
-                self.images.insert(id, Image::mount(&folder.join("image"), setup.image_bytes, &data)?);
+                std::fs::create_dir_all(&dir)?;
+                self.images.insert(id, Image::mount(&dir.join("image"), setup.image_bytes, &data)?);
             }
         }
         Ok(())

@@ -41,11 +41,11 @@ pub struct RunSummary {
 #[error("the history is not linearizable")]
 pub struct NotLinearizable;
 
-/// Heals all faults, saves the history in `folder`, and runs the checks.
+/// Heals all faults, saves the history in `dir`, and runs the checks.
 ///
 /// # Errors
 /// The check that failed.
-pub fn judge(stage: &mut ChaosStage<'_>, folder: &Path) -> Result<RunSummary> {
+pub fn judge(stage: &mut ChaosStage<'_>, dir: &Path) -> Result<RunSummary> {
     stage.heal().context("after everything was mended")?;
     stage.progress(WRITES_AFTER).context("after everything was mended")?;
     let packets_dropped = stage.network.as_ref().map_or(Ok(0), super::network::Network::dropped)?;
@@ -53,7 +53,7 @@ pub fn judge(stage: &mut ChaosStage<'_>, folder: &Path) -> Result<RunSummary> {
     let memory_bytes = check_memory(stage)?;
     let end = stage.load()?.now();
     let (history, read_back) = stage.load.take().context("the load was stopped before")?.finish()?;
-    history::save(&history, folder)?;
+    history::save(&history, dir)?;
     read_back?;
     let counts = HistoryCounts::of(&history);
     let longest_gap_ms = history::longest_gap(&history, first(&history), end) / 1_000_000;

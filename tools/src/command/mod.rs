@@ -1,8 +1,8 @@
 //! The command line: parses the arguments and runs the chosen subcommand.
 //!
-//! A folder may import only from the rows below its own; the tidy test checks this.
+//! A directory may import only from the rows below its own; the tidy test checks this.
 //!
-//! | folders | commands |
+//! | directories | commands |
 //! |---|---|
 //! | `client`, `server`, `experiment`, `help` | use keys; run nodes; measure and test ringraft; generate manuals |
 //! | `admin`, `machine` | operate a cluster; check and tune a machine |

@@ -1,6 +1,6 @@
-//! The certificates of a secured local cluster, in the folder `tls` next to its nodes.
+//! The certificates of a secured local cluster, in the directory `tls` next to its nodes.
 //!
-//! Invariants: exactly the users who can read the cluster's folder can use the cluster. The folder `tls` is created
+//! Invariants: exactly the users who can read the cluster's directory can use the cluster. The directory `tls` is created
 //! atomically.
 
 use std::fs;
@@ -13,7 +13,7 @@ use ringraft_net::text;
 use crate::authority::{self, Authority};
 use crate::credentials::{self, Credentials};
 
-const FOLDER: &str = "tls";
+const DIRECTORY: &str = "tls";
 /// Certificates are valid for as long as their authority.
 const DAYS: u32 = 3_650;
 
@@ -25,11 +25,11 @@ pub(super) struct CertificateSubject<'a> {
 
 /// Creates the authority, the certificates of these nodes, and the user `admin` for commands on this machine.
 pub(super) fn create(cluster: &Path, id: &str, nodes: &[CertificateSubject<'_>]) -> Result<()> {
-    let (folder, made) = (cluster.join(FOLDER), cluster.join("tls.new"));
+    let (dir, made) = (cluster.join(DIRECTORY), cluster.join("tls.new"));
     ensure!(
-        !folder.exists(),
-        "{} exists, but there is no cluster beside it: remove it, or choose another folder",
-        folder.display()
+        !dir.exists(),
+        "{} exists, but there is no cluster beside it: remove it, or choose another directory",
+        dir.display()
     );
     if made.exists() {
         fs::remove_dir_all(&made).with_context(|| format!("cannot remove {}", made.display()))?;
@@ -37,16 +37,16 @@ pub(super) fn create(cluster: &Path, id: &str, nodes: &[CertificateSubject<'_>])
     let authority = Authority::create(&made, id)?;
     nodes.iter().try_for_each(|node| sign(&authority, node))?;
     authority.user("admin", DAYS)?;
-    fs::rename(&made, &folder).with_context(|| format!("cannot make {}", folder.display()))
+    fs::rename(&made, &dir).with_context(|| format!("cannot make {}", dir.display()))
 }
 
 /// Makes the certificate of one more node, unless an earlier attempt to add it has left one.
 pub(super) fn add_node(cluster: &Path, node: &CertificateSubject<'_>) -> Result<()> {
-    let folder = cluster.join(FOLDER);
-    if folder.join(format!("node-{}.pem", node.id)).exists() {
+    let dir = cluster.join(DIRECTORY);
+    if dir.join(format!("node-{}.pem", node.id)).exists() {
         return Ok(());
     }
-    sign(&Authority::open(&folder)?.renewing(true), node) // a key without a certificate was never used
+    sign(&Authority::open(&dir)?.renewing(true), node) // a key without a certificate was never used
 }
 
 fn sign(authority: &Authority, node: &CertificateSubject<'_>) -> Result<()> {
@@ -65,7 +65,7 @@ pub(super) fn follow_users(cluster: &Path, document: &Document) -> Result<Option
     if !document.enforced || admins().any(|name| name == "admin") {
         return Ok(None);
     }
-    let authority = Authority::open(&cluster.join(FOLDER))?.renewing(true);
+    let authority = Authority::open(&cluster.join(DIRECTORY))?.renewing(true);
     let owner = admins().find(|name| authority.user(name, DAYS).is_ok()).map_or("node-1", String::as_str);
     let path = credentials(cluster);
     let mut own: Credentials = serde_json::from_str(&text::read(&path, text::FILE_BYTES_MAX)?)?;
@@ -76,7 +76,7 @@ pub(super) fn follow_users(cluster: &Path, document: &Document) -> Result<Option
 
 /// The file for `--credentials`.
 pub(super) fn credentials(cluster: &Path) -> PathBuf {
-    cluster.join(FOLDER).join("admin.json")
+    cluster.join(DIRECTORY).join("admin.json")
 }
 
 /// Uses the cluster's credentials for these addresses from now on.
@@ -86,7 +86,7 @@ pub(super) fn take(cluster: &Path, addresses: Vec<String>, id: &str) -> Result<(
 
 /// The TLS flags of a node.
 pub(super) fn arguments(cluster: &Path, id: u64) -> [String; 4] {
-    let path = |name: String| cluster.join(FOLDER).join(name).display().to_string();
+    let path = |name: String| cluster.join(DIRECTORY).join(name).display().to_string();
     [
         String::from("--tls=require"),
         format!("--tls-certificate={}", path(format!("node-{id}.pem"))),

@@ -75,7 +75,7 @@ impl LocalCluster {
     fn start_command(&self) -> String {
         match self.lifetime {
             Lifetime::Detached => format!("`ringraft cluster start --dir {}` again", self.directory.display()),
-            Lifetime::Tied => String::from("this command again"), // the folder is about to be deleted
+            Lifetime::Tied => String::from("this command again"), // the directory is about to be deleted
         }
     }
 

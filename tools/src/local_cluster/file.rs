@@ -108,7 +108,7 @@ impl ClusterFile {
     /// Reads `D/cluster.json`.
     ///
     /// # Errors
-    /// When the folder holds no cluster or the file is damaged.
+    /// When the directory holds no cluster or the file is damaged.
     pub fn read(directory: &Path) -> Result<Self> {
         let path = directory.join("cluster.json");
         let text = ringraft_net::text::read(&path, ringraft_net::text::FILE_BYTES_MAX).with_context(|| {
@@ -123,7 +123,7 @@ impl ClusterFile {
         Ok(file)
     }
 
-    /// Selects the credentials for this cluster: if it is secured, those in its folder.
+    /// Selects the credentials for this cluster: if it is secured, those in its directory.
     pub(super) fn take_credentials(&self, directory: &Path) -> Result<()> {
         if self.secure {
             return certificates::take(directory, self.addresses(), &self.cluster_id);

@@ -98,7 +98,7 @@ impl LocalCluster {
         bail!("there is no new cluster")
     }
 
-    /// Makes the credentials in the folder fit the users that were restored. Returns their new owner, if it changes.
+    /// Makes the credentials in the directory fit the users that were restored. Returns their new owner, if it changes.
     ///
     /// # Errors
     /// When the users cannot be read, or the credentials cannot be written.
@@ -184,7 +184,7 @@ impl LocalCluster {
         if topology.nodes().iter().any(|node| node.id.0 == id) { Ok(()) } else { self.forget(id) }
     }
 
-    /// Removes a node and ends its process; its folder stays.
+    /// Removes a node and ends its process; its directory stays.
     ///
     /// # Errors
     /// When the cluster refuses, or it is not complete in time.
@@ -268,7 +268,7 @@ mod tests {
 
     #[test]
     fn a_node_that_was_refused_is_forgotten_and_one_that_was_taken_in_is_not() {
-        let folder = tempfile::tempdir().unwrap();
+        let dir = tempfile::tempdir().unwrap();
         let shape = Shape {
             nodes: 3,
             groups: 1,
@@ -280,7 +280,7 @@ mod tests {
             secure: false,
         };
         let mut cluster =
-            LocalCluster::create(folder.path(), std::path::Path::new("/bin/true"), Lifetime::Detached, &shape).unwrap();
+            LocalCluster::create(dir.path(), std::path::Path::new("/bin/true"), Lifetime::Detached, &shape).unwrap();
         assert_eq!(cluster.unused_id(4), 4);
         // Both nodes created an identity before they asked to join.
         for id in [4, 5] {
@@ -293,9 +293,9 @@ mod tests {
         let topology = three().add(NodeId(4), &["10.0.0.4:7100".to_owned()], 0).unwrap().unwrap();
         cluster.forget_stranger(4, &topology).unwrap();
         cluster.forget_stranger(5, &topology).unwrap();
-        let ids: Vec<u64> = ClusterFile::read(folder.path()).unwrap().nodes.iter().map(|node| node.id).collect();
+        let ids: Vec<u64> = ClusterFile::read(dir.path()).unwrap().nodes.iter().map(|node| node.id).collect();
         assert_eq!(ids, [1, 2, 3, 4]);
-        // A node needs an empty folder to join from.
+        // A node needs an empty directory to join from.
         assert_eq!(cluster.unused_id(5), 6);
     }
 }

@@ -1,7 +1,7 @@
-//! Clusters of local node processes: their folder, their processes, their logs.
+//! Clusters of local node processes: their directory, their processes, their logs.
 //!
 //! Invariants: a process is signalled only after a check that it is the recorded node. `--init` is passed only until
-//! the cluster has served once, so that a wiped data folder is never mistaken for a new node.
+//! the cluster has served once, so that a wiped data directory is never mistaken for a new node.
 //! There is no consensus logic here: the nodes' own status says whether a cluster serves.
 //!
 //! ```text
@@ -73,7 +73,7 @@ impl LocalCluster {
     /// A new cluster in `directory`, nothing started yet. `executable` is the binary `ringraft`.
     ///
     /// # Errors
-    /// When the folder cannot be made, holds a cluster already, or no ports are free.
+    /// When the directory cannot be made, holds a cluster already, or no ports are free.
     pub fn create(directory: &Path, executable: &Path, lifetime: Lifetime, shape: &Shape) -> Result<Self> {
         fs::create_dir_all(directory).with_context(|| format!("cannot make {}", directory.display()))?;
         ensure!(!directory.join("cluster.json").exists(), "{} holds a cluster already", directory.display());
@@ -117,7 +117,7 @@ impl LocalCluster {
         &self.file
     }
 
-    /// The folder of one node.
+    /// The directory of one node.
     #[must_use]
     pub fn node_directory(&self, id: u64) -> PathBuf {
         self.directory.join(format!("node-{id}"))
@@ -129,9 +129,9 @@ impl LocalCluster {
         self.node_directory(id).join("data")
     }
 
-    /// The cluster's folder, as it is named to nodes. Their settings are text, so they get a folder whose name is not
+    /// The cluster's directory, as it is named to nodes. Their settings are text, so they get a directory whose name is not
     /// UTF-8 as their working directory. If the nodes' data is under the name with replacement characters, it stays there.
-    fn folder_for_nodes(&self) -> PathBuf {
+    fn dir_for_nodes(&self) -> PathBuf {
         let text = PathBuf::from(&*self.directory.to_string_lossy());
         let has_data = || self.ids().iter().any(|id| text.join(format!("node-{id}/data")).exists());
         if text == self.directory || has_data() { text } else { PathBuf::from(WORKING_DIRECTORY) }
@@ -139,7 +139,7 @@ impl LocalCluster {
 
     /// The data directory of one node, as it is named to that node.
     fn data_argument(&self, id: u64) -> String {
-        format!("{}/node-{id}/data", self.folder_for_nodes().display())
+        format!("{}/node-{id}/data", self.dir_for_nodes().display())
     }
 
     /// The variables that its nodes do not inherit. A lasting cluster gets all, as its operator has set them.
@@ -150,7 +150,7 @@ impl LocalCluster {
     /// A command that runs `ringraft` for a node of this cluster.
     pub(crate) fn command(&self) -> Command {
         let mut command = Command::new(&self.executable);
-        if self.folder_for_nodes() == Path::new(WORKING_DIRECTORY) {
+        if self.dir_for_nodes() == Path::new(WORKING_DIRECTORY) {
             command.current_dir(&self.directory);
         }
         command
@@ -204,7 +204,7 @@ impl LocalCluster {
             arguments.push("--stop-on-stdin-end".into());
         }
         if self.file.secure {
-            arguments.extend(certificates::arguments(&self.folder_for_nodes(), id));
+            arguments.extend(certificates::arguments(&self.dir_for_nodes(), id));
         }
         arguments.extend(self.file.node_arguments.iter().cloned());
         let own = self.file.nodes.iter().filter(|node| node.id == id).flat_map(|node| &node.arguments);
@@ -270,7 +270,7 @@ impl LocalCluster {
         let mut flag = |name: &str, value: String| arguments.extend([name.to_owned(), value]);
         if self.file.secure {
             certificates::add_node(&self.directory, &entry.for_certificate())?;
-            flag("--credentials", certificates::credentials(&self.folder_for_nodes()).display().to_string());
+            flag("--credentials", certificates::credentials(&self.dir_for_nodes()).display().to_string());
         }
         flag("--data-dir", self.data_argument(id));
         flag("--id", id.to_string());
@@ -285,7 +285,7 @@ impl LocalCluster {
             arguments.push("--stop-on-stdin-end".into());
         }
         if self.file.secure {
-            arguments.extend(certificates::arguments(&self.folder_for_nodes(), id));
+            arguments.extend(certificates::arguments(&self.dir_for_nodes(), id));
         }
         arguments.extend(self.file.node_arguments.iter().cloned());
         self.spawn(id, &arguments)

@@ -21,7 +21,7 @@ fn exclusive() -> MutexGuard<'static, ()> {
 
 fn chaos(arguments: &[&str]) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_ringraft"));
-    // On the disk the binary was built on: the temporary folder may be in memory.
+    // On the disk the binary was built on: the temporary directory may be in memory.
     command.args(["chaos", "--dir", env!("CARGO_TARGET_TMPDIR")]).args(arguments);
     command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
     command
@@ -109,7 +109,7 @@ fn an_interrupted_run_leaves_nothing_behind() {
             "{said}"
         );
         assert!(nodes_below(&kept) == 0, "{said}");
-        fs::remove_dir_all(kept).expect("the folder of a run that failed is kept");
+        fs::remove_dir_all(kept).expect("the directory of a run that failed is kept");
     }
 }
 
@@ -137,6 +137,6 @@ fn nodes_of(parent: u32) -> usize {
     command_lines().iter().filter(|(pid, line)| line.contains("\0node\0") && is_child(*pid)).count()
 }
 
-fn nodes_below(folder: &str) -> usize {
-    command_lines().iter().filter(|(_, line)| line.contains("\0node\0") && line.contains(folder)).count()
+fn nodes_below(dir: &str) -> usize {
+    command_lines().iter().filter(|(_, line)| line.contains("\0node\0") && line.contains(dir)).count()
 }

@@ -93,12 +93,12 @@ struct Loaded {
     cluster: LocalCluster,
     metrics: Vec<String>,
     load: Child,
-    _folder: TempDir,
+    _dir: TempDir,
 }
 
 impl Loaded {
     fn start() -> Self {
-        let folder = TempDir::with_prefix_in("ringraft-dashboards-", env!("CARGO_TARGET_TMPDIR")).expect("a folder");
+        let dir = TempDir::with_prefix_in("ringraft-dashboards-", env!("CARGO_TARGET_TMPDIR")).expect("a directory");
         let binary = Path::new(env!("CARGO_BIN_EXE_ringraft"));
         let node_arguments = ["--segment-bytes=32MiB", "--segment-pool=1"].map(String::from).to_vec();
         let shape = Shape {
@@ -111,7 +111,7 @@ impl Loaded {
             node_arguments,
             secure: false,
         };
-        let mut cluster = LocalCluster::create(folder.path(), binary, Lifetime::Tied, &shape).expect("a cluster");
+        let mut cluster = LocalCluster::create(dir.path(), binary, Lifetime::Tied, &shape).expect("a cluster");
         let mut metrics = Vec::new();
         for id in 1..=3 {
             let address = format!("127.0.0.1:{}", ports::free_run(1).expect("a port"));
@@ -128,7 +128,7 @@ impl Loaded {
             .stdout(Stdio::null())
             .spawn()
             .expect("a load");
-        Self { cluster, metrics, load, _folder: folder }
+        Self { cluster, metrics, load, _dir: dir }
     }
 }
 
@@ -155,8 +155,8 @@ fn missing(prometheus: &Prometheus, queries: &[(String, String)]) -> Vec<String>
 fn every_panel_shows_something_of_a_live_cluster() {
     prometheus::check_files(&deploy());
     let loaded = Loaded::start();
-    let folder = TempDir::with_prefix_in("ringraft-prometheus-", env!("CARGO_TARGET_TMPDIR")).expect("a folder");
-    let prometheus = Prometheus::start(folder.path(), &loaded.metrics);
+    let dir = TempDir::with_prefix_in("ringraft-prometheus-", env!("CARGO_TARGET_TMPDIR")).expect("a directory");
+    let prometheus = Prometheus::start(dir.path(), &loaded.metrics);
     let mut queries = Vec::new();
     for board in boards() {
         for panel in board.panels {

@@ -18,17 +18,17 @@ pub(crate) struct Prometheus {
 
 impl Prometheus {
     /// Starts one that scrapes these addresses every second.
-    pub(crate) fn start(folder: &Path, targets: &[String]) -> Self {
+    pub(crate) fn start(dir: &Path, targets: &[String]) -> Self {
         let list = targets.iter().map(|target| format!("'{target}'")).collect::<Vec<_>>().join(", ");
         let config = format!(
             "global:\n  scrape_interval: 1s\nscrape_configs:\n  - job_name: ringraft\n    static_configs:\n      - targets: [{list}]\n"
         );
-        let path = folder.join("prometheus.yml");
+        let path = dir.join("prometheus.yml");
         fs::write(&path, config).expect("a file");
         let address = format!("127.0.0.1:{}", ports::free_run(1).expect("a port"));
         let process = Command::new("prometheus")
             .arg(format!("--config.file={}", path.display()))
-            .arg(format!("--storage.tsdb.path={}", folder.join("data").display()))
+            .arg(format!("--storage.tsdb.path={}", dir.join("data").display()))
             .arg(format!("--web.listen-address={address}"))
             .arg("--log.level=warn")
             .stdin(Stdio::null())

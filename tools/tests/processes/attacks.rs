@@ -26,7 +26,7 @@ use serde_json::json;
 
 use crate::bad_peers::header;
 use crate::client::Session;
-use crate::harness::{TestCluster, binary, eventually, folder, ringraft, shape, text};
+use crate::harness::{TestCluster, binary, eventually, ringraft, shape, temp_dir, text};
 use crate::http::{call, cluster, exchange, get, http};
 use crate::raw::{RawConnection, client_hello};
 
@@ -219,10 +219,10 @@ fn cross_site_post() {
     }
 }
 
-/// The paths below a folder that users other than the owner may read, write or enter.
-fn open_to_others(folder: &Path) -> Vec<String> {
+/// The paths below a directory that users other than the owner may read, write or enter.
+fn open_to_others(dir: &Path) -> Vec<String> {
     let mut found = Vec::new();
-    for entry in fs::read_dir(folder).expect("a folder").flatten() {
+    for entry in fs::read_dir(dir).expect("a directory").flatten() {
         let metadata = entry.metadata().expect("a file");
         if metadata.permissions().mode() & 0o077 != 0 {
             found.push(format!("{} {:o}", entry.path().display(), metadata.permissions().mode()));
@@ -240,12 +240,12 @@ fn files_are_for_their_owner_alone() {
     assert_eq!(open_to_others(&cluster.data_directory(1)), [""; 0], "of a node");
     drop(cluster);
     let _exclusive = crate::harness::place();
-    let folder = folder();
-    let directory = folder.path().join("cluster");
+    let dir = temp_dir();
+    let directory = dir.path().join("cluster");
     let path = directory.to_str().expect("a path");
     let small = ["--", "--segment-bytes=32MiB", "--segment-pool=1"];
     let started = ringraft(&[&["cluster", "start", "--nodes=1", "--dir", path][..], &small].concat());
-    let open = open_to_others(folder.path());
+    let open = open_to_others(dir.path());
     let stopped = ringraft(&["cluster", "stop", "--dir", path]);
     assert!(started.status.success() && stopped.status.success(), "{} {started:?}", text(&started));
     assert_eq!(open, [""; 0], "of a local cluster of {}", binary().display());

@@ -10,36 +10,36 @@ use tempfile::TempDir;
 
 use crate::client::Session;
 use crate::harness::{
-    Places, QUICK_START, SMALL_LOG, START_TIMEOUT, binary, eventually, folder, place, ringraft, text,
+    Places, QUICK_START, SMALL_LOG, START_TIMEOUT, binary, eventually, place, ringraft, temp_dir, text,
 };
 use crate::machines::{LoneNode, configure};
 
-/// The folder of a lone node that is started in several ways.
+/// The directory of a lone node that is started in several ways.
 struct Machine {
     config: String,
     address: String,
     starts: usize,
-    folder: TempDir,
+    dir: TempDir,
     _place: Places,
 }
 
 impl Machine {
     fn new() -> Self {
-        let (_place, folder) = (place(), folder());
-        let (config, address) = configure(folder.path(), &folder.path().join("data"), "flush_method = 'fdatasync'");
+        let (_place, dir) = (place(), temp_dir());
+        let (config, address) = configure(dir.path(), &dir.path().join("data"), "flush_method = 'fdatasync'");
         let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/processes/odd_disk.c");
         let mut compiler = Command::new("cc");
-        compiler.args(["-Wall", "-shared", "-fPIC", "-o", "odd.so", source]).current_dir(&folder);
+        compiler.args(["-Wall", "-shared", "-fPIC", "-o", "odd.so", source]).current_dir(&dir);
         assert!(compiler.status().unwrap().success());
-        Self { config, address, starts: 0, folder, _place }
+        Self { config, address, starts: 0, dir, _place }
     }
 
     /// Starts the node behind a wrapper. It must have what its earlier starts wrote, and writes more.
     fn start(&mut self, wrapper: &str, backend: &str) -> LoneNode {
         let mut command = Command::new("env");
-        command.args(wrapper.split_whitespace()).arg(binary()).current_dir(&self.folder);
+        command.args(wrapper.split_whitespace()).arg(binary()).current_dir(&self.dir);
         command.args(["node", "--init", "--stop-on-stdin-end", "--config", &self.config, "--io-backend", backend]);
-        command.stdin(Stdio::piped()).stderr(File::create(self.folder.path().join("log")).unwrap());
+        command.stdin(Stdio::piped()).stderr(File::create(self.dir.path().join("log")).unwrap());
         let node = LoneNode(command.spawn().unwrap());
         let mut session = Session::without(std::slice::from_ref(&self.address));
         let value: String = (0..5_000).map(|number| number.to_string()).collect();
@@ -66,7 +66,7 @@ impl Machine {
     }
 
     fn log(&self) -> String {
-        fs::read_to_string(self.folder.path().join("log")).unwrap()
+        fs::read_to_string(self.dir.path().join("log")).unwrap()
     }
 
     #[track_caller]
@@ -114,7 +114,7 @@ fn a_write_that_never_passes_and_one_failed_flush_end_the_node() {
     let mut machine = Machine::new();
     for (kind, operation) in [("flush", "flush of"), ("stuck", "write of")] {
         let mut node = machine.start_odd(kind, "epoll");
-        File::create(machine.folder.path().join("armed")).unwrap();
+        File::create(machine.dir.path().join("armed")).unwrap();
         assert!(!ringraft(&["put", "a", "b", "--timeout-ms=2000", "--endpoints", &machine.address]).status.success());
         let ended = eventually(START_TIMEOUT, || node.0.try_wait().unwrap()).and_then(|ended| ended.code());
         // The note that the log writes from time to time may meet the fault before the put does.
@@ -125,9 +125,9 @@ fn a_write_that_never_passes_and_one_failed_flush_end_the_node() {
 
 #[test]
 fn reports_name_the_fallback_also_in_the_environment_of_another_node() {
-    let (_place, folder) = (place(), folder());
+    let (_place, dir) = (place(), temp_dir());
     let further = "metrics_address = '127.0.0.1:1'\nwal_dir = 'theirs'";
-    let (config, address) = configure(folder.path(), &folder.path().join("theirs"), further);
+    let (config, address) = configure(dir.path(), &dir.path().join("theirs"), further);
     for kind in ["--rate=50", "--idle", "sweep --rates=50 --", "suite write_latency --rate=50"] {
         let mut bench = Command::new(binary());
         bench
@@ -138,15 +138,15 @@ fn reports_name_the_fallback_also_in_the_environment_of_another_node() {
             .arg(QUICK_START);
         bench.envs(["RINGRAFT_HTTP_ADDRESS", "RINGRAFT_LISTEN", "APP_PPROF_ADDR"].map(|name| (name, &address)));
         bench.envs([("RINGRAFT_CONFIG", &*config), ("RINGRAFT_WAL_DIR", "theirs"), ("RINGRAFT_TLS", "require")]);
-        let output = bench.env("RINGRAFT_IO_BACKEND", "epoll").current_dir(&folder).output().unwrap();
+        let output = bench.env("RINGRAFT_IO_BACKEND", "epoll").current_dir(&dir).output().unwrap();
         assert!(
             output.status.success() && text(&output).contains("nodes 1, 2, 3: the slower fallback"),
             "{kind}: {output:?}"
         );
     }
-    assert!(!folder.path().join("theirs").exists());
+    assert!(!dir.path().join("theirs").exists());
     let said = String::from_utf8(ringraft(&["bench", "--", "--tick-ms=0"]).stderr).unwrap();
-    assert!(said.contains("tick_ms") && !said.contains("ringraft-bench-"), "the folder is gone: {said}");
+    assert!(said.contains("tick_ms") && !said.contains("ringraft-bench-"), "the directory is gone: {said}");
 }
 
 #[test]
@@ -156,7 +156,7 @@ fn an_overlay_that_ignores_flushes_is_named() {
     for (below, option, named) in
         [("true", "", None), ("true", ",volatile", Some("volatile")), ("mount -t tmpfs none b", "", Some("tmpfs"))]
     {
-        let folder = folder();
+        let dir = temp_dir();
         // As in a container, the mount of the upper layer is out of sight.
         let script = format!(
             "mkdir l b m; {below}; mkdir b/u b/w; mount -t overlay none -o lowerdir=l,upperdir=b/u,workdir=b/w{option} m
@@ -165,7 +165,7 @@ fn an_overlay_that_ignores_flushes_is_named() {
         let output = Command::new("unshare")
             .args(["--mount", "sh", "-ec", &script])
             .arg(binary())
-            .current_dir(&folder)
+            .current_dir(&dir)
             .output()
             .unwrap();
         let said = text(&output);

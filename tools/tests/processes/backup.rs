@@ -16,7 +16,7 @@ use ringraft_net::slots::group_of_key;
 use ringraft_tools::local_cluster::{ClusterFile, Http, Shape};
 
 use crate::client::Session;
-use crate::harness::{SMALL_LOG, TestCluster, binary, eventually, folder, ringraft, shape, text};
+use crate::harness::{SMALL_LOG, TestCluster, binary, eventually, ringraft, shape, temp_dir, text};
 use crate::http;
 use crate::local_cluster::ClusterIn;
 use crate::users::Secured;
@@ -53,7 +53,7 @@ pub(crate) fn listed(endpoints: &str) -> BTreeMap<String, (String, u64)> {
 #[test]
 fn a_backup_under_load_is_restored_to_another_cluster() {
     const GROUPS: u32 = 3;
-    let (place, old) = (folder(), TestCluster::start(&Shape { groups: GROUPS, ..shape(3) }));
+    let (place, old) = (temp_dir(), TestCluster::start(&Shape { groups: GROUPS, ..shape(3) }));
     let (endpoints, file) = (old.file().endpoints(), place.path().join("all.backup").display().to_string());
     let (stop, acknowledged) = (AtomicBool::new(false), AtomicU64::new(0));
     let (before, after) = thread::scope(|scope| {
@@ -77,21 +77,21 @@ fn a_backup_under_load_is_restored_to_another_cluster() {
     assert!(does(&["backup", "verify", &file]).contains("keys in 3 groups"));
     let versions = listed(&endpoints.join(","));
 
-    let folder = place.path().join("new").display().to_string();
+    let dir = place.path().join("new").display().to_string();
     let small = ["--segment-bytes=32MiB", "--segment-pool=1"];
-    let (alone, id) = (format!("--data-dir={folder}-alone"), format!("--cluster-id={}", "7".repeat(32)));
+    let (alone, id) = (format!("--data-dir={dir}-alone"), format!("--cluster-id={}", "7".repeat(32)));
     let said = does(&[&["restore", &file, "--id=1", "--peers=1=127.0.0.1:7100", &alone, &id][..], &small].concat());
     assert!(said.contains("keys in 3 groups"), "as many as the old cluster had: {said}");
-    let start = ["cluster", "start", "--dir", &folder, "--nodes", "2", "--groups", "5", "--restore", &file, "--"];
+    let start = ["cluster", "start", "--dir", &dir, "--nodes", "2", "--groups", "5", "--restore", &file, "--"];
     // The credentials in an operator's environment are for another cluster, and must not reach the new nodes.
     let tls = place.path().join("tls").display().to_string();
     does(&["tls", "authority", "--dir", &tls, &id]);
     does(&["tls", "user", "--dir", &tls, "ada"]);
-    let stopped = Stopped(&folder);
+    let stopped = Stopped(&dir);
     let mut command = Command::new(binary());
     let started = command.args(start).args(small).env("RINGRAFT_CREDENTIALS", format!("{tls}/ada.json")).output();
     assert!(started.as_ref().is_ok_and(|output| output.status.success()), "{started:?}");
-    let cluster = fs::read_to_string(Path::new(&folder).join("cluster.json")).expect("it is there");
+    let cluster = fs::read_to_string(Path::new(&dir).join("cluster.json")).expect("it is there");
     let cluster: serde_json::Value = serde_json::from_str(&cluster).expect("JSON");
     let restored = listed(cluster["nodes"][0]["addresses"][0].as_str().expect("an address"));
     assert!((before..=after + 1).contains(&(restored.len() as u64)), "{before} {} {after}", restored.len());
@@ -104,7 +104,7 @@ fn a_backup_under_load_is_restored_to_another_cluster() {
     assert!(restored.iter().all(|(key, item)| versions.get(key) == Some(item)), "values and versions are the same");
     let highest = versions.values().map(|(_, version)| *version).max().expect("there are keys");
     for number in 0..20 {
-        let put = does(&["put", "--json", "--dir", &folder, &key(number), "new"]);
+        let put = does(&["put", "--json", "--dir", &dir, &key(number), "new"]);
         let put: serde_json::Value = serde_json::from_str(&put).expect("JSON");
         assert!(
             put["version"].as_u64().expect("a number") > highest,
@@ -116,16 +116,16 @@ fn a_backup_under_load_is_restored_to_another_cluster() {
 
 #[test]
 fn each_restore_of_one_backup_gives_higher_tokens() {
-    let (place, old) = (folder(), TestCluster::start(&shape(1)));
+    let (place, old) = (temp_dir(), TestCluster::start(&shape(1)));
     let file = place.path().join("night.backup").display().to_string();
     does(&["backup", "--to", &file, "--endpoints", &old.address(1)]);
     let mut highest = 1_u64 << 16;
     for (name, floor) in [("first", 0), ("second", 0), ("third", 1_u64 << 52)] {
-        let folder = place.path().join(name).display().to_string();
-        let _stopped = Stopped(&folder);
-        let start = ["cluster", "start", "--dir", &folder, "--nodes=1", "--restore", &file];
+        let dir = place.path().join(name).display().to_string();
+        let _stopped = Stopped(&dir);
+        let start = ["cluster", "start", "--dir", &dir, "--nodes=1", "--restore", &file];
         does(&[&start[..], &["--versions-above", &floor.to_string(), "--"], &SMALL_LOG].concat());
-        let endpoints = ClusterFile::read(Path::new(&folder)).unwrap().endpoints();
+        let endpoints = ClusterFile::read(Path::new(&dir)).unwrap().endpoints();
         let client = BlockingClient::connect(&endpoints, Options::default()).unwrap();
         let first = client.watch("job", WatchFrom::Index(highest >> 16)).unwrap().next();
         assert!(matches!(first, Some(Ok(WatchMessage::Compacted { .. }))), "{name}: {first:?}");
@@ -148,7 +148,7 @@ impl Drop for Stopped<'_> {
 
 #[test]
 fn what_is_wrong_with_a_backup_leaves_no_node_and_who_may_not_gets_none() {
-    let (secured, place) = (Secured::start(), folder());
+    let (secured, place) = (Secured::start(), temp_dir());
     let path = |name: &str| place.path().join(name).display().to_string();
     ["saver", "shop"].into_iter().for_each(|name| secured.certificate(name));
     for change in [
@@ -186,7 +186,7 @@ fn what_is_wrong_with_a_backup_leaves_no_node_and_who_may_not_gets_none() {
         let (code, said) = fails(&[&["restore", &path(name)], &node[..], &[alone]].concat());
         assert!(code != 0 && said.contains(said_of_it) && !Path::new(&data).exists(), "{name}: {code} {said}");
     }
-    // A failed restore leaves unrelated files in the cluster's folder alone.
+    // A failed restore leaves unrelated files in the cluster's directory alone.
     let here = path("here");
     fs::create_dir(&here).and_then(|()| fs::write(Path::new(&here).join("mine"), "1")).expect("it can be made");
     let (code, said) = fails(&["cluster", "start", "--dir", &here, "--restore", &path("changed")]);
@@ -205,7 +205,7 @@ fn what_is_wrong_with_a_backup_leaves_no_node_and_who_may_not_gets_none() {
 
 #[test]
 fn only_what_an_attempt_has_made_goes_with_it() {
-    let place = folder();
+    let place = temp_dir();
     let [data, wal, other] = ["data", "wal", "other"].map(|name| place.path().join(name).display().to_string());
     let node = ["--id=1", "--cluster-id=000102030405060708090a0b0c0d0e0f", "--peers=1=127.0.0.1:7100", "--data-dir"];
     let with = |command: &'static [&'static str], wal: &str| {
@@ -237,7 +237,7 @@ fn only_what_an_attempt_has_made_goes_with_it() {
 
 #[test]
 fn users_and_their_permissions_are_restored() {
-    let (_place, parent) = (crate::harness::place(), folder());
+    let (_place, parent) = (crate::harness::place(), temp_dir());
     let [old, new] = ["old", "new"].map(|name| parent.path().join(name));
     let backup = parent.path().join("backup").display().to_string();
     let credentials = |cluster: &Path, name: &str| {
@@ -271,7 +271,7 @@ fn users_and_their_permissions_are_restored() {
 #[test]
 fn the_clusters_own_keys_are_counted_in_no_group() {
     const GROUPS: u32 = 3;
-    let (place, cluster) = (folder(), TestCluster::start(&Shape { groups: GROUPS, http: Http::Free, ..shape(1) }));
+    let (place, cluster) = (temp_dir(), TestCluster::start(&Shape { groups: GROUPS, http: Http::Free, ..shape(1) }));
     let key = (0..).map(key).find(|key| group_of_key(key.as_bytes(), GROUPS) == 2).expect("there is one");
     for name in ["a", "b", "c"] {
         let headers = [("Content-Type", "text/plain"), ("Idempotency-Key", name)];

@@ -15,7 +15,7 @@ use ringraft_net::limits::Limits;
 use ringraft_net::wire::{AdminRefusal, AdminReply, NodeInfo, OperationResult, Outcome, Position, Reply, Topology};
 
 use crate::backup::{does, fails};
-use crate::harness::{TestCluster, binary, folder, shape};
+use crate::harness::{TestCluster, binary, shape, temp_dir};
 
 /// Makes a backup into `target` while these calls fail there. Returns whether it succeeded, and its messages.
 fn backup_with(faults: &[&str], target: &Path, address: &str) -> (bool, String) {
@@ -36,14 +36,14 @@ fn a_target_needs_few_operations_and_its_errors_name_it() {
     let address = cluster.address(1);
     does(&["put", "k", "v", "--addr", &address]);
     let names = |target: &Path| -> Vec<_> {
-        fs::read_dir(target).expect("a folder").map(|entry| entry.expect("a name").file_name()).collect()
+        fs::read_dir(target).expect("a directory").map(|entry| entry.expect("a name").file_name()).collect()
     };
     for lacks in [
         &["linkat:error=EPERM"][..],
         &["linkat,flock,fsync,fdatasync,ftruncate:error=EOPNOTSUPP"],
         &["linkat:error=ENOSYS", "flock:error=ENOLCK", "fsync:error=EINVAL"],
     ] {
-        let target = folder();
+        let target = temp_dir();
         let (is_done, said) = backup_with(lacks, target.path(), &address);
         assert!(is_done && names(target.path()) == ["backup"], "{lacks:?}: {said}");
         assert!(does(&["backup", "verify", &format!("{}/backup", target.path().display())]).starts_with("1 keys"));
@@ -53,7 +53,7 @@ fn a_target_needs_few_operations_and_its_errors_name_it() {
         ("openat:error=EROFS", "Read-only"),
         ("fsync:error=EIO", "Input/output error"),
     ] {
-        let target = folder();
+        let target = temp_dir();
         let (is_done, said) = backup_with(&[fault], target.path(), &address);
         let expected = format!("cannot write {}/backup.part: {cause}", target.path().display());
         assert!(!is_done && said.contains(&expected) && !said.contains(&address), "{fault}: {said}");
@@ -94,7 +94,7 @@ fn a_backup_ends_with_the_reason_of_a_node_that_keeps_refusing() {
                 thread::spawn(move || refuse(stream, &AdminReply::Refused { code, message: String::from("no space") }));
             }
         });
-        let target = folder();
+        let target = temp_dir();
         let (exit, said) = fails(&["backup", "--addr", &address, "--to", &format!("{}/b", target.path().display())]);
         let lines = [
             format!("group 0: trying again after a failure of {address}: no space"),

@@ -14,7 +14,7 @@ use ringraft_tools::ports;
 use tempfile::TempDir;
 
 use crate::client::Session;
-use crate::harness::{TestCluster, binary, eventually, folder, shape};
+use crate::harness::{TestCluster, binary, eventually, shape, temp_dir};
 use crate::raw::{RawConnection, client_hello};
 
 const TIMEOUT: Duration = Duration::from_secs(20);
@@ -167,24 +167,24 @@ fn a_node_of_another_cluster_is_kept_out_and_says_so() {
 /// A node of another cluster that is configured with this cluster's addresses.
 struct Stray {
     child: Child,
-    folder: TempDir,
+    dir: TempDir,
 }
 
 impl Stray {
     fn start(endpoints: &[String]) -> Self {
-        let folder = folder();
-        let log = File::create(folder.path().join("log")).expect("a log");
+        let dir = temp_dir();
+        let log = File::create(dir.path().join("log")).expect("a log");
         let port = ports::free_run(1).expect("a port");
         let peers = format!("1=127.0.0.1:{port},2={},3={}", endpoints[1], endpoints[2]);
         let mut command = Command::new(binary());
         command.args(["node", "--init", "--id=1", "--cluster-id=0123456789abcdef0123456789abcdef", "--peers", &peers]);
         command.args(["--segment-bytes=32MiB", "--segment-pool=1", "--stop-on-stdin-end", "--data-dir"]);
-        let child = command.arg(folder.path().join("data")).stdin(Stdio::piped()).stderr(log).spawn();
-        Self { child: child.expect("the stray starts"), folder }
+        let child = command.arg(dir.path().join("data")).stdin(Stdio::piped()).stderr(log).spawn();
+        Self { child: child.expect("the stray starts"), dir }
     }
 
     fn log(&self) -> String {
-        fs::read_to_string(self.folder.path().join("log")).unwrap_or_default()
+        fs::read_to_string(self.dir.path().join("log")).unwrap_or_default()
     }
 }
 

@@ -8,7 +8,7 @@ use ringraft_tools::{ports, status};
 use rustix::fs::{OFlags, fcntl_getfl, fcntl_setfl};
 use rustix::process::{Pid, Signal, kill_process};
 
-use crate::harness::{START_TIMEOUT, TestCluster, binary, eventually, folder, place, ringraft, shape};
+use crate::harness::{START_TIMEOUT, TestCluster, binary, eventually, place, ringraft, shape, temp_dir};
 
 /// The exit code that a shell reports for SIGPIPE.
 const READER_GONE: i32 = 141;
@@ -94,8 +94,8 @@ fn commands_to_a_cluster_end_quietly() {
 #[test]
 fn what_a_command_started_ends_with_it() {
     let _one = place();
-    let folder = folder();
-    let cluster = folder.path().join("cluster");
+    let dir = temp_dir();
+    let cluster = dir.path().join("cluster");
     let place = cluster.to_string_lossy();
     let start =
         ["cluster", "start", "--nodes", "1", "--dir", &place, "--", "--segment-bytes=32MiB", "--segment-pool=1"];
@@ -105,15 +105,15 @@ fn what_a_command_started_ends_with_it() {
     assert!(String::from_utf8_lossy(&stop.stdout).contains("stopped 1 node"), "what was started stays: {stop:?}");
     on_a_full_disk(0, &["cluster", "start", "--dir", &place], "");
     on_a_full_disk(0, &["cluster", "stop", "--dir", &place], "");
-    let inner = folder.path().join("bench");
-    fs::create_dir(&inner).expect("a folder");
+    let inner = dir.path().join("bench");
+    fs::create_dir(&inner).expect("a directory");
     let place = inner.to_string_lossy();
     let bench = ["bench", "--nodes", "1", "--rate", "100", "--warmup", "100ms", "--duration", "300ms", "--dir", &place];
     let small = ["--json", "--", "--segment-bytes=32MiB", "--segment-pool=1"];
     let output = command(&[&bench[..], &small].concat()).output().expect("the binary runs");
     assert_eq!(output.status.code(), Some(READER_GONE), "{output:?}");
     assert!(!String::from_utf8_lossy(&output.stderr).contains("panicked"), "{output:?}");
-    assert_eq!(fs::read_dir(&inner).expect("the folder").count(), 0, "its cluster is gone");
+    assert_eq!(fs::read_dir(&inner).expect("the directory").count(), 0, "its cluster is gone");
 }
 
 /// Runs the binary with this input and an unwritable standard output. It must report that, for changes only once.
@@ -178,8 +178,8 @@ fn a_node_whose_log_waits_to_be_read_goes_on() {
 #[track_caller]
 fn goes_on(standard_error: Stdio) {
     let _one = place();
-    let folder = folder();
-    let data = folder.path().join("data");
+    let dir = temp_dir();
+    let data = dir.path().join("data");
     let address = format!("127.0.0.1:{}", ports::free_run(1).expect("a port"));
     let peers = format!("1={address}");
     let data = data.to_string_lossy();

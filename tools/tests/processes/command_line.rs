@@ -10,7 +10,7 @@ use ringraft_tools::local_cluster::ClusterFile;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 
-use crate::harness::{binary, eventually, folder, place, ringraft, ringraft_within, text};
+use crate::harness::{binary, directory, eventually, place, ringraft, ringraft_within, text};
 
 const TIMEOUT: Duration = Duration::from_secs(60);
 const SMALL: [&str; 3] = ["--", "--segment-bytes=32MiB", "--segment-pool=1"];
@@ -35,8 +35,8 @@ fn expect(code: i32, arguments: &[&str]) -> String {
 #[test]
 fn a_local_cluster_from_start_to_stop() {
     let _one = place();
-    let folder = folder();
-    let path = folder.path().join("cluster");
+    let directory = directory();
+    let path = directory.path().join("cluster");
     let dir = path.to_string_lossy().into_owned();
     let _stopped = Stopped(path.clone());
     let start = [&["cluster", "start", "--dir", &dir][..], &SMALL].concat();
@@ -49,7 +49,7 @@ fn a_local_cluster_from_start_to_stop() {
     logs_can_be_read(&path);
     restart_one_node(&dir, &path);
     restart_all_at_once(&dir, &path);
-    let renamed = folder.path().join("renamed");
+    let renamed = directory.path().join("renamed");
     fs::rename(&path, &renamed).expect("another name");
     let _renamed = Stopped(renamed.clone());
     let found = renamed.to_string_lossy().into_owned();
@@ -204,8 +204,8 @@ fn an_unreachable_cluster_is_an_error_and_nothing_was_done() {
 
 #[test]
 fn node_flags_out_of_range_are_reported_with_their_bounds() {
-    let folder = folder();
-    let data = folder.path().join("data");
+    let directory = directory();
+    let data = directory.path().join("data");
     let data = data.to_string_lossy();
     let id = "000102030405060708090a0b0c0d0e0f";
     let required = ["--id=1", "--cluster-id", id, "--peers=1=127.0.0.1:7100,2=127.0.0.1:7200", "--data-dir", &data];
@@ -240,8 +240,8 @@ fn node_flags_out_of_range_are_reported_with_their_bounds() {
 #[test]
 fn the_doctor_finds_this_machine_fit() {
     let _one = place();
-    let folder = folder();
-    let arguments = ["doctor", "--seconds", "1", "--json", "--data-dir", &folder.path().to_string_lossy()];
+    let directory = directory();
+    let arguments = ["doctor", "--seconds", "1", "--json", "--data-dir", &directory.path().to_string_lossy()];
     let report: Value = serde_json::from_str(&expect(0, &arguments)).expect("JSON");
     let findings = report["findings"].as_array().expect("findings");
     for check in [
@@ -258,7 +258,7 @@ fn the_doctor_finds_this_machine_fit() {
     for finding in findings {
         assert!(finding["level"] == "ok" || finding["remedy"].is_string(), "no remedy: {finding}");
     }
-    assert_eq!(fs::read_dir(folder.path()).expect("the folder").count(), 0, "the doctor leaves nothing behind");
+    assert_eq!(fs::read_dir(directory.path()).expect("the directory").count(), 0, "the doctor leaves nothing behind");
 }
 
 #[test]
@@ -271,8 +271,8 @@ fn completions_name_the_commands() {
 #[test]
 fn a_short_bench_succeeds_and_leaves_nothing() {
     let _one = place();
-    let folder = folder();
-    let place = folder.path().to_string_lossy();
+    let directory = directory();
+    let place = directory.path().to_string_lossy();
     let load = ["bench", "--json", "--rate", "300", "--warmup", "200ms", "--duration", "1s", "--dir", &place];
     let report: Value = serde_json::from_str(&expect(0, &[&load[..], &SMALL].concat())).expect("JSON");
     assert_eq!(report["errors"], 0, "{report}");
@@ -290,15 +290,15 @@ fn a_short_bench_succeeds_and_leaves_nothing() {
     for node in nodes {
         assert!(node["log_flushes_per_op"].as_f64().is_some_and(|flushes| flushes > 0.0), "{report}");
     }
-    assert_eq!(fs::read_dir(folder.path()).expect("the folder").count(), 0, "its cluster is gone");
+    assert_eq!(fs::read_dir(directory.path()).expect("the directory").count(), 0, "its cluster is gone");
 }
 
 #[test]
 #[ignore = "needs the right to run real-time threads"]
 fn steal_takes_the_cores_away_and_the_report_names_it() {
     let _one = place();
-    let folder = folder();
-    let place = folder.path().to_string_lossy();
+    let directory = directory();
+    let place = directory.path().to_string_lossy();
     let load = ["bench", "--json", "--rate", "300", "--warmup", "200ms", "--duration", "2s", "--dir", &place];
     let report: Value = serde_json::from_str(&expect(0, &[&load[..], &["--steal=60"], &SMALL].concat())).expect("JSON");
     assert_eq!((&report["run"]["steal_ordered_percent"], &report["run"]["steal_seed"]), (&60.into(), &1.into()));
@@ -313,12 +313,12 @@ fn steal_takes_the_cores_away_and_the_report_names_it() {
 #[test]
 fn a_bench_that_is_interrupted_cleans_up() {
     let _one = place();
-    let folder = folder();
+    let directory = directory();
     let mut command = Command::new(binary());
-    command.args(["bench", "--rate", "200", "--duration", "60s", "--dir"]).arg(folder.path()).args(SMALL);
+    command.args(["bench", "--rate", "200", "--duration", "60s", "--dir"]).arg(directory.path()).args(SMALL);
     let mut child =
         command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).spawn().expect("the binary runs");
-    let nodes = eventually(TIMEOUT, || running_nodes(folder.path()));
+    let nodes = eventually(TIMEOUT, || running_nodes(directory.path()));
     std::thread::sleep(Duration::from_secs(2));
     for pid in nodes.iter().flatten() {
         let status = fs::read_to_string(format!("/proc/{pid}/status")).expect("it runs");
@@ -331,15 +331,15 @@ fn a_bench_that_is_interrupted_cleans_up() {
         child.kill().expect("a child");
     }
     assert!(ended.is_some_and(|status| !status.success()), "an interrupted run is no success: {ended:?}");
-    assert_eq!(fs::read_dir(folder.path()).expect("the folder").count(), 0, "its cluster is gone");
+    assert_eq!(fs::read_dir(directory.path()).expect("the directory").count(), 0, "its cluster is gone");
     for pid in nodes.expect("three nodes ran") {
         assert!(!Path::new(&format!("/proc/{pid}")).exists(), "node process {pid} is still there");
     }
 }
 
-/// Pids of the nodes of the only cluster below this folder, once all have started.
-fn running_nodes(folder: &Path) -> Option<Vec<u32>> {
-    let cluster = fs::read_dir(folder).ok()?.flatten().next()?.path();
+/// Pids of the nodes of the only cluster below this directory, once all have started.
+fn running_nodes(directory: &Path) -> Option<Vec<u32>> {
+    let cluster = fs::read_dir(directory).ok()?.flatten().next()?.path();
     let file = ClusterFile::read(&cluster).ok()?;
     let pids: Vec<u32> = file.nodes.iter().filter_map(|node| node.pid).collect();
     (pids.len() == 3 && file.initialised).then_some(pids)

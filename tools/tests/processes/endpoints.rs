@@ -3,11 +3,11 @@
 use ringraft_tools::local_cluster::{Lifetime, LocalCluster};
 use rustix::process::Signal;
 
-use crate::harness::{START_TIMEOUT, TestCluster, binary, folder, ringraft, shape, text};
+use crate::harness::{START_TIMEOUT, TestCluster, binary, ringraft, shape, temp_dir, text};
 
 #[test]
 fn endpoints_of_two_clusters_are_refused_unless_one_is_named() {
-    let (meant, own) = (TestCluster::start(&shape(1)), folder());
+    let (meant, own) = (TestCluster::start(&shape(1)), temp_dir());
     let mut other = LocalCluster::create(own.path(), binary(), Lifetime::Tied, &shape(1)).unwrap();
     other.start().unwrap();
     other.wait_until_serving(START_TIMEOUT).unwrap();

@@ -7,7 +7,7 @@ use ringraft_tools::ports;
 use rustix::process::{Pid, Signal, kill_process};
 
 use crate::client::Session;
-use crate::harness::{START_TIMEOUT, binary, eventually, folder, place};
+use crate::harness::{START_TIMEOUT, binary, eventually, place, temp_dir};
 
 fn flags(data: &std::path::Path, address: &str) -> Vec<String> {
     let mut flags =
@@ -30,9 +30,9 @@ fn refusing(call: i64, errno: i32, arguments: &[String]) -> Output {
 #[track_caller]
 fn cannot_start(call: i64, errno: i32, further: &[&str], reason: &str) {
     let _one = place();
-    let folder = folder();
+    let dir = temp_dir();
     let address = format!("127.0.0.1:{}", ports::free_run(1).expect("a port"));
-    let mut arguments = flags(&folder.path().join("data"), &address);
+    let mut arguments = flags(&dir.path().join("data"), &address);
     arguments.extend(further.iter().copied().map(String::from));
     let output = refusing(call, errno, &arguments);
     let said = String::from_utf8_lossy(&output.stderr);
@@ -48,9 +48,8 @@ fn without_io_uring_a_node_that_demands_it_says_so_and_all_others_fall_back() {
     for (call, errno) in calls.map(|call| (call, libc::EPERM)).into_iter().chain([(calls[0], libc::ENOSYS)]) {
         cannot_start(call, errno, &["--io-backend=io_uring"], reason);
         let _one = place();
-        let folder = folder();
-        let doctor =
-            ["doctor", "--seconds=1", "--json", "--data-dir", &folder.path().to_string_lossy()].map(String::from);
+        let dir = temp_dir();
+        let doctor = ["doctor", "--seconds=1", "--json", "--data-dir", &dir.path().to_string_lossy()].map(String::from);
         let output = refusing(call, errno, &doctor);
         let reported: serde_json::Value = serde_json::from_slice(&output.stdout).expect("JSON");
         let findings = reported["findings"].as_array().expect("a list");
@@ -76,11 +75,11 @@ const OPEN_FILES: usize = 200;
 #[test]
 fn idle_connections_leave_descriptors_to_the_log() {
     let _one = place();
-    let folder = folder();
+    let dir = temp_dir();
     let port = ports::free_run(2).expect("two ports");
     let (address, http) = (format!("127.0.0.1:{port}"), format!("127.0.0.1:{}", port + 1));
     let mut command = Command::new("prlimit");
-    command.arg(format!("--nofile={OPEN_FILES}")).arg(binary()).args(flags(&folder.path().join("data"), &address));
+    command.arg(format!("--nofile={OPEN_FILES}")).arg(binary()).args(flags(&dir.path().join("data"), &address));
     command.arg(format!("--http-address={http}")).stdin(Stdio::null()).stderr(Stdio::piped());
     let mut node = command.spawn().expect("util-linux is there");
     let mut session = Session::without(std::slice::from_ref(&address));

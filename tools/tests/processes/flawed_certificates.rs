@@ -11,7 +11,7 @@ use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, ExtendedKeyUsa
 use ringraft_tools::{authority, ports};
 use rustix::process::{Pid, Signal, kill_process};
 
-use crate::harness::{START_TIMEOUT, binary, eventually, folder, place, ringraft};
+use crate::harness::{START_TIMEOUT, binary, eventually, place, ringraft, temp_dir};
 use crate::machines::{LoneNode, configure};
 
 type Root = CertifiedIssuer<'static, KeyPair>;
@@ -22,33 +22,32 @@ fn replace(path: &Path, text: &str) {
 }
 
 /// Writes the certificate and the key of node 1. A name is that of a node, or of the cluster.
-fn issue(folder: &Path, root: &Root, names: &[Option<u64>], usages: &[ExtendedKeyUsagePurpose]) {
+fn issue(dir: &Path, root: &Root, names: &[Option<u64>], usages: &[ExtendedKeyUsagePurpose]) {
     let name = |node: &Option<u64>| ringraft_net::tls::name(std::array::from_fn(|byte| byte as u8), *node);
     let mut own = CertificateParams::new(Vec::from_iter(names.iter().map(name))).unwrap();
     own.extended_key_usages = usages.to_vec();
     let key = KeyPair::generate().unwrap();
-    replace(&folder.join("certificate"), &own.signed_by(&key, root).unwrap().pem());
-    replace(&folder.join("key"), &key.serialize_pem());
+    replace(&dir.join("certificate"), &own.signed_by(&key, root).unwrap().pem());
+    replace(&dir.join("key"), &key.serialize_pem());
 }
 
 #[test]
 fn a_node_warns_and_starts_and_takes_no_worse_certificate_while_it_runs() {
-    let (_place, temporary) = (place(), folder());
-    let folder = temporary.path();
+    let (_place, temporary) = (place(), temp_dir());
+    let dir = temporary.path();
     let mut root = CertificateParams::default();
     root.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
     let root = CertifiedIssuer::self_signed(root, KeyPair::generate().unwrap()).unwrap();
-    replace(&folder.join("authorities"), &(root.pem().replace("CERTIFICATE", "TRUSTED CERTIFICATE") + &root.pem()));
-    issue(folder, &root, &[Some(1)], &[ServerAuth]);
+    replace(&dir.join("authorities"), &(root.pem().replace("CERTIFICATE", "TRUSTED CERTIFICATE") + &root.pem()));
+    issue(dir, &root, &[Some(1)], &[ServerAuth]);
     let mut settings = format!("tls = 'require'\nhttp_address = '127.0.0.1:{}'\n", ports::free_run(1).unwrap());
-    settings
-        .extend(["certificate", "key", "authorities"].map(|name| format!("tls_{name} = {:?}\n", folder.join(name))));
-    let (config, _) = configure(folder, &folder.join("data"), &settings);
+    settings.extend(["certificate", "key", "authorities"].map(|name| format!("tls_{name} = {:?}\n", dir.join(name))));
+    let (config, _) = configure(dir, &dir.join("data"), &settings);
 
     let mut command = Command::new(binary());
     command.args(["node", "--init", "--stop-on-stdin-end", "--config", &config]).stdin(Stdio::piped());
-    let node = LoneNode(command.stderr(File::create(folder.join("log")).unwrap()).spawn().unwrap());
-    let log = || fs::read_to_string(folder.join("log")).unwrap();
+    let node = LoneNode(command.stderr(File::create(dir.join("log")).unwrap()).spawn().unwrap());
+    let log = || fs::read_to_string(dir.join("log")).unwrap();
     let says = |text: &str, times: usize| {
         assert!(
             eventually(START_TIMEOUT, || (log().matches(text).count() >= times).then_some(())).is_some(),
@@ -66,7 +65,7 @@ fn a_node_warns_and_starts_and_takes_no_worse_certificate_while_it_runs() {
     }
 
     let renew = |usages: &[ExtendedKeyUsagePurpose]| {
-        issue(folder, &root, &[Some(1)], usages);
+        issue(dir, &root, &[Some(1)], usages);
         kill_process(Pid::from_child(&node.0), Signal::HUP).unwrap();
     };
     renew(&[ServerAuth]);
@@ -75,8 +74,8 @@ fn a_node_warns_and_starts_and_takes_no_worse_certificate_while_it_runs() {
     says("valid for", 2);
     renew(&[ServerAuth]);
     says("not accepted", 1);
-    let whole = fs::read_to_string(folder.join("authorities")).unwrap();
-    replace(&folder.join("authorities"), &format!("{whole}{}", &root.pem()[..100]));
+    let whole = fs::read_to_string(dir.join("authorities")).unwrap();
+    replace(&dir.join("authorities"), &format!("{whole}{}", &root.pem()[..100]));
     renew(&[ServerAuth, ClientAuth]);
     says("not accepted", 2);
 }

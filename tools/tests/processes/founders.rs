@@ -7,7 +7,7 @@ use ringraft_engine::exit;
 use ringraft_tools::ports;
 
 use crate::client::Session;
-use crate::harness::{TestCluster, binary, eventually, folder, ringraft_within, shape};
+use crate::harness::{TestCluster, binary, eventually, ringraft_within, shape, temp_dir};
 
 const TIMEOUT: Duration = Duration::from_secs(20);
 
@@ -74,8 +74,8 @@ fn a_wiped_node_does_not_found_a_cluster_alone_while_others_know_it() {
 #[test]
 fn a_wiped_founder_that_serves_alone_ends_when_a_member_comes_back() {
     let mut cluster = TestCluster::start(&shape(1));
-    let (folder, address) = (folder(), format!("127.0.0.1:{}", ports::free_run(1).expect("a port")));
-    let data = folder.path().join("data").to_string_lossy().into_owned();
+    let (dir, address) = (temp_dir(), format!("127.0.0.1:{}", ports::free_run(1).expect("a port")));
+    let data = dir.path().join("data").to_string_lossy().into_owned();
     let spawn = |arguments: &[&str]| {
         let mut command = Command::new(binary());
         command.args(arguments).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
@@ -83,7 +83,7 @@ fn a_wiped_founder_that_serves_alone_ends_when_a_member_comes_back() {
     };
     let mut joined = spawn(&["join", "--data-dir", &data, "--address", &address, "--seed", &cluster.address(1)]);
     let has_met =
-        || std::fs::read_to_string(folder.path().join("data/instances.json")).is_ok_and(|it| it.contains("\"1\""));
+        || std::fs::read_to_string(dir.path().join("data/instances.json")).is_ok_and(|it| it.contains("\"1\""));
     let met = eventually(TIMEOUT, || has_met().then_some(()));
     joined.kill().and_then(|()| joined.wait()).expect("a child");
     assert!(met.is_some(), "the new node has met the first one");

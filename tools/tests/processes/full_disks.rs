@@ -13,8 +13,8 @@ use ringraft_tools::{admin, status};
 use rustix::process::{Pid, Resource, Rlimit, getrlimit, prlimit};
 
 use crate::client::Session;
-use crate::data_folder::Mounted;
-use crate::harness::{START_TIMEOUT, TestCluster, binary, eventually, folder, place, ringraft_within, shape};
+use crate::data_dir::Mounted;
+use crate::harness::{START_TIMEOUT, TestCluster, binary, eventually, place, ringraft_within, shape, temp_dir};
 use crate::raw::RawConnection;
 
 const TIMEOUT: Duration = Duration::from_secs(20);
@@ -41,7 +41,7 @@ fn start_on(mounted: &Mounted) -> (LocalCluster, RawConnection, String) {
         .expect("a cluster");
     fs::create_dir_all(cluster.node_directory(1))
         .and_then(|()| fs::create_dir(mounted.at.join("data")))
-        .expect("folders");
+        .expect("directories");
     symlink(mounted.at.join("data"), cluster.data_directory(1)).expect("a link");
     cluster.start().expect("it starts");
     cluster.wait_until_serving(START_TIMEOUT).expect("it serves");
@@ -64,8 +64,8 @@ fn a_full_disk_refuses_writes_and_resumes_when_there_is_space() {
 }
 
 fn refuses_and_resumes(file_system: &str) {
-    let (_one, folder) = (place(), folder());
-    let mounted = Mounted::image_of(file_system, folder.path(), IMAGE_BYTES, "");
+    let (_one, dir) = (place(), temp_dir());
+    let mounted = Mounted::image_of(file_system, dir.path(), IMAGE_BYTES, "");
     let filler = fill(&mounted.at, 112 << 20);
     let (mut cluster, mut connection, address) = start_on(&mounted);
     let (written, refusal) = write_until_refused(&mut connection, &cluster);
@@ -109,8 +109,8 @@ fn a_node_that_may_open_no_more_files_refuses_writes_and_resumes() {
 #[ignore = "needs root and mkfs.xfs"]
 fn a_node_starts_again_on_a_full_disk() {
     for file_system in FILE_SYSTEMS {
-        let (_one, folder) = (place(), folder());
-        let mounted = Mounted::image_of(file_system, folder.path(), IMAGE_BYTES, "");
+        let (_one, dir) = (place(), temp_dir());
+        let mounted = Mounted::image_of(file_system, dir.path(), IMAGE_BYTES, "");
         let (mut cluster, mut connection, address) = start_on(&mounted);
         (0..5).for_each(|number| put_one(&mut connection, number).expect("there is space"));
         fill(&mounted.at, 0);
@@ -122,8 +122,8 @@ fn a_node_starts_again_on_a_full_disk() {
 #[test]
 #[ignore = "needs root and mkfs.xfs"]
 fn a_log_that_shares_its_blocks_with_a_copy_waits_for_space() {
-    let (_one, folder) = (place(), folder());
-    let mounted = Mounted::image_of("xfs", folder.path(), IMAGE_BYTES, "");
+    let (_one, dir) = (place(), temp_dir());
+    let mounted = Mounted::image_of("xfs", dir.path(), IMAGE_BYTES, "");
     let (mut cluster, mut connection, address) = start_on(&mounted);
     put_one(&mut connection, 0).expect("there is space");
     let mut copy = Command::new("cp");
@@ -148,8 +148,8 @@ fn a_log_that_shares_its_blocks_with_a_copy_waits_for_space() {
 #[test]
 #[ignore = "needs root and mkfs.xfs"]
 fn a_node_that_cannot_write_its_vote_names_the_full_disk() {
-    let (_one, folder) = (place(), folder());
-    let mounted = Mounted::image_of("xfs", folder.path(), IMAGE_BYTES, "");
+    let (_one, dir) = (place(), temp_dir());
+    let mounted = Mounted::image_of("xfs", dir.path(), IMAGE_BYTES, "");
     let (mut cluster, mut connection, address) = start_on(&mounted);
     put_one(&mut connection, 0).expect("there is space");
     cluster.kill(1).expect("it is killed");
@@ -172,9 +172,9 @@ fn a_node_that_cannot_write_its_vote_names_the_full_disk() {
 #[ignore = "needs root and mkfs.xfs"]
 fn a_repair_takes_the_space_of_the_damaged_log() {
     for file_system in FILE_SYSTEMS {
-        let (folder, mut shape) = (folder(), shape(3));
+        let (dir, mut shape) = (temp_dir(), shape(3));
         shape.node_arguments.push(String::from("--repair=auto"));
-        let mounted = Mounted::image_of(file_system, folder.path(), IMAGE_BYTES, "");
+        let mounted = Mounted::image_of(file_system, dir.path(), IMAGE_BYTES, "");
         let mut cluster = TestCluster::prepare(&shape);
         cluster.add_arguments(3, &[&format!("--wal-dir={}/wal", mounted.at.display())]).expect("a node");
         cluster.start().expect("it starts");
@@ -200,8 +200,8 @@ fn a_repair_takes_the_space_of_the_damaged_log() {
 #[ignore = "needs root"]
 fn a_slow_backup_that_holds_the_space_of_the_next_snapshot_is_named() {
     const VALUES: u64 = 1_100; // one snapshot fits beside the next, and two do not
-    let (_one, folder) = (place(), folder());
-    let mounted = Mounted::image_of("ext4", folder.path(), IMAGE_BYTES, "");
+    let (_one, dir) = (place(), temp_dir());
+    let mounted = Mounted::image_of("ext4", dir.path(), IMAGE_BYTES, "");
     let (_cluster, mut connection, address) = start_on(&mounted);
     let mut put = |number: u64| put_one(&mut connection, number % VALUES);
     (0..VALUES).for_each(|number| eventually(TIMEOUT, || put(number).ok()).expect("the data fits"));

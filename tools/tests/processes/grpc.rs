@@ -22,7 +22,7 @@ use rustix::process::Signal;
 use tonic::transport::{Channel, Endpoint};
 use tonic::{Code, Request, Status, Streaming};
 
-use crate::harness::{START_TIMEOUT, TestCluster, eventually, folder, place, ringraft, shape, text};
+use crate::harness::{START_TIMEOUT, TestCluster, eventually, place, ringraft, shape, temp_dir, text};
 
 fn block_on<T>(future: impl Future<Output = T>) -> T {
     tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime").block_on(future)
@@ -341,8 +341,8 @@ fn errors_say_whether_to_try_again() {
 #[test]
 fn loads_of_every_protocol_are_answered_and_verified() {
     let _one = place();
-    let folder = folder();
-    let place = folder.path().to_string_lossy();
+    let dir = temp_dir();
+    let place = dir.path().to_string_lossy();
     for protocol in ["http", "grpc", "redis"] {
         let load = ["bench", "--json", "--protocol", protocol, "--dir", &place, "--closed", "--clients", "12"];
         let size = ["--keys", "50", "--read-percent", "50", "--warmup", "200ms", "--duration", "1s"];

@@ -1,4 +1,4 @@
-//! Test clusters: each has its own folder, only a few run at a time, and all are cleaned up even if the test fails.
+//! Test clusters: each has its own directory, only a few run at a time, and all are cleaned up even if the test fails.
 
 use std::ops::{Deref, DerefMut};
 use std::path::Path;
@@ -64,9 +64,9 @@ pub(crate) fn binary() -> &'static Path {
     Path::new(env!("CARGO_BIN_EXE_ringraft"))
 }
 
-/// A folder on the disk that the binary was built on: `/tmp` may be in memory.
-pub(crate) fn folder() -> TempDir {
-    TempDir::with_prefix_in("ringraft-test-", env!("CARGO_TARGET_TMPDIR")).expect("a temporary folder")
+/// A directory on the disk that the binary was built on: `/tmp` may be in memory.
+pub(crate) fn temp_dir() -> TempDir {
+    TempDir::with_prefix_in("ringraft-test-", env!("CARGO_TARGET_TMPDIR")).expect("a temporary directory")
 }
 
 /// The smallest log files: they are written with zeros before a node serves.
@@ -90,11 +90,11 @@ pub(crate) fn shape(nodes: u64) -> Shape {
     }
 }
 
-/// A running cluster, its folder, and its places.
+/// A running cluster, its directory, and its places.
 pub(crate) struct TestCluster {
     cluster: LocalCluster,
     // Dropped after the cluster, in this order.
-    _folder: TempDir,
+    _dir: TempDir,
     places: Option<Places>,
 }
 
@@ -122,9 +122,9 @@ impl TestCluster {
     }
 
     pub(crate) fn create(shape: &Shape, places: Places) -> Self {
-        let folder = folder();
-        let cluster = LocalCluster::create(folder.path(), binary(), Lifetime::Tied, shape).expect("a cluster is made");
-        Self { cluster, _folder: folder, places: Some(places) }
+        let dir = temp_dir();
+        let cluster = LocalCluster::create(dir.path(), binary(), Lifetime::Tied, shape).expect("a cluster is made");
+        Self { cluster, _dir: dir, places: Some(places) }
     }
 
     /// Waits until all nodes answer and all groups have leaders that serve.

@@ -3,14 +3,14 @@
 use std::fs;
 use std::process::Command;
 
-use crate::harness::{TestCluster, binary, folder, shape};
+use crate::harness::{TestCluster, binary, shape, temp_dir};
 
-/// Runs a line of `sh` in a folder where `name` has this content. Returns the exit code and both outputs.
+/// Runs a line of `sh` in a directory where `name` has this content. Returns the exit code and both outputs.
 fn with_file(name: &str, content: &[u8], line: &str) -> (i32, String, String) {
-    let folder = folder();
-    fs::write(folder.path().join(name), content).expect("a file");
+    let dir = temp_dir();
+    fs::write(dir.path().join(name), content).expect("a file");
     let mut command = Command::new("sh");
-    command.args(["-c", line]).env("R", binary()).env("SHELL", "/bin/sh").current_dir(folder.path());
+    command.args(["-c", line]).env("R", binary()).env("SHELL", "/bin/sh").current_dir(dir.path());
     let output = command.output().expect("sh runs");
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
     (output.status.code().expect("no signal"), text(&output.stdout), text(&output.stderr))

@@ -14,7 +14,7 @@ use ringraft_tools::authority::Authority;
 use ringraft_tools::credentials;
 
 use crate::client::{Session, done};
-use crate::harness::{eventually, folder, ringraft};
+use crate::harness::{eventually, ringraft, temp_dir};
 use crate::users::Secured;
 
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -137,7 +137,7 @@ fn stripped_tls() {
         }
         received
     });
-    let certificates = folder();
+    let certificates = temp_dir();
     let authority = Authority::create(certificates.path(), "000102030405060708090a0b0c0d0e0f").expect("an authority");
     let ada = authority.user("ada", 30).expect("a user").display().to_string();
     let put = ["put", "key", "password", "--endpoints", &address, "--credentials", &ada, "--timeout-ms", "2000"];

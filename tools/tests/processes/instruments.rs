@@ -9,7 +9,7 @@ use rustix::process::{Pid, Signal, kill_process};
 use serde_json::{Value, json};
 
 use crate::backup::does;
-use crate::harness::{SMALL_LOG, TestCluster, binary, folder, ringraft, shape};
+use crate::harness::{SMALL_LOG, TestCluster, binary, ringraft, shape, temp_dir};
 
 /// Runs `bench`, and sends it a signal when it says `cue` on standard error.
 fn stopped(line: &str, cue: &str, signal: Signal) -> (Value, Output) {
@@ -24,15 +24,14 @@ fn stopped(line: &str, cue: &str, signal: Signal) -> (Value, Output) {
 
 #[test]
 fn what_was_measured_is_reported_after_a_signal_and_no_key_stays() {
-    let (cluster, folder) = (TestCluster::start(&shape(1)), folder());
+    let (cluster, dir) = (TestCluster::start(&shape(1)), temp_dir());
     let (at, own) = (cluster.address(1), binary().display().to_string());
     let load = format!("--endpoints {at} --keys 20 --warmup 0s --timeout 1m");
     let (report, _) = stopped(&format!("--json --progress --rate 100 --duration 1h {load}"), " s ", Signal::HUP);
     assert_eq!(report["run"]["interrupted"], true);
 
     let load = format!("{load} --duration 300ms");
-    let suite =
-        format!("suite --json --rate 20 --keys 20 --warmup 0s --duration 300ms --out {}", folder.path().display());
+    let suite = format!("suite --json --rate 20 --keys 20 --warmup 0s --duration 300ms --out {}", dir.path().display());
     for (line, cue, part) in [
         (format!("sweep --json --search --rates 1,200 --limit 1m -- {load}"), "p99", "/points/0"),
         (format!("compare --json --rounds 999 {own} {own} -- --rate 50 {load}"), "round 2", "/figures/0"),

@@ -9,15 +9,15 @@ use std::time::Duration;
 use ringraft_tools::ports;
 use serde_json::Value;
 
-use crate::harness::{TestCluster, binary, eventually, folder, ringraft, shape, text};
+use crate::harness::{TestCluster, binary, eventually, ringraft, shape, temp_dir, text};
 
 const TIMEOUT: Duration = Duration::from_secs(60);
 
-/// `ringraft join --prepare` for a node in a folder of its own, at a port of its own.
-fn preparing(folder: &Path, seed: &str, more: &[&str]) -> Command {
+/// `ringraft join --prepare` for a node in a directory of its own, at a port of its own.
+fn preparing(dir: &Path, seed: &str, more: &[&str]) -> Command {
     let address = format!("127.0.0.1:{}", ports::free_run(1).expect("a port"));
     let mut command = Command::new(binary());
-    command.arg("join").arg("--data-dir").arg(folder.join("data")).arg("--prepare").arg(folder.join("node.toml"));
+    command.arg("join").arg("--data-dir").arg(dir.join("data")).arg("--prepare").arg(dir.join("node.toml"));
     command.args(["--address", &address, "--seed", seed, "--wait=60"]).args(more);
     command.args(["--", "--segment-bytes=32MiB", "--segment-pool=1"]);
     command.env_remove("RINGRAFT_ENDPOINTS").stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
@@ -31,14 +31,14 @@ fn expect(output: &Output, code: i32, says: &str) {
 }
 
 /// The id in a configuration file.
-fn id_in(folder: &Path) -> u64 {
-    let file = fs::read_to_string(folder.join("node.toml")).expect("a file");
+fn id_in(dir: &Path) -> u64 {
+    let file = fs::read_to_string(dir.join("node.toml")).expect("a file");
     file.lines().find_map(|line| line.strip_prefix("id = ")?.parse().ok()).expect("an id")
 }
 
-fn start(folder: &Path) -> Child {
+fn start(dir: &Path) -> Child {
     let mut command = Command::new(binary());
-    command.args(["node", "--stop-on-stdin-end", "--config"]).arg(folder.join("node.toml")).current_dir("/");
+    command.args(["node", "--stop-on-stdin-end", "--config"]).arg(dir.join("node.toml")).current_dir("/");
     command.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null()).spawn().expect("it runs") // ends with the test
 }
 
@@ -57,7 +57,7 @@ fn wait_for_active(seed: &str, ids: &[u64]) {
 #[test]
 fn a_prepared_node_is_started_by_its_file_alone() {
     let cluster = TestCluster::start(&shape(1));
-    let (place, seed) = (folder(), cluster.address(1));
+    let (place, seed) = (temp_dir(), cluster.address(1));
     let file = place.path().join("node.toml");
     fs::write(&file, "precious").expect("a file");
     expect(&preparing(place.path(), &seed, &[]).output().expect("it runs"), 2, "never overwritten");
@@ -87,25 +87,25 @@ fn nodes_that_join_at_the_same_moment_get_ids_of_their_own() {
     let cluster = TestCluster::start(&shape(1));
     let seed = cluster.address(1);
     // This one has chosen id 2 and is interrupted before the cluster knows of it.
-    let late = folder();
+    let late = temp_dir();
     expect(&preparing(late.path(), &seed, &["--replace=77"]).output().expect("it runs"), 1, "no node 77");
-    let folders = [folder(), folder(), folder()];
+    let dirs = [temp_dir(), temp_dir(), temp_dir()];
     let joining: Vec<Child> =
-        folders.iter().map(|folder| preparing(folder.path(), &seed, &[]).spawn().expect("it runs")).collect();
+        dirs.iter().map(|dir| preparing(dir.path(), &seed, &[]).spawn().expect("it runs")).collect();
     for child in joining {
         expect(&child.wait_with_output().expect("its output"), 0, "has joined");
     }
     expect(&preparing(late.path(), &seed, &[]).output().expect("it runs"), 0, "another node got the id 2");
-    let ids: BTreeSet<u64> = folders.iter().chain([&late]).map(|folder| id_in(folder.path())).collect();
+    let ids: BTreeSet<u64> = dirs.iter().chain([&late]).map(|dir| id_in(dir.path())).collect();
     assert_eq!(ids, BTreeSet::from([2, 3, 4, 5]));
-    let _nodes: Vec<Child> = folders.iter().chain([&late]).map(|folder| start(folder.path())).collect();
+    let _nodes: Vec<Child> = dirs.iter().chain([&late]).map(|dir| start(dir.path())).collect();
     wait_for_active(&seed, &[1, 2, 3, 4, 5]);
 }
 
 #[test]
 fn a_node_joins_a_cluster_that_is_just_starting() {
     let mut cluster = TestCluster::prepare(&shape(3));
-    let (place, seed) = (folder(), cluster.address(1));
+    let (place, seed) = (temp_dir(), cluster.address(1));
     let joining = preparing(place.path(), &seed, &[]).spawn().expect("it runs");
     // The cluster has no leader until all three founders have met.
     cluster.start_node(1).expect("it starts");
@@ -120,7 +120,7 @@ fn a_node_joins_a_cluster_that_is_just_starting() {
 #[test]
 fn a_replacement_that_is_taken_back_leaves_the_old_node_in_the_cluster() {
     let mut cluster = TestCluster::start(&shape(3));
-    let (place, seed) = (folder(), cluster.address(1));
+    let (place, seed) = (temp_dir(), cluster.address(1));
     expect(&preparing(place.path(), &seed, &["--replace=3"]).output().expect("it runs"), 0, "node 4 has joined");
     expect(&ringraft(&["node", "remove", "4", "--wait=60", "--addr", &seed]), 0, "node 3 stays in place of node 4");
     wait_for_active(&seed, &[1, 2, 3]);
@@ -130,7 +130,7 @@ fn a_replacement_that_is_taken_back_leaves_the_old_node_in_the_cluster() {
 #[test]
 fn a_node_whose_port_is_in_use_is_not_admitted() {
     let cluster = TestCluster::start(&shape(1));
-    let (place, seed) = (folder(), cluster.address(1));
+    let (place, seed) = (temp_dir(), cluster.address(1));
     let taken = std::net::TcpListener::bind("127.0.0.1:0").expect("a port");
     let taken = taken.local_addr().expect("its address").to_string();
     let (data, free) = (place.path().join("data"), format!("127.0.0.1:{}", ports::free_run(1).expect("a port")));

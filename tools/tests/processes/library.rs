@@ -18,7 +18,7 @@ use ringraft_client::wire::{AdminReply, AdminRequest};
 use ringraft_tools::credentials::Credentials;
 use ringraft_tools::local_cluster::Shape;
 
-use crate::harness::{START_TIMEOUT, TestCluster, eventually, folder, shape};
+use crate::harness::{START_TIMEOUT, TestCluster, eventually, shape, temp_dir};
 use crate::users::Secured;
 
 fn start() -> (TestCluster, Vec<String>) {
@@ -79,7 +79,7 @@ async fn the_import_example_stores_the_last_value_of_every_key() {
 
 #[test]
 fn a_blocking_client_logs_in_with_a_token_and_survives_its_leader() {
-    let (mut secured, own) = (Secured::start(), folder());
+    let (mut secured, own) = (Secured::start(), temp_dir());
     secured.allows("admin", "access user admin --role admin");
     secured.allows("admin", "access user app --role admin");
     secured.allows("admin", &format!("access token app --to {}", own.path().display()));

@@ -10,7 +10,7 @@ use ringraft_tools::local_cluster::Shape;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 
-use crate::harness::{TestCluster, binary, folder, ringraft, shape, text};
+use crate::harness::{TestCluster, binary, ringraft, shape, temp_dir, text};
 
 /// A generator that runs until it is stopped, or for five minutes.
 struct Generator(Child, Lines<BufReader<ChildStderr>>);
@@ -129,8 +129,8 @@ fn each_workload_reports_its_kinds_and_leaves_no_keys() {
 
 #[test]
 fn a_workload_file_gives_the_load_however_it_was_saved_and_a_temporary_cluster_is_named() {
-    let (cluster, folder) = (TestCluster::start(&shape(1)), folder());
-    let (address, file) = (cluster.address(1), folder.path().join("workload"));
+    let (cluster, dir) = (TestCluster::start(&shape(1)), temp_dir());
+    let (address, file) = (cluster.address(1), dir.path().join("workload"));
     let properties = "\u{feff}recordcount=30\r\noperationcount=200\r\nthreadcount=4\r\nfieldcount=2\r\nreadproportion=1\r\n\
                       updateproportion=0\r\nscanproportion=1\r\ninsertproportion=1\r\nreadmodifywriteproportion=1\r\ntable=t";
     std::fs::write(&file, properties.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<u8>>()).expect("a file");

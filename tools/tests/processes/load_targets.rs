@@ -19,7 +19,7 @@ use ringraft_tools::local_cluster::{Http, Shape};
 use ringraft_tools::ports;
 use rustix::process::Signal;
 
-use crate::harness::{TestCluster, eventually, folder, place, shape};
+use crate::harness::{TestCluster, eventually, place, shape, temp_dir};
 
 const TIMEOUT: Duration = Duration::from_secs(60);
 
@@ -136,7 +136,7 @@ impl Drop for Rival {
 
 /// Checks a target against a server that listens at `port`, and again after that was killed and started anew.
 fn check_rival<T: LoadTarget>(command: &mut Command, port: u16, connect: impl Fn(String, MonotonicClock) -> Option<T>) {
-    let (_place, data, clock) = (place(), folder(), MonotonicClock::start());
+    let (_place, data, clock) = (place(), temp_dir(), MonotonicClock::start());
     let address = format!("127.0.0.1:{port}");
     command.current_dir(data.path()).stdout(Stdio::null()).stderr(Stdio::null());
     let server = Rival(command.spawn().expect("the server is installed"));

@@ -1,4 +1,4 @@
-//! `ringraft cluster`: the folder and the ports that it is given are the ones that its nodes use.
+//! `ringraft cluster`: the directory and the ports that it is given are the ones that its nodes use.
 
 use std::ffi::OsStr;
 use std::fs;
@@ -11,7 +11,7 @@ use ringraft_tools::local_cluster::ClusterFile;
 use ringraft_tools::ports;
 
 use crate::backup::does;
-use crate::harness::{TestCluster, binary, folder, place, shape, text};
+use crate::harness::{TestCluster, binary, place, shape, temp_dir, text};
 
 const SMALL: &str = "-- --segment-bytes=32MiB --segment-pool=1";
 
@@ -48,8 +48,8 @@ impl Drop for ClusterIn<'_> {
 }
 
 #[test]
-fn a_cluster_lives_in_a_folder_whose_name_is_not_utf8() {
-    let (_place, parent) = (place(), folder());
+fn a_cluster_lives_in_a_directory_whose_name_is_not_utf8() {
+    let (_place, parent) = (place(), temp_dir());
     let directory = parent.path().join(OsStr::from_bytes(b"caf\xe9"));
     let cluster = ClusterIn(&directory);
     cluster.start("--nodes=1 --secure");
@@ -58,14 +58,14 @@ fn a_cluster_lives_in_a_folder_whose_name_is_not_utf8() {
     assert!(cluster.does("cluster stop", "").contains("stopped 2 node(s)"));
     let addresses = ClusterFile::read(&directory).expect("a cluster").addresses();
     assert!(addresses.iter().all(|address| TcpStream::connect(address).is_err()));
-    assert_eq!(fs::read_dir(parent.path()).expect("a folder").count(), 1, "nothing is beside it");
+    assert_eq!(fs::read_dir(parent.path()).expect("a directory").count(), 1, "nothing is beside it");
     cluster.start("");
     assert_eq!(cluster.does("get", "k").trim_end(), "v");
 }
 
 #[test]
 fn all_nodes_of_a_restored_cluster_get_the_given_ports() {
-    let (old, parent) = (TestCluster::start(&shape(1)), folder());
+    let (old, parent) = (TestCluster::start(&shape(1)), temp_dir());
     let (backup, directory) = (parent.path().join("backup").display().to_string(), parent.path().join("new"));
     does(&["backup", "--to", &backup, "--addr", &old.address(1)]);
     let (cluster, port) = (ClusterIn(&directory), ports::free_run(4).expect("ports"));

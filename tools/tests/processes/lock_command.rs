@@ -2,15 +2,15 @@
 
 use std::process::Command;
 
-use crate::harness::{TestCluster, binary, folder, shape};
+use crate::harness::{TestCluster, binary, shape, temp_dir};
 
 fn holds(cases: &[&str]) {
     let cluster = TestCluster::start(&shape(1));
     for case in cases {
-        let folder = folder();
+        let dir = temp_dir();
         let mut python = Command::new("python3");
         python.arg(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/processes/lock_command.py")).arg(binary());
-        let output = python.args([&cluster.address(1), *case]).current_dir(&folder).output().expect("python3 runs");
+        let output = python.args([&cluster.address(1), *case]).current_dir(&dir).output().expect("python3 runs");
         assert!(output.status.success(), "{case}: {}", String::from_utf8_lossy(&output.stderr));
     }
 }

@@ -12,11 +12,11 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 use crate::client::Session;
-use crate::harness::{START_TIMEOUT, TestCluster, binary, eventually, folder, place, ringraft, shape, text};
+use crate::harness::{START_TIMEOUT, TestCluster, binary, directory, eventually, place, ringraft, shape, text};
 
 /// Writes the configuration of a lone node with further settings. Returns its path and the node's address.
-pub(crate) fn configure(folder: &Path, data: &Path, further: &str) -> (String, String) {
-    let (path, address) = (folder.join("node.toml"), format!("127.0.0.1:{}", ports::free_run(2).expect("ports")));
+pub(crate) fn configure(directory: &Path, data: &Path, further: &str) -> (String, String) {
+    let (path, address) = (directory.join("node.toml"), format!("127.0.0.1:{}", ports::free_run(2).expect("ports")));
     let settings = format!(
         "id = 1\ncluster_id = '000102030405060708090a0b0c0d0e0f'\npeers = '1={address}'\ndata_dir = {data:?}\n\
          segment_bytes = '32MiB'\nsegment_pool = 1\n{further}"
@@ -67,7 +67,7 @@ impl Drop for LoneNode {
 struct Partition {
     device: String,
     mounted: PathBuf,
-    folder: TempDir,
+    directory: TempDir,
 }
 
 fn run(program: &str, arguments: &[&str]) -> Result<String, String> {
@@ -78,14 +78,14 @@ fn run(program: &str, arguments: &[&str]) -> Result<String, String> {
 
 impl Partition {
     fn create() -> Self {
-        let folder = folder();
+        let directory = directory();
         let (image, node, mounted) =
-            (folder.path().join("image"), folder.path().join("node"), folder.path().join("disk"));
+            (directory.path().join("image"), directory.path().join("node"), directory.path().join("disk"));
         fs::File::create(&image).and_then(|file| file.set_len(600 << 20)).expect("a sparse file");
         let device =
             run("losetup", &["--find", "--show", "--partscan", "--sector-size=4096", &image.to_string_lossy()]);
         let device = device.expect("a loop device");
-        let made = Self { device, mounted, folder };
+        let made = Self { device, mounted, directory };
         run("addpart", &[&made.device, "1", "2048", "1200000"]).expect("a partition");
         let name = made.device.trim_start_matches("/dev/");
         let number = fs::read_to_string(format!("/sys/block/{name}/{name}p1/dev")).expect("its number");
@@ -99,7 +99,7 @@ impl Partition {
             _ => run("mknod", &[&node, "b", major, minor]).map(|_| node.into_owned()).expect("a device file"),
         };
         run("mkfs.ext4", &["-q", &node]).expect("a file system");
-        fs::create_dir(&made.mounted).expect("a folder");
+        fs::create_dir(&made.mounted).expect("a directory");
         run("mount", &[&node, &made.mounted.to_string_lossy()]).expect("it is mounted");
         made
     }
@@ -117,12 +117,12 @@ impl Drop for Partition {
 fn a_node_serves_from_a_partition_once_its_blocks_fit_the_sectors() {
     let _place = place();
     let partition = Partition::create();
-    let (folder, data) = (partition.folder.path(), partition.mounted.join("data"));
+    let (directory, data) = (partition.directory.path(), partition.mounted.join("data"));
     for method in ["auto", "fdatasync"] {
-        let (config, _) = configure(folder, &data, &format!("block_bytes = 512\nflush_method = '{method}'"));
+        let (config, _) = configure(directory, &data, &format!("block_bytes = 512\nflush_method = '{method}'"));
         does_not_start(&[], &config, "sectors of 4096 bytes; a new node needs block_bytes = 4096");
     }
-    let (config, address) = configure(folder, &data, "");
+    let (config, address) = configure(directory, &data, "");
     let _node = LoneNode::start(&config, &["--init"]);
     let mut session = Session::without(&[address]);
     assert!(eventually(START_TIMEOUT, || session.put("key", "value").ok()).is_some());
@@ -131,22 +131,22 @@ fn a_node_serves_from_a_partition_once_its_blocks_fit_the_sectors() {
 #[test]
 #[ignore = "needs io_uring"]
 fn too_little_locked_memory_for_io_uring_ends_the_start_and_names_the_need() {
-    let (_place, folder) = (place(), folder());
-    let data = folder.path().join("data");
-    let (config, _) = configure(folder.path(), &data, "shards = 2\nio_backend = 'io_uring'");
+    let (_place, directory) = (place(), directory());
+    let data = directory.path().join("data");
+    let (config, _) = configure(directory.path(), &data, "shards = 2\nio_backend = 'io_uring'");
     does_not_start(&["prlimit", "--memlock=65536"], &config, "need 800 KiB");
     assert!(!data.join("wal/shard-0").exists(), "no shard has begun");
 }
 
 #[test]
 fn doctor_looks_where_the_log_would_be() {
-    let (_place, folder) = (place(), folder());
+    let (_place, directory) = (place(), directory());
     let memory = TempDir::new_in("/dev/shm").expect("Linux has a tmpfs there");
-    let link = folder.path().join("link");
+    let link = directory.path().join("link");
     std::os::unix::fs::symlink(memory.path(), &link).expect("a link");
     let wal_dir = format!("wal_dir = {:?}", memory.path().join("wal"));
-    for (data, further) in [(folder.path().join("data"), wal_dir.as_str()), (link.join("data"), "")] {
-        does_not_start(&[], &configure(folder.path(), &data, further).0, "(tmpfs) does not support direct I/O");
+    for (data, further) in [(directory.path().join("data"), wal_dir.as_str()), (link.join("data"), "")] {
+        does_not_start(&[], &configure(directory.path(), &data, further).0, "(tmpfs) does not support direct I/O");
     }
     drop(memory);
     let broken = ringraft(&["doctor", "--json", "--data-dir", &link.to_string_lossy()]);
@@ -156,15 +156,15 @@ fn doctor_looks_where_the_log_would_be() {
 #[test]
 #[ignore = "needs two cores"]
 fn a_mask_of_cores_is_no_limit_for_pinned_shards() {
-    let (_place, folder) = (place(), folder());
+    let (_place, directory) = (place(), directory());
     let allowed = rustix::thread::sched_getaffinity(None).expect("a mask");
     let cores: Vec<usize> = (0..rustix::thread::CpuSet::MAX_CPU).filter(|core| allowed.is_set(*core)).collect();
     let ([first, second, ..], 2..) = (&cores[..], ringraft_engine::host::usable_cores()) else {
         panic!("this process may use only one core");
     };
-    let (mask, data) = (first.to_string(), folder.path().join("data"));
+    let (mask, data) = (first.to_string(), directory.path().join("data"));
     let ask = |command: &[&str], further: &str| {
-        let (config, _) = configure(folder.path(), &data, further);
+        let (config, _) = configure(directory.path(), &data, further);
         behind(&["taskset", "-c", &mask], &[command, &["--json", "--config", &config]].concat())
     };
     let pinned = format!("shards = 2\ncpus = '{first},{second}'");
@@ -173,7 +173,8 @@ fn a_mask_of_cores_is_no_limit_for_pinned_shards() {
     assert!(!remedy(&pinned).contains("at most as many"), "{}", remedy(&pinned));
     assert!(remedy("shards = 2").contains("set cpus"));
     assert!(remedy("").contains("cores stay unused"));
-    let formatted = ringraft(&["format", "--config", &configure(folder.path(), &data, "spin_before_park_us = 50").0]);
+    let formatted =
+        ringraft(&["format", "--config", &configure(directory.path(), &data, "spin_before_park_us = 50").0]);
     let said = String::from_utf8_lossy(&formatted.stderr);
     assert!(said.contains("cores stay unused") && said.contains("spin_before_park_us has no effect"), "{said}");
 }
@@ -195,9 +196,9 @@ fn a_client_that_pauses_its_reading_keeps_its_connection() {
 }
 
 #[test]
-fn a_prepared_folder_starts_a_secured_node_and_is_never_overwritten() {
-    let (_place, folder) = (place(), folder());
-    let path = |name: &str| folder.path().join(name).to_string_lossy().into_owned();
+fn a_prepared_directory_starts_a_secured_node_and_is_never_overwritten() {
+    let (_place, directory) = (place(), directory());
+    let path = |name: &str| directory.path().join(name).to_string_lossy().into_owned();
     let port = ports::free_run(3).expect("ports");
     let (native, http) = (format!("--port={port}"), format!("--http-port={}", port + 2));
     let (dir, data, files) = (path("prod"), path("data"), path("prod/node-1"));

@@ -12,7 +12,7 @@ mod catch_up;
 mod client;
 mod closed_pipe;
 mod command_line;
-mod data_folder;
+mod data_dir;
 mod endpoints;
 mod environment;
 mod failover;

@@ -124,11 +124,11 @@ fn may_poll() -> bool {
 #[ignore = "needs perf with a DWARF unwinder, and the right to profile the kernel"]
 fn time_in_send_and_recv_is_attributed_to_callers() {
     let _one = exclusive();
-    let folder = tempfile::tempdir().expect("a folder");
+    let dir = tempfile::tempdir().expect("a directory");
     let run = ["profile", "--duration", "4s", "--", "--closed", "--clients", "4", "--warmup", "200ms"];
-    let output = Command::new(binary()).args(run).current_dir(folder.path()).output().expect("it runs");
+    let output = Command::new(binary()).args(run).current_dir(dir.path()).output().expect("it runs");
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    let stacks = fs::read_to_string(folder.path().join("profile/on-cpu.folded")).expect("the stacks");
+    let stacks = fs::read_to_string(dir.path().join("profile/on-cpu.folded")).expect("the stacks");
     let (mut all, mut attributed) = (0, 0);
     for line in stacks.lines().filter(|line| ["__sys_sendto", "__sys_recvfrom"].iter().any(|name| line.contains(name)))
     {
@@ -143,14 +143,14 @@ fn time_in_send_and_recv_is_attributed_to_callers() {
 #[ignore = "needs perf, and the right to profile the kernel"]
 fn the_way_of_the_document_ends_at_functions() {
     let _one = exclusive();
-    let folder = tempfile::tempdir().expect("a folder");
+    let dir = tempfile::tempdir().expect("a directory");
     let commands = commands().try_into();
     let [load, compared, before, now]: [String; 4] = commands.expect("four commands");
     assert!(load.starts_with("load="), "{load}");
     let run = |way: &String, load: &str| {
         let mut shell = Command::new("bash");
         shell.args(["-c", way]).env("load", load);
-        shell.env("before", binary()).env("now", binary()).current_dir(folder.path());
+        shell.env("before", binary()).env("now", binary()).current_dir(dir.path());
         let output = shell.output().expect("bash runs");
         let text = [output.stdout, output.stderr].map(|text| String::from_utf8_lossy(&text).into_owned());
         (output.status.code(), text.concat())
@@ -167,7 +167,7 @@ fn the_way_of_the_document_ends_at_functions() {
     assert!(code == Some(0) && text.contains("us per operation"), "{code:?}: {text}");
     assert!(text.contains("the recording has only") && text.contains("the baseline has only"), "{text}");
     for file in ["on-cpu.svg", "off-cpu.svg", "difference.svg"] {
-        let graph = fs::read_to_string(folder.path().join("profile-now").join(file)).expect(file);
+        let graph = fs::read_to_string(dir.path().join("profile-now").join(file)).expect(file);
         assert!(graph.contains("shard-0"), "{file}");
     }
 }

@@ -9,7 +9,7 @@ use ringraft_tools::local_cluster::Shape;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 
-use crate::harness::{TestCluster, binary, eventually, folder, ringraft, shape, text};
+use crate::harness::{TestCluster, binary, eventually, ringraft, shape, temp_dir, text};
 
 const TIMEOUT: Duration = Duration::from_secs(20);
 
@@ -56,8 +56,8 @@ fn batches(addresses: &str) {
     let pairs: String = (0..500).map(|number| format!("key-{number}=value {number}\n")).collect();
     let put = json_of(&fed(&["put-batch", "--addr", addresses, "--json"], &pairs), 0);
     assert_eq!((&put["done"], &put["failed"]), (&Value::from(500), &Value::from(0)), "{put}");
-    let folder = folder();
-    let file = folder.path().join("keys.txt");
+    let dir = temp_dir();
+    let file = dir.path().join("keys.txt");
     fs::write(&file, "key-0\nkey-499\nno-such-key\n").expect("a file");
     let file = file.to_string_lossy();
     let mut lines: Vec<String> =
@@ -145,8 +145,8 @@ fn dashboard(addresses: &str) {
 #[test]
 fn a_configuration_is_read_again() {
     let mut cluster = TestCluster::prepare(&shape(1));
-    let folder = folder();
-    let file = folder.path().join("node.yaml");
+    let dir = temp_dir();
+    let file = dir.path().join("node.yaml");
     let write = |text: &str| fs::write(&file, text).expect("a file");
     write("snapshot_log_entries: 1000\nlog_level: info\n");
     let config = format!("--config={}", file.display());
@@ -196,8 +196,8 @@ fn json_of_status(address: &str) -> Value {
 
 #[test]
 fn configurations_are_printed_checked_and_shown() {
-    let folder = folder();
-    let path = |name: &str| folder.path().join(name).to_string_lossy().into_owned();
+    let dir = temp_dir();
+    let path = |name: &str| dir.path().join(name).to_string_lossy().into_owned();
     for format in ["toml", "yaml", "json"] {
         let default = expect(&ringraft(&["config", "default", "--format", format]), 0);
         fs::write(path(&format!("default.{format}")), &default).expect("a file");

@@ -6,7 +6,7 @@ use std::process::{Child, Command, Stdio};
 use ringraft_tools::ports;
 
 use crate::client::Session;
-use crate::harness::{binary, folder, place};
+use crate::harness::{binary, place, temp_dir};
 
 /// A node that ends with the test.
 struct Running(Child);
@@ -23,7 +23,7 @@ impl Drop for Running {
 /// `words` are variables (`APP_...=`) and flags. In them and in the file, `$N` is the number of the node, `$1` to `$9` are
 /// free ports, and `$OWN`, `$HTTP` and `$GRPC` are the ports N, 3 + N and 6 + N of these.
 fn three_nodes_store_a_key(words: &str, name: &str, file: &str) {
-    let (_place, folder) = (place(), folder());
+    let (_place, dir) = (place(), temp_dir());
     let first = ports::free_run(9).expect("ports");
     let start = |node: u16| {
         let own = [("$N", node), ("$OWN", first + node - 1), ("$HTTP", first + node + 2), ("$GRPC", first + node + 5)];
@@ -31,7 +31,7 @@ fn three_nodes_store_a_key(words: &str, name: &str, file: &str) {
             let text = own.iter().fold(text.to_owned(), |text, (name, value)| text.replace(name, &value.to_string()));
             (1..=9).fold(text, |text, port| text.replace(&format!("${port}"), &(first + port - 1).to_string()))
         };
-        let directory = folder.path().join(node.to_string());
+        let directory = dir.path().join(node.to_string());
         fs::create_dir(&directory).and_then(|()| fs::write(directory.join(name), filled(file))).expect("a file");
         let words = filled(words);
         let (variables, flags): (Vec<_>, Vec<_>) = words.split(' ').partition(|word| word.starts_with("APP_"));
@@ -46,8 +46,7 @@ fn three_nodes_store_a_key(words: &str, name: &str, file: &str) {
     let mut nodes = [1, 2, 3].map(start);
     let mut session = Session::without(&[0, 1, 2].map(|at| format!("127.0.0.1:{}", first + at)));
     let read = session.put("greeting", "hello").and_then(|()| session.get("greeting"));
-    let logs =
-        ["1/log", "2/log", "3/log"].map(|log| fs::read_to_string(folder.path().join(log)).expect("a log")).concat();
+    let logs = ["1/log", "2/log", "3/log"].map(|log| fs::read_to_string(dir.path().join(log)).expect("a log")).concat();
     assert_eq!(read.ok().flatten().as_deref(), Some("hello"), "{logs}");
     assert!(nodes.iter_mut().all(|node| node.0.try_wait().expect("a child").is_none()), "{logs}");
     assert!(!logs.contains("0.0.0.0"), "{logs}");
@@ -109,13 +108,13 @@ api:
 #[test]
 #[ignore = "needs python3, curl and a network namespace: bash .ci/run ignored"]
 fn each_quick_start_works_at_its_own_ports() {
-    let (_place, folder, mut python) = (place(), folder(), Command::new("unshare"));
+    let (_place, dir, mut python) = (place(), temp_dir(), Command::new("unshare"));
     python.args([
         "--map-root-user",
         "--net",
         "python3",
         concat!(env!("CARGO_MANIFEST_DIR"), "/tests/processes/quick_starts.py"),
     ]);
-    let output = python.arg(binary()).current_dir(&folder).output().expect("unshare runs");
+    let output = python.arg(binary()).current_dir(&dir).output().expect("unshare runs");
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
 }

@@ -7,10 +7,10 @@ use std::process::{Command, Stdio};
 use ringraft_tools::ports;
 
 use crate::backup::{does, fails};
-use crate::harness::{assert_refused, binary, folder, place, text};
+use crate::harness::{assert_refused, binary, place, temp_dir, text};
 use crate::machines::LoneNode;
 
-/// The folder of `cluster prepare`, with machines at loopback addresses.
+/// The directory of `cluster prepare`, with machines at loopback addresses.
 struct Prepared {
     dir: String,
     port: u16,
@@ -26,7 +26,7 @@ impl Prepared {
         Self { dir, port }
     }
 
-    /// Creates a node with this command, and runs it. Its own folder stands for its machine.
+    /// Creates a node with this command, and runs it. Its own directory stands for its machine.
     fn start(&self, id: u64, creation: &[&str]) -> LoneNode {
         let config = format!("{}/node-{id}/node.toml", self.dir);
         let own = fs::read_to_string(&config).expect("a file").replace("HERE", &format!("node-{id}"));
@@ -59,7 +59,7 @@ impl Prepared {
         });
     }
 
-    /// The status of a request by HTTP with a certificate from the folder of `issuer`; 000 if there is no answer.
+    /// The status of a request by HTTP with a certificate from the directory of `issuer`; 000 if there is no answer.
     fn curl(&self, issuer: &Self, owner: &str, path: &str) -> String {
         let [authority, certificate, key] =
             ["authority.pem", &format!("{owner}.pem"), &format!("{owner}.key")].map(|name| issuer.file(name));
@@ -83,9 +83,9 @@ impl Prepared {
 
 #[test]
 fn clients_keep_their_credentials_over_restores_and_old_nodes_do_not() {
-    let (_place, folder) = (place(), folder());
-    let path = |name: &str| folder.path().join(name).display().to_string();
-    let old = Prepared::new(&folder.path().join("old"), &["127.0.0.1"]);
+    let (_place, dir) = (place(), temp_dir());
+    let path = |name: &str| dir.path().join(name).display().to_string();
+    let old = Prepared::new(&dir.path().join("old"), &["127.0.0.1"]);
     let node = old.start(1, &["format"]);
     let (admin, shop, token) = (old.file("admin.json"), old.file("shop.json"), path("token/shop.json"));
     does(&["tls", "user", "--dir", &old.file(""), "shop"]);
@@ -103,7 +103,7 @@ fn clients_keep_their_credentials_over_restores_and_old_nodes_do_not() {
     drop(node);
 
     let from_old = ["--restore", &path("1.backup"), "--authority", &old.file(""), "127.0.0.1", "127.0.0.2"];
-    let new = Prepared::new(&folder.path().join("new"), &from_old);
+    let new = Prepared::new(&dir.path().join("new"), &from_old);
     let nodes = [new.start(1, &["restore", &path("1.backup")]), new.start(2, &["join", "--seed", &new.address()])];
     for credentials in [&shop, &token] {
         assert_eq!(new.does(credentials, &["get", "shop/cart"]).trim(), "tea");
@@ -121,7 +121,7 @@ fn clients_keep_their_credentials_over_restores_and_old_nodes_do_not() {
     let (code, said) = fails(&[&["cluster", "prepare", "--dir", &path("wrong")][..], &wrong].concat());
     assert!(code == 2 && said.contains("has never signed") && !Path::new(&path("wrong")).exists(), "{said}");
     let from_new = ["--restore", &path("2.backup"), "--authority", &new.file(""), "127.0.0.1"];
-    let third = Prepared::new(&folder.path().join("third"), &from_new);
+    let third = Prepared::new(&dir.path().join("third"), &from_new);
     let _node = third.start(1, &["restore", &path("2.backup")]);
     for credentials in [&shop, &token, &new.file("admin.json"), &third.file("admin.json")] {
         assert_eq!(third.does(credentials, &["get", "shop/cart"]).trim(), "tea");

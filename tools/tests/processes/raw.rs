@@ -57,7 +57,7 @@ impl RawConnection {
         Self::connect_with(address, &credentials::tls(address))
     }
 
-    /// Like `connect`, with other credentials than those of the cluster's folder.
+    /// Like `connect`, with other credentials than those of the cluster's directory.
     pub(crate) fn connect_with(address: &str, tls: &Tls) -> Result<Self> {
         let stream = BlockingStream::connect(address, tls, TIMEOUT)?;
         Ok(Self { stream, received: ReceiveBuffer::new(), correlation: 0 })

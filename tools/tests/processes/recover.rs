@@ -9,12 +9,12 @@ use serde_json::Value;
 
 use crate::backup::{Stopped, does, fails, listed};
 use crate::client::Session;
-use crate::harness::{START_TIMEOUT, TestCluster, folder, shape};
+use crate::harness::{START_TIMEOUT, TestCluster, shape, temp_dir};
 
 const GROUPS: u32 = 6;
 const SURVIVORS: [u64; 2] = [1, 3];
 
-/// The cluster that loses its majority, and a folder for the recovery files.
+/// The cluster that loses its majority, and a directory for the recovery files.
 struct Disaster {
     place: tempfile::TempDir,
     cluster: TestCluster,
@@ -58,7 +58,7 @@ impl Disaster {
 #[test]
 fn survivors_of_a_lost_majority_give_a_new_cluster() {
     let cluster = TestCluster::start(&Shape { groups: GROUPS, ..shape(5) });
-    let mut disaster = Disaster { place: folder(), cluster };
+    let mut disaster = Disaster { place: temp_dir(), cluster };
     let endpoints = disaster.cluster.file().endpoints();
     let mut session = Session::without(&endpoints);
     (0..300).for_each(|number| session.put(&format!("k{number}"), &format!("value {number}")).expect("it serves"));

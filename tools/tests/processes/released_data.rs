@@ -1,4 +1,4 @@
-//! The data of every release opens whole: the folders, backups and recovery plans in `tools/tests/releases`.
+//! The data of every release opens whole: the directories, backups and recovery plans in `tools/tests/releases`.
 //!
 //! The released binaries wrote them, and `reported.json` in each is what that binary said of it (`make_data.py`).
 //! Invariant: nothing connects to the addresses in the data. Nodes get free ports with `--moved`, and the tests ask each
@@ -26,7 +26,7 @@ use tempfile::TempDir;
 
 use crate::backup::{does, fails};
 use crate::client::done;
-use crate::harness::{Places, START_TIMEOUT, binary, eventually, folder, place};
+use crate::harness::{Places, START_TIMEOUT, binary, eventually, place, temp_dir};
 use crate::local_cluster::ClusterIn;
 use crate::raw::{RawConnection, client_hello};
 
@@ -36,11 +36,11 @@ const THIRD: usize = 2;
 const FOURTH: usize = 3;
 const FIFTH: usize = 4;
 
-/// The folder of a release's cluster, unpacked and moved to free ports.
+/// The directory of a release's cluster, unpacked and moved to free ports.
 pub(crate) struct Released {
     pub(crate) cluster: LocalCluster,
     reported: Value,
-    folder: TempDir,
+    dir: TempDir,
     _place: Places,
 }
 
@@ -48,11 +48,11 @@ impl Released {
     /// `release` is a line of `list.txt`, from 0.
     pub(crate) fn unpack(release: usize, archive: &str) -> Self {
         let release = include_str!("../releases/list.txt").lines().nth(release).unwrap();
-        let (_place, folder) = (place(), folder());
+        let (_place, dir) = (place(), temp_dir());
         let archive = format!("{}/tests/releases/{release}/{archive}.tar.gz", env!("CARGO_MANIFEST_DIR"));
         let mut tar = Command::new("tar");
-        assert!(tar.args(["-xzf", &archive, "--no-same-owner", "-C"]).arg(folder.path()).status().unwrap().success());
-        let path = folder.path().join("cluster.json");
+        assert!(tar.args(["-xzf", &archive, "--no-same-owner", "-C"]).arg(dir.path()).status().unwrap().success());
+        let path = dir.path().join("cluster.json");
         let mut file: ClusterFile = serde_json::from_value(json_of(&path)).unwrap();
         let (old, mut moved) = (file.addresses(), Vec::new());
         let addresses = |first: u16| (first..first + file.shards).map(|port| format!("127.0.0.1:{port}")).collect();
@@ -69,16 +69,16 @@ impl Released {
         file.node_arguments.push(format!("--moved={}", moved.join(",")));
         fs::write(path, serde_json::to_vec(&file).unwrap()).unwrap();
         if file.secure {
-            let authority = Authority::create(&folder.path().join("tls"), &file.cluster_id).unwrap();
+            let authority = Authority::create(&dir.path().join("tls"), &file.cluster_id).unwrap();
             file.nodes.iter().for_each(|node| _ = authority.node(node.id, &[], 1).unwrap());
             authority.user("admin", 1).unwrap();
         }
-        let cluster = LocalCluster::open(folder.path(), binary(), Lifetime::Tied).unwrap();
-        Self { cluster, reported: json_of(folder.path().join("reported.json")), folder, _place }
+        let cluster = LocalCluster::open(dir.path(), binary(), Lifetime::Tied).unwrap();
+        Self { cluster, reported: json_of(dir.path().join("reported.json")), dir, _place }
     }
 
     fn path(&self, name: &str) -> String {
-        self.folder.path().join(name).display().to_string()
+        self.dir.path().join(name).display().to_string()
     }
 
     /// Starts the nodes twice: the second time they read what this build has made of the data.
@@ -86,7 +86,7 @@ impl Released {
         self.replays_to_the_hashes();
         for _ in 0..2 {
             self.start();
-            self.has_the_keys_and_users(self.folder.path());
+            self.has_the_keys_and_users(self.dir.path());
             self.gives_the_replies(self.cluster.file(), |_| true);
             self.cluster.stop(START_TIMEOUT).unwrap();
         }
@@ -362,7 +362,7 @@ fn zones_a_drain_and_a_held_lock_stay() {
 }
 
 #[test]
-fn a_prepared_folder_gets_another_node() {
+fn a_prepared_directory_gets_another_node() {
     for release in [FOURTH, FIFTH] {
         let released = Released::unpack(release, "operated");
         let cluster_id = json_of(released.path("prepared/operator/plan.json"))["cluster_id"].take();
@@ -389,7 +389,7 @@ fn a_change_of_shards_that_is_halfway_is_finished() {
         for node in 1..=3 {
             released.shows(node, |status| status["next_shards"].is_null() && status["groups"][2]["serving"] == true);
         }
-        released.has_the_keys_and_users(released.folder.path());
+        released.has_the_keys_and_users(released.dir.path());
         released.gives_the_replies(released.cluster.file(), |_| true);
     }
 }
@@ -425,7 +425,7 @@ fn a_repaired_cluster_opens_whole_and_finishes_the_next_repair() {
         released.replays_to_the_hashes();
         released.start();
         released.shows(3, |status| status["counters"]["repairs"] == 1);
-        released.has_the_keys_and_users(released.folder.path());
+        released.has_the_keys_and_users(released.dir.path());
         released.gives_the_replies(released.cluster.file(), |_| true);
     }
 }
@@ -436,7 +436,7 @@ fn a_full_cluster_opens_whole_and_takes_writes_after_deletes() {
         let mut released = Released::unpack(release, "full");
         released.replays_to_the_hashes();
         released.start();
-        released.has_the_keys_and_users(released.folder.path());
+        released.has_the_keys_and_users(released.dir.path());
         let file = released.cluster.file();
         released.gives_the_replies(file, |exchange| exchange["is_write"] == false);
         let keys = released.reported["list"].as_array().unwrap().iter().map(|item| bytes(item, "key"));

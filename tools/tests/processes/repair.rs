@@ -65,8 +65,8 @@ pub(crate) fn erase(data: &Path) {
     erase_log(&data.join("wal/shard-0"));
 }
 
-pub(crate) fn erase_log(folder: &Path) {
-    let files = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
+pub(crate) fn erase_log(dir: &Path) {
+    let files = fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path());
     for path in files.filter(|path| path.extension().is_some_and(|extension| extension == "segment")) {
         fs::OpenOptions::new().write(true).open(path).unwrap().write_all_at(&vec![0; 4 << 20], 0).unwrap();
     }

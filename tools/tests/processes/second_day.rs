@@ -16,7 +16,7 @@ use serde_json::json;
 use socket2::{Domain, Socket, Type};
 
 use crate::backup::{does, fails};
-use crate::harness::{SMALL_LOG, START_TIMEOUT, binary, eventually, folder, place, ringraft, shape, text};
+use crate::harness::{SMALL_LOG, START_TIMEOUT, binary, eventually, place, ringraft, shape, temp_dir, text};
 use crate::http;
 use crate::machines::LoneNode;
 
@@ -44,14 +44,14 @@ fn comes(part: &str, look: impl Fn() -> String) {
 
 #[test]
 fn one_port_serves_and_counts_every_protocol_and_a_changed_file_is_reported() {
-    let (_place, folder) = (place(), folder());
-    let (at, file) = (format!("127.0.0.1:{}", ports::free_run(1).unwrap()), folder.path().join("node.toml"));
+    let (_place, dir) = (place(), temp_dir());
+    let (at, file) = (format!("127.0.0.1:{}", ports::free_run(1).unwrap()), dir.path().join("node.toml"));
     let settings =
         format!("id = 1\ncluster_id = '{:032}'\npeers = '1={at}'\nhttp_address = '{at}'\ndata_dir = 'd'\n", 1);
     fs::write(&file, &settings).unwrap();
     let on_node = |words: &[&str]| {
         let mut command = Command::new(binary());
-        command.args(words).env("RINGRAFT_CONFIG", &file).current_dir(&folder);
+        command.args(words).env("RINGRAFT_CONFIG", &file).current_dir(&dir);
         command
     };
     let mut node = on_node(&["node", "--init", "--stop-on-stdin-end"]);
@@ -89,11 +89,11 @@ fn one_port_serves_and_counts_every_protocol_and_a_changed_file_is_reported() {
 fn surplus_clients_of_a_shared_port_get_a_reply() {
     // With one place the gateway's queue overflows. With two, the clients' address has used up its half.
     for places in ["1", "2"] {
-        let (_place, folder) = (place(), folder());
+        let (_place, dir) = (place(), temp_dir());
         let at = format!("127.0.0.1:{}", ports::free_run(1).unwrap());
         let line = format!("node --init --stop-on-stdin-end --id=1 --cluster-id={:032} --peers=1={at} --data-dir=d", 1);
         let mut node = Command::new(binary());
-        node.args(line_of(&line)).args(["--http-address", &at, "--http-connections-max", places]).current_dir(&folder);
+        node.args(line_of(&line)).args(["--http-address", &at, "--http-connections-max", places]).current_dir(&dir);
         let _node = LoneNode(node.args(SMALL_LOG).stdin(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap());
         does(&["wait", "--healthy", "--endpoints", &at, "--timeout-ms=60000"]);
         let ask = |from: u8| {
@@ -177,9 +177,9 @@ fn an_added_node_listens_as_the_others_do() {
         ("a.example,b.example,c.example", "", "\"192.0.2.4:8080", "0.0.0.0"),
         ("192.0.2.1,192.0.2.2,192.0.2.3", "listen = '0.0.0.0:7100'\n", "\"0.0.0.0:7100", "0.0.0.0:8080"),
     ] {
-        let folder = folder();
-        let file = |id: u64| folder.path().join(format!("node-{id}/node.toml"));
-        let prepare = ["cluster", "prepare", "--cores=1", "--dir", folder.path().to_str().unwrap()];
+        let dir = temp_dir();
+        let file = |id: u64| dir.path().join(format!("node-{id}/node.toml"));
+        let prepare = ["cluster", "prepare", "--cores=1", "--dir", dir.path().to_str().unwrap()];
         does(&[&prepare[..], &[hosts]].concat());
         (1..=3).for_each(|id| fs::write(file(id), fs::read_to_string(file(id)).unwrap() + edit).unwrap());
         does(&[&prepare[..], &["--add", "192.0.2.4"]].concat());
@@ -190,8 +190,8 @@ fn an_added_node_listens_as_the_others_do() {
 
 #[test]
 fn a_renewal_replaces_only_certificates_of_its_own_authority() {
-    let folder = folder();
-    let path = |name: &str| folder.path().join(name).display().to_string();
+    let dir = temp_dir();
+    let path = |name: &str| dir.path().join(name).display().to_string();
     for cluster in ["a", "b"] {
         does(&["cluster", "prepare", "--cores=1", "--dir", &path(cluster), "192.0.2.1"]);
     }

@@ -19,7 +19,7 @@ use rustix::process::Signal;
 use tempfile::TempDir;
 
 use crate::client::Session;
-use crate::harness::{QUICK_START, TestCluster, assert_refused, eventually, folder, ringraft, shape, text};
+use crate::harness::{QUICK_START, TestCluster, assert_refused, eventually, ringraft, shape, temp_dir, text};
 use crate::http;
 use crate::raw::{RawConnection, client_hello};
 
@@ -59,11 +59,11 @@ pub(crate) fn a_secured_cluster_serves_its_users_and_nobody_else() {
     let mut cluster = TestCluster::start_alone(&Shape { secure: true, http: Http::Free, ..shape(3) });
     let (endpoints, id) = (cluster.file().endpoints(), cluster.file().cluster_id.clone());
     let own = cluster.data_directory(1).join("../../tls/admin.json");
-    Session::without(&endpoints).put("key", "value").expect("whoever has the folder has the credentials");
+    Session::without(&endpoints).put("key", "value").expect("whoever has the directory has the credentials");
     assert_eq!(get(&endpoints[0], Some(&own)), (Some(0), String::from("value")));
 
     assert_get_is_refused(&endpoints[0], None, "takes TLS connections only");
-    let other = folder();
+    let other = temp_dir();
     let stranger = Authority::create(other.path(), &id).and_then(|authority| authority.user("admin", 30));
     assert_get_is_refused(&endpoints[0], Some(&stranger.expect("anybody can make an authority")), "another authority");
     let log = eventually(TIMEOUT, || cluster.log_tail(1).contains("TLS: ").then_some(()));
@@ -91,7 +91,7 @@ pub(crate) fn a_secured_cluster_serves_its_users_and_nobody_else() {
         assert_eq!(curl(&own, &["-X", "PUT", "-H", "content-type: text/plain", "-d", "there", &url]), "200", "{url}");
     }
 
-    let data = folder();
+    let data = temp_dir();
     let join = ringraft(&[
         "join",
         "--credentials",
@@ -185,7 +185,7 @@ impl Prepared {
         let mut shape = shape(3);
         shape.node_arguments.push(String::from(QUICK_START));
         let mut cluster = TestCluster::prepare(&shape);
-        let certificates = folder();
+        let certificates = temp_dir();
         let authority = Authority::create(certificates.path(), &cluster.file().cluster_id).expect("an authority");
         let ada = authority.user("ada", 90).expect("a user");
         let watched = format!("127.0.0.1:{}", ports::free_run(1).expect("a port"));

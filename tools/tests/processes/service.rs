@@ -8,13 +8,13 @@ use std::time::{Duration, Instant};
 
 use rustix::process::{Pid, Signal, kill_process};
 
-use crate::harness::{binary, folder, ringraft, text};
+use crate::harness::{binary, ringraft, temp_dir, text};
 
 const TIMEOUT: Duration = Duration::from_secs(30);
 
 #[test]
 fn a_formatted_node_tells_its_service_manager_how_it_is() {
-    let place = folder();
+    let place = temp_dir();
     let (data, address) = (place.path().join("data").display().to_string(), place.path().join("notify"));
     let settings =
         ["--id=1", "--cluster-id=000102030405060708090a0b0c0d0e0f", "--peers=1=127.0.0.1:0", "--data-dir", &data];
@@ -54,7 +54,7 @@ fn a_formatted_node_tells_its_service_manager_how_it_is() {
 #[test]
 #[ignore = "needs systemd-analyze"]
 fn systemd_takes_the_units_and_calls_them_safe() {
-    let place = folder();
+    let place = temp_dir();
     for name in ["ringraft.service", "ringraft-backup.service", "ringraft-backup.timer"] {
         let unit = Path::new(env!("CARGO_MANIFEST_DIR")).join("deploy").join(name);
         let unit = fs::read_to_string(unit).expect("the unit");

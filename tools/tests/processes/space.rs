@@ -15,7 +15,7 @@ use tokio::task::JoinSet;
 use tonic::transport::Endpoint;
 
 use crate::backup::does;
-use crate::harness::{START_TIMEOUT, TestCluster, eventually, folder, ringraft, shape, text};
+use crate::harness::{START_TIMEOUT, TestCluster, eventually, ringraft, shape, temp_dir, text};
 use crate::http;
 
 fn redis(cluster: &TestCluster, line: &str) -> String {
@@ -50,7 +50,7 @@ fn a_full_node_refuses_only_what_adds_bytes_also_above_its_budget() {
     let mut cluster = TestCluster::start(&Shape { http: Http::Free, groups: 1, shards: 1, ..shape(1) });
     (0..150).for_each(|number| _ = put(&cluster, number).ok());
     restart(&mut cluster, "--memory-bytes-max=64MiB");
-    let (address, target) = (cluster.address(1), folder());
+    let (address, target) = (cluster.address(1), temp_dir());
 
     let refused = put(&cluster, 150);
     assert!(refused.status == 507 && refused.text().contains("of its budget of 64 MiB"), "{}", refused.text());
@@ -148,8 +148,8 @@ fn data_that_moves_from_tag_to_tag_is_not_refused() {
 fn the_buffers_of_a_burst_leave_the_data_its_space() {
     let mut shape = Shape { groups: 4, ..shape(3) };
     shape.node_arguments.push(String::from("--memory-bytes-max=96MiB")); // 72 of them are for data
-    let (cluster, folder) = (TestCluster::start(&shape), folder());
-    let (file, address, value) = (folder.path().join("pairs"), cluster.address(1), "v".repeat(8_000));
+    let (cluster, dir) = (TestCluster::start(&shape), temp_dir());
+    let (file, address, value) = (dir.path().join("pairs"), cluster.address(1), "v".repeat(8_000));
     fs::write(&file, (0..7_000).map(|number| format!("{number}\t{value}\n")).collect::<String>()).expect("a file");
     for round in 0..4 {
         does(&["put-batch", &file.to_string_lossy(), "--addr", &address, "--timeout-ms=60000"]);
@@ -193,7 +193,7 @@ fn an_emptied_store_gives_its_files_back_and_keeps_the_answers_of_idempotent_req
     let once =
         || http::call(&http::http(&cluster, 1), "PUT /kv/once", &[("Idempotency-Key", "k")], br#"{"value":"v"}"#).ok();
     let bytes = || -> u64 {
-        let files = fs::read_dir(cluster.data_directory(1).join("wal/shard-0")).expect("a folder");
+        let files = fs::read_dir(cluster.data_directory(1).join("wal/shard-0")).expect("a directory");
         files.filter_map(|file| file.ok()?.metadata().ok()).map(|file| file.len()).sum()
     };
     once();
@@ -236,8 +236,8 @@ pub(crate) fn long_bodies_that_do_not_fit_together_wait_their_turn_over_http_and
 
 #[test]
 fn the_limit_of_keys_is_reloaded_and_its_refusals_are_counted() {
-    let folder = folder();
-    let file = folder.path().join("node.toml");
+    let dir = temp_dir();
+    let file = dir.path().join("node.toml");
     fs::write(&file, "redis_keys_max = 1").expect("a file");
     let mut shape = Shape { http: Http::Free, groups: 1, shards: 1, ..shape(1) };
     shape.node_arguments.push(format!("--config={}", file.display()));

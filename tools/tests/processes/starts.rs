@@ -9,16 +9,16 @@ use ringraft_tools::status;
 use rustix::process::Signal;
 
 use crate::client::Session;
-use crate::harness::{START_TIMEOUT, TestCluster, binary, eventually, folder, place, shape};
+use crate::harness::{START_TIMEOUT, TestCluster, binary, eventually, place, shape, temp_dir};
 
 const TIMEOUT: Duration = Duration::from_secs(20);
 
 #[test]
 fn a_node_that_is_killed_while_it_is_made_is_made_by_the_next_start() {
-    let (_place, folder) = (place(), folder());
+    let (_place, dir) = (place(), temp_dir());
     let (mut interrupted, mut clusters) = (0, Vec::new());
     for delay_ms in (1..=12).map(|step| step * 10) {
-        let directory = folder.path().join(delay_ms.to_string());
+        let directory = dir.path().join(delay_ms.to_string());
         let mut cluster = LocalCluster::create(&directory, binary(), Lifetime::Tied, &shape(1)).expect("it is made");
         cluster.start().expect("it begins");
         sleep(Duration::from_millis(delay_ms));
@@ -95,8 +95,8 @@ fn a_start_waits_for_the_writes_of_the_process_before_it() {
 #[test]
 fn a_node_that_ends_behind_the_look_for_those_that_run_is_started() {
     let mut cluster = TestCluster::start(&shape(3));
-    let folder = cluster.node_directory(1).parent().expect("that of the cluster").to_owned();
-    let mut second = LocalCluster::open(&folder, binary(), Lifetime::Tied).expect("it is there");
+    let dir = cluster.node_directory(1).parent().expect("that of the cluster").to_owned();
+    let mut second = LocalCluster::open(&dir, binary(), Lifetime::Tied).expect("it is there");
     second.start().expect("all of them run");
     cluster.kill(2).expect("it runs");
     second.wait_until_serving(START_TIMEOUT).expect("all of them run again");
@@ -116,7 +116,7 @@ fn the_error_of_a_start_names_the_node_the_reason_and_the_remedy() {
         first.starts_with("node 2 ended with exit code") && first.ends_with(log.lines().last().unwrap()),
         "{error}"
     );
-    assert!(second.contains("run this command again"), "a temporary folder will be gone: {error}");
+    assert!(second.contains("run this command again"), "a temporary directory will be gone: {error}");
     let directory = cluster.node_directory(2).join("..").display().to_string();
     let (_, said) = crate::backup::fails(&["cluster", "start", "--dir", &directory]);
     assert!(said.contains("then run `ringraft cluster start --dir"), "{said}");

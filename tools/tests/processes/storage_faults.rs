@@ -1,6 +1,6 @@
 //! Damages the files of real nodes, case by case. A node must either recover all data, or stop and name the file.
 //!
-//! This is a sample of `ringraft_sim::matrix`, which tries every case in memory; here files, folders and exit codes are
+//! This is a sample of `ringraft_sim::matrix`, which tries every case in memory; here files, directories and exit codes are
 //! real. After each case, the disks are restored to their state when the cluster was killed.
 
 use std::fs::{self, File};
@@ -38,12 +38,12 @@ struct Snapshot {
 impl Snapshot {
     fn of(directory: &Path) -> Self {
         let mut files = Vec::new();
-        let mut folders = vec![directory.to_owned()];
-        while let Some(folder) = folders.pop() {
-            for entry in fs::read_dir(folder).expect("a folder") {
+        let mut dirs = vec![directory.to_owned()];
+        while let Some(dir) = dirs.pop() {
+            for entry in fs::read_dir(dir).expect("a directory") {
                 let path = entry.expect("an entry").path();
                 if path.is_dir() {
-                    folders.push(path);
+                    dirs.push(path);
                     continue;
                 }
                 let mut start = Vec::new();

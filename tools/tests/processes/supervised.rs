@@ -10,7 +10,7 @@ use ringraft_tools::ports;
 use rustix::process::Signal;
 
 use crate::backup::{does, fails};
-use crate::harness::{START_TIMEOUT, TestCluster, binary, eventually, folder, place, ringraft, shape, text};
+use crate::harness::{START_TIMEOUT, TestCluster, binary, eventually, place, ringraft, shape, temp_dir, text};
 use crate::http::{self, http};
 use crate::machines::{LoneNode, configure};
 
@@ -62,10 +62,10 @@ fn a_stopping_node_is_not_ready_but_serves_until_its_delay_is_over() {
 
 #[test]
 fn a_setting_that_can_never_change_is_not_said_to_need_a_restart() {
-    let (_place, folder) = (place(), folder());
-    let (config, address) = configure(folder.path(), &folder.path().join("data"), "");
+    let (_place, dir) = (place(), temp_dir());
+    let (config, address) = configure(dir.path(), &dir.path().join("data"), "");
     assert_eq!(does(&["config", "check", &config]), "valid\n");
-    let log = folder.path().join("log");
+    let log = dir.path().join("log");
     let _node = logging(&config, &[], &log, true);
     does(&["wait", "--healthy", "--endpoints", &address, "--timeout-ms=60000"]);
     assert_eq!(does(&["config", "check", &config]), "valid\n");
@@ -93,13 +93,13 @@ fn a_setting_that_can_never_change_is_not_said_to_need_a_restart() {
 
 #[test]
 fn nodes_name_the_shared_settings_in_which_they_differ() {
-    let (_place, folder) = (place(), folder());
+    let (_place, dir) = (place(), temp_dir());
     let port = ports::free_run(2).expect("ports");
     let peers = format!("--peers=1=127.0.0.1:{port},2=127.0.0.1:{}", port + 1);
-    let (config, _) = configure(folder.path(), folder.path(), "");
-    let log = |id: u64| folder.path().join(format!("log-{id}"));
+    let (config, _) = configure(dir.path(), dir.path(), "");
+    let log = |id: u64| dir.path().join(format!("log-{id}"));
     let _nodes = [1, 2].map(|id| {
-        let data = format!("--data-dir={}/data-{id}", folder.path().display());
+        let data = format!("--data-dir={}/data-{id}", dir.path().display());
         logging(&config, &[&peers, &data, &format!("--id={id}"), &format!("--groups={}", id + 3)], &log(id), false)
     });
     line_with(&log(1), "must share differ: groups = 4 here, but 5 there");
@@ -109,10 +109,10 @@ fn nodes_name_the_shared_settings_in_which_they_differ() {
 
 #[test]
 fn status_through_a_tunnel_advises_no_move() {
-    let (_place, folder) = (place(), folder());
+    let (_place, dir) = (place(), temp_dir());
     let tunnel = format!("127.0.0.1:{}", ports::free_run(1).expect("a port"));
-    let (config, _) = configure(folder.path(), &folder.path().join("data"), &format!("listen = '{tunnel}'\n"));
-    let _node = logging(&config, &[], &folder.path().join("log"), false);
+    let (config, _) = configure(dir.path(), &dir.path().join("data"), &format!("listen = '{tunnel}'\n"));
+    let _node = logging(&config, &[], &dir.path().join("log"), false);
     let status = || Some(fails(&["status", "--endpoints", &tunnel]).1).filter(|said| said.contains("node 1 answers"));
     let said = eventually(START_TIMEOUT, status).expect("it answers");
     assert!(said.contains("tunnel") && !said.contains("node move"), "{said}");
@@ -122,11 +122,10 @@ fn status_through_a_tunnel_advises_no_move() {
 fn a_backup_of_four_nodes_reports_no_failure_and_shows_in_the_metrics() {
     let cluster = http::cluster(&Shape { groups: 8, ..shape(4) });
     let time = || metric(&cluster, &[1, 2, 3, 4], "ringraft_backup_time_seconds");
-    let (folder, endpoints) = (folder(), cluster.file().endpoints().join(","));
+    let (dir, endpoints) = (temp_dir(), cluster.file().endpoints().join(","));
     does(&["wait", "--healthy", "--endpoints", &endpoints, "--timeout-ms=60000"]);
     assert_eq!(time(), 0.0);
-    let (code, said) =
-        fails(&["backup", "--to", &folder.path().join("b").to_string_lossy(), "--endpoints", &endpoints]);
+    let (code, said) = fails(&["backup", "--to", &dir.path().join("b").to_string_lossy(), "--endpoints", &endpoints]);
     assert!(code == 0 && !said.contains("replica"), "{said}");
     let time =
         eventually(START_TIMEOUT, || Some(time()).filter(|time| *time > 0.0)).expect("one node has sent its end");

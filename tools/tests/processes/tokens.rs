@@ -16,7 +16,7 @@ use ringraft_tools::credentials;
 
 use crate::attacks;
 use crate::client::Session as Client;
-use crate::harness::{assert_refused, binary, eventually, folder, text};
+use crate::harness::{assert_refused, binary, eventually, temp_dir, text};
 use crate::raw::{RawConnection, client_hello};
 use crate::users::Secured;
 
@@ -62,7 +62,7 @@ fn curl(secured: &Secured, node: usize, header: &str, method: &str, path: &str) 
 
 #[test]
 fn a_token_is_its_user_in_every_protocol() {
-    let (secured, own) = (with_shop(), folder());
+    let (secured, own) = (with_shop(), temp_dir());
     let shop = own.path().join("shop.json");
     secured.allows("admin", &format!("access token shop --to {}", own.path().display()));
     let does = |arguments: &str| secured.says_to(&shop, arguments);
@@ -99,7 +99,7 @@ fn a_token_is_its_user_in_every_protocol() {
 
 #[test]
 fn a_token_that_is_removed_or_has_ended_counts_for_nothing() {
-    let (secured, own) = (with_shop(), folder());
+    let (secured, own) = (with_shop(), temp_dir());
     secured.allows("admin", "access on");
     secured.allows("admin", &format!("access token shop --name laptop --to {}", own.path().display()));
     let (shop, endpoints) = (own.path().join("shop.json"), secured.cluster.file().endpoints().join(","));
@@ -132,7 +132,7 @@ fn knock(address: &str, dialing: &Dialing) -> bool {
 
 #[test]
 fn guessing_beside_load() {
-    let (secured, own) = (with_shop(), folder());
+    let (secured, own) = (with_shop(), temp_dir());
     secured.allows("admin", "access on");
     secured.allows("admin", &format!("access token shop --to {}", own.path().display()));
     let (endpoints, authorities) = (secured.cluster.file().endpoints(), own.path().join("authority.pem"));

@@ -5,7 +5,7 @@ use std::process::Command;
 
 use serde_json::Value;
 
-use crate::harness::{binary, folder, ringraft, text};
+use crate::harness::{binary, ringraft, temp_dir, text};
 
 #[track_caller]
 fn json(arguments: &[&str]) -> Value {
@@ -16,7 +16,7 @@ fn json(arguments: &[&str]) -> Value {
 
 #[test]
 fn this_machine_is_looked_at_and_not_changed() {
-    let place = folder();
+    let place = temp_dir();
     let report = json(&["--data-dir", &place.path().to_string_lossy()]);
     let advice = report["advice"].as_array().expect("advice");
     assert!(advice.iter().any(|one| one["check"] == "clock source"), "{report}");
@@ -26,10 +26,10 @@ fn this_machine_is_looked_at_and_not_changed() {
 
 #[test]
 fn settings_are_changed_once() {
-    let place = folder();
+    let place = temp_dir();
     let root = place.path().to_string_lossy().into_owned();
     let swappiness = place.path().join("proc/sys/vm/swappiness");
-    fs::create_dir_all(place.path().join("proc/sys/vm")).expect("a folder");
+    fs::create_dir_all(place.path().join("proc/sys/vm")).expect("a directory");
     fs::write(place.path().join("proc/swaps"), "Filename Type\n/dev/sda2 partition\n").expect("a file");
     fs::write(&swappiness, "60\n").expect("a file");
 
@@ -49,7 +49,7 @@ fn settings_are_changed_once() {
 #[test]
 #[ignore = "needs systemd-analyze"]
 fn the_unit_for_the_boot_is_one_that_systemd_takes() {
-    let place = folder();
+    let place = temp_dir();
     let unit = place.path().join("ringraft-tune.service").to_string_lossy().into_owned();
     let data = place.path().join("50% of it").to_string_lossy().into_owned();
     for _ in 0..2 {

@@ -19,7 +19,7 @@ use crate::repair::stop;
 
 const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// A secured cluster, with its folder of certificates.
+/// A secured cluster, with its directory of certificates.
 pub(crate) struct Secured {
     pub(crate) cluster: TestCluster,
     pub(crate) certificates: PathBuf,

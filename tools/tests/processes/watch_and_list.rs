@@ -13,7 +13,7 @@ use rustix::process::Signal;
 use serde_json::Value;
 use tokio::runtime::Builder;
 
-use crate::harness::{TestCluster, binary, folder, ringraft, ringraft_within, shape, text};
+use crate::harness::{TestCluster, binary, ringraft, ringraft_within, shape, temp_dir, text};
 
 const TIMEOUT: Duration = Duration::from_secs(60);
 const KEYS: u32 = 40;
@@ -231,7 +231,7 @@ async fn a_watch_counts_once_however_many_groups_it_covers_and_a_refusal_is_told
 
 #[tokio::test]
 async fn a_large_import_waits_for_its_turn_and_costs_a_watcher_of_other_keys_nothing() {
-    let (cluster, own) = (TestCluster::start(&Shape { groups: 6, ..shape(1) }), folder());
+    let (cluster, own) = (TestCluster::start(&Shape { groups: 6, ..shape(1) }), temp_dir());
     let client = Client::connect(&cluster.file().endpoints(), Options::default()).await.unwrap();
     let mut watch = client.list_and_watch("config/", TIMEOUT).await.unwrap();
     while watch.next().await.unwrap().unwrap() != ListWatchMessage::Complete {}

@@ -20,9 +20,9 @@ pub(crate) struct Import<'a> {
 /// The files of one crate by the path of their module.
 struct Modules<'a>(BTreeMap<Vec<String>, &'a SourceFile>);
 
-/// All imports between the files of the crate in `folder`, sorted.
-pub(crate) fn imports<'a>(files: &'a [SourceFile], folder: &str) -> Vec<Import<'a>> {
-    let modules = Modules(files.iter().filter_map(|file| Some((module_path(file, folder)?, file))).collect());
+/// All imports between the files of the crate in `dir`, sorted.
+pub(crate) fn imports<'a>(files: &'a [SourceFile], dir: &str) -> Vec<Import<'a>> {
+    let modules = Modules(files.iter().filter_map(|file| Some((module_path(file, dir)?, file))).collect());
     let mut found = BTreeSet::new();
     for (module, file) in &modules.0 {
         // A single word is a variable, or a `use` has brought it in.
@@ -57,17 +57,17 @@ impl Modules<'_> {
     }
 }
 
-/// Maps `shard/mod.rs` to `shard` and `lib.rs` to the root; `None` for test modules and files outside of `folder`.
-fn module_path(file: &SourceFile, folder: &str) -> Option<Vec<String>> {
+/// Maps `shard/mod.rs` to `shard` and `lib.rs` to the root; `None` for test modules and files outside of `dir`.
+fn module_path(file: &SourceFile, dir: &str) -> Option<Vec<String>> {
     let mut path: Vec<String> =
-        file.path.strip_prefix(folder)?.strip_suffix(".rs")?.split('/').map(String::from).collect();
+        file.path.strip_prefix(dir)?.strip_suffix(".rs")?.split('/').map(String::from).collect();
     path.pop_if(|last| matches!(last.as_str(), "mod" | "lib"));
     (!file.is_test()).then_some(path)
 }
 
-/// Reports the imports in `folder` that are part of a cycle.
-pub(crate) fn circles(files: &[SourceFile], folder: &str) -> Vec<String> {
-    let imports = imports(files, folder);
+/// Reports the imports in `dir` that are part of a cycle.
+pub(crate) fn circles(files: &[SourceFile], dir: &str) -> Vec<String> {
+    let imports = imports(files, dir);
     let found = imports.iter().filter(|import| reached(&imports, import.to).contains(import.from));
     found.map(|import| format!("{} -> {}: part of a circle", import.from, import.to)).collect()
 }
@@ -86,21 +86,21 @@ fn reached<'a>(imports: &[Import<'a>], from: &'a str) -> BTreeSet<&'a str> {
     seen
 }
 
-/// Checks that the modules of `folder` import only from lower layers, not from their own. `layers` starts at the top.
-pub(crate) fn imports_against_layers(files: &[SourceFile], folder: &str, layers: &[&[&str]]) -> Vec<String> {
+/// Checks that the modules of `dir` import only from lower layers, not from their own. `layers` starts at the top.
+pub(crate) fn imports_against_layers(files: &[SourceFile], dir: &str, layers: &[&[&str]]) -> Vec<String> {
     let layer = |module| layers.iter().position(|modules| modules.contains(&module));
     let mut broken = Vec::new();
-    for file in files.iter().filter(|file| file.path.starts_with(folder) && file.is_rust()) {
-        let module = module_of(&file.path, folder);
+    for file in files.iter().filter(|file| file.path.starts_with(dir) && file.is_rust()) {
+        let module = module_of(&file.path, dir);
         if module != "lib" && layer(module).is_none() {
             broken.push(format!("{}: its module is in no layer", file.path));
         }
     }
-    // `crate::` paths start at the root of the crate, which may lie above `folder`.
-    let root = folder.split_inclusive("src/").next().unwrap_or(folder);
-    let is_inside = |import: &Import<'_>| import.from.starts_with(folder) && import.to.starts_with(folder);
+    // `crate::` paths start at the root of the crate, which may lie above `dir`.
+    let root = dir.split_inclusive("src/").next().unwrap_or(dir);
+    let is_inside = |import: &Import<'_>| import.from.starts_with(dir) && import.to.starts_with(dir);
     for Import { from, to } in imports(files, root).into_iter().filter(is_inside) {
-        let (above, below) = (module_of(from, folder), module_of(to, folder));
+        let (above, below) = (module_of(from, dir), module_of(to, dir));
         if above != below && layer(above) >= layer(below) {
             broken.push(format!("{from} -> {to}: against the layers"));
         }
@@ -109,8 +109,8 @@ pub(crate) fn imports_against_layers(files: &[SourceFile], folder: &str, layers:
 }
 
 /// The top-level module of a file: `shard` for `engine/src/shard/mod.rs`.
-fn module_of<'a>(file: &'a str, folder: &str) -> &'a str {
-    let inner = file.strip_prefix(folder).unwrap_or(file);
+fn module_of<'a>(file: &'a str, dir: &str) -> &'a str {
+    let inner = file.strip_prefix(dir).unwrap_or(file);
     inner.split(['/', '.']).next().unwrap_or(inner)
 }
 

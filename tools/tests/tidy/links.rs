@@ -31,7 +31,7 @@ pub(crate) fn named_pages_exist(files: &[SourceFile], exists: impl Fn(&str) -> b
     broken
 }
 
-/// The paths in backticks that begin with a top-level folder of the repository and do not exist.
+/// The paths in backticks that begin with a top-level directory of the repository and do not exist.
 pub(crate) fn missing_paths(text: &str, exists: impl Fn(&str) -> bool) -> Vec<&str> {
     let quoted = prose(text).flat_map(|(_, line)| line.split('`').skip(1).step_by(2));
     let is_path = |word: &str| ["bench/", "engine/", "net/", "tools/", "wal/"].iter().any(|top| word.starts_with(top));

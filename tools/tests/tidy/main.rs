@@ -51,7 +51,7 @@ const ENGINE_LAYERS: [&[&str]; 14] = [
     &["state_machine"],
     &["address", "exit", "limits", "opening", "payload", "planted", "rules"],
 ];
-/// The folders of the command line, from the top. Each imports only from the layers below it.
+/// The directories of the command line, from the top. Each imports only from the layers below it.
 const COMMAND_LAYERS: [&[&str]; 4] =
     [&["mod"], &["client", "experiment", "help", "server"], &["admin", "machine"], &["shared"]];
 /// The layers of the load generator, from the top.
@@ -83,15 +83,15 @@ static REPOSITORY: LazyLock<Vec<SourceFile>> = LazyLock::new(read_repository);
 fn read_repository() -> Vec<SourceFile> {
     let root = root();
     let mut files = Vec::new();
-    let mut folders = vec![root.clone()];
-    while let Some(folder) = folders.pop() {
-        for entry in fs::read_dir(&folder).expect("readable folder") {
-            let path = entry.expect("readable folder").path();
+    let mut dirs = vec![root.clone()];
+    while let Some(dir) = dirs.pop() {
+        for entry in fs::read_dir(&dir).expect("readable directory") {
+            let path = entry.expect("readable directory").path();
             let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
             if path.is_dir() {
                 // The programs of the releases stay as they are, whatever rule comes later.
                 if !["target", "generated", "releases"].contains(&name.as_str()) && !name.starts_with('.') {
-                    folders.push(path);
+                    dirs.push(path);
                 }
             } else if name.ends_with(".rs") || name.ends_with(".md") || name == "Cargo.toml" {
                 let text = fs::read_to_string(&path).expect("source is UTF-8");
@@ -125,8 +125,8 @@ fn import_directions() {
 #[test]
 fn files_import_in_no_circles() {
     check(|files| {
-        let folders = rules::CRATES.iter().map(|(_, folder, ..)| format!("{folder}src/"));
-        folders.flat_map(|folder| imports::circles(files, &folder)).collect()
+        let dirs = rules::CRATES.iter().map(|(_, dir, ..)| format!("{dir}src/"));
+        dirs.flat_map(|dir| imports::circles(files, &dir)).collect()
     });
 }
 
@@ -136,12 +136,12 @@ fn modules_of_the_engine_import_downwards() {
 }
 
 #[test]
-fn folders_of_commands_import_downwards() {
+fn directories_of_commands_import_downwards() {
     check(|files| imports::imports_against_layers(files, "tools/src/command/", &COMMAND_LAYERS));
 }
 
 #[test]
-fn folders_of_the_load_generator_import_downwards() {
+fn directories_of_the_load_generator_import_downwards() {
     check(|files| imports::imports_against_layers(files, "bench/src/", &BENCH_LAYERS));
 }
 

@@ -2,7 +2,7 @@
 
 use crate::source::{ItemPath, SourceFile};
 
-/// The crates: package, folder, allowed dependencies, and further dependencies allowed in tests and benches.
+/// The crates: package, directory, allowed dependencies, and further dependencies allowed in tests and benches.
 pub(crate) const CRATES: [(&str, &str, &[&str], &[&str]); 15] = [
     ("ringraft-heap", "engine/heap/", &[], &[]),
     ("ringraft-mutants", "engine/mutants/", &[], &[]),
@@ -32,8 +32,8 @@ pub(crate) fn import_directions(files: &[SourceFile]) -> Vec<String> {
     for file in files.iter().filter(|file| file.is_named("Cargo.toml") && !file.is_under(&["bench/rivals/"])) {
         // These fuzz targets test the client as well as the wire.
         let path = file.path.replace("net/fuzz/", "net/client/");
-        let around = CRATES.iter().filter(|(_, folder, ..)| path.starts_with(folder));
-        let Some((package, _, allowed, for_tests)) = around.max_by_key(|(_, folder, ..)| folder.len()) else {
+        let around = CRATES.iter().filter(|(_, dir, ..)| path.starts_with(dir));
+        let Some((package, _, allowed, for_tests)) = around.max_by_key(|(_, dir, ..)| dir.len()) else {
             continue;
         };
         for (section, name) in dependencies(file) {
@@ -83,7 +83,7 @@ fn each(files: &[SourceFile], problem: &str, wrong: impl Fn(&SourceFile) -> bool
 
 /// Only host code uses glommio.
 pub(crate) fn glommio_only_in_hosts(files: &[SourceFile]) -> Vec<String> {
-    let folders = [
+    let dirs = [
         "engine/src/host/",
         "wal/src/disks/device/",
         "wal/tests/",
@@ -93,14 +93,13 @@ pub(crate) fn glommio_only_in_hosts(files: &[SourceFile]) -> Vec<String> {
         "engine/benches/",
         "bench/benches/",
     ];
-    let allowed =
-        |file: &SourceFile| file.is_named("glommio.rs") || file.is_named("main.rs") || file.is_under(&folders);
+    let allowed = |file: &SourceFile| file.is_named("glommio.rs") || file.is_named("main.rs") || file.is_under(&dirs);
     crate_only_where(files, "glommio", allowed)
 }
 
 /// tokio is named only in adapters, in their tests and in the binaries' crates.
 pub(crate) fn tokio_only_in_adapters(files: &[SourceFile]) -> Vec<String> {
-    let folders = [
+    let dirs = [
         "engine/gateway/",
         "bench/",
         "tools/",
@@ -109,13 +108,13 @@ pub(crate) fn tokio_only_in_adapters(files: &[SourceFile]) -> Vec<String> {
         "net/src/client_library/tokio/",
         "net/src/client_library/blocking/client.rs",
     ];
-    crate_only_where(files, "tokio", |file| file.is_named("tokio.rs") || file.is_under(&folders))
+    crate_only_where(files, "tokio", |file| file.is_named("tokio.rs") || file.is_under(&dirs))
 }
 
 /// rkyv is named only by the wire formats (their tests, benches and fuzz targets included).
 pub(crate) fn rkyv_only_on_the_wire(files: &[SourceFile]) -> Vec<String> {
-    let folders = ["net/src/wire/", "net/tests/", "net/benches/", "net/fuzz/"];
-    crate_only_where(files, "rkyv", |file| file.is_under(&folders))
+    let dirs = ["net/src/wire/", "net/tests/", "net/benches/", "net/fuzz/"];
+    crate_only_where(files, "rkyv", |file| file.is_under(&dirs))
 }
 
 fn crate_only_where(files: &[SourceFile], name: &str, allowed: impl Fn(&SourceFile) -> bool) -> Vec<String> {

@@ -64,8 +64,8 @@ impl SourceFile {
         self.path.rsplit('/').next() == Some(name)
     }
 
-    pub(crate) fn is_under(&self, folders: &[&str]) -> bool {
-        folders.iter().any(|folder| self.path.starts_with(folder))
+    pub(crate) fn is_under(&self, dirs: &[&str]) -> bool {
+        dirs.iter().any(|dir| self.path.starts_with(dir))
     }
 
     /// Whether the path of the file says that it holds only tests.

@@ -1,12 +1,12 @@
-//! The file system that a folder is on, from the kernel's list of mounts (proc_pid_mountinfo(5)).
+//! The file system that a directory is on, from the kernel's list of mounts (proc_pid_mountinfo(5)).
 
 use std::fs;
 use std::path::Path;
 
-/// The size that tmpfs gives an empty folder: `2 * BOGO_DIRENT_SIZE` in Linux's `mm/shmem.c`.
-const TMPFS_FOLDER_BYTES: u64 = 40;
+/// The size that tmpfs gives an empty directory: `2 * BOGO_DIRENT_SIZE` in Linux's `mm/shmem.c`.
+const TMPFS_DIRECTORY_BYTES: u64 = 40;
 
-/// Where a folder is stored.
+/// Where a directory is stored.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Mount {
     /// Type of the file system.
@@ -19,12 +19,12 @@ pub struct Mount {
     is_volatile: bool,
 }
 
-/// The innermost mount that holds `folder`, by the text of `/proc/self/mountinfo`.
+/// The innermost mount that holds `dir`, by the text of `/proc/self/mountinfo`.
 #[must_use]
-pub fn mount_of(mountinfo: &str, folder: &Path) -> Option<Mount> {
+pub fn mount_of(mountinfo: &str, dir: &Path) -> Option<Mount> {
     let mounts = mountinfo.lines().filter_map(mount);
     // Of two mounts at the same point, the later one hides the earlier.
-    mounts.filter(|mount| folder.starts_with(&mount.at)).max_by_key(|mount| mount.at.len())
+    mounts.filter(|mount| dir.starts_with(&mount.at)).max_by_key(|mount| mount.at.len())
 }
 
 fn mount(line: &str) -> Option<Mount> {
@@ -42,13 +42,13 @@ fn own_mount(directory: &Path) -> Option<Mount> {
     mount_of(&String::from_utf8_lossy(&fs::read("/proc/self/mountinfo").ok()?), &directory)
 }
 
-/// The type of the file system a folder is on, from the kernel's list of mounts.
+/// The type of the file system a directory is on, from the kernel's list of mounts.
 #[must_use]
 pub fn file_system_of(directory: &Path) -> String {
     own_mount(directory).map_or_else(|| String::from("unknown"), |mount| mount.kind)
 }
 
-/// Names the file system of an existing folder if it takes a log, but ignores its flushes.
+/// Names the file system of an existing directory if it takes a log, but ignores its flushes.
 #[must_use]
 pub fn ignored_flushes(directory: &Path) -> Option<&'static str> {
     if own_mount(directory).filter(|mount| mount.kind == "overlay")?.is_volatile {
@@ -57,7 +57,7 @@ pub fn ignored_flushes(directory: &Path) -> Option<&'static str> {
     // A container cannot see the mount of the upper layer. But the overlay passes its sizes on, and ramfs tells none.
     let probe = directory.join(".ringraft-probe");
     fs::create_dir(&probe).ok(); // a crash may have left it
-    let is_tmpfs = fs::metadata(&probe).is_ok_and(|found| found.len() == TMPFS_FOLDER_BYTES);
+    let is_tmpfs = fs::metadata(&probe).is_ok_and(|found| found.len() == TMPFS_DIRECTORY_BYTES);
     fs::remove_dir(&probe).ok();
     let is_ramfs = rustix::fs::statvfs(directory).is_ok_and(|found| found.f_blocks == 0);
     (is_tmpfs || is_ramfs).then_some("an overlay over memory (tmpfs)")

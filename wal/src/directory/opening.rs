@@ -15,7 +15,7 @@ pub fn steps(file_count: u32) -> impl Iterator<Item = OpenStep> {
     rules::locks_before_reading(file_count).chain(rules::flushes_before_reading(file_count))
 }
 
-/// A progress report while a folder is being opened. A watchdog treats each as a sign of life.
+/// A progress report while a directory is being opened. A watchdog treats each as a sign of life.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OpenProgress<'a> {
     /// A file was opened or flushed, a piece of one read or written.
@@ -45,7 +45,7 @@ mod tests {
             OpenStep::Lock(second),
             OpenStep::Flush(first),
             OpenStep::Flush(second),
-            OpenStep::FlushFolder,
+            OpenStep::FlushDirectory,
         ];
         assert!(steps(2).eq(expected));
     }

@@ -33,7 +33,7 @@ pub struct Meta {
     pub segment_bytes: u64,
     /// Segment files that were made.
     pub file_count: u32,
-    /// A random number that never leaves the folder. A client cannot imitate a batch header in a value without it.
+    /// A random number that never leaves the directory. A client cannot imitate a batch header in a value without it.
     /// `None` in a file of version 1.
     pub salt: Option<u32>,
 }
@@ -100,10 +100,10 @@ impl Meta {
         })
     }
 
-    /// Checks that the folder matches the configuration.
+    /// Checks that the directory matches the configuration.
     ///
     /// # Errors
-    /// The identity or the sizes differ from those that the folder was created with.
+    /// The identity or the sizes differ from those that the directory was created with.
     pub fn check(&self, config: &ValidConfig) -> Result<(), RecoveryError> {
         if self.identity != *config.identity() {
             let (found, configured) = (Box::new(self.identity), Box::new(*config.identity()));

@@ -28,7 +28,7 @@ pub struct Reach {
 }
 
 impl Reach {
-    /// `identity` is that of the batch headers, so the note of an earlier log in this folder does not count.
+    /// `identity` is that of the batch headers, so the note of an earlier log in this directory does not count.
     pub(crate) fn encode(self, identity: u32) -> Vec<u8> {
         let mut note = [*MAGIC, self.sequence.to_le_bytes(), self.committed_sequence.to_le_bytes()].concat();
         note.extend(identity.to_le_bytes());

@@ -234,22 +234,22 @@ pub enum RecoveryError {
     },
     /// The directory was made with other values.
     #[error(
-        "the folder was made with {field} = {found}, the configuration says {configured}: use the value it was made with"
+        "the directory was made with {field} = {found}, the configuration says {configured}: use the value it was made with"
     )]
     Geometry {
         /// Which setting.
         field: &'static str,
-        /// In the folder.
+        /// In the directory.
         found: u64,
         /// In the configuration.
         configured: u64,
     },
     /// The directory belongs to another cluster, node or shard.
     #[error(
-        "the folder is the WAL of {found}, not of {configured}: give the right folder, or an empty one for a new node"
+        "the directory is the WAL of {found}, not of {configured}: give the right directory, or an empty one for a new node"
     )]
     Identity {
-        /// In the folder.
+        /// In the directory.
         found: Box<WalIdentity>,
         /// In the configuration.
         configured: Box<WalIdentity>,

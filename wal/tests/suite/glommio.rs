@@ -16,7 +16,7 @@ use ringraft_wal::{
     inspect,
 };
 
-use crate::common::files::{folder, run};
+use crate::common::files::{run, temp_dir};
 use crate::common::host::{host, queue, run_plain, sleep};
 use crate::common::{identity, payload};
 
@@ -136,14 +136,14 @@ async fn write_read_restart(directory: std::path::PathBuf, method: FlushMethod) 
 
 #[test]
 fn write_read_restart_with_fdatasync() {
-    let folder = folder();
-    run(write_read_restart(folder.path().join("wal"), FlushMethod::Fdatasync));
-    let report = inspect::verify(&folder.path().join("wal")).unwrap();
+    let dir = temp_dir();
+    run(write_read_restart(dir.path().join("wal"), FlushMethod::Fdatasync));
+    let report = inspect::verify(&dir.path().join("wal")).unwrap();
     assert!(report.is_sound(), "{report:?}");
     assert_eq!(report.groups[0].entries, Some((1, 400)));
     let mut text = Vec::new();
     let options = inspect::DumpOptions { records: true, ..Default::default() };
-    inspect::dump(&folder.path().join("wal"), &options, &mut text).unwrap();
+    inspect::dump(&dir.path().join("wal"), &options, &mut text).unwrap();
     let text = String::from_utf8(text).unwrap();
     assert!(text.contains("entry group 1 term 1 index 400") && text.contains("hard state group 1 term 3 vote 7"));
     assert!(text.contains("seal: "), "{text}");
@@ -151,21 +151,21 @@ fn write_read_restart_with_fdatasync() {
 
 #[test]
 fn write_read_restart_with_dsync_writes() {
-    let folder = folder();
-    run(write_read_restart(folder.path().to_owned(), FlushMethod::DsyncWrite));
+    let dir = temp_dir();
+    run(write_read_restart(dir.path().to_owned(), FlushMethod::DsyncWrite));
 }
 
 #[test]
 fn write_read_restart_on_threads() {
     for method in [FlushMethod::Fdatasync, FlushMethod::DsyncWrite] {
-        run_plain(write_read_restart(folder().path().to_owned(), method));
+        run_plain(write_read_restart(temp_dir().path().to_owned(), method));
     }
 }
 
 #[test]
 fn replay_streams_every_live_entry_in_order() {
-    let folder = folder();
-    let directory = folder.path().to_owned();
+    let dir = temp_dir();
+    let directory = dir.path().to_owned();
     run(async move {
         let mut host = Host::open(&directory, FlushMethod::Fdatasync).await.unwrap();
         for index in 1..=200 {
@@ -221,25 +221,25 @@ fn append(directory: &Path, indexes: std::ops::RangeInclusive<u64>) {
 }
 
 #[test]
-fn a_folder_of_another_identity_or_other_sizes_is_refused() {
-    let folder = folder();
-    fill(folder.path());
-    let (_, text) = refused(folder.path(), config_of(WalIdentity { node: 8, ..identity() }));
+fn a_directory_of_another_identity_or_other_sizes_is_refused() {
+    let dir = temp_dir();
+    fill(dir.path());
+    let (_, text) = refused(dir.path(), config_of(WalIdentity { node: 8, ..identity() }));
     assert!(text.contains("node 7") && text.contains("node 8"), "{text}");
     let other = WalConfig { segment_bytes: 2 << 20, ..(*config()).clone() }.validate(identity()).unwrap();
-    let (_, text) = refused(folder.path(), other);
+    let (_, text) = refused(dir.path(), other);
     assert!(text.contains("segment_bytes"), "{text}");
 }
 
 #[test]
-fn two_processes_cannot_use_one_folder() {
-    let folder = folder();
-    fill(folder.path());
-    let lock = fs::File::options().write(true).open(folder.path().join("wal.lock")).unwrap();
+fn two_processes_cannot_use_one_directory() {
+    let dir = temp_dir();
+    fill(dir.path());
+    let lock = fs::File::options().write(true).open(dir.path().join("wal.lock")).unwrap();
     lock.try_lock().unwrap();
-    assert!(matches!(refused(folder.path(), config()).0, OpenError::Locked { .. }));
+    assert!(matches!(refused(dir.path(), config()).0, OpenError::Locked { .. }));
     drop(lock);
-    fill_again(folder.path());
+    fill_again(dir.path());
 }
 
 fn fill_again(directory: &Path) {
@@ -253,45 +253,45 @@ fn fill_again(directory: &Path) {
 
 #[test]
 fn missing_short_and_damaged_files_are_refused_and_nothing_is_changed() {
-    let folder = folder();
-    fill(folder.path());
-    let segment = folder.path().join("0000.segment");
-    let meta = folder.path().join("wal.meta");
+    let dir = temp_dir();
+    fill(dir.path());
+    let segment = dir.path().join("0000.segment");
+    let meta = dir.path().join("wal.meta");
     let (image, meta_bytes) = (fs::read(&segment).unwrap(), fs::read(&meta).unwrap());
 
     fs::remove_file(&segment).unwrap();
-    let (error, text) = refused(folder.path(), config());
+    let (error, text) = refused(dir.path(), config());
     assert!(matches!(error, OpenError::Recovery { .. }));
     assert!(text.contains("0000.segment is missing"), "{text}");
-    assert!(inspect::verify(folder.path()).unwrap().error.is_some());
+    assert!(inspect::verify(dir.path()).unwrap().error.is_some());
 
     fs::write(&segment, &image[..4096]).unwrap();
-    assert!(refused(folder.path(), config()).1.contains("has 4096 bytes"));
+    assert!(refused(dir.path(), config()).1.contains("has 4096 bytes"));
 
     let mut damaged = image.clone();
     damaged[5 * 4096 + 70] ^= 1;
     fs::write(&segment, &damaged).unwrap();
-    let (_, text) = refused(folder.path(), config());
+    let (_, text) = refused(dir.path(), config());
     assert!(text.contains("0000.segment at byte 20480") && text.contains("Check the disk"), "{text}");
-    assert!(matches!(inspect::verify(folder.path()).unwrap().error, Some(RecoveryError::Corruption(_))));
+    assert!(matches!(inspect::verify(dir.path()).unwrap().error, Some(RecoveryError::Corruption(_))));
     assert_eq!(fs::read(&segment).unwrap(), damaged);
     fs::write(&segment, &image).unwrap();
 
     fs::remove_file(&meta).unwrap();
-    assert!(refused(folder.path(), config()).1.contains("no wal.meta"));
+    assert!(refused(dir.path(), config()).1.contains("no wal.meta"));
     fs::write(&meta, &meta_bytes[..10]).unwrap();
-    assert!(refused(folder.path(), config()).1.contains("damaged in both copies"));
+    assert!(refused(dir.path(), config()).1.contains("damaged in both copies"));
     fs::write(&meta, &meta_bytes).unwrap();
-    fill_again(folder.path());
+    fill_again(dir.path());
 }
 
 #[test]
 fn a_log_is_read_after_the_last_write_of_a_dead_process() {
-    let folder = folder();
-    let segment = folder.path().join("0000.segment");
-    fill(folder.path());
+    let dir = temp_dir();
+    let segment = dir.path().join("0000.segment");
+    fill(dir.path());
     let before = fs::read(&segment).unwrap();
-    append(folder.path(), 21..=25);
+    append(dir.path(), 21..=25);
     let after = fs::read(&segment).unwrap();
     fs::write(&segment, before).unwrap();
 
@@ -299,7 +299,7 @@ fn a_log_is_read_after_the_last_write_of_a_dead_process() {
     let late = fs::File::options().write(true).open(&segment).unwrap();
     late.try_lock().unwrap();
     let mut late = Some(late);
-    let directory = folder.path().to_owned();
+    let directory = dir.path().to_owned();
     run(async move {
         let waited = Rc::new(Cell::new(0));
         let (tries_seen, late) = (Rc::clone(&waited), std::cell::RefCell::new(late.take()));
@@ -322,12 +322,12 @@ fn a_log_is_read_after_the_last_write_of_a_dead_process() {
 
 #[test]
 fn what_a_dead_process_was_making_is_made_anew() {
-    let folder = folder();
-    fill(folder.path());
-    let made = (0..).take_while(|number| folder.path().join(format!("{number:04}.segment")).exists()).count();
+    let dir = temp_dir();
+    fill(dir.path());
+    let made = (0..).take_while(|number| dir.path().join(format!("{number:04}.segment")).exists()).count();
     let names = [format!("{made:04}.segment"), "wal.meta.new".into(), "00000001-0000000000000005.snapshot.part".into()];
-    let late = names.each_ref().map(|name| fs::File::create(folder.path().join(name)).unwrap());
-    let directory = folder.path().to_owned();
+    let late = names.each_ref().map(|name| fs::File::create(dir.path().join(name)).unwrap());
+    let directory = dir.path().to_owned();
     run(async move {
         let mut host = Host::open(&directory, FlushMethod::Fdatasync).await.unwrap();
         for index in 21..=400 {
@@ -350,13 +350,13 @@ fn what_a_dead_process_was_making_is_made_anew() {
 
 #[test]
 fn a_half_made_segment_file_is_made_again() {
-    let folder = folder();
-    fill(folder.path());
+    let dir = temp_dir();
+    fill(dir.path());
     // A crash while making the third file: it is there, half full, but wal.meta does not count it.
-    let made = (0..).take_while(|number| folder.path().join(format!("{number:04}.segment")).exists()).count();
-    let next = folder.path().join(format!("{made:04}.segment"));
+    let made = (0..).take_while(|number| dir.path().join(format!("{number:04}.segment")).exists()).count();
+    let next = dir.path().join(format!("{made:04}.segment"));
     fs::write(&next, vec![0xEE; 5000]).unwrap();
-    let directory = folder.path().to_owned();
+    let directory = dir.path().to_owned();
     run(async move {
         let mut host = Host::open(&directory, FlushMethod::Fdatasync).await.unwrap();
         for index in 21..=400 {
@@ -377,25 +377,25 @@ fn a_half_made_segment_file_is_made_again() {
 #[test]
 fn a_file_system_in_memory_is_refused() {
     let shm = Path::new("/dev/shm");
-    let folder = tempfile::tempdir_in(shm).expect("Linux has a tmpfs there");
-    let (error, text) = refused(folder.path(), config());
+    let dir = tempfile::tempdir_in(shm).expect("Linux has a tmpfs there");
+    let (error, text) = refused(dir.path(), config());
     assert!(matches!(error, OpenError::DirectIo { .. }), "{text}");
     assert!(text.contains("tmpfs") && text.contains("ext4 or XFS"), "{text}");
 }
 
 #[test]
-fn a_folder_that_cannot_be_written_is_refused() {
-    let folder = folder();
-    let file = folder.path().join("not-a-folder");
+fn a_directory_that_cannot_be_written_is_refused() {
+    let dir = temp_dir();
+    let file = dir.path().join("not-a-directory");
     fs::write(&file, b"").unwrap();
     assert!(matches!(refused(&file, config()).0, OpenError::Io { .. }));
 }
 
 #[test]
 fn a_short_read_is_an_error_and_does_not_poison() {
-    let folder = folder();
-    fill(folder.path());
-    let directory = folder.path().to_owned();
+    let dir = temp_dir();
+    fill(dir.path());
+    let directory = dir.path().to_owned();
     run(async move {
         let mut host = Host::open(&directory, FlushMethod::Fdatasync).await.unwrap();
         // The file loses its bytes behind our back.
@@ -412,11 +412,11 @@ fn a_short_read_is_an_error_and_does_not_poison() {
 
 #[test]
 fn measure_times_both_methods() {
-    let folder = folder();
-    let directory = folder.path().to_owned();
+    let dir = temp_dir();
+    let directory = dir.path().to_owned();
     let measured =
         run(async move { ringraft_wal::glommio::measure_with(host(), &directory, 4096, 20, &|_| {}).await.unwrap() });
     assert_eq!((measured.fdatasync.len(), measured.dsync_write.len()), (20, 20));
     let _ = measured.better();
-    assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 0);
+    assert_eq!(fs::read_dir(dir.path()).unwrap().count(), 0);
 }

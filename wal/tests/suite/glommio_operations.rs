@@ -9,7 +9,7 @@ use std::rc::Rc;
 use ringraft_wal::glommio::{Buffer, FlushMethod, GlommioDisk};
 use ringraft_wal::{Disk, DiskError, DiskOperation, Done, FileName, FileNumber, SnapshotName, Ticket, Wal, inspect};
 
-use crate::common::files::{PAGE, folder, names, next_completion, open, paged, run, salt_of};
+use crate::common::files::{PAGE, names, next_completion, open, paged, run, salt_of, temp_dir};
 use crate::common::host::queue;
 use crate::common::{Log, mark};
 use crate::reference::bytes::Record;
@@ -21,12 +21,12 @@ const LARGE: u64 = 8 << 20;
 
 type OperationResult = Result<Done<Buffer>, DiskError>;
 
-/// Runs a test on the disk of a new folder with two segments.
+/// Runs a test on the disk of a new directory with two segments.
 fn with_disk(test: impl AsyncFnOnce(&mut GlommioDisk, &Path)) {
-    let folder = folder();
+    let dir = temp_dir();
     run(async {
-        let mut disk = open(folder.path(), &paged(|_| {})).await.unwrap().disk;
-        test(&mut disk, folder.path()).await;
+        let mut disk = open(dir.path(), &paged(|_| {})).await.unwrap().disk;
+        test(&mut disk, dir.path()).await;
         disk.close().await;
     });
 }
@@ -67,7 +67,7 @@ async fn remove(disk: &mut GlommioDisk, index: u64) -> OperationResult {
     perform(disk, DiskOperation::RemoveSnapshot { ticket: TICKET, snapshot: name(index), part: false }).await
 }
 
-/// Puts a finished snapshot of zeros into the folder.
+/// Puts a finished snapshot of zeros into the directory.
 fn put_snapshot(directory: &Path, index: u64, bytes: u64) {
     File::create(directory.join(name(index).to_string())).unwrap().set_len(bytes).unwrap();
 }
@@ -89,11 +89,11 @@ fn append_round<D: Disk>(wal: &mut Wal<D>, disk: &mut D, index: u64) {
 #[test]
 fn real_files_get_the_same_bytes_as_the_disk_in_memory_also_when_they_are_reused() {
     let config = paged(|config| (config.segments_ready, config.segments_max) = (2, 3));
-    let (folder, mut durables) = (folder(), Vec::new());
-    run(async { open(folder.path(), &config).await.unwrap().disk.close().await });
-    let mut expected = Log::new(config.with_salt(Some(salt_of(folder.path()))));
+    let (dir, mut durables) = (temp_dir(), Vec::new());
+    run(async { open(dir.path(), &config).await.unwrap().disk.close().await });
+    let mut expected = Log::new(config.with_salt(Some(salt_of(dir.path()))));
     run(async {
-        let opened = open(folder.path(), &config).await.unwrap();
+        let opened = open(dir.path(), &config).await.unwrap();
         let mut disk = opened.disk;
         let mut wal = Wal::new(config.clone(), opened.recovered, &mut disk);
         for index in 1..=20 {
@@ -111,7 +111,7 @@ fn real_files_get_the_same_bytes_as_the_disk_in_memory_also_when_they_are_reused
     assert!(expected.wal.stats().bytes_written > 4 * config.segment_bytes, "the test must reuse files");
     assert_eq!(durables, expected.durables);
     for (file, image) in expected.disk.files() {
-        assert!(fs::read(folder.path().join(file.to_string())).unwrap() == *image, "{file}");
+        assert!(fs::read(dir.path().join(file.to_string())).unwrap() == *image, "{file}");
     }
 }
 
@@ -130,13 +130,13 @@ fn open_flags(path: &Path) -> Vec<i32> {
 /// Without `O_DSYNC` the method `DsyncWrite` would flush nothing, and only a power loss would show it.
 #[test]
 fn segments_are_opened_for_direct_io_and_with_dsync_if_that_is_the_flush_method() {
-    let folder = folder();
+    let dir = temp_dir();
     let dsync = (FlushMethod::DsyncWrite, libc::O_DIRECT | libc::O_DSYNC);
     for (method, expected) in [dsync, (FlushMethod::Fdatasync, libc::O_DIRECT), dsync] {
         run(async {
             let completions = queue(|| {});
-            let opened = ringraft_wal::glommio::open(folder.path(), &paged(|_| {}), method, completions, &|_| {}).await;
-            let flags = open_flags(&folder.path().join("0001.segment"));
+            let opened = ringraft_wal::glommio::open(dir.path(), &paged(|_| {}), method, completions, &|_| {}).await;
+            let flags = open_flags(&dir.path().join("0001.segment"));
             assert!(flags.iter().map(|flags| flags & dsync.1).eq([expected]), "{method:?}: {flags:?}");
             opened.unwrap().disk.close().await;
         });
@@ -145,12 +145,12 @@ fn segments_are_opened_for_direct_io_and_with_dsync_if_that_is_the_flush_method(
 
 #[test]
 fn close_waits_for_pending_writes_and_each_of_them_notifies_the_host_once() {
-    let (folder, notified) = (folder(), Rc::new(Cell::new(0)));
+    let (dir, notified) = (temp_dir(), Rc::new(Cell::new(0)));
     let counter = Rc::clone(&notified);
     let completions = run(async {
         let completions = queue(move || counter.set(counter.get() + 1));
         let (config, method) = (paged(|_| {}), FlushMethod::Fdatasync);
-        let opened = ringraft_wal::glommio::open(folder.path(), &config, method, completions.clone(), &|_| {}).await;
+        let opened = ringraft_wal::glommio::open(dir.path(), &config, method, completions.clone(), &|_| {}).await;
         let mut disk = opened.unwrap().disk;
         for number in 0..16 {
             let (ticket, offset, buffer) = (Ticket(number), number * PAGE as u64, page(&mut disk, number as u8));
@@ -164,7 +164,7 @@ fn close_waits_for_pending_writes_and_each_of_them_notifies_the_host_once() {
         std::iter::from_fn(|| completions.pop()).map(|completion| completion.ticket.0).collect();
     tickets.sort_unstable();
     assert_eq!((tickets, notified.get()), (Vec::from_iter(0..16), 16));
-    let image = fs::read(folder.path().join("0001.segment")).unwrap();
+    let image = fs::read(dir.path().join("0001.segment")).unwrap();
     assert!((0..16).zip(image.chunks(PAGE)).all(|(byte, page)| page == [byte; PAGE]));
 }
 

@@ -11,7 +11,7 @@ use ringraft_wal::{
     Ticket, ValidConfig, Wal, WalConfig, inspect,
 };
 
-use crate::common::files::{folder, run};
+use crate::common::files::{run, temp_dir};
 use crate::common::host::{queue, sleep};
 use crate::common::identity;
 
@@ -110,7 +110,7 @@ fn content(blocks: usize) -> Vec<u8> {
     (0..blocks * BLOCK).map(|at| (at / BLOCK) as u8 ^ (at % 251) as u8).collect()
 }
 
-/// How many files the process has open in this folder.
+/// How many files the process has open in this directory.
 fn open_files(directory: &Path) -> usize {
     let descriptors = fs::read_dir("/proc/self/fd").unwrap();
     let targets = descriptors.filter_map(|entry| fs::read_link(entry.ok()?.path()).ok());
@@ -154,22 +154,22 @@ async fn written(directory: PathBuf) {
 
 #[test]
 fn a_snapshot_is_written_marked_and_there_after_a_restart() {
-    let folder = folder();
-    run(written(folder.path().canonicalize().unwrap()));
-    let report = inspect::verify(folder.path()).unwrap();
+    let dir = temp_dir();
+    run(written(dir.path().canonicalize().unwrap()));
+    let report = inspect::verify(dir.path()).unwrap();
     assert!(report.is_sound(), "{report:?}");
     assert_eq!((report.snapshots.len(), report.groups[0].marks.len()), (1, 1));
     let mut text = Vec::new();
     let options = inspect::DumpOptions { records: true, group: Some(1), ..Default::default() };
-    inspect::dump(folder.path(), &options, &mut text).unwrap();
+    inspect::dump(dir.path(), &options, &mut text).unwrap();
     let text = String::from_utf8(text).unwrap();
     assert!(text.contains("snapshot mark group 1 term 1 index 20: 2457600 bytes, state 000000000000abcd"), "{text}");
 }
 
 #[test]
 fn errors_are_of_the_snapshot_alone() {
-    let folder = folder();
-    let directory = folder.path().to_owned();
+    let dir = temp_dir();
+    let directory = dir.path().to_owned();
     run(async move {
         let mut host = Host::open(&directory).await.unwrap();
         assert!(matches!(host.remove(false).await, Ok(Done::Removed)), "what is not there is no error");
@@ -206,8 +206,8 @@ fn errors_are_of_the_snapshot_alone() {
 
 #[test]
 fn the_space_of_a_large_file_that_goes_is_taken_by_the_next_one() {
-    let folder = folder();
-    let directory = folder.path().to_owned();
+    let dir = temp_dir();
+    let directory = dir.path().to_owned();
     run(async move {
         let mut host = Host::open(&directory).await.unwrap();
         let files = || {
@@ -257,8 +257,8 @@ fn the_space_of_a_large_file_that_goes_is_taken_by_the_next_one() {
 
 #[test]
 fn a_snapshot_that_the_log_needs_and_that_is_gone_is_an_error_that_names_it() {
-    let folder = folder();
-    let directory = folder.path().to_owned();
+    let dir = temp_dir();
+    let directory = dir.path().to_owned();
     let refused = run(async move {
         let mut host = Host::open(&directory).await.unwrap();
         host.piece(0, &content(2)).await.unwrap();

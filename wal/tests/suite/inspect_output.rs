@@ -1,4 +1,4 @@
-//! What an operator sees of a folder: the lines of a dump, the report of a check, and what a rescue can still read.
+//! What an operator sees of a directory: the lines of a dump, the report of a check, and what a rescue can still read.
 
 use std::fs;
 
@@ -6,7 +6,7 @@ use ringraft_wal::inspect::{self, DumpOptions, InspectError, SegmentReport};
 use ringraft_wal::meta::Meta;
 use ringraft_wal::{Beginning, FileNumber, RecoveryError, SnapshotFile, SnapshotName};
 
-use crate::common::files::folder_of;
+use crate::common::files::dir_of;
 use crate::common::{BLOCK, config};
 use crate::reference::bytes::{CARRIED, Record};
 use crate::reference::writer::Writer;
@@ -14,7 +14,7 @@ use crate::reference::writer::Writer;
 /// The lines of a dump with records, with single spaces and without the checksums.
 fn dump(writer: &Writer, file: Option<u32>, group: Option<u32>) -> Vec<String> {
     let mut out = Vec::new();
-    inspect::dump(folder_of(writer).path(), &DumpOptions { file, records: true, group }, &mut out).unwrap();
+    inspect::dump(dir_of(writer).path(), &DumpOptions { file, records: true, group }, &mut out).unwrap();
     let words = |line: &str| line.split_whitespace().take_while(|word| *word != "crc").collect::<Vec<_>>().join(" ");
     String::from_utf8(out).unwrap().lines().map(words).collect()
 }
@@ -95,11 +95,11 @@ fn a_dump_names_a_damaged_hard_state_and_continues_with_the_next_batch() {
 
 #[test]
 fn a_dump_fails_wherever_its_output_fails() {
-    let folder = folder_of(Writer::new().entries(1, [1]).batch(&[Record::hard_state(1, 1, None)]).seal(1));
+    let dir = dir_of(Writer::new().entries(1, [1]).batch(&[Record::hard_state(1, 1, None)]).seal(1));
     let (options, mut text) = (DumpOptions { records: true, ..DumpOptions::default() }, Vec::new());
-    inspect::dump(folder.path(), &options, &mut text).unwrap();
+    inspect::dump(dir.path(), &options, &mut text).unwrap();
     for space in (0..text.len()).rev().step_by(30) {
-        let result = inspect::dump(folder.path(), &options, &mut &mut text[..space]);
+        let result = inspect::dump(dir.path(), &options, &mut &mut text[..space]);
         assert!(matches!(result, Err(InspectError::Io { what, .. }) if what == "the output"), "after {space} bytes");
     }
 }
@@ -108,9 +108,9 @@ fn a_dump_fails_wherever_its_output_fails() {
 fn a_check_reports_the_first_bad_file_and_still_describes_the_others() {
     let mut writer = Writer::new();
     writer.entries(1, 1..=2).seal(1).entries(1, 3..=5).files[2].clear();
-    let folder = folder_of(&writer);
-    fs::remove_file(folder.path().join("0000.segment")).unwrap();
-    let report = inspect::verify(folder.path()).unwrap();
+    let dir = dir_of(&writer);
+    fs::remove_file(dir.path().join("0000.segment")).unwrap();
+    let report = inspect::verify(dir.path()).unwrap();
     assert_eq!(report.error, Some(RecoveryError::MissingFile { file: FileNumber(0), expected: 4 }));
     let stop = String::from("the block is all zeros");
     let used = SegmentReport {
@@ -131,7 +131,7 @@ fn a_check_explains_everything_that_recovery_tolerates() {
     writer.batch(&[Record::hard_state(1, 1, None), Record::entry(1, 1, 1, 0), Record::mark(1, 1, false)]);
     writer.stall().lost(|writer| writer.seal(1)).confirm().snapshots.clear();
     writer.files[0][BLOCK] ^= 1;
-    let report = inspect::verify(folder_of(&writer).path()).unwrap();
+    let report = inspect::verify(dir_of(&writer).path()).unwrap();
     let expected = [
         "0000.segment at 64: batch 1 holds a damaged copy of a hard state",
         "0001.segment: segment 2 follows a torn tail and is not part of the log",
@@ -155,24 +155,24 @@ fn the_error_for_corruption_names_the_position_the_loss_and_the_remedy() {
 
 #[test]
 fn a_check_lists_finished_snapshots_in_order_and_ignores_other_files() {
-    let folder = folder_of(&Writer::new());
+    let dir = dir_of(&Writer::new());
     let files = [(1, 9), (1, 16), (2, 1), (16, 3)]
         .map(|(group, index)| SnapshotFile { name: SnapshotName { group, index }, bytes: index });
     for file in files {
         for suffix in ["", ".part", ".bak"] {
-            fs::write(folder.path().join(format!("{}{suffix}", file.name)), vec![0; file.bytes as usize]).unwrap();
+            fs::write(dir.path().join(format!("{}{suffix}", file.name)), vec![0; file.bytes as usize]).unwrap();
         }
     }
-    assert_eq!(inspect::verify(folder.path()).unwrap().snapshots, files);
+    assert_eq!(inspect::verify(dir.path()).unwrap().snapshots, files);
 }
 
 #[test]
 fn impossible_sizes_in_an_intact_wal_meta_are_refused_before_a_file_is_read() {
-    let folder = folder_of(&Writer::new());
+    let dir = dir_of(&Writer::new());
     for (block_bytes, segment_bytes) in [(0, 16_384), (500, 16_000), (u32::MAX, 16_384), (512, 0), (512, u64::MAX)] {
         let meta = Meta { block_bytes, segment_bytes, ..Meta::new(&config(), 4) };
-        fs::write(folder.path().join("wal.meta"), meta.encode()).unwrap();
-        assert!(matches!(inspect::verify(folder.path()), Err(InspectError::Recovery(RecoveryError::Meta))), "{meta:?}");
+        fs::write(dir.path().join("wal.meta"), meta.encode()).unwrap();
+        assert!(matches!(inspect::verify(dir.path()), Err(InspectError::Recovery(RecoveryError::Meta))), "{meta:?}");
     }
 }
 
@@ -180,8 +180,8 @@ fn impossible_sizes_in_an_intact_wal_meta_are_refused_before_a_file_is_read() {
 fn a_rescue_reads_the_other_groups_when_one_has_lost_its_snapshot() {
     let mut writer = Writer::new();
     writer.batch(&[Record::mark(1, 5, true)]).entries(1, [6]).entries(2, 1..=2).snapshots.clear();
-    let folder = folder_of(&writer);
-    let log = inspect::Log::open(folder.path()).unwrap();
+    let dir = dir_of(&writer);
+    let log = inspect::Log::open(dir.path()).unwrap();
     let refusal = writer.recover().unwrap_err();
     assert_eq!([1, 2].map(|group| log.recovered().check_snapshots(group)), [Err(refusal), Ok(())]);
     let mut entries = Vec::new();
@@ -191,8 +191,8 @@ fn a_rescue_reads_the_other_groups_when_one_has_lost_its_snapshot() {
 
 #[test]
 fn a_rescue_names_a_file_that_changed_after_it_was_opened() {
-    let folder = folder_of(Writer::new().entries(1, [1]).seal(2).entries(1, [2]));
-    let log = inspect::Log::open(folder.path()).unwrap();
-    fs::write(folder.path().join("0002.segment"), [0; 32 * BLOCK]).unwrap();
+    let dir = dir_of(Writer::new().entries(1, [1]).seal(2).entries(1, [2]));
+    let log = inspect::Log::open(dir.path()).unwrap();
+    fs::write(dir.path().join("0002.segment"), [0; 32 * BLOCK]).unwrap();
     assert!(matches!(log.replay(|_| {}), Err(InspectError::Io { what, .. }) if what.ends_with("0002.segment")));
 }

@@ -6,7 +6,7 @@ use std::path::Path;
 use ringraft_wal::recovery::Note;
 use ringraft_wal::{FileNumber, RecoveryError, Wal, inspect};
 
-use crate::common::files::{PAGE, folder, folder_of, next_completion, open, paged, run, salt_of};
+use crate::common::files::{PAGE, dir_of, next_completion, open, paged, run, salt_of, temp_dir};
 use crate::common::{BLOCK, identity};
 use crate::reference::bytes::{Header, identity_checksum};
 use crate::reference::writer::Writer;
@@ -27,7 +27,7 @@ fn mixed(old: u64, new: u64) -> Writer {
     writer.entries(1, old + 1..=old + new).clone()
 }
 
-/// Opens a real folder and makes one entry durable. Returns the notes of the recovery.
+/// Opens a real directory and makes one entry durable. Returns the notes of the recovery.
 fn append(directory: &Path, index: u64, payload: &[u8]) -> Vec<Note> {
     run(async {
         let config = paged(|_| {});
@@ -70,15 +70,15 @@ fn an_imitated_header_stops_a_log_without_salted_batches() {
 #[test]
 fn a_torn_write_that_exposes_an_imitation_does_not_stop_a_real_log() {
     for version in [1, 2] {
-        let folder = folder();
-        append(folder.path(), 1, b"first");
-        append(folder.path(), 2, &[vec![0; PAGE - 96], imitation(version, 1, 2)].concat());
-        let path = folder.path().join("0000.segment");
+        let dir = temp_dir();
+        append(dir.path(), 1, b"first");
+        append(dir.path(), 2, &[vec![0; PAGE - 96], imitation(version, 1, 2)].concat());
+        let path = dir.path().join("0000.segment");
         let mut image = fs::read(&path).unwrap();
         assert_eq!(image[2 * PAGE..][..64], imitation(version, 1, 2));
         image[PAGE..2 * PAGE].fill(0);
         fs::write(&path, image).unwrap();
-        append(folder.path(), 2, b"second");
+        append(dir.path(), 2, b"second");
     }
 }
 
@@ -112,8 +112,8 @@ fn row_40_a_wal_meta_with_another_salt_or_none_does_not_hide_the_salted_batches(
 #[test]
 fn a_dump_does_not_depend_on_the_salt() {
     let dumps = [SALT, Some(7)].map(|salt| {
-        let (folder, mut text) = (folder_of(Writer { salt, ..Writer::new() }.entries(1, 1..=3)), Vec::new());
-        inspect::dump(folder.path(), &inspect::DumpOptions::default(), &mut text).unwrap();
+        let (dir, mut text) = (dir_of(Writer { salt, ..Writer::new() }.entries(1, 1..=3)), Vec::new());
+        inspect::dump(dir.path(), &inspect::DumpOptions::default(), &mut text).unwrap();
         String::from_utf8(text).unwrap()
     });
     assert!(dumps[0].contains("batch"));
@@ -121,24 +121,24 @@ fn a_dump_does_not_depend_on_the_salt() {
 }
 
 #[test]
-fn a_folder_of_version_1_is_announced_converted_once_and_continued() {
+fn a_directory_of_version_1_is_announced_converted_once_and_continued() {
     let old = Writer { salt: None, ..Writer::with(paged(|_| {})) }.entries(1, 1..=2).clone();
-    let salts = [folder_of(&old), folder_of(&old)].map(|folder| {
-        assert_eq!(inspect::verify(folder.path()).unwrap().notes, [Note::OldFormat]);
-        assert_eq!(append(folder.path(), 3, b"new"), [Note::OldFormat]);
-        assert_eq!(append(folder.path(), 4, b"newer"), []);
-        assert_eq!(inspect::verify(folder.path()).unwrap().last_sequence, 4);
-        salt_of(folder.path())
+    let salts = [dir_of(&old), dir_of(&old)].map(|dir| {
+        assert_eq!(inspect::verify(dir.path()).unwrap().notes, [Note::OldFormat]);
+        assert_eq!(append(dir.path(), 3, b"new"), [Note::OldFormat]);
+        assert_eq!(append(dir.path(), 4, b"newer"), []);
+        assert_eq!(inspect::verify(dir.path()).unwrap().last_sequence, 4);
+        salt_of(dir.path())
     });
     assert_ne!(salts[0], salts[1]);
 }
 
 #[test]
-fn a_refused_folder_of_version_1_is_not_converted() {
+fn a_refused_directory_of_version_1_is_not_converted() {
     let mut old = Writer { salt: None, ..Writer::with(paged(|_| {})) };
-    let folder = folder_of(old.entries(1, [1]).lost(|old| old.confirm()).confirm());
-    let meta = || fs::read(folder.path().join("wal.meta")).unwrap();
+    let dir = dir_of(old.entries(1, [1]).lost(|old| old.confirm()).confirm());
+    let meta = || fs::read(dir.path().join("wal.meta")).unwrap();
     let before = meta();
-    assert!(run(async { open(folder.path(), &old.config).await.is_err() }));
+    assert!(run(async { open(dir.path(), &old.config).await.is_err() }));
     assert!(meta() == before);
 }

@@ -13,7 +13,7 @@ const LOG: &str = "log";
 
 #[derive(Debug, PartialEq, Eq)]
 enum Entry {
-    Folder,
+    Directory,
     Text(String),
     /// The id of a [`Medium`].
     Log(u64),
@@ -33,8 +33,8 @@ impl Files for Directory {
         self.entries.contains_key(path)
     }
 
-    fn list(&self, folder: &Path) -> Vec<PathBuf> {
-        self.entries.keys().filter(|path| path.parent() == Some(folder)).cloned().collect()
+    fn list(&self, dir: &Path) -> Vec<PathBuf> {
+        self.entries.keys().filter(|path| path.parent() == Some(dir)).cloned().collect()
     }
 
     fn text(&self, path: &Path) -> Option<String> {
@@ -50,7 +50,9 @@ impl Directory {
     /// Carries out a step that writes no log.
     pub(crate) fn perform(&mut self, step: &Step) {
         match step {
-            Step::CreateFolder(path) => self.entries.extend(path.ancestors().map(|path| (path.into(), Entry::Folder))),
+            Step::CreateDirectory(path) => {
+                self.entries.extend(path.ancestors().map(|path| (path.into(), Entry::Directory)))
+            }
             Step::Write(path, text) => _ = self.entries.insert(path.clone(), Entry::Text(text.clone())),
             Step::Rename(from, to) => {
                 let has_place = to.parent().is_some_and(|parent| self.has(parent)) && self.list(to).is_empty();
@@ -59,25 +61,25 @@ impl Directory {
                 let renamed = |path: PathBuf| to.iter().chain(path.iter().skip(from.iter().count())).collect();
                 self.entries.extend(moved.into_iter().map(|(path, entry)| (renamed(path), entry)));
             }
-            Step::Remove(folder) => {
-                self.entries.retain(|path, _| !path.starts_with(folder));
+            Step::Remove(dir) => {
+                self.entries.retain(|path, _| !path.starts_with(dir));
                 self.unused.retain(|medium| self.entries.values().any(|entry| *entry == Entry::Log(medium.id)));
             }
             Step::Carry(_) | Step::SetShards(_) | Step::CopyBackup => unreachable!("{step:?} needs the plan"),
         }
     }
 
-    /// The id of the log in a folder.
-    pub(crate) fn log_in(&self, folder: &Path) -> Option<u64> {
-        if let Entry::Log(id) = self.entries.get(&folder.join(LOG))? { Some(*id) } else { None }
+    /// The id of the log in a directory.
+    pub(crate) fn log_in(&self, dir: &Path) -> Option<u64> {
+        if let Entry::Log(id) = self.entries.get(&dir.join(LOG))? { Some(*id) } else { None }
     }
 
-    /// Puts a log into a folder. No event for an operation of another log can complete one of its own.
-    pub(crate) fn add_log(&mut self, folder: &Path, medium: Medium) -> u64 {
-        assert_eq!(self.log_in(folder), None, "{} has a log", folder.display());
+    /// Puts a log into a directory. No event for an operation of another log can complete one of its own.
+    pub(crate) fn add_log(&mut self, dir: &Path, medium: Medium) -> u64 {
+        assert_eq!(self.log_in(dir), None, "{} has a log", dir.display());
         self.logs_made += 1;
-        self.perform(&Step::CreateFolder(folder.to_owned()));
-        self.entries.insert(folder.join(LOG), Entry::Log(self.logs_made));
+        self.perform(&Step::CreateDirectory(dir.to_owned()));
+        self.entries.insert(dir.join(LOG), Entry::Log(self.logs_made));
         self.unused.push(Medium { id: self.logs_made, next_operation: self.logs_made << 32, ..medium });
         self.logs_made
     }

@@ -73,7 +73,7 @@ impl Medium {
             match step {
                 OpenStep::Lock(_) => {}
                 OpenStep::Flush(flushed) => self.unflushed.blocks.retain(|(file, ..)| *file != flushed.0),
-                OpenStep::FlushFolder => self.unflushed.meta = None,
+                OpenStep::FlushDirectory => self.unflushed.meta = None,
             }
         }
     }
@@ -95,7 +95,7 @@ impl Medium {
         }
     }
 
-    /// Saves the old `wal.meta` before it is replaced without a flush of the folder.
+    /// Saves the old `wal.meta` before it is replaced without a flush of the directory.
     pub(super) fn replace_meta_unflushed(&mut self) {
         self.unflushed.meta.get_or_insert(self.meta.clone());
     }

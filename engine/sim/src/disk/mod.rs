@@ -138,7 +138,7 @@ enum MetaFile {
     Damaged,
 }
 
-/// Why a folder cannot be opened.
+/// Why a directory cannot be opened.
 #[derive(Clone, Debug)]
 pub(crate) enum OpenError {
     NoSpace,
@@ -146,7 +146,7 @@ pub(crate) enum OpenError {
     NoBeginning(NoBeginning),
 }
 
-/// One shard's folder.
+/// One shard's directory.
 #[derive(Debug)]
 pub(crate) struct Medium {
     /// Its name in the [`Directory`].
@@ -176,7 +176,7 @@ pub(crate) struct Medium {
 }
 
 impl Medium {
-    /// An empty folder.
+    /// An empty directory.
     pub(crate) fn new(config: ValidConfig) -> Self {
         Self {
             id: 0,
@@ -198,7 +198,7 @@ impl Medium {
         }
     }
 
-    /// Gets a snapshot of another folder, if that has it.
+    /// Gets a snapshot of another directory, if that has it.
     pub(crate) fn link(&mut self, other: &Self, name: SnapshotName) {
         self.snapshots.extend(other.snapshots.get(&name).map(|bytes| (name, bytes.clone())));
         self.damaged_snapshots.extend(other.damaged_snapshots.get(&name));
@@ -470,7 +470,7 @@ impl Medium {
         Ok(())
     }
 
-    /// Whether the folder has no log files (`has_log` in `engine/src/host/startup/open.rs`).
+    /// Whether the directory has no log files (`has_log` in `engine/src/host/startup/open.rs`).
     pub(crate) fn is_empty(&self) -> bool {
         matches!(self.meta, MetaFile::Missing) && self.files.is_empty()
     }

@@ -2,7 +2,7 @@
 //!
 //! A crash may leave the pieces of a part file lost, torn or whole. The next start removes all part files, so these
 //! cases are not distinguished. A finish or a removal is atomic under crashes and errors, because the production disk
-//! flushes the file before a rename and the folder after it.
+//! flushes the file before a rename and the directory after it.
 
 use ringraft_wal::{DiskError, DiskOperation, Done, FileName, SnapshotName};
 
@@ -134,7 +134,7 @@ mod tests {
             ..WalConfig::default()
         };
         let mut medium = Medium::new(config.validate(WalIdentity::default()).expect("valid"));
-        medium.open(64, None).expect("an empty folder");
+        medium.open(64, None).expect("an empty directory");
         medium
     }
 

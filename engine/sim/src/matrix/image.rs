@@ -163,12 +163,12 @@ impl Image {
     /// Opens the image like a starting node: reads `wal.meta`, checks the files and recovers.
     ///
     /// # Errors
-    /// The error with which a node would refuse the folder.
+    /// The error with which a node would refuse the directory.
     pub fn open(&self, config: &ValidConfig) -> Result<Recovered, RecoveryError> {
         self.open_with(&[], config)
     }
 
-    /// Opens the image in a folder that also has this `wal.reach`.
+    /// Opens the image in a directory that also has this `wal.reach`.
     pub(super) fn open_with(&self, reach: &[u8], config: &ValidConfig) -> Result<Recovered, RecoveryError> {
         let Some(meta) = &self.meta else { return Err(RecoveryError::MetaMissing) };
         let meta = Meta::decode(meta)?;

@@ -20,7 +20,7 @@ impl World {
         let may_repair = self.plan.repairs && place.is_damaged();
         let mut logs = Vec::new();
         for source in &carry.sources {
-            let medium = source.as_ref().and_then(|folder| place.log_in(folder)).filter(|medium| !medium.is_empty());
+            let medium = source.as_ref().and_then(|dir| place.log_in(dir)).filter(|medium| !medium.is_empty());
             logs.push(medium.and_then(|medium| {
                 medium.open_with(false, medium.file_count(), None).ok()?;
                 let recovered = medium.recover().ok()?;
@@ -55,7 +55,9 @@ impl World {
                     written.groups.get(&group),
                 )?;
             }
-            new.repair_sign.into_iter().for_each(|sign| self.nodes[node].directory.perform(&Step::CreateFolder(sign)));
+            new.repair_sign
+                .into_iter()
+                .for_each(|sign| self.nodes[node].directory.perform(&Step::CreateDirectory(sign)));
         }
         Ok(true)
     }
@@ -81,7 +83,7 @@ impl World {
         };
         for &(source, record) in &new.records {
             let mut bytes = Vec::new();
-            match (record, carry.sources[source].as_ref().and_then(|folder| self.nodes[node].log_in(folder))) {
+            match (record, carry.sources[source].as_ref().and_then(|dir| self.nodes[node].log_in(dir))) {
                 (Carried::Entry(place), Some(old)) => bytes = old.record(place),
                 (Carried::Mark(group, mark), Some(old)) => medium.link(old, SnapshotName { group, index: mark.index }),
                 _ => {}
@@ -98,7 +100,7 @@ impl World {
         wal.note_reach(true, groups.map(|(group, found)| (*group, found.first_uncommitted_index())), &mut disk);
         disk.reach.into_iter().for_each(|note| medium.write_reach(note));
         let recovered = medium.recover()?;
-        self.nodes[node].directory.add_log(&new.folder, medium);
+        self.nodes[node].directory.add_log(&new.dir, medium);
         Ok(recovered)
     }
 }

@@ -19,7 +19,7 @@ impl World {
         Introductions::new(place.others.clone(), place.newcomer.then(others)).of_joined(!place.founder)
     }
 
-    /// Some first starts are interrupted: the folder is there, and any part of its logs.
+    /// Some first starts are interrupted: the directory is there, and any part of its logs.
     pub(crate) fn interrupt_first_starts(&mut self) {
         if self.plan.founders == 1 && self.streams.crash.chance(500_000) {
             self.nodes[0].lacks_backup = true;

@@ -39,11 +39,11 @@ impl World {
         }
     }
 
-    /// Lets a shard use the log in a folder. That is empty if there was none.
-    pub(super) fn use_log(&mut self, node: usize, shard: usize, folder: &Path) {
+    /// Lets a shard use the log in a directory. That is empty if there was none.
+    pub(super) fn use_log(&mut self, node: usize, shard: usize, dir: &Path) {
         let place = &mut self.nodes[node];
-        let id = place.directory.log_in(folder);
-        let id = id.unwrap_or_else(|| place.directory.add_log(folder, Medium::new(self.plan.wal_of(node, shard))));
+        let id = place.directory.log_in(dir);
+        let id = id.unwrap_or_else(|| place.directory.add_log(dir, Medium::new(self.plan.wal_of(node, shard))));
         place.directory.swap(&mut place.media[shard], id);
     }
 
@@ -91,9 +91,9 @@ impl World {
                 Step::Carry(carry) => self.nodes[node].has_kept_shards = !self.carry(node, carry)?,
                 Step::SetShards(shards) => self.set_shards(node, *shards),
                 Step::CopyBackup => self.copy_backup(node)?,
-                Step::Remove(folder) if self.crashes(node, AT_STEP_PER_MILLION)? => {
+                Step::Remove(dir) if self.crashes(node, AT_STEP_PER_MILLION)? => {
                     let directory = &mut self.nodes[node].directory;
-                    let gone = directory.list(folder).into_iter().filter(|_| self.streams.crash.chance(500_000));
+                    let gone = directory.list(dir).into_iter().filter(|_| self.streams.crash.chance(500_000));
                     gone.for_each(|path| directory.perform(&Step::Remove(path)));
                 }
                 step => self.nodes[node].directory.perform(step),
@@ -105,10 +105,9 @@ impl World {
         }
         let place = &mut self.nodes[node];
         let repairs = (0..place.shards()).filter_map(|shard| {
-            let (files, folders) = (&place.directory, LAYOUT.shard(shard, &place.directory));
-            let keeps_log =
-                files.has(&folders.new) && files.has(&folders.log) || !files.list(&folders.damaged).is_empty();
-            (files.has(&folders.new) || files.has(&folders.damaged)).then_some((shard.into(), keeps_log))
+            let (files, dirs) = (&place.directory, LAYOUT.shard(shard, &place.directory));
+            let keeps_log = files.has(&dirs.new) && files.has(&dirs.log) || !files.list(&dirs.damaged).is_empty();
+            (files.has(&dirs.new) || files.has(&dirs.damaged)).then_some((shard.into(), keeps_log))
         });
         place.repairs = repairs.collect();
         Ok(place.state != SimNodeState::Down)

@@ -4,7 +4,7 @@
 //! succeeds, because replies get lost, leaders change and nodes die.
 //!
 //! ```text
-//!   add, replace:  data folder with some node's topology -> retry until granted -> the new node is started
+//!   add, replace:  data directory with some node's topology -> retry until granted -> the new node is started
 //!   remove:        retry until granted -> the node drains, learns that it was removed, and stops
 //!   burnt:         the machine and its disk are gone -> replace or remove
 //! ```
@@ -176,7 +176,7 @@ impl World {
         Ok(())
     }
 
-    /// Takes up the postponed job, with a new folder for the node that is to join.
+    /// Takes up the postponed job, with a new directory for the node that is to join.
     fn resume_job(&mut self) -> Checked {
         let Some(newest) = self.newest_topology().map(Arc::clone) else { return Ok(()) };
         self.operator.job = self.operator.postponed.take();
@@ -185,7 +185,7 @@ impl World {
         {
             self.end_process(new, ProcessEnding::PowerLost, None)?;
             self.nodes[new].has_identity = false;
-            self.make_folder(new, newest);
+            self.make_dir(new, newest);
         }
         Ok(())
     }
@@ -222,7 +222,7 @@ impl World {
         self.note(format_args!("operator: {task:?}, {job:?}"));
         self.operator.job = Some(job);
         if let Job::Add { new } | Job::Replace { new, .. } = job {
-            self.make_folder(new, newest);
+            self.make_dir(new, newest);
         }
         if task == OperatorTask::ReplaceBurnt {
             self.burn(old)?;
@@ -247,8 +247,8 @@ impl World {
         (0..self.nodes.len()).find(leads)
     }
 
-    /// The data folder of a node that is to join.
-    fn make_folder(&mut self, new: usize, topology: Arc<Topology>) {
+    /// The data directory of a node that is to join.
+    fn make_dir(&mut self, new: usize, topology: Arc<Topology>) {
         let instance = self.operator.random.number() | 1;
         self.make_media(new, topology.shards());
         let place = &mut self.nodes[new];
@@ -341,8 +341,8 @@ impl World {
         self.answered(node, reply)
     }
 
-    /// Whether `node` rightly refuses a new node, because the number of shards has changed since its folder was made.
-    fn refuses_old_folder(&self, node: usize, job: Job, message: &str) -> bool {
+    /// Whether `node` rightly refuses a new node, because the number of shards has changed since its directory was made.
+    fn refuses_old_dir(&self, node: usize, job: Job, message: &str) -> bool {
         let (Job::Add { new } | Job::Replace { new, .. }) = job else { return false };
         let (made, shards) = (self.nodes[new].shards(), self.nodes[node].shards());
         made != shards && message.contains(&format!("{made} addresses, but every node of this cluster has {shards} "))
@@ -372,7 +372,7 @@ impl World {
             }
             AdminReply::Refused { code: AdminRefusal::TimedOut | AdminRefusal::Pending, .. } => Ok(()),
             AdminReply::Refused { message, .. }
-                if message.contains("allows no other change") || self.refuses_old_folder(node, job, &message) =>
+                if message.contains("allows no other change") || self.refuses_old_dir(node, job, &message) =>
             {
                 self.operator.postponed = self.operator.job.take();
                 Ok(())

@@ -56,10 +56,10 @@ impl World {
             return Ok(());
         }
         if place.lost == Some(Lost::Wiped) && !place.newcomer {
-            // `identity.rs`: a folder that holds no node is not used without --init.
-            place.refused = Some(String::from("its folder holds no node"));
+            // `identity.rs`: a directory that holds no node is not used without --init.
+            place.refused = Some(String::from("its directory holds no node"));
             self.statistics.refused_starts += 1;
-            self.note(format_args!("n{} refuses to start over an empty folder", node + 1));
+            self.note(format_args!("n{} refuses to start over an empty directory", node + 1));
             return Ok(());
         }
         place.state = SimNodeState::Opening;
@@ -125,13 +125,13 @@ impl World {
             }
             return self.cannot_start(node, shard, "a read failed");
         }
-        let folders = LAYOUT.shard(shard as u16, &self.nodes[node].directory);
+        let dirs = LAYOUT.shard(shard as u16, &self.nodes[node].directory);
         if !self.carry_out(node, Task::Open(shard as u16))? {
             return Ok(());
-        } else if folders.is_given_up(&self.nodes[node].directory) {
+        } else if dirs.is_given_up(&self.nodes[node].directory) {
             return self.begin_repair(node, shard);
         }
-        self.use_log(node, shard, &folders.log);
+        self.use_log(node, shard, &dirs.log);
         if !self.nodes[node].makes_logs && self.nodes[node].media[shard].is_empty() {
             return self.refused(node, shard, "the write-ahead log is missing");
         }

@@ -1,7 +1,7 @@
 //! Users: the permissions of one client, the guest, are revoked and restored during load and faults.
 //!
 //! ```text
-//!   document with the next epoch ── SetAccess ──> group 0 ──> every node uses it, or has it in its folder: in force
+//!   document with the next epoch ── SetAccess ──> group 0 ──> every node uses it, or has it in its directory: in force
 //!   in force without the guest's permissions ──> all later requests of the guest fail ──> a change restores the permissions
 //! ```
 //! Invariants: the guest is an ordinary client with an ordinary load. All other clients always have full permissions. The

@@ -27,10 +27,10 @@ fn value(config: &NodeConfig, key: &str) -> String {
 }
 
 fn file(name: &str, text: &str) -> (tempfile::TempDir, String) {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join(name);
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join(name);
     std::fs::write(&path, text).unwrap();
-    (folder, format!("--config={}", path.display()))
+    (dir, format!("--config={}", path.display()))
 }
 
 const RAFT_YAML: &str = r#"
@@ -169,7 +169,7 @@ fn peers_give_the_same_cluster_id_as_a_flag_and_in_the_environment_but_none_in_a
         assert_eq!((config.cluster_id, config.groups), (of_environment.cluster_id, 6));
         assert!(warnings.iter().any(|text| text.contains("cluster_id")), "{warnings:?}");
     }
-    let (_folder, config) = file("node.toml", "peers = '1=a:1'");
+    let (_dir, config) = file("node.toml", "peers = '1=a:1'");
     assert_eq!(resolve(&config, &[]).unwrap().config.missing(), ["id", "cluster_id", "data_dir"]);
 }
 
@@ -229,7 +229,7 @@ fn a_node_that_founds_a_cluster_alone() {
 
 #[test]
 fn raft_yaml_as_its_program_documents_it() {
-    let (_folder, config) = file("raft.yaml", RAFT_YAML);
+    let (_dir, config) = file("raft.yaml", RAFT_YAML);
     let (config, warnings) = valid(&format!("{config} --node-id node2"), &[]);
     assert_eq!(value(&config, "peers"), "1=localhost:8081,2=localhost:8082,3=localhost:8083");
     assert_eq!((config.election_timeout_min_ms(), config.election_timeout_max_ms()), (150, 300));
@@ -244,7 +244,7 @@ fn raft_yaml_as_its_program_documents_it() {
 
 #[test]
 fn cluster_json_as_its_program_documents_it() {
-    let (_folder, config) = file("cluster.json", CLUSTER_JSON);
+    let (_dir, config) = file("cluster.json", CLUSTER_JSON);
     let resolved = resolve(&format!("{config} --node-id 2 --data-dir=state"), &[]).unwrap();
     assert_eq!(value(&resolved.config, "peers"), "1=localhost:9001,2=localhost:9002,3=localhost:9003");
     assert_eq!(value(&resolved.config, "http_address"), "localhost:8002");
@@ -267,11 +267,11 @@ fn what_a_foreign_file_says_and_cannot_mean_is_refused_by_name() {
     ] {
         let text = if name == "raft.yaml" { RAFT_YAML } else { CLUSTER_JSON };
         assert!(text.contains(from), "{from}");
-        let (_folder, config) = file(name, &text.replace(from, to));
+        let (_dir, config) = file(name, &text.replace(from, to));
         let said = resolve(&format!("{config} --node-id 1"), &[]).unwrap_err().to_string();
         assert!(said.contains(says), "{to}: {said}");
     }
-    let (_folder, config) = file("raft.yaml", &RAFT_YAML.replace("\"10000\"", "\"1500\""));
+    let (_dir, config) = file("raft.yaml", &RAFT_YAML.replace("\"10000\"", "\"1500\""));
     let warnings = resolve(&config, &[]).unwrap().warnings;
     assert!(warnings.iter().any(|text| text.contains("raft.log_compaction_threshold")), "{warnings:?}");
 }
@@ -285,7 +285,7 @@ fn all_foreign_timers_can_be_set() {
         ("151ms", "7ms", (1, 7, 151, 302)),
     ] {
         let text = RAFT_YAML.replace("150ms", election).replace("\"50ms\"", &format!("\"{heartbeat}\""));
-        let (_folder, config) = file("raft.yml", &text);
+        let (_dir, config) = file("raft.yml", &text);
         let (config, _) = valid(&format!("{config} --id=1"), &[]);
         let found = (config.tick_ms, config.heartbeat_ticks, config.election_ticks_min, config.election_ticks_max);
         assert_eq!(found, expected, "{election} {heartbeat}");

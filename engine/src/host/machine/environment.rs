@@ -85,16 +85,16 @@ pub(in crate::host) fn pin(core: usize) -> io::Result<()> {
     Ok(sched_setaffinity(None, &wanted)?)
 }
 
-/// The folder of a shard's log, or the nearest one above it that exists.
-fn log_folder(config: &NodeConfig, shard: u16) -> Option<PathBuf> {
+/// The directory of a shard's log, or the nearest one above it that exists.
+fn log_dir(config: &NodeConfig, shard: u16) -> Option<PathBuf> {
     let log = std::path::absolute(config.layout().shard(shard, &OnDisk).log).ok()?;
-    log.ancestors().find(|folder| folder.is_dir()).map(PathBuf::from)
+    log.ancestors().find(|dir| dir.is_dir()).map(PathBuf::from)
 }
 
 /// Says so if a log is on a disk without direct I/O, which glommio needs.
 pub(in crate::host) fn lack_of_direct_io(config: &NodeConfig) -> Option<String> {
-    let folder = (0..config.shards).filter_map(|shard| log_folder(config, shard)).find(|log| lacks_direct_io(log))?;
-    let file_system = file_system_of(&folder);
+    let dir = (0..config.shards).filter_map(|shard| log_dir(config, shard)).find(|log| lacks_direct_io(log))?;
+    let file_system = file_system_of(&dir);
     Some(format!(
         "the file system of the log ({file_system}) has no direct I/O, so the node writes through the page cache and \
          flushes: put the data on ext4 or XFS to allow io_uring"
@@ -105,7 +105,7 @@ pub(in crate::host) fn lack_of_direct_io(config: &NodeConfig) -> Option<String> 
 pub(in crate::host) fn caveats(config: &NodeConfig, shard: u16, fallback: Option<&str>) -> Vec<String> {
     let fallback =
         fallback.map(|cause| format!("the slower fallback on epoll runs in place of io_uring. Cause: {cause}"));
-    let flushes = log_folder(config, shard).and_then(|log| ignored_flushes(&log)).map(|file_system| {
+    let flushes = log_dir(config, shard).and_then(|log| ignored_flushes(&log)).map(|file_system| {
         format!(
             "the log is on {file_system}, which ignores flushes: a crash of the machine loses acknowledged writes, and \
              latencies look too good. Put the data on a volume of a disk"

@@ -13,11 +13,11 @@ const OF_GROUP: libc::c_int = 1;
 /// The unit of the limits, whatever the file system's blocks are (`QIF_DQBLKSIZE`).
 const BLOCK_BYTES: u64 = 1_024;
 
-/// The bytes that the quotas leave on the file system of `folder`; `None` if there is none. Root is not held to them.
-pub(in crate::host) fn bytes_left(folder: &Path) -> Option<u64> {
+/// The bytes that the quotas leave on the file system of `dir`; `None` if there is none. Root is not held to them.
+pub(in crate::host) fn bytes_left(dir: &Path) -> Option<u64> {
     let (user, group) = (rustix::process::geteuid(), rustix::process::getegid());
-    let folder = File::open(folder).ok().filter(|_| !user.is_root())?;
-    let quotas = [(OF_USER, user.as_raw()), (OF_GROUP, group.as_raw())].map(|(kind, id)| quota(&folder, kind, id));
+    let dir = File::open(dir).ok().filter(|_| !user.is_root())?;
+    let quotas = [(OF_USER, user.as_raw()), (OF_GROUP, group.as_raw())].map(|(kind, id)| quota(&dir, kind, id));
     quotas
         .into_iter()
         .flatten()
@@ -32,13 +32,13 @@ fn left_of(hard_blocks: u64, soft_blocks: u64, used_bytes: u64) -> Option<u64> {
 }
 
 #[allow(unsafe_code)]
-fn quota(folder: &File, kind: libc::c_int, id: u32) -> Option<libc::dqblk> {
+fn quota(dir: &File, kind: libc::c_int, id: u32) -> Option<libc::dqblk> {
     // SAFETY: `dqblk` holds only integers. The kernel writes one such struct to the pointer, and keeps neither it nor the
     // descriptor.
     unsafe {
         let mut quota: libc::dqblk = std::mem::zeroed();
         let command = libc::QCMD(libc::Q_GETQUOTA, kind);
-        (libc::syscall(libc::SYS_quotactl_fd, folder.as_raw_fd(), command, id, &raw mut quota) == 0).then_some(quota)
+        (libc::syscall(libc::SYS_quotactl_fd, dir.as_raw_fd(), command, id, &raw mut quota) == 0).then_some(quota)
     }
 }
 

@@ -26,7 +26,7 @@ const LIMIT_ROUNDS: u32 = 8;
 /// The thread pauses at least this many times as long as it works.
 const PAUSE_FACTOR: u32 = 200;
 const PAUSE_MAX: Duration = Duration::from_secs(5);
-/// So many failed measurements in a row are more than the moment in which a repair renames a folder.
+/// So many failed measurements in a row are more than the moment in which a repair renames a directory.
 const FAILURES_TO_WARN: u64 = 20;
 
 /// Starts the thread.
@@ -72,7 +72,7 @@ fn is_volume_known(node: &NodeContext) -> bool {
     !node.board().resources().volume_bytes.is_empty()
 }
 
-/// Returns whether it succeeded. The last result stays while a folder is missing, as it is for a moment in a repair.
+/// Returns whether it succeeded. The last result stays while a directory is missing, as it is for a moment in a repair.
 fn measure_volume(node: &NodeContext, config: &ValidNodeConfig) -> bool {
     let Some((space, is_under_quota)) = volume_bytes(config) else { return false };
     let mut board = node.board();
@@ -109,25 +109,24 @@ impl ResidentMemory {
     }
 }
 
-/// The space and the files of each shard, and whether a quota bounds some of it. `None` if a folder is missing, or its file system tells
+/// The space and the files of each shard, and whether a quota bounds some of it. `None` if a directory is missing, or its file system tells
 /// no size.
 fn volume_bytes(config: &ValidNodeConfig) -> Option<(Vec<(u64, ShardFiles)>, bool)> {
     let mut is_under_quota = false;
-    let folders = (0..config.shards).map(|shard| config.layout().shard(shard, &OnDisk));
-    let folders = folders.map(|shard| [shard.log, shard.new, shard.next].into_iter().find(|folder| folder.exists()));
-    let folders: Vec<_> = folders.collect::<Option<_>>()?;
-    let devices: Vec<u64> =
-        folders.iter().map(|folder| Some(fs::metadata(folder).ok()?.dev())).collect::<Option<_>>()?;
-    let space = folders.iter().zip(&devices).map(|(folder, device)| {
+    let dirs = (0..config.shards).map(|shard| config.layout().shard(shard, &OnDisk));
+    let dirs = dirs.map(|shard| [shard.log, shard.new, shard.next].into_iter().find(|dir| dir.exists()));
+    let dirs: Vec<_> = dirs.collect::<Option<_>>()?;
+    let devices: Vec<u64> = dirs.iter().map(|dir| Some(fs::metadata(dir).ok()?.dev())).collect::<Option<_>>()?;
+    let space = dirs.iter().zip(&devices).map(|(dir, device)| {
         let mut free = || {
-            let found = rustix::fs::statvfs(folder).ok().filter(|found| found.f_blocks > 0)?;
+            let found = rustix::fs::statvfs(dir).ok().filter(|found| found.f_blocks > 0)?;
             let (free_bytes, quota_bytes) =
-                (found.f_bavail * found.f_frsize, quota::bytes_left(folder).unwrap_or(u64::MAX));
+                (found.f_bavail * found.f_frsize, quota::bytes_left(dir).unwrap_or(u64::MAX));
             is_under_quota |= quota_bytes < free_bytes;
             Some(free_bytes.min(quota_bytes))
         };
         let before = free()?;
-        let files = fs::read_dir(folder).ok()?.filter_map(|entry| entry.ok()?.metadata().ok());
+        let files = fs::read_dir(dir).ok()?.filter_map(|entry| entry.ok()?.metadata().ok());
         let own: u64 = files.map(|file| file.len()).sum();
         let sharers = devices.iter().filter(|other| *other == device).count() as u64;
         Some((own + before.max(free()?) / sharers, ShardFiles { volume: *device, bytes: own }))

@@ -11,7 +11,7 @@ use tracing::{error, info, warn};
 
 use crate::config::{Repair, ValidNodeConfig};
 use crate::data_dir::disk::{self, OnDisk};
-use crate::data_dir::{Layout, ShardFolders, Step, Task, next_steps};
+use crate::data_dir::{Layout, ShardDirectories, Step, Task, next_steps};
 use crate::exit;
 use crate::host::HostError;
 use crate::shard::{RepairStep, Shard};
@@ -20,7 +20,7 @@ use crate::shard::{RepairStep, Shard};
 pub(in crate::host) struct HostRepair {
     pub(in crate::host) shard: u16,
     layout: Layout,
-    pub(in crate::host) folders: ShardFolders,
+    pub(in crate::host) dirs: ShardDirectories,
     /// The thread that removes the damaged log.
     discarding: RefCell<Option<JoinHandle<io::Result<()>>>>,
     /// That has failed, and the operator was told.
@@ -30,8 +30,8 @@ pub(in crate::host) struct HostRepair {
 impl HostRepair {
     pub(in crate::host) fn new(shard: u16, config: &ValidNodeConfig) -> Self {
         let layout = config.layout();
-        let folders = layout.shard(shard, &OnDisk);
-        Self { shard, layout, folders, discarding: RefCell::default(), is_stuck: Cell::new(false) }
+        let dirs = layout.shard(shard, &OnDisk);
+        Self { shard, layout, dirs, discarding: RefCell::default(), is_stuck: Cell::new(false) }
     }
 
     /// Does all steps of a task for this shard.
@@ -53,7 +53,7 @@ impl HostRepair {
         let wal_dir = config.wal_dir.as_ref().map_or_else(String::new, |path| format!(" --wal-dir {}", path.display()));
         let command = format!("run `ringraft repair {}{wal_dir}` and start the node", config.data_dir.display());
         let recent =
-            disk::since_repair(&self.folders).filter(|since| *since < Duration::from_millis(config.repair_pause_ms));
+            disk::since_repair(&self.dirs).filter(|since| *since < Duration::from_millis(config.repair_pause_ms));
         let remedy = match (config.repair, recent) {
             (Repair::Auto, None) => {
                 error!(shard = self.shard, damage, "the shard is damaged: it gets its data from the other nodes");
@@ -68,12 +68,12 @@ impl HostRepair {
         Err(HostError::Start { shard: self.shard, reason: format!("{damage}. {remedy}"), exit_code })
     }
 
-    /// The error for a folder that a repair cannot use.
+    /// The error for a directory that a repair cannot use.
     pub(in crate::host) fn failed(&self, error: &io::Error) -> HostError {
         if matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded) {
             return self.no_space(error);
         }
-        let reason = format!("cannot repair {}: {error}", self.folders.log.display());
+        let reason = format!("cannot repair {}: {error}", self.dirs.log.display());
         HostError::Start { shard: self.shard, reason, exit_code: exit::DATA_CORRUPT }
     }
 
@@ -82,7 +82,7 @@ impl HostRepair {
         let reason = format!(
             "the repair has no space for its own files: {error}. Free a few MiB. If all other nodes are well, you may remove a segment file of \
              the damaged log in {}",
-            self.folders.log.display()
+            self.dirs.log.display()
         );
         HostError::Start { shard: self.shard, reason, exit_code: exit::CANNOT_START }
     }
@@ -92,7 +92,7 @@ impl HostRepair {
     /// # Errors
     /// The node must stop.
     pub(in crate::host) fn follow(&self, machine: &mut Shard<GlommioDisk>) -> Result<(), HostError> {
-        let (shard, folders) = (self.shard, &self.folders);
+        let (shard, dirs) = (self.shard, &self.dirs);
         let Some(asked) = machine.repair_step() else { return Ok(()) };
         if asked != RepairStep::ReplaceLog && self.is_discarding() {
             return Ok(());
@@ -100,7 +100,7 @@ impl HostRepair {
         for step in next_steps(asked.task(shard), &self.layout, &OnDisk) {
             let is_done = match &step {
                 // The disk must know where its files are. It refuses while it is busy.
-                Step::Rename(from, to) if *from != folders.log => machine.disk().rename(to),
+                Step::Rename(from, to) if *from != dirs.log => machine.disk().rename(to),
                 Step::Remove(path) if !matches!(asked, RepairStep::GiveUp(_)) => self.discard(path.clone(), asked),
                 step => disk::perform(step).map(|()| true),
             };
@@ -110,13 +110,13 @@ impl HostRepair {
         }
         match asked {
             RepairStep::ReplaceLog => {
-                let kept = folders.damaged.display();
+                let kept = dirs.damaged.display();
                 info!(shard, %kept, "all nodes have answered: the leaders fill the new log, and the damaged one is kept");
             }
             RepairStep::DiscardDamaged => info!(shard, "the repair is complete"),
             RepairStep::FreeSpace => return Ok(()),
             RepairStep::GiveUp(group) => {
-                let kept = if folders.log.exists() { "The log is unchanged" } else { "The damaged log was removed" };
+                let kept = if dirs.log.exists() { "The log is unchanged" } else { "The damaged log was removed" };
                 return Err(self.failed(&io::Error::other(format!(
                     "no other node has all of group {group}. {kept}: restore a backup, or see `ringraft recover`"
                 ))));
@@ -146,8 +146,8 @@ impl HostRepair {
     fn is_discarding(&self) -> bool {
         let mut discarding = self.discarding.borrow_mut();
         if let Some(Ok(Err(error))) = discarding.take_if(|thread| thread.is_finished()).map(JoinHandle::join) {
-            let folder = self.folders.damaged.display();
-            warn!(shard = self.shard, %error, %folder, "cannot remove the damaged log: remove it yourself");
+            let dir = self.dirs.damaged.display();
+            warn!(shard = self.shard, %error, %dir, "cannot remove the damaged log: remove it yourself");
             self.is_stuck.set(true);
         }
         discarding.is_some()

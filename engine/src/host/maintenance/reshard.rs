@@ -26,7 +26,7 @@ use crate::host::supervision::service::Service;
 use crate::host::threads::ShardThreads;
 use crate::host::waiting::ThisThread;
 use crate::identity::{self, IdentityError, NodeIdentity};
-use crate::repair::{Unloaded, is_bad_block, is_damage, load_folder};
+use crate::repair::{Unloaded, is_bad_block, is_damage, load_dir};
 use crate::topology::Topology;
 
 const READ_BYTES: usize = 1 << 20;
@@ -75,7 +75,7 @@ pub fn change_shards(config: &ValidNodeConfig, tell: impl Fn(&str)) -> Result<()
                         .wal_dir
                         .iter()
                         .chain([&layout.data])
-                        .try_for_each(|folder| identity::set_shards(folder, shards))?;
+                        .try_for_each(|dir| identity::set_shards(dir, shards))?;
                     tell(&format!("note: this node has {shards} shard(s) now"));
                 }
                 step => disk::perform(step).map_err(failed)?,
@@ -110,7 +110,9 @@ fn check_machine(config: &ValidNodeConfig, next: &ValidNodeConfig) -> Result<(),
     let mut logs = (0..config.shards).map(|shard| config.layout().log(shard));
     if let Some(log) = logs.find(|log| log.is_symlink() || disk::check_movable(log).is_err()) {
         let name = log.display();
-        return Err(format!("{name} is a link or a mount point, and all shards must be folders of one file system"));
+        return Err(format!(
+            "{name} is a link or a mount point, and all shards must be directories of one file system"
+        ));
     }
     for address in (config.shards..next.shards).map(|shard| next.listen_address(shard)) {
         // After a power outage, the machine may not have its address yet. The start waits for it.
@@ -130,12 +132,12 @@ async fn recover(
     shard: u16,
     has_copies: bool,
 ) -> Result<Option<Recovered>, String> {
-    let Some(folder) = &carry.sources[usize::from(shard)] else {
+    let Some(dir) = &carry.sources[usize::from(shard)] else {
         let only_copy = || format!("the log of shard {shard} was given up, and no other node has its groups");
         return (has_copies || carry.is_resumed).then_some(None).ok_or_else(only_copy);
     };
     let may_give_up = |damage: &str| HostRepair::new(shard, config).allow(damage, exit::DATA_CORRUPT, config).is_ok();
-    match read_log(config, folder, shard, carry.mixes_sources()).await {
+    match read_log(config, dir, shard, carry.mixes_sources()).await {
         Ok(recovered) => Ok(Some(recovered)),
         Err(Unloaded { text, is_damage: true }) if carry.is_resumed || has_copies && may_give_up(&text) => Ok(None),
         Err(Unloaded { text, .. }) => Err(text),
@@ -144,15 +146,15 @@ async fn recover(
 
 async fn read_log(
     config: &ValidNodeConfig,
-    folder: &Path,
+    dir: &Path,
     shard: u16,
     with_snapshots: bool,
 ) -> Result<Recovered, Unloaded> {
-    if !has_log(folder) {
-        return Err(Unloaded { text: format!("{} holds no log", folder.display()), is_damage: false });
+    if !has_log(dir) {
+        return Err(Unloaded { text: format!("{} holds no log", dir.display()), is_damage: false });
     }
     let (wal, completions) = (config.wal(shard), DiskCompletions::of_host(|| {}, &ThisThread));
-    let opened = open_with(FirstSegments::IfThereIsSpace, folder, &wal, FlushMethod::Fdatasync, completions, &|_| {});
+    let opened = open_with(FirstSegments::IfThereIsSpace, dir, &wal, FlushMethod::Fdatasync, completions, &|_| {});
     let opened = opened.await.map_err(|error| Unloaded {
         text: error.to_string(),
         is_damage: matches!(&error, OpenError::Recovery { error, .. } if is_damage(error))
@@ -161,51 +163,51 @@ async fn read_log(
     opened.disk.close().await;
     if with_snapshots {
         // With a budget of one byte, every state is only verified.
-        load_folder(folder, &opened.recovered, config, 1, |_| true, |_, _| {})?;
+        load_dir(dir, &opened.recovered, config, 1, |_| true, |_, _| {})?;
     }
     Ok(opened.recovered)
 }
 
-fn check_space(folder: &Path, needed_bytes: u64) -> Result<(), String> {
-    let Some(found) = rustix::fs::statvfs(folder).ok().filter(|found| found.f_blocks > 0) else { return Ok(()) };
-    let free_bytes = (found.f_bavail * found.f_frsize).min(quota::bytes_left(folder).unwrap_or(u64::MAX));
+fn check_space(dir: &Path, needed_bytes: u64) -> Result<(), String> {
+    let Some(found) = rustix::fs::statvfs(dir).ok().filter(|found| found.f_blocks > 0) else { return Ok(()) };
+    let free_bytes = (found.f_bavail * found.f_frsize).min(quota::bytes_left(dir).unwrap_or(u64::MAX));
     if free_bytes < needed_bytes {
         let (needed, free) = (needed_bytes.div_ceil(1 << 20), free_bytes >> 20);
-        return Err(format!("the new logs need {needed} MiB in {}, which has {free} MiB free", folder.display()));
+        return Err(format!("the new logs need {needed} MiB in {}, which has {free} MiB free", dir.display()));
     }
     Ok(())
 }
 
-/// Writes the folder of one new shard.
+/// Writes the directory of one new shard.
 async fn write_log(
-    NewShard { shard, folder, records, repair_sign }: NewShard,
+    NewShard { shard, dir, records, repair_sign }: NewShard,
     carry: &Carry,
     logs: &[Option<Recovered>],
     config: &ValidNodeConfig,
 ) -> Result<(), String> {
-    let mut log = NewLog::create(&folder, config.wal(shard).hurried()).await?;
+    let mut log = NewLog::create(&dir, config.wal(shard).hurried()).await?;
     for records in records.chunk_by(|one, other| one.0 == other.0) {
         let source = carry.sources[records[0].0].clone().unwrap_or_default();
-        let mut from = OldLog { folder: source, segment: None, bytes: Vec::new() };
+        let mut from = OldLog { dir: source, segment: None, bytes: Vec::new() };
         for &(_, record) in records {
             match record {
                 Carried::Entry(place) => from.read(place),
-                Carried::Mark(group, mark) => from.link(SnapshotName { group, index: mark.index }, &folder),
+                Carried::Mark(group, mark) => from.link(SnapshotName { group, index: mark.index }, &dir),
                 Carried::Beginning(..) | Carried::HardState(..) => Ok(()),
             }
-            .map_err(|error| format!("{}: {error}", from.folder.display()))?;
+            .map_err(|error| format!("{}: {error}", from.dir.display()))?;
             log.append(record, &from.bytes).await?;
         }
     }
     let groups = logs.iter().flatten().flat_map(|log| &log.groups);
     log.finish(groups.map(|(group, found)| (*group, found.first_uncommitted_index()))).await?;
-    let signed = repair_sign.map_or(Ok(()), |sign| disk::perform(&Step::CreateFolder(sign)));
-    signed.and_then(|()| disk::flush(&folder)).map_err(|error| format!("{}: {error}", folder.display()))
+    let signed = repair_sign.map_or(Ok(()), |sign| disk::perform(&Step::CreateDirectory(sign)));
+    signed.and_then(|()| disk::flush(&dir)).map_err(|error| format!("{}: {error}", dir.display()))
 }
 
 /// The files of an old shard.
 struct OldLog {
-    folder: PathBuf,
+    dir: PathBuf,
     /// The segment that was read last, and the offset at which that ended.
     segment: Option<(FileNumber, BufReader<File>, u64)>,
     /// The entry that was read last.
@@ -218,7 +220,7 @@ impl OldLog {
             Some(open) => open,
             None => (
                 place.file,
-                BufReader::with_capacity(READ_BYTES, File::open(self.folder.join(place.file.to_string()))?),
+                BufReader::with_capacity(READ_BYTES, File::open(self.dir.join(place.file.to_string()))?),
                 0,
             ),
         };
@@ -229,9 +231,9 @@ impl OldLog {
         Ok(())
     }
 
-    /// Gives a snapshot a second name in a new folder. A log can do without an older one that is missing.
-    fn link(&self, snapshot: SnapshotName, folder: &Path) -> io::Result<()> {
-        let (from, to) = (self.folder.join(snapshot.to_string()), folder.join(snapshot.to_string()));
+    /// Gives a snapshot a second name in a new directory. A log can do without an older one that is missing.
+    fn link(&self, snapshot: SnapshotName, dir: &Path) -> io::Result<()> {
+        let (from, to) = (self.dir.join(snapshot.to_string()), dir.join(snapshot.to_string()));
         if from.exists() { fs::hard_link(from, to) } else { Ok(()) }
     }
 }

@@ -75,15 +75,15 @@ pub enum RestoreError {
     )]
     Peers,
     /// The target directory is not empty.
-    #[error("{path} is not empty: choose another folder, or remove what is in it", path = path.display())]
+    #[error("{path} is not empty: choose another directory, or remove what is in it", path = path.display())]
     NotEmpty {
-        /// The folder.
+        /// The directory.
         path: PathBuf,
     },
     /// Another restore is writing to the directory.
     #[error("another `ringraft restore` is writing to {path}: let it finish", path = path.display())]
     Busy {
-        /// The folder.
+        /// The directory.
         path: PathBuf,
     },
     /// The backup is damaged.
@@ -208,16 +208,16 @@ pub fn restore_above(
         return Err(RestoreError::Peers);
     }
     let (data_dir, wal_dir) = (config.data_dir.as_path(), config.wal_directory());
-    let folders = [wal_dir.as_path(), data_dir];
-    let made = folders.map(|folder| !folder.exists());
+    let dirs = [wal_dir.as_path(), data_dir];
+    let made = dirs.map(|dir| !dir.exists());
     fs::create_dir_all(data_dir).map_err(io_error(data_dir))?;
     // Without the lock, a second restore would delete the files that a running one is writing.
     let lock = File::open(data_dir).map_err(io_error(data_dir))?;
     lock.try_lock().map_err(|_| RestoreError::Busy { path: data_dir.to_owned() })?;
-    let restored = copy_alone(config, folders, backups, since, &mut tell);
+    let restored = copy_alone(config, dirs, backups, since, &mut tell);
     if restored.is_err() {
-        for (folder, _) in folders.into_iter().zip(made).filter(|(_, was_made)| *was_made) {
-            let _ = fs::remove_dir(folder); // unless somebody else's files are in it
+        for (dir, _) in dirs.into_iter().zip(made).filter(|(_, was_made)| *was_made) {
+            let _ = fs::remove_dir(dir); // unless somebody else's files are in it
         }
     }
     restored
@@ -232,23 +232,23 @@ pub fn groups_of(backup: &Path) -> Option<u32> {
     Some(reader.head()?.groups)
 }
 
-/// Restores while the lock is held. `folders` are the log directory and the data directory.
+/// Restores while the lock is held. `dirs` are the log directory and the data directory.
 fn copy_alone(
     config: &ValidNodeConfig,
-    folders: [&Path; 2],
+    dirs: [&Path; 2],
     backups: &[PathBuf],
     since: SinceBackup,
     tell: &mut impl FnMut(u64, u64),
 ) -> Result<(Restored, RestoredUsers, u64), RestoreError> {
-    let [wal_dir, data_dir] = folders;
+    let [wal_dir, data_dir] = dirs;
     let steps = |task| next_steps(task, &config.layout(), &OnDisk);
     let perform = |step: &Step| disk::perform(step).map_err(io_error(data_dir));
     let undo = |owns_logs| steps(Task::UndoRestore { owns_logs }).iter().try_for_each(perform);
     // `wal_dir` may have changed since an interrupted attempt, and may hold another node's log.
     undo(data_dir.join(RESTORING).exists() && is_of_one_node(data_dir, wal_dir)?)?;
-    for folder in folders {
-        if !contents(folder)?.is_empty() {
-            return Err(RestoreError::NotEmpty { path: folder.to_owned() });
+    for dir in dirs {
+        if !contents(dir)?.is_empty() {
+            return Err(RestoreError::NotEmpty { path: dir.to_owned() });
         }
     }
     let mut restored = None;
@@ -296,14 +296,14 @@ fn copy(
 }
 
 /// The entries of a directory, except `lost+found`.
-fn contents(folder: &Path) -> Result<Vec<PathBuf>, RestoreError> {
-    let found = match fs::read_dir(folder) {
+fn contents(dir: &Path) -> Result<Vec<PathBuf>, RestoreError> {
+    let found = match fs::read_dir(dir) {
         Ok(found) => found,
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
-        Err(error) => return Err(io_error(folder)(error)),
+        Err(error) => return Err(io_error(dir)(error)),
     };
     let paths: Result<Vec<PathBuf>, _> = found.map(|entry| entry.map(|entry| entry.path())).collect();
-    let paths = paths.map_err(io_error(folder))?;
+    let paths = paths.map_err(io_error(dir))?;
     Ok(paths.into_iter().filter(|path| !path.ends_with("lost+found")).collect())
 }
 
@@ -468,8 +468,8 @@ impl RestorePlan {
         let mut copies = Vec::with_capacity(self.groups.len());
         for ((group, digest), members) in (0..).zip(&self.groups).zip(&memberships) {
             let shard = slots::shard_of_group(group, config.shards);
-            let folder = config.layout().log(shard);
-            fs::create_dir_all(&folder).map_err(io_error(&folder))?;
+            let dir = config.layout().log(shard);
+            fs::create_dir_all(&dir).map_err(io_error(&dir))?;
             let head = FileHead {
                 identity: settings.identity,
                 limits_digest: config.limits().digest(),
@@ -480,7 +480,7 @@ impl RestorePlan {
             };
             let mut chunks = Vec::new();
             let writer = ChunkWriter::new(GroupId(group), &head, &mut |chunk| chunks.extend_from_slice(chunk));
-            let path = folder.join(SnapshotName { group, index: self.last.index }.to_string());
+            let path = dir.join(SnapshotName { group, index: self.last.index }.to_string());
             copies.push(Copy {
                 path,
                 writer,

@@ -11,7 +11,7 @@ use tracing::{info, warn};
 
 use crate::config::ValidNodeConfig;
 use crate::host::supervision::watchdog::TurnCounter;
-use crate::repair::{Unloaded, load_folder};
+use crate::repair::{Unloaded, load_dir};
 use crate::snapshot::Loaded;
 
 /// Throughput for a log message.
@@ -40,7 +40,7 @@ pub(in crate::host) fn load_snapshots(
     let skipped =
         |name, reason: &str| warn!(shard, %name, reason, "a snapshot cannot be used; trying the one before it");
     let budget_bytes = config.memory_budget_bytes() / u64::from(config.shards);
-    let loaded = load_folder(&directory, recovered, config, budget_bytes, goes_on, skipped)?;
+    let loaded = load_dir(&directory, recovered, config, budget_bytes, goes_on, skipped)?;
     for (group, loaded) in &loaded {
         let (index, keys) = (loaded.head.state.last.index, loaded.machine.key_count());
         if loaded.machine.is_hollow() {

@@ -1,4 +1,4 @@
-//! Builds a shard from its folder: recovers the WAL and loads the groups, or begins a repair.
+//! Builds a shard from its directory: recovers the WAL and loads the groups, or begins a repair.
 //!
 //! Invariants:
 //! - A log is created only while the node is being created, or for a repair: a node that lost its log must not come back
@@ -42,7 +42,7 @@ const TRIES_PER_LINE: u64 = 1_000;
 /// Polling interval while waiting for the other shards to create their logs.
 const OTHERS_PAUSE: Duration = Duration::from_millis(5);
 
-/// What a shard needs to open its folder.
+/// What a shard needs to open its directory.
 pub(in crate::host) struct Opening<'a> {
     pub(in crate::host) shard: u16,
     pub(in crate::host) config: &'a ValidNodeConfig,
@@ -61,25 +61,25 @@ enum Refusal {
 impl Opening<'_> {
     /// Returns `None` if the node is told to stop first.
     pub(in crate::host) async fn build(&self, repair: &HostRepair) -> Result<Option<Shard<GlommioDisk>>, HostError> {
-        let folders = &repair.folders;
+        let dirs = &repair.dirs;
         repair.carry_out(Task::Open)?;
-        if folders.is_given_up(&OnDisk) {
+        if dirs.is_given_up(&OnDisk) {
             info!(shard = self.shard, "the log was given up: the shard gets its data from the other nodes");
         } else {
-            match self.load(&folders.log).await {
+            match self.load(&dirs.log).await {
                 Ok(mut opened) => {
                     repair.carry_out(Task::AbandonRepair)?;
-                    opened.iter_mut().filter(|_| folders.damaged.exists()).for_each(Shard::resume_repair);
+                    opened.iter_mut().filter(|_| dirs.damaged.exists()).for_each(Shard::resume_repair);
                     return Ok(opened);
                 }
                 Err(Refusal::Damage(damage, exit_code)) => repair.allow(&damage, exit_code, self.config)?,
                 Err(Refusal::Other(error)) => return Err(error),
             }
         }
-        check_movable(&folders.log).map_err(|error| repair.failed(&error))?;
+        check_movable(&dirs.log).map_err(|error| repair.failed(&error))?;
         repair.carry_out(Task::BeginRepair)?;
         let Opened { disk, recovered } =
-            self.open_wal(&folders.new).await.map_err(|error| match error.is_disk_full() {
+            self.open_wal(&dirs.new).await.map_err(|error| match error.is_disk_full() {
                 true => repair.no_space(&error),
                 false => self.not_opened(&error),
             })?;
@@ -156,7 +156,7 @@ impl Opening<'_> {
             FlushSetting::Dsync => FlushMethod::DsyncWrite,
             FlushSetting::Auto => {
                 let not_made =
-                    |error| OpenError::Io { operation: "create the folder", path: directory.to_owned(), error };
+                    |error| OpenError::Io { operation: "create the directory", path: directory.to_owned(), error };
                 std::fs::create_dir_all(directory).map_err(not_made)?;
                 match measure_with(Some(&ThisThread), directory, wal.block_bytes, MEASURE_ROUNDS, &on_progress).await {
                     Ok(measured) => measured.better(),
@@ -238,7 +238,7 @@ pub(in crate::host) fn has_log(directory: &Path) -> bool {
 fn log_is_gone(shard: u16, directory: &Path) -> HostError {
     let reason = format!(
         "{}: the write-ahead log is missing, but this node was created before. If the node has a wal_dir, add that setting. Else \
-         mount or restore the folder, or replace the node (ringraft join --replace). Only if the cluster has never served, delete the data directories of all its nodes and start them with --init",
+         mount or restore the directory, or replace the node (ringraft join --replace). Only if the cluster has never served, delete the data directories of all its nodes and start them with --init",
         directory.display()
     );
     HostError::Start { shard, reason, exit_code: exit::DATA_CORRUPT }

@@ -165,8 +165,8 @@ fn the_calls_of_the_log_run_in_order_while_all_other_threads_for_files_hang() {
 #[ignore = "needs io_uring"]
 fn an_io_uring_write_keeps_its_buffer_until_it_has_ended_and_tells_its_error() {
     on_ring(|| async {
-        let folder = tempfile::tempdir_in(env!("CARGO_MANIFEST_DIR")).unwrap();
-        let path = folder.path().join("log");
+        let dir = tempfile::tempdir_in(env!("CARGO_MANIFEST_DIR")).unwrap();
+        let path = dir.path().join("log");
         let file = Rc::new(in_glommio(DmaFile::create(&path)).await.unwrap());
         let mut bytes = glommio::allocate_dma_buffer_global(4_096);
         bytes.as_bytes_mut().fill(7);
@@ -229,13 +229,13 @@ async fn mixed_work(step: mpsc::Sender<()>) {
         }
     };
     let flushes = async {
-        let folder = tempfile::tempdir_in(env!("CARGO_MANIFEST_DIR")).unwrap();
-        let file = Rc::new(in_glommio(DmaFile::create(folder.path().join("log"))).await.unwrap());
+        let dir = tempfile::tempdir_in(env!("CARGO_MANIFEST_DIR")).unwrap();
+        let file = Rc::new(in_glommio(DmaFile::create(dir.path().join("log"))).await.unwrap());
         let bytes = Rc::new(glommio::allocate_dma_buffer_global(4_096));
         for round in 0..300 {
             ThisThread.write(Rc::clone(&file), Rc::clone(&bytes), 0).await.unwrap();
             ThisThread.flush(Rc::clone(&file)).await.unwrap();
-            in_glommio(file.rename(folder.path().join(round.to_string()))).await.unwrap(); // on another thread
+            in_glommio(file.rename(dir.path().join(round.to_string()))).await.unwrap(); // on another thread
             sleep(SHORT).await;
             step.send(()).unwrap();
         }

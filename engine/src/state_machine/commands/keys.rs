@@ -115,7 +115,7 @@ pub(super) fn clear(
     // To a node of protocol 9, this is a key like any other.
     let rules = keys.store.take(RULES_KEY).filter(|_| keys.budget.rules == CommandRules::Whole);
     if keeps_answers {
-        keys.store.clear_except(super::once::FOLDER);
+        keys.store.clear_except(super::once::KEY_PREFIX);
     } else {
         keys.store.clear();
     }

@@ -22,7 +22,7 @@ const KEPT_BYTES_MAX: usize = 64 << 10;
 const BEGINNING: &[u8] = b"*5\r\n$4\r\nONCE\r\n";
 
 /// The key prefix under which answers are stored.
-pub(super) const FOLDER: &[u8] = b"\0ringraft/once/";
+pub(super) const KEY_PREFIX: &[u8] = b"\0ringraft/once/";
 
 /// A parsed `ONCE` command.
 pub(in super::super) struct Once<'a> {
@@ -46,7 +46,7 @@ impl<'a> Once<'a> {
         let mut words = strings(text)?.skip(2);
         let (name, mark, wait_ms) = (words.next()?, words.next()?, words.next()?);
         let wait_ms = numbers::integer(wait_ms).ok().filter(|wait_ms| *wait_ms > 0)?.unsigned_abs();
-        Some(Self { key: [FOLDER, name].concat(), mark, wait_ms })
+        Some(Self { key: [KEY_PREFIX, name].concat(), mark, wait_ms })
     }
 
     /// Keeps the answer.

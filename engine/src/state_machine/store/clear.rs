@@ -98,11 +98,11 @@ impl Store {
         own.into_iter().for_each(|item| self.insert(item));
     }
 
-    /// Like `clear`, but the cluster's own expiring keys in `folder` stay too. If there are any, it looks at the expiring
+    /// Like `clear`, but the cluster's own expiring keys in `dir` stay too. If there are any, it looks at the expiring
     /// keys until it has found them all.
-    pub(in super::super) fn clear_except(&mut self, folder: &[u8]) {
+    pub(in super::super) fn clear_except(&mut self, dir: &[u8]) {
         let count_max = self.own_keys - LASTING_KEYS.into_iter().filter(|key| self.get(key).is_some()).count();
-        let keys = self.due.keys.iter().map(|(_, key)| key).filter(|key| key.starts_with(folder));
+        let keys = self.due.keys.iter().map(|(_, key)| key).filter(|key| key.starts_with(dir));
         let keys: Vec<Box<[u8]>> = keys.take(count_max).cloned().collect();
         let kept: Vec<Item> = keys.iter().filter_map(|key| self.take(key)).collect();
         self.clear();

@@ -1,4 +1,4 @@
-//! A few production shards over in-memory disks and a tiny deterministic host, for the tests of this folder.
+//! A few production shards over in-memory disks and a tiny deterministic host, for the tests of this directory.
 //!
 //! Invariant: nothing happens but what a test asks for; same calls, same result.
 

@@ -178,7 +178,7 @@ impl Filesystem for FileSystem {
 
     fn mkdir(&self, _request: &Request, parent: INodeNo, name: &OsStr, mode: u32, umask: u32, reply: ReplyEntry) {
         let made = self.files.child(parent.0, name).and_then(|path| {
-            self.files.make_folder(&path, mode & !umask)?;
+            self.files.make_dir(&path, mode & !umask)?;
             self.attributes(&path)
         });
         answer_entry(reply, made);
@@ -189,7 +189,7 @@ impl Filesystem for FileSystem {
     }
 
     fn rmdir(&self, _request: &Request, parent: INodeNo, name: &OsStr, reply: ReplyEmpty) {
-        answer(reply, self.files.child(parent.0, name).and_then(|path| self.files.remove_folder(&path)));
+        answer(reply, self.files.child(parent.0, name).and_then(|path| self.files.remove_directory(&path)));
     }
 
     fn rename(

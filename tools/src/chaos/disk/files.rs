@@ -1,4 +1,4 @@
-//! The files of a disk: names, open handles and unsynced writes, layered over a folder that holds the durable data.
+//! The files of a disk: names, open handles and unsynced writes, layered over a directory that holds the durable data.
 //!
 //! Invariant: inode numbers are never reused. Handles of a removed file stay usable.
 
@@ -18,13 +18,13 @@ use super::names::{NameChanges, Undone};
 use super::unsynced::{Unsynced, UnsyncedWrite};
 use super::{Loss, Lost};
 
-/// The inode of the folder itself.
+/// The inode of the directory itself.
 pub(super) const ROOT: u64 = 1;
 
 #[derive(Debug)]
 struct FilesState {
     names: NameChanges,
-    /// The path of each inode that has a name, relative to the folder.
+    /// The path of each inode that has a name, relative to the directory.
     paths: BTreeMap<u64, PathBuf>,
     inodes: BTreeMap<PathBuf, u64>,
     inode_last: u64,
@@ -56,13 +56,13 @@ impl FilesState {
 /// The files of one disk.
 #[derive(Debug)]
 pub(super) struct Files {
-    folder: PathBuf,
+    dir: PathBuf,
     state: Mutex<FilesState>,
 }
 
 impl Files {
-    /// Serves the files of `folder`. Removed files stay in `aside` as long as a power loss could bring them back.
-    pub(super) fn over(folder: &Path, aside: &Path) -> io::Result<Self> {
+    /// Serves the files of `dir`. Removed files stay in `aside` as long as a power loss could bring them back.
+    pub(super) fn over(dir: &Path, aside: &Path) -> io::Result<Self> {
         let state = FilesState {
             names: NameChanges::keeping_in(aside)?,
             paths: BTreeMap::from([(ROOT, PathBuf::new())]),
@@ -74,7 +74,7 @@ impl Files {
             chance: None,
             lost: Lost::default(),
         };
-        Ok(Self { folder: folder.to_owned(), state: Mutex::new(state) })
+        Ok(Self { dir: dir.to_owned(), state: Mutex::new(state) })
     }
 
     fn lock(&self) -> MutexGuard<'_, FilesState> {
@@ -85,7 +85,7 @@ impl Files {
     pub(super) fn path(&self, inode: u64) -> io::Result<PathBuf> {
         let state = self.lock();
         let path = state.paths.get(&inode).ok_or(io::ErrorKind::NotFound)?;
-        Ok(self.folder.join(path))
+        Ok(self.dir.join(path))
     }
 
     /// The backing path of a name in a directory.
@@ -108,12 +108,12 @@ impl Files {
         Ok((inode, metadata))
     }
 
-    /// The length of a file including unsynced writes. `durable` is its length in the backing folder.
+    /// The length of a file including unsynced writes. `durable` is its length in the backing directory.
     pub(super) fn length(&self, inode: u64, durable: u64) -> u64 {
         self.lock().unsynced.get(&inode).map_or(0, Unsynced::end).max(durable)
     }
 
-    /// Opens a file of the folder; everything else is decided by the kernel.
+    /// Opens a file of the directory; everything else is decided by the kernel.
     pub(super) fn open(&self, inode: u64) -> io::Result<u64> {
         let file = File::options().read(true).write(true).open(self.path(inode)?)?;
         let mut state = self.lock();
@@ -190,8 +190,8 @@ impl Files {
         Ok(())
     }
 
-    /// Makes a folder.
-    pub(super) fn make_folder(&self, path: &Path, mode: u32) -> io::Result<()> {
+    /// Makes a directory.
+    pub(super) fn make_dir(&self, path: &Path, mode: u32) -> io::Result<()> {
         fs::DirBuilder::new().mode(mode).create(path)?;
         self.lock().names.made(path);
         Ok(())
@@ -205,14 +205,14 @@ impl Files {
         Ok(())
     }
 
-    /// Removes a folder.
-    pub(super) fn remove_folder(&self, path: &Path) -> io::Result<()> {
+    /// Removes a directory.
+    pub(super) fn remove_directory(&self, path: &Path) -> io::Result<()> {
         fs::remove_dir(path)?;
         self.lock().forget(self.below(path)?);
         Ok(())
     }
 
-    /// Renames a file. Folders are never renamed here.
+    /// Renames a file. Directories are never renamed here.
     pub(super) fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
         let mut state = self.lock();
         state.names.rename(from, to)?;
@@ -220,15 +220,15 @@ impl Files {
         Ok(())
     }
 
-    /// A flush of a folder.
+    /// A flush of a directory.
     pub(super) fn flush_names(&self, inode: u64) -> io::Result<()> {
-        let folder = self.path(inode)?;
+        let dir = self.path(inode)?;
         // Strip the trailing separator that comes from joining the root's empty path.
-        self.lock().names.flush(&folder.components().collect::<PathBuf>())
+        self.lock().names.flush(&dir.components().collect::<PathBuf>())
     }
 
     fn below<'a>(&self, path: &'a Path) -> io::Result<&'a Path> {
-        path.strip_prefix(&self.folder).map_err(io::Error::other)
+        path.strip_prefix(&self.dir).map_err(io::Error::other)
     }
 
     /// Power is lost.
@@ -268,7 +268,7 @@ impl Files {
         state.lost.kept += kept;
         // A file without a name is gone with its last handle.
         let Some(path) = state.paths.get(&inode) else { return Ok(()) };
-        let path = self.folder.join(path);
+        let path = self.dir.join(path);
         let file = File::options().write(true).open(&path);
         let written = file.and_then(|file| apply(&file, &survivors));
         written.with_context(|| format!("cannot write {}", path.display()))
@@ -290,11 +290,11 @@ mod tests {
 
     #[test]
     fn what_was_flushed_survives_a_loss_of_power_and_the_rest_does_not() {
-        let folder = tempfile::tempdir().unwrap();
-        fs::write(folder.path().join("file"), b"").unwrap();
+        let dir = tempfile::tempdir().unwrap();
+        fs::write(dir.path().join("file"), b"").unwrap();
         let aside = tempfile::tempdir().unwrap();
-        let files = Files::over(folder.path(), aside.path()).unwrap();
-        let (inode, _) = files.look_up(&folder.path().join("file")).unwrap();
+        let files = Files::over(dir.path(), aside.path()).unwrap();
+        let (inode, _) = files.look_up(&dir.path().join("file")).unwrap();
         let handle = files.open(inode).unwrap();
         files.write(inode, handle, 0, b"flushed", false).unwrap();
         files.flush(inode, handle).unwrap();
@@ -309,12 +309,12 @@ mod tests {
 
     #[test]
     fn a_renamed_file_keeps_its_inode_and_its_unsynced_writes() {
-        let folder = tempfile::tempdir().unwrap();
-        let (old, new) = (folder.path().join("old"), folder.path().join("new"));
+        let dir = tempfile::tempdir().unwrap();
+        let (old, new) = (dir.path().join("old"), dir.path().join("new"));
         fs::write(&old, b"").unwrap();
         fs::write(&new, b"replaced").unwrap();
         let aside = tempfile::tempdir().unwrap();
-        let files = Files::over(folder.path(), aside.path()).unwrap();
+        let files = Files::over(dir.path(), aside.path()).unwrap();
         let (replaced, _) = files.look_up(&new).unwrap();
         let (inode, _) = files.look_up(&old).unwrap();
         let handle = files.open(inode).unwrap();

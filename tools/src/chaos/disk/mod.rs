@@ -1,13 +1,13 @@
-//! A disk that fails on demand: our own FUSE file system over a folder.
+//! A disk that fails on demand: our own FUSE file system over a directory.
 //!
 //! Invariants: unflushed writes are kept only in memory, so a power loss loses them. A failed flush discards its data,
-//! like the page caches of ext4, XFS and Btrfs (Rebello et al., ATC 2020). Flushed data is in the folder.
+//! like the page caches of ext4, XFS and Btrfs (Rebello et al., ATC 2020). Flushed data is in the directory.
 //! `O_DIRECT` and `O_DSYNC` are supported; a write on an `O_DSYNC` handle flushes itself. Creating, renaming or
-//! removing a name becomes durable when its folder is flushed.
+//! removing a name becomes durable when its directory is flushed.
 //! Preallocated space is never lost: the new file length is durable at once.
 //!
 //! ```text
-//!   node ── kernel ── FUSE ──▶ FileSystem ──▶ Queue (stall, delay, errors) ──▶ Files: unsynced writes │ folder
+//!   node ── kernel ── FUSE ──▶ FileSystem ──▶ Queue (stall, delay, errors) ──▶ Files: unsynced writes │ directory
 //! ```
 
 mod faults;
@@ -63,13 +63,13 @@ pub struct FaultyDisk {
 }
 
 impl FaultyDisk {
-    /// Mounts the folder `backing` at `at`; both are made if they do not exist.
+    /// Mounts the directory `backing` at `at`; both are made if they do not exist.
     ///
     /// # Errors
     /// When FUSE is not available or the permissions are missing.
     pub fn mount(backing: &Path, at: &Path) -> Result<Self> {
-        for folder in [backing, at] {
-            fs::create_dir_all(folder).with_context(|| format!("cannot make {}", folder.display()))?;
+        for dir in [backing, at] {
+            fs::create_dir_all(dir).with_context(|| format!("cannot make {}", dir.display()))?;
         }
         let faults = Arc::new(Faults::default());
         let files = Files::over(backing, &backing.with_extension("removed"));
@@ -91,7 +91,7 @@ impl FaultyDisk {
     /// then call [`Self::switch_off`].
     ///
     /// # Errors
-    /// When the surviving data cannot be written to the folder.
+    /// When the surviving data cannot be written to the directory.
     pub fn cut_power(&self, loss: Loss) -> Result<()> {
         self.faults.hold_all();
         self.files.lose(loss)

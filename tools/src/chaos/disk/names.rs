@@ -1,6 +1,6 @@
 //! Unflushed creations, renames and removals, which a power loss undoes.
 //!
-//! Invariants: a change becomes durable only when its folder is flushed. A power loss undoes a suffix of the list of
+//! Invariants: a change becomes durable only when its directory is flushed. A power loss undoes a suffix of the list of
 //! changes, in reverse order. Removed and replaced files are kept aside until then.
 
 use std::fs;
@@ -15,8 +15,8 @@ enum NameChange {
 }
 
 impl NameChange {
-    /// The folder whose flush makes the change durable.
-    fn folder(&self) -> Option<&Path> {
+    /// The directory whose flush makes the change durable.
+    fn dir(&self) -> Option<&Path> {
         match self {
             Self::Made { path } | Self::Removed { path, .. } => path.parent(),
             Self::Renamed { to, .. } => to.parent(),
@@ -57,7 +57,7 @@ impl NameChanges {
         Ok(Self { aside: aside.to_owned(), pending: Vec::new(), kept: 0 })
     }
 
-    /// A file or folder was made.
+    /// A file or directory was made.
     pub(super) fn made(&mut self, path: &Path) {
         self.pending.push(NameChange::Made { path: path.to_owned() });
     }
@@ -84,9 +84,9 @@ impl NameChanges {
         Ok(aside)
     }
 
-    /// A folder was flushed.
-    pub(super) fn flush(&mut self, folder: &Path) -> io::Result<()> {
-        let flushed = |change: &mut NameChange| change.folder() == Some(folder);
+    /// A directory was flushed.
+    pub(super) fn flush(&mut self, dir: &Path) -> io::Result<()> {
+        let flushed = |change: &mut NameChange| change.dir() == Some(dir);
         let asides = self.pending.extract_if(.., flushed).filter_map(|change| change.aside().map(Path::to_owned));
         asides.collect::<Vec<_>>().iter().try_for_each(fs::remove_file)
     }
@@ -128,12 +128,12 @@ impl NameChanges {
 mod tests {
     use super::*;
 
-    struct Folder {
+    struct Directory {
         whole: tempfile::TempDir,
         names: NameChanges,
     }
 
-    impl Folder {
+    impl Directory {
         fn new() -> Self {
             let whole = tempfile::tempdir().unwrap();
             fs::create_dir(whole.path().join("disk")).unwrap();
@@ -157,38 +157,38 @@ mod tests {
 
     #[test]
     fn what_was_not_flushed_is_undone_in_reverse() {
-        let mut folder = Folder::new();
-        folder.make("old");
-        folder.names.flush(&folder.path("")).unwrap();
-        folder.make("new");
-        let (new, old) = (folder.path("new"), folder.path("old"));
-        folder.names.rename(&new, &old).unwrap();
-        folder.names.remove(&old).unwrap();
-        assert_eq!((folder.read("old"), folder.names.pending()), (None, 3));
-        let undone = folder.names.lose(0).unwrap();
+        let mut dir = Directory::new();
+        dir.make("old");
+        dir.names.flush(&dir.path("")).unwrap();
+        dir.make("new");
+        let (new, old) = (dir.path("new"), dir.path("old"));
+        dir.names.rename(&new, &old).unwrap();
+        dir.names.remove(&old).unwrap();
+        assert_eq!((dir.read("old"), dir.names.pending()), (None, 3));
+        let undone = dir.names.lose(0).unwrap();
         assert_eq!(undone, [Undone::Renamed(old, new.clone()), Undone::Gone(new)]);
-        assert_eq!((folder.read("old").as_deref(), folder.read("new")), (Some("old"), None));
+        assert_eq!((dir.read("old").as_deref(), dir.read("new")), (Some("old"), None));
     }
 
     #[test]
     fn the_oldest_changes_may_have_reached_the_disk() {
-        let mut folder = Folder::new();
-        folder.make("first");
-        folder.make("second");
-        assert_eq!(folder.names.lose(1).unwrap(), [Undone::Gone(folder.path("second"))]);
-        assert_eq!((folder.read("first").as_deref(), folder.read("second")), (Some("first"), None));
+        let mut dir = Directory::new();
+        dir.make("first");
+        dir.make("second");
+        assert_eq!(dir.names.lose(1).unwrap(), [Undone::Gone(dir.path("second"))]);
+        assert_eq!((dir.read("first").as_deref(), dir.read("second")), (Some("first"), None));
     }
 
     #[test]
-    fn a_flush_is_of_its_folder_alone() {
-        let mut folder = Folder::new();
-        fs::create_dir(folder.path("below")).unwrap();
-        folder.names.made(&folder.path("below"));
-        folder.make("below/file");
-        folder.names.flush(&folder.path("below")).unwrap();
-        assert_eq!(folder.names.pending(), 1, "the folder's own name is not flushed");
-        folder.names.flush(&folder.path("")).unwrap();
-        assert!(folder.names.lose(0).unwrap().is_empty());
-        assert_eq!(folder.read("below/file").as_deref(), Some("below/file"));
+    fn a_flush_is_of_its_directory_alone() {
+        let mut dir = Directory::new();
+        fs::create_dir(dir.path("below")).unwrap();
+        dir.names.made(&dir.path("below"));
+        dir.make("below/file");
+        dir.names.flush(&dir.path("below")).unwrap();
+        assert_eq!(dir.names.pending(), 1, "the directory's own name is not flushed");
+        dir.names.flush(&dir.path("")).unwrap();
+        assert!(dir.names.lose(0).unwrap().is_empty());
+        assert_eq!(dir.read("below/file").as_deref(), Some("below/file"));
     }
 }

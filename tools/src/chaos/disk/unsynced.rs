@@ -27,7 +27,7 @@ pub(super) struct Unsynced {
 }
 
 impl Unsynced {
-    /// Adds a write. If all writes are now durable, returns them to be applied to the folder.
+    /// Adds a write. If all writes are now durable, returns them to be applied to the directory.
     pub(super) fn push(&mut self, offset: u64, bytes: &[u8], durable: bool) -> Vec<UnsyncedWrite> {
         self.writes.push(UnsyncedWrite { offset, bytes: bytes.to_vec(), durable });
         if self.writes.iter().all(|write| write.durable) { self.flush() } else { Vec::new() }
@@ -51,7 +51,7 @@ impl Unsynced {
         self.writes.iter().map(UnsyncedWrite::end).max().unwrap_or(0)
     }
 
-    /// Takes all writes, to be applied to the folder.
+    /// Takes all writes, to be applied to the directory.
     pub(super) fn flush(&mut self) -> Vec<UnsyncedWrite> {
         std::mem::take(&mut self.writes)
     }
@@ -109,7 +109,7 @@ mod tests {
     #[test]
     fn a_write_that_is_its_own_flush_survives_and_others_do_not() {
         let mut unsynced = Unsynced::default();
-        assert_eq!(unsynced.push(0, b"alone", true).len(), 1, "with nothing before it, it goes to the folder");
+        assert_eq!(unsynced.push(0, b"alone", true).len(), 1, "with nothing before it, it goes to the directory");
         unsynced.push(0, &[1; 1024], false);
         assert!(unsynced.push(512, &[2; 512], true).is_empty());
         let (survivors, lost, kept) = unsynced.lose(|| false);

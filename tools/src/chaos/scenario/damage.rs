@@ -39,7 +39,7 @@ pub(super) fn by_command(stage: &mut ChaosStage<'_>) -> Result<()> {
             |stage: &mut ChaosStage<'_>| stage.ask(&[damaged]).warnings().iter().any(|(_, text)| text.contains(&waits));
         stage.wait("the repair to name the node that is down", PATIENCE, |stage| Ok(says_so(stage).then_some(())))?;
         stage.kill(damaged)?;
-        ensure!(folder(stage, damaged, "shard-0/REPAIRING").exists(), "the damaged log is not in its place");
+        ensure!(dir(stage, damaged, "shard-0/REPAIRING").exists(), "the damaged log is not in its place");
     }
     stage.note(format!("node {damaged} waits for node {away}, also after a kill"));
     stage.start_each(&[damaged, away])?;
@@ -61,7 +61,7 @@ pub(super) fn by_itself(stage: &mut ChaosStage<'_>) -> Result<()> {
     stage.stop_in_order(node)?;
     stage.start(node)?;
     stage.serve()?;
-    ensure!(!folder(stage, node, "shard-0.repaired").exists(), "node {node} needed the others after its scrub");
+    ensure!(!dir(stage, node, "shard-0.repaired").exists(), "node {node} needed the others after its scrub");
 
     stage.kill(node)?;
     damage(stage, node, "segment")?;
@@ -78,14 +78,14 @@ pub(super) fn by_itself(stage: &mut ChaosStage<'_>) -> Result<()> {
     prove_whole(stage, node)
 }
 
-fn folder(stage: &ChaosStage<'_>, node: u64, name: &str) -> PathBuf {
+fn dir(stage: &ChaosStage<'_>, node: u64, name: &str) -> PathBuf {
     stage.cluster.data_directory(node).join("wal").join(name)
 }
 
 /// Overwrites the first block of each file of shard 0 that has this ending. Unused segments keep their zeros.
 fn damage(stage: &mut ChaosStage<'_>, node: u64, ending: &str) -> Result<()> {
     let mut count = 0;
-    for entry in fs::read_dir(folder(stage, node, "shard-0"))? {
+    for entry in fs::read_dir(dir(stage, node, "shard-0"))? {
         let (path, mut head) = (entry?.path(), [0; 512]);
         let opened = File::options().read(true).write(true).open(&path);
         let Some(file) = opened.ok().filter(|_| path.extension().is_some_and(|last| last == ending)) else { continue };
@@ -119,7 +119,7 @@ fn wait_for(stage: &mut ChaosStage<'_>, node: u64, healing: Healing) -> Result<(
         healed_at = (count > 0 && damaged_files.is_empty()).then(|| healed_at.unwrap_or(counters.scrubs));
         Ok(healed_at.filter(|scrubs| healing == Healing::Repair || counters.scrubs > scrubs + 1))
     })?;
-    ensure!(!folder(stage, node, "shard-0.damaged").exists(), "node {node} has kept its damaged log");
+    ensure!(!dir(stage, node, "shard-0.damaged").exists(), "node {node} has kept its damaged log");
     stage.note(format!("node {node} is healed ({healing:?})"));
     Ok(())
 }

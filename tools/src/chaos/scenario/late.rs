@@ -2,7 +2,7 @@
 //!
 //! The kernel does not wait for asynchronous writes when a process ends. If the next process reads the log before they
 //! land and then writes to the same blocks, a late write overwrites acknowledged data.
-//! Without io_uring the killed process lasts until its write has ended, and keeps the next one out of its folder.
+//! Without io_uring the killed process lasts until its write has ended, and keeps the next one out of its directory.
 
 use std::process::Stdio;
 use std::time::Duration;

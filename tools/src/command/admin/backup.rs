@@ -403,10 +403,10 @@ impl BackupOutput {
             fs::rename(&self.part, &self.path).map_err(of_target(&self.path))?;
         }
         self.file = None;
-        let folder = self.path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
-        // A folder that takes files may be closed to readers.
-        if let Ok(opened) = File::open(folder) {
-            if_supported(opened.sync_all()).map_err(of_target(folder))?;
+        let dir = self.path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
+        // A directory that takes files may be closed to readers.
+        if let Ok(opened) = File::open(dir) {
+            if_supported(opened.sync_all()).map_err(of_target(dir))?;
         }
         Ok(Some(found))
     }

@@ -163,7 +163,7 @@ fn until(testbed: &Testbed<'_>, what: &str, mut holds: impl FnMut(&ClusterStatus
 /// Runs a command of the nodes' binary against the cluster. Only a list keeps its default timeout.
 fn run(testbed: &Testbed<'_>, words: &[&str]) -> Result<()> {
     let mut command = Command::new(&testbed.executable);
-    command.args(words).arg("--dir").arg(testbed.folder.path()).env_clear().stdout(Stdio::null());
+    command.args(words).arg("--dir").arg(testbed.dir.path()).env_clear().stdout(Stdio::null());
     if words[0] != "list" {
         command.args(["--timeout-ms", &TIMEOUT.as_millis().to_string()]);
     }

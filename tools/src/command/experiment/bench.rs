@@ -98,7 +98,7 @@ enum BenchCommand {
 struct Merge {
     /// The --output directory of each generator
     #[arg(value_name = "DIR", required = true, num_args = 1..=1_000)]
-    folders: Vec<PathBuf>,
+    dirs: Vec<PathBuf>,
     /// Write the files of the merged report to this directory
     #[arg(long, value_name = "DIR")]
     output: Option<PathBuf>,
@@ -140,7 +140,7 @@ pub(crate) fn run(arguments: &Bench) -> Result<CommandOutcome> {
         Some(BenchCommand::Sweep(sweep)) => return sweep::run(sweep, &stop).map(|()| SUCCESS),
         Some(BenchCommand::Turns(turns)) => return turns::run(turns, &stop).map(|()| SUCCESS),
         Some(BenchCommand::Merge(merge)) => {
-            let mut ended = ringraft_bench::merge::merge(&merge.folders)?;
+            let mut ended = ringraft_bench::merge::merge(&merge.dirs)?;
             ended.conditions.clone_from(&merge.fail_if);
             merge.output.as_deref().map(ringraft_bench::prepare_output).transpose().map_err(once)?;
             return Ok(tell(&ended, merge.output.as_deref(), merge.json, None));
@@ -165,8 +165,8 @@ pub(crate) fn run(arguments: &Bench) -> Result<CommandOutcome> {
         testbed.stop()?;
         return measured.map(|()| SUCCESS);
     }
-    if let Some(folder) = &load.output {
-        ringraft_bench::prepare_output(folder).map_err(once)?;
+    if let Some(dir) = &load.output {
+        ringraft_bench::prepare_output(dir).map_err(once)?;
     }
     let (ended, trouble) =
         if load.needs_cluster() { in_own_cluster(load, start()?)? } else { in_cluster_of_others(load, &stop)? };
@@ -197,8 +197,8 @@ pub(super) fn prepared(bench: &Bench, is_endless: bool) -> Result<Arguments> {
 }
 
 /// Saves and prints the report. It is printed even if saving fails.
-fn tell(ended: &Ended, folder: Option<&Path>, json: bool, trouble: Option<&Error>) -> CommandOutcome {
-    let written = folder.map_or(Ok(()), |folder| ended.write(folder));
+fn tell(ended: &Ended, dir: Option<&Path>, json: bool, trouble: Option<&Error>) -> CommandOutcome {
+    let written = dir.map_or(Ok(()), |dir| ended.write(dir));
     // Print errors first: if the reader closes the pipe, printing the report ends this process.
     if let Err(error) = &written {
         eprintln!("ringraft: {error}");
@@ -263,13 +263,13 @@ fn remove_keys(endpoints: &[String], numbers: Range<u64>) -> Result<()> {
 
 /// Runs against a temporary cluster. Returns the result and any error after the run.
 fn in_own_cluster(load: &Arguments, mut testbed: Testbed<'_>) -> Result<(Ended, Option<Error>)> {
-    let (folder, count) = (testbed.folder.path().to_owned(), testbed.cluster.file().nodes.len() as u64);
-    let floor_before = load.is_one_at_a_time().then(|| doctor::floor(&folder, count)).transpose()?;
+    let (dir, count) = (testbed.dir.path().to_owned(), testbed.cluster.file().nodes.len() as u64);
+    let floor_before = load.is_one_at_a_time().then(|| doctor::floor(&dir, count)).transpose()?;
     let mut ended = testbed.measure(load);
     let nodes_ended = report_ended(&mut testbed.cluster);
     let mut trouble = None;
     if let (Some(before), Ok(ended)) = (floor_before, &mut ended) {
-        match doctor::floor(&folder, count) {
+        match doctor::floor(&dir, count) {
             Ok(after) => ended.report.floor = Some(Floor::mean(before, after)),
             Err(error) => trouble = Some(error.context("the floor was not measured")),
         }
@@ -307,13 +307,13 @@ mod tests {
 
     #[test]
     fn a_report_that_is_there_already_ends_the_run_before_it_begins() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let output = folder.path().to_str().expect("UTF-8").to_owned();
-        std::fs::write(folder.path().join("report.json"), "kept").expect("a file");
+        let dir = tempfile::tempdir().expect("a directory");
+        let output = dir.path().to_str().expect("UTF-8").to_owned();
+        std::fs::write(dir.path().join("report.json"), "kept").expect("a file");
         // Nothing listens at this address, so a run that started would fail with a different error.
         let refused = run(&parsed(&["--endpoints", "127.0.0.1:1", "--output", &output])).expect_err("it is refused");
         assert!(refused.to_string().contains("exists already"), "{refused}");
-        assert_eq!(std::fs::read_to_string(folder.path().join("report.json")).expect("it is there"), "kept");
+        assert_eq!(std::fs::read_to_string(dir.path().join("report.json")).expect("it is there"), "kept");
     }
 
     #[test]

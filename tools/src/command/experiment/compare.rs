@@ -135,8 +135,8 @@ pub(super) fn run(arguments: &Compare, stop: &AtomicBool) -> Result<bool> {
     for binary in [&arguments.before, &arguments.now] {
         ensure!(binary.is_file(), "{} is no file: give the path of a ringraft binary", binary.display());
     }
-    if let Some(folder) = &arguments.output {
-        reports::prepare_folder(folder, REPORT)?;
+    if let Some(dir) = &arguments.output {
+        reports::prepare_dir(dir, REPORT)?;
     }
     let runs = reports::whole_rounds(2, arguments.rounds, |round, build| {
         let (binary, round) =
@@ -155,9 +155,9 @@ pub(super) fn run(arguments: &Compare, stop: &AtomicBool) -> Result<bool> {
     })?;
     let comparison = compare(arguments, &std::iter::zip(runs[0].clone(), runs[1].clone()).collect::<Vec<_>>());
     let (as_json, page) = (serde_json::to_string_pretty(&comparison)?, page(&comparison));
-    let written = arguments.output.as_ref().map_or(Ok(()), |folder| {
-        reports::write(folder, REPORT, &format!("{as_json}\n"))?;
-        reports::write(folder, "compare.html", &page.html())
+    let written = arguments.output.as_ref().map_or(Ok(()), |dir| {
+        reports::write(dir, REPORT, &format!("{as_json}\n"))?;
+        reports::write(dir, "compare.html", &page.html())
     });
     println!("{}", if arguments.json { as_json } else { page.text() });
     written.map(|()| {

@@ -124,16 +124,16 @@ pub(super) fn whole_rounds<T>(
     Ok(results.into_iter().map(|own| own.into_iter().flatten().take(whole).collect()).collect())
 }
 
-/// Makes a folder for results, unless it has this report already.
-pub(super) fn prepare_folder(folder: &Path, report: &str) -> Result<()> {
-    fs::create_dir_all(folder).with_context(|| format!("cannot make {}", folder.display()))?;
-    let report = folder.join(report);
-    ensure!(!report.exists(), "{} exists already: choose another folder, or move it away", report.display());
+/// Makes a directory for results, unless it has this report already.
+pub(super) fn prepare_dir(dir: &Path, report: &str) -> Result<()> {
+    fs::create_dir_all(dir).with_context(|| format!("cannot make {}", dir.display()))?;
+    let report = dir.join(report);
+    ensure!(!report.exists(), "{} exists already: choose another directory, or move it away", report.display());
     Ok(())
 }
 
-pub(super) fn write(folder: &Path, name: &str, text: &str) -> Result<()> {
-    let path = folder.join(name);
+pub(super) fn write(dir: &Path, name: &str, text: &str) -> Result<()> {
+    let path = dir.join(name);
     fs::write(&path, text).with_context(|| format!("cannot write {}", path.display()))
 }
 

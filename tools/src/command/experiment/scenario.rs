@@ -2,7 +2,7 @@
 //!
 //! Invariants: each step has its own load, which starts before the step and ends after it. Latency counts from the
 //! intended start, so it shows every stall that the step causes. A failed step ends the run. Each step has its own
-//! folder under `--output`.
+//! directory under `--output`.
 //!
 //! ```text
 //!   --grow    3 nodes ── add, add ──▶ 5 ── add, add ──▶ 7 ── remove the oldest four ──▶ 3 ── wipe one, replace it ──▶ 3
@@ -125,16 +125,16 @@ const GROW: [Step; 13] = [
 /// Where the files of each step go, if files are asked for.
 fn outputs(scenario: Scenario, bench: &BenchArgs) -> Vec<Option<PathBuf>> {
     let numbered = (1..).zip(scenario.steps());
-    let folder = |(number, step): (u32, &Step)| {
+    let dir = |(number, step): (u32, &Step)| {
         bench.output.as_ref().map(|output| output.join(format!("{number:02}-{}", step.word())))
     };
-    numbered.map(folder).collect()
+    numbered.map(dir).collect()
 }
 
-/// Makes the folders of all steps, before anything runs.
+/// Makes the directories of all steps, before anything runs.
 pub(super) fn prepare_output(scenario: Scenario, bench: &BenchArgs) -> Result<()> {
-    for folder in outputs(scenario, bench).into_iter().flatten() {
-        ringraft_bench::prepare_output(&folder)?;
+    for dir in outputs(scenario, bench).into_iter().flatten() {
+        ringraft_bench::prepare_output(&dir)?;
     }
     Ok(())
 }
@@ -152,7 +152,7 @@ pub(super) fn run(scenario: Scenario, load: &Arguments, testbed: &mut Testbed<'_
             measured => measured?,
         };
         eprintln!("{}: {} ms, {} of {} failed", phase.step, phase.step_ms, phase.errors, phase.operations);
-        if let Some(Err(error)) = output.map(|folder| ended.write(&folder)) {
+        if let Some(Err(error)) = output.map(|dir| ended.write(&dir)) {
             eprintln!("ringraft: {error}");
             is_good = false;
         }
@@ -182,7 +182,7 @@ fn measured(
         work.prepare(load, testbed).with_context(|| format!("before step `{}`", step.word()))?;
     }
     // The step changes which processes there are.
-    let cluster = Cluster { servers: Vec::new(), folder: None, ..testbed.described(load.protocol) };
+    let cluster = Cluster { servers: Vec::new(), dir: None, ..testbed.described(load.protocol) };
     let taken = testbed.measure_during(load, &cluster, |testbed| {
         testbed.sleep(BEFORE)?;
         let start = Instant::now();
@@ -291,16 +291,16 @@ mod tests {
     }
 
     #[test]
-    fn each_step_has_a_folder_of_its_own() {
+    fn each_step_has_a_directory_of_its_own() {
         let command = <BenchArgs as clap::Args>::augment_args(clap::Command::new("bench")).no_binary_name(true);
         let matches = command.get_matches_from(["--output", "results"]);
         let bench = <BenchArgs as clap::FromArgMatches>::from_arg_matches(&matches).expect("it is understood");
         for scenario in [Scenario::Grow, Scenario::Outage, Scenario::Background] {
-            let mut folders = outputs(scenario, &bench);
-            assert_eq!(folders[0], Some(PathBuf::from("results/01-steady")));
-            folders.sort_unstable();
-            folders.dedup();
-            assert_eq!(folders.len(), scenario.steps().len());
+            let mut dirs = outputs(scenario, &bench);
+            assert_eq!(dirs[0], Some(PathBuf::from("results/01-steady")));
+            dirs.sort_unstable();
+            dirs.dedup();
+            assert_eq!(dirs.len(), scenario.steps().len());
         }
     }
 

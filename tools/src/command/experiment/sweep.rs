@@ -75,8 +75,8 @@ pub(super) fn run(arguments: &Sweep, stop: &AtomicBool) -> Result<()> {
     if arguments.before.is_some() && bench_arguments.iter().any(|word| word.starts_with("--endpoints")) {
         return Err(Usage::of("with --before, each build starts its own cluster: leave out --endpoints").into());
     }
-    if let Some(folder) = &arguments.output {
-        reports::prepare_folder(folder, curve::REPORT)?;
+    if let Some(dir) = &arguments.output {
+        reports::prepare_dir(dir, curve::REPORT)?;
     }
     let own = std::env::current_exe().context("cannot find the own binary")?;
     let mut curve =
@@ -100,7 +100,7 @@ pub(super) fn run(arguments: &Sweep, stop: &AtomicBool) -> Result<()> {
     curve.interrupted = measured.is_err();
     curve.conclude(duration.map(|duration| LONGER * duration));
     let (as_json, text) = (serde_json::to_string_pretty(&curve)?, curve::page(&curve, None).text());
-    let written = arguments.output.as_ref().map_or(Ok(()), |folder| curve::write(folder, &curve, &as_json));
+    let written = arguments.output.as_ref().map_or(Ok(()), |dir| curve::write(dir, &curve, &as_json));
     let ending = curve.verdict.as_ref().map(|verdict| format!("\n{}\n\n{verdict}", curve.bars()));
     println!("{}", if arguments.json { as_json } else { text + &ending.unwrap_or_default() });
     measured.and(written)

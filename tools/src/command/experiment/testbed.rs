@@ -1,6 +1,6 @@
 //! A temporary cluster, and the one way in which benchmarks and profiles load it and act on it meanwhile.
 //!
-//! Invariants: work during a load starts and ends within the load's window. The cluster is stopped and its folder is
+//! Invariants: work during a load starts and ends within the load's window. The cluster is stopped and its directory is
 //! removed, even after ^C. If this process is killed, the nodes stop by themselves.
 
 use std::path::{Path, PathBuf};
@@ -29,7 +29,7 @@ const LOAD_MAX: Duration = Duration::from_secs(86_400);
 /// A temporary cluster that serves.
 pub(super) struct Testbed<'a> {
     pub(super) cluster: LocalCluster,
-    pub(super) folder: TempDir,
+    pub(super) dir: TempDir,
     pub(super) executable: PathBuf,
     /// That of all its loads.
     pub(super) clock: MonotonicClock,
@@ -48,7 +48,7 @@ impl Drop for StopOnDrop<'_> {
 }
 
 impl<'a> Testbed<'a> {
-    /// Starts a cluster in a new folder under `parent` (default: on a real disk), running `binary` (default: this one).
+    /// Starts a cluster in a new directory under `parent` (default: on a real disk), running `binary` (default: this one).
     /// `stop` ends its loads and waits.
     pub(super) fn start(
         parent: Option<&Path>,
@@ -57,22 +57,22 @@ impl<'a> Testbed<'a> {
         stop: &'a AtomicBool,
     ) -> Result<Self> {
         let parent = parent.map_or_else(real_folder, Path::to_owned);
-        let folder = TempDir::with_prefix_in("ringraft-bench-", &parent);
-        let folder = folder.with_context(|| format!("cannot make a folder in {}", parent.display()))?;
+        let dir = TempDir::with_prefix_in("ringraft-bench-", &parent);
+        let dir = dir.with_context(|| format!("cannot make a directory in {}", parent.display()))?;
         let executable = match binary {
             Some(binary) => binary.canonicalize().with_context(|| format!("cannot find {}", binary.display()))?,
             None => std::env::current_exe().context("cannot find the own binary")?,
         };
-        let mut cluster = LocalCluster::create(folder.path(), &executable, Lifetime::Tied, shape)?;
+        let mut cluster = LocalCluster::create(dir.path(), &executable, Lifetime::Tied, shape)?;
         cluster.start()?;
         let caveats = cluster.wait_until_serving(START_TIMEOUT)?.caveats();
-        Ok(Self { cluster, folder, executable, clock: MonotonicClock::start(), caveats, stop })
+        Ok(Self { cluster, dir, executable, clock: MonotonicClock::start(), caveats, stop })
     }
 
     pub(super) fn stop(mut self) -> Result<()> {
         self.cluster.stop(STOP_TIMEOUT)?;
         drop(self.cluster);
-        self.folder.close().context("cannot remove the folder of the cluster")
+        self.dir.close().context("cannot remove the directory of the cluster")
     }
 
     /// The cluster as the generator must know it to load and watch all of it.
@@ -82,7 +82,7 @@ impl<'a> Testbed<'a> {
             Protocol::Native | Protocol::Redis => file.endpoints(),
             Protocol::Http | Protocol::Grpc => file.nodes.iter().filter_map(|node| node.http.clone()).collect(),
         };
-        Cluster { servers, endpoints, watched: file.addresses(), folder: Some(self.folder.path().to_owned()) }
+        Cluster { servers, endpoints, watched: file.addresses(), dir: Some(self.dir.path().to_owned()) }
     }
 
     /// Runs a load to its end.

@@ -20,12 +20,12 @@ Examples:
 pub(crate) struct Man {
     /// The directory; it is created if it is not there.
     #[arg(value_name = "DIR")]
-    folder: PathBuf,
+    dir: PathBuf,
 }
 
 pub(crate) fn run(arguments: &Man) -> Result<CommandOutcome> {
-    let folder = &arguments.folder;
-    let written = fs::create_dir_all(folder).and_then(|()| clap_mangen::generate_to(Cli::command(), folder));
-    written.with_context(|| format!("cannot write in {}", folder.display()))?;
+    let dir = &arguments.dir;
+    let written = fs::create_dir_all(dir).and_then(|()| clap_mangen::generate_to(Cli::command(), dir));
+    written.with_context(|| format!("cannot write in {}", dir.display()))?;
     Ok(SUCCESS)
 }

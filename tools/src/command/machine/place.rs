@@ -42,13 +42,13 @@ pub(crate) fn read(path: &Path) -> Result<ValidNodeConfig> {
     Ok(arguments.resolve_file()?.validate()?)
 }
 
-/// The folder itself, or the nearest one above it that exists, with its symbolic links resolved.
+/// The directory itself, or the nearest one above it that exists, with its symbolic links resolved.
 ///
 /// # Errors
-/// A node could not create the folder, because a file or a broken link is in the way.
-pub(crate) fn nearest_folder(path: &Path) -> Result<PathBuf, String> {
+/// A node could not create the directory, because a file or a broken link is in the way.
+pub(crate) fn nearest_dir(path: &Path) -> Result<PathBuf, String> {
     let absolute = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
     let nearest = absolute.ancestors().find(|path| path.symlink_metadata().is_ok()).unwrap_or(Path::new("/"));
-    let folder = nearest.canonicalize().ok().filter(|folder| folder.is_dir());
-    folder.ok_or_else(|| format!("{} is neither a folder nor a link to one", nearest.display()))
+    let dir = nearest.canonicalize().ok().filter(|dir| dir.is_dir());
+    dir.ok_or_else(|| format!("{} is neither a directory nor a link to one", nearest.display()))
 }

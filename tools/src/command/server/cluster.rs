@@ -239,7 +239,7 @@ fn groups(arguments: &Start) -> u32 {
     arguments.groups.unwrap_or(restored.unwrap_or(1).max(arguments.shards.unwrap_or(1).into()))
 }
 
-/// Opens the cluster in the folder, or creates it. With a backup, its first node has the data afterwards.
+/// Opens the cluster in the directory, or creates it. With a backup, its first node has the data afterwards.
 fn open_or_create(arguments: &Start, http: Http) -> Result<LocalCluster> {
     Ok(if arguments.dir.join("cluster.json").exists() {
         let mut cluster = open(&arguments.dir)?;

@@ -125,7 +125,7 @@ pub(super) fn run(arguments: &Prepare) -> Result<CommandOutcome> {
 fn found(arguments: &Prepare, hosts: Vec<Host>) -> Result<String> {
     let dir = &arguments.dir;
     if fs::read_dir(dir).is_ok_and(|mut entries| entries.next().is_some()) {
-        let remedy = "name another folder, or give --add for more nodes";
+        let remedy = "name another directory, or give --add for more nodes";
         return Err(
             Usage::of(format_args!("{} is not empty, and nothing is overwritten: {remedy}", dir.display())).into()
         );
@@ -160,10 +160,10 @@ fn found(arguments: &Prepare, hosts: Vec<Host>) -> Result<String> {
     Ok(steps)
 }
 
-fn old_authority(folder: &Path) -> Result<Authority> {
-    let remedy = "name the folder with the old cluster's authority.json and authority.key, such as prod/operator";
-    let problem = || Usage::of(format_args!("--authority: {} has no authority: {remedy}", folder.display()));
-    if folder.join("authority.json").exists() { Authority::open(folder) } else { Err(problem().into()) }
+fn old_authority(directory: &Path) -> Result<Authority> {
+    let remedy = "name the directory with the old cluster's authority.json and authority.key, such as prod/operator";
+    let problem = || Usage::of(format_args!("--authority: {} has no authority: {remedy}", directory.display()));
+    if directory.join("authority.json").exists() { Authority::open(directory) } else { Err(problem().into()) }
 }
 
 /// Writes the files of further nodes. Returns what remains to do.
@@ -171,7 +171,7 @@ fn add(arguments: &Prepare, hosts: Vec<Host>) -> Result<String> {
     let (dir, path) = (&arguments.dir, arguments.dir.join(PLAN));
     let read = text::read(&path, text::FILE_BYTES_MAX).with_context(|| {
         format!(
-            "cannot read {}: give the folder of the first `cluster prepare`, or use `ringraft join`",
+            "cannot read {}: give the directory of the first `cluster prepare`, or use `ringraft join`",
             path.display()
         )
     })?;
@@ -209,7 +209,7 @@ fn add(arguments: &Prepare, hosts: Vec<Host>) -> Result<String> {
     Ok(steps)
 }
 
-/// The nodes that have a folder and are not deleted from the inventory. None may be at one of the `new` addresses.
+/// The nodes that have a directory and are not deleted from the inventory. None may be at one of the `new` addresses.
 fn present_nodes(dir: &Path, mut new: impl Iterator<Item = String>) -> Result<Vec<PresentNode>> {
     let text = text::read(&dir.join(INVENTORY), text::FILE_BYTES_MAX).unwrap_or_default();
     let hosts = insert::parse(&text).and_then(|mut inventory| insert::hosts(&mut inventory)?.as_object().cloned());
@@ -238,7 +238,7 @@ fn warn(present: &[PresentNode], nodes: &[PreparedNode]) {
     }
 }
 
-/// The ids of which there is a folder, a certificate or a note of the playbook.
+/// The ids of which there is a directory, a certificate or a note of the playbook.
 fn ids_in(dir: &Path) -> io::Result<impl Iterator<Item = u64> + use<>> {
     let id = |entry: fs::DirEntry| entry.path().file_stem()?.to_str()?.strip_prefix("node-")?.parse::<u32>().ok();
     Ok(fs::read_dir(dir)?.flatten().filter_map(id).map(u64::from))
@@ -247,11 +247,11 @@ fn ids_in(dir: &Path) -> io::Result<impl Iterator<Item = u64> + use<>> {
 /// Writes what belongs to no node. Returns the authority, unless the cluster is open.
 fn write_common(dir: &Path, plan: &Plan, old: Option<&Authority>, nodes: &[PreparedNode]) -> Result<Option<Authority>> {
     let [operator, prometheus, variables] = ["operator", "prometheus", "group_vars"].map(|name| dir.join(name));
-    for folder in [&operator, &prometheus, &variables] {
-        fs::create_dir_all(folder).with_context(|| format!("cannot make {}", folder.display()))?;
+    for directory in [&operator, &prometheus, &variables] {
+        fs::create_dir_all(directory).with_context(|| format!("cannot make {}", directory.display()))?;
     }
     let with_tls = files::scrapes_with_tls(plan, &nodes[0]);
-    authority::write(&dir.join(".gitignore"), "# This folder holds secret keys.\n*\n", false)?;
+    authority::write(&dir.join(".gitignore"), "# This directory holds secret keys.\n*\n", false)?;
     authority::write(&dir.join(PLAN), &serde_json::to_string_pretty(plan)?, false)?;
     let hosts: String = nodes.iter().map(|node| files::inventory_line(plan, node)).collect();
     authority::write(&dir.join(INVENTORY), &(files::inventory_head(plan) + &hosts), false)?;
@@ -273,9 +273,9 @@ fn write_common(dir: &Path, plan: &Plan, old: Option<&Authority>, nodes: &[Prepa
 
 fn write_node(dir: &Path, signer: Option<&Authority>, node: &PreparedNode) -> Result<()> {
     let name = format!("node-{}", node.config.id);
-    let folder = dir.join(&name);
-    fs::create_dir(&folder).with_context(|| format!("cannot make {}", folder.display()))?;
-    authority::write(&folder.join("node.toml"), &node.text, false)?;
+    let directory = dir.join(&name);
+    fs::create_dir(&directory).with_context(|| format!("cannot make {}", directory.display()))?;
+    authority::write(&directory.join("node.toml"), &node.text, false)?;
     if let Some(signer) = signer {
         signer.node(node.config.id, std::slice::from_ref(&node.host.name), NODE_DAYS)?;
         copy_authority(dir, &name)?;
@@ -289,7 +289,7 @@ fn write_node(dir: &Path, signer: Option<&Authority>, node: &PreparedNode) -> Re
     Ok(())
 }
 
-/// Copies the authority's certificate into the folder of one who must trust it.
+/// Copies the authority's certificate into the directory of one who must trust it.
 fn copy_authority(dir: &Path, owner: &str) -> Result<()> {
     let text = text::read(&dir.join("operator/authority.pem"), text::FILE_BYTES_MAX)?;
     authority::write(&dir.join(owner).join("authority.pem"), &text, false)
@@ -337,8 +337,8 @@ mod tests {
 
     #[test]
     fn an_added_node_gets_an_unused_id_and_the_settings_of_the_first_ones() {
-        let folder = tempfile::tempdir().unwrap();
-        let dir = folder.path();
+        let directory = tempfile::tempdir().unwrap();
+        let dir = directory.path();
         let prepare = |line: &str| {
             let given = Prepare { dir: dir.to_owned(), ..arguments(line) };
             let hosts = Host::read_all(&given.hosts, given.cores).unwrap();

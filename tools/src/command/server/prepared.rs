@@ -17,7 +17,7 @@ use crate::command::shared::outcome::Usage;
 #[derive(Debug)]
 pub(super) struct NewFile {
     path: PathBuf,
-    folder: PathBuf,
+    dir: PathBuf,
 }
 
 impl NewFile {
@@ -37,14 +37,14 @@ impl NewFile {
                 return Err(Usage::of(format_args!("--prepare: {shown} {problem}")).into());
             }
         }
-        let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
-        let planned = Self { path: path.to_owned(), folder: folder.to_owned() };
+        let dir = path.parent().filter(|dir| !dir.as_os_str().is_empty()).unwrap_or(Path::new("."));
+        let planned = Self { path: path.to_owned(), dir: dir.to_owned() };
         planned.temporary().map(|_| planned)
     }
 
     fn temporary(&self) -> Result<NamedTempFile> {
-        let file = tempfile::Builder::new().prefix(".ringraft-").tempfile_in(&self.folder);
-        file.with_context(|| format!("--prepare: cannot write in the folder {}", self.folder.display()))
+        let file = tempfile::Builder::new().prefix(".ringraft-").tempfile_in(&self.dir);
+        file.with_context(|| format!("--prepare: cannot write in the directory {}", self.dir.display()))
     }
 
     /// Writes the file.
@@ -52,7 +52,7 @@ impl NewFile {
         let mut file = self.temporary()?;
         let written = file.write_all(text.as_bytes()).and_then(|()| file.as_file().sync_all());
         let named = written.and_then(|()| file.persist_noclobber(&self.path).map_err(|error| error.error));
-        let durable = named.and_then(|_| File::open(&self.folder)?.sync_all());
+        let durable = named.and_then(|_| File::open(&self.dir)?.sync_all());
         durable.with_context(|| format!("--prepare: cannot write {}", self.path.display()))?;
         Ok(self.path)
     }
@@ -64,16 +64,16 @@ mod tests {
 
     #[test]
     fn what_is_there_stays() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("node.toml");
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("node.toml");
         let (first, second) = (NewFile::plan(&path).unwrap(), NewFile::plan(&path).unwrap());
-        assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 0, "a plan leaves nothing");
+        assert_eq!(fs::read_dir(dir.path()).unwrap().count(), 0, "a plan leaves nothing");
         first.write("id = 4\n").unwrap();
         assert!(second.write("id = 5\n").is_err(), "it came between the plan and the file");
         assert!(NewFile::plan(&path).unwrap_err().to_string().contains("never overwritten"));
         assert_eq!(fs::read_to_string(&path).unwrap(), "id = 4\n");
-        assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 1, "nothing else is left");
-        assert!(NewFile::plan(&folder.path().join("node.yaml")).is_err());
-        assert!(NewFile::plan(&folder.path().join("none/node.toml")).is_err());
+        assert_eq!(fs::read_dir(dir.path()).unwrap().count(), 1, "nothing else is left");
+        assert!(NewFile::plan(&dir.path().join("node.yaml")).is_err());
+        assert!(NewFile::plan(&dir.path().join("none/node.toml")).is_err());
     }
 }

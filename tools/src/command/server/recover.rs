@@ -65,9 +65,9 @@ pub(crate) enum Recover {
     Backup(Give),
 }
 
-/// The folders of a node.
+/// The directories of a node.
 #[derive(Debug, Args)]
-struct Folders {
+struct Directories {
     /// Data directory of the node.
     data_dir: PathBuf,
     /// Directory of its write-ahead log, if the node had a wal_dir.
@@ -80,7 +80,7 @@ struct Folders {
 #[command(after_help = INSPECT_EXAMPLES)]
 pub(crate) struct Inspect {
     #[command(flatten)]
-    folders: Folders,
+    dirs: Directories,
     /// File to write the report to. The file must not exist.
     #[arg(long, value_name = "FILE")]
     to: PathBuf,
@@ -115,7 +115,7 @@ pub(crate) struct MakePlan {
 #[command(after_help = BACKUP_EXAMPLES)]
 pub(crate) struct Give {
     #[command(flatten)]
-    folders: Folders,
+    dirs: Directories,
     /// The plan, from `ringraft recover plan`.
     #[arg(long, value_name = "FILE")]
     plan: PathBuf,
@@ -133,9 +133,9 @@ pub(crate) fn run(arguments: &Recover) -> Result<CommandOutcome> {
     }
 }
 
-fn open(folders: &Folders) -> Result<Survivor> {
-    eprintln!("ringraft: reading {}", folders.data_dir.display());
-    let survivor = Survivor::open(&folders.data_dir, folders.wal_dir.as_deref())?;
+fn open(dirs: &Directories) -> Result<Survivor> {
+    eprintln!("ringraft: reading {}", dirs.data_dir.display());
+    let survivor = Survivor::open(&dirs.data_dir, dirs.wal_dir.as_deref())?;
     for problem in &survivor.report.damage {
         eprintln!("ringraft: damaged, and taken for lost: {problem}");
     }
@@ -143,7 +143,7 @@ fn open(folders: &Folders) -> Result<Survivor> {
 }
 
 fn inspect(arguments: &Inspect) -> Result<CommandOutcome> {
-    let report = open(&arguments.folders)?.report;
+    let report = open(&arguments.dirs)?.report;
     write_new(&arguments.to, &report.encode())?;
     let keys: u64 = report.replicas.iter().map(|replica| replica.keys).sum();
     let (node, held, groups) = (report.node, report.replicas.len(), report.groups);
@@ -216,7 +216,7 @@ fn backup(arguments: &Give) -> Result<CommandOutcome> {
     let plan = read(&arguments.plan, RecoveryPlan::decode)?;
     ensure!(arguments.to != Path::new("-"), "--to needs a file: its content is checked when all of it is there");
     let mut out = BackupOutput::create(&arguments.to)?;
-    let survivor = open(&arguments.folders)?;
+    let survivor = open(&arguments.dirs)?;
     let begun = SystemTime::now().duration_since(UNIX_EPOCH).context("the clock of this machine is wrong")?;
     let mut failed = None;
     let given = survivor.give(&plan, begun.as_secs(), |bytes| {

@@ -71,7 +71,7 @@ pub(crate) fn run(arguments: &Restore) -> ExitCode {
             return exit_code(error.exit_code());
         }
     };
-    let (folder, groups) = (config.data_dir.clone(), config.groups);
+    let (dir, groups) = (config.data_dir.clone(), config.groups);
     let mut reported_at = Instant::now();
     let since = SinceBackup::now(arguments.versions_above.unwrap_or(0));
     let restored = restore::restore_above(&config, &arguments.backups, since, |bytes, all| {
@@ -85,7 +85,7 @@ pub(crate) fn run(arguments: &Restore) -> ExitCode {
             tell_of(&users);
             tell_of_versions(version, since.now_ms / 1_000 < restored.backup.begun_s);
             let keys = restored.keys;
-            println!("{keys} keys in {groups} groups are in {}: start the node without --init", folder.display());
+            println!("{keys} keys in {groups} groups are in {}: start the node without --init", dir.display());
             ExitCode::SUCCESS
         }
         Err(error) => {

@@ -1,6 +1,6 @@
 //! `ringraft wal`: shows and checks write-ahead logs without a running node.
 //!
-//! Invariant: nothing is written. On the folder of a running node the end of the log may look torn.
+//! Invariant: nothing is written. On the directory of a running node the end of the log may look torn.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -33,7 +33,7 @@ Examples:
 
 Exit code 1: a node could not start from one of the logs; the message names the file and the offset.";
 
-/// The maximum folder depth of the search for logs.
+/// The maximum directory depth of the search for logs.
 const DEPTH_MAX: usize = 3;
 
 /// Shows and checks write-ahead logs.
@@ -50,7 +50,7 @@ pub(crate) enum Wal {
 pub(crate) struct Inspect {
     /// A node's data directory, or the directory of one log.
     #[arg(value_name = "DIR")]
-    folder: PathBuf,
+    dir: PathBuf,
     /// Show every batch.
     #[arg(long)]
     batches: bool,
@@ -74,7 +74,7 @@ pub(crate) struct Inspect {
 pub(crate) struct Verify {
     /// A node's data directory, or the directory of one log.
     #[arg(value_name = "DIR")]
-    folder: PathBuf,
+    dir: PathBuf,
     /// Print one JSON object instead of lines.
     #[arg(long)]
     json: bool,
@@ -88,41 +88,40 @@ pub(crate) fn run(arguments: Wal) -> Result<CommandOutcome> {
 }
 
 fn inspect(arguments: &Inspect) -> Result<CommandOutcome> {
-    let folders = logs_below(&arguments.folder)?;
+    let dirs = logs_below(&arguments.dir)?;
     if arguments.json {
-        let reports = folders.iter().map(|folder| Ok(report_json(folder, &inspect::verify(folder)?)));
+        let reports = dirs.iter().map(|dir| Ok(report_json(dir, &inspect::verify(dir)?)));
         println!("{}", serde_json::to_string_pretty(&reports.collect::<Result<Vec<Value>>>()?)?);
         return Ok(SUCCESS);
     }
     let dumps = arguments.batches || arguments.records || arguments.file.is_some() || arguments.group.is_some();
-    for folder in folders {
-        println!("{}", folder.display());
+    for dir in dirs {
+        println!("{}", dir.display());
         if dumps {
             let records = arguments.records || arguments.group.is_some();
             let options = DumpOptions { file: arguments.file, records, group: arguments.group };
-            inspect::dump(&folder, &options, &mut output::standard())?;
+            inspect::dump(&dir, &options, &mut output::standard())?;
         } else {
-            print_report(&inspect::verify(&folder)?);
+            print_report(&inspect::verify(&dir)?);
         }
     }
     Ok(SUCCESS)
 }
 
 fn verify(arguments: &Verify) -> Result<CommandOutcome> {
-    let folders = logs_below(&arguments.folder)?;
-    let reports = folders.iter().map(|folder| inspect::verify(folder).with_context(|| folder.display().to_string()));
+    let dirs = logs_below(&arguments.dir)?;
+    let reports = dirs.iter().map(|dir| inspect::verify(dir).with_context(|| dir.display().to_string()));
     let reports: Vec<VerifyReport> = reports.collect::<Result<_>>()?;
     let sound = reports.iter().all(VerifyReport::is_sound);
     if arguments.json {
-        let logs: Vec<Value> =
-            folders.iter().zip(&reports).map(|(folder, report)| report_json(folder, report)).collect();
+        let logs: Vec<Value> = dirs.iter().zip(&reports).map(|(dir, report)| report_json(dir, report)).collect();
         println!("{}", serde_json::to_string_pretty(&json!({ "sound": sound, "logs": logs }))?);
         return Ok(CommandOutcome::of(sound));
     }
-    for (folder, report) in folders.iter().zip(&reports) {
+    for (dir, report) in dirs.iter().zip(&reports) {
         match &report.error {
-            None => println!("{}: sound up to batch {}", folder.display(), report.last_sequence),
-            Some(error) => println!("{}: NOT SOUND: {error}", folder.display()),
+            None => println!("{}: sound up to batch {}", dir.display(), report.last_sequence),
+            Some(error) => println!("{}: NOT SOUND: {error}", dir.display()),
         }
         for note in &report.notes {
             println!("  note: {note}");
@@ -193,7 +192,7 @@ fn print_report(report: &VerifyReport) {
     }
 }
 
-fn report_json(folder: &Path, report: &VerifyReport) -> Value {
+fn report_json(dir: &Path, report: &VerifyReport) -> Value {
     let segments = report.segments.iter().map(|segment| {
         json!({
             "file": segment.file, "segment_id": segment.segment_id, "first_sequence": segment.first_sequence,
@@ -214,7 +213,7 @@ fn report_json(folder: &Path, report: &VerifyReport) -> Value {
     });
     let files = report.snapshots.iter().map(|file| json!({ "file": file.name.to_string(), "bytes": file.bytes }));
     json!({
-        "folder": folder, "sound": report.is_sound(), "error": report.error.as_ref().map(ToString::to_string),
+        "folder": dir, "sound": report.is_sound(), "error": report.error.as_ref().map(ToString::to_string),
         "identity": report.identity.to_string(), "block_bytes": report.block_bytes, "segment_bytes": report.segment_bytes,
         "files": report.files, "last_sequence": report.last_sequence,
         "notes": report.notes.iter().map(ToString::to_string).collect::<Vec<_>>(),
@@ -230,18 +229,18 @@ fn mark_json(mark: &SnapshotMark) -> Value {
     })
 }
 
-/// Every folder with a log in it, the given one first, sorted.
-fn logs_below(folder: &Path) -> Result<Vec<PathBuf>> {
+/// Every directory with a log in it, the given one first, sorted.
+fn logs_below(dir: &Path) -> Result<Vec<PathBuf>> {
     let mut found = Vec::new();
-    let mut level = vec![folder.to_owned()];
-    fs::read_dir(folder).with_context(|| format!("cannot read {}", folder.display()))?;
+    let mut level = vec![dir.to_owned()];
+    fs::read_dir(dir).with_context(|| format!("cannot read {}", dir.display()))?;
     for _ in 0..=DEPTH_MAX {
         let mut next = Vec::new();
-        for folder in level {
-            let inner = fs::read_dir(&folder).into_iter().flatten().flatten().map(|entry| entry.path());
+        for dir in level {
+            let inner = fs::read_dir(&dir).into_iter().flatten().flatten().map(|entry| entry.path());
             next.extend(inner.filter(|path| path.is_dir()));
-            if folder.join(meta::FILE_NAME).exists() {
-                found.push(folder);
+            if dir.join(meta::FILE_NAME).exists() {
+                found.push(dir);
             }
         }
         level = next;
@@ -250,7 +249,7 @@ fn logs_below(folder: &Path) -> Result<Vec<PathBuf>> {
         !found.is_empty(),
         "no log ({}) in {} or below it. If the node has a wal_dir, name that",
         meta::FILE_NAME,
-        folder.display()
+        dir.display()
     );
     found.sort();
     Ok(found)

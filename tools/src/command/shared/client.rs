@@ -115,7 +115,7 @@ impl ClusterArgs {
         }
     }
 
-    /// All addresses of the cluster, from its folder or from one of its nodes.
+    /// All addresses of the cluster, from its directory or from one of its nodes.
     pub(crate) fn all_addresses(&self) -> Result<Vec<String>> {
         if let Some(directory) = &self.dir {
             return Ok(ClusterFile::read(directory)?.addresses());

@@ -1,4 +1,4 @@
-//! Helpers that commands in several folders use. This folder contains no command.
+//! Helpers that commands in several directories use. This directory contains no command.
 
 pub(super) mod bytes;
 pub(super) mod client;

@@ -143,7 +143,7 @@ fn run(cluster: &TestCluster, example: &str) -> (u16, String) {
     for (host, node) in HOSTS {
         command = command.replace(host, &http(cluster, node));
     }
-    // The shell expands `?` only if a file matches, and none does in the working folder.
+    // The shell expands `?` only if a file matches, and none does in the working directory.
     let command = command.replacen("curl", "curl -sS --max-time 20 -w '\\n%{http_code}'", 1);
     let output = Command::new("bash").args(["-c", &command]).output().expect("bash and curl");
     assert!(output.status.success(), "{command}: {}", String::from_utf8_lossy(&output.stderr));

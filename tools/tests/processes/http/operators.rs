@@ -39,7 +39,7 @@ fn every_group_has_a_row_and_every_node_its_addresses() {
     let admin = get(&http(&cluster, 1), "/admin/status").ok().json();
     assert_eq!(admin["shards"].as_array().map(Vec::len), Some(2));
     let directory =
-        cluster.node_directory(1).parent().expect("the folder of the cluster").to_string_lossy().into_owned();
+        cluster.node_directory(1).parent().expect("the directory of the cluster").to_string_lossy().into_owned();
     let leaders: Value =
         serde_json::from_str(&text(&ringraft(&["cluster", "leader", "--dir", &directory, "--json"]))).unwrap();
     for row in leaders.as_array().unwrap() {

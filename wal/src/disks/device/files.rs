@@ -19,7 +19,7 @@ use rustix::fs::{FallocateFlags, OFlags};
 use super::errors::{Short, from_glommio};
 use super::host::{DiskHost, Lane};
 use super::plain::PlainFile;
-use crate::directory::folder::{OpenError, check_direct_io, is_polled, lacks_direct_io};
+use crate::directory::checks::{OpenError, check_direct_io, is_polled, lacks_direct_io};
 use crate::directory::lock::try_lock;
 use crate::directory::opening::{OnProgress, OpenProgress};
 
@@ -60,7 +60,7 @@ pub(crate) fn padded(start: &[u8], length: usize) -> Rc<DmaBuffer> {
     Rc::new(buffer)
 }
 
-/// The way to the files of one folder.
+/// The way to the files of one directory.
 #[derive(Clone, Copy)]
 #[cfg_attr(test, derive(Default))]
 pub(crate) struct Backend {
@@ -71,15 +71,11 @@ pub(crate) struct Backend {
 }
 
 impl Backend {
-    /// Checks that a log with such blocks can be written in the folder.
-    pub(crate) fn new(
-        host: Option<&'static dyn DiskHost>,
-        folder: &Path,
-        block_bytes: usize,
-    ) -> Result<Self, OpenError> {
-        let backend = Self { host, is_polled: is_polled(folder) };
-        if backend.threads().is_none() || !lacks_direct_io(folder) {
-            check_direct_io(folder, block_bytes)?;
+    /// Checks that a log with such blocks can be written in the directory.
+    pub(crate) fn new(host: Option<&'static dyn DiskHost>, dir: &Path, block_bytes: usize) -> Result<Self, OpenError> {
+        let backend = Self { host, is_polled: is_polled(dir) };
+        if backend.threads().is_none() || !lacks_direct_io(dir) {
+            check_direct_io(dir, block_bytes)?;
         }
         Ok(backend)
     }
@@ -118,10 +114,10 @@ impl Backend {
         }
     }
 
-    pub(crate) async fn open_folder(self, path: &Path) -> io::Result<FolderHandle> {
+    pub(crate) async fn open_dir(self, path: &Path) -> io::Result<DirectoryHandle> {
         match self.threads() {
-            Some(host) => PlainFile::open(host, path, OFlags::DIRECTORY).await.map(FolderHandle::Plain),
-            None => Directory::open(path).await.map(FolderHandle::Glommio).map_err(from_glommio),
+            Some(host) => PlainFile::open(host, path, OFlags::DIRECTORY).await.map(DirectoryHandle::Plain),
+            None => Directory::open(path).await.map(DirectoryHandle::Glommio).map_err(from_glommio),
         }
     }
 
@@ -139,18 +135,18 @@ impl Backend {
     }
 }
 
-/// An open folder.
-pub(crate) enum FolderHandle {
+/// An open directory.
+pub(crate) enum DirectoryHandle {
     Glommio(Directory),
     Plain(PlainFile),
 }
 
-impl FolderHandle {
+impl DirectoryHandle {
     /// Makes the names of its files durable.
     pub(crate) async fn sync(&self) -> io::Result<()> {
         match self {
-            Self::Glommio(folder) => folder.sync().await.map_err(from_glommio),
-            Self::Plain(folder) => folder.call(Lane::Background, File::sync_all).await,
+            Self::Glommio(dir) => dir.sync().await.map_err(from_glommio),
+            Self::Plain(dir) => dir.call(Lane::Background, File::sync_all).await,
         }
     }
 }

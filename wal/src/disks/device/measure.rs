@@ -11,9 +11,9 @@ use std::time::{Duration, Instant};
 use rustix::fs::OFlags;
 
 use super::files::{Backend, padded};
-use super::folder::FlushMethod;
 use super::host::{DiskHost, Lane};
-use crate::directory::folder::{DSYNC, OpenError, io_error};
+use super::log_directory::FlushMethod;
+use crate::directory::checks::{DSYNC, OpenError, io_error};
 use crate::directory::opening::{OnProgress, OpenProgress};
 
 /// What [`measure`] found: one duration per durable write.

@@ -4,19 +4,19 @@
 //!
 //! ```text
 //!   open --> opening --+
-//!                      +--> folder: segments, wal.meta --> snapshots, zeros --> files --> glommio, host, plain
+//!                      +--> directory: segments, wal.meta --> snapshots, zeros --> files --> glommio, host, plain
 //!   GlommioDisk -------+
 //! ```
 //!
 //! Each operation runs as a task on the shard's thread and puts its result into [`DiskCompletions`]. No other thread wakes
-//! an executor of glommio. Invariants: a write completes only when its bytes are durable; the folder stays locked while the
+//! an executor of glommio. Invariants: a write completes only when its bytes are durable; the directory stays locked while the
 //! disk exists.
 //! This module decides nothing: [`Wal`](crate::Wal) says what to write and where.
 
 mod errors;
 mod files;
-mod folder;
 mod host;
+mod log_directory;
 mod measure;
 mod opening;
 mod plain;
@@ -35,24 +35,24 @@ use ::glommio::allocate_dma_buffer_global;
 
 use self::errors::disk_error;
 use self::files::Backend;
-use self::folder::Folder;
-use self::snapshots::SnapshotFolder;
+use self::log_directory::LogDirectory;
+use self::snapshots::SnapshotDirectory;
 use crate::config::ValidConfig;
-use crate::directory::folder::{io_error, lock};
+use crate::directory::checks::{io_error, lock};
 use crate::disk::{Disk, DiskCompletion, DiskError, DiskOperation, Done, FileNumber, Ticket};
 use crate::format::record::{RecordError, RecordView};
 use crate::recovery::Recovered;
 
 pub use self::files::{Buffer, DmaBuffer};
-pub use self::folder::FlushMethod;
 #[doc(hidden)]
 pub use self::host::{DiskHost, Lane};
+pub use self::log_directory::FlushMethod;
 #[doc(hidden)]
 pub use self::measure::measure_with;
 pub use self::measure::{Measured, measure};
 #[doc(hidden)]
 pub use self::opening::FirstSegments;
-pub use crate::directory::folder::{OpenError, check_direct_io, is_polled};
+pub use crate::directory::checks::{OpenError, check_direct_io, is_polled};
 pub use crate::directory::mounts::file_system_of;
 pub use crate::directory::opening::OnProgress;
 
@@ -106,11 +106,11 @@ impl DiskCompletions {
 
 /// The disk of one shard.
 pub struct GlommioDisk {
-    folder: Rc<Folder>,
+    dir: Rc<LogDirectory>,
     completions: DiskCompletions,
 }
 
-/// An opened WAL folder.
+/// An opened WAL directory.
 pub struct Opened {
     /// The disk to give to the [`Wal`](crate::Wal).
     pub disk: GlommioDisk,
@@ -147,17 +147,17 @@ pub async fn open_with(
     completions: DiskCompletions,
     on_progress: OnProgress<'_>,
 ) -> Result<Opened, OpenError> {
-    fs::create_dir_all(directory).map_err(io_error("create the folder", directory))?;
-    let directory = &directory.canonicalize().map_err(io_error("open the folder", directory))?;
+    fs::create_dir_all(directory).map_err(io_error("create the directory", directory))?;
+    let directory = &directory.canonicalize().map_err(io_error("open the directory", directory))?;
     if let Some(parent) = directory.parent() {
-        File::open(parent).and_then(|parent| parent.sync_all()).map_err(io_error("flush the folder", parent))?;
+        File::open(parent).and_then(|parent| parent.sync_all()).map_err(io_error("flush the directory", parent))?;
     }
     let lock = lock(directory)?;
     let backend = Backend::new(completions.0.host, directory, config.block_bytes)?;
-    let handle = Rc::new(backend.open_folder(directory).await.map_err(io_error("open the folder", directory))?);
-    let mut opened = Folder {
+    let handle = Rc::new(backend.open_dir(directory).await.map_err(io_error("open the directory", directory))?);
+    let mut opened = LogDirectory {
         path: directory.clone(),
-        snapshots: SnapshotFolder::new(directory.clone(), Rc::clone(&handle), backend),
+        snapshots: SnapshotDirectory::new(directory.clone(), Rc::clone(&handle), backend),
         handle,
         config: config.clone(),
         flush_method,
@@ -168,7 +168,7 @@ pub async fn open_with(
         _lock: lock,
     };
     let recovered = opened.recover(first_segments, on_progress).await;
-    let disk = GlommioDisk { folder: Rc::new(opened), completions };
+    let disk = GlommioDisk { dir: Rc::new(opened), completions };
     match recovered {
         Ok(recovered) => Ok(Opened { disk, recovered }),
         Err(error) => {
@@ -185,39 +185,39 @@ impl GlommioDisk {
     /// # Errors
     /// A read failed, or a record changed since recovery read it.
     pub async fn replay(&self, recovered: &Recovered, visit: &mut dyn FnMut(RecordView<'_>)) -> Result<(), OpenError> {
-        let mut image = Vec::with_capacity(self.folder.config.segment_bytes as usize);
+        let mut image = Vec::with_capacity(self.dir.config.segment_bytes as usize);
         for file in recovered.replay_order() {
             image.clear();
-            self.folder.read_segment(file, |piece| image.extend_from_slice(piece)).await?;
+            self.dir.read_segment(file, |piece| image.extend_from_slice(piece)).await?;
             let changed = |error: RecordError| {
-                io_error("replay", &self.folder.segment_path(file))(io::Error::other(error.to_string()))
+                io_error("replay", &self.dir.segment_path(file))(io::Error::other(error.to_string()))
             };
             recovered.replay_segment(file, &image, visit).map_err(changed)?;
         }
         Ok(())
     }
 
-    /// Waits for the operations in flight, then releases the folder so that it can be reopened at once. Their
+    /// Waits for the operations in flight, then releases the directory so that it can be reopened at once. Their
     /// completions stay in the queue. A disk that is dropped instead may keep its files locked until the process ends.
     pub async fn close(self) {
-        while Rc::strong_count(&self.folder) > 1 {
-            self.folder.backend.sleep(Duration::from_millis(1)).await;
+        while Rc::strong_count(&self.dir) > 1 {
+            self.dir.backend.sleep(Duration::from_millis(1)).await;
         }
-        for file in self.folder.files.take().into_iter().chain(self.folder.reach.take()) {
+        for file in self.dir.files.take().into_iter().chain(self.dir.reach.take()) {
             file.close().await.ok(); // no I/O is in flight, so an error loses nothing
         }
     }
 
-    /// Renames the folder durably, which blocks the thread. Returns `false` instead while an operation is in flight.
+    /// Renames the directory durably, which blocks the thread. Returns `false` instead while an operation is in flight.
     ///
     /// # Errors
     /// The rename or the flush failed.
     pub fn rename(&mut self, to: &Path) -> io::Result<bool> {
-        let Some(folder) = Rc::get_mut(&mut self.folder) else { return Ok(false) };
-        fs::rename(&folder.path, to)?;
-        folder.path = to.canonicalize()?;
-        folder.snapshots = SnapshotFolder::new(folder.path.clone(), Rc::clone(&folder.handle), folder.backend);
-        folder.path.parent().map_or(Ok(()), |parent| File::open(parent)?.sync_all())?;
+        let Some(dir) = Rc::get_mut(&mut self.dir) else { return Ok(false) };
+        fs::rename(&dir.path, to)?;
+        dir.path = to.canonicalize()?;
+        dir.snapshots = SnapshotDirectory::new(dir.path.clone(), Rc::clone(&dir.handle), dir.backend);
+        dir.path.parent().map_or(Ok(()), |parent| File::open(parent)?.sync_all())?;
         Ok(true)
     }
 
@@ -246,48 +246,48 @@ impl Disk for GlommioDisk {
     }
 
     fn submit(&mut self, operation: DiskOperation<Buffer>) {
-        let folder = Rc::clone(&self.folder);
+        let dir = Rc::clone(&self.dir);
         if let DiskOperation::Write { ticket, file, offset, buffer, length } = operation {
-            let uses_glommio = folder.backend.host_of(Lane::Log).is_none();
-            let write = async move { folder.write(file, offset, buffer, length).await };
+            let uses_glommio = dir.backend.host_of(Lane::Log).is_none();
+            let write = async move { dir.write(file, offset, buffer, length).await };
             return self.completions.spawn(ticket, uses_glommio, write);
         }
         // Pacing counts the log's writes from now on, not from when the task starts.
         let zeroing =
-            folder.zeroing(if let DiskOperation::CreateSegment { room: space, .. } = operation { space } else { 0 });
+            dir.zeroing(if let DiskOperation::CreateSegment { room: space, .. } = operation { space } else { 0 });
         self.completions.spawn(operation.ticket(), true, async move {
             match operation {
                 DiskOperation::Write { .. } => unreachable!("it has a task of its own, which is smaller"),
-                DiskOperation::Read { file, offset, length, .. } => folder.read_blocks(file, offset, length).await,
+                DiskOperation::Read { file, offset, length, .. } => dir.read_blocks(file, offset, length).await,
                 DiskOperation::CreateSegment { file, bytes: 0, .. } => {
-                    folder.remove_segment(file).await.map(|()| Done::Removed)
+                    dir.remove_segment(file).await.map(|()| Done::Removed)
                 }
                 DiskOperation::CreateSegment { file, .. } => {
-                    folder.create_segment(file, zeroing, &|_| {}).await.map(|()| Done::Created)
+                    dir.create_segment(file, zeroing, &|_| {}).await.map(|()| Done::Created)
                 }
                 DiskOperation::WriteSnapshot { snapshot, offset, buffer, .. } => {
-                    folder.snapshots.write(snapshot, offset, buffer).await.map(|()| Done::Written)
+                    dir.snapshots.write(snapshot, offset, buffer).await.map(|()| Done::Written)
                 }
                 DiskOperation::FinishSnapshot { snapshot, bytes, .. } => {
-                    folder.snapshots.finish(snapshot, bytes).await.map(|()| Done::Finished)
+                    dir.snapshots.finish(snapshot, bytes).await.map(|()| Done::Finished)
                 }
                 DiskOperation::ReadSnapshot { snapshot, offset, length, .. } => {
-                    folder.snapshots.read(snapshot, offset, length).await.map(Done::Read)
+                    dir.snapshots.read(snapshot, offset, length).await.map(Done::Read)
                 }
                 DiskOperation::RemoveSnapshot { snapshot, part, .. } => {
-                    folder.snapshots.remove(snapshot, part, &|_| {}).await.map(|()| Done::Removed)
+                    dir.snapshots.remove(snapshot, part, &|_| {}).await.map(|()| Done::Removed)
                 }
             }
         });
     }
 
     fn write_reach(&mut self, ticket: Ticket, note: Vec<u8>) -> bool {
-        let folder = Rc::clone(&self.folder);
+        let dir = Rc::clone(&self.dir);
         self.completions.spawn(ticket, true, async move {
-            let written = folder.write_reach(&note).await;
+            let written = dir.write_reach(&note).await;
             written
                 .map(|()| Done::Written)
-                .map_err(|error| disk_error("write wal.reach in the folder", FileNumber(0), error))
+                .map_err(|error| disk_error("write wal.reach in the directory", FileNumber(0), error))
         });
         true
     }

@@ -1,7 +1,7 @@
-//! Recovers the log from a folder that this process has locked: locks, flushes and reads the files.
+//! Recovers the log from a directory that this process has locked: locks, flushes and reads the files.
 //!
 //! Invariants: the steps of [`steps`] come before the first segment is read; no record and no finished snapshot is
-//! changed in a folder that is refused; every finished step is reported, so that a start on a slow disk is not mistaken
+//! changed in a directory that is refused; every finished step is reported, so that a start on a slow disk is not mistaken
 //! for a hang. [`Recovery`] decides what the log contains.
 
 use std::fs;
@@ -9,9 +9,9 @@ use std::io;
 
 use rustix::rand::{GetRandomFlags, getrandom};
 
-use super::folder::Folder;
 use super::host::Lane;
-use crate::directory::folder::{self, OpenError, io_error};
+use super::log_directory::LogDirectory;
+use crate::directory::checks::{self, OpenError, io_error};
 use crate::directory::opening::{OnProgress, OpenProgress, OpenStep, steps};
 use crate::disk::{DiskError, FileNumber};
 use crate::format::meta::{self, Meta};
@@ -27,14 +27,14 @@ pub enum FirstSegments {
     IfThereIsSpace,
 }
 
-impl Folder {
+impl LogDirectory {
     pub(crate) async fn recover(
         &mut self,
         first_segments: FirstSegments,
         on_progress: OnProgress<'_>,
     ) -> Result<Recovered, OpenError> {
         let file_count = self.read_meta().await?;
-        if let Some(error) = folder::uncounted(&self.path, file_count).map_err(io_error("look into", &self.path))? {
+        if let Some(error) = checks::uncounted(&self.path, file_count).map_err(io_error("look into", &self.path))? {
             return Err(self.refused(error));
         }
         self.open_segments(file_count, on_progress).await?;
@@ -48,7 +48,7 @@ impl Folder {
         }
         let snapshots = self.snapshots.clear_parts(on_progress).await?;
         let mut recovered = self.read(snapshots, on_progress).await?;
-        // Convert a log of version 1 last, so that a folder that is refused stays readable in that version.
+        // Convert a log of version 1 last, so that a directory that is refused stays readable in that version.
         if recovered.salt.is_none() {
             self.add_salt(recovered.file_count).await?;
             recovered.salt = self.config.salt();
@@ -65,7 +65,7 @@ impl Folder {
         self.write_meta(file_count).await.map_err(io_error("write", &path))
     }
 
-    /// Takes over the salt, and returns the number of segment files. Makes `wal.meta` in a new folder.
+    /// Takes over the salt, and returns the number of segment files. Makes `wal.meta` in a new directory.
     async fn read_meta(&mut self) -> Result<u32, OpenError> {
         let path = self.path.join(meta::FILE_NAME);
         match fs::read(&path) {
@@ -76,7 +76,7 @@ impl Folder {
                 Ok(meta.file_count)
             }
             Err(error) if error.kind() == io::ErrorKind::NotFound => {
-                if folder::has_segments(&self.path).map_err(io_error("read the folder", &self.path))? {
+                if checks::has_segments(&self.path).map_err(io_error("read the directory", &self.path))? {
                     return Err(self.refused(RecoveryError::MetaMissing));
                 }
                 self.add_salt(0).await?;
@@ -122,7 +122,7 @@ impl Folder {
                     let flushed = self.segment(file).flush(Lane::Background).await;
                     flushed.map_err(io_error("flush", &self.segment_path(file)))?;
                 }
-                OpenStep::FlushFolder => self.handle.sync().await.map_err(io_error("flush", &self.path))?,
+                OpenStep::FlushDirectory => self.handle.sync().await.map_err(io_error("flush", &self.path))?,
             }
             on_progress(OpenProgress::Step);
         }
@@ -150,7 +150,7 @@ impl Folder {
     async fn read(&self, snapshots: Vec<SnapshotFile>, on_progress: OnProgress<'_>) -> Result<Recovered, OpenError> {
         let file_count = self.files.borrow().len() as u32;
         let mut recovery = Recovery::new(&self.config, file_count);
-        recovery.reach(&folder::reach(&self.path));
+        recovery.reach(&checks::reach(&self.path));
         snapshots.into_iter().for_each(|file| recovery.snapshot(file));
         for file in (0..file_count).map(FileNumber) {
             let block = self.segment(file).read(0, self.config.block_bytes).await;

@@ -21,7 +21,7 @@ use super::host::{DiskHost, Lane};
 /// The alignment of memory that every disk accepts.
 const PAGE_BYTES: usize = 4_096;
 
-/// An open file or folder.
+/// An open file or directory.
 #[derive(Clone)]
 pub(crate) struct PlainFile {
     pub(crate) file: Arc<File>,

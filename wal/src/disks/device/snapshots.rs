@@ -3,7 +3,7 @@
 //! Every operation opens the file it needs and closes it again, so no descriptor outlives an abandoned snapshot.
 //! Invariants: a part file is written only through a locked handle, so the next process knows when its last write has
 //! ended; a file is renamed only after its bytes are flushed and its size is what was written; a rename or removal
-//! completes only after the folder is flushed. One large
+//! completes only after the directory is flushed. One large
 //! obsolete file is kept as a spare part file, and the next snapshot overwrites it. Other large files are renamed to
 //! part files and freed in steps: on ext4 with `discard`, freeing a gigabyte at once stalls all flushes for up to half
 //! a second. This module makes no decisions and does not interpret snapshots.
@@ -18,9 +18,9 @@ use std::time::{Duration, Instant};
 use rustix::fs::{OFlags, statvfs};
 
 use super::errors::disk_error;
-use super::files::{Backend, Buffer, DiskFile, FolderHandle};
+use super::files::{Backend, Buffer, DirectoryHandle, DiskFile};
 use super::host::Lane;
-use crate::directory::folder::{self, OpenError, io_error};
+use crate::directory::checks::{self, OpenError, io_error};
 use crate::directory::opening::{OnProgress, OpenProgress};
 use crate::disk::{DiskError, FileName};
 use crate::snapshots::{SnapshotFile, SnapshotName};
@@ -40,10 +40,10 @@ const PAUSE_MAX: Duration = Duration::from_millis(50);
 /// That is so if the volume has no space for this many such files, or more are freed at once: each takes up one operation.
 const UNHURRIED_FILES: u64 = 6;
 
-/// The snapshots of one WAL's folder.
-pub(crate) struct SnapshotFolder {
+/// The snapshots of one WAL's directory.
+pub(crate) struct SnapshotDirectory {
     path: PathBuf,
-    handle: Rc<FolderHandle>,
+    handle: Rc<DirectoryHandle>,
     backend: Backend,
     /// An unused part file whose space the next snapshot reuses.
     spare: Cell<Option<SnapshotName>>,
@@ -60,8 +60,8 @@ async fn close<T>(file: DiskFile, outcome: io::Result<T>) -> io::Result<T> {
     closed.map(|()| value)
 }
 
-impl SnapshotFolder {
-    pub(crate) fn new(path: PathBuf, handle: Rc<FolderHandle>, backend: Backend) -> Self {
+impl SnapshotDirectory {
+    pub(crate) fn new(path: PathBuf, handle: Rc<DirectoryHandle>, backend: Backend) -> Self {
         Self {
             path,
             handle,
@@ -78,7 +78,7 @@ impl SnapshotFolder {
 
     /// Removes the part files of earlier processes and returns the finished files.
     pub(crate) async fn clear_parts(&self, on_progress: OnProgress<'_>) -> Result<Vec<SnapshotFile>, OpenError> {
-        let (finished, parts) = folder::snapshots(&self.path).map_err(io_error("read the folder", &self.path))?;
+        let (finished, parts) = checks::snapshots(&self.path).map_err(io_error("read the directory", &self.path))?;
         for part in parts {
             let name = FileName::Part(part);
             let path = self.path_of(name);
@@ -139,7 +139,7 @@ impl SnapshotFolder {
         self.finished_bytes.set(bytes);
         let renamed = fs::rename(self.path_of(part), self.path_of(finished));
         renamed.map_err(|error| disk_error("rename", part, error))?;
-        self.handle.sync().await.map_err(|error| disk_error("flush the folder of", finished, error))
+        self.handle.sync().await.map_err(|error| disk_error("flush the directory of", finished, error))
     }
 
     /// Truncates a reused file to the snapshot's `bytes`, flushes it and returns its size.
@@ -217,6 +217,6 @@ impl SnapshotFolder {
             Err(error) => return Err(disk_error("remove", name, error)),
             Ok(()) => {}
         }
-        self.handle.sync().await.map_err(|error| disk_error("flush the folder of", name, error))
+        self.handle.sync().await.map_err(|error| disk_error("flush the directory of", name, error))
     }
 }

@@ -1,4 +1,4 @@
-//! Real folders for the production disk.
+//! Real directories for the production disk.
 
 use std::fs;
 use std::path::Path;
@@ -16,14 +16,14 @@ use crate::reference::writer::Writer;
 /// A block size that every device supports.
 pub(crate) const PAGE: usize = 4_096;
 
-pub(crate) fn folder() -> tempfile::TempDir {
+pub(crate) fn temp_dir() -> tempfile::TempDir {
     tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap()
 }
 
-/// A folder with the files of the reference writer.
-pub(crate) fn folder_of(writer: &Writer) -> tempfile::TempDir {
-    let folder = folder();
-    let write = |name: &str, bytes: &[u8]| fs::write(folder.path().join(name), bytes).unwrap();
+/// A directory with the files of the reference writer.
+pub(crate) fn dir_of(writer: &Writer) -> tempfile::TempDir {
+    let dir = temp_dir();
+    let write = |name: &str, bytes: &[u8]| fs::write(dir.path().join(name), bytes).unwrap();
     let (version, salt) = writer.salt.map_or((1, 0), |salt| (2, salt));
     write("wal.meta", &meta_file(&writer.config, version, writer.files.len() as u64, salt));
     for (number, image) in writer.files.iter().enumerate() {
@@ -32,10 +32,10 @@ pub(crate) fn folder_of(writer: &Writer) -> tempfile::TempDir {
     for (name, bytes) in &writer.snapshots {
         write(&format!("{:08x}-{:016x}.snapshot", name.group, name.index), bytes);
     }
-    folder
+    dir
 }
 
-/// The salt field of a folder's `wal.meta`.
+/// The salt field of a directory's `wal.meta`.
 pub(crate) fn salt_of(directory: &Path) -> u32 {
     u32::from_le_bytes(fs::read(directory.join("wal.meta")).unwrap()[28..32].try_into().unwrap())
 }

@@ -57,7 +57,7 @@ pub(crate) struct SetToken {
 
 impl SetToken {
     pub(super) fn run(&self) -> Result<CommandOutcome> {
-        let Some(folder) = &self.to else { return self.remove() };
+        let Some(dir) = &self.to else { return self.remove() };
         if !is_name(&self.user) {
             return Err(Usage::of(format!("{:?} cannot name a user: {NAME_RULE}", self.user)).into());
         }
@@ -69,8 +69,8 @@ impl SetToken {
         )?;
         let now = SystemTime::now().duration_since(UNIX_EPOCH).context("the clock of this machine is wrong")?;
         let token = Token::create((now + Duration::from_secs(DAY_S * u64::from(self.days))).as_secs())?;
-        let is_new = !folder.exists();
-        let path = self.write_files(folder, &own, &token)?;
+        let is_new = !dir.exists();
+        let path = self.write_files(dir, &own, &token)?;
         let known = KnownToken { hash: token.hash(), ends: token.ends() };
         let is_enforced = Cell::new(true);
         let made = change(&self.target, |document, is_first| {
@@ -94,7 +94,7 @@ impl SetToken {
         if is_lost {
             fs::remove_file(&path).with_context(|| format!("cannot remove {}", path.display()))?;
             if is_new {
-                let _ = fs::remove_dir_all(folder); // this command created the folder
+                let _ = fs::remove_dir_all(dir); // this command created the directory
             }
         }
         if made.as_ref().is_ok_and(|outcome| *outcome == SUCCESS) && !is_enforced.get() {
@@ -104,10 +104,10 @@ impl SetToken {
     }
 
     /// Writes the user's files, and returns the path of the one for `--credentials`.
-    fn write_files(&self, folder: &Path, own: &Credentials, token: &Token) -> Result<PathBuf> {
-        fs::create_dir_all(folder).with_context(|| format!("cannot make {}", folder.display()))?;
-        let (path, authorities) = (folder.join(format!("{}.json", self.user)), folder.join("authority.pem"));
-        ensure!(!path.exists(), "{} exists already: choose another folder", path.display());
+    fn write_files(&self, dir: &Path, own: &Credentials, token: &Token) -> Result<PathBuf> {
+        fs::create_dir_all(dir).with_context(|| format!("cannot make {}", dir.display()))?;
+        let (path, authorities) = (dir.join(format!("{}.json", self.user)), dir.join("authority.pem"));
+        ensure!(!path.exists(), "{} exists already: choose another directory", path.display());
         let read = |path: &Path| {
             let bytes = fs::File::open(path).and_then(|file| text::bytes(file, text::FILE_BYTES_MAX));
             bytes.map(|bytes| text::ascii(&bytes)).with_context(|| format!("cannot read {}", path.display()))
@@ -116,7 +116,7 @@ impl SetToken {
         if authorities.exists() {
             ensure!(
                 read(&authorities)? == text,
-                "{} belongs to another cluster: choose another folder",
+                "{} belongs to another cluster: choose another directory",
                 authorities.display()
             );
         } else {

@@ -77,27 +77,27 @@ impl Costs {
     }
 
     /// Reads the costs of an earlier profile, for comparison with a profile in the unit `per`.
-    pub(super) fn read(folder: &Path, per: Per) -> Result<Self> {
+    pub(super) fn read(dir: &Path, per: Per) -> Result<Self> {
         let text = |name| {
-            let path = folder.join(name);
+            let path = dir.join(name);
             text::read(&path, FILE_BYTES_MAX)
-                .with_context(|| format!("no profile in {}: cannot read {name}", folder.display()))
+                .with_context(|| format!("no profile in {}: cannot read {name}", dir.display()))
         };
         let report = serde_json::from_str(&text(REPORT)?).map_err(|error| {
-            anyhow!("{} is damaged: {}", folder.join(REPORT).display(), excerpt(error, MESSAGE_CHARS_MAX))
+            anyhow!("{} is damaged: {}", dir.join(REPORT).display(), excerpt(error, MESSAGE_CHARS_MAX))
         })?;
         let line = |line: &str| {
             let (stack, samples) = line.rsplit_once(' ')?;
             Some((stack.to_owned(), samples.parse().ok()?))
         };
         let stacks: Option<BTreeMap<String, u64>> = text(ON_CPU)?.lines().map(line).collect();
-        let stacks = stacks.with_context(|| format!("{} is damaged", folder.join(ON_CPU).display()))?;
+        let stacks = stacks.with_context(|| format!("{} is damaged", dir.join(ON_CPU).display()))?;
         let costs = Self::new(&report, &stacks);
         ensure!(
             costs.per == per,
             "{} cannot be the baseline: one of the two profiles has a load of its own (`ringraft profile` without --pid and \
              --dir), and the other one has not",
-            folder.display()
+            dir.display()
         );
         Ok(costs)
     }

@@ -169,16 +169,16 @@ pub(crate) fn run(arguments: &Profile) -> Result<CommandOutcome> {
         return Err(Usage::of("--duration must be more than 0s and at most 10m").into());
     }
     let per = if load.is_some() { Per::Operation } else { Per::Second };
-    let before = arguments.baseline.as_deref().map(|folder| Costs::read(folder, per)).transpose()?;
+    let before = arguments.baseline.as_deref().map(|dir| Costs::read(dir, per)).transpose()?;
     perf::check()?;
-    let (output, folder) = (&arguments.output, unfinished(&arguments.output)?);
-    let data = folder.path().join(DATA);
+    let (output, dir) = (&arguments.output, unfinished(&arguments.output)?);
+    let data = dir.path().join(DATA);
     let record = |processes: Vec<Process>| {
         eprintln!("recording {} process(es) for {duration:?} ...", processes.len());
         perf::record(processes, RecordMode::OnAndOffCpu, duration, &data, &stop)
     };
-    let (recording, seen) = if let Some(folder) = &arguments.dir {
-        let mut cluster = LocalCluster::open(folder, &std::env::current_exe()?, Lifetime::Detached)?;
+    let (recording, seen) = if let Some(dir) = &arguments.dir {
+        let mut cluster = LocalCluster::open(dir, &std::env::current_exe()?, Lifetime::Detached)?;
         (record(nodes(&mut cluster)?)?, None)
     } else if let Some((bench, _)) = load {
         let (recording, seen) = under_load(&bench, arguments.binary.as_deref(), &stop, record)?;
@@ -203,15 +203,15 @@ pub(crate) fn run(arguments: &Profile) -> Result<CommandOutcome> {
     let report = report(&stacks, seen, &arguments.bench_arguments);
     let now = Costs::new(&report, &stacks.on_cpu);
     let comparison = before.as_ref().map(|before| now.compare(before, SHOWN));
-    write(folder.path(), &report, &stacks)?;
+    write(dir.path(), &report, &stacks)?;
     if let Some(before) = &before {
         now.doubts(before).iter().for_each(|doubt| eprintln!("ringraft: {doubt}"));
         if now.has_whole_stacks() && before.has_whole_stacks() {
-            let (path, lines) = (folder.path().join("difference.svg"), now.difference(before));
+            let (path, lines) = (dir.path().join("difference.svg"), now.difference(before));
             draw(&path, "Processor time, before and now", "ps", &lines)?;
         }
     }
-    fs::rename(folder.path(), output).with_context(|| format!("cannot make {}", output.display()))?;
+    fs::rename(dir.path(), output).with_context(|| format!("cannot make {}", output.display()))?;
     if arguments.json {
         let all = serde_json::json!({ "profile": report, "comparison": comparison });
         println!("{}", serde_json::to_string_pretty(&all)?);
@@ -221,14 +221,14 @@ pub(crate) fn run(arguments: &Profile) -> Result<CommandOutcome> {
     Ok(SUCCESS)
 }
 
-/// Creates a temporary folder next to `output`, which holds the profile until it is complete.
+/// Creates a temporary directory next to `output`, which holds the profile until it is complete.
 fn unfinished(output: &Path) -> Result<TempDir> {
     let is_free = fs::read_dir(output).map_or(!output.exists(), |mut files| files.next().is_none());
-    ensure!(is_free, "{} exists and is not an empty folder: give another --output", output.display());
+    ensure!(is_free, "{} exists and is not an empty directory: give another --output", output.display());
     let parent = output.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
-    let mut folder = tempfile::Builder::new();
-    folder.prefix(".ringraft-profile-").permissions(Permissions::from_mode(0o755));
-    folder.tempdir_in(parent).with_context(|| format!("cannot make a folder in {}", parent.display()))
+    let mut dir = tempfile::Builder::new();
+    dir.prefix(".ringraft-profile-").permissions(Permissions::from_mode(0o755));
+    dir.tempdir_in(parent).with_context(|| format!("cannot make a directory in {}", parent.display()))
 }
 
 /// Records a temporary cluster under load.
@@ -242,7 +242,7 @@ fn under_load(
     let mut testbed = Testbed::start(bench.dir.as_deref(), binary, &bench.shape()?, stop)?;
     let processes = nodes(&mut testbed.cluster)?;
     // Answers to the generator's own questions would be in the profile.
-    let cluster = Cluster { watched: Vec::new(), folder: None, ..testbed.described(bench.load.protocol) };
+    let cluster = Cluster { watched: Vec::new(), dir: None, ..testbed.described(bench.load.protocol) };
     let recorded = testbed.measure_during(&bench.load, &cluster, |testbed| {
         testbed.sleep(BEFORE)?;
         record(processes)
@@ -291,21 +291,21 @@ fn nodes(cluster: &mut LocalCluster) -> Result<Vec<Process>> {
     Ok(nodes)
 }
 
-fn write(folder: &Path, report: &ProfileReport, stacks: &Stacks) -> Result<()> {
+fn write(dir: &Path, report: &ProfileReport, stacks: &Stacks) -> Result<()> {
     let lines = |stacks: &BTreeMap<String, u64>| {
         stacks.iter().map(|(stack, weight)| format!("{stack} {weight}")).collect::<Vec<_>>()
     };
     let (on_cpu, off_cpu) = (lines(&stacks.on_cpu), lines(&stacks.off_cpu));
     let report = serde_json::to_string_pretty(report)?;
     for (name, text) in [(REPORT, report), (ON_CPU, on_cpu.join("\n")), (OFF_CPU, off_cpu.join("\n"))] {
-        let path = folder.join(name);
+        let path = dir.join(name);
         fs::write(&path, text + "\n").with_context(|| format!("cannot write {}", path.display()))?;
     }
-    draw(&folder.join("on-cpu.svg"), "Processor time", "samples", &on_cpu)?;
+    draw(&dir.join("on-cpu.svg"), "Processor time", "samples", &on_cpu)?;
     // The other threads sleep until they get work, and would fill the graph.
     let is_of_shard = |line: &String| line.split(';').nth(1).is_some_and(|thread| thread.starts_with("shard"));
     let of_shards: Vec<String> = off_cpu.into_iter().filter(is_of_shard).collect();
-    draw(&folder.join("off-cpu.svg"), "Time in which the shards did not run", "us", &of_shards)
+    draw(&dir.join("off-cpu.svg"), "Time in which the shards did not run", "us", &of_shards)
 }
 
 /// A flame graph of sorted lines.
@@ -363,7 +363,7 @@ fn report(stacks: &Stacks, load: Option<System>, load_arguments: &[String]) -> P
     }
 }
 
-fn tell(report: &ProfileReport, comparison: Option<&Comparison>, is_whole: bool, folder: &Path) {
+fn tell(report: &ProfileReport, comparison: Option<&Comparison>, is_whole: bool, dir: &Path) {
     if let Some(System { achieved_ops_s, errors, latency_us: ParsedLatency { p50, p99 }, warnings, .. }) = &report.load
     {
         warnings.iter().for_each(|warning| println!("warning: {warning}"));
@@ -393,7 +393,7 @@ fn tell(report: &ProfileReport, comparison: Option<&Comparison>, is_whole: bool,
             report.whole_stacks_percent
         );
     }
-    println!("Flame graphs: {}", folder.join("*.svg").display());
+    println!("Flame graphs: {}", dir.join("*.svg").display());
 }
 
 fn tell_comparison(comparison: &Comparison) {
@@ -455,27 +455,27 @@ mod tests {
 
     #[test]
     fn nothing_is_overwritten() {
-        let folder = tempfile::tempdir().expect("a folder");
-        assert!(unfinished(folder.path()).is_ok() && unfinished(&folder.path().join("new")).is_ok());
-        fs::write(folder.path().join("mine"), "kept").expect("a file");
-        let refused = unfinished(folder.path()).expect_err("it is not empty").to_string();
+        let dir = tempfile::tempdir().expect("a directory");
+        assert!(unfinished(dir.path()).is_ok() && unfinished(&dir.path().join("new")).is_ok());
+        fs::write(dir.path().join("mine"), "kept").expect("a file");
+        let refused = unfinished(dir.path()).expect_err("it is not empty").to_string();
         assert!(refused.contains("another --output"), "{refused}");
-        assert_eq!(fs::read_dir(folder.path()).expect("a folder").count(), 1, "nothing is left behind");
+        assert_eq!(fs::read_dir(dir.path()).expect("a directory").count(), 1, "nothing is left behind");
     }
 
     #[test]
     fn a_profile_is_read_as_it_was_written() {
-        let folder = tempfile::tempdir().expect("a folder");
+        let dir = tempfile::tempdir().expect("a directory");
         let on_cpu = BTreeMap::from([(String::from("node 1 (leader);shard;<A as B<&'_ C>>::\"d\" 3"), 5)]);
         let stacks = Stacks { on_cpu, duration: Duration::from_secs(2), ..Stacks::default() };
         let report = report(&stacks, None, &[]);
-        write(folder.path(), &report, &stacks).expect("it is written");
-        let graph = fs::read_to_string(folder.path().join("on-cpu.svg")).expect("it is there");
+        write(dir.path(), &report, &stacks).expect("it is written");
+        let graph = fs::read_to_string(dir.path().join("on-cpu.svg")).expect("it is there");
         assert!(graph.starts_with("<?xml") && graph.contains("&lt;A as B"), "{graph}");
-        assert_eq!(Costs::read(folder.path(), Per::Second).expect("it is read"), Costs::new(&report, &stacks.on_cpu));
-        let refused = Costs::read(folder.path(), Per::Operation).expect_err("it had no load");
+        assert_eq!(Costs::read(dir.path(), Per::Second).expect("it is read"), Costs::new(&report, &stacks.on_cpu));
+        let refused = Costs::read(dir.path(), Per::Operation).expect_err("it had no load");
         assert!(refused.to_string().contains("cannot be the baseline"), "{refused}");
-        fs::write(folder.path().join(ON_CPU), "no weight\n").expect("a file");
-        assert!(Costs::read(folder.path(), Per::Second).expect_err("it is damaged").to_string().contains("damaged"));
+        fs::write(dir.path().join(ON_CPU), "no weight\n").expect("a file");
+        assert!(Costs::read(dir.path(), Per::Second).expect_err("it is damaged").to_string().contains("damaged"));
     }
 }

@@ -174,11 +174,11 @@ fn cpu(points: &[Point]) -> Chart {
     chart(points, "CPU of the servers at rising rates", "us per operation", |system| system.server_cpu_us_per_op)
 }
 
-pub(super) fn write(folder: &Path, curve: &Curve<'_>, as_json: &str) -> Result<()> {
-    reports::write(folder, REPORT, &format!("{as_json}\n"))?;
-    reports::write(folder, "latency.svg", &latency(curve).svg()?)?;
-    reports::write(folder, "cpu.svg", &cpu(&curve.points).svg()?)?;
-    reports::write(folder, "sweep.html", &page(curve, curve.verdict.clone()).html())
+pub(super) fn write(dir: &Path, curve: &Curve<'_>, as_json: &str) -> Result<()> {
+    reports::write(dir, REPORT, &format!("{as_json}\n"))?;
+    reports::write(dir, "latency.svg", &latency(curve).svg()?)?;
+    reports::write(dir, "cpu.svg", &cpu(&curve.points).svg()?)?;
+    reports::write(dir, "sweep.html", &page(curve, curve.verdict.clone()).html())
 }
 
 pub(super) fn page(curve: &Curve<'_>, headline: Option<String>) -> Page {

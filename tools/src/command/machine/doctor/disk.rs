@@ -21,33 +21,33 @@ const SPACE_BYTES_MIN: u64 = 256 << 20;
 const SPACE_BYTES_GOOD: u64 = 2 << 30;
 const FLUSH_P99_WARN_US: u64 = 20_000;
 
-pub(super) fn examine(folder: &Path, backend: IoBackend, block_bytes: usize, seconds: u64) -> Vec<Finding> {
-    let mut findings = vec![file_system(folder), free_space(folder)];
-    let (direct, usable) = direct_io(folder, backend, block_bytes);
+pub(super) fn examine(dir: &Path, backend: IoBackend, block_bytes: usize, seconds: u64) -> Vec<Finding> {
+    let mut findings = vec![file_system(dir), free_space(dir)];
+    let (direct, usable) = direct_io(dir, backend, block_bytes);
     findings.push(direct);
-    if is_polled(folder) {
+    if is_polled(dir) {
         let text = "the disk has poll queues, so a shard spins during each of its reads and writes";
         let remedy = "give each shard a core of its own, or start the machine with nvme.poll_queues=0";
         findings.push(Finding::new("polled I/O", Level::Warn, text, remedy));
     }
     if usable {
         let timeout = Duration::from_secs(seconds);
-        findings.push(flushes(folder, Method::WriteThenSync, timeout));
-        findings.push(flushes(folder, Method::SyncedWrite, timeout));
+        findings.push(flushes(dir, Method::WriteThenSync, timeout));
+        findings.push(flushes(dir, Method::SyncedWrite, timeout));
     }
     findings
 }
 
-fn file_system(folder: &Path) -> Finding {
+fn file_system(dir: &Path) -> Finding {
     const CHECK: &str = "file system";
     let mounts = std::fs::read_to_string("/proc/self/mountinfo").unwrap_or_default();
-    let Some(Mount { kind, at, .. }) = mount_of(&mounts, folder) else {
+    let Some(Mount { kind, at, .. }) = mount_of(&mounts, dir) else {
         return Finding::new(CHECK, Level::Warn, "unknown", "mount /proc");
     };
-    let text = format!("{kind} at {at} for {}", folder.display());
-    let remedy = "put this folder on ext4 or XFS of a local disk";
+    let text = format!("{kind} at {at} for {}", dir.display());
+    let remedy = "put this directory on ext4 or XFS of a local disk";
     let ignored =
-        ignored_flushes(folder).map(|name| format!(": {name} ignores flushes, so a crash loses acknowledged writes"));
+        ignored_flushes(dir).map(|name| format!(": {name} ignores flushes, so a crash loses acknowledged writes"));
     let (level, loses) = match kind.as_str() {
         "ext4" | "xfs" => (Level::Ok, ""),
         "tmpfs" | "ramfs" => (Level::Bad, ", which lives in memory: a node does not start there"),
@@ -56,10 +56,10 @@ fn file_system(folder: &Path) -> Finding {
     Finding::new(CHECK, level, format!("{text}{loses}"), remedy).with("type", kind)
 }
 
-fn free_space(folder: &Path) -> Finding {
+fn free_space(dir: &Path) -> Finding {
     const CHECK: &str = "free space";
     let remedy = "free some space; writes are refused (not lost) while the log cannot grow";
-    match statvfs(folder) {
+    match statvfs(dir) {
         Ok(space) => {
             let bytes = space.f_bavail * space.f_frsize;
             let level = match bytes {
@@ -69,26 +69,26 @@ fn free_space(folder: &Path) -> Finding {
             };
             Finding::new(CHECK, level, format!("{} MiB", bytes >> 20), remedy).with("bytes", bytes)
         }
-        Err(error) => Finding::bad(CHECK, format!("unknown: {error}"), "make the folder readable"),
+        Err(error) => Finding::bad(CHECK, format!("unknown: {error}"), "make the directory readable"),
     }
 }
 
-/// Checks direct I/O in the folder, as the start of a node does and by a test write.
-fn direct_io(folder: &Path, backend: IoBackend, block_bytes: usize) -> (Finding, bool) {
+/// Checks direct I/O in the directory, as the start of a node does and by a test write.
+fn direct_io(dir: &Path, backend: IoBackend, block_bytes: usize) -> (Finding, bool) {
     const CHECK: &str = "direct I/O";
-    let remedy = "use a folder on ext4 or XFS that this user may write to";
-    match check_direct_io(folder, block_bytes) {
+    let remedy = "use a directory on ext4 or XFS that this user may write to";
+    match check_direct_io(dir, block_bytes) {
         Err(error @ OpenError::Alignment { .. }) => {
             return (Finding::bad(CHECK, error.to_string(), "do what this says"), false);
         }
-        Err(error) if lacks_direct_io(folder) => {
+        Err(error) if lacks_direct_io(dir) => {
             return (Finding::bad(CHECK, error.to_string(), remedy).with_fallback(backend), true);
         }
         Err(error) => return (Finding::bad(CHECK, error.to_string(), remedy), false),
         Ok(()) => {}
     }
-    let reported = alignment(folder);
-    let tried = Scratch::create(folder, "direct", OFlags::DIRECT, 1);
+    let reported = alignment(dir);
+    let tried = Scratch::create(dir, "direct", OFlags::DIRECT, 1);
     match (tried, reported) {
         (Err(error), _) => (Finding::bad(CHECK, format!("{error:#}"), remedy), false),
         (Ok(_), Some((memory, offset))) => {
@@ -99,8 +99,8 @@ fn direct_io(folder: &Path, backend: IoBackend, block_bytes: usize) -> (Finding,
     }
 }
 
-fn alignment(folder: &Path) -> Option<(u32, u32)> {
-    let probe = Scratch::create(folder, "probe", OFlags::empty(), 0).ok()?;
+fn alignment(dir: &Path) -> Option<(u32, u32)> {
+    let probe = Scratch::create(dir, "probe", OFlags::empty(), 0).ok()?;
     let answer = statx(CWD, &probe.path, AtFlags::empty(), StatxFlags::DIOALIGN).ok()?;
     let reported = StatxFlags::from_bits_retain(answer.stx_mask).contains(StatxFlags::DIOALIGN);
     (reported && answer.stx_dio_offset_align > 0).then_some((answer.stx_dio_mem_align, answer.stx_dio_offset_align))
@@ -129,8 +129,8 @@ impl Method {
     }
 }
 
-fn flushes(folder: &Path, method: Method, timeout: Duration) -> Finding {
-    match measure(folder, method, timeout) {
+fn flushes(dir: &Path, method: Method, timeout: Duration) -> Finding {
+    match measure(dir, method, timeout) {
         Ok((histogram, rate)) => {
             let [p50, p99, p999] = [0.5, 0.99, 0.999].map(|quantile| histogram.value_at_quantile(quantile));
             let max = histogram.max();
@@ -150,15 +150,15 @@ fn flushes(folder: &Path, method: Method, timeout: Duration) -> Finding {
 }
 
 /// The median of a direct write of 4 KiB and its fdatasync, in microseconds.
-pub(super) fn flush_p50_us(folder: &Path, timeout: Duration) -> Result<u64> {
-    Ok(measure(folder, Method::WriteThenSync, timeout)?.0.value_at_quantile(0.5))
+pub(super) fn flush_p50_us(dir: &Path, timeout: Duration) -> Result<u64> {
+    Ok(measure(dir, Method::WriteThenSync, timeout)?.0.value_at_quantile(0.5))
 }
 
 /// The median time, in microseconds, until a majority of `nodes` concurrent 4 KiB flushes to separate files completes.
 /// This is the minimum commit latency of nodes that share one disk.
-pub(super) fn majority_flush_p50_us(folder: &Path, nodes: u64, timeout: Duration) -> Result<u64> {
+pub(super) fn majority_flush_p50_us(dir: &Path, nodes: u64, timeout: Duration) -> Result<u64> {
     let scratches = (0..nodes)
-        .map(|node| Scratch::create(folder, &format!("node-{node}"), OFlags::DIRECT, FILE_BLOCKS))
+        .map(|node| Scratch::create(dir, &format!("node-{node}"), OFlags::DIRECT, FILE_BLOCKS))
         .collect::<std::io::Result<Vec<_>>>()?;
     let nodes = usize::try_from(nodes)?;
     let begin = Barrier::new(nodes + 1);
@@ -204,12 +204,12 @@ pub(super) fn majority_flush_p50_us(folder: &Path, nodes: u64, timeout: Duration
     Ok(histogram.value_at_quantile(0.5))
 }
 
-fn measure(folder: &Path, method: Method, timeout: Duration) -> Result<(Histogram<u64>, f64)> {
+fn measure(dir: &Path, method: Method, timeout: Duration) -> Result<(Histogram<u64>, f64)> {
     let flags = match method {
         Method::WriteThenSync => OFlags::DIRECT,
         Method::SyncedWrite => OFlags::DIRECT | DSYNC,
     };
-    let scratch = Scratch::create(folder, method.file_name(), flags, FILE_BLOCKS)?;
+    let scratch = Scratch::create(dir, method.file_name(), flags, FILE_BLOCKS)?;
     let mut histogram = Histogram::new(3)?;
     let start = Instant::now();
     for turn in 0..u64::from(WRITES_MAX) {

@@ -19,15 +19,15 @@ use crate::command::shared::own_addresses;
 const BLOCK_BYTES: usize = 4096;
 const TIMEOUT: Duration = Duration::from_secs(30);
 
-pub(super) fn probe(node: &NodeConfig, folders: &[PathBuf]) -> Result<()> {
+pub(super) fn probe(node: &NodeConfig, dirs: &[PathBuf]) -> Result<()> {
     raise_limit(Resource::Nofile);
-    let (mut node, folders, (done, is_done)) = (node.clone(), folders.to_vec(), mpsc::channel());
+    let (mut node, dirs, (done, is_done)) = (node.clone(), dirs.to_vec(), mpsc::channel());
     if is_running(&node) {
         node.shards = 1; // it holds the locked memory of its shards
     }
     let trial = async move || {
-        for folder in folders {
-            let path = folder.join(format!(".ringraft-doctor-{}", std::process::id()));
+        for dir in dirs {
+            let path = dir.join(format!(".ringraft-doctor-{}", std::process::id()));
             let result = write_and_read(&path).await;
             let _ = std::fs::remove_file(&path);
             result.map_err(|error| format!("{error:#}"))?;

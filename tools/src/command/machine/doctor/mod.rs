@@ -1,10 +1,10 @@
-//! `ringraft doctor`: checks whether this machine and this folder can run a node, and how fast.
+//! `ringraft doctor`: checks whether this machine and this directory can run a node, and how fast.
 //!
 //! Invariant: every finding that is not ok names its remedy.
-//! It changes nothing, except for temporary files in the folder, which it removes.
+//! It changes nothing, except for temporary files in the directory, which it removes.
 
+mod directories;
 mod disk;
-mod folders;
 mod glommio;
 mod network;
 mod security;
@@ -23,7 +23,7 @@ use ringraft_engine::internal::IoBackend;
 use serde::Serialize;
 use serde_json::{Map, Value, json};
 
-use super::place::{NodeLocation, nearest_folder};
+use super::place::{NodeLocation, nearest_dir};
 use super::tune::{self, TunedNode};
 use crate::command::shared::outcome::{CommandOutcome, SUCCESS};
 
@@ -37,12 +37,12 @@ Settings of the machine that make a node slower are warnings; `ringraft tune` sh
 
 Exit code 0: a node can run here, perhaps with warnings. Exit code 1: something must change first.";
 
-/// Measures the latency floor of a single write with plain system calls: a flush in `folder`, a round trip, and the
-/// flush of a majority when all `nodes` share that folder's disk.
-pub(crate) fn floor(folder: &Path, nodes: u64) -> Result<Floor> {
+/// Measures the latency floor of a single write with plain system calls: a flush in `dir`, a round trip, and the
+/// flush of a majority when all `nodes` share that directory's disk.
+pub(crate) fn floor(dir: &Path, nodes: u64) -> Result<Floor> {
     let round_trip_us = network::measure()?.value_at_quantile(0.5) as f64;
-    let flush_us = disk::flush_p50_us(folder, FLOOR_TIMEOUT)? as f64;
-    let majority_flush_us = disk::majority_flush_p50_us(folder, nodes, FLOOR_TIMEOUT)? as f64;
+    let flush_us = disk::flush_p50_us(dir, FLOOR_TIMEOUT)? as f64;
+    let majority_flush_us = disk::majority_flush_p50_us(dir, nodes, FLOOR_TIMEOUT)? as f64;
     Ok(Floor { flush_us, round_trip_us, majority_flush_us })
 }
 
@@ -133,7 +133,7 @@ pub(crate) fn run(arguments: &Doctor) -> Result<CommandOutcome> {
     let place = &arguments.place;
     let config = place.read()?;
     let node = place.settings(config.as_ref());
-    let (logs, of_folders) = folders::examine(&node);
+    let (logs, of_dirs) = directories::examine(&node);
     if arguments.probe_executor {
         self::glommio::probe(&node, &logs)?;
         return Ok(SUCCESS);
@@ -145,7 +145,7 @@ pub(crate) fn run(arguments: &Doctor) -> Result<CommandOutcome> {
     findings.extend([system::memlock(&node), system::open_files(), system::cores(&node, config.is_some())]);
     findings
         .extend(logs.iter().flat_map(|log| disk::examine(log, backend, node.block_bytes as usize, arguments.seconds)));
-    findings.extend(of_folders);
+    findings.extend(of_dirs);
     findings.push(network::loopback());
     findings.extend(config.iter().flat_map(network::missing_addresses));
     findings.push(election_timeout(&findings));
@@ -153,8 +153,8 @@ pub(crate) fn run(arguments: &Doctor) -> Result<CommandOutcome> {
     findings.extend(config.iter().flat_map(security::examine));
     let worst = findings.iter().map(|finding| finding.level).max().unwrap_or(Level::Ok);
     if arguments.json {
-        let folder = nearest_folder(&node.data_dir).unwrap_or(node.data_dir);
-        let report = json!({ "worst": worst, "data_dir": folder, "findings": findings });
+        let dir = nearest_dir(&node.data_dir).unwrap_or(node.data_dir);
+        let report = json!({ "worst": worst, "data_dir": dir, "findings": findings });
         println!("{}", serde_json::to_string_pretty(&report)?);
     } else {
         println!("{}", table(&findings));
@@ -175,7 +175,7 @@ fn election_timeout(findings: &[Finding]) -> Finding {
             "election timeout",
             Level::Warn,
             "unknown, because flushes could not be measured",
-            "make direct I/O work in the folder first",
+            "make direct I/O work in the directory first",
         );
     };
     let round_trip_us = p999("round_trip_p999_us").pop().unwrap_or(0);

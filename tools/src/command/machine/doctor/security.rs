@@ -71,11 +71,11 @@ fn watched(config: &ValidNodeConfig) -> Vec<Finding> {
 }
 
 fn files(config: &ValidNodeConfig) -> Option<Finding> {
-    let folder = &config.data_dir;
-    let mode = folder.metadata().ok()?.permissions().mode();
-    let text = format!("other users of this machine can enter {}", folder.display());
-    let remedy = format!("run `chmod -R go= {}`", folder.display());
-    (mode & 0o077 != 0).then(|| Finding::new("data folder", Level::Warn, text, remedy))
+    let dir = &config.data_dir;
+    let mode = dir.metadata().ok()?.permissions().mode();
+    let text = format!("other users of this machine can enter {}", dir.display());
+    let remedy = format!("run `chmod -R go= {}`", dir.display());
+    (mode & 0o077 != 0).then(|| Finding::new("data directory", Level::Warn, text, remedy))
 }
 
 #[cfg(test)]
@@ -84,9 +84,9 @@ mod tests {
     use crate::command::machine::place::read;
 
     fn findings(text: &str) -> Vec<(&'static str, Level)> {
-        let folder = tempfile::tempdir().expect("a folder");
-        let (path, data) = (folder.path().join("node.toml"), folder.path().join("data"));
-        std::fs::create_dir(&data).expect("a folder");
+        let dir = tempfile::tempdir().expect("a directory");
+        let (path, data) = (dir.path().join("node.toml"), dir.path().join("data"));
+        std::fs::create_dir(&data).expect("a directory");
         std::fs::set_permissions(&data, std::fs::Permissions::from_mode(0o755)).expect("its owner");
         let text = format!("id = 1\ncluster_id = \"{}\"\ndata_dir = {data:?}\n{text}", "07".repeat(16));
         std::fs::write(&path, text).expect("a file");
@@ -96,7 +96,7 @@ mod tests {
 
     #[test]
     fn what_is_open_is_said() {
-        let readable = ("data folder", Level::Warn);
+        let readable = ("data directory", Level::Warn);
         assert_eq!(findings("peers = \"1=127.0.0.1:7100\"\n"), [("connections", Level::Ok), readable]);
         let open = "peers = \"1=10.0.0.1:7100\"\npprof_address = \"10.0.0.1:6060\"\n";
         assert_eq!(findings(open), [("connections", Level::Bad), ("pprof_address", Level::Warn), readable]);

@@ -28,9 +28,9 @@ pub(super) struct Interrupt {
 pub(super) fn cards(tree: &Tree) -> Vec<Card> {
     let names = tree.names("/sys/class/net").into_iter();
     let cards = names.filter_map(|name| {
-        let folder = format!("/sys/class/net/{name}");
-        let device = tree.real(format!("{folder}/device"))?;
-        let state = tree.text(format!("{folder}/operstate"));
+        let dir = format!("/sys/class/net/{name}");
+        let device = tree.real(format!("{dir}/device"))?;
+        let state = tree.text(format!("{dir}/operstate"));
         let is_up = state.is_some_and(|state| ["up", "unknown"].contains(&state.as_str()));
         is_up.then(|| Card { node: node_of(tree, &device), interrupts: interrupts(tree, &device), name })
     });

@@ -1,4 +1,4 @@
-//! Finds the disks under a node's folders. A partition resolves to its disk, an `md` or `dm` device to all its disks.
+//! Finds the disks under a node's directories. A partition resolves to its disk, an `md` or `dm` device to all its disks.
 
 use std::path::{Path, PathBuf};
 
@@ -11,12 +11,12 @@ use super::tree::Tree;
 /// The maximum depth of stacked devices. Encryption on volumes on a RAID of partitions has four levels.
 const DEPTH_MAX: u32 = 8;
 
-/// The disks that back the folders.
+/// The disks that back the directories.
 #[derive(Debug, Default)]
 pub(super) struct Disks {
-    /// Each disk once, those of the first folder first.
+    /// Each disk once, those of the first directory first.
     pub(super) found: Vec<Disk>,
-    /// Folders on file systems without a visible disk, such as container and network file systems.
+    /// Directories on file systems without a visible disk, such as container and network file systems.
     pub(super) hidden: Vec<PathBuf>,
 }
 
@@ -39,16 +39,16 @@ pub(super) struct Disk {
 }
 
 impl Disks {
-    /// Finds the disks under these folders, which need not exist.
-    pub(super) fn read(tree: &Tree, folders: &[PathBuf]) -> Self {
+    /// Finds the disks under these directories, which need not exist.
+    pub(super) fn read(tree: &Tree, dirs: &[PathBuf]) -> Self {
         let mounts = tree.text("/proc/self/mountinfo").unwrap_or_default();
         let (mut devices, mut hidden) = (Vec::new(), Vec::<PathBuf>::new());
-        for folder in folders.iter().map(|folder| tree.resolved(folder)) {
+        for dir in dirs.iter().map(|dir| tree.resolved(dir)) {
             let device =
-                mount_of(&mounts, &folder).and_then(|mount| tree.real(format!("/sys/dev/block/{}", mount.device)));
+                mount_of(&mounts, &dir).and_then(|mount| tree.real(format!("/sys/dev/block/{}", mount.device)));
             let below = device.map(|device| disks_below(tree, &device, DEPTH_MAX)).unwrap_or_default();
-            if below.is_empty() && !hidden.iter().any(|above| folder.starts_with(above)) {
-                hidden.push(folder);
+            if below.is_empty() && !hidden.iter().any(|above| dir.starts_with(above)) {
+                hidden.push(dir);
             }
             for device in below {
                 if !devices.contains(&device) {

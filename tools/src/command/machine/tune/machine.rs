@@ -49,8 +49,8 @@ pub(super) struct Machine {
 }
 
 impl Machine {
-    /// Reads the files of a tree. `folders` are those of the node, which need not exist.
-    pub(super) fn read(tree: &Tree, folders: &[PathBuf]) -> Self {
+    /// Reads the files of a tree. `dirs` are those of the node, which need not exist.
+    pub(super) fn read(tree: &Tree, dirs: &[PathBuf]) -> Self {
         let list = |path: &str| tree.text(path).as_deref().and_then(cores::parse);
         let isolated = list("/sys/devices/system/cpu/isolated");
         let (shows_isolated, isolated) = (isolated.is_some(), isolated.unwrap_or_default());
@@ -62,19 +62,15 @@ impl Machine {
             isolated,
             shows_isolated,
             tickless: list("/sys/devices/system/cpu/nohz_full").unwrap_or_default(),
-            siblings: by_core(&online, |core| list(&format!("{}/topology/thread_siblings_list", folder_of(core)))),
+            siblings: by_core(&online, |core| list(&format!("{}/topology/thread_siblings_list", dir_of(core)))),
             numa: numa(tree),
             governors: by_core(&online, |core| {
-                let folder = format!("{}/cpufreq", folder_of(core));
-                Setting::of_two(
-                    tree,
-                    &format!("{folder}/scaling_governor"),
-                    &format!("{folder}/scaling_available_governors"),
-                )
+                let dir = format!("{}/cpufreq", dir_of(core));
+                Setting::of_two(tree, &format!("{dir}/scaling_governor"), &format!("{dir}/scaling_available_governors"))
             }),
             cards: cards(tree),
             is_balancing: is_running(tree, "irqbalance"),
-            disks: Disks::read(tree, folders),
+            disks: Disks::read(tree, dirs),
             clock: Setting::of_two(
                 tree,
                 &format!("{CLOCK}/current_clocksource"),
@@ -110,7 +106,7 @@ const CLOCK: &str = "/sys/devices/system/clocksource/clocksource0";
 /// How readily the kernel swaps.
 pub(super) const SWAPPINESS: &str = "/proc/sys/vm/swappiness";
 
-fn folder_of(core: u16) -> String {
+fn dir_of(core: u16) -> String {
     format!("/sys/devices/system/cpu/cpu{core}")
 }
 
@@ -126,9 +122,9 @@ fn usable(tree: &Tree, online: &Cores) -> Cores {
 }
 
 fn numa(tree: &Tree) -> BTreeMap<u32, Cores> {
-    const FOLDER: &str = "/sys/devices/system/node";
-    let nodes = tree.names(FOLDER).into_iter().filter_map(|name| {
-        let cores = cores::parse(&tree.text(format!("{FOLDER}/{name}/cpulist"))?)?;
+    const DIRECTORY: &str = "/sys/devices/system/node";
+    let nodes = tree.names(DIRECTORY).into_iter().filter_map(|name| {
+        let cores = cores::parse(&tree.text(format!("{DIRECTORY}/{name}/cpulist"))?)?;
         Some((name.strip_prefix("node")?.parse().ok()?, cores))
     });
     nodes.filter(|(_, cores)| !cores.is_empty()).collect() // a node may have memory alone

@@ -83,13 +83,13 @@ pub(crate) fn advise(node: &TunedNode) -> Vec<Advice> {
 }
 
 fn observe(tree: &Tree, node: &TunedNode) -> Vec<Advice> {
-    advice::advise(&Machine::read(tree, &node.folders), node)
+    advice::advise(&Machine::read(tree, &node.dirs), node)
 }
 
 pub(crate) fn run(arguments: &Tune) -> Result<CommandOutcome> {
     let is_named = arguments.place.config.is_some() || arguments.place.data_dir != Path::new(".");
     if arguments.boot_unit.is_some() && !is_named {
-        return Err(Usage::of("--boot-unit needs --config or --data-dir: at boot there is no current folder").into());
+        return Err(Usage::of("--boot-unit needs --config or --data-dir: at boot there is no current directory").into());
     }
     let node = TunedNode::of(&arguments.place, arguments.place.read()?.as_ref());
     let tree = Tree::new(&arguments.root);

@@ -31,9 +31,9 @@ impl Tree {
         Some(String::from_utf8_lossy(&bytes).trim().to_owned())
     }
 
-    /// The names in a folder, sorted; none if there is no such folder.
-    pub(super) fn names(&self, folder: impl AsRef<Path>) -> Vec<String> {
-        let entries = fs::read_dir(self.at(folder)).into_iter().flatten().flatten();
+    /// The names in a directory, sorted; none if there is no such directory.
+    pub(super) fn names(&self, dir: impl AsRef<Path>) -> Vec<String> {
+        let entries = fs::read_dir(self.at(dir)).into_iter().flatten().flatten();
         let mut names: Vec<String> = entries.filter_map(|entry| entry.file_name().into_string().ok()).collect();
         names.sort_unstable();
         names
@@ -51,9 +51,9 @@ impl Tree {
         path.ancestors().find_map(below).unwrap_or_else(|| path.to_owned())
     }
 
-    /// The folder itself, or the nearest one above it, that has an entry of this name.
-    pub(super) fn nearest_with<'a>(&self, name: &str, folder: &'a Path) -> Option<&'a Path> {
-        folder.ancestors().find(|folder| self.at(folder).join(name).exists())
+    /// The directory itself, or the nearest one above it, that has an entry of this name.
+    pub(super) fn nearest_with<'a>(&self, name: &str, dir: &'a Path) -> Option<&'a Path> {
+        dir.ancestors().find(|dir| self.at(dir).join(name).exists())
     }
 
     /// Whether a file has write permission. The files of driver-managed interrupts do not.

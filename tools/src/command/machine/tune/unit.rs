@@ -29,9 +29,9 @@ pub(super) fn write(path: &Path, program: &Path, place: &NodeLocation) -> Result
     }
     let unit = unit(program, place)?;
     let absolute = std::path::absolute(path)?;
-    let folder = absolute.parent().unwrap_or(Path::new("/"));
+    let dir = absolute.parent().unwrap_or(Path::new("/"));
     let replace = || {
-        let mut file = tempfile::NamedTempFile::new_in(folder)?;
+        let mut file = tempfile::NamedTempFile::new_in(dir)?;
         file.write_all(unit.as_bytes())?;
         file.as_file().set_permissions(fs::Permissions::from_mode(0o644))?;
         file.persist(&absolute).map_err(|error| error.error)
@@ -42,14 +42,14 @@ pub(super) fn write(path: &Path, program: &Path, place: &NodeLocation) -> Result
 /// The unit runs after the network is up, when the card's interrupts exist, and before the node starts.
 fn unit(program: &Path, place: &NodeLocation) -> Result<String> {
     let program = word(program)?;
-    let (arguments, folder) = match &place.config {
+    let (arguments, dir) = match &place.config {
         Some(config) => {
             let config = word(&std::path::absolute(config)?)?;
             (format!("--config {}", argument(&config)), config)
         }
         None => {
-            let folder = word(&std::path::absolute(&place.data_dir)?)?;
-            (format!("--data-dir {} --shards {}", argument(&folder), place.shards), folder)
+            let dir = word(&std::path::absolute(&place.data_dir)?)?;
+            (format!("--data-dir {} --shards {}", argument(&dir), place.shards), dir)
         }
     };
     Ok(format!(
@@ -59,7 +59,7 @@ Description=Settings of this machine for ringraft
 After=network-online.target irqbalance.service
 Wants=network-online.target
 Before=ringraft.service
-RequiresMountsFor={folder}
+RequiresMountsFor={dir}
 
 [Service]
 Type=oneshot
@@ -104,17 +104,17 @@ mod tests {
 
     #[test]
     fn only_own_units_are_replaced() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let path = folder.path().join("tune.service");
+        let dir = tempfile::tempdir().expect("a directory");
+        let path = dir.path().join("tune.service");
         for data_dir in ["/first", "/second"] {
             write(&path, Path::new("/ringraft"), &place(data_dir)).expect("it is written");
             assert!(fs::read_to_string(&path).expect("a unit").contains(data_dir));
         }
-        assert_eq!(fs::read_dir(folder.path()).expect("the folder").count(), 1);
+        assert_eq!(fs::read_dir(dir.path()).expect("the directory").count(), 1);
         fs::write(&path, "[Unit]\n").expect("a foreign one");
         let refused = write(&path, Path::new("/ringraft"), &place("/")).expect_err("it is not ours").to_string();
         assert!(refused.contains("remove it, or choose another name"), "{refused}");
         assert_eq!(fs::read_to_string(&path).expect("a unit"), "[Unit]\n");
-        assert!(write(&folder.path().join("tune.txt"), Path::new("/ringraft"), &place("/")).is_err());
+        assert!(write(&dir.path().join("tune.txt"), Path::new("/ringraft"), &place("/")).is_err());
     }
 }

@@ -28,7 +28,7 @@ fn quoted(word: &str) -> String {
     shlex::try_quote(word).map_or_else(|_| word.to_owned(), String::from)
 }
 
-/// A prepared file. Without the dot, scp would take a folder with a colon for a host.
+/// A prepared file. Without the dot, scp would take a directory with a colon for a host.
 fn here(dir: &Path, file: &str) -> String {
     quoted(&Path::new(".").join(dir).join(file).components().collect::<PathBuf>().to_string_lossy())
 }
@@ -75,7 +75,7 @@ pub(super) fn steps(dir: &Path, plan: &Plan, nodes: &[PreparedNode]) -> String {
         here(dir, SCRAPE)
     );
     if nodes[0].creation == Creation::Join {
-        text.push_str("If it runs already, give it the files of that folder and let it reload (SIGHUP).\n");
+        text.push_str("If it runs already, give it the files of that directory and let it reload (SIGHUP).\n");
     } else if scrapes_with_tls(plan, &nodes[0]) {
         let _ = writeln!(
             text,
@@ -88,7 +88,7 @@ pub(super) fn steps(dir: &Path, plan: &Plan, nodes: &[PreparedNode]) -> String {
     text.push_str(if plan.open {
         "\nThe cluster is open: whoever can connect to one of these ports can read and change all data.\n"
     } else {
-        "\nKeep the folder operator secret and away from the nodes: whoever has authority.key can make certificates.\n"
+        "\nKeep the directory operator secret and away from the nodes: whoever has authority.key can make certificates.\n"
     });
     text
 }
@@ -96,11 +96,11 @@ pub(super) fn steps(dir: &Path, plan: &Plan, nodes: &[PreparedNode]) -> String {
 /// What the playbook would do.
 fn by_hand(dir: &Path, plan: &Plan, nodes: &[PreparedNode]) -> String {
     let first = &nodes[0].config;
-    let mut text = String::from("Or by hand: copy its folder to each machine,\n");
+    let mut text = String::from("Or by hand: copy its directory to each machine,\n");
     let at = |node: &PreparedNode, path: &str| quoted(&format!("{}:{path}", node.host.bracketed()));
     for node in nodes {
-        let folder = here(dir, &format!("node-{}", node.config.id));
-        let _ = writeln!(text, "  scp -r {folder} {}", at(node, "ringraft-node"));
+        let directory = here(dir, &format!("node-{}", node.config.id));
+        let _ = writeln!(text, "  scp -r {directory} {}", at(node, "ringraft-node"));
     }
     for (number, backup) in (1..).zip(&plan.backups) {
         let target = at(&nodes[0], &format!("ringraft-{number}.backup"));
@@ -111,8 +111,8 @@ fn by_hand(dir: &Path, plan: &Plan, nodes: &[PreparedNode]) -> String {
         true => "prlimit --memlock=unlimited setpriv --reuid ringraft --regid ringraft --init-groups",
         false => "runuser -u ringraft --",
     };
-    let folder = quoted(&plan.config_dir);
-    let config = format!("--config {folder}/node.toml");
+    let directory = quoted(&plan.config_dir);
+    let config = format!("--config {directory}/node.toml");
     let format = format!("  runuser -u ringraft -- ringraft format {config}\n");
     let join =
         format!("  runuser -u ringraft -- ringraft join {config} --seed {}\n", quoted(&plan.endpoints.join(",")));
@@ -131,16 +131,16 @@ fn by_hand(dir: &Path, plan: &Plan, nodes: &[PreparedNode]) -> String {
     let _ = write!(
         text,
         "install the package of ringraft there, and run as root where ringraft-node is:\n  \
-         install -b -D -o ringraft -g ringraft -m 600 -t {folder}/ ringraft-node/* && rm -r ringraft-node\n  \
+         install -b -D -o ringraft -g ringraft -m 600 -t {directory}/ ringraft-node/* && rm -r ringraft-node\n  \
          {as_service} ringraft doctor {config}\n{creation}"
     );
     let is_foreign = |path: &Path| !path.starts_with("/var/lib/ringraft");
-    if folder != CONFIG_DIR
+    if directory != CONFIG_DIR
         || is_foreign(&first.data_dir)
         || first.wal_dir.iter().chain(&first.audit_file).any(|path| is_foreign(path))
     {
         text.push_str(
-            "The service knows only /etc/ringraft and /var/lib/ringraft. Before these commands, create your folders for the \
+            "The service knows only /etc/ringraft and /var/lib/ringraft. Before these commands, create your directories for the \
              user ringraft, and name them in the unit (systemctl edit --full ringraft).\n",
         );
     }

@@ -21,7 +21,7 @@ use crate::command::machine::place::NodeLocation;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct TunedNode {
     /// Where its log and its data are: the log first, because it is flushed for each write.
-    pub(crate) folders: Vec<PathBuf>,
+    pub(crate) dirs: Vec<PathBuf>,
     /// Shards, one thread each.
     pub(crate) shards: u16,
     /// The setting `cpus`; empty: none.
@@ -33,12 +33,12 @@ pub(crate) struct TunedNode {
 impl TunedNode {
     /// Takes the settings from a configuration or, without one, from the flags and defaults.
     pub(crate) fn of(place: &NodeLocation, config: Option<&ValidNodeConfig>) -> Self {
-        let absolute = |folder: &Path| std::path::absolute(folder).unwrap_or_else(|_| folder.to_owned());
+        let absolute = |dir: &Path| std::path::absolute(dir).unwrap_or_else(|_| dir.to_owned());
         let Some(config) = config else {
-            return Self { folders: vec![absolute(&place.data_dir)], shards: place.shards, ..Self::default() };
+            return Self { dirs: vec![absolute(&place.data_dir)], shards: place.shards, ..Self::default() };
         };
         Self {
-            folders: vec![absolute(&config.wal_directory()), absolute(&config.data_dir)],
+            dirs: vec![absolute(&config.wal_directory()), absolute(&config.data_dir)],
             shards: config.shards,
             cpus: config.cpus.0.clone(),
             spin_us: config.spin_before_park_us,

@@ -8,14 +8,14 @@ use super::{Advice, Remedy};
 fn of_each(disks: &Disks, say: impl Fn(&Disk) -> Option<String>) -> Option<String> {
     let said: Vec<String> =
         disks.found.iter().filter_map(|disk| Some(format!("{}: {}", disk.name, say(disk)?))).collect();
-    let hidden = disks.hidden.iter().map(|folder| format!("{}: not measured here", folder.display()));
+    let hidden = disks.hidden.iter().map(|dir| format!("{}: not measured here", dir.display()));
     (!said.is_empty()).then(|| said.into_iter().chain(hidden).collect::<Vec<_>>().join(", "))
 }
 
 /// Advice that explains why a setting could not be measured.
 fn unknown(check: &'static str, disks: &Disks) -> Advice {
     match disks.hidden.first() {
-        Some(folder) => Advice::not_measured(check, &format!("the machine shows no disk below {}", folder.display())),
+        Some(dir) => Advice::not_measured(check, &format!("the machine shows no disk below {}", dir.display())),
         None => Advice::not_measured(check, "the disk does not say it"),
     }
 }

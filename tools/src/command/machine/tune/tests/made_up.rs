@@ -1,4 +1,4 @@
-//! Fake machines: kernel files in a temporary folder.
+//! Fake machines: kernel files in a temporary directory.
 
 use std::fs::{self, Permissions};
 use std::os::unix::fs::{PermissionsExt, symlink};
@@ -20,7 +20,7 @@ pub(super) const SATA_INTERRUPT: u32 = 60;
 impl MadeUp {
     /// A machine without any files.
     pub(super) fn blank() -> Self {
-        Self(tempfile::tempdir().expect("a folder"))
+        Self(tempfile::tempdir().expect("a directory"))
     }
 
     /// Two sockets with four cores of two threads each: 0-7 and 8-15, where N and N+4 share a core. The first socket
@@ -28,10 +28,10 @@ impl MadeUp {
     pub(super) fn server() -> Self {
         let machine = Self::blank();
         for core in 0..16 {
-            let (folder, first) = (format!("/sys/devices/system/cpu/cpu{core}"), core / 8 * 8 + core % 4);
-            machine.file(&format!("{folder}/topology/thread_siblings_list"), format!("{first},{}", first + 4));
-            machine.file(&format!("{folder}/cpufreq/scaling_governor"), "powersave");
-            machine.file(&format!("{folder}/cpufreq/scaling_available_governors"), "performance powersave");
+            let (dir, first) = (format!("/sys/devices/system/cpu/cpu{core}"), core / 8 * 8 + core % 4);
+            machine.file(&format!("{dir}/topology/thread_siblings_list"), format!("{first},{}", first + 4));
+            machine.file(&format!("{dir}/cpufreq/scaling_governor"), "powersave");
+            machine.file(&format!("{dir}/cpufreq/scaling_available_governors"), "performance powersave");
         }
         for (path, text) in [
             ("/sys/devices/system/cpu/online", "0-15"),
@@ -81,13 +81,13 @@ impl MadeUp {
 
     /// A disk with its scheduler, its write cache, and whether it rotates.
     pub(super) fn disk(&self, number: &str, place: &str, scheduler: &str, cache: &str, rotates: &str) {
-        let folder = format!("/sys/devices/pci/{place}");
+        let dir = format!("/sys/devices/pci/{place}");
         let name = place.rsplit('/').next().expect("its name");
-        self.file(&format!("{folder}/queue/scheduler"), scheduler);
-        self.file(&format!("{folder}/queue/write_cache"), cache);
-        self.file(&format!("{folder}/queue/rotational"), rotates);
-        self.link(&format!("/sys/dev/block/{number}"), &folder);
-        self.link(&format!("/sys/block/{name}"), &folder);
+        self.file(&format!("{dir}/queue/scheduler"), scheduler);
+        self.file(&format!("{dir}/queue/write_cache"), cache);
+        self.file(&format!("{dir}/queue/rotational"), rotates);
+        self.link(&format!("/sys/dev/block/{number}"), &dir);
+        self.link(&format!("/sys/block/{name}"), &dir);
     }
 
     /// An interrupt of the device in a slot.
@@ -103,16 +103,16 @@ impl MadeUp {
         fs::set_permissions(path, Permissions::from_mode(0o444)).expect("a file");
     }
 
-    /// Writes a file, with its folders.
+    /// Writes a file, with its directories.
     pub(super) fn file(&self, path: &str, text: impl AsRef<[u8]>) -> &Self {
         let path = self.at(path);
-        fs::create_dir_all(path.parent().expect("a folder")).expect("a folder");
+        fs::create_dir_all(path.parent().expect("a directory")).expect("a directory");
         fs::write(path, text).expect("a file");
         self
     }
 
     pub(super) fn link(&self, path: &str, to: &str) {
-        fs::create_dir_all(self.at(path).parent().expect("a folder")).expect("a folder");
+        fs::create_dir_all(self.at(path).parent().expect("a directory")).expect("a directory");
         symlink(self.at(to), self.at(path)).expect("a link");
     }
 
@@ -134,7 +134,7 @@ impl MadeUp {
         super::super::observe(&self.tree(), node)
     }
 
-    /// The folder that stands for `/`.
+    /// The directory that stands for `/`.
     pub(super) fn root(&self) -> PathBuf {
         self.0.path().to_owned()
     }

@@ -11,9 +11,9 @@ use super::apply::{apply, lines};
 use crate::command::machine::place::read;
 
 /// A node with a shard on each of these cores.
-fn node(folders: &[&str], cpus: &[u16]) -> TunedNode {
+fn node(dirs: &[&str], cpus: &[u16]) -> TunedNode {
     let shards = u16::try_from(cpus.len().max(1)).expect("few");
-    TunedNode { folders: folders.iter().map(PathBuf::from).collect(), shards, cpus: cpus.to_vec(), spin_us: 0 }
+    TunedNode { dirs: dirs.iter().map(PathBuf::from).collect(), shards, cpus: cpus.to_vec(), spin_us: 0 }
 }
 
 #[track_caller]
@@ -94,8 +94,8 @@ fn nothing_is_guessed() {
 /// Replaces each file in turn with odd contents, or removes it.
 #[test]
 fn odd_and_missing_files_do_no_harm() {
-    fn files(folder: PathBuf, found: &mut Vec<PathBuf>) {
-        for entry in fs::read_dir(folder).expect("a folder").flatten() {
+    fn files(dir: PathBuf, found: &mut Vec<PathBuf>) {
+        for entry in fs::read_dir(dir).expect("a directory").flatten() {
             match entry.file_type().expect("a type") {
                 kind if kind.is_dir() => files(entry.path(), found),
                 kind if kind.is_file() => found.push(entry.path()),
@@ -136,9 +136,9 @@ fn a_change_that_fails_keeps_no_other_from_being_made() {
 }
 
 #[test]
-fn each_kind_of_folder_leads_to_its_disks() {
+fn each_kind_of_directory_leads_to_its_disks() {
     let machine = MadeUp::server();
-    let schedulers = |folders: &[&str]| now("I/O scheduler", &machine, &node(folders, &[])).1;
+    let schedulers = |dirs: &[&str]| now("I/O scheduler", &machine, &node(dirs, &[])).1;
     assert_eq!(schedulers(&["/data"]), "nvme0n1: none", "a partition");
     assert_eq!(schedulers(&["/log/not/there/yet"]), "sda: mq-deadline");
     assert_eq!(schedulers(&["/data", "/log", "/data/wal"]), "nvme0n1: none, sda: mq-deadline");
@@ -157,10 +157,10 @@ fn each_kind_of_folder_leads_to_its_disks() {
         "a disk with heads needs it"
     );
 
-    for folder in ["/tmp/data", "/var/lib"] {
+    for dir in ["/tmp/data", "/var/lib"] {
         for check in ["I/O scheduler", "write cache", "power-loss protection"] {
-            let expected = format!("not measured here: the machine shows no disk below {folder}");
-            assert_eq!(now(check, &machine, &node(&[folder], &[])), (SettingVerdict::NotMeasured, expected));
+            let expected = format!("not measured here: the machine shows no disk below {dir}");
+            assert_eq!(now(check, &machine, &node(&[dir], &[])), (SettingVerdict::NotMeasured, expected));
         }
     }
     assert!(schedulers(&["/data", "/tmp/wal"]).ends_with("/tmp/wal: not measured here"));
@@ -227,15 +227,15 @@ fn a_disk_with_a_queue_for_each_core_is_left_alone() {
 
     machine.file("/proc/interrupts", " 70: 1\n 71: 1\n 72: 1\n");
     machine.interrupt("2", 71, "8").interrupt("2", 72, "9");
-    let (verdict, said) = now(check, &machine, &TunedNode { folders: vec!["/data".into()], ..node });
+    let (verdict, said) = now(check, &machine, &TunedNode { dirs: vec!["/data".into()], ..node });
     assert_eq!((verdict, said.as_str()), (SettingVerdict::Good, "nvme0n1: 2 of 2 cores have a queue of their own"));
 }
 
 #[test]
 fn shards_get_cores_that_suit_them() {
     let machine = MadeUp::server();
-    let cpus = |shards: u16, folder: &str| {
-        let advice = machine.advise(&TunedNode { shards, ..node(&[folder], &[]) });
+    let cpus = |shards: u16, dir: &str| {
+        let advice = machine.advise(&TunedNode { shards, ..node(&[dir], &[]) });
         on("cpus", &advice).remedy.as_ref().map(|remedy| remedy.better.clone())
     };
     assert_eq!(cpus(3, "/data").as_deref(), Some("1,2,3"), "one thread of each core, and not the first core");
@@ -280,8 +280,8 @@ fn a_node_takes_the_proposed_settings() {
         let command = &remedy(check, &advice).command;
         command.split(" in the node's configuration").next().unwrap_or_default().to_owned()
     });
-    let folder = tempfile::tempdir().expect("a folder");
-    let path = folder.path().join("node.toml");
+    let dir = tempfile::tempdir().expect("a directory");
+    let path = dir.path().join("node.toml");
     let text = format!(
         "id = 1\ncluster_id = \"{}\"\npeers = \"1=127.0.0.1:7100\"\nshards = 2\ngroups = 2\ndata_dir = \"/data\"\n",
         "07".repeat(16)

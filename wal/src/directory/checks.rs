@@ -1,5 +1,5 @@
-//! Checks of a WAL's folder before its files are read: its lock, its file system and unexpected files. Also the errors
-//! of opening a folder.
+//! Checks of a WAL's directory before its files are read: its lock, its file system and unexpected files. Also the errors
+//! of opening a directory.
 //!
 //! This module uses plain system calls and makes no decisions about the log itself.
 
@@ -27,13 +27,13 @@ const PROBE_NAME: &str = "wal.probe";
 /// `wal.meta` and snapshots are written in units of this size, whatever `block_bytes` is.
 const SECTOR_BYTES_MAX: u64 = 4_096;
 
-/// Why a WAL's folder could not be opened.
+/// Why a WAL's directory could not be opened.
 #[derive(Debug, thiserror::Error)]
 pub enum OpenError {
-    /// The folder's contents cannot be recovered.
+    /// The directory's contents cannot be recovered.
     #[error("{}: {error}", directory.display())]
     Recovery {
-        /// The folder.
+        /// The directory.
         directory: PathBuf,
         /// Why.
         error: Box<RecoveryError>,
@@ -41,17 +41,17 @@ pub enum OpenError {
     /// Another process has it open.
     #[error("{}: another process uses this write-ahead log; stop it first", directory.display())]
     Locked {
-        /// The folder.
+        /// The directory.
         directory: PathBuf,
     },
     /// The file system does not do direct I/O.
     #[error(
-        "{}: the file system ({file_system}) does not support direct I/O; put this folder on ext4 or XFS \
+        "{}: the file system ({file_system}) does not support direct I/O; put this directory on ext4 or XFS \
          (not tmpfs, ramfs or a network file system)",
         directory.display()
     )]
     DirectIo {
-        /// The folder.
+        /// The directory.
         directory: PathBuf,
         /// The type of the file system.
         file_system: String,
@@ -59,15 +59,15 @@ pub enum OpenError {
     /// The device wants larger blocks.
     #[error("{}: the disk has sectors of {device} bytes; {}", directory.display(), sector_remedy(*device))]
     Alignment {
-        /// The folder.
+        /// The directory.
         directory: PathBuf,
         /// The device's unit.
         device: u64,
     },
     /// No space for the first segments.
-    #[error("{}: no space for the first segments ({needed} bytes): free some, or set segment_bytes lower for a new folder", directory.display())]
+    #[error("{}: no space for the first segments ({needed} bytes): free some, or set segment_bytes lower for a new directory", directory.display())]
     NoSpace {
-        /// The folder.
+        /// The directory.
         directory: PathBuf,
         /// The bytes needed.
         needed: u64,
@@ -110,7 +110,7 @@ pub(crate) fn io_error(operation: &'static str, path: &Path) -> impl FnOnce(io::
     move |error| OpenError::Io { operation, path: path.to_owned(), error }
 }
 
-/// Locks the folder for as long as the file lives.
+/// Locks the directory for as long as the file lives.
 pub(crate) fn lock(directory: &Path) -> Result<File, OpenError> {
     let path = directory.join(LOCK_NAME);
     let lock = File::options()
@@ -126,7 +126,7 @@ pub(crate) fn lock(directory: &Path) -> Result<File, OpenError> {
     }
 }
 
-/// Checks that a log with blocks of this size can be written in an existing folder. It leaves nothing behind.
+/// Checks that a log with blocks of this size can be written in an existing directory. It leaves nothing behind.
 ///
 /// # Errors
 /// The file system keeps data in memory or has no direct I/O, or the sectors of its disk are too large.
@@ -154,20 +154,20 @@ pub fn check_direct_io(directory: &Path, block_bytes: usize) -> Result<(), OpenE
     }
 }
 
-/// Whether an existing folder is on a disk whose file system has no direct I/O.
+/// Whether an existing directory is on a disk whose file system has no direct I/O.
 #[must_use]
 pub fn lacks_direct_io(directory: &Path) -> bool {
     let checked = check_direct_io(directory, SECTOR_BYTES_MAX as usize);
     matches!(checked, Err(OpenError::DirectIo { file_system, .. }) if !IN_MEMORY.contains(&file_system.as_str()))
 }
 
-/// Whether the disk of a folder has poll queues. glommio then spins while it reads or writes there.
+/// Whether the disk of a directory has poll queues. glommio then spins while it reads or writes there.
 #[must_use]
 pub fn is_polled(directory: &Path) -> bool {
     queue_setting(directory, "io_poll") == Some(1) && queue_setting(directory, "rotational") == Some(0)
 }
 
-/// A number that the kernel shows for the disk of a folder. A partition has the queue of its disk.
+/// A number that the kernel shows for the disk of a directory. A partition has the queue of its disk.
 fn queue_setting(directory: &Path, name: &str) -> Option<u64> {
     let device = fs::metadata(directory).ok()?.dev();
     let device = format!("/sys/dev/block/{}:{}", rustix::fs::major(device), rustix::fs::minor(device));

@@ -8,21 +8,21 @@ use ringraft_wal::glommio::file_system_of;
 use rustix::fs::{Access, access};
 
 use super::{Finding, Level};
-use crate::command::machine::place::nearest_folder;
+use crate::command::machine::place::nearest_dir;
 
 const CHECK: &str = "folders";
 
-/// Returns one folder on each disk that holds the log of a shard, and what is wrong with the node's folders.
+/// Returns one directory on each disk that holds the log of a shard, and what is wrong with the node's directories.
 pub(super) fn examine(node: &NodeConfig) -> (Vec<PathBuf>, Vec<Finding>) {
-    let logs = (0..node.shards).map(|shard| nearest_folder(&node.layout().log(shard)));
-    let found = nearest_folder(&node.data_dir).and_then(|data| Ok((data, logs.collect::<Result<Vec<_>, _>>()?)));
+    let logs = (0..node.shards).map(|shard| nearest_dir(&node.layout().log(shard)));
+    let found = nearest_dir(&node.data_dir).and_then(|data| Ok((data, logs.collect::<Result<Vec<_>, _>>()?)));
     let (data, mut logs) = match found {
         Ok(found) => found,
         Err(problem) => {
-            return (Vec::new(), vec![Finding::bad(CHECK, problem, "mount its disk, or name another folder")]);
+            return (Vec::new(), vec![Finding::bad(CHECK, problem, "mount its disk, or name another directory")]);
         }
     };
-    let device = |folder: &Path| folder.metadata().map(|found| found.dev()).ok();
+    let device = |dir: &Path| dir.metadata().map(|found| found.dev()).ok();
     logs.sort_by_key(|log| device(log));
     logs.dedup_by_key(|log| device(log));
     let shown = data.display();

@@ -1,4 +1,4 @@
-//! Data folders that a node must refuse: clear errors, nothing lost.
+//! Data directories that a node must refuse: clear errors, nothing lost.
 
 use std::fs::{self, File};
 
@@ -9,12 +9,12 @@ use std::time::Duration;
 use ringraft_tools::ports;
 
 use crate::client::Session;
-use crate::harness::{START_TIMEOUT, TestCluster, binary, eventually, folder, place, ringraft_within, shape};
+use crate::harness::{START_TIMEOUT, TestCluster, binary, eventually, place, ringraft_within, shape, temp_dir};
 
 const CLUSTER_ID: &str = "000102030405060708090a0b0c0d0e0f";
 const TIMEOUT: Duration = Duration::from_secs(20);
 
-/// Starts a single node on this folder, and returns its exit code and output.
+/// Starts a single node on this directory, and returns its exit code and output.
 fn start_on(data: &Path, further: &[&str]) -> (Option<i32>, String) {
     let peers = format!("1=127.0.0.1:{}", ports::free_run(1).expect("a port"));
     let data = data.to_string_lossy();
@@ -39,18 +39,18 @@ impl Mounted {
     }
 
     /// A new ext4 in a file.
-    fn image(folder: &Path, bytes: u64, option: &str) -> Self {
-        Self::image_of("ext4", folder, bytes, option)
+    fn image(dir: &Path, bytes: u64, option: &str) -> Self {
+        Self::image_of("ext4", dir, bytes, option)
     }
 
     /// A new file system of this type in a file. An XFS needs 300 MiB.
-    pub(crate) fn image_of(file_system: &str, folder: &Path, bytes: u64, option: &str) -> Self {
-        let image = folder.join("image");
+    pub(crate) fn image_of(file_system: &str, dir: &Path, bytes: u64, option: &str) -> Self {
+        let image = dir.join("image");
         File::create(&image).and_then(|file| file.set_len(bytes)).expect("an image file");
         let options: &[&str] = if file_system == "ext4" { &["-q", "-F", "-m", "0"] } else { &["-q"] };
         let made = Command::new(format!("mkfs.{file_system}")).args(options).arg(&image).status();
         assert!(made.expect("mkfs runs").success());
-        Self::new(&folder.join("mounted"), &["-o", &format!("loop{option}"), &image.to_string_lossy()])
+        Self::new(&dir.join("mounted"), &["-o", &format!("loop{option}"), &image.to_string_lossy()])
     }
 }
 
@@ -65,31 +65,31 @@ impl Drop for Mounted {
 }
 
 #[test]
-fn an_empty_folder_without_init_is_refused() {
+fn an_empty_directory_without_init_is_refused() {
     let _one = place();
-    let folder = folder();
-    let (code, said) = start_on(folder.path(), &[]);
+    let dir = temp_dir();
+    let (code, said) = start_on(dir.path(), &[]);
     assert_eq!(code, Some(64), "{said}");
     assert!(said.contains("--init"), "{said}");
 }
 
 #[test]
-fn a_folder_that_is_no_folder_is_refused() {
+fn a_directory_that_is_no_directory_is_refused() {
     let _one = place();
-    let folder = folder();
-    let file = folder.path().join("file");
-    fs::write(&file, "not a folder").expect("a file");
+    let dir = temp_dir();
+    let file = dir.path().join("file");
+    fs::write(&file, "not a directory").expect("a file");
     let (code, said) = start_on(&file.join("data"), &["--init"]);
     assert_eq!(code, Some(73), "{said}");
-    assert!(said.contains("file/data"), "the message must name the folder: {said}");
+    assert!(said.contains("file/data"), "the message must name the directory: {said}");
 }
 
 #[test]
 #[ignore = "needs root, to mount a file system"]
-fn a_read_only_folder_is_refused() {
+fn a_read_only_directory_is_refused() {
     let _one = place();
-    let folder = folder();
-    let mounted = Mounted::image(folder.path(), 16 << 20, ",ro");
+    let dir = temp_dir();
+    let mounted = Mounted::image(dir.path(), 16 << 20, ",ro");
     let (code, said) = start_on(&mounted.at.join("data"), &["--init"]);
     assert_eq!(code, Some(73), "{said}");
     assert!(said.contains("Read-only file system"), "{said}");
@@ -97,10 +97,10 @@ fn a_read_only_folder_is_refused() {
 
 #[test]
 #[ignore = "needs root, to mount a file system"]
-fn a_folder_that_is_too_small_is_refused() {
+fn a_directory_that_is_too_small_is_refused() {
     let _one = place();
-    let folder = folder();
-    let mounted = Mounted::image(folder.path(), 24 << 20, "");
+    let dir = temp_dir();
+    let mounted = Mounted::image(dir.path(), 24 << 20, "");
     let (code, said) = start_on(&mounted.at.join("data"), &["--init"]);
     assert_eq!(code, Some(73), "{said}");
     assert!(said.to_lowercase().contains("no space"), "{said}");
@@ -110,9 +110,9 @@ fn a_folder_that_is_too_small_is_refused() {
 #[ignore = "needs root, to mount a file system"]
 fn a_file_system_without_direct_io_is_refused() {
     let _one = place();
-    let folder = folder();
+    let dir = temp_dir();
     // ramfs has neither a disk nor O_DIRECT.
-    let mounted = Mounted::new(&folder.path().join("ram"), &["-t", "ramfs", "ramfs"]);
+    let mounted = Mounted::new(&dir.path().join("ram"), &["-t", "ramfs", "ramfs"]);
     let (code, said) = start_on(&mounted.at.join("data"), &["--init"]);
     assert_eq!(code, Some(73), "{said}");
     assert!(
@@ -125,7 +125,7 @@ fn a_file_system_without_direct_io_is_refused() {
 }
 
 #[test]
-fn the_folder_of_another_node_or_cluster_is_refused() {
+fn the_directory_of_another_node_or_cluster_is_refused() {
     let mut cluster = TestCluster::start(&shape(1));
     cluster.stop(Duration::from_secs(10)).expect("it stops");
     let data = cluster.data_directory(1);
@@ -139,14 +139,14 @@ fn the_folder_of_another_node_or_cluster_is_refused() {
     arguments.retain(|argument| argument != "--stop-on-stdin-end");
     let arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
     let (code, said) = ringraft_within(TIMEOUT, &arguments);
-    assert_eq!(code, Some(74), "the folder is in use: {said}");
+    assert_eq!(code, Some(74), "the directory is in use: {said}");
 }
 
 #[test]
 fn a_copy_that_runs_beside_its_node_is_noticed() {
     let mut cluster = TestCluster::start(&shape(3));
     cluster.kill(3).expect("a node is killed");
-    let copy = folder();
+    let copy = temp_dir();
     let copied = Command::new("cp").arg("-r").arg(cluster.data_directory(3)).arg(copy.path().join("data")).status();
     assert!(copied.expect("cp runs").success());
     cluster.start_node(3).expect("the node starts");
@@ -205,7 +205,7 @@ fn a_node_whose_log_is_gone_does_not_start_without_it() {
 }
 
 fn segments_of(log: &Path) -> Vec<PathBuf> {
-    let entries = fs::read_dir(log).expect("a folder").map(|entry| entry.expect("an entry").path());
+    let entries = fs::read_dir(log).expect("a directory").map(|entry| entry.expect("an entry").path());
     let mut segments: Vec<PathBuf> =
         entries.filter(|path| path.extension().is_some_and(|extension| extension == "segment")).collect();
     segments.sort();

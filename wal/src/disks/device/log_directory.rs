@@ -1,4 +1,4 @@
-//! The folder of a WAL on the production disk: its segment files, `wal.meta` and `wal.reach`.
+//! The directory of a WAL on the production disk: its segment files, `wal.meta` and `wal.reach`.
 //!
 //! Data path 6a/9.
 //! Invariants: a write is done after its own fdatasync (or is one `O_DSYNC` write); a segment file is counted in
@@ -13,12 +13,12 @@ use std::rc::Rc;
 use rustix::fs::OFlags;
 
 use super::errors::{disk_error, final_error};
-use super::files::{Backend, Buffer, DiskFile, FolderHandle, padded};
+use super::files::{Backend, Buffer, DirectoryHandle, DiskFile, padded};
 use super::host::Lane;
-use super::snapshots::SnapshotFolder;
+use super::snapshots::SnapshotDirectory;
 use super::zeros::Zeroing;
 use crate::config::ValidConfig;
-use crate::directory::folder::{DSYNC, OpenError, io_error};
+use crate::directory::checks::{DSYNC, OpenError, io_error};
 use crate::directory::opening::OnProgress;
 use crate::disk::{DiskError, Done, FileNumber};
 use crate::format::meta::{self, Meta};
@@ -40,11 +40,11 @@ pub enum FlushMethod {
     DsyncWrite,
 }
 
-/// A folder that this process has locked.
-pub(crate) struct Folder {
+/// A directory that this process has locked.
+pub(crate) struct LogDirectory {
     pub(crate) path: PathBuf,
-    pub(crate) handle: Rc<FolderHandle>,
-    pub(crate) snapshots: SnapshotFolder,
+    pub(crate) handle: Rc<DirectoryHandle>,
+    pub(crate) snapshots: SnapshotDirectory,
     pub(crate) config: ValidConfig,
     pub(crate) flush_method: FlushMethod,
     pub(crate) backend: Backend,
@@ -58,7 +58,7 @@ pub(crate) struct Folder {
     pub(crate) _lock: File,
 }
 
-impl Folder {
+impl LogDirectory {
     pub(crate) fn segment_path(&self, file: FileNumber) -> PathBuf {
         self.path.join(file.to_string())
     }
@@ -78,7 +78,7 @@ impl Folder {
         fs::rename(&aside, self.path.join(meta::FILE_NAME))?;
         // The file is counted now. Hide the error kind, so that no caller assumes a full disk and recreates the file.
         let flushed = self.handle.sync().await;
-        flushed.map_err(|error| io::Error::other(format!("cannot flush the folder: {error}")))
+        flushed.map_err(|error| io::Error::other(format!("cannot flush the directory: {error}")))
     }
 
     /// Overwrites `wal.reach` in place. Only its first write is flushed, which may create it.
@@ -121,7 +121,7 @@ impl Folder {
             File::options().write(true).open(&path).and_then(|made| made.set_len(0)).ok();
         }
         filled?;
-        self.handle.sync().await.map_err(|error| disk_error("flush the folder of", file, error))?;
+        self.handle.sync().await.map_err(|error| disk_error("flush the directory of", file, error))?;
         // Open the file before counting it: a failure may recreate it, which is only safe while it is not counted.
         let opened = self.open_segment(file).await.map_err(|error| disk_error("open", file, error))?;
         let locked = opened.lock_when_written(&file.to_string(), on_progress).await;

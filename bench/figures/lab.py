@@ -180,14 +180,12 @@ class Lab:
                 return
 
     @contextmanager
-    def cluster(
-        self, nodes: int, groups: int, warm_seconds: int, shards: int = 1, flags: str = "", is_secure: bool = False
-    ) -> Iterator[Cluster]:
+    def cluster(self, nodes: int, groups: int, warm_seconds: int, is_secure: bool = False) -> Iterator[Cluster]:
         """A running cluster. With `warm_seconds` it has had full load, and its logs are aged."""
         folder = self.folder / f"cluster-{nodes}-{groups}-{time.monotonic_ns()}"
         try:
-            size = f"--nodes {nodes} --groups {groups} --shards {shards} {'--secure' * is_secure}"
-            shape = f"--json {size} --patience-seconds 120 -- --http-proxy on {flags}".split()
+            size = f"--nodes {nodes} --groups {groups} --shards 1 {'--secure' * is_secure}"
+            shape = f"--json {size} --patience-seconds 120 -- --http-proxy on".split()
             told = self.json([self.binary, "cluster", "start", "--dir", folder, *shape])
             cluster = Cluster(folder, ",".join(told["endpoints"]), ",".join(told["http"]))
             self.warm(cluster.flags, warm_seconds)

@@ -47,7 +47,6 @@ LARGE_LOADS = {
     "puts of 16 KiB, 64 clients": "--clients 64 --keys 100 --value-size 16384",
 }
 CLOSE = "puts, 256 clients with a connection each"
-SCALED = ("puts, 1,024 clients", CLOSE, "linearizable gets, 256 clients")
 VARIANTS = (
     "--nodes 5",
     "--nodes 7",
@@ -89,9 +88,6 @@ def measure(lab: Lab) -> dict[str, str]:
             blocks["throughput"] = throughput_tables(lab, runs, rivals)
             name = "valkey" if "valkey" in rivals else "redis"
             blocks["redis-benchmark"] = scaling.redis_benchmark(lab, clusters["one node"], NAMES[name], rivals.get(name))
-            blocks["round"] = scaling.round_cost(lab, clusters)
-            scaled = {load: f"{closed(lab)} {LOADS[load]}" for load in SCALED}
-            blocks["machines"] = scaling.machines(lab, clusters["three nodes, 6 groups"], scaled)
             blocks["gateway"] = gateway.measure(lab, clusters["three nodes, 1 group"], rivals)
             blocks["capacity"] = capacity(lab, clusters["three nodes, 1 group"], rivals)
             blocks["sweep"] = sweep(lab, clusters["three nodes, 1 group"], rivals)
@@ -99,7 +95,6 @@ def measure(lab: Lab) -> dict[str, str]:
         blocks["variants"] = variants(lab, rivals)
     blocks["protocols"] = protocols(lab)
     blocks["fallback"] = fallback(lab)
-    blocks["shards"] = scaling.shards(lab)
     blocks |= {"groups": groups(lab), "wal": wal(lab), "restart": restart(lab), "backup": backup(lab)}
     blocks |= {"resharding": resharding(lab)} | failover.measure(lab)
     blocks["machine"] = machine(lab, main, [runs[CLOSE][name].reports[0] for name in rivals])

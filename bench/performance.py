@@ -68,11 +68,11 @@ def main() -> None:
 
     binary = build(arguments.binary, [] if is_part else [WAL_BENCH, WAL_RIVAL])
     with tempfile.TemporaryDirectory(prefix="ringraft-", dir=arguments.dir.resolve()) as name, disk_gate(Path(name)) as when_quiet:
-        folder = Path(name)
+        directory = Path(name)
         measure = comparison.measure_alone if arguments.comparison else tables.measure
         measure = tables.measure_capacity if arguments.capacity else measure
         measure = failover.measure if arguments.failover else measure
-        lab = Lab(binary, folder, arguments.check, () if arguments.check else when_quiet)
+        lab = Lab(binary, directory, arguments.check, () if arguments.check else when_quiet)
         if arguments.gateway:
             print("\n\n".join(tables.measure_gateway(lab, arguments.release).values()))
             return
@@ -88,7 +88,7 @@ def main() -> None:
         for page, text in texts.items():
             page.write_text(text, encoding="utf-8")
         for plot in () if is_part else PLOTS:
-            shutil.copyfile(folder / plot, pages.DOCS / Path(plot).name)
+            shutil.copyfile(directory / plot, pages.DOCS / Path(plot).name)
         print("rewritten:", *(page.relative_to(CHECKOUT) for page in texts))
 
 

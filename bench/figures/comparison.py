@@ -31,9 +31,9 @@ def replicated(lab: Lab, name: str) -> Iterator[int]:
     primary = free_port()
     with ExitStack() as running:
         for port in primary, free_port(), free_port():
-            (folder := lab.folder / f"{name}-{port}").mkdir()
+            (directory := lab.directory / f"{name}-{port}").mkdir()
             role = [] if port == primary else ["--replicaof", "127.0.0.1", str(primary)]
-            running.enter_context(lab.started([program, "--port", str(port), "--dir", folder, "--save", "", *settings, *role]))
+            running.enter_context(lab.started([program, "--port", str(port), "--dir", directory, "--save", "", *settings, *role]))
         for _ in range(60):
             with suppress(ConnectionError):
                 if ask(primary, "INFO replication").count(b"state=online") == 2:

@@ -15,7 +15,7 @@ from .pages import number, table
 from .scaling import pids
 
 ROUNDS = 5
-PATIENCE_SECONDS = 20
+TIMEOUT_SECONDS = 20
 # One key of each of the six groups.
 KEYS = ("3", "11", "2", "1", "13", "4")
 FAULTS = {"its process is killed (`SIGKILL`)": signal.SIGKILL, "it falls silent (`SIGSTOP`)": signal.SIGSTOP}
@@ -43,8 +43,8 @@ def until_written_ms(address: str, paths: list[str], body: str) -> float:
 
     with ThreadPoolExecutor(100 * len(paths)) as pool:
         while missing := [path for path in paths if path not in written]:
-            if time.monotonic() > began + PATIENCE_SECONDS:
-                raise Failure(f"{address} takes no write for {PATIENCE_SECONDS} s")
+            if time.monotonic() > began + TIMEOUT_SECONDS:
+                raise Failure(f"{address} accepted no write for {TIMEOUT_SECONDS} s")
             for path in missing:
                 pool.submit(put, path)
             time.sleep(0.01)
@@ -64,24 +64,24 @@ def outage_ms(leader: int, fault: signal.Signals, survivor: str, paths: list[str
 def of_ringraft(lab: Lab, fault: signal.Signals) -> float:
     with lab.cluster(3, 6, 0) as cluster:
         lab.run([*lab.when_quiet, "true"])
-        leader = json.loads(lab.run([lab.binary, "cluster", "leader", "--json", "--dir", cluster.folder]))[0]["http"]
+        leader = json.loads(lab.run([lab.binary, "cluster", "leader", "--json", "--dir", cluster.directory]))[0]["http"]
         nodes = cluster.http.split(",")
-        place = nodes.index(leader)
-        return outage_ms(pids(cluster)[place], fault, nodes[place - 1], [f"/kv/{key}" for key in KEYS], '{"value": "v"}')
+        index = nodes.index(leader)
+        return outage_ms(pids(cluster)[index], fault, nodes[index - 1], [f"/kv/{key}" for key in KEYS], '{"value": "v"}')
 
 
 def of_etcd(lab: Lab, fault: signal.Signals) -> float:
     paths, body = ["/v3/kv/put"], '{"key": "aw==", "value": "dg=="}'
     with lab.rivals() as rivals:
         nodes = rivals["etcd"].split(",")
-        started = (line.split() for line in (lab.folder / "rivals/pids").read_text().splitlines())
+        started = (line.split() for line in (lab.directory / "rivals/pids").read_text().splitlines())
         processes = {f"127.0.0.1:{port}": int(pid) for pid, _, port in started}
         lab.run([*lab.when_quiet, "true"])
-        for place, node in enumerate(nodes):
+        for index, node in enumerate(nodes):
             until_written_ms(node, paths, body)
             status = json.loads(post(node, "/v3/maintenance/status", "{}") or "{}")
             if status and status.get("leader") == status["header"]["member_id"]:
-                return outage_ms(processes[node], fault, nodes[place - 1], paths, body)
+                return outage_ms(processes[node], fault, nodes[index - 1], paths, body)
     raise Failure("etcd has no leader")
 
 

@@ -26,7 +26,7 @@ LOADS = {
 
 def requests(lab: Lab, name: str, json_body: dict[str, str], http_url: str, grpc_url: str) -> dict[str, str]:
     """The flags with which each program sends a put."""
-    script, message = lab.folder / f"{name}.lua", lab.folder / "put.grpc"
+    script, message = lab.directory / f"{name}.lua", lab.directory / "put.grpc"
     script.write_text(f"wrk.method = 'POST'\nwrk.headers['Content-Type'] = 'application/json'\nwrk.body = '{json.dumps(json_body)}'\n")
     # In both systems, the key is field 1 and the value field 2. Each tag is followed by the length, as a varint.
     fields = b"\x0a\x10" + KEY + b"\x12\x80\x01" + VALUE
@@ -39,12 +39,12 @@ def requests(lab: Lab, name: str, json_body: dict[str, str], http_url: str, grpc
 
 
 def of_ringraft(lab: Lab, cluster: Cluster) -> tuple[list[int], dict[str, str]]:
-    leader = "http://" + json.loads(lab.run([lab.binary, "cluster", "leader", "--json", "--dir", cluster.folder]))[0]["http"]
+    leader = "http://" + json.loads(lab.run([lab.binary, "cluster", "leader", "--json", "--dir", cluster.directory]))[0]["http"]
     return pids(cluster), requests(lab, "ringraft", {"value": VALUE.decode()}, f"{leader}/kv/{KEY.decode()}", f"{leader}/kv.v1.KVService/Put")
 
 
 def of_etcd(lab: Lab, endpoints: str) -> tuple[list[int], dict[str, str]]:
-    started = (line.split() for line in (lab.folder / "rivals/pids").read_text().splitlines())
+    started = (line.split() for line in (lab.directory / "rivals/pids").read_text().splitlines())
     processes = [int(pid) for pid, _, port in started if f"127.0.0.1:{port}" in endpoints.split(",")]
     body = {"key": base64.b64encode(KEY).decode(), "value": base64.b64encode(VALUE).decode()}
     direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
@@ -63,7 +63,7 @@ def measure(lab: Lab, cluster: Cluster, rivals: dict[str, str], release: Path | 
     rival, rows = "the release" if release else "etcd", []
     with ExitStack() as running:
         if release:
-            other = Lab(release.resolve(strict=True), lab.folder, lab.is_check, lab.when_quiet)
+            other = Lab(release.resolve(strict=True), lab.directory, lab.is_check, lab.when_quiet)
             theirs = of_ringraft(other, running.enter_context(other.cluster(3, 1, 1)))
         else:
             theirs = of_etcd(lab, rivals["etcd"])

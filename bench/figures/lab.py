@@ -44,18 +44,18 @@ def free_port() -> int:
 
 @dataclass(frozen=True)
 class Cluster:
-    folder: Path
+    directory: Path
     endpoints: str
     http: str
 
     @property
     def flags(self) -> str:
-        credentials = self.folder / "tls/admin.json"
+        credentials = self.directory / "tls/admin.json"
         return f"--endpoints {self.endpoints} --keep-keys" + (f" --credentials {credentials}" if credentials.exists() else "")
 
     @property
     def segments(self) -> int:
-        return len(list(self.folder.glob("node-*/data/shard-*/*.segment")))
+        return len(list(self.directory.glob("node-*/data/shard-*/*.segment")))
 
 
 @dataclass(frozen=True)
@@ -63,8 +63,8 @@ class Runs:
     """The reports of one load on one system, one for each round."""
 
     reports: list[Report]
-    # Its place among the commands, and the ratio of its rate to that of each.
-    place: int
+    # The index of this command among those that took turns, and the ratio of its rate to each command's rate.
+    index: int
     ratios: list[Report | None]
 
     def each(self, path: str) -> list[float]:
@@ -72,7 +72,7 @@ class Runs:
             for key in path.split("."):
                 value = value[key]
             if value is None:
-                raise Failure(f"this machine does not tell {path}")
+                raise Failure(f"this machine does not report {path}")
             return float(value)
 
         return [look_up(report) for report in self.reports]
@@ -85,7 +85,7 @@ class Runs:
         return self.median("achieved_ops_s")
 
     def compared(self, other: "Runs") -> Report:
-        if (ratio := self.ratios[other.place]) is None:
+        if (ratio := self.ratios[other.index]) is None:
             raise Failure("a system has answered nothing")
         return ratio
 
@@ -94,13 +94,13 @@ class Runs:
         return float(self.compared(other)["ratio"])
 
     def interval_over(self, other: "Runs") -> tuple[float, float]:
-        """Its 95% interval."""
+        """The 95% interval of the ratio that `over` returns."""
         return self.compared(other)["ratio_low"], self.compared(other)["ratio_high"]
 
 
 class Lab:
-    def __init__(self, binary: Path, folder: Path, is_check: bool, when_quiet: Command) -> None:
-        self.binary, self.folder, self.is_check = binary, folder, is_check
+    def __init__(self, binary: Path, directory: Path, is_check: bool, when_quiet: Command) -> None:
+        self.binary, self.directory, self.is_check = binary, directory, is_check
         self.when_quiet = when_quiet
         self.began = time.monotonic()
         self.steal: list[float] = []
@@ -115,7 +115,7 @@ class Lab:
     def started(self, command: Command) -> Iterator["subprocess.Popen[str]"]:
         """A program that does not outlive the block. SIGINT lets it stop the nodes that it has started."""
         environment = {name: value for name, value in os.environ.items() if not name.startswith(("RINGRAFT_", "APP_"))}
-        environment["TMPDIR"] = str(self.folder)
+        environment["TMPDIR"] = str(self.directory)
         pipe = subprocess.PIPE
         with subprocess.Popen(
             command, cwd=CHECKOUT, env=environment, stdout=pipe, stderr=pipe, text=True, start_new_session=True
@@ -160,11 +160,11 @@ class Lab:
         """Runs a program in turns with each of these arguments. By default it is `ringraft bench`."""
         start = shlex.join(map(str, [*self.when_quiet, *(program or [self.binary, "bench", "--json"])]))
         commands = (f"{start} {arguments}" for arguments in loads.values())
-        told = self.json([self.binary, "bench", "turns", "--json", "--rounds", str(self.size(rounds, 1)), *commands])
-        steals = (report.get("steal_percent") for reports in told["reports"] for report in reports)
+        result = self.json([self.binary, "bench", "turns", "--json", "--rounds", str(self.size(rounds, 1)), *commands])
+        steals = (report.get("steal_percent") for reports in result["reports"] for report in reports)
         self.steal.extend(steal for steal in steals if steal is not None)
-        rates = told["figures"]["achieved_ops_s"]
-        return {name: Runs(told["reports"][place], place, rates[place]["over"]) for place, name in enumerate(loads)}
+        rates = result["figures"]["achieved_ops_s"]
+        return {name: Runs(result["reports"][index], index, rates[index]["over"]) for index, name in enumerate(loads)}
 
     def warm(self, system: str, seconds: int) -> None:
         if seconds and not self.is_check:
@@ -182,32 +182,32 @@ class Lab:
     @contextmanager
     def cluster(self, nodes: int, groups: int, warm_seconds: int, is_secure: bool = False) -> Iterator[Cluster]:
         """A running cluster. With `warm_seconds` it has had full load, and its logs are aged."""
-        folder = self.folder / f"cluster-{nodes}-{groups}-{time.monotonic_ns()}"
+        directory = self.directory / f"cluster-{nodes}-{groups}-{time.monotonic_ns()}"
         try:
             size = f"--nodes {nodes} --groups {groups} --shards 1 {'--secure' * is_secure}"
             shape = f"--json {size} --patience-seconds 120 -- --http-proxy on".split()
-            told = self.json([self.binary, "cluster", "start", "--dir", folder, *shape])
-            cluster = Cluster(folder, ",".join(told["endpoints"]), ",".join(told["http"]))
+            result = self.json([self.binary, "cluster", "start", "--dir", directory, *shape])
+            cluster = Cluster(directory, ",".join(result["endpoints"]), ",".join(result["http"]))
             self.warm(cluster.flags, warm_seconds)
             if warm_seconds:
                 self.age(cluster)
             yield cluster
         finally:
-            if (folder / "cluster.json").exists():
-                self.run([self.binary, "cluster", "stop", "--dir", folder], seconds=60)
+            if (directory / "cluster.json").exists():
+                self.run([self.binary, "cluster", "stop", "--dir", directory], seconds=60)
 
     @contextmanager
     def rivals(self) -> Iterator[dict[str, str]]:
         """The addresses of etcd, and of Valkey or else Redis, as far as they are installed."""
-        script, folder = CHECKOUT / "bench/rivals.sh", self.folder / "rivals"
+        script, directory = CHECKOUT / "bench/rivals.sh", self.directory / "rivals"
         try:
             try:
-                words = self.run([script, "start", folder]).split()
-            except Failure as error:  # the logs are deleted with the folder
-                logs = (log.read_text(errors="replace")[-500:] for log in sorted(folder.glob("*.log")))
+                words = self.run([script, "start", directory]).split()
+            except Failure as error:  # the logs are deleted with the directory
+                logs = (log.read_text(errors="replace")[-500:] for log in sorted(directory.glob("*.log")))
                 raise Failure("\n".join([str(error), *logs])) from None
             found = {flag.removeprefix("--"): address for flag, address in zip(words[::2], words[1::2], strict=True)}
             yield {name: found[name] for name in ("valkey" if "valkey" in found else "redis", "etcd") if name in found}
         finally:
-            if (folder / "pids").exists():
-                self.run([script, "stop", folder], seconds=120)
+            if (directory / "pids").exists():
+                self.run([script, "stop", directory], seconds=120)

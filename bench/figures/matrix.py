@@ -67,7 +67,7 @@ def loads() -> Iterator[Load]:
 
 
 def certificate(cluster: Cluster) -> str:
-    tls = cluster.folder / "tls"
+    tls = cluster.directory / "tls"
     return f"--tls --cacert {tls}/authority.pem --cert {tls}/admin.pem --key {tls}/admin.key" if tls.exists() else ""
 
 
@@ -83,7 +83,7 @@ def leader_port(lab: Lab, cluster: Cluster) -> str:
 
 def secure_port(lab: Lab, port: str, cluster: Cluster) -> str:
     """Lets Valkey accept TLS too, with the certificates of a cluster."""
-    added, tls = str(free_port()), cluster.folder / "tls"
+    added, tls = str(free_port()), cluster.directory / "tls"
     files = f"tls-ca-cert-file {tls}/authority.pem tls-cert-file {tls}/node-1.pem tls-key-file {tls}/node-1.key"
     lab.run(f"valkey-cli -e -p {port} config set {files} tls-port {added}".split())
     return added

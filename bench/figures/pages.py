@@ -33,9 +33,13 @@ def table(head: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
 
 
 def filled(blocks: dict[str, str], are_all: bool) -> dict[Path, str]:
-    """The new text of each page. Every block must have exactly one place, and with `are_all` every place but those of `size.py` a block."""
+    """The new text of each page.
+
+    Every block must have exactly one marker. With `are_all`, every marker must also have a block, except the markers of `size.py`.
+    """
     texts = {page: page.read_text(encoding="utf-8") for page in PAGES}
-    places = sorted(found[2] for text in texts.values() for found in BLOCK.finditer(text) if found[2] in blocks or (are_all and not found[2].startswith("size-")))
-    if places != sorted(blocks):
-        raise Failure(f"the pages have markers for {places}, but the figures are {sorted(blocks)}")
+    names = (found[2] for text in texts.values() for found in BLOCK.finditer(text))
+    markers = sorted(name for name in names if name in blocks or (are_all and not name.startswith("size-")))
+    if markers != sorted(blocks):
+        raise Failure(f"the pages have markers for {markers}, but the figures are {sorted(blocks)}")
     return {page: BLOCK.sub(lambda at: f"{at[1]}{blocks[at[2]]}\n{at[3]}" if at[2] in blocks else at[0], text) for page, text in texts.items()}

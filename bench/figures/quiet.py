@@ -40,9 +40,9 @@ def probe(file: int, is_over: threading.Event) -> None:
 
 
 @contextmanager
-def disk_gate(folder: Path) -> Iterator[list[str]]:
-    """Gives the words that, put before a command, let it begin once the disk of `folder` is quiet."""
-    path, is_over = folder / "disk-probe", threading.Event()
+def disk_gate(directory: Path) -> Iterator[list[str]]:
+    """Gives the words that, put before a command, let it begin once the disk of `directory` is quiet."""
+    path, is_over = directory / "disk-probe", threading.Event()
     file = os.open(path, os.O_CREAT | os.O_WRONLY | os.O_DIRECT, 0o600)
     thread = threading.Thread(target=probe, args=(file, is_over))
     thread.start()

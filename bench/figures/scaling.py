@@ -28,4 +28,4 @@ def redis_benchmark(lab: Lab, node: Cluster, name: str, address: str | None) -> 
 
 
 def pids(cluster: Cluster) -> list[int]:
-    return [node["pid"] for node in json.loads((cluster.folder / "cluster.json").read_text())["nodes"]]
+    return [node["pid"] for node in json.loads((cluster.directory / "cluster.json").read_text())["nodes"]]

@@ -44,7 +44,7 @@ def background(arguments: str, runs: dict[str, list[Report]]) -> str:
 
 
 def of_process(cluster: Cluster, file: str, field: str) -> int:
-    pid = json.loads((cluster.folder / "cluster.json").read_text())["nodes"][0]["pid"]
+    pid = json.loads((cluster.directory / "cluster.json").read_text())["nodes"][0]["pid"]
     return int(re.findall(rf"^{field}:\s*(\d+)", Path(f"/proc/{pid}/{file}").read_text(), re.MULTILINE)[0])
 
 
@@ -52,17 +52,17 @@ def memory(lab: Lab) -> str:
     rows = []
     for keys in lab.size(1_000_000, 10_000), lab.size(10_000_000, 100_000):
         with lab.cluster(1, 6, 0) as cluster:
-            place = ["--dir", str(cluster.folder)]
-            patient = [*place, "--timeout-ms", "300000"]
+            dir_flag = ["--dir", str(cluster.directory)]
+            with_timeout = [*dir_flag, "--timeout-ms", "300000"]
             lab.bench(f"{cluster.flags} --keys {keys} --preload always --warmup 0s --duration 100ms --timeout 30s")
-            lab.run([lab.binary, "snapshot", "--all", *patient])
-            lab.run([lab.binary, "cluster", "stop", *place])
+            lab.run([lab.binary, "snapshot", "--all", *with_timeout])
+            lab.run([lab.binary, "cluster", "stop", *dir_flag])
             began = time.monotonic()
-            lab.run([lab.binary, "cluster", "start", "--patience-seconds", "300", *place])
+            lab.run([lab.binary, "cluster", "start", "--patience-seconds", "300", *dir_flag])
             start = [number(time.monotonic() - began), number(of_process(cluster, "io", "read_bytes") / 1e6)]
             sizes = []
             for prefix in "none", "b":
-                lab.run([lab.binary, "list", "--prefix", prefix, "--limit", "1", *patient])
+                lab.run([lab.binary, "list", "--prefix", prefix, "--limit", "1", *with_timeout])
                 time.sleep(3)  # the allocator returns its empty pages
                 sizes.append(number(of_process(cluster, "status", "RssAnon") * 1024 / keys))
         rows.append([number(keys), *sizes, *start])

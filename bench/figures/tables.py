@@ -66,14 +66,14 @@ def measure(lab: Lab) -> dict[str, str]:
     for wanted, is_there in (
         ("etcd", shutil.which("etcd")),
         ("Valkey or Redis", shutil.which(os.environ.get("VALKEY_SERVER", "valkey-server")) or shutil.which("redis-server")),
-        ("the right to real-time threads", can_steal()),
+        ("permission for real-time threads", can_steal()),
     ):
         if not is_there:
             lab.say(f"warning: without {wanted} some figures are left out")
     lab.say("the main job")
     short = "--duration 1s --warmup 0s" if lab.is_check else ""
     main = lab.in_turns({"": short}, 3)[""]
-    lab.run([*lab.when_quiet, lab.binary, "bench", "--output", lab.folder / "main", *short.split()])
+    lab.run([*lab.when_quiet, lab.binary, "bench", "--output", lab.directory / "main", *short.split()])
     if (steal := main.median("steal_percent")) >= 5:
         lab.say(f"warning: the host takes {steal:.0f}% of the CPU away, and the latencies will show that")
     blocks = {"main-job": table(("command", *LATENCY_HEAD), [("`ringraft bench`, 3 runs", *latencies(main))])}
@@ -184,7 +184,7 @@ def sweep(lab: Lab, cluster: Cluster, rivals: dict[str, str]) -> str:
     lab.say("rising rates")
     load = f"--warmup 300ms --duration {lab.size(2000, 200)}ms --timeout 1s"
     rates = ["--rates", "1000,2000"] if lab.is_check else []
-    run_sweep(lab, cluster, rivals, [*rates, "--output", lab.folder / "sweep"], load)
+    run_sweep(lab, cluster, rivals, [*rates, "--output", lab.directory / "sweep"], load)
     return f"`ringraft bench sweep --output DIR -- --endpoints NODES --keep-keys {load} RIVAL`, one run for each point."
 
 
@@ -192,7 +192,7 @@ def capacity(lab: Lab, cluster: Cluster, rivals: dict[str, str]) -> str:
     lab.say("the highest rate within 10 ms")
     load = f"--warmup 500ms --duration {lab.size(3000, 200)}ms --timeout 1s"
     rates = ["--rates", "1000"] if lab.is_check else []
-    output = lab.folder / "search"
+    output = lab.directory / "search"
     run_sweep(lab, cluster, rivals, ["--search", *rates, "--output", output], load)
     curve = json.loads((output / "sweep.json").read_text(encoding="utf-8"))
     longer = [point["systems"][0] for point in curve["points"] if point["confirms"]]
@@ -269,7 +269,7 @@ def groups(lab: Lab) -> str:
 def wal(lab: Lab) -> str:
     lab.say("the log alone")
     short = f"--rounds {lab.size(5, 1)} --milliseconds {lab.size(150, 50)}"
-    flags: Command = [*short.split(), "--directory", lab.folder]
+    flags: Command = [*short.split(), "--directory", lab.directory]
     bare = []
     for kibibytes in (4, 256):
         rows = {row["name"]: row for row in lab.json([*WAL_BENCH, *flags, "--kibibytes", str(kibibytes)])["rows"]}
@@ -295,8 +295,8 @@ def restart(lab: Lab) -> str:
     lab.say("restarts")
     puts, rows = lab.size(1_000_000, 10_000), []
     for count in (6, 64):
-        said = lab.run([CHECKOUT / "bench/restart.sh", lab.binary, str(count), str(puts)])
-        one, everyone = re.findall(r"healthy after (\S+) s;.* (\d+) MiB of memory", said)
+        output = lab.run([CHECKOUT / "bench/restart.sh", lab.binary, str(count), str(puts)])
+        one, everyone = re.findall(r"healthy after (\S+) s;.* (\d+) MiB of memory", output)
         rows.append((f"{count:,}", f"{one[0]} s", f"{everyone[0]} s", f"{max(int(one[1]), int(everyone[1]))} MiB"))
     head = ("groups", f"one node returns after {puts:,} puts", "all nodes restart", "memory of a node")
     return f"`bench/restart.sh target/release/ringraft GROUPS`, until the cluster is healthy:\n\n{table(head, rows)}"
@@ -305,8 +305,8 @@ def restart(lab: Lab) -> str:
 def resharding(lab: Lab) -> str:
     lab.say("another number of shards")
     keys = lab.size(100_000, 1_000)
-    said = lab.run([CHECKOUT / "bench/shards.sh", lab.binary, str(keys)])
-    ways = re.findall(r"to (\d) shard\(s\): (\d+) s in all, the longest request took (\S+) s", said)
+    output = lab.run([CHECKOUT / "bench/shards.sh", lab.binary, str(keys)])
+    ways = re.findall(r"to (\d) shard\(s\): (\d+) s in all, the longest request took (\S+) s", output)
     rows = [(f"{3 - int(shards)} to {shards}", f"{took} s", f"{longest} s") for shards, took, longest in ways]
     method = f"`bench/shards.sh target/release/ringraft`: three nodes with {keys:,} keys, under `bench --verify --rate 1000`."
     return f"{method} No request fails.\n\n{table(('shards', 'the whole change', 'the longest request'), rows)}"
@@ -314,17 +314,17 @@ def resharding(lab: Lab) -> str:
 
 def backup(lab: Lab) -> str:
     lab.say("a backup")
-    keys, file = lab.size(500_000, 5_000), lab.folder / "measured.backup"
+    keys, file = lab.size(500_000, 5_000), lab.directory / "measured.backup"
     with lab.cluster(3, 1, 0) as cluster:
         data = f"{cluster.flags} --keys {keys} --value-size 1000 --warmup 0s"
         lab.bench(f"{data} --closed --preload always --duration 100ms")
         load = f"{data} --rate 5000 --duration {lab.size(3000, 300)}ms"
         alone = lab.bench(load)
         with lab.started([lab.binary, "bench", "--json", *load.split()]) as loading:
-            saved = timed(lab, [lab.binary, "backup", "--dir", cluster.folder, "--to", file])
+            saved = timed(lab, [lab.binary, "backup", "--dir", cluster.directory, "--to", file])
             beside = json.loads(lab.finish(loading))
     node = f"--id 1 --cluster-id {'5' * 32} --peers 1=127.0.0.1:7100".split()  # this node is never started
-    restored = timed(lab, [lab.binary, "restore", file, "--data-dir", lab.folder / "restored", *node])
+    restored = timed(lab, [lab.binary, "restore", file, "--data-dir", lab.directory / "restored", *node])
     before, during = (number(report["latency_us"]["p99"] / 1000) for report in (alone, beside))
     rows = [("`ringraft backup`", *saved), ("`ringraft restore`", *restored)]
     return (

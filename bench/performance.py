@@ -3,6 +3,8 @@
 
 It compares with the rivals that are installed (bench/rivals.sh): etcd, and Valkey or else Redis. Apart from the builds it
 takes about an hour; run nothing else meanwhile. If a measurement fails, no page is changed.
+
+The main tables are in tools/docs/performance.md and the README, and the others in tools/docs/results.md.
 """
 
 import argparse
@@ -53,7 +55,7 @@ def main() -> None:
     parser.add_argument("--failover", action="store_true", help="only the time without a leader, in 3 minutes")
     parser.add_argument("--binary", type=Path, help="measure this binary in place of the release build")
     parser.add_argument("--size", action="store_true", help="only the figures for millions of keys, which are left out otherwise")
-    parser.add_argument("--release", type=Path, help="with --size or --gateway: the binary of a release to compare with")
+    parser.add_argument("--release", type=Path, help="with --size or --gateway: the binary of a release to compare with; the comparison is only printed")
     arguments = parser.parse_args()
     parts = (arguments.comparison, arguments.gateway, arguments.capacity, arguments.failover, arguments.size)
     is_part = any(parts) or arguments.matrix is not None

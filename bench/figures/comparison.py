@@ -74,7 +74,7 @@ def measure(lab: Lab, clusters: dict[str, Cluster], rivals: dict[str, str]) -> d
         f"`ringraft bench --endpoints NODES --keep-keys {load}`, {ROUNDS} rounds in turns. "
         "Loads with gets add `--read-percent N --keys 2000`. Operations per second:",
         rates(runs),
-        "Our rate divided by the rival's, with its 95% interval:",
+        "The rate of ringraft divided by the rival's, with its 95% interval:",
         table(("ringraft", "rival", *LOADS), [(*pair, *(over(of, *pair) for of in runs.values())) for pair in alike + unlike]),
     )
     return {"headline": headline(runs, alike), "comparison": "\n\n".join(parts)}

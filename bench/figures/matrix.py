@@ -26,6 +26,9 @@ COMMANDS = {
 }
 SPEAKERS = {"native": "native", "Redis": "redis", "HTTP": "http", "gRPC": "grpc"}
 
+# The result of one load: the ratio, the load's name, our rate and Valkey's rate.
+Cell = tuple[float, str, float, float]
+
 
 @dataclass(frozen=True)
 class Load:
@@ -94,8 +97,8 @@ def has_clients(lab: Lab) -> bool:
     return all(map(shutil.which, ("valkey-benchmark", "valkey-cli"))) and "__rand_1st__" in lab.run(["valkey-benchmark", "--help"])
 
 
-def measure(lab: Lab, valkey: str | None, pattern: str = "") -> list[tuple[float, str, float, float]]:
-    """The ratio, the name and both rates of each cell whose name matches, the worst first."""
+def measure(lab: Lab, valkey: str | None, pattern: str = "") -> list[Cell]:
+    """The results of the loads whose name matches, the worst first."""
     if valkey is None or not has_clients(lab):
         raise Failure("the matrix needs valkey-server, valkey-cli and valkey-benchmark, of Valkey 9 or later")
     cells, port = [], valkey.rsplit(":", 1)[1]
@@ -132,17 +135,17 @@ def measure(lab: Lab, valkey: str | None, pattern: str = "") -> list[tuple[float
     return sorted(cells)
 
 
-def as_table(cells: list[tuple[float, str, float, float]]) -> str:
+def as_table(cells: list[Cell]) -> str:
     rows = [(name, number(ours), number(theirs), ratio(times)) for times, name, ours, theirs in cells]
     return table(("client and load", "three nodes", "Valkey", "ratio"), rows)
 
 
-def summary(lab: Lab, valkey: str | None) -> str:
-    """The block of the manual."""
-    if valkey is None or not has_clients(lab):
+def summary(cells: list[Cell]) -> str:
+    """The block of results.md. `cells` is empty if the matrix could not be measured."""
+    if not cells:
         return "This needs Valkey 9 and its `valkey-benchmark`."
-    cells = measure(lab, valkey)
     return (
+        f"`bench/performance.py --matrix`, {ROUNDS} rounds. "
         f"Of {len(cells)} loads, {sum(cell[0] >= 1 for cell in cells)} are ahead of Valkey, and the median ratio is "
         f"{cells[len(cells) // 2][0]:.2f}. These are below 0.5, in operations per second:\n\n"
         f"{as_table([cell for cell in cells if cell[0] < 0.5])}"

@@ -7,7 +7,7 @@ from pathlib import Path
 from .lab import CHECKOUT, Failure
 
 DOCS = CHECKOUT / "tools/docs"
-PAGES = (CHECKOUT / "README.md", DOCS / "performance.md", DOCS / "operate.md", DOCS / "recovery.md")
+PAGES = (CHECKOUT / "README.md", *(DOCS / f"{name}.md" for name in ("performance", "results", "operate", "recovery")))
 BLOCK = re.compile(r"(<!-- figures: ([a-z-]+) -->\n).*?(<!-- end -->)", re.DOTALL)
 
 

@@ -23,7 +23,7 @@ def redis_benchmark(lab: Lab, node: Cluster, name: str, address: str | None) -> 
         busy = " and ".join(f"{of.median('busy'):.0%}" for of in (ours, theirs))
         rates = (number(ours.rate), number(theirs.rate), ratio(ours.over(theirs)), interval(*ours.interval_over(theirs)))
         rows.append((str(connections), str(rounds), *rates, busy))
-    head = ("connections", "rounds", "one node", name, "ratio", "95% interval", "the client is busy: with us, and with the rival")
+    head = ("connections", "rounds", "one node", name, "ratio", "95% interval", f"client busy: with ringraft, and with {name}")
     return f"`{command} -c N`. Requests per second:\n\n{table(head, rows)}"
 
 

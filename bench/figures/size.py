@@ -9,38 +9,75 @@ from pathlib import Path
 from .lab import Cluster, Lab, Report
 from .pages import number, table
 
+# The goal for the p99, in milliseconds. A p99 that misses it is bold.
+P99_GOAL_MS = 10
+# The manual's labels for the steps of `ringraft bench --background`. Any other step keeps its name.
+LABELS = {
+    "nothing": "none",
+    "snapshots that fall due": "automatic snapshots",
+    "snapshots on request": "requested snapshots",
+    "a backup": "backup",
+    "a mass expiry": "mass expiry",
+    "the first list of a prefix": "first listing of a prefix",
+    "a follower returns": "follower catches up from snapshots",
+    "a rolling restart": "rolling restart",
+}
+
 
 def measure(lab: Lab, release: Path | None) -> dict[str, str]:
+    """The blocks of the manual, which show only this build. With `release`, both take turns, and their comparison is printed."""
     arguments = f"--background --keys {lab.size(5_000_000, 50_000)} --groups 6"
-    binaries = [lab.binary, release.resolve()] if release else [lab.binary]
-    runs: dict[str, list[Report]] = {}
-    for binary in binaries * lab.size(3, 1):
-        name = lab.run([binary, "--version"]).split()[1]
-        lab.say(f"background work of {name}")
-        # A release may fail operations, and then the exit code is 1.
-        with lab.started([*lab.when_quiet, lab.binary, "bench", "--json", "--binary", binary, *arguments.split()]) as process:
-            runs.setdefault(name, []).append(json.loads(process.communicate()[0]))
-        lab.say("p99, ms: " + ", ".join(number(phase["p99_us"] / 1000) for phase in runs[name][-1]["phases"]))
+    binaries = {"this build": lab.binary}
+    if release:
+        binaries[f"release {lab.run([release.resolve(), '--version']).split()[1]}"] = release.resolve()
+    runs: dict[str, list[Report]] = {name: [] for name in binaries}
+    for _ in range(lab.size(3, 1)):
+        for name, binary in binaries.items():
+            lab.say(f"background work of {name}")
+            # A release may fail operations, and then the exit code is 1.
+            with lab.started([*lab.when_quiet, lab.binary, "bench", "--json", "--binary", binary, *arguments.split()]) as process:
+                runs[name].append(json.loads(process.communicate()[0]))
+            lab.say("p99, ms: " + ", ".join(number(phase["p99_us"] / 1000) for phase in runs[name][-1]["phases"]))
+    if release:
+        print(side_by_side(arguments, runs), end="\n\n", flush=True)
     lab.began = time.monotonic()
-    return {"size-background": background(arguments, runs), "size-memory": memory(lab)}
+    return {"size-background": background(arguments, runs["this build"]), "size-memory": memory(lab)}
 
 
-def background(arguments: str, runs: dict[str, list[Report]]) -> str:
-    """`runs` has the reports of each version, first those of this one."""
+def labels(reports: list[Report]) -> list[str]:
+    return [LABELS.get(phase["step"], phase["step"]) for phase in reports[0]["phases"]]
 
-    def cells(reports: list[Report], step: int) -> list[str]:
-        phases = [report["phases"][step] for report in reports]
-        p50, p99, seconds = (number(statistics.median(at[key] for at in phases) / 1000) for key in ("p50_us", "p99_us", "step_ms"))
-        return [f"{p50}, {p99}", seconds, str(sum(phase["errors"] for phase in phases))]
 
-    own = next(iter(runs.values()))
-    head = [text for name in runs for text in (f"{name}: p50 and p99, ms", "for, s", "failed")]
+def medians(reports: list[Report], step: int) -> list[str]:
+    """The p50 and the p99 of one step in milliseconds, and its duration in seconds."""
+    phases = [report["phases"][step] for report in reports]
+    p50_ms, p99_ms, seconds = (statistics.median(phase[key] for phase in phases) / 1000 for key in ("p50_us", "p99_us", "step_ms"))
+    return [number(p50_ms), f"**{number(p99_ms)}**" if p99_ms >= P99_GOAL_MS else number(p99_ms), number(seconds)]
+
+
+def failed(reports: list[Report], step: int) -> int:
+    """The operations that failed during one step, in all runs together."""
+    return sum(report["phases"][step]["errors"] for report in reports)
+
+
+def background(arguments: str, reports: list[Report]) -> str:
+    steps = list(enumerate(labels(reports)))
+    rows = [[label, *medians(reports, step)] for step, label in steps]
+    failures = ", ".join(f"{count:,} ({label})" for step, label in steps if (count := failed(reports, step)))
+    outcome = f"Failed operations: {failures}." if failures else "No operation failed."
+    head = ["background work", "p50, ms", "p99, ms", "measured for, s"]
+    return f"`ringraft bench {arguments}`, {len(reports)} runs. {outcome}\n\n{table(head, rows)}"
+
+
+def side_by_side(arguments: str, runs: dict[str, list[Report]]) -> str:
+    """`runs` has the reports of each binary, by its name."""
+    first = next(iter(runs.values()))
+    head = [text for name in runs for text in (f"{name}: p50, ms", "p99, ms", "measured for, s", "failed")]
     rows = [
-        [phase["step"], *(cell for reports in runs.values() for cell in cells(reports, step))]
-        for step, phase in enumerate(own[0]["phases"])
+        [label, *(cell for reports in runs.values() for cell in (*medians(reports, step), str(failed(reports, step))))]
+        for step, label in enumerate(labels(first))
     ]
-    counts = " and ".join(f"{len(reports)} of {name}" for name, reports in runs.items())
-    return f"`ringraft bench {arguments}`. Runs: {counts}.\n\n{table(['meanwhile', *head], rows)}"
+    return f"`ringraft bench {arguments}`, {len(first)} runs of each, in turns:\n\n{table(['background work', *head], rows)}"
 
 
 def of_process(cluster: Cluster, file: str, field: str) -> int:
@@ -66,4 +103,4 @@ def memory(lab: Lab) -> str:
                 time.sleep(3)  # the allocator returns its empty pages
                 sizes.append(number(of_process(cluster, "status", "RssAnon") * 1024 / keys))
         rows.append([number(keys), *sizes, *start])
-    return table(["keys", "bytes per key", "once all are listed", "a start, s", "it reads, MB"], rows)
+    return table(["keys", "bytes per key", "after listing all keys", "startup, s", "read at startup, MB"], rows)

@@ -10,7 +10,7 @@ import time
 from contextlib import ExitStack
 from pathlib import Path
 
-from . import comparison, failover, gateway, matrix, scaling
+from . import comparison, failover, gateway, losses, matrix, scaling
 from .comparison import SHAPES, WARM_SECONDS
 from .lab import (
     CHECKOUT,
@@ -91,7 +91,9 @@ def measure(lab: Lab) -> dict[str, str]:
             blocks["gateway"] = gateway.measure(lab, clusters["three nodes, 1 group"], rivals)
             blocks["capacity"] = capacity(lab, clusters["three nodes, 1 group"], rivals)
             blocks["sweep"] = sweep(lab, clusters["three nodes, 1 group"], rivals)
-        blocks["matrix"] = matrix.summary(lab, rivals.get("valkey"))
+        cells = matrix.measure(lab, rivals["valkey"]) if "valkey" in rivals and matrix.has_clients(lab) else []
+        blocks["matrix"] = matrix.summary(cells)
+        blocks["losses"] = losses.summary(runs, cells, name) if name in rivals else "This needs Valkey or Redis."
         blocks["variants"] = variants(lab, rivals)
     blocks["protocols"] = protocols(lab)
     blocks["fallback"] = fallback(lab)
@@ -139,8 +141,8 @@ def throughput_tables(lab: Lab, runs: dict[str, dict[str, Runs]], rivals: dict[s
     rates = [(load, *(number(of[name].rate) if name in of else "" for name in systems)) for load, of in runs.items()]
     parts = [
         f"`ringraft bench --endpoints NODES --keep-keys {closed(lab)} --clients N`, 5 rounds, after {WARM_SECONDS} s of "
-        "full load for each system. A rival has `--target NAME --NAME ADDRESSES` in place of `--endpoints`. As they say, "
-        "rows add `--connections 256`, `--read-percent N --keys 2000`, `--value-size 16384 --keys 100` or `--protocol redis`. "
+        "full load for each system. A rival has `--target NAME --NAME ADDRESSES` in place of `--endpoints`. Depending on the load, "
+        "a row adds `--connections 256`, `--read-percent N --keys 2000`, `--value-size 16384 --keys 100` or `--protocol redis`. "
         "Operations per second:",
         table(("load", *(NAMES.get(name, name) for name in systems)), rates),
     ]
@@ -151,7 +153,7 @@ def throughput_tables(lab: Lab, runs: dict[str, dict[str, Runs]], rivals: dict[s
             (load, *(ratio(of[shape].over(of[name])) if {shape, name} <= of.keys() else "" for shape, name in pairs))
             for load, of in runs.items()
         ]
-        parts.append("Our rate divided by the rival's. **Bold: we lose.**")
+        parts.append("The rate of ringraft divided by the rival's. A loss is **bold**.")
         parts.append(table(("load", *(f"{shape} / {NAMES[name]}" for shape, name in pairs)), rows))
     note = f"The row *{CLOSE}* has {CLOSE_ROUNDS} rounds."
     for name in rivals.keys() - {"etcd"}:
@@ -209,7 +211,7 @@ def measure_capacity(lab: Lab) -> dict[str, str]:
 def variants(lab: Lab, rivals: dict[str, str]) -> str:
     lab.say("variants of the main job")
     short = f"--warmup 500ms --duration {lab.size(2500, 300)}ms"
-    loads = {"none, to compare with": short} | {f"`{flags}`": f"{short} {flags}" for flags in VARIANTS}
+    loads = {"none (the baseline)": short} | {f"`{flags}`": f"{short} {flags}" for flags in VARIANTS}
     if can_steal():
         loads |= {f"`{flags}`": f"{short} {flags}" for flags in STOLEN}
         for name in rivals.keys() - {"etcd"}:

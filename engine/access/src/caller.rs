@@ -162,7 +162,7 @@ fn check(permissions: &Permissions, operation: &OperationRef<'_>) -> Result<(), 
         }
         OperationRef::Command { text, .. } => return check_command(permissions, text),
         OperationRef::Clock { .. } => {
-            return Err(Denied::new(String::from("only the leader of a group tells the time")));
+            return Err(Denied::new(String::from("only the leader of a group may set the time")));
         }
         OperationRef::OpenSession { .. } => {
             // Only writers need sessions, and opening too many evicts those of other clients.
@@ -269,7 +269,7 @@ impl Denied {
 
     fn until_known() -> Self {
         let why =
-            "this node started a moment ago and does not know the present users yet: ask another node, or try again";
+            "this node started a moment ago and does not know the current users yet: ask another node, or try again";
         Self { why: String::from(why), is_temporary: true }
     }
 

@@ -310,7 +310,9 @@ fn check_tokens(user: &str, tokens: &BTreeMap<String, KnownToken>) -> Result<(),
     for (name, token) in tokens {
         check_name("token", name)?;
         if !is_hash(&token.hash) {
-            return content(format!("the hash of token {name} of user {user} is no SHA-256 in hexadecimal digits"));
+            return content(format!(
+                "invalid hash of token {name} of user {user}: expected a SHA-256 in hexadecimal digits"
+            ));
         }
     }
     Ok(())
@@ -360,7 +362,7 @@ mod tests {
             ),
             (r#"["status"]"#, r#"["everything"]"#, "unknown variant `everything`"),
             (r#""enforced":true"#, r#""enforced":true,"more":1"#, "unknown field `more`"),
-            (r#"["admin"]}"#, r#"["admin"],"tokens":{"a":{"hash":"12","ends":1}}}"#, "no SHA-256"),
+            (r#"["admin"]}"#, r#"["admin"],"tokens":{"a":{"hash":"12","ends":1}}}"#, "expected a SHA-256"),
             (r#""format":1"#, r#""format":2,"more":1"#, "run a newer release"),
         ] {
             let text = TEXT.replacen(from, to, 1);

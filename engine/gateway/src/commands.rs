@@ -22,9 +22,11 @@ pub(crate) fn command(place: usize, words: &[Vec<u8>]) -> Result<Operation, Fail
         Err(Failure::bad_request(format!("command {place}, {name:?}: {why}")))
     };
     match words.first().and_then(|name| commands::find(name)) {
-        None => refuse("there is no such command about keys; tools/docs/redis.md lists them"),
-        Some(command) if command.is_about_group() => refuse("it is about all keys: list them instead"),
-        Some(command) if !command.takes(words.len()) => refuse("it has the wrong number of words"),
+        None => refuse("no such command is supported here; tools/docs/redis.md lists them"),
+        Some(command) if command.is_about_group() => {
+            refuse("commands on all keys are not supported here: list the keys instead")
+        }
+        Some(command) if !command.takes(words.len()) => refuse("wrong number of arguments"),
         Some(_) => Ok(Operation::command(&words.iter().map(Vec::as_slice).collect::<Vec<_>>())),
     }
 }

@@ -390,10 +390,10 @@ async fn connection<S: HttpSocket>(
     serving.spawn(serve(stream, is_http2, service, watcher, Arc::clone(settings)));
     tokio::select! {
         Some(served) = serving.join_next() => served?,
-        () = place.is_displaced() => Err("it has sent no request, and its place is needed".into()),
-        () = is_idle => Err("its client has shown neither a certificate nor a token".into()),
+        () = place.is_displaced() => Err("the client has sent no request, and its slot is needed".into()),
+        () = is_idle => Err("the client has presented neither a certificate nor a token".into()),
         () = connection.is_stalled(settings.write_timeout) => {
-            Err(format!("its client took nothing of an answer for {:?}", settings.write_timeout).into())
+            Err(format!("the client has read nothing of a response for {:?}", settings.write_timeout).into())
         }
     }
 }

@@ -52,7 +52,7 @@ impl GatewayState {
         match Value::parse(&kept) {
             Some(Value::Null) => Ok(Written { answer, is_repeated: false }),
             Some(Value::List(kept)) => Ok(repeated(&operations, answer.position, kept, mark.as_bytes())?),
-            other => Err(Failure::new(Code::Internal, format!("answered another operation: {other:?}")).into()),
+            other => Err(Failure::new(Code::Internal, format!("unexpected result from the node: {other:?}")).into()),
         }
     }
 }
@@ -72,10 +72,11 @@ fn mark(operations: &[Operation]) -> u32 {
 fn repeated(operations: &[Operation], at: Position, kept: Vec<Value>, mark: &[u8]) -> Result<Written, Failure> {
     let mut kept = kept.into_iter();
     let (Some(Value::Integer(version)), Some(Value::Bytes(marked))) = (kept.next(), kept.next()) else {
-        return Err(Failure::new(Code::Internal, "what was kept of the first answer makes no sense"));
+        return Err(Failure::new(Code::Internal, "the stored response to the first request cannot be decoded"));
     };
     if marked != mark {
-        let message = "this Idempotency-Key came with another request before: choose a new one for each request";
+        let message =
+            "this Idempotency-Key was already used for a different request: choose a new one for each request";
         return Err(Failure::bad_request(message));
     }
     let value = operations.iter().map(|operation| match operation {

@@ -115,7 +115,7 @@ impl Operator {
     /// # Errors
     /// It does not answer.
     pub async fn topology(&self) -> Result<Topology, Failure> {
-        let endpoint = self.endpoint.as_deref().ok_or_else(|| unavailable("the own node has no address"))?;
+        let endpoint = self.endpoint.as_deref().ok_or_else(|| unavailable("this node has no address"))?;
         let (_, welcome) = self.connector.open(endpoint).await?;
         Ok(welcome.topology)
     }
@@ -151,7 +151,7 @@ impl Operator {
     async fn links(&self) -> Result<StatusLinks, Failure> {
         let Topology { groups, nodes, .. } = self.topology().await?;
         let own = nodes.into_iter().find(|node| node.node == self.node).filter(|_| groups > 0);
-        let own = own.ok_or_else(|| unavailable("the own node is no member of the cluster"))?;
+        let own = own.ok_or_else(|| unavailable("this node is not a cluster member"))?;
         let links = own
             .addresses
             .into_iter()

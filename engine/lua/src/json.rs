@@ -48,7 +48,7 @@ pub(super) fn library(lua: &Lua) -> mlua::Result<Table> {
         let deadline = Deadline::of(lua);
         let json = serde_json::from_reader(BufReader::new(Timed(&escaped(&text.as_bytes())[..], deadline)));
         deadline.check()?;
-        value_of(lua, json.map_err(|error| mlua::Error::runtime(format!("this is no JSON: {error}")))?, deadline)
+        value_of(lua, json.map_err(|error| mlua::Error::runtime(format!("invalid JSON: {error}")))?, deadline)
     };
     library.set("encode", lua.create_function(encode)?)?;
     library.set("decode", lua.create_function(decode)?)?;
@@ -80,7 +80,7 @@ fn text_of(json: &Json, deadline: Deadline) -> io::Result<Vec<u8>> {
 fn json_of(value: &Value, depth: usize, deadline: Deadline) -> mlua::Result<Json> {
     deadline.check()?;
     if depth > DEPTH_MAX {
-        return Err(mlua::Error::runtime("too many tables within tables for JSON"));
+        return Err(mlua::Error::runtime("tables are nested too deeply for JSON"));
     }
     Ok(match value {
         Value::Nil => Json::Null,
@@ -90,16 +90,24 @@ fn json_of(value: &Value, depth: usize, deadline: Deadline) -> mlua::Result<Json
         Value::Number(number) if number.fract() == 0.0 && number.abs() < 9e15 => Json::from(*number as i64),
         Value::Number(number) => {
             let number = Number::from_f64(*number);
-            Json::Number(number.ok_or_else(|| mlua::Error::runtime("JSON has no infinite numbers"))?)
+            Json::Number(
+                number.ok_or_else(|| mlua::Error::runtime("a number that is not finite cannot be encoded as JSON"))?,
+            )
         }
         Value::String(text) => Json::String(name(text)?),
         Value::Table(table) => json_of_table(table, depth, deadline)?,
-        other => return Err(mlua::Error::runtime(format!("JSON has no {}", other.type_name()))),
+        other => {
+            return Err(mlua::Error::runtime(format!(
+                "a value of type {} cannot be encoded as JSON",
+                other.type_name()
+            )));
+        }
     })
 }
 
 fn name(text: &LuaString) -> mlua::Result<String> {
-    String::from_utf8(text.as_bytes().to_vec()).map_err(|_| mlua::Error::runtime("JSON has only texts in UTF-8"))
+    String::from_utf8(text.as_bytes().to_vec())
+        .map_err(|_| mlua::Error::runtime("a string that is not UTF-8 cannot be encoded as JSON"))
 }
 
 /// A table becomes an array if its keys are integers from 1 with few gaps.

@@ -92,7 +92,7 @@ fn what_scripts_return_becomes_a_reply() {
         ("return tostring(10 / 4) .. tostring(1e3)", r#""2.51000""#),
         ("return {unpack({1, 2, 3}, '2')}", "[2, 3]"),
         ("local t = {1} table.insert(t, '1', 2) table.insert(t, 4, 3) return {t[1], t[2], t[4]}", "[2, 1, 3]"),
-        ("return select(2, pcall(cjson.decode, 'x')):sub(1, 15)", r#""this is no JSON""#),
+        ("return select(2, pcall(cjson.decode, 'x')):sub(1, 12)", r#""invalid JSON""#),
         ("return {unpack({[-1]=1, [0]=2}, -1, 0)}", "[1, 2]"),
         ("local t = {1, 2, 3} return {table.remove(t, 1), table.remove(t), #t}", "[1, 3, 1]"),
         ("return {math.max(1, '7', 3, 4), math.min(5, 2), string.char(97, 98)}", r#"[7, 2, "ab"]"#),

@@ -67,7 +67,7 @@ pub(super) fn append(out: &mut Vec<u8>, value: &Lua51, depth: usize, deadline: D
         Lua51::String(text) => reply::bulk(out, &text.as_bytes()),
         Lua51::Boolean(true) => reply::integer(out, 1),
         Lua51::Table(_) if depth == DEPTH_MAX => {
-            return Err(mlua::Error::runtime("the script returns too many tables within tables"));
+            return Err(mlua::Error::runtime("the script returns tables that are nested too deeply"));
         }
         Lua51::Table(table) => append_table(out, table, depth + 1, deadline)?,
         _ => reply::null(out, reply::Version::Three),

@@ -267,7 +267,7 @@ impl fmt::Display for TransferError {
         match self {
             Self::NotLeader { leader: Some(leader) } => write!(formatter, "not the leader, {leader} is"),
             Self::NotLeader { leader: None } => formatter.write_str("not the leader, and none is known"),
-            Self::NotAVoter => formatter.write_str("the target is no other voter of the group"),
+            Self::NotAVoter => formatter.write_str("the target is not one of the other voters"),
             Self::Pending => formatter.write_str("leadership is being handed over already"),
         }
     }

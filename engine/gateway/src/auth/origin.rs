@@ -33,8 +33,8 @@ pub(crate) fn refusal(request: &Request, is_loopback: bool, settings: &Settings)
     let is_foreign = is_loopback && !is_of_this_machine(asked, settings);
     is_foreign.then(|| {
         let message = format!(
-            "{asked} is no name of this machine: use localhost, an IP address, or the host of http_address; a proxy in front \
-             has to send one of these as Host"
+            "{asked} is not a name of this machine: use localhost, an IP address, or the host of http_address; \
+             a proxy in front has to send one of these as Host"
         );
         Failure::new(Code::Forbidden, message)
     })

@@ -201,7 +201,7 @@ fn with_warning<T>(warning: Option<String>, message: T) -> Response<T> {
 }
 
 fn unexpected(reply: &AdminReply) -> Status {
-    status::of(Failure::new(Code::Internal, format!("answered another question: {reply:?}")))
+    status::of(Failure::new(Code::Internal, format!("unexpected reply from the node: {reply:?}")))
 }
 
 /// Parses a node id: a number, or a name that ends in one.
@@ -209,7 +209,7 @@ fn node_number(name: &str) -> Result<u64, String> {
     let digits = name.len() - name.bytes().rev().take_while(u8::is_ascii_digit).count();
     match name[digits..].parse::<u64>() {
         Ok(number) if number > 0 => Ok(number),
-        _ => Err(format!("{name:?} is no node: a number from 1 on is wanted, alone or at the end of a name")),
+        _ => Err(format!("invalid node {name:?}: expected a positive number, or a name that ends in one")),
     }
 }
 

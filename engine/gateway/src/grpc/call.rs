@@ -31,10 +31,10 @@ impl Freshness {
             Ok(kv::Consistency::Lease) => Consistency::Lease,
             Ok(kv::Consistency::Follower) => Consistency::Follower,
             Ok(kv::Consistency::Stale) => Consistency::Stale,
-            Err(_) => return Err(status::bad_request(format!("there is no consistency {consistency}"))),
+            Err(_) => return Err(status::bad_request(format!("unknown consistency {consistency}"))),
         };
         if max_staleness_ms > 0 && consistency != Consistency::Stale {
-            return Err(status::bad_request("max_staleness_ms is for stale reads"));
+            return Err(status::bad_request("max_staleness_ms applies only to stale reads"));
         }
         Ok(Self { consistency, max_staleness_ms })
     }
@@ -79,7 +79,7 @@ impl CallContext {
             Ok(answer) => answer,
             Err(error) => return Err(Box::pin(self.problem(error, slot)).await.into()),
         };
-        let result = results.into_iter().next().ok_or_else(|| internal("answered without a result"))?;
+        let result = results.into_iter().next().ok_or_else(|| internal("the node answered without a result"))?;
         Ok((position, result))
     }
 
@@ -109,7 +109,7 @@ pub(super) fn version(position: &kv::Position) -> u64 {
 
 /// The error for a result that does not match its operation.
 pub(super) fn unexpected(result: &OperationResult) -> Status {
-    internal(&format!("answered another operation: {result:?}"))
+    internal(&format!("unexpected result from the node: {result:?}"))
 }
 
 fn internal(message: &str) -> Status {

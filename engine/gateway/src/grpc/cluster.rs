@@ -52,7 +52,7 @@ impl TopologyNode {
 
 /// Describes the local node.
 pub(super) async fn node_info(state: &GatewayState) -> Result<GetNodeInfoResponse, Status> {
-    let silent = || status::of(Failure::new(Code::Unavailable, "the own node does not answer"));
+    let silent = || status::of(Failure::new(Code::Unavailable, "this node does not answer"));
     let view = state.view_now().await.ok_or_else(silent)?;
     let info = state.info().await.map_err(|error| Status::from(Problem::from(error)))?;
     let first = view.replicas.get(&0).map(|replica| replica_status(view.node, replica)).unwrap_or_default();

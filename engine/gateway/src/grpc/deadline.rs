@@ -18,7 +18,7 @@ pub(super) fn of(metadata: &MetadataMap, default: Duration) -> Result<Duration, 
     let Some(value) = metadata.get("grpc-timeout") else { return Ok(default) };
     match value.to_str().ok().and_then(parse) {
         Some(timeout) => Ok((timeout - EARLY_MAX.min(timeout / 20)).min(default)),
-        None => Err(status::bad_request("grpc-timeout is not 1 to 8 digits and one of H, M, S, m, u, n")),
+        None => Err(status::bad_request("invalid grpc-timeout: expected 1 to 8 digits and one of H, M, S, m, u, n")),
     }
 }
 

@@ -23,7 +23,9 @@ pub(super) async fn begin(call: &CallContext, message: WatchRequest) -> Result<W
         (false, from) => WatchStart::From(from),
         (true, WatchFrom::Now) => WatchStart::List,
         (true, _) => {
-            return Err(status::bad_request("list begins with the present keys, so it takes no index to start at"));
+            return Err(status::bad_request(
+                "list starts with the current keys, so it cannot be combined with a start index",
+            ));
         }
     };
     let shape = |update: WatchUpdate<'_>| match update {

@@ -39,7 +39,8 @@ impl NodeName {
             Self::Number(id) => Some(*id),
             Self::Name(name) => id_of(name),
         };
-        let problem = || Failure::bad_request("a node's id is a number from 1, or a name that ends in one");
+        let problem =
+            || Failure::bad_request("invalid node id: expected a positive number, or a name that ends in one");
         id.filter(|id| *id > 0).ok_or_else(problem)
     }
 }
@@ -92,7 +93,9 @@ pub(super) async fn remove_node(CallerState(state): CallerState, Path(name): Pat
 /// `DELETE /admin/nodes?id=`.
 pub(super) async fn remove_named(CallerState(state): CallerState, uri: Uri) -> HandlerResult {
     let query = Query::of(&uri, &["id"])?;
-    let name = query.text("id")?.ok_or_else(|| Failure::bad_request("which node? DELETE /admin/nodes/4"))?;
+    let name = query
+        .text("id")?
+        .ok_or_else(|| Failure::bad_request("missing node id: expected a path like DELETE /admin/nodes/4"))?;
     let node = NodeName::Name(name.to_owned()).id()?;
     change(&state, node, AdminRequest::RemoveNode { node }).await
 }
@@ -172,7 +175,7 @@ pub(super) async fn snapshot(CallerState(state): CallerState, request: Request<B
     let groups = match wanted.group {
         Some(group) => vec![group],
         None if node == state.settings().node => cluster::seen(&state).await?.replicas.keys().copied().collect(),
-        None => return Err(Failure::bad_request("which group of that node? {\"node\": 2, \"group\": 0}")),
+        None => return Err(Failure::bad_request("missing group: expected a body like {\"node\": 2, \"group\": 0}")),
     };
     let mut taken = BTreeMap::new();
     for group in groups {
@@ -192,7 +195,7 @@ async fn read<T: serde::de::DeserializeOwned>(state: &GatewayState, request: Req
 }
 
 fn unexpected(reply: &AdminReply) -> Failure {
-    Failure::new(Code::Internal, format!("answered another question: {reply:?}"))
+    Failure::new(Code::Internal, format!("unexpected reply from the node: {reply:?}"))
 }
 
 #[cfg(test)]

@@ -79,9 +79,7 @@ pub(super) async fn batch(CallerState(state): CallerState, request: Request<Body
     let (head, body) = request.into_parts();
     headers::refuse_conditions(&head.headers)?;
     if headers::idempotency_key(&head.headers)?.is_some() {
-        return Err(Failure::bad_request(
-            "a batch is not done as a whole: send what has an Idempotency-Key to /commands",
-        ));
+        return Err(Failure::bad_request("a batch is not atomic: send requests with an Idempotency-Key to /commands"));
     }
     let bytes = body::read(&head.headers, body, state.settings()).await?;
     let batch: BatchBody = body::object_of(&head.headers, &bytes)?;
@@ -182,7 +180,7 @@ fn insert_result(body: &mut Map<String, Value>, result: Option<&OperationResult>
         }
         Some(OperationResult::Value(None)) => _ = body.insert("found".into(), false.into()),
         _ => {
-            let failure = Failure::new(Code::Internal, "answered another operation");
+            let failure = Failure::new(Code::Internal, "unexpected result from the node");
             body.insert("error".into(), failure.body());
         }
     }

@@ -27,9 +27,9 @@ pub(super) async fn read(headers: &HeaderMap, body: Body, settings: &Settings) -
     match timeout(settings.body_timeout, collected).await {
         Ok(Ok(body)) => Ok(body.to_bytes()),
         Ok(Err(error)) if error.is::<LengthLimitError>() => Err(too_large()),
-        Ok(Err(error)) => Err(Failure::bad_request(format!("the body broke off: {error}"))),
+        Ok(Err(error)) => Err(Failure::bad_request(format!("the body is incomplete: {error}"))),
         Err(_) => {
-            let message = format!("the body was not there within {:?}", settings.body_timeout);
+            let message = format!("the body did not arrive within {:?}", settings.body_timeout);
             Err(Failure::new(Code::RequestTimeout, message))
         }
     }
@@ -50,7 +50,8 @@ fn check_encoding(headers: &HeaderMap) -> Result<(), Failure> {
         let given = headers.get_all(&name).into_iter().map(|value| value.to_str().unwrap_or("(no text)"));
         let mut codings = given.flat_map(|value| value.split(',')).map(str::trim).filter(|coding| !coding.is_empty());
         if let Some(coding) = codings.find(|coding| !coding.eq_ignore_ascii_case(plain)) {
-            let message = format!("{name} = {coding:?}: bodies are taken uncompressed only; send it without {name}");
+            let message =
+                format!("{name} = {coding:?}: compressed bodies are not supported; send the body without {name}");
             return Err(Failure::new(Code::UnsupportedMediaType, message));
         }
     }
@@ -79,9 +80,9 @@ pub(super) fn json<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Failure> {
     // serde would also accept an array of the struct's fields.
     let first = bytes.iter().find(|byte| !byte.is_ascii_whitespace());
     if first.is_some_and(|first| *first != b'{') {
-        return Err(Failure::bad_request("the body is no JSON object"));
+        return Err(Failure::bad_request("invalid body: expected a JSON object"));
     }
-    serde_json::from_slice(bytes).map_err(|error| Failure::bad_request(format!("the body: {error}")))
+    serde_json::from_slice(bytes).map_err(|error| Failure::bad_request(format!("invalid body: {error}")))
 }
 
 /// Parses the body for a route that only accepts JSON.

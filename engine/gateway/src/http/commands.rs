@@ -53,10 +53,12 @@ fn word(value: Value) -> Result<Vec<u8>, Failure> {
         Value::Number(number) if number.is_i64() => Ok(number.to_string().into_bytes()),
         Value::Object(object) if object.len() == 1 && object.get("base64").is_some_and(Value::is_string) => {
             let text = object.get("base64").and_then(Value::as_str).unwrap_or_default();
-            STANDARD.decode(text).map_err(|error| Failure::bad_request(format!("a word is no base64: {error}")))
+            STANDARD
+                .decode(text)
+                .map_err(|error| Failure::bad_request(format!("invalid base64 in an argument: {error}")))
         }
         other => Err(Failure::bad_request(format!(
-            "{other} is no word of a command: write text, a whole number, or {{\"base64\": ...}}"
+            "invalid argument {other}: expected a string, an integer, or {{\"base64\": ...}}"
         ))),
     }
 }

@@ -84,9 +84,9 @@ fn single<'a>(headers: &'a HeaderMap, name: &HeaderName) -> Result<Option<&'a st
         (None, _) => Ok(None),
         (Some(value), None) => match value.to_str() {
             Ok(text) => Ok(Some(text.trim())),
-            Err(_) => Err(Failure::bad_request(format!("{name} is no text"))),
+            Err(_) => Err(Failure::bad_request(format!("invalid {name}: expected printable ASCII"))),
         },
-        (Some(_), Some(_)) => Err(Failure::bad_request(format!("{name} comes twice"))),
+        (Some(_), Some(_)) => Err(Failure::bad_request(format!("{name} is given more than once"))),
     }
 }
 

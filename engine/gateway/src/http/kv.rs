@@ -170,7 +170,7 @@ fn removal(key: Vec<u8>, condition: Condition, as_json: bool) -> Result<WriteInt
     let owned = key.clone();
     let operation = match condition {
         Condition::Any => Operation::Delete { key: owned },
-        Condition::Version(0) => return Err(Failure::bad_request("a delete of an absent key has no use")),
+        Condition::Version(0) => return Err(Failure::bad_request("a delete cannot require that the key is absent")),
         Condition::Version(version) => Operation::CompareVersion { key: owned, version, value: None },
     };
     Ok(WriteIntent { key, operation, shown: String::new(), as_json, ttl: None, once: None })
@@ -225,7 +225,7 @@ async fn carry_out(state: &GatewayState, intent: WriteIntent, time_left: Duratio
         }
         OperationResult::ComparedVersion { version, .. } => ((version > 0).then_some(version), None),
         OperationResult::Deleted { existed } => (None, Some(("existed", existed))),
-        other => return Err(Failure::new(Code::Internal, format!("answered another operation: {other:?}"))),
+        other => return Err(Failure::new(Code::Internal, format!("unexpected result from the node: {other:?}"))),
     };
     let response = match (version, detail) {
         _ if as_json => {
@@ -367,7 +367,7 @@ fn shown(bytes: &[u8]) -> String {
 }
 
 fn no_result() -> Failure {
-    Failure::new(Code::Internal, "answered without a result")
+    Failure::new(Code::Internal, "the node answered without a result")
 }
 
 #[cfg(test)]

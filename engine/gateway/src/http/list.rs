@@ -37,7 +37,7 @@ fn range(query: &Query) -> Result<RangeQuery, Failure> {
     let (start, end) = (query.bytes("start"), query.bytes("end"));
     let mut range = match query.bytes("prefix") {
         Some(_) if start.is_some() || end.is_some() => {
-            return Err(Failure::bad_request("prefix goes with neither start nor end"));
+            return Err(Failure::bad_request("prefix cannot be combined with start or end"));
         }
         Some(prefix) => RangeQuery::prefix(prefix),
         None => RangeQuery {
@@ -48,7 +48,8 @@ fn range(query: &Query) -> Result<RangeQuery, Failure> {
     };
     if let Some(cursor) = query.text("cursor")? {
         let cursor = URL_SAFE_NO_PAD.decode(cursor);
-        let cursor = cursor.map_err(|_| Failure::bad_request("cursor is none: it is the \"next\" of a page"))?;
+        let cursor =
+            cursor.map_err(|_| Failure::bad_request("invalid cursor: expected the \"next\" value of a page"))?;
         range.start = range.start.max(cursor);
     }
     range.limit = match query.number("limit", LIMIT_MAX)? {

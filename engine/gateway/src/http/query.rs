@@ -27,10 +27,12 @@ impl Query {
             let name = String::from_utf8(form_decoded(name)?).unwrap_or_default();
             if !known.contains(&name.as_str()) {
                 let known = if known.is_empty() { String::from("none") } else { known.join(", ") };
-                return Err(Failure::bad_request(format!("unknown query parameter {name:?}; there is: {known}")));
+                return Err(Failure::bad_request(format!(
+                    "unknown query parameter {name:?}; known parameters: {known}"
+                )));
             }
             if values.insert(name.clone(), form_decoded(value)?).is_some() {
-                return Err(Failure::bad_request(format!("query parameter {name:?} comes twice")));
+                return Err(Failure::bad_request(format!("query parameter {name:?} is given more than once")));
             }
         }
         Ok(Self { values })
@@ -53,7 +55,7 @@ impl Query {
         let is_digits = !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
         match u64::from_str(text) {
             Ok(number) if is_digits && number <= max => Ok(Some(number)),
-            _ => Err(Failure::bad_request(format!("{name} = {text:?} is no whole number from 0 to {max}"))),
+            _ => Err(Failure::bad_request(format!("invalid {name} {text:?}: expected an integer from 0 to {max}"))),
         }
     }
 
@@ -62,7 +64,7 @@ impl Query {
         match self.text(name)? {
             None | Some("false") => Ok(false),
             Some("true") => Ok(true),
-            Some(other) => Err(Failure::bad_request(format!("{name} = {other:?} is neither true nor false"))),
+            Some(other) => Err(Failure::bad_request(format!("invalid {name} {other:?}: expected true or false"))),
         }
     }
 
@@ -73,7 +75,7 @@ impl Query {
             .map_err(|error| Failure::bad_request(format!("consistency = {name:?}: {error}")))?;
         let staleness = self.number("max_staleness_ms", u64::from(u32::MAX))?.unwrap_or(0);
         if staleness != 0 && consistency != Consistency::Stale {
-            return Err(Failure::bad_request("max_staleness_ms goes with consistency=stale alone"));
+            return Err(Failure::bad_request("max_staleness_ms requires consistency=stale"));
         }
         Ok((consistency, u32::try_from(staleness).unwrap_or(u32::MAX)))
     }

@@ -42,12 +42,14 @@ pub(super) async fn watch(CallerState(state): CallerState, request: Request) -> 
     let prefix = query.bytes("prefix").unwrap_or_default().to_vec();
     let from = match headers.get(LAST_EVENT_ID).map(HeaderValue::to_str) {
         Some(Ok(id)) if !id.is_empty() => Some(id),
-        Some(Err(_)) => return Err(Failure::bad_request("Last-Event-ID is no text")),
+        Some(Err(_)) => return Err(Failure::bad_request("invalid Last-Event-ID: expected printable ASCII")),
         _ => query.text("from")?,
     };
     let (mark, lists) = (mark(&state), query.switch("list")?);
     if lists && from.is_some() {
-        return Err(Failure::bad_request("list=true begins with the present keys, so it takes no id to go on from"));
+        return Err(Failure::bad_request(
+            "list=true starts with the current keys, so it cannot resume from an event id",
+        ));
     }
     let from = match from.map(|id| id.split_once('-').unwrap_or((&mark, id))) {
         None => None,
@@ -84,7 +86,7 @@ fn positions(id: &str) -> Result<BTreeMap<u32, u64>, Failure> {
         let (group, index) = part.split_once(':')?;
         Some((group.parse().ok()?, index.parse().ok().filter(|index| *index > 0)?))
     };
-    let wrong = || Failure::bad_request(format!("{id:?} is no id of an event: write group:index, as in 0:18,1:4"));
+    let wrong = || Failure::bad_request(format!("invalid event id {id:?}: expected group:index, as in 0:18,1:4"));
     id.split(',').map(|part| position(part).ok_or_else(wrong)).collect()
 }
 

@@ -178,7 +178,7 @@ impl Lane {
         let is_grpc = is_grpc(request.headers());
         let share = self.bodies.count(&mut request);
         let answer = match self.places.clone().map(Semaphore::try_acquire_owned).transpose() {
-            Err(_) => Err(Failure::new(Code::Overloaded, "this node serves as many requests as it may")),
+            Err(_) => Err(Failure::new(Code::Overloaded, "this node has reached its limit of concurrent requests")),
             Ok(_place) if is_grpc && is_stream(request.uri().path()) => Ok(handle(request).await),
             // Boxed, so that the future of a plain write stays small.
             Ok(place) if may_be_long(&request) || connection.space.available_permits() == 0 => {
@@ -253,9 +253,9 @@ async fn repeatable(request: Request, settings: &Settings) -> Result<(Request, O
 
 async fn with_whole_body(request: Request, settings: &Settings) -> Result<Again, Failure> {
     let (head, body) = request.into_parts();
-    let message = || format!("the message is longer than {} bytes, or broke off", settings.body_bytes_max);
+    let message = || format!("the message is longer than {} bytes, or is incomplete", settings.body_bytes_max);
     let read = timeout_at(Instant::now() + settings.body_timeout, to_bytes(body, settings.body_bytes_max)).await;
-    let late = |_| Failure::new(Code::RequestTimeout, "the message did not come in time");
+    let late = |_| Failure::new(Code::RequestTimeout, "the message did not arrive in time");
     let body = read.map_err(late)?.map_err(|_| Failure::new(Code::TooLarge, message()))?;
     Ok(Again { head, body })
 }
@@ -371,7 +371,7 @@ impl Drop for InTurn<'_> {
 }
 
 fn full() -> Failure {
-    Failure::new(Code::Overloaded, "earlier answers wait for clients that do not take them: read yours, and ask again")
+    Failure::new(Code::Overloaded, "too many responses are waiting to be read: read yours, and try again")
 }
 
 /// The error for a write whose response was dropped for lack of budget. The write is not repeated.
@@ -379,7 +379,7 @@ fn dropped(status: StatusCode) -> Failure {
     if status.is_client_error() {
         return full();
     }
-    let message = "it may have been done: its answer was dropped, since earlier ones wait to be taken by their clients";
+    let message = "the request may have taken effect: its response was dropped, because too many are unread";
     Failure::new(Code::OutcomeUnknown, message)
 }
 

@@ -131,7 +131,7 @@ impl BodyShare {
 
     fn refuse(&self) -> axum::Error {
         self.is_refused.store(true, Relaxed);
-        axum::Error::new("there is no memory for it")
+        axum::Error::new("not enough memory for the request")
     }
 
     /// Returns whether there is memory for a frame.

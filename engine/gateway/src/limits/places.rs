@@ -22,7 +22,7 @@ use tracing::warn;
 const FULL_PAUSE: Duration = Duration::from_millis(5);
 const LINE_PAUSE_US: u64 = 10_000_000;
 
-const DISPLACED: &str = "connections that have sent no request are closed, because new ones need their places";
+const DISPLACED: &str = "connections that have sent no request are closed, because new ones need their slots";
 const FULL: &str = "new connections wait, because all places are taken: close some, or raise http_connections_max";
 const OF_ONE_ADDRESS: &str = "connections are closed, because half of http_connections_max are from their address";
 

@@ -154,7 +154,7 @@ fn voters_are_replaced_through_a_joint_configuration_and_the_leader_outside_step
     tick(&mut cluster, 6);
     assert!(cluster.oracle.committed.len() as u64 > entry.index, "the joint one and what it leads to");
     let plain = Membership::new(ids([3, 4, 5]));
-    assert_ne!(cluster.core(1).role(), Role::Leader, "it is no voter any more");
+    assert_ne!(cluster.core(1).role(), Role::Leader, "it is no longer a voter");
     tick(&mut cluster, 60);
     let leader = cluster.leader().expect("the new voters elect one of them");
     assert!(plain.is_voter(leader), "{leader}");

@@ -123,7 +123,7 @@ mod tests {
         let bytes = entry_record(2, 7, b"abc");
         let archived = Archived::new(3, &bytes);
         assert_eq!((archived.term, archived.committed_in, archived.payload()), (2, 3, &b"abc"[..]));
-        assert!(archived.is(&bytes), "padding is no part of it");
+        assert!(archived.is(&bytes), "padding is not part of the record");
         assert!(!archived.is(&bytes[..bytes.len() - 8]));
         assert!(!archived.is(&entry_record(2, 7, b"abd")));
         assert!(!archived.is(&entry_record(1, 7, b"abc")));

@@ -315,7 +315,7 @@ mod tests {
             members.vote(ReplicaKey { node, group: 0 }, 7, Vote::Given(0), EntryId::ZERO).is_ok()
         };
         assert!(voted(&mut members, 3));
-        assert!(members.elected(REPLICA, 7, &joint).is_err(), "nodes 1 and 4 are no majority of 1, 2, 3");
+        assert!(members.elected(REPLICA, 7, &joint).is_err(), "nodes 1 and 4 are not a majority of 1, 2, 3");
         assert!(voted(&mut members, 1));
         assert!(members.elected(REPLICA, 7, &joint).is_ok());
         assert!(members.elected(REPLICA, 8, &joint).is_err(), "votes of another term");

@@ -27,7 +27,7 @@ impl World {
             match host.server.next_step(sender) {
                 SenderStep::Resolve(name) => {
                     let address =
-                        name.parse().map(|address| vec![address]).map_err(|_| format!("{name} is no address"));
+                        name.parse().map(|address| vec![address]).map_err(|_| format!("invalid address {name}"));
                     let is_late = self.streams.host.chance(UNRESOLVED_PER_MILLION);
                     host.server.found(sender, (!is_late).then_some(address), board);
                 }

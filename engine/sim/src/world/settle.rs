@@ -114,7 +114,7 @@ impl World {
             let linked: Vec<_> = process.shards().map(|shard| shard.status().peers_connected).collect();
             let known = process.board.topology().epoch();
             return Some(format!(
-                "node {id} is no member and runs, knows epoch {known}, is linked to {linked:?}: {newest:?}"
+                "node {id} is not a member but runs, knows epoch {known}, is linked to {linked:?}: {newest:?}"
             ));
         }
         for shard in process.shards() {

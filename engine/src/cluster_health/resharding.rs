@@ -62,7 +62,7 @@ impl fmt::Display for Resharding {
             return write!(
                 formatter,
                 "node {node} is cut off, because the cluster has {shards} shard(s) and it has another number. It restarts by \
-                 itself to follow. If this lasts, mend what its log says, or upgrade it from 0.1.1, and restart it"
+                 itself to follow. If this lasts, fix the error in its log, or upgrade it from 0.1.1, and restart it"
             );
         }
         let all = changed.len() + unchanged.len();

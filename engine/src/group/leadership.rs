@@ -266,7 +266,7 @@ impl Leadership {
                 AdminReply::Refused { code: AdminRefusal::OtherLeader, message }
             }
             _ if given_up || ticks_left == 0 => {
-                let rest = if given_up { "the old leader goes on" } else { "no new leader is known here" };
+                let rest = if given_up { "the old leader still leads" } else { "no new leader is known here" };
                 let message = format!("node {} did not take over group {group} in time; {rest}", to.0);
                 AdminReply::Refused { code: AdminRefusal::TimedOut, message }
             }

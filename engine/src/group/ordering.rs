@@ -460,7 +460,7 @@ impl Group {
         if let Some((requester, reply)) = self.leadership.close() {
             io.reply_admin(requester, &reply);
         }
-        self.watches.end_all("this node is giving up its replica of the group; ask another node", &mut io.clients);
+        self.watches.end_all("this node is discarding its replica of the group; ask another node", &mut io.clients);
         self.snapshots.close_operators(&mut io.replies(&mut self.stats.tally));
         let files = self.snapshots.close_files(&mut self.state, &mut io.snapshot_port());
         io.background.free(self.state.machine.into_leftovers());

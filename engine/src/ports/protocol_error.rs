@@ -36,15 +36,15 @@ pub(crate) enum PeerError {
     Removed(NodeId),
     #[error("a peer may not send a frame of kind {0:?}")]
     Kind(FrameKind),
-    #[error("group {0} does not live here")]
+    #[error("group {0} does not belong to this shard")]
     OtherShard(GroupId),
-    #[error("{0:?} is not for the core")]
+    #[error("unexpected {0:?}: expected a Raft message")]
     NotForCore(PeerBody),
     #[error("an append frame carries {0:?}")]
     NoAppend(PeerBody),
     #[error("{announced} entries announced, {sent} sent")]
     EntryCount { announced: u32, sent: usize },
-    #[error("the last record is cut short")]
+    #[error("the last record is truncated")]
     CutShort,
     #[error("record {} of group {} stands where entry {index} of group {group} belongs", found.1, found.0)]
     Misplaced { group: GroupId, index: Index, found: (u32, Index) },
@@ -56,7 +56,7 @@ pub(crate) enum PeerError {
     UnknownGroup { from: NodeId, group: u32 },
     #[error("node {from} reports impossible members of group {group}")]
     Members { from: NodeId, group: u32 },
-    #[error("node {from} answers for {groups} groups, which is not the number of this shard")]
+    #[error("node {from} answers for {groups} groups, but this shard has a different number")]
     RepairAnswer { from: NodeId, groups: usize },
     #[error("node {from} sent a topology that cannot be used: {error}")]
     Topology { from: NodeId, error: UnusableTopology },

@@ -390,7 +390,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         self.end_handshake(connection);
         self.dial_back(node);
         if let Some((link, from)) = silent {
-            self.tell_refused(from, String::from("the node that it speaks as has two newer links"));
+            self.tell_refused(from, String::from("the node that it claims to be has two newer links"));
             self.command(HostCommand::Close(link));
         }
     }
@@ -424,7 +424,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         let longest =
             self.limits.partial_frames.note(&mut connection.partial_frame, waiting, &connection.link, connection.from);
         if let Some((link, from)) = longest {
-            let reason = "too many bytes wait for the ends of their frames, and its frame was the longest";
+            let reason = "incomplete frames use too much memory, and its frame was the longest";
             self.tell_refused(from, String::from(reason));
             self.command(HostCommand::Close(link));
         }

@@ -22,11 +22,11 @@ pub(super) enum ConnectionRefusal {
     #[error(transparent)]
     Access(#[from] Refusal),
     #[error(
-        "this address (with IPv6: its /64 network) has {max} connections to this shard, and more are not allowed: close some, or raise \
-         connections_per_address_max"
+        "this address (with IPv6: its /64 network) has {max} connections to this shard, which is the limit: \
+         close some, or raise connections_per_address_max"
     )]
     TooManyOfAddress { max: usize },
-    #[error("user {user} has {count} connections to this shard, and more are not allowed: close some")]
+    #[error("user {user} has {count} connections to this shard, which is the limit: close some")]
     TooManyOfUser { user: String, count: usize },
     #[error("this shard has as many clients as connections_max allows: close some, or raise it")]
     TooManyClients,

@@ -138,7 +138,7 @@ impl Scrub {
         let problem = match pushed {
             Ok(()) if check.offset < check.mark.file_bytes => return self.check = Some(check),
             Ok(()) if check.file.is_complete() => return,
-            Ok(()) => String::from("it has no end"),
+            Ok(()) => String::from("it is incomplete"),
             Err(problem) => problem,
         };
         shard.storage.wal.note_damaged_snapshot(check.name);

@@ -18,7 +18,7 @@ const VERSION: u32 = 1;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ConfigurationError {
     /// Too short, or written by another version.
-    #[error("it is not a configuration of version {VERSION}")]
+    #[error("not a configuration of version {VERSION}")]
     Version,
     /// The list of members is invalid.
     #[error(transparent)]

@@ -34,7 +34,7 @@ pub struct Target {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum TargetError {
     /// Nobody would have a vote.
-    #[error("a group needs a voter")]
+    #[error("a group needs at least one voter")]
     NoVoter,
     /// A configuration cannot hold so many nodes.
     #[error("more than {TARGET_NODES_MAX} voters or learners")]

@@ -25,7 +25,7 @@ use crate::state_machine::PREFETCH_KEYS_MAX;
 
 const NOT_EXPIRED_YET: &str = "keys have expired by the clock of this node, but the log has not removed them yet; \
                                ask again, and compare the clocks of the nodes if this goes on";
-const NOT_REMOVED_YET: &str = "very many keys have just expired, and are being removed; ask again";
+const NOT_REMOVED_YET: &str = "many keys have just expired and are still being removed; ask again";
 
 /// Stands in the queue for a request whose reply is made already.
 const REPLIED: &[u8] = &[];
@@ -284,7 +284,7 @@ impl ReadServer<'_> {
     pub(in crate::group) fn close(&mut self) {
         self.fail_unconfirmed_follower_reads();
         self.fail_confirmed_follower_reads();
-        let message = format!("this node is giving up its replica of group {}; ask another node", self.reads.group);
+        let message = format!("this node is discarding its replica of group {}; ask another node", self.reads.group);
         let (position, outcome) = (self.state.position(), OutcomeRef::Unavailable { message: &message });
         for lane in [Lane::KeyOrder, Lane::Expiry, Lane::Removal] {
             self.drain(lane, |_| true, |this, _, requester| this.replies.error(requester, position, outcome));

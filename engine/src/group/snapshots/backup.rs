@@ -90,15 +90,16 @@ impl BackupReaders {
             (Some(file_bytes), _) => file_bytes,
             (None, Some(mark)) if offset == 0 => mark.file_bytes,
             (None, Some(_)) => {
-                return refuse(format!("snapshot {index} of group {group} is read from its beginning on: begin again"));
+                return refuse(format!("snapshot {index} of group {group} must be read from offset 0: start again"));
             }
-            (None, None) => return refuse(format!("this node has no snapshot {index} of group {group} any more")),
+            (None, None) => return refuse(format!("this node no longer has snapshot {index} of group {group}")),
         };
         if offset >= file_bytes || !offset.is_multiple_of(BLOCK_BYTES as u64) {
-            return refuse(format!("snapshot {index} of group {group} has no piece at {offset}"));
+            return refuse(format!("snapshot {index} of group {group} has no piece at offset {offset}"));
         }
         if self.readers.len() >= READERS_MAX {
-            let message = format!("{READERS_MAX} operators read snapshots of group {group} already: try again later");
+            let message =
+                format!("{READERS_MAX} clients are already reading snapshots of group {group}: try again later");
             return Err(AdminReply::Refused { code: AdminRefusal::Pending, message });
         }
         let (stage, ticks_left) = (PieceStage::Requested, catalog.operator_timeout_ticks());

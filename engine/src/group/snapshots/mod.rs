@@ -555,7 +555,7 @@ impl Snapshots {
 
     /// Refuses all waiting operators, because the node drops this replica.
     pub(super) fn close_operators(&mut self, replies: &mut Replies<'_>) {
-        let message = format!("the replica of group {} was given up", self.catalog.group);
+        let message = format!("the replica of group {} was discarded", self.catalog.group);
         let reply = AdminReply::Refused { code: AdminRefusal::Failed, message };
         self.requests.drain().chain(self.backups.drain()).for_each(|requester| replies.admin(requester, &reply));
     }

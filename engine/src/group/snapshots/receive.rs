@@ -116,7 +116,7 @@ enum ReceiveError {
     Disk(#[from] ringraft_wal::DiskError),
     #[error("the file is not the one that was announced")]
     OtherFile,
-    #[error("the file has no head")]
+    #[error("the file has no header")]
     NoHead,
 }
 

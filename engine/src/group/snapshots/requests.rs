@@ -99,10 +99,10 @@ impl SnapshotRequests {
             (catalog.group.0, |message| Err(AdminReply::Refused { code: AdminRefusal::Pending, message }));
         let index = purpose.index(applied);
         if index > applied {
-            return refuse(format!("this replica of group {group} is at entry {applied}, and {index} is needed"));
+            return refuse(format!("this replica of group {group} has applied entry {applied}, but needs {index}"));
         }
         if self.waiting.len() >= REQUESTS_MAX {
-            return refuse(format!("{REQUESTS_MAX} operators wait for a snapshot of group {group} already"));
+            return refuse(format!("{REQUESTS_MAX} clients are already waiting for a snapshot of group {group}"));
         }
         self.waiting.push(SnapshotRequest {
             requester,

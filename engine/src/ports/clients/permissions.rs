@@ -33,7 +33,7 @@ impl Clients {
         let caller = self.caller(id);
         caller.check(operations).map_err(|denied| match caller.is_nobody() {
             // The connection is about to be closed, perhaps only because this node does not know the users right now.
-            true => Outcome::Unavailable { message: String::from("this node closes the connection: connect again") },
+            true => Outcome::Unavailable { message: String::from("this node is closing the connection: reconnect") },
             false if denied.is_temporary() => Outcome::Unavailable { message: denied.to_string() },
             false => Outcome::BadRequest { message: denied.to_string() },
         })

@@ -229,7 +229,7 @@ mod tests {
         assert_eq!((agreed(&[DAY_MS, 0], 0), agreed(&[0, DAY_MS], 0)), (0, 0), "of two the earlier one counts");
         assert_eq!(agreed(&[DAY_MS, DAY_MS, 0, 0, 0], 0), 0);
         assert_eq!(agreed(&[200, 0, 0], 0), 200, "a small difference is none");
-        assert_eq!(agreed(&[0, 0, 0], 20_000_000), 0, "a slow link is no wrong clock");
+        assert_eq!(agreed(&[0, 0, 0], 20_000_000), 0, "a slow link does not look like a wrong clock");
         assert_eq!(agreed(&[DAY_MS, 0, 0], 900_000), -900, "and it makes no key expire early");
     }
 }

@@ -70,8 +70,8 @@ impl TopologyChange {
         let Self::Add { node, instance: instance @ 1.., .. } = self else { return None };
         let known = introductions.contradicts(node.0, *instance)?;
         Some(format!(
-            "node {node} uses another data directory (instance {known}, not {instance}): if that one is lost, let a new node \
-             with an id of its own take the place of this one (ringraft join --replace {node})"
+            "node {node} uses another data directory (instance {known}, not {instance}): if that one is lost, replace \
+             this node with one that has a new id (ringraft join --replace {node})"
         ))
     }
 
@@ -246,7 +246,7 @@ impl Lead {
                 }
                 _ if pending.ticks_left == 0 => {
                     let message =
-                        "the change was not committed in time; ask what became of it, and again if it did not";
+                        "the change was not committed in time; check whether it took effect, and try again if not";
                     AdminReply::Refused { code: AdminRefusal::TimedOut, message: String::from(message) }
                 }
                 Ok(Some(next)) if is_known && longest_bytes(&next) > shard.settings.limits.value_bytes_max as usize => {
@@ -266,7 +266,7 @@ impl Lead {
     fn give_changes_up<D: Disk>(&mut self, leader: Option<u64>, shard: &mut ShardPort<'_, D>) {
         for pending in std::mem::take(&mut self.changes) {
             let reply = if pending.is_written {
-                let message = "this node leads no more; the change may still be made: ask again";
+                let message = "this node is no longer the leader; the change may still take effect: try again";
                 AdminReply::Refused { code: AdminRefusal::TimedOut, message: String::from(message) }
             } else {
                 AdminReply::NotLeader { group: CONTROL_GROUP.0, leader }

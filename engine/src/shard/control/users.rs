@@ -41,7 +41,7 @@ const STORED_PERMISSIONS_TICKS: u64 = 40;
 /// Timeout for an operator's change, in report intervals.
 const CHANGE_REPORTS: u64 = 10;
 
-const OVERTAKEN: &str = "the users were changed meanwhile: look at them and try again";
+const OVERTAKEN: &str = "the users were changed by another request: review them and try again";
 const LOCKED_OUT: &str = "after this change you could not change the users any more: first create another way in for yourself, a \
      user with the role admin and your certificate or token (`ringraft access user NAME --role admin`)";
 
@@ -215,7 +215,7 @@ impl ShardUsers {
             return Err(refused(AdminRefusal::Pending, OVERTAKEN));
         }
         if next.enforced && shard.settings.security.tls != Mode::Require {
-            let message = "without certificates nobody can tell who a user is: set tls = require on every node first";
+            let message = "users cannot be authenticated without certificates: set tls = require on every node first";
             return Err(not_allowed(String::from(message)));
         }
         let author = Access::read(text.as_bytes(), shard.settings.security.cluster)

@@ -32,19 +32,19 @@ pub enum ReplicaError {
     #[error("group {0} does not belong to this shard")]
     NotHere(u32),
     /// The replica already exists.
-    #[error("this node holds a replica of group {0} already")]
+    #[error("this node already holds a replica of group {0}")]
     Exists(u32),
     /// The replica does not exist.
     #[error("this node holds no replica of group {0}")]
     Absent(u32),
     /// The previous replica's files are not deleted yet.
-    #[error("the replica of group {0} that this node gave up is still being deleted; try again later")]
+    #[error("this node's discarded replica of group {0} is still being deleted; try again later")]
     Busy(u32),
     /// The log has no space.
     #[error("the log is full: {0}; try again later")]
     Full(String),
     /// The replica leads or is in contact with a leader, so it is still a member.
-    #[error("the replica of group {0} is in use: its leader speaks to it")]
+    #[error("the replica of group {0} is in use: it still hears from its leader")]
     InUse(u32),
     /// The replica's log extends beyond the proof.
     #[error("the replica of group {group} holds entries up to {last}, behind {proof}: they may still be needed")]

@@ -244,10 +244,10 @@ impl Background {
         let lane = &mut self.lanes[task as usize];
         let (other, other_pace) = lane.offer.unwrap_or((group, pace));
         // A sort that nobody waits for would take most of the pace of one that a read waits for.
-        let place = |(group, pace): &(GroupId, Pace)| {
+        let serving_order = |(group, pace): &(GroupId, Pace)| {
             (task == Task::Sort && *pace < Pace::AWAITED, group.0.wrapping_sub(lane.next_group))
         };
-        let (group, _) = std::cmp::min_by_key((group, pace), (other, other_pace), place);
+        let (group, _) = std::cmp::min_by_key((group, pace), (other, other_pace), serving_order);
         lane.offer = Some((group, pace.max(other_pace)));
         lane.is_active = true;
         self.has_offers = true;

@@ -403,10 +403,10 @@ impl Group {
     fn delete_unleased(&mut self, proposals_max: usize, now_us: u64) -> bool {
         let (may_write, is_full) = (self.has_taken_over(), self.waiting() >= proposals_max);
         let next = self.state.machine.next_unleased();
-        self.writes.has_reserved_place = next.is_some() && may_write && !self.writes.contains(Requester::LEASES);
+        self.writes.has_reserved_slot = next.is_some() && may_write && !self.writes.contains(Requester::LEASES);
         let Some((key, version)) = next else { return false };
-        if self.writes.has_reserved_place && !is_full {
-            self.writes.has_reserved_place = false;
+        if self.writes.has_reserved_slot && !is_full {
+            self.writes.has_reserved_slot = false;
             self.writes.push(Proposal::own(
                 OperationRef::CompareVersion { key, version, value: None },
                 Requester::LEASES,

@@ -73,8 +73,9 @@ pub(crate) struct Writes {
     is_paused: bool,
     /// The last commit round has left writes in the queue.
     is_backed_up: bool,
-    /// The deletion of a key without a lease has found the queue full. No client gets the next place, or load could starve it.
-    pub(crate) has_reserved_place: bool,
+    /// The deletion of a key without a lease has found the queue full. The next free slot of the queue is reserved for
+    /// that deletion, or clients could starve it.
+    pub(crate) has_reserved_slot: bool,
     /// While a fence is in the queue: the number of writes behind it.
     behind_fence: Option<usize>,
     /// The most bytes of requests in one entry. A longer request gets an entry of its own.
@@ -91,7 +92,7 @@ impl Writes {
             clock: ClockOperation::default(),
             is_paused: false,
             is_backed_up: false,
-            has_reserved_place: false,
+            has_reserved_slot: false,
             behind_fence: None,
             entry_bytes_max,
         }

@@ -151,11 +151,12 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
     /// Whether there is space for another connection. If not, it waits in the kernel's backlog. The limit covers
     /// clients, peers and unfinished handshakes.
     pub fn has_place(&mut self) -> bool {
-        let places = self.shard.topology().nodes().len() + self.shard.clients().connections_max() + HANDSHAKES_MAX;
-        self.limits.by_address.total() < places
+        let connections_max =
+            self.shard.topology().nodes().len() + self.shard.clients().connections_max() + HANDSHAKES_MAX;
+        self.limits.by_address.total() < connections_max
     }
 
-    /// Closes some connections that hold a place without finishing their handshake. Call it when there is no place.
+    /// Closes some connections that have not finished their handshake in time. Call it when `has_place` is false.
     /// Returns whether it has closed any.
     pub fn make_room(&mut self, now_us: u64) -> bool {
         for closed in 0..DISPLACED_MAX {
@@ -370,11 +371,11 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
     }
 
     fn open_client(&mut self, connection: &mut AcceptedConnection<L>, id: ConnectionId) {
-        let place = id.slot as usize;
-        if self.clients.len() <= place {
-            self.clients.resize_with(place + 1, || None);
+        let slot = id.slot as usize;
+        if self.clients.len() <= slot {
+            self.clients.resize_with(slot + 1, || None);
         }
-        self.clients[place] = Some(ClientSender::new(id, connection.link.clone(), connection.from));
+        self.clients[slot] = Some(ClientSender::new(id, connection.link.clone(), connection.from));
         if connection.opening.is_redis() {
             self.shard.clients().speak_redis(id);
         }

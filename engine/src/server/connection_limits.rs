@@ -167,8 +167,8 @@ impl<L> AcceptedLinks<L> {
         let number = self.made;
         let of_node = self.of.entry(node).or_insert(NodeLinks { newest: 0, newest_us: 0, links: Vec::new() });
         (of_node.newest, of_node.newest_us) = (number, now_us);
-        let silent = (0..of_node.links.len()).min_by_key(|place| of_node.links[*place].at_us);
-        let gone = silent.filter(|_| of_node.links.len() >= LINKS_MAX).map(|place| of_node.links.remove(place));
+        let silent = (0..of_node.links.len()).min_by_key(|position| of_node.links[*position].at_us);
+        let gone = silent.filter(|_| of_node.links.len() >= LINKS_MAX).map(|position| of_node.links.remove(position));
         of_node.links.push(AcceptedLink { number, link, from, at_us: 0, overlap_us: None });
         (number, gone.map(|gone| (gone.link, gone.from)))
     }

@@ -181,7 +181,7 @@ struct NodeAccess {
 pub struct NodeBoard {
     topology: Arc<Topology>,
     known: Arc<KnownGroups>,
-    places: Vec<ShardPost>,
+    posts: Vec<ShardPost>,
     services: Arc<Services>,
     protection: Protection,
     resources: Resources,
@@ -219,12 +219,12 @@ impl NodeBoard {
     /// A board for a node that knows this topology.
     #[must_use]
     pub fn new(topology: Arc<Topology>) -> Self {
-        let places = vec![ShardPost::default(); usize::from(topology.shards())];
+        let posts = vec![ShardPost::default(); usize::from(topology.shards())];
         Self {
             saved: Saved::at_start(&topology),
             topology,
             known: Arc::default(),
-            places,
+            posts,
             services: Arc::default(),
             protection: Protection::default(),
             resources: Resources::default(),
@@ -344,28 +344,28 @@ impl NodeBoard {
 
     /// Publishes the memory of a shard, and returns that of all shards.
     pub(super) fn share_memory(&mut self, shard: u16, memory: MemoryUse) -> MemoryUse {
-        self.places.get_mut(usize::from(shard)).into_iter().for_each(|place| place.memory = Some(memory));
-        let promised_bytes = loadable_bytes(self.resources().memory_budget_bytes / self.places.len().max(1) as u64);
+        self.posts.get_mut(usize::from(shard)).into_iter().for_each(|post| post.memory = Some(memory));
+        let promised_bytes = loadable_bytes(self.resources().memory_budget_bytes / self.posts.len().max(1) as u64);
         let starting = MemoryUse { promised_bytes, is_freeing: true, ..MemoryUse::default() };
-        self.places.iter().fold(MemoryUse::default(), |sum, place| sum + place.memory.unwrap_or(starting))
+        self.posts.iter().fold(MemoryUse::default(), |sum, post| sum + post.memory.unwrap_or(starting))
     }
 
     /// A shard takes an equal share of the node's `left_bytes` until its next tick. Returns by how much the shares of the
     /// others are larger, because they took them when more was left. They may have spent that without telling yet.
     pub(super) fn take_share(&mut self, shard: u16, left_bytes: i64) -> u64 {
-        self.places.get_mut(usize::from(shard)).into_iter().for_each(|place| place.left_bytes = Some(left_bytes));
-        let earlier = self.places.iter().filter_map(|place| place.left_bytes);
-        earlier.map(|bytes| bytes.saturating_sub(left_bytes).max(0).unsigned_abs() / self.places.len() as u64).sum()
+        self.posts.get_mut(usize::from(shard)).into_iter().for_each(|post| post.left_bytes = Some(left_bytes));
+        let earlier = self.posts.iter().filter_map(|post| post.left_bytes);
+        earlier.map(|bytes| bytes.saturating_sub(left_bytes).max(0).unsigned_abs() / self.posts.len() as u64).sum()
     }
 
     /// Publishes the space that a shard needs, and returns its part of its volume; `None` if the host has not measured that.
     pub(super) fn share_volume(&mut self, shard: u16, needed_bytes: u64) -> Option<VolumeShare> {
         let (at, Resources { volume_bytes, files, .. }) = (usize::from(shard), &self.resources);
-        self.places.get_mut(at)?.needed_bytes = Some(needed_bytes);
+        self.posts.get_mut(at)?.needed_bytes = Some(needed_bytes);
         let even = VolumeShare { own_bytes: *volume_bytes.get(at)?, lent_bytes: 0 };
         let Some(own) = files.get(at) else { return Some(even) };
-        let all = files.iter().zip(&self.places).zip(volume_bytes).filter(|((files, _), _)| files.volume == own.volume);
-        let uses = all.clone().map(|((files, place), _)| (files.bytes, place.needed_bytes.unwrap_or(files.bytes)));
+        let all = files.iter().zip(&self.posts).zip(volume_bytes).filter(|((files, _), _)| files.volume == own.volume);
+        let uses = all.clone().map(|((files, post), _)| (files.bytes, post.needed_bytes.unwrap_or(files.bytes)));
         Some(VolumeShare::of(all.map(|(_, bytes)| bytes).sum(), (own.bytes, needed_bytes), &uses))
     }
 
@@ -394,9 +394,9 @@ impl NodeBoard {
 
     /// Publishes the groups that a shard leads, and its request count since the previous call.
     pub(super) fn publish(&mut self, shard: u16, led: Vec<LedGroup>, pinned: Vec<u32>, requests: u64) {
-        if let Some(place) = self.places.get_mut(usize::from(shard)) {
-            (place.led, place.requests) = (led, requests);
-            place.pinned = pinned;
+        if let Some(post) = self.posts.get_mut(usize::from(shard)) {
+            (post.led, post.requests) = (led, requests);
+            post.pinned = pinned;
         }
     }
 
@@ -417,20 +417,20 @@ impl NodeBoard {
 
     /// Publishes a shard's metrics.
     pub(super) fn publish_sample(&mut self, shard: u16, sample: ShardSample, readings: ShardReadings) {
-        if let Some(place) = self.places.get_mut(usize::from(shard)) {
-            place.sample = Some(Arc::new(sample));
-            place.readings = Some(readings);
+        if let Some(post) = self.posts.get_mut(usize::from(shard)) {
+            post.sample = Some(Arc::new(sample));
+            post.readings = Some(readings);
         }
     }
 
     /// Posts the background work of a shard, and returns that of the others.
     pub(super) fn exchange_activity(&mut self, shard: u16, own: Activity) -> Activity {
         let mut others = Activity::default();
-        for (number, place) in (0..).zip(&mut self.places) {
+        for (number, post) in (0..).zip(&mut self.posts) {
             if number == shard {
-                place.activity = own;
+                post.activity = own;
             } else {
-                others = others.with(place.activity);
+                others = others.with(post.activity);
             }
         }
         others
@@ -439,43 +439,43 @@ impl NodeBoard {
     /// The latest sample of each shard, in shard order. Shards without a sample are omitted.
     #[must_use]
     pub fn samples(&self) -> Vec<Arc<ShardSample>> {
-        self.places.iter().filter_map(|place| place.sample.clone()).collect()
+        self.posts.iter().filter_map(|post| post.sample.clone()).collect()
     }
 
     /// What [`Self::samples`] has no fields for.
     pub(crate) fn readings(&self) -> Vec<ShardReadings> {
-        self.places.iter().filter_map(|place| place.readings.clone()).collect()
+        self.posts.iter().filter_map(|post| post.readings.clone()).collect()
     }
 
     /// The groups that this node leads.
     pub(super) fn led(&self) -> impl Iterator<Item = &LedGroup> {
-        self.places.iter().flat_map(|place| &place.led)
+        self.posts.iter().flat_map(|post| &post.led)
     }
 
     /// Those of them that an operator has pinned to it.
     pub(super) fn pinned(&self) -> impl Iterator<Item = u32> {
-        self.places.iter().flat_map(|place| &place.pinned).copied()
+        self.posts.iter().flat_map(|post| &post.pinned).copied()
     }
 
     /// Requests that this node took in the last second.
     pub(super) fn requests(&self) -> u64 {
-        self.places.iter().map(|place| place.requests).sum()
+        self.posts.iter().map(|post| post.requests).sum()
     }
 
     /// Queues a leadership transfer request for the group's shard.
     pub(super) fn request_transfer(&mut self, group: GroupId, to: NodeId) {
         let shard = slots::shard_of_group(group.0, self.topology.shards());
-        if let Some(place) = self.places.get_mut(usize::from(shard))
-            && place.transfer_requests.len() < TRANSFER_REQUESTS_MAX
+        if let Some(post) = self.posts.get_mut(usize::from(shard))
+            && post.transfer_requests.len() < TRANSFER_REQUESTS_MAX
         {
-            place.transfer_requests.push((group, to));
+            post.transfer_requests.push((group, to));
         }
     }
 
     pub(super) fn take_transfer_requests(&mut self, shard: u16) -> Vec<(GroupId, NodeId)> {
-        self.places
+        self.posts
             .get_mut(usize::from(shard))
-            .map(|place| std::mem::take(&mut place.transfer_requests))
+            .map(|post| std::mem::take(&mut post.transfer_requests))
             .unwrap_or_default()
     }
 

@@ -9,7 +9,7 @@
 //! ```
 //!
 //! Invariants:
-//! - Group `g` has index `g / shards` in shard `g % shards`. That element is empty while the node has no replica of it.
+//! - Group `g` has position `g / shards` in shard `g % shards`. That cell is empty while the node has no replica.
 //! - Before a quiesced replica is modified, it is woken and given the ticks that it missed. So quiescing does not
 //!   affect behaviour.
 //! - Replicas are visited in group order.
@@ -58,10 +58,10 @@ impl GroupCell {
 pub(crate) struct Groups {
     shard: u32,
     shards: u32,
-    places: Vec<GroupCell>,
+    cells: Vec<GroupCell>,
     /// Ticks so far.
     now: u64,
-    /// Indexes of the replicas that the next turn visits.
+    /// The positions of the replicas that the next turn visits.
     busy: Vec<usize>,
     /// The pending writes of all replicas.
     open: Open,
@@ -76,56 +76,56 @@ impl Groups {
     /// An empty table for shard `shard` of `shards`, in a cluster with `groups` groups.
     pub(crate) fn new(shard: u16, shards: u16, groups: u32) -> Self {
         let (shard, shards) = (u32::from(shard), u32::from(shards));
-        let places = (shard..groups).step_by(shards as usize).map(|_| GroupCell::EMPTY).collect();
-        Self { shard, shards, places, now: 0, busy: Vec::new(), open: Open::NONE }
+        let cells = (shard..groups).step_by(shards as usize).map(|_| GroupCell::EMPTY).collect();
+        Self { shard, shards, cells, now: 0, busy: Vec::new(), open: Open::NONE }
     }
 
-    /// A group's index in the table; `None` if it belongs to another shard or does not exist.
-    fn place(&self, group: GroupId) -> Option<usize> {
-        let place = (group.0 / self.shards) as usize;
-        (group.0 % self.shards == self.shard && place < self.places.len()).then_some(place)
+    /// The position of a group's cell in the table; `None` if it belongs to another shard or does not exist.
+    fn position_of(&self, group: GroupId) -> Option<usize> {
+        let position = (group.0 / self.shards) as usize;
+        (group.0 % self.shards == self.shard && position < self.cells.len()).then_some(position)
     }
 
     /// Whether the group belongs to this shard, with or without a replica here.
     pub(crate) fn lives_here(&self, group: GroupId) -> bool {
-        self.place(group).is_some()
+        self.position_of(group).is_some()
     }
 
     /// The groups of this shard, with or without a replica.
     pub(crate) fn ids(&self) -> impl Iterator<Item = GroupId> + use<> {
         let (shard, shards) = (self.shard, self.shards);
-        (0..self.places.len() as u32).map(move |place| GroupId(place * shards + shard))
+        (0..self.cells.len() as u32).map(move |position| GroupId(position * shards + shard))
     }
 
     /// Read access to a replica. A quiesced one does not reflect the latest ticks and heartbeat responses.
     pub(crate) fn get(&self, group: GroupId) -> Option<&Group> {
-        self.places[self.place(group)?].replica.as_deref()
+        self.cells[self.position_of(group)?].replica.as_deref()
     }
 
     /// Returns a replica that has new input. Wakes it and schedules it for the next turn.
     pub(crate) fn get_mut(&mut self, group: GroupId) -> Option<&mut Group> {
-        let place = self.place(group)?;
-        self.wake(place)
+        let position = self.position_of(group)?;
+        self.wake(position)
     }
 
-    fn wake(&mut self, place: usize) -> Option<&mut Group> {
-        let found = &mut self.places[place];
+    fn wake(&mut self, position: usize) -> Option<&mut Group> {
+        let found = &mut self.cells[position];
         if found.replica.is_some() {
             found.due = self.now + 1;
             if !std::mem::replace(&mut found.busy, true) {
-                self.busy.push(place);
+                self.busy.push(position);
             }
         }
         let replica = found.awake(self.now)?;
-        debug_assert_eq!(replica.id().0, place as u32 * self.shards + self.shard);
+        debug_assert_eq!(replica.id().0, position as u32 * self.shards + self.shard);
         replica.mark_busy();
         Some(replica)
     }
 
     /// Offers a message to a quiesced replica without waking it. `None` if the replica is awake or does not exist.
     pub(crate) fn step_quiesced(&mut self, group: GroupId, from: NodeId, message: &Message) -> Option<QuiescedStep> {
-        let place = self.place(group)?;
-        let found = &mut self.places[place];
+        let position = self.position_of(group)?;
+        let found = &mut self.cells[position];
         let quiesced = found.quiesced.as_mut()?;
         let step = quiesced.step(self.now - found.ticked, from, message);
         found.due = found.ticked + quiesced.due();
@@ -134,10 +134,10 @@ impl Groups {
 
     /// Delivers an event that usually changes nothing, then tries to quiesce the replica. `false` if there is none.
     pub(crate) fn wake_briefly(&mut self, group: GroupId, take: impl FnOnce(&mut Group)) -> bool {
-        let Some(place) = self.place(group) else { return false };
-        let Some(replica) = self.places[place].awake(self.now) else { return false };
+        let Some(position) = self.position_of(group) else { return false };
+        let Some(replica) = self.cells[position].awake(self.now) else { return false };
         take(replica);
-        self.settle(place);
+        self.settle(position);
         true
     }
 
@@ -151,24 +151,24 @@ impl Groups {
 
     /// When the first read round in flight is late.
     pub(crate) fn read_deadline_us(&self) -> Option<u64> {
-        self.busy.iter().filter_map(|place| self.places[*place].replica.as_ref()?.read_deadline_us()).min()
+        self.busy.iter().filter_map(|position| self.cells[*position].replica.as_ref()?.read_deadline_us()).min()
     }
 
-    fn count(&mut self, place: usize) {
-        let found = &mut self.places[place];
+    fn count(&mut self, position: usize) {
+        let found = &mut self.cells[position];
         let now = found.replica.as_ref().map_or(Open::NONE, |replica| replica.writes.open());
         self.open.replace(std::mem::replace(&mut found.counted, now), now);
     }
 
     /// Quiesces a replica if possible, and computes when it is due next.
-    fn settle(&mut self, place: usize) {
-        self.count(place);
-        let found = &mut self.places[place];
+    fn settle(&mut self, position: usize) {
+        self.count(position);
+        let found = &mut self.cells[position];
         let Some(replica) = &found.replica else { return };
         found.quiesced = replica.quiesce();
         found.due = self.now + found.quiesced.as_ref().map_or(1, Quiesced::due);
         if replica.wants_turn() && !std::mem::replace(&mut found.busy, true) {
-            self.busy.push(place);
+            self.busy.push(position);
         }
     }
 
@@ -176,13 +176,13 @@ impl Groups {
     pub(crate) fn tick<D: Disk>(&mut self, proposals_max: usize, io: &mut Io<D>) {
         let before = self.now;
         self.now += 1;
-        for place in 0..self.places.len() {
-            let found = &mut self.places[place];
+        for position in 0..self.cells.len() {
+            let found = &mut self.cells[position];
             if found.due > self.now {
                 continue;
             }
             if let Some(quiesced) = &mut found.quiesced {
-                let group = GroupId(place as u32 * self.shards + self.shard);
+                let group = GroupId(position as u32 * self.shards + self.shard);
                 let ticks = self.now - found.ticked;
                 if quiesced.tick(ticks, io.now_us, |to, message| io.peers.send(to, group, &message)) {
                     found.due = found.ticked + quiesced.due();
@@ -192,7 +192,7 @@ impl Groups {
             if let Some(replica) = found.awake(before) {
                 replica.tick(proposals_max, io);
                 found.ticked = self.now;
-                self.settle(place);
+                self.settle(position);
             }
         }
     }
@@ -201,8 +201,8 @@ impl Groups {
     pub(crate) fn turn(&mut self, mut go_on: impl FnMut(&mut Group)) {
         let mut busy = std::mem::take(&mut self.busy);
         busy.sort_unstable();
-        for place in busy.drain(..) {
-            let found = &mut self.places[place];
+        for position in busy.drain(..) {
+            let found = &mut self.cells[position];
             found.busy = false;
             if found.quiesced.is_some() {
                 continue;
@@ -212,7 +212,7 @@ impl Groups {
                 replica.mark_busy();
                 go_on(replica);
             }
-            self.settle(place);
+            self.settle(position);
         }
         if self.busy.is_empty() {
             self.busy = busy; // reuse the allocation
@@ -226,7 +226,7 @@ impl Groups {
 
     /// Whether a group's replica holds a lease when the clock shows `now_us`.
     pub(crate) fn holds_lease(&self, group: GroupId, now_us: u64) -> bool {
-        let Some(found) = self.place(group).map(|place| &self.places[place]) else { return false };
+        let Some(found) = self.position_of(group).map(|position| &self.cells[position]) else { return false };
         let Some(mut core) = found.replica.as_ref().map(|replica| replica.core().clone()) else { return false };
         if let Some(quiesced) = &found.quiesced {
             core.wake(quiesced, self.now - found.ticked);
@@ -236,13 +236,13 @@ impl Groups {
 
     /// Read access to the replicas, in group order.
     pub(crate) fn iter(&self) -> impl Iterator<Item = &Group> {
-        self.places.iter().filter_map(|place| place.replica.as_deref())
+        self.cells.iter().filter_map(|cell| cell.replica.as_deref())
     }
 
     /// Wakes every replica and delivers an event to it.
     pub(crate) fn for_each(&mut self, mut take: impl FnMut(&mut Group)) {
-        for place in 0..self.places.len() {
-            if let Some(replica) = self.wake(place) {
+        for position in 0..self.cells.len() {
+            if let Some(replica) = self.wake(position) {
                 take(replica);
             }
         }
@@ -250,8 +250,8 @@ impl Groups {
 
     /// Visits the replicas that are not quiesced, with a change that gives them no work.
     pub(crate) fn for_each_awake(&mut self, change: impl FnMut(&mut Group)) {
-        let awake = self.places.iter_mut().filter(|place| place.quiesced.is_none());
-        awake.filter_map(|place| place.replica.as_deref_mut()).for_each(change);
+        let awake = self.cells.iter_mut().filter(|cell| cell.quiesced.is_none());
+        awake.filter_map(|cell| cell.replica.as_deref_mut()).for_each(change);
     }
 
     /// Sets the target members of a replica. It stays quiesced if it has them already.
@@ -264,23 +264,23 @@ impl Groups {
         }
     }
 
-    /// Puts a replica in its place.
+    /// Puts a replica into its group's cell.
     ///
     /// # Panics
     /// When the group does not belong to this shard.
     pub(crate) fn insert(&mut self, group: Group) {
-        let place = self.place(group.id()).expect("a group of this shard");
-        let found = &mut self.places[place];
+        let position = self.position_of(group.id()).expect("a group of this shard");
+        let found = &mut self.cells[position];
         (found.replica, found.ticked) = (Some(Box::new(group)), self.now);
-        let _: Option<&mut Group> = self.wake(place);
+        let _: Option<&mut Group> = self.wake(position);
     }
 
     pub(crate) fn remove(&mut self, group: GroupId) -> Option<Box<Group>> {
-        let place = self.place(group)?;
-        self.wake(place)?;
-        self.places[place].due = u64::MAX;
-        let replica = self.places[place].replica.take();
-        self.count(place);
+        let position = self.position_of(group)?;
+        self.wake(position)?;
+        self.cells[position].due = u64::MAX;
+        let replica = self.cells[position].replica.take();
+        self.count(position);
         replica
     }
 }

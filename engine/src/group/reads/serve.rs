@@ -195,7 +195,7 @@ impl ReadServer<'_> {
             return self.reads.queue.push(lane, wait, request, requester, self.arrived_us);
         }
         if self.reads.queue.has(Lane::Expiry) && self.replies.clients.is_behind(requester) {
-            let wait = ReadWait::Expiry { until_ms: 0, ticks_left: 0 }; // it only keeps its place in the pipeline
+            let wait = ReadWait::Expiry { until_ms: 0, ticks_left: 0 }; // it only keeps its position in the pipeline
             return self.reads.queue.push(Lane::Expiry, wait, request, requester, self.arrived_us);
         }
         self.reply(request, requester, Some(self.time()));

@@ -107,7 +107,7 @@ impl BackupReaders {
         Ok(())
     }
 
-    /// The place of a reader whose piece the budget allows.
+    /// The position in `readers` of a reader whose piece the budget allows.
     pub(super) fn ready<D: Disk>(&self, port: &SnapshotPort<'_, D>) -> Option<usize> {
         self.readers
             .iter()

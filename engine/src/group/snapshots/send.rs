@@ -182,7 +182,7 @@ impl SnapshotSender {
         budget.streams -= self.streams.extract_if(.., |stream| stops(stream.to)).count();
     }
 
-    /// The place of a transfer whose window, link and budget allow another chunk.
+    /// The position in `streams` of a transfer whose window, link and budget allow another chunk.
     pub(super) fn ready<D: Disk>(&self, port: &SnapshotPort<'_, D>) -> Option<usize> {
         let is_ready = |stream: &Sending| stream.may_read() && !port.peers.is_congested(stream.to);
         self.streams.iter().position(is_ready).filter(|_| port.budget.send_bytes > 0)

@@ -39,7 +39,7 @@ struct Feed {
     waiting: BTreeSet<WatchId>,
 }
 
-/// The place of one watch in its feed.
+/// The position of one watch in its feed.
 #[derive(Debug)]
 pub(super) struct FeedReader {
     pub(super) prefix: Rc<[u8]>,

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!   commands    SET a      GET a      PING       SET b
-//!   places      [ waits ]  [ waits ]  [ +PONG ]  [ waits ]     a reply leaves when all before it have left
+//!   pending     [ waits ]  [ waits ]  [ +PONG ]  [ waits ]     a reply leaves when all before it have left
 //! ```
 //! Redis replies carry no ids, so only their order matches them to commands.
 //! Invariants: each command gets one reply, in order. A read sees all earlier writes of its connection and no later
@@ -33,7 +33,7 @@ use self::merge::PartialReply;
 pub(crate) use self::merge::{Merge, ScanCursor, Then};
 
 /// Commands of one connection that may wait for their replies.
-const PLACES_MAX: usize = 4_096;
+const PENDING_MAX: usize = 4_096;
 /// No more commands are accepted while this many bytes of replies wait for earlier replies.
 const PARKED_BYTES_MAX: usize = 64 << 10;
 /// No more commands are accepted while this many bytes of requests are in flight.
@@ -127,9 +127,9 @@ pub(crate) struct ReplyQueue {
     /// The share that the replies of its latest scripts have needed.
     script_share: Option<usize>,
     partial: PartialReply,
-    /// The request number of the first element of `places`.
+    /// The request number of the first element of `pending`.
     first: u32,
-    places: VecDeque<PendingReply>,
+    pending: VecDeque<PendingReply>,
     parked_bytes: usize,
     /// The groups that it has asked since nothing was in flight, in their order.
     under_way: Vec<UnderWay>,
@@ -209,7 +209,7 @@ impl ReplyQueue {
             return self.unread_bytes >= UNREAD_BYTES_MAX;
         }
         self.resume != Resume::AtOnce
-            || self.places.len() >= PLACES_MAX
+            || self.pending.len() >= PENDING_MAX
             || self.parked_bytes >= PARKED_BYTES_MAX
             || self.under_way_bytes >= UNDER_WAY_BYTES_MAX
     }
@@ -222,17 +222,17 @@ impl ReplyQueue {
 
     /// Whether all its commands are answered.
     pub(crate) fn is_idle(&self) -> bool {
-        self.places.is_empty()
+        self.pending.is_empty()
     }
 
     /// Whether the reply to the request with this number has yet to leave the queue.
     pub(crate) fn owes(&self, number: u32) -> bool {
-        (number.wrapping_sub(self.first) as usize) < self.places.len()
+        (number.wrapping_sub(self.first) as usize) < self.pending.len()
     }
 
     /// The request with this number, unless it has its outcome.
     pub(crate) fn open_request(&self, number: u32) -> Option<OpenRequest> {
-        match self.places.get(number.wrapping_sub(self.first) as usize)? {
+        match self.pending.get(number.wrapping_sub(self.first) as usize)? {
             PendingReply::Waits(request) | PendingReply::Unconfirmed(request, _) => Some(*request),
             PendingReply::Answered(..) => None,
         }
@@ -278,7 +278,7 @@ impl ReplyQueue {
         let direct = OpenRequest { path: Path::Direct, ..early };
         self.count(&direct, 1);
         self.count(&early, -1);
-        self.places[number.wrapping_sub(self.first) as usize] = PendingReply::Waits(direct);
+        self.pending[number.wrapping_sub(self.first) as usize] = PendingReply::Waits(direct);
     }
 
     /// Whether it is in a blocking command.
@@ -293,11 +293,11 @@ impl ReplyQueue {
 
     /// Answers a command that needs no group.
     pub(crate) fn reply(&mut self, reply: Vec<u8>, out: &mut Vec<u8>) {
-        if self.places.is_empty() {
+        if self.pending.is_empty() {
             out.extend_from_slice(&reply);
         } else {
             self.parked_bytes += reply.len();
-            self.places.push_back(PendingReply::Answered(reply, Then::Reply));
+            self.pending.push_back(PendingReply::Answered(reply, Then::Reply));
         }
     }
 
@@ -307,12 +307,12 @@ impl ReplyQueue {
         PARKED_BYTES_MAX.checked_sub(self.parked_bytes).filter(|_| are_all_early)
     }
 
-    fn place_of(&self, group: u32) -> Result<usize, usize> {
+    fn position_of(&self, group: u32) -> Result<usize, usize> {
         self.under_way.binary_search_by_key(&group, |own| own.group)
     }
 
     fn counts_of(&self, group: u32) -> Counts {
-        self.place_of(group).map_or(Counts::default(), |place| self.under_way[place].counts)
+        self.position_of(group).map_or(Counts::default(), |position| self.under_way[position].counts)
     }
 
     /// The path on which a request to `group` stays in order without a fence; `None` if there is none.
@@ -343,7 +343,7 @@ impl ReplyQueue {
     /// The next group that needs a fence. The caller sets it.
     pub(crate) fn next_fence(&mut self) -> Option<u32> {
         let group = self.unfenced.pop()?;
-        self.place_of(group).into_iter().for_each(|place| self.under_way[place].is_unfenced = false);
+        self.position_of(group).into_iter().for_each(|position| self.under_way[position].is_unfenced = false);
         Some(group)
     }
 
@@ -354,23 +354,23 @@ impl ReplyQueue {
 
     /// Reserves the reply slot for a request of `bytes` bytes. Returns the request's number.
     pub(crate) fn begin(&mut self, request: OpenRequest) -> u32 {
-        let number = self.first.wrapping_add(self.places.len() as u32);
+        let number = self.first.wrapping_add(self.pending.len() as u32);
         self.under_way_bytes += request.bytes;
         self.count(&request, 1);
         if request.then == Then::Block {
             self.awaits = Awaits::Pop;
         }
-        self.places.push_back(PendingReply::Waits(request));
+        self.pending.push_back(PendingReply::Waits(request));
         number
     }
 
     fn count(&mut self, request: &OpenRequest, times: isize) {
         let group = request.group;
-        let place = self.place_of(group).unwrap_or_else(|place| {
-            self.under_way.insert(place, UnderWay { group, ..UnderWay::default() });
-            place
+        let position = self.position_of(group).unwrap_or_else(|position| {
+            self.under_way.insert(position, UnderWay { group, ..UnderWay::default() });
+            position
         });
-        let own = &mut self.under_way[place];
+        let own = &mut self.under_way[position];
         own.counts.add(request, times);
         self.all.add(request, times);
         if times > 0 && request.path == Path::Log && !std::mem::replace(&mut own.is_unfenced, true) {
@@ -384,8 +384,8 @@ impl ReplyQueue {
 
     /// Records a request's result. If it is first in line, appends its reply and the finished replies after it.
     fn answer(&mut self, number: u32, outcome: &OutcomeRef<'_>, out: &mut Vec<u8>) {
-        let place = number.wrapping_sub(self.first) as usize;
-        let request = match self.places.get(place) {
+        let position = number.wrapping_sub(self.first) as usize;
+        let request = match self.pending.get(position) {
             Some(PendingReply::Waits(request)) => *request,
             Some(PendingReply::Unconfirmed(request, reply)) => {
                 self.parked_bytes -= reply.len();
@@ -400,9 +400,9 @@ impl ReplyQueue {
         let outcome =
             if is_repeatable { &OutcomeRef::NotLeader { group: request.group, leader: None } } else { outcome };
         let is_unconfirmed = path == Path::Early && matches!(outcome, OutcomeRef::Done(_));
-        if place == 0 && then == Then::Reply && !is_unconfirmed {
+        if position == 0 && then == Then::Reply && !is_unconfirmed {
             answer.append(outcome, slot, self.version, out);
-            self.places.pop_front();
+            self.pending.pop_front();
             self.first = self.first.wrapping_add(1);
         } else {
             let version = if then == Then::Reply { self.version } else { Version::Three };
@@ -410,10 +410,10 @@ impl ReplyQueue {
             answer.append(outcome, slot, version, &mut reply);
             self.parked_bytes += reply.len();
             if is_unconfirmed {
-                self.places[place] = PendingReply::Unconfirmed(request, reply);
+                self.pending[position] = PendingReply::Unconfirmed(request, reply);
                 return;
             }
-            self.places[place] = PendingReply::Answered(reply, then);
+            self.pending[position] = PendingReply::Answered(reply, then);
         }
         self.end(request, out);
     }
@@ -426,15 +426,17 @@ impl ReplyQueue {
         let mut reply = Vec::new();
         reply::translated(&mut reply, text, self.version);
         self.parked_bytes += reply.len();
-        self.places[number.wrapping_sub(self.first) as usize] = PendingReply::Answered(reply, Then::Reply);
+        self.pending[number.wrapping_sub(self.first) as usize] = PendingReply::Answered(reply, Then::Reply);
         self.end(request, out);
     }
 
     /// Lets the reply to an early read leave.
     fn confirm(&mut self, number: u32, out: &mut Vec<u8>) {
-        let place = number.wrapping_sub(self.first) as usize;
-        let Some(&mut PendingReply::Unconfirmed(request, ref mut reply)) = self.places.get_mut(place) else { return };
-        self.places[place] = PendingReply::Answered(std::mem::take(reply), request.then);
+        let position = number.wrapping_sub(self.first) as usize;
+        let Some(&mut PendingReply::Unconfirmed(request, ref mut reply)) = self.pending.get_mut(position) else {
+            return;
+        };
+        self.pending[position] = PendingReply::Answered(std::mem::take(reply), request.then);
         self.end(request, out);
     }
 
@@ -449,7 +451,7 @@ impl ReplyQueue {
 
     fn send_parked(&mut self, out: &mut Vec<u8>) {
         while let Some(PendingReply::Answered(reply, then)) =
-            self.places.pop_front_if(|place| matches!(place, PendingReply::Answered(..)))
+            self.pending.pop_front_if(|reply| matches!(reply, PendingReply::Answered(..)))
         {
             self.first = self.first.wrapping_add(1);
             self.parked_bytes -= reply.len();
@@ -502,7 +504,7 @@ mod tests {
         let redis = clients.queue(id).expect("it does");
         let numbers: Vec<_> = (0..3).filter_map(|group| begin(redis, group, Class::Write)).collect();
         redis.reply(b"+PONG\r\n".to_vec(), &mut Vec::new());
-        let requester = |place: usize| Requester { connection: id, correlation: numbers[place] };
+        let requester = |position: usize| Requester { connection: id, correlation: numbers[position] };
         assert!(
             clients.answer_redis(requester(1), &OutcomeRef::OutcomeUnknown)
                 && clients.answer_redis(requester(2), &DONE)
@@ -551,6 +553,6 @@ mod tests {
         while !redis.is_full() {
             begin(&mut redis, 1, Class::Write).expect("writes need not wait for each other");
         }
-        assert_eq!(redis.places.len(), PLACES_MAX);
+        assert_eq!(redis.pending.len(), PENDING_MAX);
     }
 }

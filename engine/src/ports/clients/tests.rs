@@ -10,7 +10,7 @@ fn answer(clients: &mut Clients, id: ConnectionId, bytes: usize) {
 }
 
 #[test]
-fn strangers_leave_places_for_the_machines_of_the_cluster() {
+fn strangers_leave_slots_for_the_machines_of_the_cluster() {
     for (connections_max, strangers) in [(1_000, 936), (100, 75), (1, 1)] {
         let mut clients = Clients::new(connections_max, 1 << 20, 1);
         assert_eq!(std::iter::from_fn(|| clients.has_room(false).then(|| clients.open())).count(), strangers);
@@ -64,7 +64,7 @@ fn a_reply_never_reaches_the_next_user_of_a_slot() {
     let first = clients.open().expect("space for one");
     assert!(clients.open().is_none(), "the bound holds");
     clients.close(first);
-    let second = clients.open().expect("the place is free again");
+    let second = clients.open().expect("the slot is free again");
     assert_eq!(first.slot, second.slot);
     clients.outgoing(first).extend_from_slice(b"late");
     assert!(clients.next_dirty().is_none());
@@ -86,7 +86,7 @@ fn new_bounds_hold_for_those_who_come() {
     assert_eq!(clients.open(), None);
     clients.close(first);
     assert!(clients.open().is_some());
-    assert_eq!(clients.open(), None, "places that are free again are not more places");
+    assert_eq!(clients.open(), None, "reused slots do not raise the limit");
 }
 
 #[test]

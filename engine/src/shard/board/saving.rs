@@ -95,9 +95,9 @@ impl NodeBoard {
         let topology = has_new_topology.then(|| Save::Topology(Arc::clone(&self.topology)));
         let budget_bytes = self.resources.memory_budget_bytes;
         let fits = self
-            .places
+            .posts
             .iter()
-            .all(|place| place.memory.is_some_and(|memory| !memory.is_reloading) && place.left_bytes > Some(0));
+            .all(|post| post.memory.is_some_and(|memory| !memory.is_reloading) && post.left_bytes > Some(0));
         let budget = (fits && budget_bytes != self.saved.budget_bytes).then_some(Save::Budget(budget_bytes));
         [instances.or(admission), drain, users, topology, budget].into_iter().flatten().collect()
     }

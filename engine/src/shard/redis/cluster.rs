@@ -62,19 +62,19 @@ fn endpoints(Reachable { topology, shown }: &Reachable) -> Vec<Endpoint> {
             endpoints.push(Endpoint { node: node.node, shard, host, port, slots: Vec::new(), groups: 0, master: None });
         }
     }
-    let place = |endpoints: &[Endpoint], leader: u64, shard: u16| {
+    let find_endpoint = |endpoints: &[Endpoint], leader: u64, shard: u16| {
         endpoints.iter().position(|endpoint| (endpoint.node, endpoint.shard) == (leader, shard))
     };
     let mut masters = vec![None; usize::from(topology.shards)];
     for (group, leader) in (0..).zip(shown) {
         let shard = slots::shard_of_group(group, topology.shards);
-        let Some(place) = leader.and_then(|leader| place(&endpoints, leader, shard)) else { continue };
-        masters[usize::from(shard)].get_or_insert(place);
+        let Some(index) = leader.and_then(|leader| find_endpoint(&endpoints, leader, shard)) else { continue };
+        masters[usize::from(shard)].get_or_insert(index);
         let (first, last) = slots::slots_of_group(group, topology.groups);
-        endpoints[place].groups += 1;
-        match endpoints[place].slots.last_mut() {
+        endpoints[index].groups += 1;
+        match endpoints[index].slots.last_mut() {
             Some((_, end)) if *end + 1 == first => *end = last,
-            _ => endpoints[place].slots.push((first, last)),
+            _ => endpoints[index].slots.push((first, last)),
         }
     }
     for endpoint in endpoints.iter_mut().filter(|endpoint| endpoint.slots.is_empty()) {
@@ -99,7 +99,7 @@ pub(super) fn tell(reachable: &Reachable, own: (u64, u16), words: &Words<'_>, ve
         (b"NODES", 2) => reply::bulk(out, nodes(&endpoints, own).as_bytes()),
         (b"INFO", 2) => reply::bulk(out, info(&reachable.topology, &endpoints).as_bytes()),
         (b"MYSHARDID", 2) => {
-            let master = me().map(|own| own.master.map_or(own, |place| &endpoints[place]));
+            let master = me().map(|own| own.master.map_or(own, |index| &endpoints[index]));
             reply::bulk(out, master.map(Endpoint::id).unwrap_or_default().as_bytes());
         }
         (b"MYID", 2) => reply::bulk(out, me().map(Endpoint::id).unwrap_or_default().as_bytes()),
@@ -115,7 +115,7 @@ pub(super) fn tell(reachable: &Reachable, own: (u64, u16), words: &Words<'_>, ve
 fn ranges(endpoints: &[Endpoint]) -> Vec<((u16, u16), usize)> {
     let all = endpoints.iter().enumerate();
     let mut ranges: Vec<_> =
-        all.flat_map(|(place, found)| found.slots.iter().map(move |range| (*range, place))).collect();
+        all.flat_map(|(index, found)| found.slots.iter().map(move |range| (*range, index))).collect();
     ranges.sort_unstable();
     ranges
 }
@@ -164,7 +164,7 @@ fn tell_slots(endpoints: &[Endpoint], out: &mut Vec<u8>) {
 }
 
 fn tell_shards(endpoints: &[Endpoint], version: Version, out: &mut Vec<u8>) {
-    let masters: Vec<usize> = (0..endpoints.len()).filter(|place| !endpoints[*place].slots.is_empty()).collect();
+    let masters: Vec<usize> = (0..endpoints.len()).filter(|index| !endpoints[*index].slots.is_empty()).collect();
     reply::array(out, masters.len());
     for master in masters {
         reply::map(out, 2, version);
@@ -203,7 +203,7 @@ fn nodes(endpoints: &[Endpoint], own: (u64, u16)) -> String {
     let mut text = String::new();
     for endpoint in endpoints {
         let myself = if (endpoint.node, endpoint.shard) == own { "myself," } else { "" };
-        let master = endpoint.master.map(|place| endpoints[place].id());
+        let master = endpoint.master.map(|index| endpoints[index].id());
         let role = if master.is_some() { "slave" } else { "master" };
         let (id, host, port) = (endpoint.id(), &endpoint.host, endpoint.port);
         let master = master.as_deref().unwrap_or("-");
@@ -284,8 +284,8 @@ mod tests {
     fn a_master_of_several_groups_tells_its_replicas_for_one_slot() {
         let endpoints = endpoints(&topology());
         let advertised = advertised_ranges(&endpoints);
-        for (place, endpoint) in endpoints.iter().enumerate().filter(|(_, endpoint)| !endpoint.slots.is_empty()) {
-            let own: Vec<_> = advertised.iter().filter(|(_, master, _)| *master == place).collect();
+        for (index, endpoint) in endpoints.iter().enumerate().filter(|(_, endpoint)| !endpoint.slots.is_empty()) {
+            let own: Vec<_> = advertised.iter().filter(|(_, master, _)| *master == index).collect();
             let slots =
                 |ranges: &[(u16, u16)]| ranges.iter().flat_map(|(first, last)| *first..=*last).collect::<Vec<_>>();
             assert_eq!(slots(&own.iter().map(|(range, ..)| *range).collect::<Vec<_>>()), slots(&endpoint.slots));

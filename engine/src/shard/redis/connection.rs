@@ -30,7 +30,7 @@ pub(super) enum Next {
     Ends,
 }
 
-/// How a request keeps its place in the order of its pipeline.
+/// How a request keeps its position in the order of its pipeline.
 #[derive(Clone, Copy)]
 enum Order {
     /// Its group keeps it in order.

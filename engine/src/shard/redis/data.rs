@@ -63,7 +63,7 @@ impl<'a> DataRequest<'a> {
         if differs { Err(SlotError::CrossSlot) } else { Ok(found.unwrap_or_default()) }
     }
 
-    /// Adds this request to `batch`, and reserves the place of its reply.
+    /// Adds this request to `batch`, and reserves a position for its reply in the queue.
     pub(super) fn begin(&self, to: Destination, then: Then, queue: &mut ReplyQueue, batch: &mut RequestBatch) {
         let Destination { group: GroupId(group), slot, path, share, .. } = to;
         let Self { class, answer, .. } = *self;

@@ -108,8 +108,8 @@ impl Server {
 
 /// `WAIT replicas timeout` answers at once, so it only checks its arguments.
 fn tell_wait(shard: &RedisPort<'_>, words: &Words<'_>, out: &mut Vec<u8>) {
-    let number = |place| {
-        let text = std::str::from_utf8(words.get(place)?).ok()?;
+    let number = |position| {
+        let text = std::str::from_utf8(words.get(position)?).ok()?;
         text.parse::<i64>().ok().filter(|number| number.to_string() == text)
     };
     match (number(1), number(2)) {
@@ -333,7 +333,7 @@ fn tell_command(command: &CommandSpec, out: &mut Vec<u8>) {
     reply::array(out, command.flags().len());
     command.flags().iter().for_each(|flag| reply::simple(out, flag));
     let (first, last, step) = command.keys();
-    [first, last, step].into_iter().for_each(|place| reply::integer(out, place.into()));
+    [first, last, step].into_iter().for_each(|position| reply::integer(out, position.into()));
     reply::array(out, 0); // categories
     reply::array(out, command.tips().len());
     command.tips().iter().for_each(|tip| reply::bulk(out, tip.as_bytes()));

@@ -146,9 +146,9 @@ fn of_keys(command: &'static commands::Command) -> CommandSpec {
 /// All supported commands.
 pub(super) fn all() -> impl ExactSizeIterator<Item = CommandSpec> {
     let count = commands::COMMANDS.len() + OTHERS.len();
-    (0..count).map(|place| match commands::COMMANDS.get(place) {
+    (0..count).map(|index| match commands::COMMANDS.get(index) {
         Some(command) => of_keys(command),
-        None => OTHERS[place - commands::COMMANDS.len()],
+        None => OTHERS[index - commands::COMMANDS.len()],
     })
 }
 
@@ -207,10 +207,10 @@ mod tests {
 
     #[test]
     fn names_are_found_in_any_case_and_stand_there_once() {
-        for (place, command) in all().enumerate() {
+        for (index, command) in all().enumerate() {
             let found = find(command.name.to_uppercase().as_bytes()).expect("it is there");
             let first = all().position(|other| other.name == found.name);
-            assert_eq!(first, Some(place), "{} stands there twice", command.name);
+            assert_eq!(first, Some(index), "{} stands there twice", command.name);
         }
         assert!(find(b"fly").is_none());
     }

@@ -313,7 +313,7 @@ fn check_load(
     settings: &ShardSettings,
 ) -> Result<(), Wait> {
     let wait_for = |lack| Wait::Load(replica.id(), lack);
-    let waiting = replica.waiting() + usize::from(replica.writes.has_reserved_place);
+    let waiting = replica.waiting() + usize::from(replica.writes.has_reserved_slot);
     let lack = if lines.has(wait_for(Lack::Queue)) {
         Some(Lack::Queue)
     } else if is_command && (replica.writes.are_costly() || lines.has(wait_for(Lack::Time))) {

@@ -223,7 +223,7 @@ impl NodeIdentity {
         }
         let kept = Kept { knows_all: true, ..Kept::default() };
         instances::write(data_directory, &kept)
-            .map_err(io_error("write who the other nodes are, in", data_directory))?;
+            .map_err(io_error("write the identities of the other nodes in", data_directory))?;
         let stored = IdentityFile { being_made: true, newcomer: !stored.joined, ..stored }.signed();
         write(data_directory, &stored)?;
         Ok(Self { stored, _lock: lock })

@@ -24,7 +24,7 @@ const NEW_FORM: u32 = 1 << 31;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum PayloadError {
     /// Fewer than four bytes are left where a length is expected.
-    #[error("{left} stray bytes at offset {offset} where a request's length should stand")]
+    #[error("{left} stray bytes at offset {offset} instead of the length of a request")]
     ShortLength {
         /// Where in the payload.
         offset: usize,

@@ -341,7 +341,7 @@ impl ForeignFlags {
     /// Applies the foreign flags. The native flags were applied before, and take precedence.
     pub(super) fn take(&self, resolved: &mut Resolved) -> Result<(), NodeConfigError> {
         if let Some(seed) = &self.join_addr {
-            let problem = format!("another command joins a cluster: {}", self.join_command(seed, resolved));
+            let problem = format!("to join a cluster, use another command: {}", self.join_command(seed, resolved));
             return Err(foreign("--join_addr", "a flag", &problem));
         }
         resolved.config.init |= self.bootstrap == Some(true);
@@ -386,8 +386,8 @@ pub(super) fn derive_cluster_id(resolved: &mut Resolved) -> Result<(), NodeConfi
         .map_or_else(String::new, |(_, peers)| peers);
     let id = format!("{:032x}", xxh3_128(format!("ringraft cluster of {peers}").as_bytes()));
     resolved.warn(format!(
-        "no cluster_id is given, so it is made from the peers: {id}. Another cluster at the same addresses would get the \
-         same id: set cluster_id for a cluster that is to last"
+        "no cluster_id is given, so it is derived from the peers: {id}. Another cluster at the same addresses would \
+         get the same id: set cluster_id for a permanent cluster"
     ));
     resolved.set("cluster_id", &id, "follows from peers")
 }

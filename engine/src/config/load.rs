@@ -18,7 +18,7 @@ impl Resolved {
         let table = file::parse(path, text)?;
         let origin = path.display().to_string();
         if let Some(key) = file::repeated_key(text) {
-            self.warn(format!("{origin}: {key:?} stands there twice, and the last one counts: remove the other"));
+            self.warn(format!("{origin}: {key:?} is set twice, and the last value is used: remove the other"));
         }
         let (own, foreign): (Map<String, Value>, Map<String, Value>) = table
             .into_iter()

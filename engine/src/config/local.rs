@@ -46,7 +46,7 @@ pub enum IoBackend {
 impl SettingText for IoBackend {
     fn read(text: &str) -> Result<Self, String> {
         let found = [Self::Auto, Self::IoUring, Self::Epoll].into_iter().find(|backend| backend.show() == text);
-        found.ok_or_else(|| String::from("there is no such backend"))
+        found.ok_or_else(|| String::from("unknown backend"))
     }
 
     fn show(&self) -> String {

@@ -27,7 +27,8 @@ impl NodeConfig {
     pub(super) fn budget_warning(&self) -> Option<String> {
         let mib = MemoryLimit::of_process().filter(|limit| self.memory_bytes_max > limit.bytes / 8 * 7)?.bytes >> 20;
         Some(format!(
-            "memory_bytes_max does not protect this node, which may have {mib} MiB: set it to at most four fifths of that"
+            "memory_bytes_max does not protect this node, which may use only {mib} MiB: set it to at most four fifths \
+             of that"
         ))
     }
 

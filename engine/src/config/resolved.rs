@@ -100,10 +100,10 @@ impl Resolved {
 /// What makes a path look like a typing mistake. It is used as it stands: a node may have its files there already.
 fn doubt_about_path(path: &str) -> Option<&'static str> {
     Some(match path {
-        _ if path.trim() != path => "the blanks around it are a part of the path",
+        _ if path.trim() != path => "the spaces around it are part of the path",
         _ if path.starts_with('~') => "`~` is a name here, not the home directory: write the whole path",
         _ if path.contains(char::is_control) => "it has a control character: if you typed a backslash, use `/`",
-        _ if path.starts_with(['“', '„', '‘']) => "the typographic quotation marks are a part of the path",
+        _ if path.starts_with(['“', '„', '‘']) => "the typographic quotation marks are part of the path",
         _ if path.split_once(' ').is_some_and(|(_, rest)| rest.contains('=')) => {
             "all of this is the path: is the next line indented by mistake?"
         }

@@ -58,7 +58,10 @@ pub(super) fn complete_groups(resolved: &mut Resolved) -> Result<(), NodeConfigE
     match resolved.is_set("data_dir").then(|| stored(&path, "groups")) {
         Some(Ok(Some(groups))) => return resolved.set("groups", &groups.to_string(), IDENTITY),
         Some(Err(error)) if error.kind() == io::ErrorKind::PermissionDenied => {
-            resolved.warn(format!("cannot read {}, which may have another number of groups: {error}", path.display()));
+            resolved.warn(format!(
+                "cannot read {}, which may record a different number of groups: {error}",
+                path.display()
+            ));
         }
         _ => {} // a damaged file is reported when the node starts
     }

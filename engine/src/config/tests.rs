@@ -407,12 +407,12 @@ fn a_file_that_cannot_be_read_is_refused_with_its_cause() {
 #[test]
 fn what_looks_like_a_typing_mistake_gets_a_warning() {
     for (name, text, says) in [
-        ("a.toml", "data_dir = 'd '", "blanks around it"),
+        ("a.toml", "data_dir = 'd '", "spaces around it"),
         ("a.toml", "data_dir = '~/d'", "not the home directory"),
         ("a.toml", r#"data_dir = "data\new""#, "control character"),
         ("a.yaml", "data_dir: “d”", "typographic"),
         ("a.yaml", "data_dir: d\n  tls=require", "indented by mistake"),
-        ("a.json", r#"{"scripts": "off", "scripts": "on"}"#, "\"scripts\" stands there twice"),
+        ("a.json", r#"{"scripts": "off", "scripts": "on"}"#, "\"scripts\" is set twice"),
     ] {
         assert!(read_file(name, text.as_bytes()).unwrap().warnings.concat().contains(says), "{text}");
     }

@@ -101,8 +101,8 @@ impl NodeConfig {
         let bytes = wal.record_bytes_max.max(config.append_bytes_max as usize);
         relation(wal.segment_takes(bytes, groups as usize), || {
             format!(
-                "segment_bytes = {} cannot hold {bytes} bytes of entries (append_bytes_max, or the largest entry) beside \
-                 the states of {groups} groups of a shard: raise segment_bytes or use fewer groups",
+                "segment_bytes = {} cannot hold {bytes} bytes of entries (append_bytes_max, or the largest entry) in \
+                 addition to the states of {groups} groups of a shard: raise segment_bytes or use fewer groups",
                 wal.segment_bytes
             )
         })?;

@@ -187,7 +187,7 @@ impl SettingText for FlushMethod {
             "auto" => Ok(Self::Auto),
             "fdatasync" => Ok(Self::Fdatasync),
             "dsync" => Ok(Self::Dsync),
-            _ => Err(String::from("there is no such method")),
+            _ => Err(String::from("unknown flush method")),
         }
     }
 
@@ -361,7 +361,7 @@ impl SettingText for Zone {
         if name.is_empty() || is_zone(name) {
             Ok(Self(name.to_owned()))
         } else {
-            Err(String::from("it is too long, or has other characters"))
+            Err(String::from("it is too long, or has invalid characters"))
         }
     }
 
@@ -411,7 +411,7 @@ impl SettingText for LogLevel {
     fn read(text: &str) -> Result<Self, String> {
         match text {
             "off" | "error" | "warn" | "info" | "debug" | "trace" => Ok(Self(text.to_owned())),
-            _ => Err(String::from("there is no such level")),
+            _ => Err(String::from("unknown log level")),
         }
     }
 

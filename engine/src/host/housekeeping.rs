@@ -79,12 +79,15 @@ impl CertificateWriter {
             let days_ago = -days;
             error!(
                 days_ago,
-                remedy, "the certificate of this node has ended; others accept it for {grace_days} days only"
+                remedy, "the certificate of this node has expired; others accept it for {grace_days} days only"
             );
         } else if now + ENDS_SOON > Duration::from_secs(keys.chain_expires()) {
-            warn!(days, remedy, "the certificate of this node ends soon");
+            warn!(days, remedy, "the certificate of this node expires soon");
         } else if now + ENDS_SOON > Duration::from_secs(keys.expires()) {
-            warn!(days = days_to(keys.expires()), remedy, "the authority of this node ends soon, or has ended");
+            warn!(
+                days = days_to(keys.expires()),
+                remedy, "the certificate authority of this node expires soon, or has expired"
+            );
         }
     }
 }

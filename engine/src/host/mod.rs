@@ -119,9 +119,9 @@ pub enum HostError {
     },
     /// Access control is enforced, but this node's TLS setting does not let it authenticate users.
     #[error(
-        "the users of this cluster have limited permissions, but tls is `{tls}` on this node, so that it cannot tell who they are: set \
-         tls = require. If you want to go back, run `ringraft access off` at another node first, and then remove access.json \
-         from the data directory of this one"
+        "the users of this cluster have limited permissions, but tls is `{tls}` on this node, so it cannot identify \
+         them: set tls = require. If you want to go back, run `ringraft access off` at another node first, and then \
+         remove access.json from the data directory of this one"
     )]
     Users {
         /// The setting.
@@ -138,10 +138,10 @@ pub enum HostError {
     },
     /// The data directory is new, but the cluster knows this node with a different one.
     #[error(
-        "node {node} ran before, with other data than {directory} holds, which is new: what it acknowledged then is not here. \
-         If its old data directory still exists, start it with that one. If it is lost, empty {directory} and let a new node \
-         take its place: ringraft join --replace {node}. If the cluster has never served, delete the data directories of all \
-         its nodes and create them again", directory = directory.display()
+        "node {node} ran before, but {directory} is new and lacks the writes that the node acknowledged then. If its \
+         old data directory still exists, start it with that one. If it is lost, empty {directory} and let a new node \
+         take its place: ringraft join --replace {node}. If the cluster has never served, delete the data directories \
+         of all its nodes and create them again", directory = directory.display()
     )]
     Wiped {
         /// This node.
@@ -263,7 +263,7 @@ pub fn run_as(
     housekeeping::start(Arc::clone(&node), Arc::clone(&done), reloader)
         .map_err(|error| HostError::Setup { what: "the housekeeping thread", reason: error.to_string() })?;
     resources::start(Arc::clone(&node), Arc::clone(&config), Arc::clone(&done))
-        .map_err(|error| HostError::Setup { what: "the watch over memory and disk", reason: error.to_string() })?;
+        .map_err(|error| HostError::Setup { what: "the monitoring of memory and disk", reason: error.to_string() })?;
     let result = executors.join();
     done.store(true, Ordering::Relaxed);
     drop(identity);
@@ -352,7 +352,7 @@ impl NodeContext {
             kept.unwrap_or(founded).with_shards(config.shards).map_err(|error| unusable(error.to_string()))?;
         if topology.groups() != config.groups {
             return Err(unusable(String::from(
-                "the number of groups in the topology differs from that of the configuration",
+                "the number of groups in the topology differs from the number in the configuration",
             )));
         }
         warn_of_other_addresses(config, &topology);
@@ -428,8 +428,8 @@ fn warn_of_other_addresses(config: &ValidNodeConfig, topology: &Topology) {
             node,
             configured,
             kept,
-            "`peers` gives this node another address than the cluster has; the cluster's address is used. If the node \
-             moved, tell the cluster with `ringraft node move`; otherwise correct `peers` (tools/docs/operate.md, Move a node to \
+            "`peers` gives this node a different address than the cluster has; the cluster's address is used. If the \
+             node moved, run `ringraft node move`; otherwise correct `peers` (tools/docs/operate.md, Move a node to \
              another address)"
         );
     }

@@ -44,11 +44,13 @@ impl Reload {
 pub fn renewal(node: u64, keys: &Keys) -> String {
     if keys.expires() < keys.chain_expires() {
         return String::from(
-            "its authority ends first: change the authority (tools/docs/security.md, Change the authority)",
+            "its authority expires first: change the authority (tools/docs/security.md, Change the authority)",
         );
     }
     if keys.chain_expires() < keys.own_expires() {
-        return String::from("an intermediate certificate in its file ends first: get a new chain from your authority");
+        return String::from(
+            "an intermediate certificate in its file expires first: get a new chain from your authority",
+        );
     }
     format!("`ringraft tls node --dir DIR --id {node} --renew` makes a new one in the directory of the CA")
 }
@@ -104,7 +106,7 @@ impl Reloader {
             Ok(Reloaded { changed, .. }) => {
                 changed.iter().find(|(key, _)| key == RELOAD_WARNING).map(|(_, warning)| warning.clone())
             }
-            Err(problem) => Some(format!("its new configuration is not in force. Correct it, and reload: {problem}")),
+            Err(problem) => Some(format!("its new configuration is not in effect. Correct it, and reload: {problem}")),
         };
         board.tuning = Some(self.current.tuning());
         board.zone.clone_from(&self.current.local().zone.0);
@@ -134,7 +136,7 @@ impl Reloader {
             let (old, left) = (tls.keys(), keys.chain_expires().checked_sub(now));
             let path = next.tls_certificate.as_deref().unwrap_or(Path::new("")).display();
             if left.is_none() && old.as_ref().is_none_or(|old| !old.have_own_of(&keys)) {
-                return Err(format!("{path}: this certificate has ended; {}", renewal(next.id, &keys)));
+                return Err(format!("{path}: this certificate has expired; {}", renewal(next.id, &keys)));
             }
             // The node serves with its present certificate, so one that can do less must not replace it.
             let lacked = old.as_ref().map(|old| next.tls_lacks(old)).unwrap_or_default();
@@ -158,7 +160,7 @@ impl Reloader {
         {
             reloaded.changed.push((
                 String::from("memory budget"),
-                format!("{} MiB, after the limit of the cgroup", budget_bytes >> 20),
+                format!("{} MiB, derived from the limit of the cgroup", budget_bytes >> 20),
             ));
         }
         if let Err(error) = NodeIdentity::check(&read) {

@@ -21,8 +21,8 @@ pub enum IdentityError {
     },
     /// The log directory belongs to a node whose data directory is elsewhere or lost.
     #[error(
-        "{path} holds the log of node {node}, whose data directory is another one: use that one. If it is lost, let a new node \
-         take its place (ringraft join --replace {node}), with an empty wal_dir"
+        "{path} holds the log of node {node}, which has a different data directory: use that one. If it is lost, let \
+         a new node take its place (ringraft join --replace {node}), with an empty wal_dir"
     )]
     AlreadyInitialised {
         /// The directory.
@@ -103,7 +103,7 @@ pub enum IdentityError {
         problem: String,
     },
     /// A restore was interrupted.
-    #[error("a backup was being restored to {path}, and not all of it is there: run `ringraft restore` again")]
+    #[error("the restore of a backup to {path} is incomplete: run `ringraft restore` again")]
     Restoring {
         /// The directory.
         path: PathBuf,

@@ -56,10 +56,10 @@ pub fn read(directory: &Path) -> Result<Kept, IdentityError> {
     let damaged = |problem: String| IdentityError::Damaged { path: path.clone(), problem };
     let stored: InstancesFile = serde_json::from_slice(&bytes).map_err(|error| damaged(error.to_string()))?;
     if stored.format != FORMAT {
-        return Err(damaged(format!("its format is {}, this program knows {FORMAT}", stored.format)));
+        return Err(damaged(format!("its format is {}, but this release reads format {FORMAT}", stored.format)));
     }
     if stored.digest != stored.own_digest() {
-        return Err(damaged(String::from("its digest is not that of its values")));
+        return Err(damaged(String::from("its digest does not match its values")));
     }
     let number = |(node, text): (u64, String)| text.parse().map(|instance| (node, instance));
     let instances = stored.instances.into_iter().map(number).collect::<Result<_, ParseIntError>>();

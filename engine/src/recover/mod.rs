@@ -56,7 +56,10 @@ pub enum RecoverError {
         error: io::Error,
     },
     /// The plan is for other directories.
-    #[error("the plan does not know node {node}, whose data this is: make a report of this directory, and a new plan")]
+    #[error(
+        "this directory belongs to node {node}, which is not in the plan: make a report of this directory, and a new \
+         plan"
+    )]
     NotPlanned {
         /// The node.
         node: u64,

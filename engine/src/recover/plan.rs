@@ -61,7 +61,7 @@ impl Source {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum PlanError {
     /// The reports come from different clusters.
-    #[error("the reports are of two clusters, {0} and {1}: give those of one")]
+    #[error("the reports come from two clusters, {0} and {1}: give the reports of only one")]
     Clusters(String, String),
     /// Two reports are for the same node, and it is unclear which is newer.
     #[error(
@@ -70,7 +70,8 @@ pub enum PlanError {
     Twice(u64),
     /// These members have no report and are not declared lost.
     #[error(
-        "nothing is said of {}: make a report on each machine that still has its data, and name the others with --lost",
+        "there is no report of {}: make a report on each machine that still has its data, and name the others with \
+         --lost",
         nodes(.0)
     )]
     Unmentioned(Vec<u64>),
@@ -78,7 +79,7 @@ pub enum PlanError {
     #[error("--lost names node {0}, and there is a report of it: leave one of them out")]
     Both(u64),
     /// The node is not a member of the cluster.
-    #[error("node {0} is no member of the cluster: leave it out")]
+    #[error("node {0} is not a cluster member: leave it out")]
     Stranger(u64),
     /// Every group still has a majority.
     #[error(
@@ -178,7 +179,7 @@ impl RecoveryPlan {
     /// # Errors
     /// The text is malformed, has another format version, or does not match its digest.
     pub fn decode(text: &str) -> Result<Self, String> {
-        let plan: Self = serde_json::from_str(text).map_err(|error| format!("this is no plan: {error}"))?;
+        let plan: Self = serde_json::from_str(text).map_err(|error| format!("not a recovery plan: {error}"))?;
         if plan.format != FORMAT {
             return Err(format!("this plan has format {}, and this release reads format {FORMAT}", plan.format));
         }

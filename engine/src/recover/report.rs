@@ -99,7 +99,7 @@ impl FolderReport {
     /// # Errors
     /// The text is malformed, has another format version, or does not match its digest.
     pub fn decode(text: &str) -> Result<Self, String> {
-        let report: Self = serde_json::from_str(text).map_err(|error| format!("this is no report: {error}"))?;
+        let report: Self = serde_json::from_str(text).map_err(|error| format!("not a recovery report: {error}"))?;
         if report.format != FORMAT {
             return Err(format!("this report has format {}, and this release reads format {FORMAT}", report.format));
         }
@@ -129,7 +129,7 @@ mod tests {
         assert_eq!(FolderReport::decode(&text).as_ref(), Ok(&report));
         for (changed, said) in [
             (text.replace("17", "18"), "changed after"),
-            (text[..text.len() / 2].to_owned(), "no report"),
+            (text[..text.len() / 2].to_owned(), "not a recovery report"),
             (text.replace("\"format\": 1", "\"format\": 2"), "format 2"),
         ] {
             let error = FolderReport::decode(&changed).expect_err(said);

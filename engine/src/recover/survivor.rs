@@ -131,7 +131,7 @@ impl Survivor {
                 Some(machine) => machine,
                 None if source.node == node => {
                     let mut machine = empty();
-                    machine.apply_entry(1, 1, &[], |_, _| {}).expect("nothing is in it");
+                    machine.apply_entry(1, 1, &[], |_, _| {}).expect("an empty entry is always valid");
                     machine
                 }
                 None => empty(),

@@ -97,7 +97,7 @@ impl StoppedNode {
         let dirs = self.layout.shard(shard, &OnDisk);
         let log = match Log::open(&dirs.log) {
             _ if dirs.is_given_up(&OnDisk) || dirs.next.exists() => {
-                return Ok(Some(String::from("it was given up before")));
+                return Ok(Some(String::from("it is already marked for repair")));
             }
             Ok(log) => log,
             Err(InspectError::Recovery(error)) if is_damage(&error) => return Ok(Some(error.to_string())),

@@ -45,7 +45,7 @@ pub(crate) fn read_file(
             _ = fadvise(&file, 0, NonZero::new(offset), Advice::DontNeed);
         }
         if !goes_on(count) {
-            return Err(Unloaded { text: String::from("the node was told to stop"), is_damage: false });
+            return Err(Unloaded { text: String::from("the node was asked to stop"), is_damage: false });
         } else if count == 0 {
             return Ok(());
         }

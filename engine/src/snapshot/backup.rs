@@ -108,7 +108,7 @@ impl BackupHead {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum BackupError {
     /// The file is not a backup.
-    #[error("this is no backup of ringraft")]
+    #[error("not a ringraft backup")]
     Other,
     /// Another release wrote it.
     #[error("this backup has format {0}, and this release reads format {VERSION} only: use a newer release")]
@@ -131,7 +131,7 @@ pub enum BackupError {
         group: u32,
     },
     /// Bytes follow the last block.
-    #[error("this backup has more bytes than belong to it")]
+    #[error("this backup has extra bytes after its end")]
     Long,
     /// A chunk is damaged.
     #[error("the backup is damaged in group {group}: {error}")]

@@ -193,7 +193,7 @@ impl Layout {
 
 /// Why a chunk is not the next one of its snapshot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("the snapshot is wrong in chunk {sequence} (at byte {offset}): {problem}")]
+#[error("the snapshot is invalid in chunk {sequence} (at byte {offset}): {problem}")]
 pub struct ChunkError {
     /// The expected chunk's sequence number.
     pub sequence: u64,
@@ -261,13 +261,13 @@ pub enum ChunkProblem {
         computed: u32,
     },
     /// The padding is not zero.
-    #[error("the space behind its payload is not zero")]
+    #[error("the padding after its payload is not zero")]
     Padding,
     /// The chunk is intact but has another format version.
-    #[error("it is of format version {0}; this program knows version {VERSION}")]
+    #[error("it has format version {0}, but this release reads version {VERSION}")]
     Version(u16),
     /// The chunk is intact, but its kind is unknown or not allowed here.
-    #[error("a chunk of kind {0} cannot be here")]
+    #[error("a chunk of kind {0} is not allowed here")]
     Kind(u8),
     /// The chunk is intact but out of order.
     #[error("it is chunk {found}")]
@@ -276,7 +276,7 @@ pub enum ChunkProblem {
         found: u64,
     },
     /// The chunk is intact but belongs to another snapshot.
-    #[error("it is of another snapshot: {what} is {found}, not {expected}")]
+    #[error("it belongs to another snapshot: {what} is {found}, not {expected}")]
     Other {
         /// The field that differs.
         what: &'static str,
@@ -294,10 +294,10 @@ pub enum ChunkProblem {
         expected: usize,
     },
     /// A data chunk follows one that is not full.
-    #[error("data behind the last data chunk")]
+    #[error("data after the last data chunk")]
     BehindLast,
     /// The head is intact but has invalid values.
-    #[error("its head cannot be: {0}")]
+    #[error("its head is invalid: {0}")]
     Head(HeadProblem),
     /// The end chunk does not match the preceding chunks.
     #[error("its {what} is {found} but the chunks before give {expected}")]
@@ -310,6 +310,6 @@ pub enum ChunkProblem {
         expected: u64,
     },
     /// Nothing may follow the end.
-    #[error("it stands behind the end")]
+    #[error("it comes after the end of the snapshot")]
     BehindEnd,
 }

@@ -41,7 +41,7 @@ pub enum LoadFailure {
 
 /// A group cannot start: its log was compacted, and it has no usable snapshot.
 #[derive(Clone, Debug, thiserror::Error)]
-#[error("group {group} has no snapshot that is whole, and its log begins at entry {first_index}: {reason}")]
+#[error("group {group} has no intact snapshot, and its log begins at entry {first_index}: {reason}")]
 pub struct NoBeginning {
     /// The group.
     pub group: u32,
@@ -106,7 +106,7 @@ pub fn load_group(
     read: &mut impl FnMut(SnapshotName, &mut FileLoader) -> Result<(), String>,
     skipped: &mut impl FnMut(SnapshotName, &str),
 ) -> Result<Option<Loaded>, NoBeginning> {
-    let mut reason = String::from("no file is there");
+    let mut reason = String::from("there is no snapshot file");
     for mark in recovered.usable_snapshots(group) {
         let name = SnapshotName { group, index: mark.index };
         let mut loader = FileLoader::new(GroupId(group), identity, limits);

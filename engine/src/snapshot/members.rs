@@ -35,7 +35,7 @@ pub enum MembersError {
     #[error("more than {MEMBERS_MAX} members of one kind")]
     TooMany,
     /// A list is unsorted or has a duplicate.
-    #[error("members that are not sorted or come twice")]
+    #[error("the members are not sorted, or one appears twice")]
     Order,
     /// There is no voter.
     #[error("no voter")]
@@ -91,7 +91,7 @@ impl SnapshotMembers {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum MembersProblem {
     /// The length does not match the counts.
-    #[error("the length does not fit the counts")]
+    #[error("the length does not match the counts")]
     Length,
     /// The decoded lists are invalid.
     #[error(transparent)]

@@ -157,7 +157,8 @@ fn a_snapshot_of_something_else_is_refused_by_name() {
         assert!(!error.is_retryable());
         error.to_string()
     };
-    let says = |text: &str| format!("the snapshot is wrong in chunk 0 (at byte 0): it is of another snapshot: {text}");
+    let says =
+        |text: &str| format!("the snapshot is invalid in chunk 0 (at byte 0): it belongs to another snapshot: {text}");
     assert_eq!(refused(Expected { group: GroupId(4), ..EXPECTED }), says("the group is 3, not 4"));
     let identity = says("the identity of the cluster is 287454020, not 1");
     assert_eq!(refused(Expected { identity: 1, ..EXPECTED }), identity);

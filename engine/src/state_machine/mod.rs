@@ -89,7 +89,7 @@ pub enum ApplyError {
     #[error("its payload is malformed: {0}")]
     Payload(#[from] PayloadError),
     /// A request's bytes are not a valid archive.
-    #[error("request {position} of it cannot be understood: {error}")]
+    #[error("its request {position} cannot be decoded: {error}")]
     Request {
         /// Which request of the entry.
         position: u32,

@@ -23,8 +23,8 @@ use super::{NODE_ID_MAX, NodeRecord, NodeState, Topology, TopologyError};
 pub enum ChangeError {
     /// The id was used by a node that is gone.
     #[error(
-        "node {id} was removed and ids never return: \
-         give the node an empty data directory and an id that was never used"
+        "node {id} was removed and ids are never reused: give the node an empty data directory and an id that was \
+         never used"
     )]
     Removed {
         /// The id.

@@ -135,9 +135,7 @@ impl Topology {
         };
         topology.validate()?;
         if topology.format() != head.format {
-            return Err(TopologyError::Syntax {
-                problem: format!("its fields are not those of format {}", head.format),
-            });
+            return Err(TopologyError::Syntax { problem: format!("its fields do not match format {}", head.format) });
         }
         Ok(topology)
     }

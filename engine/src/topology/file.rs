@@ -25,7 +25,8 @@ pub enum FileError {
     Io(#[from] io::Error),
     /// The file holds no valid topology.
     #[error(
-        "{NAME} is damaged: {0}; remove it if this node is one of those the cluster was made of, else replace the node"
+        "{NAME} is damaged: {0}; remove it if this node is a founding member of the cluster, otherwise replace the \
+         node"
     )]
     Invalid(#[from] TopologyError),
 }

@@ -150,7 +150,7 @@ impl Topology {
         // Skip leaving nodes: a replacement may take over their seat and addresses.
         for node in self.placeable() {
             demand(seats.insert(node.seat), || {
-                format!("node {}: another node has its seat {} too", node.id.0, node.seat)
+                format!("node {}: another node also has seat {}", node.id.0, node.seat)
             })?;
             for address in &node.addresses {
                 demand(addresses.insert(address), || {
@@ -188,7 +188,10 @@ impl Topology {
         demand(is_ascending(&self.removed), || String::from("the removed ids are not ascending"))?;
         demand(self.removed.first() != Some(&0), || String::from("id 0 was removed: ids start at 1"))?;
         match self.nodes.iter().find(|node| self.removed.binary_search(&node.id.0).is_ok()) {
-            Some(node) => Err(TopologyError::Contradiction(format!("node {} was removed and is there too", node.id.0))),
+            Some(node) => Err(TopologyError::Contradiction(format!(
+                "node {} is listed both as removed and as a member",
+                node.id.0
+            ))),
             None => Ok(()),
         }
     }
@@ -200,7 +203,7 @@ impl Topology {
         })?;
         match replicas.iter().find(|id| self.place_of(**id).is_none()) {
             Some(id) => Err(TopologyError::Contradiction(format!(
-                "group {}: node {} is to hold it, but there is no such node",
+                "group {}: it has a replica on node {}, but there is no such node",
                 group.0, id.0
             ))),
             None => Ok(()),

@@ -206,7 +206,7 @@ fn learners_have_the_data_and_no_say_and_voters_become_learners() {
     let correlation = cluster.send(leader, &put(&key(99), "x"));
     cluster.tick(60);
     let answer = cluster.answers.replies.remove(&correlation).map(|reply| reply.outcome);
-    assert!(!matches!(answer, Some(Outcome::Done(_))), "a learner is no majority: {answer:?}");
+    assert!(!matches!(answer, Some(Outcome::Done(_))), "a learner is not a majority: {answer:?}");
 }
 
 #[test]

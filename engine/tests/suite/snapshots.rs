@@ -145,7 +145,7 @@ fn a_damaged_snapshot_falls_back_to_the_one_before_and_two_damaged_ones_are_an_e
     let loaded = load_newest(&recovered, 7, limits, read, |name, _| skipped.push(name));
     let Err(error) = loaded else { panic!("there is nothing to begin with") };
     let error = error.to_string();
-    assert!(error.contains("has no snapshot that is whole") && error.contains("snapshot"), "{error}");
+    assert!(error.contains("has no intact snapshot") && error.contains("snapshot"), "{error}");
     assert!(skipped.len() == 2 && skipped[0] > skipped[1], "the newest first: {skipped:?}");
     for other in recovered.groups.keys() {
         let loaded = load_group(&recovered, *other, 7, limits, &mut { read }, &mut |_, _| {});

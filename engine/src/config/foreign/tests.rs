@@ -121,7 +121,7 @@ fn each_foreign_variable_comes_to_its_setting_or_says_why_not() {
         ("APP_CONSENSUS_TYPE", "paxos", "APP_CONSENSUS_TYPE (from the environment): it must be `raft`, not `paxos`"),
         ("APP_SNAPSHOT_EVERY", "7", "snapshot_log_entries = `7` (from APP_SNAPSHOT_EVERY): it is below 16"),
         ("APP_NODE_ID", "alice", "id = `alice` (from APP_NODE_ID)"),
-        ("APP_LOG_LEVEL", "verbose", "(from APP_LOG_LEVEL): there is no such level"),
+        ("APP_LOG_LEVEL", "verbose", "(from APP_LOG_LEVEL): unknown log level"),
         ("APP_TRACING_ENABLED", "maybe", "tracing_enabled = `maybe` (from APP_TRACING_ENABLED)"),
         (
             "APP_TRACING_ENDPOINT",

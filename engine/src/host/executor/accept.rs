@@ -210,7 +210,7 @@ async fn prove(
     match pause {
         Some(pause) if pause.is_zero() => {}
         Some(pause) => sleep(pause).await,
-        None => return Err(String::from("too many TLS connections of one address begin")),
+        None => return Err(String::from("too many TLS handshakes from one address")),
     }
     let Some(session) = tls.accepting().map_err(|error| error.to_string())? else { return Ok(Proof::NotAsked) };
     if let Err(error) = link.stream().secure(session, received).await {

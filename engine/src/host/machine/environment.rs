@@ -107,8 +107,8 @@ pub(in crate::host) fn caveats(config: &NodeConfig, shard: u16, fallback: Option
         fallback.map(|cause| format!("the slower fallback on epoll runs in place of io_uring. Cause: {cause}"));
     let flushes = log_dir(config, shard).and_then(|log| ignored_flushes(&log)).map(|file_system| {
         format!(
-            "the log is on {file_system}, which ignores flushes: a crash of the machine loses acknowledged writes, and \
-             latencies look too good. Put the data on a volume of a disk"
+            "the log is on {file_system}, which ignores flushes: a crash of the machine loses acknowledged writes, \
+             and latencies look too good. Put the data on a volume that is backed by a disk"
         )
     });
     fallback.into_iter().chain(flushes).collect()
@@ -167,8 +167,8 @@ fn refusal(setting: &str, error: &str) -> String {
              (for Docker: tools/deploy/seccomp.json); Linux must be 5.8 or newer",
         ),
         "1" => format!(
-            "kernel.io_uring_disabled = 1 allows it to the members of kernel.io_uring_group only: run this process in that \
-             group, or run `sysctl -w kernel.io_uring_disabled=0`; {SELINUX}"
+            "kernel.io_uring_disabled = 1 allows it for the members of kernel.io_uring_group only: run this process \
+             in that group, or run `sysctl -w kernel.io_uring_disabled=0`; {SELINUX}"
         ),
         other => format!("kernel.io_uring_disabled = {other}: run `sysctl -w kernel.io_uring_disabled=0`; {SELINUX}"),
     }

@@ -62,7 +62,7 @@ pub fn change_shards(config: &ValidNodeConfig, tell: impl Fn(&str)) -> Result<()
                     if let Err(cause) = write_logs(config, carry.clone(), has_copies) {
                         let result = if carry.is_resumed { "old logs unread" } else { &format!("{shards} shard(s)") };
                         tell(&format!(
-                            "warning: this node keeps its {result}, because {cause}. Mend that, and restart it"
+                            "warning: this node keeps its {result}, because {cause}. Fix that, and restart the node"
                         ));
                         wanted = None;
                         break;
@@ -133,7 +133,7 @@ async fn recover(
     has_copies: bool,
 ) -> Result<Option<Recovered>, String> {
     let Some(dir) = &carry.sources[usize::from(shard)] else {
-        let only_copy = || format!("the log of shard {shard} was given up, and no other node has its groups");
+        let only_copy = || format!("the log of shard {shard} was discarded, and no other node has its groups");
         return (has_copies || carry.is_resumed).then_some(None).ok_or_else(only_copy);
     };
     let may_give_up = |damage: &str| HostRepair::new(shard, config).allow(damage, exit::DATA_CORRUPT, config).is_ok();

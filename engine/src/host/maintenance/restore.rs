@@ -95,16 +95,16 @@ pub enum RestoreError {
         error: BackupError,
     },
     /// The cluster id is unchanged, so clients and nodes could mistake the new cluster for the old one.
-    #[error("the backup is of this very cluster ({0}): give the new one another cluster_id")]
+    #[error("the backup comes from a cluster with the same id ({0}): give the new cluster a different cluster_id")]
     SameCluster(String),
     /// The backups come from different clusters.
-    #[error("{path} is a backup of another cluster than the first one", path = path.display())]
+    #[error("{path} is a backup of a different cluster than the first backup", path = path.display())]
     Stranger {
         /// The second backup.
         path: PathBuf,
     },
     /// Two backups contain the same group, so it is unclear which one to use.
-    #[error("group {group} is in {path} and in a backup before it: give one backup, or those of one `ringraft recover plan`", path = path.display())]
+    #[error("group {group} is in {path} and in an earlier backup: give one backup, or those of one `ringraft recover plan`", path = path.display())]
     Twice {
         /// The group.
         group: u32,
@@ -119,7 +119,8 @@ pub enum RestoreError {
     },
     /// A surviving node's backup is missing. Its data would be lost, or older data would be used instead.
     #[error(
-        "the backup of {} is missing: run `ringraft recover backup` there too, even if the node gives no group, and give all files",
+        "the backup of {} is missing: run `ringraft recover backup` there too, even if the node contributes no group, \
+         and pass all files",
         nodes.iter().map(|node| format!("node {node}")).collect::<Vec<_>>().join(", ")
     )]
     PartMissing {
@@ -133,7 +134,7 @@ pub enum RestoreError {
         group: u32,
     },
     /// The backup is not a regular file, so it cannot be read twice.
-    #[error("{path} is no file: write the backup to one first, since it is read twice", path = path.display())]
+    #[error("{path} is not a regular file: write the backup to a file first, because it is read twice", path = path.display())]
     NoFile {
         /// The path.
         path: PathBuf,

@@ -64,7 +64,7 @@ impl Opening<'_> {
         let dirs = &repair.dirs;
         repair.carry_out(Task::Open)?;
         if dirs.is_given_up(&OnDisk) {
-            info!(shard = self.shard, "the log was given up: the shard gets its data from the other nodes");
+            info!(shard = self.shard, "the log was discarded: the shard gets its data from the other nodes");
         } else {
             match self.load(&dirs.log).await {
                 Ok(mut opened) => {
@@ -237,8 +237,9 @@ pub(in crate::host) fn has_log(directory: &Path) -> bool {
 
 fn log_is_gone(shard: u16, directory: &Path) -> HostError {
     let reason = format!(
-        "{}: the write-ahead log is missing, but this node was created before. If the node has a wal_dir, add that setting. Else \
-         mount or restore the directory, or replace the node (ringraft join --replace). Only if the cluster has never served, delete the data directories of all its nodes and start them with --init",
+        "{}: the write-ahead log is missing, but this node was created before. If the node has a wal_dir, add that \
+         setting. Otherwise mount or restore the directory, or replace the node (ringraft join --replace). Only if the \
+         cluster has never served, delete the data directories of all its nodes and start them with --init",
         directory.display()
     );
     HostError::Start { shard, reason, exit_code: exit::DATA_CORRUPT }
@@ -248,6 +249,6 @@ fn log_is_gone(shard: u16, directory: &Path) -> HostError {
 fn random() -> u64 {
     let mut bytes = [0; 8];
     let filled = rustix::rand::getrandom(&mut bytes, rustix::rand::GetRandomFlags::empty());
-    assert_eq!(filled, Ok(bytes.len()), "Linux gives so few at once");
+    assert_eq!(filled, Ok(bytes.len()), "getrandom always fills a buffer this small");
     u64::from_ne_bytes(bytes)
 }

@@ -80,7 +80,7 @@ async fn run_shard(
         stop_ticks_max: config.ticks(STOP_MS),
     };
     let host = ShardHost::new(ShardServer::new(machine, local), repair, work, completions, counter, node)
-        .map_err(|error| start_error(format!("cannot make an epoll set: {error}")))?;
+        .map_err(|error| start_error(format!("cannot create an epoll set: {error}")))?;
     host.exchange(); // the links, and the limit of the log
     spawn(Rc::clone(&host).tick_forever(Duration::from_millis(config.tick_ms)));
     spawn(Rc::clone(&host).turn_forever());

@@ -66,7 +66,7 @@ impl Service {
 
     fn note(&mut self, error: &io::Error) {
         if !std::mem::replace(&mut self.has_failed, true) {
-            warn!(%error, "the service manager cannot be told how this node is (NOTIFY_SOCKET)");
+            warn!(%error, "cannot send the status of this node to the service manager (NOTIFY_SOCKET)");
         }
     }
 }

@@ -4,7 +4,7 @@ use super::records::RecordError;
 
 /// Why a snapshot cannot be loaded. Another snapshot may still be usable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("the snapshot's stream is wrong at byte {offset}: {problem}")]
+#[error("the snapshot's stream is invalid at byte {offset}: {problem}")]
 pub struct LoadError {
     /// Where in the stream the record begins.
     pub offset: u64,
@@ -27,13 +27,13 @@ pub enum LoadProblem {
     #[error(transparent)]
     Record(#[from] RecordError),
     /// A key's version refers to an entry after the snapshot's last one.
-    #[error("a key was written by entry {index}, behind the snapshot's last one")]
+    #[error("a key was written by entry {index}, after the snapshot's last entry")]
     Version {
         /// The index.
         index: u64,
     },
     /// A key appears twice.
-    #[error("a key comes a second time")]
+    #[error("a key appears twice")]
     KeyTwice,
     /// More keys than the head says.
     #[error("more than the {key_count} keys of its head")]
@@ -42,13 +42,13 @@ pub enum LoadProblem {
         key_count: u64,
     },
     /// A session contradicts itself, the others or the head.
-    #[error("the session of client {client} has places or counts that cannot be")]
+    #[error("the session of client {client} has invalid log positions or counts")]
     Session {
         /// The session's client id.
         client: u64,
     },
     /// A session appears twice.
-    #[error("the session of client {client} comes a second time")]
+    #[error("the session of client {client} appears twice")]
     SessionTwice {
         /// The session's client id.
         client: u64,
@@ -77,7 +77,7 @@ pub enum LoadProblem {
     #[error("an answer without its session")]
     StrayAnswer,
     /// Another record appears where an answer is expected.
-    #[error("{left} answers of the session before are missing")]
+    #[error("{left} answers of the previous session are missing")]
     MissingAnswers {
         /// The number of missing answers.
         left: u32,

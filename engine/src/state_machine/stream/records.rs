@@ -64,7 +64,7 @@ impl RecordBounds {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RecordError {
     /// The first byte is not a known record type.
-    #[error("there is no kind of record {0}")]
+    #[error("unknown record kind {0}")]
     Kind(u8),
     /// A length exceeds its limit, or is zero where that is not allowed.
     #[error("its {what} has {bytes} bytes; 1 to {bytes_max} are allowed")]
@@ -77,7 +77,7 @@ pub enum RecordError {
         bytes_max: u64,
     },
     /// The body of an answer is not a sequence of results.
-    #[error("its results cannot be understood at byte {at} of them")]
+    #[error("its results cannot be decoded at their byte {at}")]
     Results {
         /// Where in the body.
         at: usize,

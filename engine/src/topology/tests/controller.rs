@@ -169,7 +169,7 @@ fn a_node_is_active_when_it_has_all_it_is_to_have() {
         let mut absent = reports.clone();
         absent[group] = report(&topology, group as u32, &ids(&[1, 2]));
         absent[group].membership = Membership::new(ids(&[1, 2]));
-        assert!(!becomes_active(&absent, &alive), "it is no member of group {group} yet");
+        assert!(!becomes_active(&absent, &alive), "it is not a member of group {group} yet");
     }
 }
 

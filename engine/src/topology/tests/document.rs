@@ -41,7 +41,7 @@ fn the_text_is_golden() {
 #[test]
 fn zones_and_a_change_of_shards_need_format_2() {
     let first = GOLDEN.replace("]]}", r#"]],"next_shards":3,"zones":{"1":"rack-a","4":"rack-b"}}"#);
-    assert!(problem(&first).contains("not those of format 1"));
+    assert!(problem(&first).contains("do not match format 1"));
     let second = first.replace(r#""format":1"#, r#""format":2"#);
     let topology = Topology::decode(second.as_bytes()).expect("valid");
     assert_eq!((topology.encode(), topology.zone(NodeId(4))), (second.clone().into_bytes(), Some("rack-b")));
@@ -93,7 +93,7 @@ fn numbers_have_bounds() {
 #[test]
 fn placements_name_nodes_in_order_once() {
     assert_eq!(changed("[4]", "[]"), "group 1: replicas: 0, allowed are 1 to 2");
-    assert_eq!(changed("[4]", "[2]"), "group 1: node 2 is to hold it, but there is no such node");
+    assert_eq!(changed("[4]", "[2]"), "group 1: it has a replica on node 2, but there is no such node");
     for wrong in ["[4,4]", "[4,3]"] {
         let expected = "group 1: a replica is named twice, or they are not in the order of their ids";
         assert_eq!(changed("[4]", wrong), expected);
@@ -108,11 +108,11 @@ fn nodes_are_told_apart() {
     assert_eq!(changed(r#""id":3"#, r#""id":5"#), order);
     assert_eq!(changed(r#""id":1"#, r#""id":0"#), "a node has id 0: ids start at 1");
     assert_eq!(changed(r#""seat":3"#, r#""seat":0"#), "node 3: its seat is 0: seats start at 1");
-    assert_eq!(changed(r#""seat":3"#, r#""seat":2"#), "node 4: another node has its seat 2 too");
+    assert_eq!(changed(r#""seat":3"#, r#""seat":2"#), "node 4: another node also has seat 2");
     let taken = "node 4: `[::1]:7001` is named twice: every shard of every node has its own address";
     assert_eq!(changed("n4:7001", "[::1]:7001"), taken);
     assert!(Topology::decode(GOLDEN.replace("n4:700", "n1:700").as_bytes()).is_ok(), "the address of a leaving node");
-    assert_eq!(changed("[2]", "[2,3]"), "node 3 was removed and is there too");
+    assert_eq!(changed("[2]", "[2,3]"), "node 3 is listed both as removed and as a member");
     assert_eq!(changed("[2]", "[7,2]"), "the removed ids are not ascending");
     assert_eq!(changed("[2]", "[0]"), "id 0 was removed: ids start at 1");
     let all_leave = GOLDEN.replace("joining", "leaving").replace("active", "leaving");

@@ -236,16 +236,34 @@ pub(crate) fn lease_duration_us(shield_us: u64, drift_percent: u64) -> u64 {
     sound::lease_duration_us(shield_us, if is_active(Mutant::LeaseWithoutDrift) { 0 } else { drift_percent })
 }
 
-pub(crate) fn lease_clock_us(core: &RaftCore) -> u64 {
+/// The clock of `LeaseIgnoresPauses`: it counts ticks, so it stands still while the process is paused.
+fn tick_clock_us(core: &RaftCore) -> u64 {
+    (core.now + 1) * core.config.tick_us
+}
+
+pub(crate) fn send_heartbeats(core: &mut RaftCore) {
+    let first_new = core.outbox.messages.len();
+    sound::send_heartbeats(core);
     if is_active(Mutant::LeaseIgnoresPauses) {
-        (core.now + 1) * core.config.tick_us
+        let clock_us = tick_clock_us(core);
+        for (_, message) in &mut core.outbox.messages[first_new..] {
+            if let Message::Heartbeat { sent_us, .. } = message {
+                *sent_us = clock_us;
+            }
+        }
+    }
+}
+
+pub(crate) fn ack_may_renew_lease(core: &RaftCore, sent_us: u64) -> bool {
+    if is_active(Mutant::LeaseIgnoresPauses) {
+        sent_us <= tick_clock_us(core)
     } else {
-        sound::lease_clock_us(core)
+        sound::ack_may_renew_lease(core, sent_us)
     }
 }
 
 pub(crate) fn quorum_grants_lease(core: &RaftCore, now_us: u64, end_us: impl Fn(NodeId) -> u64) -> bool {
-    let now_us = if is_active(Mutant::LeaseIgnoresPauses) { lease_clock_us(core) } else { now_us };
+    let now_us = if is_active(Mutant::LeaseIgnoresPauses) { tick_clock_us(core) } else { now_us };
     sound::quorum_grants_lease(core, now_us, end_us)
 }
 

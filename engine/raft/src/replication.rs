@@ -11,7 +11,7 @@
 use crate::{
     core::RaftCore,
     ids::{NodeId, Term},
-    message::{AppendResult, Message},
+    message::AppendResult,
     progress::{HeartbeatAck, RefusalMeaning, SendContext},
     ready::Loss,
     role::RoleState,
@@ -60,23 +60,10 @@ impl RaftCore {
 
     /// Sends the heartbeats that are due, and as many entries as each follower's window allows.
     pub(crate) fn send_to_peers(&mut self) {
-        let (term, clock_us) = (self.hard_state.current_term, rules::lease_clock_us(self));
-        let phase = self.heartbeat_phase();
+        rules::send_heartbeats(self);
+        let term = self.hard_state.current_term;
         let RoleState::Leader(leader) = &mut self.role else { return };
         let messages = &mut self.outbox.messages;
-        let asks_all = core::mem::take(&mut leader.heartbeat_due);
-        if asks_all {
-            leader.heartbeat_elapsed = phase;
-        }
-        let asks_fastest = core::mem::take(&mut leader.reads.asks_fastest);
-        let (read_sequence, sent_us) = (leader.reads.closed_sequence, clock_us);
-        for peer in &mut leader.peers {
-            let leader_commit = self.commit_index.min(peer.match_index);
-            let is_awaited = peer.awaited_commit.take_if(|index| *index <= leader_commit).is_some();
-            if asks_all || (asks_fastest && peer.is_fast) || is_awaited {
-                messages.push((peer.id, Message::Heartbeat { term, leader_commit, read_sequence, sent_us }));
-            }
-        }
         let (config, log) = (&*self.config, &self.log);
         let paced = leader.pace.bytes_per_tick().is_some();
         let context = SendContext { config, log, term, leader_commit: self.commit_index, now: self.now, paced };
@@ -131,7 +118,8 @@ impl RaftCore {
         if term > self.hard_state.current_term {
             return self.become_follower(term, None);
         }
-        let (now, clock_us) = (self.now, rules::lease_clock_us(self));
+        let now = self.now;
+        let may_renew_lease = rules::ack_may_renew_lease(self, ack.sent_us);
         let RoleState::Leader(leader) = &mut self.role else { return };
         let Some(peer) = leader.peers.iter_mut().find(|peer| peer.id == from) else { return };
         if term < self.hard_state.current_term {
@@ -139,7 +127,7 @@ impl RaftCore {
         }
         peer.contact_tick = now;
         peer.answered_heartbeat(now);
-        if ack.sent_us > peer.ack.sent_us && ack.sent_us <= clock_us {
+        if ack.sent_us > peer.ack.sent_us && may_renew_lease {
             peer.ack = ack;
         }
         if let Some(round) = rules::answered_read_round(read_sequence, leader.reads.closed_sequence)

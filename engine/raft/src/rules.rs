@@ -2,7 +2,7 @@
 //!
 //! `planted.rs` breaks them one at a time, to test that the simulator notices.
 
-use core::ops::RangeInclusive;
+use core::{mem, ops::RangeInclusive};
 
 use crate::{
     core::{Outbox, RaftCore},
@@ -263,10 +263,33 @@ pub(crate) fn lease_duration_us(shield_us: u64, drift_percent: u64) -> u64 {
     shield_us / 100 * (100 - drift_percent)
 }
 
-/// Leases run on the host's clock. Ticks stop while a process is paused, and would prolong a lease.
+/// Sends the heartbeats that are due, stamped with the host's time. Leases run on the host's clock, because ticks stop
+/// while a process is paused and would prolong a lease.
 #[inline]
-pub(crate) fn lease_clock_us(core: &RaftCore) -> u64 {
-    core.observed_us
+pub(crate) fn send_heartbeats(core: &mut RaftCore) {
+    let term = core.hard_state.current_term;
+    let sent_us = core.observed_us;
+    let phase = core.heartbeat_phase();
+    let RoleState::Leader(leader) = &mut core.role else { return };
+    let asks_all = mem::take(&mut leader.heartbeat_due);
+    if asks_all {
+        leader.heartbeat_elapsed = phase;
+    }
+    let asks_fastest = mem::take(&mut leader.reads.asks_fastest);
+    let read_sequence = leader.reads.closed_sequence;
+    for peer in &mut leader.peers {
+        let leader_commit = core.commit_index.min(peer.match_index);
+        let is_awaited = peer.awaited_commit.take_if(|index| *index <= leader_commit).is_some();
+        if asks_all || (asks_fastest && peer.is_fast) || is_awaited {
+            core.outbox.messages.push((peer.id, Message::Heartbeat { term, leader_commit, read_sequence, sent_us }));
+        }
+    }
+}
+
+/// A heartbeat response may renew the lease only if the time that it echoes has already passed on the host's clock.
+#[inline]
+pub(crate) fn ack_may_renew_lease(core: &RaftCore, sent_us: u64) -> bool {
+    sent_us <= core.observed_us
 }
 
 /// The leader holds its lease while the promises of a quorum have not ended by the host's clock (thesis 6.4.1).

@@ -21,7 +21,9 @@ pub(super) trait SettingText: Sized {
     fn show(&self) -> String;
 }
 
-/// Reads a number within bounds; underscores and the suffixes KiB, MiB and GiB are understood.
+/// Reads a number within bounds. It may have underscores, and the suffix KiB, MiB or GiB.
+///
+/// Releases have accepted these suffixes for every unit, so they still work. Errors suggest them only for bytes.
 pub(super) fn number(text: &str, low: u64, high: u64, unit: &str) -> Result<u64, String> {
     let text = text.trim();
     let digits = text.bytes().take_while(|byte| byte.is_ascii_digit() || *byte == b'_').count();
@@ -31,7 +33,8 @@ pub(super) fn number(text: &str, low: u64, high: u64, unit: &str) -> Result<u64,
         "KiB" => 1 << 10,
         "MiB" => 1 << 20,
         "GiB" => 1 << 30,
-        _ => return Err(String::from("it is not a whole number, optionally with KiB, MiB or GiB")),
+        _ if unit == "bytes" => return Err(String::from("it is not a whole number, optionally with KiB, MiB or GiB")),
+        _ => return Err(String::from("it is not a whole number")),
     };
     let value: u64 = digits.replace('_', "").parse().map_err(|_| String::from("it is not a whole number"))?;
     let value = value.checked_mul(factor).ok_or_else(|| String::from("it does not fit in 64 bits"))?;
@@ -506,5 +509,12 @@ mod tests {
         }
         assert_eq!(number("0", 1, 9, "ticks"), Err(String::from("it is below 1 (ticks)")));
         assert_eq!(number("10", 1, 9, "ticks"), Err(String::from("it is above 9 (ticks)")));
+    }
+
+    #[test]
+    fn only_errors_of_sizes_suggest_a_suffix() {
+        assert!(number("4kB", 0, u64::MAX, "bytes").unwrap_err().contains("KiB"));
+        assert_eq!(number("many", 0, u64::MAX, "files"), Err(String::from("it is not a whole number")));
+        assert_eq!(number("1KiB", 0, u64::MAX, "files"), Ok(1024), "releases accepted this");
     }
 }

@@ -1,4 +1,4 @@
-//! Declares all metrics: name, meaning, and the source of the value. The table in `tools/docs/monitor.md` lists them.
+//! Declares all metrics: name, meaning, and the source of the value. The table in `tools/docs/metrics.md` lists them.
 //!
 //! Invariants: a name includes its unit (`_seconds`, `_bytes`) unless the metric is a count. Counters end in `_total`.
 //! Values shown in seconds are stored in microseconds.

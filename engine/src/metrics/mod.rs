@@ -11,7 +11,7 @@
 //! ```
 //! Invariants: recording does not affect behaviour. Reading touches no shard. The number of series is bounded by
 //! [`GROUPS_MAX`] and by the numbers of nodes and shards.
-//! The metrics are declared in `list.rs` and documented in `tools/docs/monitor.md`.
+//! The metrics are declared in `list.rs` and documented in `tools/docs/metrics.md`.
 
 pub mod counters;
 pub mod exposition;

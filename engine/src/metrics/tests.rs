@@ -1,4 +1,4 @@
-//! Checks the naming rules, the rendered text, and that `tools/docs/monitor.md` matches the list of metrics.
+//! Checks the naming rules, the rendered text, and that `tools/docs/metrics.md` matches the list of metrics.
 
 use std::fmt::Write;
 use std::path::Path;
@@ -178,8 +178,8 @@ const END: &str = "<!-- metrics-end -->\n";
 /// Set `RINGRAFT_WRITE_DOCUMENTS=1` to update the document.
 #[test]
 fn the_document_lists_every_metric() {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../tools/docs/monitor.md");
-    let document = std::fs::read_to_string(&path).expect("monitor.md");
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../tools/docs/metrics.md");
+    let document = std::fs::read_to_string(&path).expect("metrics.md");
     let (head, rest) = document.split_once(BEGIN).expect("its beginning");
     let (table, tail) = rest.split_once(END).expect("its end");
     let mut expected = String::from("\n| name | kind | unit | labels | meaning |\n|---|---|---|---|---|\n");
@@ -188,7 +188,7 @@ fn the_document_lists_every_metric() {
     if table != expected && std::env::var_os("RINGRAFT_WRITE_DOCUMENTS").is_some() {
         let mut whole = String::new();
         write!(whole, "{head}{BEGIN}{expected}{END}{tail}").expect("a String takes any text");
-        std::fs::write(&path, whole).expect("monitor.md can be written");
+        std::fs::write(&path, whole).expect("metrics.md can be written");
         return;
     }
     assert!(table == expected, "RINGRAFT_WRITE_DOCUMENTS=1 cargo test -p ringraft-engine writes it");

@@ -203,7 +203,7 @@ impl<'a> Acceptor<'a> {
         self.check_certificate(hello.node).map_err(HandshakeError::Mismatch)?;
         let Some(second) = frame::parse(&bytes[first.total_bytes..], &Limits::HANDSHAKE)? else { return Ok(None) };
         if second.kind != FrameKind::Introduction {
-            let message = format!("behind the Hello of a node comes {:?}, not its Introduction", second.kind);
+            let message = format!("unexpected {:?} after the Hello of a node: expected its Introduction", second.kind);
             return Err(HandshakeError::Mismatch(Refused { code: RefusalCode::NotHello, message }));
         }
         let introduction = wire::view_introduction(second.head)?;

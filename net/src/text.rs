@@ -324,7 +324,7 @@ pub fn explained(problem: impl std::fmt::Display, text: &str) -> String {
         start if start.starts_with('#') => None,
         start if start.starts_with("```") => Some("a Markdown code fence: remove it"),
         start if start.starts_with("//") || start.starts_with("/*") => {
-            Some("a comment that this format lacks: remove it")
+            Some("a kind of comment that this format does not support: remove it")
         }
         _ if line.contains('\u{a0}') => Some("a no-break space: type a plain space"),
         _ if line.contains(['“', '”', '„', '‘', '’']) => Some("typographic quotation marks: type plain ones"),

@@ -138,7 +138,7 @@ pub enum ReadError {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SnapshotError {
     /// Another operation on this snapshot, or too many in total, are in flight. Retry after one completes.
-    #[error("{snapshot}: another operation on it, or as many on others as may be, are under way")]
+    #[error("{snapshot}: another operation on it is under way, or too many on other snapshots")]
     Busy {
         /// The snapshot.
         snapshot: SnapshotName,

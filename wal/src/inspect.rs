@@ -433,7 +433,7 @@ fn dump_beginning(view: &RecordView<'_>, at: usize, out: &mut dyn Write) -> io::
     if is_first {
         return writeln!(out, "  {at:>12}    the log of group {group} lost its end, up to term {term} index {index}");
     }
-    let what = if held { "begins anew" } else { "is given up" };
+    let what = if held { "begins anew" } else { "is discarded" };
     let carried = if view.flags & crate::format::record::FLAG_CARRIED == 0 { "" } else { " (carried)" };
     writeln!(
         out,

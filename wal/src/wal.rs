@@ -359,7 +359,7 @@ impl<D: Disk> Wal<D> {
     /// Asserts the relations between the cursors. Called whenever one moves.
     pub(crate) fn check_cursors(&self) {
         assert!(self.durable_sequence <= self.submitted_sequence, "a batch is durable that was not submitted");
-        assert!(self.submitted_sequence < self.next_sequence, "a batch was submitted that there is not");
+        assert!(self.submitted_sequence < self.next_sequence, "a batch was submitted that does not exist");
         assert!(self.in_flight() <= self.config.flushes_in_flight_max);
         let newest = self.open.as_ref().map(|open| open.place.sequence);
         let newest = newest.or_else(|| self.batches.back().map(|batch| batch.closed.place.sequence));

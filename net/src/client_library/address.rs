@@ -55,8 +55,8 @@ pub fn listed(lists: &[String]) -> Vec<String> {
 pub fn addresses(lists: &[String]) -> Result<Vec<String>, String> {
     let found = listed(lists);
     match found.iter().find(|item| Address::parse(item).is_none()) {
-        Some(item) => Err(format!("`{item}` is no address: host:port is wanted, and commas between several")),
-        None if found.is_empty() => Err(String::from("no address is named: host:port,host:port is wanted")),
+        Some(item) => Err(format!("invalid address `{item}`: expected HOST:PORT[,HOST:PORT...]")),
+        None if found.is_empty() => Err(String::from("no address given: expected HOST:PORT[,HOST:PORT...]")),
         None => Ok(found),
     }
 }
@@ -104,9 +104,9 @@ mod tests {
         for lists in [&["a:1,b:1"][..], &["a:1, b:1"], &[" a:1 ,, b:1,"], &["a:1", " b:1"], &["a:1", "", "b:1 "]] {
             assert_eq!(given(lists), Ok(vec![String::from("a:1"), String::from("b:1")]), "{lists:?}");
         }
-        assert!(given(&["a:1,b"]).unwrap_err().contains("`b` is no address"));
+        assert!(given(&["a:1,b"]).unwrap_err().contains("invalid address `b`"));
         for nothing in [&[][..], &[""], &[" , "]] {
-            assert!(given(nothing).unwrap_err().contains("no address is named"), "{nothing:?}");
+            assert!(given(nothing).unwrap_err().contains("no address given"), "{nothing:?}");
         }
     }
 

@@ -12,7 +12,7 @@ use crate::client_library::core::protocol::ProtocolError;
 #[derive(Debug, thiserror::Error)]
 pub enum ConnectionError {
     /// The address cannot be resolved.
-    #[error("{0:?} is no address (host:port)")]
+    #[error("cannot resolve {0:?} (expected HOST:PORT)")]
     Resolve(String, #[source] io::Error),
     /// The name resolves to nothing.
     #[error("{0:?} has no address")]
@@ -27,7 +27,7 @@ pub enum ConnectionError {
     #[error("the node does not answer")]
     TlsTimedOut,
     /// The node closed the connection during the TLS handshake.
-    #[error("the node ended the TLS handshake: it speaks no TLS, or refuses this certificate")]
+    #[error("the node ended the TLS handshake: it does not use TLS, or refuses this certificate")]
     TlsClosed,
     /// The node refused the greeting of a blocking connection.
     #[error("refused: {}", .0.message)]
@@ -39,7 +39,7 @@ pub enum ConnectionError {
     #[error("no answer")]
     Receive(#[source] io::Error),
     /// A read timed out.
-    #[error("no answer in time; what was asked may still be done")]
+    #[error("no answer in time; the request may still take effect")]
     TimedOut,
     /// The node closed the connection.
     #[error("the connection was closed")]

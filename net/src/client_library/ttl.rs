@@ -46,7 +46,7 @@ pub fn write_as_commands(write: &Operation, ttl: Option<Ttl>) -> Result<Vec<Oper
             vec![set(key, value, &[b"IFEQ", expected, b"GET"])]
         }
         Operation::CompareAndSet { key, expected: None, value } => vec![set(key, value, &[b"NX", b"GET"])],
-        _ => return Err(String::from("only a write that sets a key takes a time after which it expires")),
+        _ => return Err(String::from("a time to live is allowed only for a write that sets a key")),
     })
 }
 

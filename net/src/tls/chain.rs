@@ -36,7 +36,7 @@ pub(super) fn examine(
         let is_own =
             |at: &usize| examine_in_order(&[&chain[*at..], &chain[..*at]].concat(), authorities, algorithms).is_ok();
         (1..chain.len()).find(is_own).map_or(problem, |at| {
-            format!("its chain is in the wrong order: the own certificate is number {}, but must come first", at + 1)
+            format!("its chain is in the wrong order: the leaf certificate is number {}, but must come first", at + 1)
         })
     })
 }
@@ -92,7 +92,9 @@ fn problem(error: &Error) -> String {
             "its extended key usage, or that of an intermediate, allows neither clientAuth nor serverAuth: a user needs \
              clientAuth, and a node both"
         }
-        Error::CaUsedAsEndEntity => "its first certificate is that of an authority: the own one must come first",
+        Error::CaUsedAsEndEntity => {
+            "its first certificate belongs to an authority: the leaf certificate must come first"
+        }
         Error::UnsupportedCertVersion => "it has X.509 version 1, without names: it needs a subject alternative name",
         Error::CertExpired { .. } | Error::CertNotValidYet { .. } => {
             "its certificates are never valid at the same time"

@@ -404,7 +404,7 @@ fn check_length(between: &[CertificateDer<'_>]) -> Result<(), Error> {
     if between.len() <= BETWEEN_MAX {
         Ok(())
     } else {
-        Err(Error::General(format!("more than {BETWEEN_MAX} certificates between the own and the authority")))
+        Err(Error::General(format!("more than {BETWEEN_MAX} certificates between the leaf and the authority")))
     }
 }
 

@@ -23,7 +23,7 @@ impl Section {
     fn parse<T: PemObject>(&self, der: fn(&T) -> &[u8]) -> Result<T, String> {
         T::from_pem_slice(self.text.as_bytes()).ok().filter(|parsed| is_whole(der(parsed))).ok_or_else(|| {
             format!(
-                "the {} that begins in line {} is damaged, not whole, or has lost its line breaks: copy it again",
+                "the {} that begins in line {} is damaged, incomplete, or has lost its line breaks: copy it again",
                 self.label, self.line
             )
         })
@@ -97,7 +97,7 @@ pub(super) fn key(file: &[u8]) -> Result<PrivateKeyDer<'static>, String> {
     }
     Err(match sections.iter().find(is_encrypted) {
         Some(Section { line, .. }) => format!(
-            "the key in line {line} is encrypted, and ringraft asks for no passphrase: decrypt it with `openssl pkey -in \
+            "the key in line {line} is encrypted, and ringraft does not ask for a passphrase: decrypt it with `openssl pkey -in \
              FILE -out NEW`"
         ),
         None => instead("key", "pkey", file, &sections),

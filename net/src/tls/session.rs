@@ -38,7 +38,7 @@ pub fn explained(error: io::Error) -> io::Error {
                 "the certificate of the other side is signed by another authority"
             }
             CertificateError::Expired | CertificateError::ExpiredContext { .. } => {
-                "the certificate of the other side has ended"
+                "the certificate of the other side has expired"
             }
             CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. } => {
                 "the certificate of the other side is that of another node or cluster"
@@ -49,12 +49,12 @@ pub fn explained(error: io::Error) -> io::Error {
             _ => return error,
         },
         Some(Error::AlertReceived(AlertDescription::CertificateRequired)) => {
-            let text = "the cluster takes no client without a certificate: no user has a token (any more)";
+            let text = "the cluster requires a client certificate: no user has a token (any more)";
             return io::Error::new(io::ErrorKind::PermissionDenied, text);
         }
         Some(Error::AlertReceived(alert)) => match alert {
             AlertDescription::CertificateExpired => {
-                "the other side refuses our certificate: by its clock it has ended, or is not valid yet"
+                "the other side refuses our certificate: by its clock it has expired, or is not valid yet"
             }
             AlertDescription::UnsupportedCertificate => {
                 "the other side refuses our certificate: its extended key usage must allow clientAuth, and for a node serverAuth"
@@ -70,7 +70,7 @@ pub fn explained(error: io::Error) -> io::Error {
         Some(Error::InvalidMessage(InvalidMessage::InvalidContentType)) => {
             "the other side does not use TLS: connect without credentials, if this is right"
         }
-        Some(Error::NoCertificatesPresented) => "the other side shows no certificate",
+        Some(Error::NoCertificatesPresented) => "the other side presented no certificate",
         _ => return error,
     };
     io::Error::new(error.kind(), text)

@@ -189,7 +189,7 @@ fn a_client_without_a_certificate_begins_with_its_token() {
     let dialing = Dialing::with_token(CLUSTER, &authority.dir.join("authority.pem"), token.clone()).unwrap();
     let sides = || [Session::dialing(&dialing, None).unwrap(), Session::accepting(&node).unwrap()];
     let refused = talk(&mut sides(), [b"", b""]).unwrap_err().to_string();
-    assert!(refused.contains("shows no certificate"), "{refused}");
+    assert!(refused.contains("presented no certificate"), "{refused}");
 
     tls.take_tokens(true);
     let mut met = sides();
@@ -298,7 +298,7 @@ fn a_file_of_another_kind_is_named_as_such() {
     let without_third_line = |pem: &str| pem.replacen(&format!("{}\n", pem.lines().nth(2).unwrap()), "", 1).into();
     let other = KeyPair::generate().unwrap();
     let cases: [(&PathBuf, Vec<u8>, &str); 16] = [
-        (&files.certificate, format!("{between}{own}").into(), "wrong order: the own certificate is number 2"),
+        (&files.certificate, format!("{between}{own}").into(), "wrong order: the leaf certificate is number 2"),
         (&files.certificate, authority.issuer.der().to_vec(), "it is DER, not PEM; convert it with `openssl x509"),
         (&files.certificate, b"\x30\x82\x04\x00\x02\x01\x03".to_vec(), "it is PKCS #12"),
         (&files.certificate, block("CERTIFICATE REQUEST", ""), "line 1 has `BEGIN CERTIFICATE REQUEST`"),
@@ -332,7 +332,7 @@ fn a_certificate_that_cannot_be_read_is_left_out_with_a_warning() {
     let unreadable = [
         (pem.replace("CERTIFICATE", "TRUSTED CERTIFICATE"), "`BEGIN TRUSTED CERTIFICATE`"),
         (pem.replace('\n', " ") + "\n", "has lost its line breaks"),
-        (format!("{}\n", &pem[..100]), "not whole"),
+        (format!("{}\n", &pem[..100]), "incomplete"),
     ];
     for path in [&files.authorities, &files.certificate] {
         let good = fs::read_to_string(path).unwrap();

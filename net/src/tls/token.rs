@@ -41,7 +41,9 @@ pub enum TokenError {
     #[error("show who you are: connect with a certificate, or with a token from `ringraft access token`")]
     Missing,
     /// The text is not a token.
-    #[error("this is no whole token of ringraft. HTTP clients send it once, as `Authorization: Bearer TOKEN`")]
+    #[error(
+        "the credentials contain no whole token of ringraft. HTTP clients send it once, as `Authorization: Bearer TOKEN`"
+    )]
     Malformed,
     /// The token has expired.
     #[error("this token has ended: create another one with `ringraft access token`")]

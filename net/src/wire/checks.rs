@@ -62,13 +62,13 @@ pub enum RequestError {
     #[error("a command about all keys of a group must be the only operation of its request")]
     GroupCommandNotAlone,
     /// Commands are combined with operations other than leading version checks.
-    #[error("beside commands a request may only check versions, and it must do so before the first command")]
+    #[error("a request with commands may otherwise only check versions, and the checks must come first")]
     CommandsMixed,
     /// The text is not a valid key command, a command with keys names a group, or one without keys names none.
-    #[error("this is no command about keys, or it has the wrong number of words")]
+    #[error("not a command on keys, or the wrong number of arguments")]
     NoCommand,
     /// A client sent a `Clock` operation.
-    #[error("only the leader of a group tells it the time")]
+    #[error("only the leader of a group may set its clock")]
     ClockOfClient,
     /// The start or end of a range is too long.
     #[error("a start or end of a range has {bytes} bytes, at most {bytes_max} are allowed")]

@@ -78,7 +78,7 @@ pub fn drain_reply(node: u64, is_drained: bool) -> AdminReply {
 /// # Errors
 /// What is wrong with them.
 pub fn shard_addresses(given: &[String], shards: u16) -> Result<Vec<String>, String> {
-    let parsed = given.iter().map(|at| split(at).ok_or_else(|| format!("{at:?} is not an address: write host:port")));
+    let parsed = given.iter().map(|at| split(at).ok_or_else(|| format!("invalid address {at:?}: expected HOST:PORT")));
     match parsed.collect::<Result<Vec<_>, _>>()?[..] {
         [(host, port)] => match port.checked_add(shards.saturating_sub(1)) {
             Some(last) => Ok((port..=last).map(|port| format!("{host}:{port}")).collect()),

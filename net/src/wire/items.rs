@@ -24,7 +24,7 @@ pub struct ItemRef<'a> {
 
 /// The bytes are not a list of items.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{left} bytes at byte {at} of a list of keys are none; run the same release on both sides")]
+#[error("a list of keys has {left} invalid bytes at byte {at}; run the same release on both sides")]
 pub struct ItemsError {
     /// Offset of the error in the list.
     pub at: usize,

@@ -55,7 +55,7 @@ impl Consistency {
 
 /// A name that no [`Consistency`] has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("reads are linearizable, lease, follower or stale")]
+#[error("expected linearizable, lease, follower or stale")]
 pub struct UnknownConsistency;
 
 impl std::str::FromStr for Consistency {

@@ -89,10 +89,10 @@ pub enum RecordError {
     #[error("an entry with flags {0:#x} that do not fit it")]
     Flags(u8),
     /// The bytes after the record, up to the next multiple of eight, are not zero.
-    #[error("the padding behind the record is not zero")]
+    #[error("the padding after the record is not zero")]
     Padding,
     /// A record of another kind or length was expected here.
-    #[error("the record is not one that may stand here")]
+    #[error("this kind of record is not allowed here")]
     Unexpected,
 }
 

@@ -84,7 +84,7 @@ pub enum StopReason {
     #[error("no batch begins here")]
     NotABatch,
     /// A batch of an earlier use of the file.
-    #[error("a batch of another segment ({segment_id}) stands here")]
+    #[error("the batch belongs to another segment ({segment_id})")]
     OtherSegment {
         /// The segment it belongs to.
         segment_id: u64,
@@ -114,7 +114,7 @@ pub enum StopReason {
         sequence: u64,
     },
     /// A batch that would reach beyond the segment.
-    #[error("the batch would end behind the segment")]
+    #[error("the batch would extend past the end of the segment")]
     Bounds,
     /// No file holds the segment.
     #[error("segment {segment_id}, which is still needed, is in none of the files")]

@@ -298,7 +298,7 @@ impl<D: Disk> OpenBatch<D> {
         self.push_copies();
         let used = self.used;
         let length = used.next_multiple_of(self.block_bytes);
-        assert!(length as u64 <= self.place.blocks_max * self.block_bytes as u64, "a batch outgrew its place");
+        assert!(length as u64 <= self.place.blocks_max * self.block_bytes as u64, "a batch outgrew its blocks");
         self.bytes_mut()[used..length].fill(0);
         D::trim(Rc::get_mut(&mut self.buffer).expect("the open batch's buffer is not shared"), length);
         let first = if self.place.block == 0 { FLAG_FIRST } else { 0 };

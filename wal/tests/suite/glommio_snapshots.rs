@@ -172,7 +172,7 @@ fn errors_are_of_the_snapshot_alone() {
     let directory = dir.path().to_owned();
     run(async move {
         let mut host = Host::open(&directory).await.unwrap();
-        assert!(matches!(host.remove(false).await, Ok(Done::Removed)), "what is not there is no error");
+        assert!(matches!(host.remove(false).await, Ok(Done::Removed)), "removing a missing file succeeds");
         assert!(matches!(host.remove(true).await, Ok(Done::Removed)));
         let missing = host.read(0, BLOCK).await.unwrap_err();
         assert!(missing.to_string().contains("open of 00000001-0000000000000014.snapshot failed"), "{missing}");

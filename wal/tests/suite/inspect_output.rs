@@ -57,7 +57,7 @@ fn a_dump_distinguishes_the_records_that_void_a_log() {
     ];
     let expected = [
         "64 the log of group 1 begins anew, the one before up to term 2 index 9",
-        "104 the log of group 2 is given up, the one before up to term 2 index 9 (carried)",
+        "104 the log of group 2 is discarded, the one before up to term 2 index 9 (carried)",
         "144 the log of group 3 lost its end, up to term 4 index 5",
         "184 snapshot mark group 0 term 1 index 7: 512 bytes, state 0000000000000007, replaces the log (carried)",
     ];

@@ -178,7 +178,7 @@ fn a_shard_connection_says_why_it_cannot_open() {
     let mut refusal = Vec::new();
     Refused { code: RefusalCode::Stopping, message: String::from("it stops") }.append_frame(&mut refusal);
     for (address, text) in [
-        ("nowhere", "\"nowhere\" is no address (host:port)"),
+        ("nowhere", "cannot resolve \"nowhere\" (expected HOST:PORT)"),
         (DEAD, "cannot connect"),
         (&server_that_sends(&refusal), "refused: it stops"),
         (&server_that_sends(&refusal[..refusal.len() - 1]), "the connection was closed"),

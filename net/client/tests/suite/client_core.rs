@@ -215,7 +215,7 @@ fn a_silent_leader_is_given_up_even_if_no_node_tells_who_leads() {
     assert_eq!(world.ended.len(), 1, "timeout");
     world.run(1_000_000, 2);
     assert_eq!(*world.results()[&2], put_done(true));
-    assert_eq!(world.core.problem(), Some("10.0.0.1:7000: it owed an answer for too long"));
+    assert_eq!(world.core.problem(), Some("10.0.0.1:7000: it did not answer in time"));
 }
 
 #[test]

@@ -200,7 +200,7 @@ fn a_watch_that_no_node_takes_ends_with_the_reason() {
     }
     let link = connects(&mut watcher, 1, 5);
     let error = watcher.receive(link, ended(WatchEnd::Overloaded, 0), 0).unwrap_err();
-    assert!(error.is_retryable() && error.to_string().contains("no node takes another watch"), "{error}");
+    assert!(error.is_retryable() && error.to_string().contains("no node accepts another watch"), "{error}");
 }
 
 #[test]

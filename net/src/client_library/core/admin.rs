@@ -15,7 +15,7 @@ const PAUSE: Duration = Duration::from_millis(50);
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum NoCandidate {
     /// The topology is empty.
-    #[error("the cluster shows no nodes")]
+    #[error("the cluster reports no nodes")]
     NoNodes,
     /// A node lacks the shard that hosts the group.
     #[error("node {node} has no shard {shard}")]

@@ -55,7 +55,7 @@ impl Core {
                     let timeout_us = self.times.stall_us << if is_long { self.long_stalls } else { 0 };
                     let due_us = connection.last_activity_us.max(oldest.sent_us) + timeout_us;
                     self.long_stalls = (self.long_stalls + u32::from(is_long && now_us >= due_us)).min(LONG_STALLS_MAX);
-                    (due_us, "it owed an answer for too long")
+                    (due_us, "it did not answer in time")
                 }
             };
             if now_us >= due_us {

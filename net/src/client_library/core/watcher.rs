@@ -319,7 +319,7 @@ impl Watcher {
             WatchEvent::Ended { end, message, .. } => {
                 let has_asked_all = group.fail(self.info.nodes.len(), now_us);
                 if has_asked_all && end == WatchEnd::Overloaded && !group.progress.has_started() {
-                    return Err(ClientError::unavailable(format!("no node takes another watch; last: {message}")));
+                    return Err(ClientError::unavailable(format!("no node accepts another watch; last: {message}")));
                 }
                 self.info_is_old |= has_asked_all;
                 group.check_timeout(number, self.info.nodes.len(), self.timeout_us, now_us, &message)?;

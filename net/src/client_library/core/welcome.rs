@@ -142,14 +142,14 @@ impl Core {
         }
         if !self.routing.is_known() {
             let sensible = self.routing.learn(welcome.cluster, topology);
-            return sensible.then_some(true).ok_or_else(|| String::from("the topology it shows makes no sense"));
+            return sensible.then_some(true).ok_or_else(|| String::from("it reports an invalid topology"));
         }
         if !self.routing.can_follow(topology) {
-            return Err(String::from("the topology it shows does not follow from the one of before"));
+            return Err(String::from("it reports a topology that does not follow from the previous one"));
         }
         self.follow(welcome, place);
         if self.routing.find(welcome.node, welcome.shard).is_none() {
-            return Err(String::from("it is not part of the topology it shows"));
+            return Err(String::from("it is not part of the topology that it reports"));
         }
         Ok(true)
     }

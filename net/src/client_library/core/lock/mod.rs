@@ -45,8 +45,10 @@ pub fn token_key(name: &[u8]) -> Result<Vec<u8>, ClientError> {
     if hash_tag(&key) == hash_tag(name) {
         return Ok(key);
     }
-    let message =
-        format!("\"{}\" cannot name a lock: it is empty, or has braces that are no {{tag}}", name.escape_ascii());
+    let message = format!(
+        "invalid lock name \"{}\": it must not be empty, and its braces must form a {{tag}}",
+        name.escape_ascii()
+    );
     Err(ClientError::BadRequest { message })
 }
 

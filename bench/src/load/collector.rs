@@ -115,7 +115,8 @@ impl Collector {
         if tally.second.1 == 0 {
             tally.second.1 = now_ns;
         } else if let Some(label) = self.label.filter(|_| now_ns >= tally.second.1 + SECOND_NS) {
-            progress::show_line(&self.line(label, now_ns, tally));
+            let done = now_ns.saturating_sub(self.window_start_ns) as f64 / self.timeline.window_ns.max(1) as f64;
+            progress::show_line_with_bar(&self.line(label, now_ns, tally), done);
         }
     }
 

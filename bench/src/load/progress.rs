@@ -85,9 +85,34 @@ pub(crate) fn show_line(line: &str) {
     let _ = stderr.flush();
 }
 
+/// Shows a line of progress. On a terminal it begins with a bar, of which the share `done` is filled.
+pub(crate) fn show_line_with_bar(line: &str, done: f64) {
+    if std::io::stderr().is_terminal() {
+        show_line(&format!("{} {line}", bar(done)));
+    } else {
+        show_line(line);
+    }
+}
+
+fn bar(done: f64) -> String {
+    const CELLS: usize = 10;
+    let filled = ((done * CELLS as f64).round() as usize).min(CELLS);
+    format!("[{:<CELLS$}]", "#".repeat(filled))
+}
+
 /// Lets what follows begin on a clean line.
 pub(crate) fn clear_line() {
     if std::io::stderr().is_terminal() {
         let _ = write!(std::io::stderr(), "\r\x1b[2K");
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_bar_keeps_its_width() {
+        assert_eq!([0.0, 0.31, 7.0].map(bar), ["[          ]", "[###       ]", "[##########]"]);
     }
 }

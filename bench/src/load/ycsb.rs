@@ -72,7 +72,10 @@ impl WorkloadFile {
     pub(crate) fn apply(&mut self, args: &mut BenchArgs, given: &dyn Fn(&str) -> bool) -> Result<Blend, String> {
         let names = ["workload", "recordcount"].into_iter().chain(PROPORTIONS.map(|proportion| proportion.0));
         if !names.clone().any(|name| self.0.contains_key(name)) {
-            return Err(format!("it is no workload of YCSB: it has none of {}", names.collect::<Vec<_>>().join(", ")));
+            return Err(format!(
+                "not a YCSB workload: expected one of the properties {}",
+                names.collect::<Vec<_>>().join(", ")
+            ));
         }
         if let Some(class) =
             self.0.remove("workload").filter(|class| !class.ends_with("CoreWorkload") && class != "core")
@@ -268,7 +271,7 @@ mod tests {
             ["readProporton (did you mean readproportion?)"]
         );
         for (text, said) in [
-            ("", "no workload of YCSB"),
+            ("", "not a YCSB workload"),
             ("recordcount=1e6", "recordcount is `1e6`"),
             ("readproportion=NaN", "readproportion is `NaN`"),
             ("readproportion=0\nupdateproportion=0", "all proportions are 0"),

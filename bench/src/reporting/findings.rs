@@ -130,6 +130,18 @@ pub(crate) struct JudgedSystem<'a> {
 }
 
 impl JudgedSystem<'_> {
+    /// The rate of an open loop, in operations per second.
+    fn asked_ops_s(&self) -> f64 {
+        self.findings.asked_ops_s.map_or(self.report.offered_ops_s.round(), |asked| asked as f64)
+    }
+
+    /// Whether the system answered clearly fewer operations than an open loop asked for.
+    pub(crate) fn is_behind(&self) -> bool {
+        // The answer to the last operation may come after the window.
+        let answered = self.report.achieved_ops_s + 1.0 / self.report.duration_s;
+        self.report.mode == "open" && answered < KEEPS_UP * self.asked_ops_s()
+    }
+
     /// Whether the system did what was asked of it, and one line that says so. Only the default rate asks for a p99.
     pub(crate) fn goal(&self) -> (bool, String) {
         let system = self.report;
@@ -139,9 +151,8 @@ impl JudgedSystem<'_> {
             let ending = errors.unwrap_or(format!("p99 {p99}"));
             return (system.errors == 0, format!("{name} answered {rate} ops/s in a closed loop: {ending}"));
         }
-        let asked = self.findings.asked_ops_s.map_or(system.offered_ops_s.round(), |asked| asked as f64);
-        // The answer to the last operation may come after the window.
-        let is_behind = (system.achieved_ops_s + 1.0 / system.duration_s) < KEEPS_UP * asked;
+        let asked = self.asked_ops_s();
+        let is_behind = self.is_behind();
         if asked == GOAL_OPS_S {
             let goal = format!("{} ops/s with a p99 below {} ms", count(GOAL_OPS_S), GOAL_P99_US / 1e3);
             // With --operations the window lasts until the last answer, which lowers the offered rate.

@@ -1,29 +1,39 @@
-//! The report as text: a table with one column per system, notes below it, and the verdicts last.
+//! The report as text: the details first, and then what was asked for: rate, percentiles and verdict.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
 use ringraft_page::internal::{Grid, printable};
 
 pub use crate::compat::format;
 use crate::figures::{LatencyPercentiles, count, time};
-use crate::reporting::findings::{JudgedReport, JudgedSystem};
+use crate::reporting::findings::{Findings, JudgedReport, JudgedSystem};
 use crate::reporting::report::{NodeReport, SystemReport};
+use crate::watch::nodes::{EventKind, NODE_SLACK_S, RunEvent};
 use crate::watch::steps;
 
 /// More events than this are only counted.
 const EVENTS_SHOWN_MAX: usize = 6;
 
+/// What to do instead when a system cannot keep up with an open loop.
+const BEHIND_ADVICE: &str = "at a rate beyond the system, latency is mostly queueing. Measure its highest rate with --closed, \
+    or its highest rate below 10 ms with `ringraft bench sweep --search`";
+
 pub(crate) fn format_judged(report: &JudgedReport<'_>) -> String {
-    let mut lines = vec![head(report), rows(report).text()];
+    let columns = columns(report);
+    let mut lines = vec![head(report), host(report), grid(&columns, plain_rows(ROWS_OF_COST, &columns)).text()];
     for system in report.systems() {
         lines.extend(notes(system));
         lines.extend(system.report.steps.as_ref().map(steps::format));
-        lines.extend(events(system).into_iter().chain(warnings(system)));
+        lines.extend(events(system));
     }
+    lines.extend([String::new(), grid(&columns, result_rows(&columns)).text()]);
     lines.extend(comparisons(report));
-    lines.push(host(report));
+    lines.extend(report.systems().flat_map(warnings));
     lines.extend(report.systems().flat_map(|system| named(system.report, system.findings.verdict.clone())));
+    if report.first.is_behind() {
+        lines.extend(named(report.first.report, [BEHIND_ADVICE.to_owned()]));
+    }
     lines.push(report.first.goal().1);
     lines.extend(verification(report));
     printable(&lines.join("\n"))
@@ -135,34 +145,54 @@ const ROWS_OF_COST: &[TableRow] = &[
     ("protocol", |s| s.protocol.to_owned()),
 ];
 
-/// The table of a report, with a column for each system.
-pub(crate) fn rows(report: &JudgedReport<'_>) -> Grid {
-    figures(&report.systems().map(|system| (system.report.target.name(), system)).collect::<Vec<_>>())
+/// A system under its heading.
+type Column<'a> = (&'a str, JudgedSystem<'a>);
+
+fn columns<'a>(report: &JudgedReport<'a>) -> Vec<Column<'a>> {
+    report.systems().map(|system| (system.report.target.name(), system)).collect()
 }
 
-/// The figures of these systems, each under its name.
-pub(crate) fn figures(columns: &[(&str, JudgedSystem<'_>)]) -> Grid {
+/// All figures of a report in one table, with a column for each system.
+pub(crate) fn rows(report: &JudgedReport<'_>) -> Grid {
+    figures(&columns(report))
+}
+
+/// All figures of these systems in one table.
+pub(crate) fn figures(columns: &[Column<'_>]) -> Grid {
+    grid(columns, [result_rows(columns), plain_rows(ROWS_OF_COST, columns)].concat())
+}
+
+fn grid(columns: &[Column<'_>], rows: Vec<Vec<String>>) -> Grid {
+    Grid { rows, ..Grid::new(std::iter::once("").chain(columns.iter().map(|column| column.0))) }
+}
+
+fn row(name: &str, columns: &[Column<'_>], read: impl Fn(JudgedSystem<'_>) -> String) -> Vec<String> {
+    std::iter::once(name.to_owned()).chain(columns.iter().map(|column| read(column.1))).collect()
+}
+
+fn plain_rows(rows: &[TableRow], columns: &[Column<'_>]) -> Vec<Vec<String>> {
+    rows.iter().map(|(name, read)| row(name, columns, |system| read(system.report))).collect()
+}
+
+/// The rows with rates, errors and latencies.
+fn result_rows(columns: &[Column<'_>]) -> Vec<Vec<String>> {
     let systems = || columns.iter().map(|column| column.1);
-    let row = |name: &str, read: &dyn Fn(JudgedSystem<'_>) -> String| -> Vec<String> {
-        std::iter::once(name.to_owned()).chain(systems().map(read)).collect()
-    };
-    let plain = |it: &TableRow| row(it.0, &|system| it.1(system.report));
-    let mut rows = Vec::new();
-    rows.extend(ROWS.iter().map(plain));
+    let mut rows = plain_rows(ROWS, columns);
     let kinds: BTreeSet<_> = systems().flat_map(|it| it.findings.kinds(it.report)).map(|kind| kind.0).collect();
-    for kind in kinds.iter().filter(|_| kinds.len() > 1) {
-        rows.push(row(&format!("{} latency p50 / p99", kind.name()), &|system| {
-            let found = system.findings.kinds(system.report).into_iter().find(|found| found.0 == *kind);
-            found.map_or(none(), |found| pair(&found.1.latency_us))
-        }));
+    if kinds.len() > 1 {
+        for kind in kinds {
+            rows.push(row(&format!("{} latency p50 / p99", kind.name()), columns, |system| {
+                let found = system.findings.kinds(system.report).into_iter().find(|found| found.0 == kind);
+                found.map_or(none(), |found| pair(&found.1.latency_us))
+            }));
+        }
     }
     if systems().any(|system| system.findings.conflicts.is_some()) {
-        rows.push(row("conflicts", &|system| {
+        rows.push(row("conflicts", columns, |system| {
             system.findings.conflicts.map_or(none(), |conflicts| count(conflicts as f64))
         }));
     }
-    rows.extend(ROWS_OF_COST.iter().map(plain));
-    Grid { rows, ..Grid::new(std::iter::once("").chain(columns.iter().map(|column| column.0))) }
+    rows
 }
 
 /// Settings and details of one system.
@@ -192,14 +222,35 @@ pub(crate) fn warnings(system: JudgedSystem<'_>) -> Vec<String> {
     named(system.report, warnings.chain(generator))
 }
 
+/// A line for each event, and one line that counts the others: those that recur outside of any stall, or all if they are many.
 fn events(system: JudgedSystem<'_>) -> Vec<String> {
-    let events = &system.findings.events.listed;
-    if events.len() <= EVENTS_SHOWN_MAX {
-        return named(system.report, events.iter().map(|event| format!("at {:.1} s {}", event.at_s, event.text)));
+    let Findings { events, stalls_s, .. } = system.findings;
+    let is_in_stall = |event: &RunEvent| {
+        stalls_s.iter().any(|[from_s, to_s]| {
+            event.at_s <= to_s + NODE_SLACK_S && from_s - NODE_SLACK_S <= event.at_s + event.length_s
+        })
+    };
+    let recurs = |event: &RunEvent| events.listed.iter().filter(|other| topic(other) == topic(event)).count() > 1;
+    let (mut shown, mut counted): (Vec<&RunEvent>, Vec<&RunEvent>) =
+        events.listed.iter().partition(|event| is_in_stall(event) || !recurs(event));
+    if shown.len() > EVENTS_SHOWN_MAX {
+        counted.append(&mut shown);
     }
-    let counts: Vec<String> =
-        system.findings.events.sums().iter().map(|(kind, (count, _))| format!("{count} x {}", kind.name())).collect();
-    named(system.report, [format!("events: {}", counts.join(", "))])
+    let mut counts: BTreeMap<&str, u64> = events.unlisted.iter().map(|(kind, sum)| (kind.name(), sum.0)).collect();
+    for event in counted {
+        *counts.entry(topic(event)).or_default() += 1;
+    }
+    let mut lines: Vec<String> = shown.iter().map(|event| format!("at {:.1} s {}", event.at_s, event.text)).collect();
+    if !counts.is_empty() {
+        let counts: Vec<String> = counts.iter().map(|(topic, count)| format!("{count} x {topic}")).collect();
+        lines.push(format!("events: {}", counts.join(", ")));
+    }
+    named(system.report, lines)
+}
+
+/// The name under which an event is counted.
+fn topic(event: &RunEvent) -> &str {
+    if event.kind == EventKind::Background { &event.text } else { event.kind.name() }
 }
 
 fn named(system: &SystemReport, lines: impl IntoIterator<Item = String>) -> Vec<String> {

@@ -4,7 +4,7 @@ use std::fs;
 
 use serde_json::Value;
 
-use crate::harness::{directory, place, ringraft, text};
+use crate::harness::{place, ringraft, temp_dir, text};
 
 const NAMES: [&str; 6] =
     ["write_latency", "read_latency", "delete_latency", "failover_time", "stale_reads", "slow_follower_recovery"];
@@ -12,7 +12,7 @@ const NAMES: [&str; 6] =
 #[test]
 fn every_benchmark_of_the_suite_gives_its_figures() {
     let _one = place();
-    let (work, results) = (directory(), directory());
+    let (work, results) = (temp_dir(), directory());
     let (dir, out) = (work.path().to_string_lossy(), results.path().to_string_lossy());
     let short = ["bench", "suite", "--json", "--rate", "200", "--duration", "1s", "--warmup", "300ms", "--keys", "200"];
     let rest = ["--rounds", "1", "--absence", "1s", "--dir", &dir, "--out", &out];

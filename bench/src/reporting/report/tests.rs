@@ -7,6 +7,8 @@ use clap::Parser;
 use super::*;
 use crate::figures::median;
 use crate::load::workload::OperationKind;
+use crate::reporting::findings::{Findings, JudgedReport, JudgedSystem};
+use crate::watch::nodes::{EventKind, RunEvent};
 use crate::watch::system::DeviceCounters;
 
 #[derive(Parser)]
@@ -170,6 +172,41 @@ fn the_table_shows_both_systems_and_the_errors() {
     }
 }
 
+/// The text of a report with these findings.
+fn text_with(report: &BenchReport, findings: &Findings) -> String {
+    crate::reporting::table::format_judged(&JudgedReport::new(report, |_| findings))
+}
+
+#[test]
+fn a_report_ends_with_rate_percentiles_and_verdict() {
+    let text = text_with(&report(), &Findings::default());
+    let last_screen: Vec<&str> = text.lines().rev().take(24).collect();
+    for row in ["achieved ops/s", "latency p50", "latency max"] {
+        assert!(last_screen.iter().any(|line| line.contains(row)), "{row} has scrolled away:\n{text}");
+    }
+}
+
+#[test]
+fn a_rate_beyond_the_system_names_the_flags_that_measure_it() {
+    let mut report = report();
+    report.system = SystemReport { mode: "open", achieved_ops_s: 500.0, duration_s: 10.0, ..report.system };
+    for (asked_ops_s, is_advised) in [(500, false), (900, true)] {
+        let text = text_with(&report, &Findings { asked_ops_s: Some(asked_ops_s), ..Findings::default() });
+        assert_eq!(text.contains("--closed") && text.contains("sweep --search"), is_advised, "{text}");
+    }
+}
+
+#[test]
+fn repeated_events_are_merged_unless_they_fall_in_a_stall() {
+    let zeroing = |at_s: u64| RunEvent::new(at_s * 1_000_000_000, 0, EventKind::Background, "zeroing".to_owned());
+    let mut findings = Findings { stalls_s: vec![[6.9, 7.4]], ..Findings::default() };
+    findings.events.listed = [1, 3, 5, 7].map(zeroing).into();
+    let text = text_with(&report(), &findings);
+    let lines: Vec<&str> =
+        text.lines().filter(|line| line.starts_with("ringraft") && line.contains("zeroing")).collect();
+    assert_eq!(lines, ["ringraft: at 7.0 s zeroing", "ringraft: events: 3 x zeroing"]);
+}
+
 #[test]
 fn medians() {
     assert_eq!(median(vec![]), None);
@@ -180,7 +217,6 @@ fn medians() {
 #[test]
 fn the_generator_is_the_limit_if_it_is_busy_and_behind() {
     use crate::load::team::GeneratorReport;
-    use crate::reporting::findings::Findings;
     let limit = |system: &SystemReport, cpu_percent, core_wait_percent, collector_wait_percent| {
         let generator =
             GeneratorReport { cpu_percent, core_wait_percent, collector_wait_percent, ..Default::default() };
@@ -200,7 +236,6 @@ fn the_generator_is_the_limit_if_it_is_busy_and_behind() {
 
 #[test]
 fn a_run_is_judged_by_what_was_asked_for() {
-    use crate::reporting::findings::{Findings, JudgedSystem};
     let judged = |asked_ops_s, report: &SystemReport| {
         JudgedSystem { report, findings: &Findings { asked_ops_s, ..Findings::default() } }.goal()
     };

@@ -2,6 +2,7 @@
 //!
 //! Invariant: the measurements are printed even if a later step fails.
 
+use std::io::IsTerminal as _;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
@@ -25,7 +26,8 @@ use super::suite::{self, Suite};
 use super::sweep::{self, Sweep};
 use super::testbed::{self, Testbed, measure_secured, once};
 use super::turns::{self, Turns};
-use super::{idle, interrupt};
+use super::unused_flags::{self, RunKind};
+use super::{idle, interrupt, reports};
 use crate::command::machine::doctor;
 use crate::command::shared::client::runtime;
 use crate::command::shared::outcome::{COMPARE_FAILED, CommandOutcome, SUCCESS, Usage};
@@ -149,8 +151,19 @@ pub(crate) fn run(arguments: &Bench) -> Result<CommandOutcome> {
     }
     let scenario = arguments.grow.then_some(Scenario::Grow).or(arguments.outage.then_some(Scenario::Outage));
     let scenario = scenario.or(arguments.background.then_some(Scenario::Background));
-    let load = &prepared(arguments, scenario.is_some())?;
-    let start = || Testbed::start(arguments.dir.as_deref(), arguments.binary.as_deref(), &arguments.shape()?, &stop);
+    let kind = match scenario {
+        Some(_) => RunKind::Steps,
+        None if arguments.idle => RunKind::Idle,
+        None => RunKind::Load,
+    };
+    let load = &prepared(arguments, kind)?;
+    let start = || {
+        if load.progress || std::io::stderr().is_terminal() {
+            let nodes = if arguments.nodes == "1" { "node" } else { "nodes" };
+            eprintln!("starting a temporary cluster of {} {nodes}", arguments.nodes);
+        }
+        Testbed::start(arguments.dir.as_deref(), arguments.binary.as_deref(), &arguments.shape()?, &stop)
+    };
     if let Some(scenario) = scenario {
         scenario::prepare_output(scenario, load)?;
         let mut testbed = start()?;
@@ -173,12 +186,16 @@ pub(crate) fn run(arguments: &Bench) -> Result<CommandOutcome> {
     Ok(tell(&ended, load.output.as_deref(), load.json, trouble.as_ref()))
 }
 
-/// Checks a load, and says what the user must know before it runs. An endless load is ended by its caller, whatever a
-/// workload file says.
-pub(super) fn prepared(bench: &Bench, is_endless: bool) -> Result<Arguments> {
+/// Checks a load, and says what the user must know before it runs. The load of steps or of a profile is ended by its
+/// caller, whatever a workload file says.
+pub(super) fn prepared(bench: &Bench, kind: RunKind) -> Result<Arguments> {
     let mut load = bench.load.clone();
-    load.given.extend(is_endless.then(|| "duration".to_owned()));
+    if matches!(kind, RunKind::Steps | RunKind::Profile) {
+        load.given.insert("duration".to_owned());
+    }
     load.prepare().map_err(Usage::of)?;
+    load.given.clone_from(&bench.load.given);
+    load.warnings.extend(unused_flags::warnings(&load, kind));
     ringraft_bench::check_rights(&load)?;
     if load.needs_cluster() && std::env::var_os("RINGRAFT_ENDPOINTS").is_some_and(|value| !value.is_empty()) {
         let warning =
@@ -210,6 +227,9 @@ fn tell(ended: &Ended, dir: Option<&Path>, json: bool, trouble: Option<&Error>) 
     output::checked(ended.print(json));
     let violations = if json && ended.has_violation() { ended.verification() } else { Vec::new() };
     judged.clone().err().into_iter().flatten().chain(violations).for_each(|line| eprintln!("ringraft: {line}"));
+    if let (Some(dir), Ok(())) = (dir, &written) {
+        reports::name_page(dir, "report.html");
+    }
     if ended.has_violation() {
         COMPARE_FAILED
     } else {

@@ -75,7 +75,7 @@ pub(crate) fn run(arguments: &Chaos) -> Result<CommandOutcome> {
     }
     let scenarios = chosen(arguments)?;
     let stop = interrupt::stop_flag()?;
-    let executable = std::env::current_exe().context("cannot find the own binary")?;
+    let executable = std::env::current_exe().context("cannot find the path of this program")?;
     let load = LoadOptions { clients: arguments.clients, pause_us: arguments.pause_us, seed: arguments.seed };
     let environment = Environment { executable: &executable, stop: &stop, load };
     let parent = arguments.dir.clone().unwrap_or_else(real_folder);

@@ -62,7 +62,7 @@ pub(crate) struct Compare {
 }
 
 fn percent(text: &str) -> Result<f64, String> {
-    let value: f64 = text.parse().map_err(|_| format!("`{text}` is no number"))?;
+    let value: f64 = text.parse().map_err(|_| format!("invalid value `{text}`: expected a number"))?;
     if (0.0..=100.0).contains(&value) { Ok(value) } else { Err(String::from("it must be between 0 and 100")) }
 }
 
@@ -133,7 +133,7 @@ struct Comparison {
 /// Runs the comparison and returns whether `now` is no worse.
 pub(super) fn run(arguments: &Compare, stop: &AtomicBool) -> Result<bool> {
     for binary in [&arguments.before, &arguments.now] {
-        ensure!(binary.is_file(), "{} is no file: give the path of a ringraft binary", binary.display());
+        ensure!(binary.is_file(), "{} is not a file: expected the path of a ringraft binary", binary.display());
     }
     if let Some(dir) = &arguments.output {
         reports::prepare_dir(dir, REPORT)?;
@@ -141,7 +141,7 @@ pub(super) fn run(arguments: &Compare, stop: &AtomicBool) -> Result<bool> {
     let runs = reports::whole_rounds(2, arguments.rounds, |round, build| {
         let (binary, round) =
             ([&arguments.before, &arguments.now][build], format!("round {} of {}", round + 1, arguments.rounds));
-        let report = reports::run(binary, &arguments.bench_arguments, stop);
+        let report = reports::run(binary, &arguments.bench_arguments, &format!("{round}: {}", binary.display()), stop);
         let report = report.with_context(|| format!("{round}: {} bench failed", binary.display()))?;
         let Some(run) = report.into_iter().flatten().next() else { return Ok(None) };
         ensure!(run.errors == 0, "{round}: {} bench failed: {} operations failed", binary.display(), run.errors);
@@ -160,6 +160,9 @@ pub(super) fn run(arguments: &Compare, stop: &AtomicBool) -> Result<bool> {
         reports::write(dir, "compare.html", &page.html())
     });
     println!("{}", if arguments.json { as_json } else { page.text() });
+    if let (Some(dir), Ok(())) = (&arguments.output, &written) {
+        reports::name_page(dir, "compare.html");
+    }
     written.map(|()| {
         !stop.load(Ordering::Relaxed)
             && comparison.figures.iter().all(|figure| figure.verdict != ComparisonVerdict::Worse)

@@ -16,3 +16,4 @@ mod suite;
 mod sweep;
 mod testbed;
 mod turns;
+mod unused_flags;

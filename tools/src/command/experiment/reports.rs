@@ -9,8 +9,10 @@ use std::path::Path;
 use std::process::{Command, Output};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, PoisonError};
+use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
+use indicatif::{ProgressBar, ProgressStyle};
 use ringraft_bench::internal::in_turns;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -73,12 +75,20 @@ pub(super) struct ParsedLatency {
 }
 
 /// Runs a command; `None` if it was stopped. Its notices, such as on keys that it leaves, are passed on once.
-pub(super) fn output(command: &mut Command, stop: &AtomicBool) -> Result<Option<Output>> {
+/// On a terminal, a live line shows `label` and the elapsed time.
+pub(super) fn output(command: &mut Command, label: &str, stop: &AtomicBool) -> Result<Option<Output>> {
     static SAID: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
     if stop.load(Ordering::Relaxed) {
         return Ok(None);
     }
-    let output = interrupt::output(command)?;
+    let style = ProgressStyle::with_template("{spinner} {elapsed:>3} {wide_msg}")?;
+    let live_line = ProgressBar::new_spinner().with_style(style).with_message(label.to_owned());
+    if !live_line.is_hidden() {
+        live_line.enable_steady_tick(Duration::from_millis(250));
+    }
+    let output = interrupt::output(command);
+    live_line.finish_and_clear();
+    let output = output?;
     // Without a report, the caller's error has them.
     for line in String::from_utf8_lossy(&output.stderr)
         .lines()
@@ -93,11 +103,11 @@ pub(super) fn output(command: &mut Command, stop: &AtomicBool) -> Result<Option<
 }
 
 /// Runs `BINARY bench --json ARGUMENTS`; `None` if it was stopped. A run in which operations failed has a report, too.
-pub(super) fn run(binary: &Path, arguments: &[String], stop: &AtomicBool) -> Result<Option<Vec<System>>> {
+pub(super) fn run(binary: &Path, arguments: &[String], label: &str, stop: &AtomicBool) -> Result<Option<Vec<System>>> {
     // A name without a slash would be searched in PATH.
     let mut command = Command::new(std::path::absolute(binary)?);
     command.process_group(0); // a release that gets a signal twice does not clean up
-    let Some(output) = output(command.args(["bench", "--json"]).args(arguments), stop)? else { return Ok(None) };
+    let Some(output) = output(command.args(["bench", "--json"]).args(arguments), label, stop)? else { return Ok(None) };
     let systems = serde_json::from_slice(&output.stdout).map_err(Into::into).and_then(|report| System::all_of(&report));
     let is_explained = output.status.code() == Some(1) && systems.iter().flatten().any(|system| system.errors > 0);
     ensure!(
@@ -130,6 +140,11 @@ pub(super) fn prepare_dir(dir: &Path, report: &str) -> Result<()> {
     let report = dir.join(report);
     ensure!(!report.exists(), "{} exists already: choose another directory, or move it away", report.display());
     Ok(())
+}
+
+/// Says on standard error where the page with the plots is.
+pub(super) fn name_page(dir: &Path, page: &str) {
+    eprintln!("Open {} in a browser to see the plots.", dir.join(page).display());
 }
 
 pub(super) fn write(dir: &Path, name: &str, text: &str) -> Result<()> {

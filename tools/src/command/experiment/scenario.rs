@@ -168,6 +168,12 @@ pub(super) fn run(scenario: Scenario, load: &Arguments, testbed: &mut Testbed<'_
         phases.push(phase);
     }
     print(&phases, &warnings, load.json)?;
+    if let Some(dir) = &load.output {
+        eprintln!(
+            "Each step has a directory in {}. Open its report.html in a browser to see the plots.",
+            dir.display()
+        );
+    }
     Ok(if has_violation { COMPARE_FAILED } else { CommandOutcome::of(phases.len() == steps.len() && is_good) })
 }
 

@@ -78,7 +78,7 @@ pub(super) fn run(arguments: &Sweep, stop: &AtomicBool) -> Result<()> {
     if let Some(dir) = &arguments.output {
         reports::prepare_dir(dir, curve::REPORT)?;
     }
-    let own = std::env::current_exe().context("cannot find the own binary")?;
+    let own = std::env::current_exe().context("cannot find the path of this program")?;
     let mut curve =
         Curve { bench_arguments, p99_limit_us: arguments.limit.as_micros().try_into()?, ..Curve::default() };
     let duration = arguments.search.then(|| probe_duration(bench_arguments)).transpose().map_err(Usage::of)?;
@@ -103,6 +103,9 @@ pub(super) fn run(arguments: &Sweep, stop: &AtomicBool) -> Result<()> {
     let written = arguments.output.as_ref().map_or(Ok(()), |dir| curve::write(dir, &curve, &as_json));
     let ending = curve.verdict.as_ref().map(|verdict| format!("\n{}\n\n{verdict}", curve.bars()));
     println!("{}", if arguments.json { as_json } else { text + &ending.unwrap_or_default() });
+    if let (Some(dir), Ok(())) = (&arguments.output, &written) {
+        reports::name_page(dir, "sweep.html");
+    }
     measured.and(written)
 }
 
@@ -117,9 +120,11 @@ struct SweptLoad<'a> {
 
 impl SweptLoad<'_> {
     fn run(&self, rate: u64, duration: Option<Duration>) -> Result<Vec<System>> {
+        let length = duration.map_or(String::new(), |duration| format!(" for {duration:?}"));
+        let label = format!("measuring {rate} operations/s{length}");
         let duration = duration.map(|duration| format!("--duration={}us", duration.as_micros()));
         let words = [&[format!("--rate={rate}")], duration.as_slice(), &self.words].concat();
-        let systems = reports::run(self.binary, &words, self.stop)
+        let systems = reports::run(self.binary, &words, &label, self.stop)
             .with_context(|| format!("the run of {} with {rate} operations/s failed", self.binary.display()))?
             .with_context(|| format!("stopped at {rate} operations/s"))?;
         Ok(systems.into_iter().map(|system| System { target: system.target + self.suffix, ..system }).collect())
@@ -150,6 +155,7 @@ fn search(
     duration: Duration,
     curve: &mut Curve<'_>,
 ) -> Result<()> {
+    eprintln!("searching for the highest rate within the limit, in runs of {duration:?}");
     let mut runs = vec![Vec::new(); loads.len()];
     loop {
         let probes: Vec<_> = runs.iter().map(|runs| search::next(&rates, runs)).collect();

@@ -61,7 +61,7 @@ impl<'a> Testbed<'a> {
         let dir = dir.with_context(|| format!("cannot make a directory in {}", parent.display()))?;
         let executable = match binary {
             Some(binary) => binary.canonicalize().with_context(|| format!("cannot find {}", binary.display()))?,
-            None => std::env::current_exe().context("cannot find the own binary")?,
+            None => std::env::current_exe().context("cannot find the path of this program")?,
         };
         let mut cluster = LocalCluster::create(dir.path(), &executable, Lifetime::Tied, shape)?;
         cluster.start()?;

@@ -69,7 +69,7 @@ pub(super) fn run(turns: &Turns, stop: &AtomicBool) -> Result<()> {
     let reports = reports::whole_rounds(commands.len(), turns.rounds, |round, place| {
         let turn = format!("round {} of {}: {}", round + 1, turns.rounds, turns.commands[place]);
         eprintln!("{turn}");
-        let output = reports::output(Command::new(&commands[place][0]).args(&commands[place][1..]), stop);
+        let output = reports::output(Command::new(&commands[place][0]).args(&commands[place][1..]), "running", stop);
         output.and_then(|output| output.map(|output| report_of(&output, &turns.figure)).transpose()).context(turn)
     })?;
     let rounds = reports[0].len() as u32;

@@ -30,6 +30,7 @@ use super::bench::{Bench, prepared};
 use super::interrupt;
 use super::reports::{ParsedLatency, System};
 use super::testbed::{self, Testbed};
+use super::unused_flags::RunKind;
 use crate::command::shared::outcome::{CommandOutcome, SUCCESS, Usage};
 use crate::command::shared::table;
 
@@ -269,7 +270,7 @@ fn load(arguments: &[String]) -> Result<(Bench, Option<Duration>)> {
         );
     }
     let mut bench = Bench::from_arg_matches(&matches)?;
-    bench.load = prepared(&bench, true)?;
+    bench.load = prepared(&bench, RunKind::Profile)?;
     let duration = is_given("duration").then_some(bench.load.duration);
     Ok((bench, duration))
 }

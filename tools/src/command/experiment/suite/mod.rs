@@ -211,6 +211,7 @@ pub(super) fn run(suite: &Suite, stop: &AtomicBool) -> Result<bool> {
     } else {
         println!("{}\n\nfiles: {}", report.page().text(), suite.out.display());
     }
+    super::reports::name_page(&suite.out, "suite.html");
     Ok(report.is_good() && !stop.load(Ordering::Relaxed))
 }
 

@@ -120,8 +120,8 @@ async fn read(client: &Client, key: &[u8], kind: Consistency) -> Result<usize> {
     match answer.value.into_iter().next() {
         Some(OperationResult::Value(None)) => Ok(0),
         Some(OperationResult::Value(Some(value))) => {
-            let text = std::str::from_utf8(&value).context("the counter is no text")?;
-            text.parse().context("the counter is no number")
+            let text = std::str::from_utf8(&value).context("the counter is not text")?;
+            text.parse().context("the counter is not a number")
         }
         other => anyhow::bail!("a get was answered with {other:?}"),
     }

@@ -104,11 +104,11 @@ pub fn run_with(
     };
     let news = (watch_nodes.is_some() || cluster.ask_times.is_some()).then_some(both);
     let asking = Asking { news, flushes: cluster.count_flushes };
-    let place = Cluster { dir: cluster.folder.map(Path::to_owned), ..place(cluster.servers, cluster.endpoints) };
-    measure_asking(&Arguments::of(args.clone(), run.clone()), &place, asking, MonotonicClock::start(), signals)
+    let target = Cluster { dir: cluster.folder.map(Path::to_owned), ..cluster_of(cluster.servers, cluster.endpoints) };
+    measure_asking(&Arguments::of(args.clone(), run.clone()), &target, asking, MonotonicClock::start(), signals)
 }
 
-fn place(servers: &[ServerProcess], endpoints: &[String]) -> Cluster {
+fn cluster_of(servers: &[ServerProcess], endpoints: &[String]) -> Cluster {
     Cluster { servers: servers.to_vec(), endpoints: endpoints.to_vec(), ..Cluster::default() }
 }
 
@@ -128,7 +128,7 @@ pub fn run_sampled(
     let mut arguments = Arguments::of(alone, RunArgs::default());
     arguments.keeps_samples = true;
     let Ended { report, mut recordings, samples, window_start_ns, devices, .. } =
-        measure(&arguments, &place(servers, endpoints), clock, signals)?;
+        measure(&arguments, &cluster_of(servers, endpoints), clock, signals)?;
     Ok(Sampled { report: report.system, recorder: recordings.remove(0).total, samples, window_start_ns, devices })
 }
 
@@ -138,11 +138,11 @@ pub fn system_report(
     target: TargetName,
     args: &BenchArgs,
     facts: TargetFacts,
-    place: Deployment<'_>,
+    deployment: Deployment<'_>,
     rounds: &[MeasuredRound],
     total: &Recorder,
 ) -> SystemReport {
-    let mut report = of_system(target, args, facts, place, rounds, total);
+    let mut report = of_system(target, args, facts, deployment, rounds, total);
     report.steps = steps::report(rounds.iter().flat_map(|round| round.traced.clone()).collect());
     let tail = verdict::Tail {
         latency: &report.latency_us,
@@ -163,7 +163,7 @@ pub fn format(report: &BenchReport) -> String {
     let systems = std::iter::once(&report.system).chain(&report.rivals);
     let verdicts = systems.map(|system| system.machine.iter().filter_map(|machine| machine.verdict.clone()).collect());
     let findings: Vec<Findings> = verdicts.map(|verdict| Findings { verdict, ..Findings::default() }).collect();
-    format_judged(&JudgedReport::new(report, |place| &findings[place]))
+    format_judged(&JudgedReport::new(report, |index| &findings[index]))
 }
 
 impl OperationKind {

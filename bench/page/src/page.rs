@@ -151,8 +151,8 @@ impl Page {
     pub fn html(&self) -> String {
         let mut body = String::new();
         let first_heading = self.blocks.iter().position(|block| matches!(block, Block::Heading(_)));
-        for (place, block) in self.blocks.iter().enumerate() {
-            if first_heading == Some(place) {
+        for (index, block) in self.blocks.iter().enumerate() {
+            if first_heading == Some(index) {
                 let _ = writeln!(body, "<nav>{}</nav>", self.blocks.iter().filter_map(link).collect::<String>());
             }
             add(&mut body, block);

@@ -73,16 +73,16 @@ impl Chart {
             if x > LEFT && x + length > SIZE.0 as i32 {
                 (x, y) = (LEFT, y + LEGEND_LINE);
             }
-            let place = (x, y);
+            let corner = (x, y);
             x += length + 20;
-            area.draw(&Text::new(name.to_owned(), (place.0 + 27, y + 1), (FONT, 13))).map(|()| place)
+            area.draw(&Text::new(name.to_owned(), (corner.0 + 27, y + 1), (FONT, 13))).map(|()| corner)
         };
         for line in &self.lines {
             let (x, y) = entry(&line.name)?;
             area.draw(&path(line, vec![(x, y + 7), (x + 20, y + 7)]))?;
         }
-        for (place, mark) in self.marks.iter().enumerate() {
-            if self.marks[..place].iter().all(|earlier| earlier.name != mark.name) {
+        for (index, mark) in self.marks.iter().enumerate() {
+            if self.marks[..index].iter().all(|earlier| earlier.name != mark.name) {
                 let (x, y) = entry(&mark.name)?;
                 let half = if mark.opacity > 0.0 { 10 } else { 0 };
                 area.draw(&band(mark, [(x + 10 - half, y), (x + 10 + half, y + 14)]))?;

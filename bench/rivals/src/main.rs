@@ -62,7 +62,7 @@ fn payload(bytes: usize) -> Vec<u8> {
 fn cpu_seconds() -> f64 {
     let stat = fs::read_to_string("/proc/self/stat").unwrap_or_default();
     let behind_name = stat.rsplit(')').next().unwrap_or_default();
-    let ticks = |place: usize| behind_name.split_whitespace().nth(place).and_then(|field| field.parse::<f64>().ok());
+    let ticks = |index: usize| behind_name.split_whitespace().nth(index).and_then(|field| field.parse::<f64>().ok());
     (ticks(11).unwrap_or(0.0) + ticks(12).unwrap_or(0.0)) / 100.0
 }
 

@@ -123,7 +123,7 @@ impl Observer for OwnWindow<'_, '_> {
 
     fn window_ended(&mut self, completed: u64) {
         let now = self.read(completed);
-        self.counters = std::array::from_fn(|place| now[place].saturating_sub(self.counters[place]));
+        self.counters = std::array::from_fn(|index| now[index].saturating_sub(self.counters[index]));
         let common = &mut *self.common.lock().unwrap_or_else(PoisonError::into_inner);
         common.completed += self.counters[0];
         common.running -= 1;

@@ -18,8 +18,8 @@ pub fn in_turns<T, E>(
 ) -> Result<Vec<Vec<T>>, E> {
     let mut results: Vec<Vec<T>> = (0..rivals).map(|_| Vec::new()).collect();
     for round in 0..rounds {
-        for place in 0..rivals {
-            let rival = if round.is_multiple_of(2) { place } else { rivals - 1 - place };
+        for index in 0..rivals {
+            let rival = if round.is_multiple_of(2) { index } else { rivals - 1 - index };
             results[rival].push(run(round, rival)?);
         }
     }

@@ -177,10 +177,10 @@ impl Workload {
     /// Each thread deletes and writes keys of its own.
     fn next_delete(&mut self) -> (LoadKind, u64) {
         let own = self.own_keys();
-        let (round, place) = (self.turn / (own.end - own.start), self.turn % (own.end - own.start));
+        let (round, position) = (self.turn / (own.end - own.start), self.turn % (own.end - own.start));
         self.turn += 1;
         let kind = if round.is_multiple_of(2) { LoadKind::Delete } else { LoadKind::Put };
-        (kind, scattered(own.start + place, self.stride, self.options.keys))
+        (kind, scattered(own.start + position, self.stride, self.options.keys))
     }
 
     fn next_of_mix(&mut self, bits: u64) -> (LoadKind, u64) {
@@ -334,8 +334,8 @@ fn common_divisor(mut first: u64, mut second: u64) -> u64 {
     first
 }
 
-fn scattered(place: u64, stride: u64, keys: u64) -> u64 {
-    (u128::from(place) * u128::from(stride) % u128::from(keys)) as u64
+fn scattered(position: u64, stride: u64, keys: u64) -> u64 {
+    (u128::from(position) * u128::from(stride) % u128::from(keys)) as u64
 }
 
 fn write_digits(key: &mut [u8; KEY_BYTES], mut number: u64) {

@@ -12,7 +12,7 @@ use crate::load::workload::LoadKind;
 
 /// What the JSON report has of a histogram. Other percentiles come from the histogram itself.
 const PERCENTILES: &str = "p50 p90 p99 p999 p9999 max mean samples";
-/// The figures of a system, by the path of their object; `N` is a place in a list.
+/// The figures of a system, by the path of their object; `N` is an index in a list.
 const OF_SYSTEM: [(&str, &str); 10] = [
     (
         "",
@@ -40,7 +40,7 @@ const OF_SYSTEM: [(&str, &str); 10] = [
 #[derive(Clone, Debug, PartialEq)]
 pub struct FailCondition {
     text: String,
-    /// Keys and places in the JSON report, between dots.
+    /// Keys and indexes in the JSON report, between dots.
     path: String,
     /// A percentile that the report does not list. The path then leads to the median of the same histogram.
     percentile: Option<f64>,

@@ -76,7 +76,7 @@ pub struct Ended {
 
 impl Ended {
     fn judged(&self) -> JudgedReport<'_> {
-        JudgedReport::new(&self.report, |place| &self.recordings[place].findings)
+        JudgedReport::new(&self.report, |index| &self.recordings[index].findings)
     }
 
     fn json(&self) -> String {

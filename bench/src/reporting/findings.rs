@@ -186,8 +186,8 @@ pub(crate) struct JudgedReport<'a> {
 impl<'a> JudgedReport<'a> {
     /// `findings` are those of the first system and of each rival.
     pub(crate) fn new(report: &'a BenchReport, findings: impl Fn(usize) -> &'a Findings) -> Self {
-        let judged = |place, report| JudgedSystem { report, findings: findings(place) };
-        let rivals = (1..).zip(&report.rivals).map(|(place, rival)| judged(place, rival)).collect();
+        let judged = |index, report| JudgedSystem { report, findings: findings(index) };
+        let rivals = (1..).zip(&report.rivals).map(|(index, rival)| judged(index, rival)).collect();
         let BenchReport { system, ratios, floor, run, host, .. } = report;
         Self { first: judged(0, system), rivals, ratios, floor: *floor, run, host }
     }

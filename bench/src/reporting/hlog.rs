@@ -63,10 +63,10 @@ pub(crate) fn read(text: &str, window: &mut Timeline, total: &mut Recorder) -> R
             recorder.service.add(histogram).map_err(|_| damaged())?;
             continue;
         }
-        let place = (found.start_timestamp().as_nanos() as f64 / window.interval_ns as f64).round() as usize;
+        let index = (found.start_timestamp().as_nanos() as f64 / window.interval_ns as f64).round() as usize;
         let interval = window
             .intervals
-            .get_mut(place)
+            .get_mut(index)
             .ok_or_else(|| format!("line {number} has a time that the timeline beside it lacks"))?;
         for step in histogram.iter_recorded() {
             let count = u32::try_from(step.count_at_value()).map_err(|_| damaged())?;
@@ -135,8 +135,8 @@ mod tests {
         let (mut random, mut refused) = (SmallRng::seed_from_u64(1), 0);
         for _ in 0..60 {
             let mut bytes = text.clone().into_bytes();
-            let place = random.random_range(0..bytes.len());
-            bytes[place] = random.random_range(b'+'..=b'z');
+            let index = random.random_range(0..bytes.len());
+            bytes[index] = random.random_range(b'+'..=b'z');
             match read_again(&String::from_utf8(bytes).unwrap()) {
                 Ok((_, sum)) => assert!(sum.response().len() < 299 || sum.response() == total.response()),
                 Err(_) => refused += 1,

@@ -162,8 +162,8 @@ pub fn merge(paths: &[PathBuf]) -> Result<Ended, MergeError> {
         ));
     }
     all.sort_by_key(Generator::times);
-    for (place, later) in all.iter().enumerate() {
-        all[..place].iter().try_for_each(|earlier| later.check_beside(earlier))?;
+    for (index, later) in all.iter().enumerate() {
+        all[..index].iter().try_for_each(|earlier| later.check_beside(earlier))?;
     }
     let mut report =
         all.first().ok_or_else(|| problem(Path::new("bench merge"), "no directory is given"))?.report.clone();

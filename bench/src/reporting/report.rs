@@ -325,9 +325,9 @@ impl Costs<'_> {
     }
 
     fn per_node(&self, servers: &[ServerProcess]) -> Option<Vec<NodeReport>> {
-        let report = |(place, server): (usize, &ServerProcess)| NodeReport {
+        let report = |(index, server): (usize, &ServerProcess)| NodeReport {
             node: server.node,
-            cpu_us_per_op: self.per_op(|sample| *sample.node_cpu_us.get(place)?),
+            cpu_us_per_op: self.per_op(|sample| *sample.node_cpu_us.get(index)?),
             log_flushes_per_op: self.log_flushes_per_op(server.node),
         };
         (!servers.is_empty()).then(|| servers.iter().enumerate().map(report).collect())
@@ -371,7 +371,7 @@ pub(crate) fn of_system(
     target: TargetName,
     args: &BenchArgs,
     facts: TargetFacts,
-    place: Deployment<'_>,
+    deployment: Deployment<'_>,
     rounds: &[MeasuredRound],
     total: &Recorder,
 ) -> SystemReport {
@@ -402,11 +402,11 @@ pub(crate) fn of_system(
         delete: kind_report(total, LoadKind::Delete),
         server_cpu_us_per_op: costs.per_op(|sample| sample.server_cpu_us),
         steps: None,
-        per_node: costs.per_node(place.servers),
+        per_node: costs.per_node(deployment.servers),
         generator_cpu_us_per_op: costs.per_op(|sample| Some(sample.generator_cpu_us)).filter(|_| args.steal.is_none()),
         machine_cpu_us_per_op: costs.per_op(|sample| sample.machine_cpu_us),
         steal_percent,
-        machine: watched.map(|watched| machine::report(&watched, place.before_load)),
+        machine: watched.map(|watched| machine::report(&watched, deployment.before_load)),
         device_writes_per_op: costs.per_op(|sample| Some(sample.device?.writes)),
         device_written_bytes_per_op: costs.per_op(|sample| Some(sample.device?.written_bytes)),
         device_flushes_per_op: costs.per_op(|sample| Some(sample.device?.flushes)),

@@ -350,7 +350,7 @@ impl<'a> SystemRounds<'a> {
         self.caveats.extend(collected.caveats);
         for (node, more) in collected.used {
             let sums = self.used.entry(node).or_insert([Some(0.0); 2]);
-            *sums = std::array::from_fn(|place| Some(sums[place]? + more[place]?));
+            *sums = std::array::from_fn(|index| Some(sums[index]? + more[index]?));
         }
         collected.timeline.window_ns = round.outcome.window_ns;
         windows.push(collected.timeline);
@@ -361,9 +361,9 @@ impl<'a> SystemRounds<'a> {
 
     /// The figures of all rounds. Completes the findings too.
     pub(super) fn report(&mut self) -> SystemReport {
-        let place = Deployment { servers: self.sampler.servers(), before_load: self.disk.map(|(_, bare)| *bare) };
+        let deployment = Deployment { servers: self.sampler.servers(), before_load: self.disk.map(|(_, bare)| *bare) };
         let total = &self.recording.total;
-        let mut report = report::of_system(self.name, self.args, self.facts.clone(), place, &self.rounds, total);
+        let mut report = report::of_system(self.name, self.args, self.facts.clone(), deployment, &self.rounds, total);
         report.steps = self.recording.steps.report();
         if !self.are_servers_given {
             self.take_costs_from_nodes(&mut report);

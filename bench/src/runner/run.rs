@@ -80,11 +80,11 @@ pub(crate) fn measure_asking(
     for rival in systems.iter().skip(1) {
         rival.connect(0, clock)?;
     }
-    in_turns(systems.len(), args.repeat, |_, place| {
+    in_turns(systems.len(), args.repeat, |_, index| {
         if signals.stop.load(Ordering::Relaxed) {
             Ok(())
         } else {
-            systems[place].round(clock, signals.begun, signals.stop)
+            systems[index].round(clock, signals.begun, signals.stop)
         }
     })?;
     let interrupted = signals.stop.load(Ordering::Relaxed);

@@ -132,7 +132,7 @@ mod tests {
         ]
     }
 
-    /// Feeds the stream in pieces that end at the given places; every prefix must be either a reply or "more".
+    /// Feeds the stream in pieces that end at the given offsets; every prefix must be either a reply or "more".
     fn parse_split(ends: &[usize]) -> Vec<Vec<u8>> {
         let mut buffer: Vec<u8> = Vec::new();
         let mut replies = Vec::new();

@@ -197,8 +197,8 @@ fn failed(addresses: &[std::net::SocketAddr], reason: &str) -> TargetError {
     TargetError::Connect { address: addresses.join(","), reason: reason.to_owned() }
 }
 
-fn token_of(number: usize, place: usize) -> u64 {
-    (number as u64) << 32 | place as u64
+fn token_of(number: usize, slot: usize) -> u64 {
+    (number as u64) << 32 | slot as u64
 }
 
 impl NativeClient {
@@ -225,7 +225,7 @@ impl NativeClient {
                         Ok(connection)
                     });
                     match begun {
-                        Ok(connection) => self.place(id, ShardSocket { id, connection, connecting: true }),
+                        Ok(connection) => self.insert_socket(id, ShardSocket { id, connection, connecting: true }),
                         Err(_) => self.core.disconnected(id, now_us),
                     }
                 }
@@ -234,7 +234,7 @@ impl NativeClient {
         }
     }
 
-    fn place(&mut self, id: ConnectionId, socket: ShardSocket) {
+    fn insert_socket(&mut self, id: ConnectionId, socket: ShardSocket) {
         if self.sockets.len() <= id.place() {
             self.sockets.resize_with(id.place() + 1, || None);
         }
@@ -242,9 +242,8 @@ impl NativeClient {
     }
 
     fn drop_socket(&mut self, id: ConnectionId) {
-        if let Some(place) = self.sockets.get_mut(id.place()).filter(|place| place.as_ref().is_some_and(|s| s.id == id))
-        {
-            *place = None;
+        if let Some(slot) = self.sockets.get_mut(id.place()).filter(|slot| slot.as_ref().is_some_and(|s| s.id == id)) {
+            *slot = None;
         }
     }
 
@@ -264,11 +263,11 @@ impl NativeClient {
 
     /// Handles a ready socket: connected, readable or writable.
     fn serve(&mut self, token: u64, poller: &Poller, now_us: u64) {
-        let (number, place) = ((token >> 32) as usize, token as u32 as usize);
-        let Some(Some(socket)) = self.sockets.get_mut(place) else { return };
+        let (number, slot) = ((token >> 32) as usize, token as u32 as usize);
+        let Some(Some(socket)) = self.sockets.get_mut(slot) else { return };
         let id = socket.id;
         if socket.connecting {
-            let token = token_of(number, place);
+            let token = token_of(number, slot);
             let made = socket.connection.established();
             match made.and_then(|made| Ok(made && socket.connection.greeted(poller, token)?)) {
                 Ok(true) => {

@@ -123,9 +123,9 @@ fn follow(topology: &Topology, shards: &mut BTreeMap<ShardAddress, Sender<()>>, 
     let mut before = std::mem::take(shards);
     for node in &topology.nodes {
         for (shard, address) in (0..topology.shards).zip(&node.addresses) {
-            let place = ShardAddress { node: node.node, shard, address: address.clone() };
-            let thread = before.remove(&place).unwrap_or_else(|| poller.ask_shard(place.clone()));
-            shards.insert(place, thread);
+            let target = ShardAddress { node: node.node, shard, address: address.clone() };
+            let thread = before.remove(&target).unwrap_or_else(|| poller.ask_shard(target.clone()));
+            shards.insert(target, thread);
         }
     }
 }

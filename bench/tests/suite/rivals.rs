@@ -32,8 +32,9 @@ fn tools_alone(dir: &Path) {
     fs::create_dir(dir).unwrap();
     let path = std::env::var_os("PATH").unwrap();
     for tool in ["awk", "cut", "grep", "mkdir", "readlink", "rm", "rmdir", "sed", "sleep", "stat"] {
-        let place = std::env::split_paths(&path).map(|dir| dir.join(tool)).find(|place| place.exists());
-        symlink(place.unwrap(), dir.join(tool)).unwrap();
+        let path_of_tool =
+            std::env::split_paths(&path).map(|dir| dir.join(tool)).find(|path_of_tool| path_of_tool.exists());
+        symlink(path_of_tool.unwrap(), dir.join(tool)).unwrap();
     }
 }
 

@@ -169,8 +169,11 @@ fn the_page_loads_nothing_and_keeps_markup_as_text() {
     let markup = page.split("<script").next().unwrap();
     assert!(markup.contains("version=&lt;script&gt;alert(1)") && markup.contains("default-src 'none'"));
     assert!(!page.contains(MARKUP) && !markup.contains("src=") && !markup.contains("url("));
-    let place = |text: &str| markup.find(text).unwrap();
-    assert!(place("p99 / valkey") < place(" up with 500 ops/s") && place(" up with 500 ops/s") < place("valkey p99"));
+    let offset_of = |text: &str| markup.find(text).unwrap();
+    assert!(
+        offset_of("p99 / valkey") < offset_of(" up with 500 ops/s")
+            && offset_of(" up with 500 ops/s") < offset_of("valkey p99")
+    );
 }
 
 /// The directories of two generators that ran at the same time.

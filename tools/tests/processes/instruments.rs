@@ -55,7 +55,7 @@ fn a_search_tries_each_system_and_keeps_their_caveats() {
     let (said, curve) =
         (String::from_utf8_lossy(&output.stderr), serde_json::from_slice::<Value>(&output.stdout).unwrap_or_default());
     assert!(output.status.success() && said.matches("into redis. They stay there").count() == 1, "{said}");
-    let first = |place: usize| &curve["points"][place]["systems"][0];
+    let first = |index: usize| &curve["points"][index]["systems"][0];
     assert_eq!(json!([first(0)["target"], first(1)["target"]]), json!(["ringraft", "redis"]));
     assert!(first(0)["warnings"].to_string().contains("a temporary cluster, not the one in"), "{said}");
     assert!(curve["verdict"].as_str().unwrap().starts_with("With a p99 of at most 60s over 1.5s"), "{said}");

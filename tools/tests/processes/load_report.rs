@@ -134,9 +134,9 @@ fn a_workload_file_gives_the_load_however_it_was_saved_and_a_temporary_cluster_i
     let properties = "\u{feff}recordcount=30\r\noperationcount=200\r\nthreadcount=4\r\nfieldcount=2\r\nreadproportion=1\r\n\
                       updateproportion=0\r\nscanproportion=1\r\ninsertproportion=1\r\nreadmodifywriteproportion=1\r\ntable=t";
     std::fs::write(&file, properties.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<u8>>()).expect("a file");
-    let run = |place: &[&str]| {
+    let run = |cluster_flags: &[&str]| {
         let mut command = Command::new(binary());
-        command.args(["bench", "--json", "--verify", "--warmup=0s", "--workload"]).arg(&file).args(place);
+        command.args(["bench", "--json", "--verify", "--warmup=0s", "--workload"]).arg(&file).args(cluster_flags);
         let output = command.env("RINGRAFT_ENDPOINTS", &address).output().expect("it runs");
         let said = String::from_utf8_lossy(&output.stderr).into_owned();
         assert!(output.status.success(), "{said}");

@@ -38,16 +38,16 @@ impl Modules<'_> {
     /// The modules that re-export or define `path`, as the module `from` names it.
     fn passed(&self, from: &[String], path: &[String], depth: usize) -> Vec<Vec<String>> {
         let mut at = from.to_vec();
-        for (place, name) in path.iter().enumerate() {
+        for (index, name) in path.iter().enumerate() {
             match name.as_str() {
                 "crate" => at.clear(),
                 "self" => {}
                 "super" => _ = at.pop(),
-                _ if self.0.contains_key(&[&at, &path[place..=place]].concat()) => at.push(name.clone()),
+                _ if self.0.contains_key(&[&at, &path[index..=index]].concat()) => at.push(name.clone()),
                 _ => {
                     let Some(file) = self.0.get(&at) else { return Vec::new() };
                     let used = file.product_paths().find(|used| depth < 8 && used.used_as.as_ref() == Some(name));
-                    let further = used.map(|used| [&used.segments, &path[place + 1..]].concat());
+                    let further = used.map(|used| [&used.segments, &path[index + 1..]].concat());
                     let further = further.map_or(Vec::new(), |path| self.passed(&at, &path, depth + 1));
                     return [vec![at], further].concat();
                 }

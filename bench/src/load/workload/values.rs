@@ -54,7 +54,7 @@ impl ValuePool {
         self.sizes.start() + scale(mix(bits), (self.sizes.end() - self.sizes.start() + 1) as u64) as usize
     }
 
-    /// Makes an ordinary value inside the pool, and returns its place there.
+    /// Makes an ordinary value inside the pool, and returns its offset there.
     pub(super) fn ordinary(&mut self, key_number: u64, bits: u64) -> std::ops::Range<usize> {
         let (start, length) = (bits as usize % POOL_BYTES, self.length(bits));
         let bytes = length.min(MARK_BYTES);

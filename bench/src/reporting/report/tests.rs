@@ -57,8 +57,8 @@ fn system(target: TargetName, rounds: &[MeasuredRound]) -> SystemReport {
     }
     let facts = TargetFacts { nodes: 3, groups: Some(1), connections: 8, ..TargetFacts::default() };
     let servers = [1, 2].map(|node| ServerProcess { pid: 0, node });
-    let place = Deployment { servers: &servers, before_load: None };
-    system_report(target, &args(&["--closed"]), facts, place, rounds, &total)
+    let deployment = Deployment { servers: &servers, before_load: None };
+    system_report(target, &args(&["--closed"]), facts, deployment, rounds, &total)
 }
 
 fn report() -> BenchReport {

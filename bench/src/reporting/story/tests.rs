@@ -56,7 +56,7 @@ impl MadeUp {
             window.stalls.note(due as f64 / 1e3..ended as f64 / 1e3, failed.is_some().into());
             total.record(LoadKind::Put, Ok(1), (ended - due) * MS);
         }
-        let (args, place) = (BenchArgs::defaults(), Deployment::default());
+        let (args, deployment) = (BenchArgs::defaults(), Deployment::default());
         let watched = Some(0.0);
         let system = SystemReport {
             latency_us: LatencyPercentiles::of(&total.response()),
@@ -66,7 +66,7 @@ impl MadeUp {
                 disk_stalled_percent: watched,
                 ..Default::default()
             }),
-            ..of_system(TargetName::Ringraft, &args, TargetFacts::default(), place, &[], &total)
+            ..of_system(TargetName::Ringraft, &args, TargetFacts::default(), deployment, &[], &total)
         };
         let windows = [window];
         let Self { events, steal_ordered_percent, .. } = self;

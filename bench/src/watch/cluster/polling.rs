@@ -86,10 +86,10 @@ impl ShardPoller {
     }
 
     /// Starts a thread that keeps asking a shard. A message to its handle makes it ask everything once more and end.
-    pub(super) fn ask_shard(&self, place: ShardAddress) -> Sender<()> {
+    pub(super) fn ask_shard(&self, target: ShardAddress) -> Sender<()> {
         self.spawn(move |poller, handle| {
             let (pace, times) = (Pace::default(), Vec::new());
-            let mut shard = PolledShard { poller, place, link: None, asked_ns: None, pace, times };
+            let mut shard = PolledShard { poller, target, link: None, asked_ns: None, pace, times };
             let mut is_last = false;
             loop {
                 let step = shard.step(is_last);
@@ -129,7 +129,7 @@ impl ShardPoller {
 
 struct PolledShard {
     poller: ShardPoller,
-    place: ShardAddress,
+    target: ShardAddress,
     /// The connection, and the epoch of the topology that it was greeted with.
     link: Option<(ShardConnection, u64)>,
     /// Since when the shard owes an answer, also over attempts that failed.
@@ -142,13 +142,13 @@ struct PolledShard {
 impl PolledShard {
     /// Asks what is due. After an error the next step connects again.
     fn step(&mut self, is_last: bool) -> Result<()> {
-        let (node, now_ns) = (self.place.node, self.poller.clock.now());
+        let (node, now_ns) = (self.target.node, self.poller.clock.now());
         let step_ns = now_ns - now_ns % STEP_NS;
         self.asked_ns.get_or_insert(now_ns);
         let (mut connection, epoch) = match self.link.take() {
             Some(link) => link,
             None => {
-                let (connection, welcome) = self.poller.open(&self.place.address)?;
+                let (connection, welcome) = self.poller.open(&self.target.address)?;
                 if welcome.node != node {
                     return Err("another node has this address now".into());
                 }
@@ -174,14 +174,14 @@ impl PolledShard {
         }
         self.asked_ns = None;
         // The greeting of a new connection brings the new topology.
-        self.link = (!is_outdated || self.place.shard != 0).then_some((connection, epoch));
+        self.link = (!is_outdated || self.target.shard != 0).then_some((connection, epoch));
         Ok(())
     }
 
     fn answered(&mut self) {
         let at_ns = self.poller.clock.now();
         let asked_ns = self.asked_ns.replace(at_ns).unwrap_or(at_ns);
-        self.poller.send(Received::Answer { node: self.place.node, asked_ns, at_ns });
+        self.poller.send(Received::Answer { node: self.target.node, asked_ns, at_ns });
     }
 
     /// Passes a status on, and returns the epoch of its topology.
@@ -204,7 +204,7 @@ impl PolledShard {
         self.pace.times_seen(step_ns, if self.pace.times_pause_ns == 0 { &[] } else { &entries });
         self.times = times;
         if !entries.is_empty() {
-            self.poller.send(Received::Times { node: self.place.node, entries });
+            self.poller.send(Received::Times { node: self.target.node, entries });
         }
     }
 }

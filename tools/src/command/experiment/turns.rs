@@ -66,10 +66,10 @@ pub(super) fn run(turns: &Turns, stop: &AtomicBool) -> Result<()> {
         words.ok_or_else(|| Usage::of(format!("the command `{command}` is empty, or has a quote that is not closed")))
     };
     let commands = turns.commands.iter().map(split).collect::<Result<Vec<_>, _>>()?;
-    let reports = reports::whole_rounds(commands.len(), turns.rounds, |round, place| {
-        let turn = format!("round {} of {}: {}", round + 1, turns.rounds, turns.commands[place]);
+    let reports = reports::whole_rounds(commands.len(), turns.rounds, |round, index| {
+        let turn = format!("round {} of {}: {}", round + 1, turns.rounds, turns.commands[index]);
         eprintln!("{turn}");
-        let output = reports::output(Command::new(&commands[place][0]).args(&commands[place][1..]), "running", stop);
+        let output = reports::output(Command::new(&commands[index][0]).args(&commands[index][1..]), "running", stop);
         output.and_then(|output| output.map(|output| report_of(&output, &turns.figure)).transpose()).context(turn)
     })?;
     let rounds = reports[0].len() as u32;

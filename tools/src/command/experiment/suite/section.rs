@@ -76,8 +76,8 @@ impl Section {
         }
         let mut grid = Ended::side_by_side(loads);
         let p95 = std::iter::once("latency p95".to_owned()).chain(loads.iter().map(|load| time(p95_us(load.1))));
-        let place = grid.rows.iter().position(|row| row[0] == "latency p99").unwrap_or(0);
-        grid.rows.insert(place, p95.collect());
+        let index = grid.rows.iter().position(|row| row[0] == "latency p99").unwrap_or(0);
+        grid.rows.insert(index, p95.collect());
         self.blocks.extend([Block::Table(grid), Chart::by_percentile(lines).into()]);
     }
 

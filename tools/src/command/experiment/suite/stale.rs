@@ -141,8 +141,8 @@ fn summary(writes: usize, seen: &[ReadStaleness]) -> Staleness {
     let mut ages: Vec<u64> = seen.iter().filter(|seen| seen.missed > 0).map(|seen| seen.age_ns).collect();
     ages.sort_unstable();
     let age_ms = |share: f64| {
-        let place = ((ages.len() as f64 * share).ceil() as usize).max(1) - 1;
-        ages.get(place).map_or(0.0, |ns| (*ns as f64 / 1e3).round() / 1e3)
+        let index = ((ages.len() as f64 * share).ceil() as usize).max(1) - 1;
+        ages.get(index).map_or(0.0, |ns| (*ns as f64 / 1e3).round() / 1e3)
     };
     Staleness {
         writes,

@@ -87,19 +87,19 @@ pub fn run_with(
     watch_nodes: Option<&WatchNodes<'_>>,
     signals: RunSignals<'_>,
 ) -> Result<Ended, BenchError> {
-    let asked: &WatchNodes<'_> = &|_, stop, tell| {
+    let asked: &WatchNodes<'_> = &|_, stop, report_news| {
         let mut is_last = false;
         while !is_last {
             std::thread::sleep(ASK_EVERY);
             is_last = stop.load(Ordering::Relaxed);
             let times = cluster.ask_times.into_iter().flat_map(|ask| ask());
-            times.for_each(|(node, entries)| tell(NodeNews::Times { node, entries }));
+            times.for_each(|(node, entries)| report_news(NodeNews::Times { node, entries }));
         }
     };
-    let both: &WatchNodes<'_> = &|clock, stop, tell| {
+    let both: &WatchNodes<'_> = &|clock, stop, report_news| {
         std::thread::scope(|scope| {
-            scope.spawn(|| cluster.ask_times.map(|_| asked(clock, stop, tell)));
-            watch_nodes.inspect(|watch| watch(clock, stop, tell));
+            scope.spawn(|| cluster.ask_times.map(|_| asked(clock, stop, report_news)));
+            watch_nodes.inspect(|watch| watch(clock, stop, report_news));
         });
     };
     let news = (watch_nodes.is_some() || cluster.ask_times.is_some()).then_some(both);

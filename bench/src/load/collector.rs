@@ -109,7 +109,7 @@ impl Collector {
             tracer.advance(last.ended_ns);
         }
         if let Some(verifier) = &mut self.verifier {
-            verifier.add(page.thread, &page.calls, page.told_before_ns);
+            verifier.add(page.thread, &page.calls, page.reported_before_ns);
         }
         tally.threads.insert(page.thread, (page.outstanding, page.backlog));
         if tally.second.1 == 0 {

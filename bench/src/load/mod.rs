@@ -1,7 +1,7 @@
 //! Makes the load: which operation is due when, and what its latency was.
 //!
 //! Each thread of a `team` runs one `driver` over one target. It takes operations from a `workload` when the `schedule`
-//! says so, and tells the `collector` what has ended.
+//! says so, and reports to the `collector` what has ended.
 
 pub mod arguments;
 pub(crate) mod collector;

@@ -32,7 +32,7 @@ impl<'a> RunObserver<'a> {
         Self { sampler, label, enabled, last: (0, 0), begun: None, edge: None, before: None, after: None }
     }
 
-    fn tell_edge(&self) {
+    fn notify_edge(&self) {
         // The receiver may be gone.
         let _ = self.edge.as_ref().map(|edge| edge.send(()));
     }
@@ -53,7 +53,7 @@ impl<'a> RunObserver<'a> {
 impl Observer for RunObserver<'_> {
     fn window_begins(&mut self, completed: u64) {
         self.before = Some(self.sampler.sample(completed));
-        self.tell_edge();
+        self.notify_edge();
         if let Some(begun) = self.begun {
             begun.store(true, Ordering::Release);
         }
@@ -61,7 +61,7 @@ impl Observer for RunObserver<'_> {
 
     fn window_ended(&mut self, completed: u64) {
         self.after = Some(self.sampler.sample(completed));
-        self.tell_edge();
+        self.notify_edge();
         if self.enabled {
             clear_line();
         }

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 /// The shortest stall.
 pub(crate) const STALL_S: f64 = 0.1;
-/// The shortest series of quick failures that is a stall. In a shorter one, other threads may not have told their answers yet.
+/// The shortest series of quick failures that is a stall. In a shorter one, other threads may not have reported their answers yet.
 const FAILING_S: f64 = 0.5;
 const STALLS_MAX: usize = 320;
 

@@ -60,7 +60,7 @@ const FAILED_WRITES_MAX: usize = 1 << 20;
 pub(crate) struct Verifier {
     checker: StreamChecker,
     /// For each thread, the time before which all its requests have been added.
-    told_before_ns: Vec<u64>,
+    reported_before_ns: Vec<u64>,
     checked_before_ns: u64,
     first_key: u64,
     window_start_ns: u64,
@@ -84,7 +84,7 @@ impl Verifier {
             checker,
             inherited: failed_writes.len() as u64,
             failed_writes,
-            told_before_ns: vec![0; threads],
+            reported_before_ns: vec![0; threads],
             checked_before_ns: 0,
             first_key: options.first_key,
             window_start_ns,
@@ -92,14 +92,14 @@ impl Verifier {
         }
     }
 
-    pub(crate) fn add(&mut self, thread: usize, calls: &[KeyCall], told_before_ns: u64) {
+    pub(crate) fn add(&mut self, thread: usize, calls: &[KeyCall], reported_before_ns: u64) {
         if self.violation.is_empty() {
             self.checker.add(calls);
             let failed =
                 calls.iter().filter(|call| call.returned == NEVER).take(FAILED_WRITES_MAX - self.failed_writes.len());
             self.failed_writes.extend(failed.map(|call| KeyCall { invoked: 1, ..*call }));
-            self.told_before_ns[thread] = told_before_ns;
-            self.check_before(self.told_before_ns.iter().copied().min().unwrap_or(0));
+            self.reported_before_ns[thread] = reported_before_ns;
+            self.check_before(self.reported_before_ns.iter().copied().min().unwrap_or(0));
         }
     }
 

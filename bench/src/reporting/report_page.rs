@@ -38,8 +38,9 @@ pub(super) fn page(report: &JudgedReport<'_>, systems: &[Plotted<'_>], met: &[St
     blocks.extend([Block::Heading("Figures".to_owned()), Block::Table(table::rows(report))]);
     blocks.extend(report.systems().flat_map(table::notes).chain(table::comparisons(report)).map(Block::Note));
     for rival in report.systems().skip(1) {
-        let told = rival.findings.verdict.iter().map(|sentence| format!("{}: {sentence}", rival.report.target.name()));
-        blocks.extend(told.chain(table::warnings(rival)).map(Block::Warning));
+        let sentences =
+            rival.findings.verdict.iter().map(|sentence| format!("{}: {sentence}", rival.report.target.name()));
+        blocks.extend(sentences.chain(table::warnings(rival)).map(Block::Warning));
     }
     blocks.extend(report.systems().flat_map(events));
     // The formatter knows no later time than the year 9999.

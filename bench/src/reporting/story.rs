@@ -23,7 +23,7 @@ use crate::watch::steps::slowest_waited_for;
 /// A wait is a stall if it lasts [`STALL_S`], and so many times the median latency of calm intervals.
 const STALL_RATIO: f64 = 10.0;
 /// More stalls are only counted.
-const STALLS_TOLD_MAX: usize = 3;
+const STALLS_DESCRIBED_MAX: usize = 3;
 /// The machine is sampled so often, so the time of steal is known no better.
 const SAMPLE_S: f64 = 0.1;
 /// The slowest operation of a longer interval says nothing about its other ones.
@@ -92,8 +92,8 @@ impl Evidence<'_> {
         let stalls_s = stalls.iter().map(|stall| [stall.span.start, stall.span.end].map(rounded)).collect();
         stalls.sort_by(|one, other| length(&other.longest).total_cmp(&length(&one.longest)));
         let mut sentences: Vec<String> =
-            stalls.iter().take(STALLS_TOLD_MAX).map(|stall| self.of_stall(stall)).collect();
-        match unlisted.saturating_add(stalls.len().saturating_sub(STALLS_TOLD_MAX) as u64) {
+            stalls.iter().take(STALLS_DESCRIBED_MAX).map(|stall| self.of_stall(stall)).collect();
+        match unlisted.saturating_add(stalls.len().saturating_sub(STALLS_DESCRIBED_MAX) as u64) {
             0 => {}
             1 => sentences.push("there was one more stall, a shorter one".to_owned()),
             more => sentences.push(format!("there were {more} shorter stalls")),
@@ -101,15 +101,15 @@ impl Evidence<'_> {
         let is_stalled = |interval: &Placed<'_>| {
             stalls.iter().any(|stall| stall.span.contains(&interval.wait.start.midpoint(interval.wait.end)))
         };
-        let is_told = if self.is_coarse() {
+        let is_from_stalls = if self.is_coarse() {
             self.system.latency_us.p99 / 1e6 >= self.stall_min_s()
         } else {
             self.share_of_tail(is_stalled) >= 0.5
         };
-        let blame = if self.is_coarse() && !is_told { self.blame_by_time() } else { self.blame_by_waits() };
-        let of_tail = self.of_tail(is_told, &blame);
-        sentences.extend(of_tail.clone().filter(|_| !is_told));
-        sentences.extend(self.of_background().filter(|_| self.has_tail() && !is_told && !self.is_coarse()));
+        let blame = if self.is_coarse() && !is_from_stalls { self.blame_by_time() } else { self.blame_by_waits() };
+        let of_tail = self.of_tail(is_from_stalls, &blame);
+        sentences.extend(of_tail.clone().filter(|_| !is_from_stalls));
+        sentences.extend(self.of_background().filter(|_| self.has_tail() && !is_from_stalls && !self.is_coarse()));
         Story { sentences, stalls_s, of_tail, disturbances: if self.has_tail() { blame.causes } else { Vec::new() } }
     }
 
@@ -161,11 +161,11 @@ impl Evidence<'_> {
 
     fn of_stall(&self, stall: &Stall) -> String {
         let Range { start, end } = stall.span;
-        let mut told = self.of_nodes(stall);
+        let mut clauses = self.of_nodes(stall);
         let of_machine = self.of_machine(&stall.longest).join(" and ");
-        if told.is_empty() {
+        if clauses.is_empty() {
             let verb = if stall.has_gap { "stalled" } else { "were late" };
-            told.push(format!("answers {verb} from {start:.1} s to {end:.1} s"));
+            clauses.push(format!("answers {verb} from {start:.1} s to {end:.1} s"));
         }
         let cause = match (of_machine.is_empty(), self.not_the_machine()) {
             (false, _) => format!(", while {of_machine}"),
@@ -174,7 +174,11 @@ impl Evidence<'_> {
         };
         let failed =
             if stall.errors > 0 { format!(" and {} failed", count(stall.errors as f64)) } else { String::new() };
-        format!("{}: operations waited up to {}{failed}{cause}", told.join(", and "), time(stall.latency_max_s * 1e6))
+        format!(
+            "{}: operations waited up to {}{failed}{cause}",
+            clauses.join(", and "),
+            time(stall.latency_max_s * 1e6)
+        )
     }
 
     fn events(&self, kind: EventKind) -> impl Iterator<Item = &RunEvent> {
@@ -315,15 +319,16 @@ impl Evidence<'_> {
         self.sums.get(&kind).zip(self.intervals.last()).map_or(0.0, |(sum, last)| (sum.1 / last.span.end).min(1.0))
     }
 
-    /// The steps of the slowest puts are no cause if those puts waited for a stall, which `is_told` says.
-    fn of_tail(&self, is_told: bool, Blame { causes, share, waited }: &Blame) -> Option<String> {
+    /// The steps of the slowest puts are no cause if those puts waited for a stall, which `is_from_stalls` says.
+    fn of_tail(&self, is_from_stalls: bool, Blame { causes, share, waited }: &Blame) -> Option<String> {
         let latency = &self.system.latency_us;
         if !self.has_tail() {
             return None;
         }
         let p99 = time(latency.p99);
         // A few puts among many gets do not set the p99.
-        let steps = self.system.steps.as_ref().filter(|steps| steps.writes as u64 >= latency.samples / 4 && !is_told);
+        let steps =
+            self.system.steps.as_ref().filter(|steps| steps.writes as u64 >= latency.samples / 4 && !is_from_stalls);
         let step = steps.and_then(slowest_waited_for);
         let step = step.map(|step| format!("the slowest 1% of the puts waited longest for this: {step}"));
         let unexplained = match (causes.is_empty(), self.not_the_machine()) {

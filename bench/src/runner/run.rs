@@ -45,7 +45,7 @@ pub fn measure(
     signals: RunSignals<'_>,
 ) -> Result<Ended, BenchError> {
     let (watched, tls) = (&cluster.watched, &arguments.tls);
-    let news: &WatchNodes<'_> = &|clock, stop, tell| watch(watched, tls, clock, stop, tell);
+    let news: &WatchNodes<'_> = &|clock, stop, report_news| watch(watched, tls, clock, stop, report_news);
     let flushes: &CountFlushes<'_> = &|| flushes_by_node(watched, tls);
     let news = (!watched.is_empty()).then_some(news);
     let flushes = (news.is_some() && !cluster.servers.is_empty()).then_some(flushes);

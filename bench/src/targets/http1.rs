@@ -2,7 +2,7 @@
 //!
 //! Invariant: the parser never allocates, never panics, and gives the same answers however the bytes were split; `None`
 //! means that more bytes are needed.
-//! A response must tell its length (`content-length`): a chunked one is an error here, gateways send none.
+//! A response must state its length (`content-length`): a chunked one is an error here, gateways send none.
 //! `httparse` is stricter than this parser, and needs a bound on the number of headers.
 
 use std::io::Write as _;

@@ -145,7 +145,7 @@ impl RingraftTarget {
         while let Some(waiting) = self.clients.iter().find(|client| !client.core.is_ready()) {
             if Instant::now() > deadline {
                 let problem = waiting.core.problem().unwrap_or("no node answered");
-                return Err(format!("no node told the cluster's topology within {timeout:?}: {problem}"));
+                return Err(format!("no node sent the cluster's topology within {timeout:?}: {problem}"));
             }
             self.poll(TICK, &mut none).map_err(|error| error.to_string())?;
         }

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!   a thread per given address ── the topology ──┐
-//!   a thread per shard (`polling`) ── answers ────┴─▶ the caller's thread (`news`) ─▶ tell
+//!   a thread per shard (`polling`) ── answers ────┴─▶ the caller's thread (`news`) ─▶ report_news
 //! ```
 //! Invariant: the caller's thread never waits for a node. So a silent node delays neither the news of the others nor the
 //! end of the watch. A thread that still waits for one then ends at its own time limit.
@@ -55,7 +55,7 @@ pub fn watch(
     tls: &Tls,
     clock: MonotonicClock,
     stop: &AtomicBool,
-    tell: &(dyn Fn(NodeNews) + Sync),
+    report_news: &(dyn Fn(NodeNews) + Sync),
 ) {
     let (sender, answers) = mpsc::sync_channel(WAITING_MAX);
     let poller = ShardPoller { tls: tls.clone(), clock, received: sender };
@@ -65,12 +65,12 @@ pub fn watch(
     while !stop.load(Ordering::Relaxed) {
         thread::sleep(ROUND);
         for received in answers.try_iter().take(WAITING_MAX) {
-            if let Some(topology) = take(received, &mut news, tell) {
+            if let Some(topology) = take(received, &mut news, report_news) {
                 finders.clear();
                 follow(&topology, &mut shards, &poller);
             }
         }
-        news.take_ready(clock.now()).into_iter().for_each(tell);
+        news.take_ready(clock.now()).into_iter().for_each(report_news);
     }
     let (stopped_ns, deadline) = (clock.now(), Instant::now() + LAST_TIMEOUT);
     for shard in shards.values() {
@@ -81,12 +81,12 @@ pub fn watch(
     while let Some(rest) = deadline.checked_duration_since(Instant::now())
         && let Ok(received) = answers.recv_timeout(rest)
     {
-        take(received, &mut news, tell);
+        take(received, &mut news, report_news);
     }
-    news.finish(stopped_ns).into_iter().for_each(tell);
+    news.finish(stopped_ns).into_iter().for_each(report_news);
 }
 
-/// The flushes of each node's logs so far; empty if a shard does not tell.
+/// The flushes of each node's logs so far; empty if a shard does not report them.
 pub(crate) fn flushes_by_node(addresses: &[String], tls: &Tls) -> BTreeMap<u64, u64> {
     let ask = |address: &str| {
         let (mut connection, _) = ShardConnection::open(address, tls, TIMEOUT).ok()?;
@@ -105,15 +105,15 @@ pub(crate) fn flushes_by_node(addresses: &[String], tls: &Tls) -> BTreeMap<u64, 
 }
 
 /// Takes in one answer. Returns a topology if it is the newest so far.
-fn take(received: Received, news: &mut News, tell: &dyn Fn(NodeNews)) -> Option<Topology> {
+fn take(received: Received, news: &mut News, report_news: &dyn Fn(NodeNews)) -> Option<Topology> {
     match received {
         Received::Topology { at_ns, topology } => return news.topology(at_ns, &topology).then_some(topology),
         Received::Answer { node, asked_ns, at_ns } => news.answer(node, asked_ns, at_ns),
         Received::Status { at_ns, status } => {
             news.status(at_ns, &status);
-            status.caveats.into_iter().for_each(|text| tell(NodeNews::Caveat { node: status.node, text }));
+            status.caveats.into_iter().for_each(|text| report_news(NodeNews::Caveat { node: status.node, text }));
         }
-        Received::Times { node, entries } => tell(NodeNews::Times { node, entries }),
+        Received::Times { node, entries } => report_news(NodeNews::Times { node, entries }),
     }
     None
 }

@@ -1,4 +1,4 @@
-//! What a load thread tells the collector: the operations that ended, a page at a time.
+//! What a load thread reports to the collector: the operations that ended, a page at a time.
 //!
 //! Invariant: the queue of pages is bounded. If it is full the load thread waits, and the report says so.
 
@@ -38,8 +38,8 @@ pub(crate) struct JournalPage {
     pub(crate) finished: Vec<(Finished, u32)>,
     /// The requests for the checker, if there is one.
     pub(crate) calls: Vec<KeyCall>,
-    /// All requests of the thread that began before this time have been told.
-    pub(crate) told_before_ns: u64,
+    /// All requests of the thread that began before this time have been reported.
+    pub(crate) reported_before_ns: u64,
     pub(crate) outstanding: usize,
     /// Due and unsent.
     pub(crate) backlog: u64,
@@ -91,14 +91,14 @@ impl Journal {
     }
 
     /// Sends the page, with the thread's state at `now_ns`.
-    pub(super) fn send(&mut self, now_ns: u64, told_before_ns: u64, outstanding: usize, backlog: u64) {
+    pub(super) fn send(&mut self, now_ns: u64, reported_before_ns: u64, outstanding: usize, backlog: u64) {
         let next = JournalPage {
             thread: self.page.thread,
             finished: Vec::with_capacity(self.page.finished.len()),
             calls: Vec::with_capacity(self.page.calls.len()),
             ..JournalPage::default()
         };
-        let page = JournalPage { told_before_ns, outstanding, backlog, ..std::mem::replace(&mut self.page, next) };
+        let page = JournalPage { reported_before_ns, outstanding, backlog, ..std::mem::replace(&mut self.page, next) };
         self.due_ns = now_ns + PAGE_NS;
         // The collector is gone only if it panicked, which the end of its thread reports.
         if let Err(std::sync::mpsc::TrySendError::Full(page)) = self.collector.try_send(ToCollector::Page(page)) {

@@ -153,7 +153,7 @@ fn a_tail_of_short_waits_is_explained_as_far_as_their_times_agree() {
 }
 
 #[test]
-fn the_longest_stalls_are_told_and_a_slow_system_has_none() {
+fn the_longest_stalls_are_reported_and_a_slow_system_has_none() {
     let pauses = vec![1_000..1_200, 2_000..2_600, 4_000..4_300, 5_000..5_400, 7_000..7_150];
     let story = MadeUp { pauses, ..MadeUp::default() }.story();
     assert!(story.sentences[0].starts_with("answers stalled from 2.0 s"), "{:?}", story.sentences);
@@ -169,14 +169,14 @@ fn an_outage_is_a_stall_however_short_the_timeout_is() {
 }
 
 #[test]
-fn a_takeover_follows_its_silence_and_late_answers_are_told() {
+fn a_takeover_follows_its_silence_and_late_answers_are_reported() {
     let events = [
         of_node(EventKind::Election, 1, 3_050..3_050),
         of_node(EventKind::SilentNode, 1, 3_200..10_000),
         of_node(EventKind::Election, 2, 3_700..3_700),
     ];
-    let told = "node 1 went silent at 3.2 s, and node 2 took over at 3.7 s, and answers were back at 4.5 s";
-    MadeUp::paused(3_000..4_500, &events).says(told, "1.50 s");
+    let expected = "node 1 went silent at 3.2 s, and node 2 took over at 3.7 s, and answers were back at 4.5 s";
+    MadeUp::paused(3_000..4_500, &events).says(expected, "1.50 s");
 }
 
 #[test]

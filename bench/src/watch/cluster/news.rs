@@ -1,6 +1,6 @@
 //! Turns the answers of shards into news: what each node has used, and events.
 //!
-//! Invariants: it reads no clock and does no I/O. What was so at the first check is no event. A fact is told once, however
+//! Invariants: it reads no clock and does no I/O. What was so at the first check is no event. A fact is reported once, however
 //! many replicas report it. Facts of one kind about one node that follow each other closely are one event.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -11,7 +11,7 @@ use ringraft_net::wire::Topology;
 
 /// A node is silent if an answer takes this much longer than its fastest.
 const SILENCE_NS: u64 = 100_000_000;
-/// An event is told when no fact has been added to it for this long, which is more than the usual pause between statuses,
+/// An event is reported when no fact has been added to it for this long, which is more than the usual pause between statuses,
 const QUIET_NS: u64 = 750_000_000;
 /// or when its first fact has been known for this long.
 const GATHERING_NS_MAX: u64 = 2_000_000_000;
@@ -59,9 +59,9 @@ struct WatchedNode {
     answered: Option<(u64, u64)>,
     /// For each shard: when its last status came, and the flushes of its log.
     shards: BTreeMap<u16, (u64, u64)>,
-    /// The time and the CPU time of its last status, until they are told.
+    /// The time and the CPU time of its last status, until they are reported.
     used: Option<(u64, Option<u64>)>,
-    /// The shards whose last status has not been told.
+    /// The shards whose last status has not been reported.
     fresh: BTreeSet<u16>,
     /// The index of the newest snapshot of each of its replicas.
     snapshots: BTreeMap<u32, u64>,
@@ -77,7 +77,7 @@ struct WatchedGroup {
     members: Option<BTreeMap<u64, bool>>,
 }
 
-/// What is known of a cluster, and what has yet to be told.
+/// What is known of a cluster, and what has yet to be reported.
 #[derive(Default)]
 pub(super) struct News {
     started_ns: u64,
@@ -197,7 +197,7 @@ impl News {
         std::mem::take(&mut self.ready)
     }
 
-    /// All that is left to tell of a watch that was stopped at this time.
+    /// All that is left to report of a watch that was stopped at this time.
     pub(super) fn finish(mut self, stopped_ns: u64) -> Vec<NodeNews> {
         self.ready.extend(self.nodes.iter().filter_map(|(id, node)| node.gone(*id, stopped_ns)));
         self.take_ready(u64::MAX)
@@ -293,7 +293,7 @@ mod tests {
     }
 
     #[test]
-    fn an_election_is_told_once_with_the_time_of_the_node() {
+    fn an_election_is_reported_once_with_the_time_of_the_node() {
         let mut news = started();
         (1..=3).for_each(|node| report(&mut news, 1_100, node, 1, &led(1, 1, 0)));
         (2..=3).for_each(|node| report(&mut news, 1_200, node, 1, &led(2, 2, 1_150)));
@@ -376,7 +376,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_node_used_is_told_when_all_its_shards_have_answered_anew() {
+    fn what_a_node_used_is_reported_when_all_its_shards_have_answered_anew() {
         let mut news = started();
         let status = |shard, flushes, cpu_us| ShardReport {
             node: 1,

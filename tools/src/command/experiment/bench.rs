@@ -145,7 +145,7 @@ pub(crate) fn run(arguments: &Bench) -> Result<CommandOutcome> {
             let mut ended = ringraft_bench::merge::merge(&merge.dirs)?;
             ended.conditions.clone_from(&merge.fail_if);
             merge.output.as_deref().map(ringraft_bench::prepare_output).transpose().map_err(once)?;
-            return Ok(tell(&ended, merge.output.as_deref(), merge.json, None));
+            return Ok(save_and_print(&ended, merge.output.as_deref(), merge.json, None));
         }
         None => {}
     }
@@ -183,7 +183,7 @@ pub(crate) fn run(arguments: &Bench) -> Result<CommandOutcome> {
     }
     let (ended, trouble) =
         if load.needs_cluster() { in_own_cluster(load, start()?)? } else { in_cluster_of_others(load, &stop)? };
-    Ok(tell(&ended, load.output.as_deref(), load.json, trouble.as_ref()))
+    Ok(save_and_print(&ended, load.output.as_deref(), load.json, trouble.as_ref()))
 }
 
 /// Checks a load, and says what the user must know before it runs. The load of steps or of a profile is ended by its
@@ -214,7 +214,7 @@ pub(super) fn prepared(bench: &Bench, kind: RunKind) -> Result<Arguments> {
 }
 
 /// Saves and prints the report. It is printed even if saving fails.
-fn tell(ended: &Ended, dir: Option<&Path>, json: bool, trouble: Option<&Error>) -> CommandOutcome {
+fn save_and_print(ended: &Ended, dir: Option<&Path>, json: bool, trouble: Option<&Error>) -> CommandOutcome {
     let written = dir.map_or(Ok(()), |dir| ended.write(dir));
     // Print errors first: if the reader closes the pipe, printing the report ends this process.
     if let Err(error) = &written {

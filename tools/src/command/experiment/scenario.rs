@@ -213,7 +213,7 @@ fn measured(
 /// Executes a step and returns its name. `outage` holds the follower that is away from one step to the next.
 fn take(load: &Arguments, testbed: &mut Testbed<'_>, outage: &mut Option<Outage>, step: Step) -> Result<String> {
     let cluster = &mut testbed.cluster;
-    let tell = |line: &str| eprintln!("  {line}");
+    let log = |line: &str| eprintln!("  {line}");
     let oldest = || cluster.file().nodes.iter().map(|node| node.id).min().context("the cluster has no nodes");
     match step {
         Step::Steady => {
@@ -222,12 +222,12 @@ fn take(load: &Arguments, testbed: &mut Testbed<'_>, outage: &mut Option<Outage>
         }
         Step::During(work) => work.take(load, testbed),
         Step::Add => {
-            let id = cluster.add_node(None, TIMEOUT, tell)?;
+            let id = cluster.add_node(None, TIMEOUT, log)?;
             Ok(format!("add node {id}"))
         }
         Step::RemoveOldest => {
             let id = oldest()?;
-            cluster.remove_node(id, TIMEOUT, tell)?;
+            cluster.remove_node(id, TIMEOUT, log)?;
             Ok(format!("remove node {id}"))
         }
         Step::ReplaceWiped => {
@@ -235,7 +235,7 @@ fn take(load: &Arguments, testbed: &mut Testbed<'_>, outage: &mut Option<Outage>
             cluster.kill(old)?;
             let data = cluster.data_directory(old);
             fs::remove_dir_all(&data).with_context(|| format!("cannot wipe {}", data.display()))?;
-            let id = cluster.add_node(Some(old), TIMEOUT, tell)?;
+            let id = cluster.add_node(Some(old), TIMEOUT, log)?;
             Ok(format!("wipe node {old}, replace it by {id}"))
         }
         Step::Sleep | Step::Kill => {

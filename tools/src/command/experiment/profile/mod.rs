@@ -217,7 +217,7 @@ pub(crate) fn run(arguments: &Profile) -> Result<CommandOutcome> {
         let all = serde_json::json!({ "profile": report, "comparison": comparison });
         println!("{}", serde_json::to_string_pretty(&all)?);
     } else {
-        tell(&report, comparison.as_ref(), now.has_whole_stacks(), output);
+        print_report(&report, comparison.as_ref(), now.has_whole_stacks(), output);
     }
     Ok(SUCCESS)
 }
@@ -364,7 +364,7 @@ fn report(stacks: &Stacks, load: Option<System>, load_arguments: &[String]) -> P
     }
 }
 
-fn tell(report: &ProfileReport, comparison: Option<&Comparison>, is_whole: bool, dir: &Path) {
+fn print_report(report: &ProfileReport, comparison: Option<&Comparison>, is_whole: bool, dir: &Path) {
     if let Some(System { achieved_ops_s, errors, latency_us: ParsedLatency { p50, p99 }, warnings, .. }) = &report.load
     {
         warnings.iter().for_each(|warning| println!("warning: {warning}"));
@@ -378,7 +378,7 @@ fn tell(report: &ProfileReport, comparison: Option<&Comparison>, is_whole: bool,
     }
     println!("{threads}\n");
     match comparison {
-        Some(comparison) => tell_comparison(comparison),
+        Some(comparison) => print_comparison(comparison),
         None => {
             let mut functions = table::headed(["own time, %", "function"]);
             for function in &report.functions {
@@ -397,7 +397,7 @@ fn tell(report: &ProfileReport, comparison: Option<&Comparison>, is_whole: bool,
     println!("Flame graphs: {}", dir.join("*.svg").display());
 }
 
-fn tell_comparison(comparison: &Comparison) {
+fn print_comparison(comparison: &Comparison) {
     let (unit, scale) = match comparison.per {
         Per::Operation => ("us per operation", 1e3),
         Per::Second => ("ms per second", 1e6),

@@ -141,12 +141,12 @@ impl Curve<'_> {
                 .iter()
                 .for_each(|text| _ = rates.entry((&system.target, text)).or_default().insert(point.rate));
         }
-        let told = rates.into_iter().map(|((name, text), rates)| {
+        let lines = rates.into_iter().map(|((name, text), rates)| {
             let each: Vec<String> = rates.iter().map(u64::to_string).collect();
             let is_always = rates.len() == by_rate(&self.points, name).len();
             if is_always { format!("{name}: {text}") } else { format!("{name}: {text}, at {} ops/s", each.join(", ")) }
         });
-        told.chain(self.interrupted.then(|| "stopped early".to_owned())).collect()
+        lines.chain(self.interrupted.then(|| "stopped early".to_owned())).collect()
     }
 }
 

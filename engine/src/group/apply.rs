@@ -49,8 +49,8 @@ pub(crate) struct AppliedState {
     fetching: Option<ReadTicket>,
     /// Everything that was committed before this replica started, or began to lead, is at or below this index.
     caught_up_at: Option<Index>,
-    /// The term of the latest leader that has told its commit index, and the first index that it told.
-    told_commit: Option<(Term, Index)>,
+    /// The term of the latest leader that has sent its commit index, and the first commit index that it sent.
+    first_leader_commit: Option<(Term, Index)>,
     /// The replica has caught up once. It serves no stale read and no watch before that (openraft #1511).
     serving: bool,
     /// The bytes of recent changes that the state machine keeps for watches.
@@ -71,7 +71,7 @@ impl AppliedState {
             since_snapshot: LogGrowth::default(),
             fetching: None,
             caught_up_at: None,
-            told_commit: None,
+            first_leader_commit: None,
             serving: false,
             recent_bytes,
             log_time: LogTime::default(),
@@ -126,28 +126,28 @@ impl AppliedState {
         self.caught_up_at.is_some_and(|index| self.last_applied() >= index) && !self.machine.is_hollow()
     }
 
-    /// Whether this replica must ask its leader how far to apply before it serves. An append would tell, but none comes
-    /// if a snapshot has brought the whole log.
+    /// Whether this replica must ask its leader how far to apply before it serves. An append would carry that index,
+    /// but none comes if a snapshot has brought the whole log.
     pub(super) fn lacks_commit_index(&self, core: &RaftCore) -> bool {
-        !self.serving && self.told_commit.is_none_or(|(told_in, _)| told_in < core.term())
+        !self.serving && self.first_leader_commit.is_none_or(|(known_term, _)| known_term < core.term())
     }
 
     /// Notes the commit index of an append, or a read index.
     pub(super) fn note_commit_index(&mut self, term: Term, leader_commit: Index, core: &RaftCore) {
-        if term >= core.term() && self.told_commit.is_none_or(|(told_in, _)| told_in < term) {
-            self.told_commit = Some((term, leader_commit));
+        if term >= core.term() && self.first_leader_commit.is_none_or(|(known_term, _)| known_term < term) {
+            self.first_leader_commit = Some((term, leader_commit));
             self.caught_up_at.take_if(|_| !self.serving); // the former leader may have been cut off
         }
         self.note_leader_commit(term, leader_commit, core);
     }
 
-    /// Learns from a leader's commit index how far this replica must apply before it serves. That of a heartbeat alone
-    /// does not tell: it is no higher than what this replica has acknowledged.
+    /// Learns from a leader's commit index how far this replica must apply before it serves. A heartbeat's commit
+    /// index is not enough, because it is no higher than what this replica has acknowledged.
     pub(super) fn note_leader_commit(&mut self, term: Term, leader_commit: Index, core: &RaftCore) {
         if self.caught_up_at.is_none() && term >= core.term() && rules::covers_earlier_terms(leader_commit, term, core)
         {
-            let told = self.told_commit.filter(|(told_in, _)| *told_in == term);
-            self.caught_up_at = told.map(|(_, index)| index.max(leader_commit));
+            let first = self.first_leader_commit.filter(|(known_term, _)| *known_term == term);
+            self.caught_up_at = first.map(|(_, index)| index.max(leader_commit));
         }
     }
 
@@ -161,7 +161,7 @@ impl AppliedState {
         self.serving = self.serving || self.has_caught_up();
     }
 
-    /// The time of the log now, as far as this replica can tell; 0 without a wall clock.
+    /// The time of the log now, as far as this replica knows; 0 without a wall clock.
     pub(crate) fn clock_ms(&self, now: Now) -> u64 {
         self.log_time.now_ms(now, &self.machine)
     }

@@ -35,7 +35,7 @@ pub(crate) enum LeaderChange {
     /// The transfer fails only when an election timeout passes without a commit.
     Relieve,
     /// Step down at once, because the disk has stalled (etcd #15247), or this leader cannot commit.
-    /// A reachable voter is told to start an election.
+    /// A reachable voter is asked to start an election.
     StepDown,
     /// Hand over to the node that the cluster prefers, if that node keeps up.
     Prefer(NodeId),

@@ -1,11 +1,11 @@
 //! The time of a group's log between its entries: what a leader writes next, and by which a replica finds a key due.
 //!
 //! Only monotonic clocks advance it. Each replica knows "the log says L, and at least D has passed since that entry was
-//! made", and replicas tell each other. A new leader goes on from the best such reading, and then counts alone.
+//! made", and replicas exchange these readings. A new leader continues from the best one, and then counts alone.
 //!
 //! ```text
 //!   leader 1   counts ── L ─────────── L + D ──x                 the wall clocks may do anything meanwhile:
-//!   leader 2             applies L ─── is told ─── counts ──>    the log records how it differs from them
+//!   leader 2             applies L ─── is sent ─── counts ──>    the log records how it differs from them
 //! ```
 //! Invariants:
 //! - While a key has a time to live, the time advances by no more than monotonic clocks have counted. The one exception
@@ -211,7 +211,7 @@ impl LogTime {
         }
     }
 
-    /// What this replica tells the others.
+    /// The reading that this replica sends to the others.
     pub(super) fn reading(&self, group: GroupId, core: &RaftCore, clock_us: u64) -> LogTimeReading {
         let now_ms = if self.anchor_us == 0 { 0 } else { self.counted_ms(clock_us) };
         let Self { log_ms, has_run, .. } = *self;
@@ -229,7 +229,7 @@ impl LogTime {
     pub(super) fn on_reading(
         &mut self,
         from: NodeId,
-        told: &LogTimeReading,
+        reading: &LogTimeReading,
         core: &RaftCore,
         peers: &Peers,
         clock_us: u64,
@@ -237,14 +237,14 @@ impl LogTime {
         if self.is_counting(core) {
             return;
         }
-        let is_better = told.is_counting || told.now_ms > self.counted_ms(clock_us);
+        let is_better = reading.is_counting || reading.now_ms > self.counted_ms(clock_us);
         // The leader that asks may have counted less than this replica will find when it applies that time.
-        let is_newer = told.log_ms > self.log_ms && !told.is_question;
-        if is_newer || (told.log_ms == self.log_ms && is_better) {
-            self.log_ms = told.log_ms;
+        let is_newer = reading.log_ms > self.log_ms && !reading.is_question;
+        if is_newer || (reading.log_ms == self.log_ms && is_better) {
+            self.log_ms = reading.log_ms;
             self.is_own = false;
-            self.set(told.now_ms.max(told.log_ms), clock_us);
-            if told.is_counting && core.leader() == Some(from) {
+            self.set(reading.now_ms.max(reading.log_ms), clock_us);
+            if reading.is_counting && core.leader() == Some(from) {
                 self.timely.note_rate(core.term(), peers.table.slower_ppm(from));
                 let arrival = Arrival {
                     time_ms: self.anchor_ms,
@@ -254,22 +254,22 @@ impl LogTime {
                 (self.anchor_ms, self.anchor_us) = self.timely.anchor(core.term(), arrival);
             }
         }
-        self.has_run |= told.has_run;
-        if told.is_counting {
+        self.has_run |= reading.has_run;
+        if reading.is_counting {
             self.heard = None;
-        } else if told.has_run {
-            self.heard = Some((told.now_ms.max(self.heard_ms(clock_us)), clock_us));
+        } else if reading.has_run {
+            self.heard = Some((reading.now_ms.max(self.heard_ms(clock_us)), clock_us));
         }
         // A replica that has not applied the latest time yet may know more when it has, so it is asked again.
         let is_answer =
-            |question: &&mut Box<Question>| told.log_ms == self.log_ms && !question.answered.contains(&from);
+            |question: &&mut Box<Question>| reading.log_ms == self.log_ms && !question.answered.contains(&from);
         if let Some(question) = self.question.as_mut().filter(is_answer) {
             question.answered.push(from);
         }
     }
 
     /// Sends the reading to the other members.
-    pub(super) fn tell(&self, group: GroupId, core: &RaftCore, peers: &mut Peers, clock_us: u64) {
+    pub(super) fn broadcast(&self, group: GroupId, core: &RaftCore, peers: &mut Peers, clock_us: u64) {
         let reading = self.reading(group, core, clock_us);
         for node in core.membership().members() {
             peers.send_since(STANDING_SINCE, node, |out| reading.append_frame(out));
@@ -306,7 +306,7 @@ impl LogTime {
         self.set(now_ms, now.clock_us);
         self.heard = None;
         (self.has_run, self.counts_in, self.question) = (true, Some(core.term()), None);
-        self.tell(group, core, peers, now.clock_us);
+        self.broadcast(group, core, peers, now.clock_us);
         true
     }
 
@@ -424,7 +424,7 @@ mod tests {
     fn reads_go_by_the_reading_of_a_replica_that_lacks_the_last_time() {
         let (mut time, core, peers) = started();
         time.follow(7_000, &core, &peers, 1_000_000);
-        let told = LogTimeReading {
+        let reading = LogTimeReading {
             log_ms: 6_000,
             now_ms: 15_000,
             group: 0,
@@ -432,7 +432,7 @@ mod tests {
             is_counting: false,
             is_question: false,
         };
-        time.on_reading(NodeId(2), &told, &core, &peers, 1_000_000);
+        time.on_reading(NodeId(2), &reading, &core, &peers, 1_000_000);
         let now = Now { clock_us: 1_005_000, unix_ms: 20_000 };
         assert_eq!(time.now_ms(now, &StateMachine::new(GroupId(0), crate::limits::Limits::default())), 15_005);
         assert_eq!(time.counted_ms(now.clock_us), 7_005, "the count stays");

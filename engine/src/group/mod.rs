@@ -332,7 +332,7 @@ impl Group {
     }
 
     /// Whether entries were committed without this replica, and it cannot even apply those that it has. It could not cut
-    /// them from its log either. Entries that tell it of earlier commits are taken.
+    /// them from its log either. Entries that report earlier commits are accepted.
     #[inline]
     fn stays_behind(&self, append: &Append) -> bool {
         refuses_entries(self.state.memory.starved_ticks(), self.core().config().election_ticks_max)
@@ -355,21 +355,21 @@ impl Group {
     pub(crate) fn on_log_time<D: Disk>(&mut self, from: NodeId, reading: &LogTimeReading, io: &mut Io<D>) {
         self.state.log_time.on_reading(from, reading, &self.replication.core, &io.peers, io.now_us);
         if reading.is_question {
-            self.tell_log_time(from, &mut io.peers, io.now_us);
+            self.send_log_time(from, &mut io.peers, io.now_us);
         }
         self.advance(Input::Nothing, io);
     }
 
     /// Sends this replica's reading of the log time to `to`.
-    pub(crate) fn tell_log_time(&self, to: NodeId, peers: &mut Peers, now_us: u64) {
+    pub(crate) fn send_log_time(&self, to: NodeId, peers: &mut Peers, now_us: u64) {
         let reading = self.state.log_time.reading(self.id(), self.core(), now_us);
         peers.send_since(STANDING_SINCE, to, |out| reading.append_frame(out));
     }
 
-    /// Once a second: a leader whose keys expire tells the log time to all members.
+    /// Once a second: a leader whose keys expire sends the log time to all members.
     pub(crate) fn repeat_log_time(&self, peers: &mut Peers, now_us: u64) {
         if self.state.machine.next_due_ms().is_some() && self.state.log_time.is_counting(self.core()) {
-            self.state.log_time.tell(self.id(), self.core(), peers, now_us);
+            self.state.log_time.broadcast(self.id(), self.core(), peers, now_us);
         }
     }
 

@@ -33,7 +33,7 @@ use crate::topology::CONTROL_GROUP;
 /// The records that come with a call of [`Group::advance`].
 #[derive(Clone, Copy)]
 pub(super) enum Input<'a> {
-    /// None. The core was stepped, ticked or told of a flush.
+    /// None. The core was stepped, ticked or notified of a flush.
     Nothing,
     /// A leader's records that the core has just accepted.
     Records(&'a [u8]),
@@ -221,7 +221,7 @@ impl Group {
         }
     }
 
-    /// Tells the parts that the role, the leader or the term has changed.
+    /// Notifies the parts that the role, the leader or the term has changed.
     fn on_role_changed<D: Disk>(&mut self, io: &mut Io<D>) {
         self.stats.count_role(self.id(), &self.replication.core, &mut io.metrics, io.now_us);
         self.read_server(io).fail_unconfirmed_follower_reads();
@@ -267,7 +267,7 @@ impl Group {
         self.offer_slices(io);
     }
 
-    /// Tells the scheduler which long tasks could go on, and how fast they must.
+    /// Reports to the scheduler which long tasks could go on, and how fast they must.
     pub(crate) fn offer_slices<D: Disk>(&mut self, io: &mut Io<D>) {
         let pace = |is_awaited| if is_awaited { Pace::AWAITED } else { Pace::RELAXED };
         if self.snapshots.want_turn() {

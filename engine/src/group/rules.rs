@@ -44,7 +44,7 @@ pub(crate) fn take_abandoned<W: Default>(waiters: &mut W) -> W {
     std::mem::take(waiters)
 }
 
-/// The next leader may commit any write that reached a log (Raft 5.4.2). Its client must not be told that it failed.
+/// The next leader may commit any write that reached a log (Raft 5.4.2). Such a write must not be reported as failed.
 #[inline]
 pub(crate) fn may_still_commit(stage: WriteStage) -> bool {
     stage == WriteStage::Proposed
@@ -107,7 +107,7 @@ pub(crate) fn may_install(file: FileStage) -> bool {
     file == FileStage::Durable
 }
 
-/// The WAL records that a snapshot has replaced the log, before the leader is told so (Raft 7).
+/// The WAL records that a snapshot has replaced the log, before the leader is notified (Raft 7).
 pub(crate) fn persist_install<D: Disk>(mark: SnapshotMark, replication: &mut Replication, storage: &mut Storage<D>) {
     if let Err(error) = replication.append_mark(mark, storage) {
         storage.fail(Fatal::Wal(error.to_string()));

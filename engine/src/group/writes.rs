@@ -222,7 +222,7 @@ impl Writes {
     /// Queues a clock operation for `clock_ms` before all other proposals, if one is needed. Returns whether one is queued.
     ///
     /// A queued command needs one. A key that falls due needs one unless one is in flight already, and so does
-    /// whatever `is_awaited` tells of.
+    /// anything for which `is_awaited` returns true.
     pub(super) fn queue_clock(
         &mut self,
         clock_ms: u64,
@@ -457,7 +457,7 @@ struct EntryWaiters {
     proposed: Proposed,
 }
 
-/// Tells whether requesters waited for the index of an applied entry.
+/// Whether requesters waited for the index of an applied entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Waited {
     /// Nobody here waits for this index.

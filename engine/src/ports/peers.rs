@@ -46,7 +46,7 @@ pub struct Peers {
     queue_bytes_max: usize,
     /// Messages dropped by links that are gone.
     dropped_before: u64,
-    /// What they have told of themselves.
+    /// What the peers have reported about themselves.
     pub(crate) table: PeerTable,
 }
 

@@ -164,7 +164,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
             let max = self.shard.clients().connections_max();
             let reason =
                 format!("it has not finished its handshake, and all places are taken (connections_max = {max})");
-            self.tell_closed(overdue.from, reason);
+            self.notify_closed(overdue.from, reason);
             self.command(HostCommand::Close(overdue.link));
         }
         true
@@ -220,7 +220,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         connection.opening = Opening::of(received.filled());
         let lacks_line_end = || received.filled().len() < INLINE_BYTES_MAX && !received.filled().contains(&b'\n');
         match (connection.opening, self.check_any_connection(connection)) {
-            // Only the end of the first line tells an inline command from HTTP.
+            // Only the end of the first line distinguishes an inline command from HTTP.
             (Opening::Http1 | Opening::Inline, Ok(())) if lacks_line_end() => return Greeting::Read,
             // Whatever else an HTTP client lacks here, it needs the right address first.
             (
@@ -260,7 +260,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
                     self.shard.note_unlinked(NodeId(hello.node), differs);
                 }
                 if !differs || self.shard.topology().next_shards().is_none() {
-                    self.tell_refused(connection.from, error.to_string());
+                    self.notify_refused(connection.from, error.to_string());
                 }
                 return Greeting::Refused;
             }
@@ -315,9 +315,9 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         if code == RefusalCode::Credentials && self.limits.refused.has_room() {
             let user = identity(&Caller::nobody(), &connection.names());
             let (action, refused) = (String::from("connect"), Some(message.clone()));
-            self.tell(Notice::Audited(AuditEvent { from: Some(connection.from), user, action, refused, more: 0 }));
+            self.notify(Notice::Audited(AuditEvent { from: Some(connection.from), user, action, refused, more: 0 }));
         }
-        self.tell_refused(connection.from, message);
+        self.notify_refused(connection.from, message);
         Greeting::Refused
     }
 
@@ -391,7 +391,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         self.end_handshake(connection);
         self.dial_back(node);
         if let Some((link, from)) = silent {
-            self.tell_refused(from, String::from("the node that it claims to be has two newer links"));
+            self.notify_refused(from, String::from("the node that it claims to be has two newer links"));
             self.command(HostCommand::Close(link));
         }
     }
@@ -415,9 +415,9 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         if let Err(reason) = taken {
             match connection.role {
                 RemoteRole::Peer { node, .. } => {
-                    self.tell_refused(connection.from, format!("as node {node}: {reason}"));
+                    self.notify_refused(connection.from, format!("as node {node}: {reason}"));
                 }
-                _ => self.tell_closed(connection.from, reason),
+                _ => self.notify_closed(connection.from, reason),
             }
             return AfterReceive::Over;
         }
@@ -426,7 +426,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
             self.limits.partial_frames.note(&mut connection.partial_frame, waiting, &connection.link, connection.from);
         if let Some((link, from)) = longest {
             let reason = "incomplete frames use too much memory, and its frame was the longest";
-            self.tell_refused(from, String::from(reason));
+            self.notify_refused(from, String::from(reason));
             self.command(HostCommand::Close(link));
         }
         let RemoteRole::Client { id } = connection.role else {
@@ -472,7 +472,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
 
     /// Logs why the host cannot serve a connection.
     pub fn refused(&mut self, connection: &AcceptedConnection<L>, reason: String) {
-        self.tell_refused(connection.from, reason);
+        self.notify_refused(connection.from, reason);
     }
 
     /// Releases a connection that has ended for any reason.
@@ -493,15 +493,15 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         connection.pending.into_iter().for_each(|number| self.limits.pending.remove(number));
     }
 
-    fn tell_refused(&mut self, from: IpAddr, reason: String) {
+    fn notify_refused(&mut self, from: IpAddr, reason: String) {
         if self.limits.refused.allows() {
-            self.tell(Notice::Refused { from, reason });
+            self.notify(Notice::Refused { from, reason });
         }
     }
 
-    pub(super) fn tell_closed(&mut self, from: IpAddr, reason: String) {
+    pub(super) fn notify_closed(&mut self, from: IpAddr, reason: String) {
         if self.limits.closed.allows() {
-            self.tell(Notice::Closed { from, reason });
+            self.notify(Notice::Closed { from, reason });
         }
     }
 }

@@ -291,11 +291,11 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
             Ok(None) => return AfterGreeting::Read,
             Ok(Some(first))
                 if first.kind == FrameKind::Report
-                    && let Ok(Tagged::Bulletin(told)) = Tagged::read(&first) =>
+                    && let Ok(Tagged::Bulletin(bulletin)) = Tagged::read(&first) =>
             {
                 let is_at_home = |sender: &mut Sender<L>| matches!(&sender.stage, DialStage::Trying(attempt) if attempt.name == sender.address);
                 if self.shard.topology().node(id.node).is_some() && self.sender(id).is_some_and(is_at_home) {
-                    self.shard.on_bulletin(&told, board);
+                    self.shard.on_bulletin(&bulletin, board);
                 }
                 received = &received[first.total_bytes..];
             }
@@ -318,7 +318,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
                 }
                 sender.stage = DialStage::Up(link, name.clone());
                 self.shard.peer_connected(id.node, protocol);
-                self.tell(Notice::Linked { node: id.node, address: name });
+                self.notify(Notice::Linked { node: id.node, address: name });
                 AfterGreeting::Up
             }
             Err(error) => {
@@ -395,7 +395,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         }
         if is_news {
             let reason = ringraft_net::internal::with_differences(why.reason, self.shard.shared_settings());
-            self.tell(Notice::NotLinked { node: id.node, reason });
+            self.notify(Notice::NotLinked { node: id.node, reason });
         }
     }
 
@@ -411,6 +411,6 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
             self.shard.peers().give_back(id.node, rest.bytes);
         }
         self.shard.peer_disconnected(id.node);
-        self.tell(Notice::LinkBroke { node: id.node });
+        self.notify(Notice::LinkBroke { node: id.node });
     }
 }

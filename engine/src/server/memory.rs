@@ -24,7 +24,7 @@ const KEPT_US: u64 = 1_000_000;
 /// The kernel is asked about a socket only when it may hold this much.
 const PROBED_BYTES_MIN: u64 = 16 << 10;
 
-/// What a host can tell and do about the kernel's side of a connection.
+/// What a host can report and do about the kernel's side of a connection.
 pub(crate) struct SocketProbe<L> {
     /// The bytes that wait in the kernel, in both directions.
     pub(crate) queued_bytes: fn(&L) -> u64,
@@ -130,7 +130,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
             waiting_bytes -= bytes;
             let reason =
                 format!("the node is short of memory (memory_bytes_max), and {bytes} bytes wait in this connection");
-            self.tell_closed(from, reason);
+            self.notify_closed(from, reason);
             self.reset(link);
             self.shard.clients().overflow(id);
         }

@@ -3,7 +3,7 @@
 //! ```text
 //!                 ── bytes, disk completions, the time ─────────────>
 //!   host: sockets                                                      ShardServer ──> Shard
-//!     disk, clock <── bytes to send, commands: close, link, tell ─────
+//!     disk, clock <── bytes to send, commands: close, link, log ──────
 //! ```
 //! Two hosts drive it: glommio in production, and the simulator.
 //!
@@ -206,7 +206,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         self.commands.push_back(command);
     }
 
-    fn tell(&mut self, notice: Notice) {
+    fn notify(&mut self, notice: Notice) {
         self.command(HostCommand::Tell(notice));
     }
 
@@ -216,7 +216,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         self.shard.tick();
         self.measure_connections();
         for change in self.shard.changes() {
-            self.tell(Notice::Changed(change));
+            self.notify(Notice::Changed(change));
         }
         for id in self.shard.clients().waiting_for_tick() {
             if let Some(link) = self.client(id).map(|client| client.link.clone()) {
@@ -228,10 +228,10 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
             self.shard.close_log();
         }
         if let Some(count) = self.limits.refused.end_round(now.clock_us) {
-            self.tell(Notice::MoreRefused(count));
+            self.notify(Notice::MoreRefused(count));
         }
         if let Some(count) = self.limits.closed.end_round(now.clock_us) {
-            self.tell(Notice::MoreClosed(count));
+            self.notify(Notice::MoreClosed(count));
         }
     }
 
@@ -243,12 +243,12 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
             board.life_mut().end_as(End::Removed);
         }
         for event in self.shard.clients().take_audited() {
-            self.tell(Notice::Audited(event));
+            self.notify(Notice::Audited(event));
         }
         for (id, reason) in self.shard.take_dismissed() {
             if let Some(client) = self.client(id) {
                 let (link, from) = (client.link.clone(), client.from);
-                self.tell_closed(from, reason);
+                self.notify_closed(from, reason);
                 self.command(HostCommand::Close(link));
             }
         }

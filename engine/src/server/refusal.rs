@@ -37,7 +37,7 @@ pub(super) enum ConnectionRefusal {
 }
 
 impl ConnectionRefusal {
-    /// The code on the wire. While the access permissions are unknown, a client is told to try again, as at a stop.
+    /// The code on the wire. While permissions are unknown, a client is asked to retry, as during a shutdown.
     pub(super) fn code(&self) -> RefusalCode {
         match self {
             Self::Stopping | Self::Access(Refusal::NotKnown(_)) => RefusalCode::Stopping,

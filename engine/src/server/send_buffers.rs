@@ -200,7 +200,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         let client = self.client(id)?;
         let (link, from, mut bytes) = (client.link.clone(), client.from, std::mem::take(&mut client.spare));
         if !self.shard.clients().take_outgoing(id, &mut bytes) {
-            self.tell_closed(from, String::from("it does not read its replies: twice reply_bytes_max are waiting"));
+            self.notify_closed(from, String::from("it does not read its replies: twice reply_bytes_max are waiting"));
             self.reset(link);
             return None;
         }

@@ -5,7 +5,7 @@
 //!
 //! ```text
 //!   shard 0 ── topology (from group 0), reports of other nodes ──> board ──> every shard
-//!   every shard ── groups it leads, requests ──> board ──> shard 0, which tells the other nodes
+//!   every shard ── groups it leads, requests ──> board ──> shard 0, which reports to the other nodes
 //!   shard 0 ── transfer requests ──> board ──> the shard of the group
 //!   every shard ── its memory; the host ── the budget and the volume ──> board ──> every shard
 //!   every shard ── metrics and replica transitions, once a second ──> board ──> other threads
@@ -196,10 +196,10 @@ pub struct NodeBoard {
     /// The setting `zone`.
     #[doc(hidden)]
     pub zone: String,
-    /// Whether an operator has told the node to lead no group.
+    /// Whether an operator has asked the node to lead no group.
     pub(crate) is_drained: bool,
     pub(super) saved: Saved,
-    /// The node was told to stop. It may still serve for its `stop_delay_ms`.
+    /// The node was asked to stop. It may still serve for its `stop_delay_ms`.
     pub(crate) is_stopping: bool,
 }
 
@@ -351,7 +351,7 @@ impl NodeBoard {
     }
 
     /// A shard takes an equal share of the node's `left_bytes` until its next tick. Returns by how much the shares of the
-    /// others are larger, because they took them when more was left. They may have spent that without telling yet.
+    /// others are larger, because they took them when more was left. They may have spent that without posting it yet.
     pub(super) fn take_share(&mut self, shard: u16, left_bytes: i64) -> u64 {
         self.posts.get_mut(usize::from(shard)).into_iter().for_each(|post| post.left_bytes = Some(left_bytes));
         let earlier = self.posts.iter().filter_map(|post| post.left_bytes);

@@ -77,19 +77,19 @@ impl<D: Disk> Shard<D> {
         }
     }
 
-    /// What a peer with another number of shards is told, because group 0 does not reach across that difference.
+    /// The bulletin for a peer with a different number of shards, to which group 0 cannot replicate.
     pub(crate) fn bulletin(&self) -> Bulletin {
         Bulletin { topology: self.settings.topology.encode(), ..self.control.users.bulletin(true) }
     }
 
-    /// Takes what such a peer tells.
+    /// Handles the bulletin of a peer with a different number of shards.
     pub(crate) fn on_bulletin(&mut self, bulletin: &Bulletin, board: &mut NodeBoard) {
         self.control.users.learn(bulletin);
-        let Ok(told) = Topology::decode(&bulletin.topology) else { return };
-        let ended_at = told.next_shards().is_none().then_some(told.epoch());
-        if told.groups() == self.settings.groups
-            && told.node(self.settings.node).is_some()
-            && let Ok(seen) = told.with_shards(self.settings.shards)
+        let Ok(peer_topology) = Topology::decode(&bulletin.topology) else { return };
+        let ended_at = peer_topology.next_shards().is_none().then_some(peer_topology.epoch());
+        if peer_topology.groups() == self.settings.groups
+            && peer_topology.node(self.settings.node).is_some()
+            && let Ok(seen) = peer_topology.with_shards(self.settings.shards)
         {
             board.meet(&Arc::new(seen), false);
             board.saved.settled_epoch = board.saved.settled_epoch.max(ended_at);
@@ -165,7 +165,7 @@ impl<D: Disk> Shard<D> {
         differing.extend(self.settings.topology.node(node).filter(|_| differs).map(|_| node));
     }
 
-    /// Tells a client of HTTP or gRPC where this node serves it.
+    /// A hint for an HTTP or gRPC client: where this node serves it.
     pub(crate) fn way_to_gateway(&self) -> String {
         let Services { http, grpc } = &*self.control.services;
         let scheme = if self.settings.security.tls == Mode::Off { "http" } else { "https" };
@@ -224,7 +224,7 @@ impl<D: Disk> Shard<D> {
 
     /// Drops the replica of a group that this node has left. Its log and snapshots are removed; its term and vote stay.
     /// `proof` comes from a leader of the group: an entry that is committed under a configuration without this node
-    /// ([`crate::ports::views::MembershipView::excludes`]). Pending requests are told that this node is not the leader.
+    /// ([`crate::ports::views::MembershipView::excludes`]). Pending requests get the reply "not the leader".
     ///
     /// # Errors
     /// The replica does not exist, may still be needed, or cannot be dropped now.

@@ -1,4 +1,4 @@
-//! Tells whether a shard should lead, by comparing what its clients would get with what other nodes could give.
+//! Decides whether a shard should lead, by comparing what its clients would get with what other nodes could give.
 //!
 //! A write waits for the leader's flush, and for a round trip to a majority. A shard measures both, whether it leads or
 //! not, so a slow disk, a distant or lossy network and a starved process all show in one number.
@@ -47,7 +47,7 @@ pub(super) struct Fitness {
     blocked_reports: BTreeMap<(GroupId, Index), u32>,
     /// Whether the shard should be given groups to lead.
     is_fit: bool,
-    /// An operator has told the node to lead no group.
+    /// An operator has asked the node to lead no group.
     pub(super) is_drained: bool,
 }
 
@@ -121,13 +121,13 @@ impl Fitness {
     pub(super) fn on_standing<D: Disk>(
         &self,
         from: NodeId,
-        told: Standing,
+        reported: Standing,
         has_log: bool,
         shard: &mut FitnessPort<'_, D>,
     ) {
-        shard.peers.table.record_standing(from, told, shard.now_us);
-        if !told.is_answer {
-            let answer = Standing { asked_us: told.asked_us, is_answer: true, ..self.standing(has_log, shard) };
+        shard.peers.table.record_standing(from, reported, shard.now_us);
+        if !reported.is_answer {
+            let answer = Standing { asked_us: reported.asked_us, is_answer: true, ..self.standing(has_log, shard) };
             shard.peers.send_since(STANDING_SINCE, from, |out| answer.append_frame(out));
         }
     }

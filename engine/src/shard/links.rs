@@ -1,4 +1,4 @@
-//! Tells the replicas what the links show of a peer, where timeouts alone would mislead them.
+//! Reports to the replicas what the links show of a peer, where timeouts alone would mislead them.
 //!
 //! | the links show | so |
 //! |---|---|
@@ -70,7 +70,7 @@ impl LinkWatch {
     }
 }
 
-/// Tells `node` that its followers need promise no lease, if that is so.
+/// Notifies `node` that its followers need promise no lease, if that is so.
 pub(super) fn waive_leases<D: Disk>(node: NodeId, shard: &mut ShardPort<'_, D>) {
     if shard.settings.consensus.lease_drift_percent == 100 {
         shard.io.peers.send_since(NO_LEASES_SINCE, node, append_no_leases);

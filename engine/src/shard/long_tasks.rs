@@ -13,7 +13,7 @@ use crate::group::Group;
 const SHARD: GroupId = GroupId(0);
 
 impl<D: Disk> Shard<D> {
-    /// After the groups' tick: measures the load, and tells the peers of a snapshot.
+    /// After the groups' tick: measures the load, and notifies the peers of a snapshot.
     pub(super) fn tick_long_tasks(&mut self) {
         let io = &mut self.io;
         if io.storage.wal.is_making_segment() {

@@ -350,7 +350,7 @@ impl<D: Disk> Shard<D> {
         }
         self.resources.on_link(node, &mut port!(self));
         for group in self.groups.iter().filter(|group| group.core().membership().contains(node)) {
-            group.tell_log_time(node, &mut self.io.peers, self.io.now_us);
+            group.send_log_time(node, &mut self.io.peers, self.io.now_us);
         }
     }
 

@@ -63,7 +63,7 @@ impl<D: Disk> Shard<D> {
         let shard = &mut port!(self);
         match message {
             Tagged::Report(report) => self.control.gossip.on_report(from, report, shard)?,
-            Tagged::Bulletin(told) => self.control.users.on_bulletin(from, &told, &mut shard.io.peers),
+            Tagged::Bulletin(bulletin) => self.control.users.on_bulletin(from, &bulletin, &mut shard.io.peers),
             Tagged::Writing => shard.io.snapshots.stagger.on_notice(from),
             Tagged::NoLeases => shard.io.peers.promise(from).into_iter().for_each(|promise| promise.waive()),
             Tagged::Zone(zone) => self.control.gossip.on_zone(from, zone, shard),

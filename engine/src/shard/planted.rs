@@ -86,9 +86,9 @@ pub(crate) fn frees_damaged_log(lacks_space: bool) -> bool {
     !is_active(Mutant::DamagedLogKeepsSpace) && sound::frees_damaged_log(lacks_space)
 }
 
-pub(crate) fn takes_users(own_version: u64, told: &Bulletin) -> bool {
+pub(crate) fn takes_users(own_version: u64, bulletin: &Bulletin) -> bool {
     let mutant = if own_version > 0 { Mutant::UsersOfOwnReplica } else { Mutant::UsersNotVouchedFor };
-    !is_active(mutant) && sound::takes_users(own_version, told)
+    !is_active(mutant) && sound::takes_users(own_version, bulletin)
 }
 
 pub(crate) fn restarts_for(settled: u16, own: u16, tried: u16) -> bool {

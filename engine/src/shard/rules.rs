@@ -110,8 +110,8 @@ pub(crate) fn frees_damaged_log(lacks_space: bool) -> bool {
 }
 
 /// A node takes newer users from any peer. After a start it knows none, and believes only a peer that is up to date.
-pub(crate) fn takes_users(own_version: u64, told: &Bulletin) -> bool {
-    told.users_version > own_version && (own_version > 0 || told.is_current)
+pub(crate) fn takes_users(own_version: u64, bulletin: &Bulletin) -> bool {
+    bulletin.users_version > own_version && (own_version > 0 || bulletin.is_current)
 }
 
 /// A node restarts by itself for the number of shards on which its cluster has settled, unless this start has tried that.

@@ -52,7 +52,7 @@ enum ChangeStage {
 pub(in crate::group) enum MembershipAction {
     /// Record in the log that the group acts on the topology of this epoch.
     LogEpoch(u64),
-    /// Tell the operator that this node has no space for the group.
+    /// Warn the operator that this node has no space for the group.
     AwaitSpace(NodeId),
     /// Send the messages of the handover that the core has started.
     HandOver,

@@ -389,7 +389,7 @@ impl Replication {
         }
     }
 
-    /// Tells the core which records are durable now. Returns `false` if they belong to a replica that was dropped.
+    /// Reports to the core which records are durable now. Returns `false` if they belong to a replica that was dropped.
     pub(super) fn on_durable<D: Disk>(&mut self, durable: &Durable, storage: &Storage<D>) -> bool {
         if durable.sequence < self.first_sequence {
             return false;

@@ -46,7 +46,7 @@ pub(super) struct Catalog {
     pub(super) postponed: Postponed,
     /// The ticks until the next attempt, after a failed one.
     pub(super) pause_ticks: u32,
-    /// Why the disk has refused a snapshot since the last tick. The operators who wait are told.
+    /// Why the disk has refused a snapshot since the last tick. Waiting operators get this as their reply.
     pub(super) failure: Option<String>,
     /// The log is to be cut up to this entry or further, even if no older snapshot is left to fall back to.
     pub(super) releases: Option<Index>,

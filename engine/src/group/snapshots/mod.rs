@@ -408,7 +408,7 @@ impl Snapshots {
         self.sender.stop(stops, budget);
     }
 
-    /// Sends the chunk that was read for a follower. Returns whether the core was told that the transfer has ended.
+    /// Sends the chunk that was read for a follower. Returns whether the core was notified that the transfer has ended.
     pub(super) fn on_sender_done<D: Disk>(
         &mut self,
         done: &SnapshotDone<D::Buffer>,
@@ -418,7 +418,7 @@ impl Snapshots {
         self.sender.on_read(done, &mut self.catalog, core, port)
     }
 
-    /// Takes a follower's answer to a chunk. Returns whether the core was told that the transfer has ended.
+    /// Takes a follower's answer to a chunk. Returns whether the core was notified that the transfer has ended.
     pub(super) fn on_answer<D: Disk>(
         &mut self,
         from: NodeId,

@@ -31,7 +31,7 @@ use crate::state_machine::{StateLoader, StateMachine};
 /// The offset at which the leader should continue.
 type NextOffset = u64;
 
-/// Tells the leader that this replica cannot take the snapshot now.
+/// Replies to the leader that this replica cannot take the snapshot now.
 const REFUSED: NextOffset = u64::MAX;
 
 const TOPIC: &str = "receiving snapshots";
@@ -46,7 +46,7 @@ pub(super) struct SnapshotOffer {
 }
 
 impl SnapshotOffer {
-    /// Tells the leader where to continue. `term` is the current term of this replica.
+    /// Asks the leader to continue at an offset. `term` is the current term of this replica.
     pub(super) fn answer(&self, next_offset: NextOffset, group: GroupId, term: Term, peers: &mut Peers) {
         let answer = SnapshotAnswer { group: group.0, term, last_index: self.last.index, next_offset };
         peers.send_snapshot_answer(self.from, &answer);
@@ -62,7 +62,7 @@ pub(in crate::group) struct Installed {
 }
 
 impl Installed {
-    /// Tells the leader that no more chunks are needed.
+    /// Replies to the leader that no more chunks are needed.
     pub(in crate::group) fn end_transfer(self, group: GroupId, term: Term, peers: &mut Peers) {
         self.offer.answer(self.offer.file_bytes, group, term, peers);
     }

@@ -19,7 +19,7 @@ const SPREAD_MS_MAX: u64 = 60_000;
 /// Why a snapshot is asked for.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Purpose {
-    /// It covers all applied entries. The client waits for this long; 0 if it has not told.
+    /// The snapshot must cover all applied entries. `timeout_ms` is the client's timeout, or 0 if it sent none.
     Operator { timeout_ms: u64 },
     /// It covers this entry. The client asks again until it is there.
     Backup { needed: Index },
@@ -154,7 +154,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_client_that_tells_its_timeout_waits_for_a_slower_snapshot() {
+    fn only_a_client_that_sends_its_timeout_waits_for_a_slower_snapshot() {
         let pace = |seconds: Option<u64>| {
             let (asked, mut bytes) = (AdminRequest::Snapshot { group: 1 }, Vec::new());
             append_admin_request(&asked, seconds.map(Duration::from_secs), &mut bytes, 0);

@@ -258,7 +258,7 @@ impl SnapshotTaker {
         }
     }
 
-    /// Ends a snapshot that has failed, and tells the operator.
+    /// Ends a snapshot that has failed, and warns the operator.
     fn fail<D: Disk>(
         &mut self,
         why: &str,

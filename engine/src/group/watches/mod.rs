@@ -9,7 +9,7 @@
 //!   no contact with a leader or no progress, a snapshot replaces the state, or the replica goes away ──▶ Ended: Unavailable
 //! ```
 //! Invariants:
-//! - A watch gets every committed change from its start on, in order and once, until it is told that it has ended.
+//! - A watch gets every committed change from its start on, in order and once, until it is notified of its end.
 //! - Only changes of its own keys can make a watch too slow.
 //! - A turn spends a bounded time on watches, and visits only those with something to send. `ports/clients.rs` bounds
 //!   their number.
@@ -43,7 +43,7 @@ const FEED_GENERATIONS: u64 = 8;
 /// A watch that lags by no more than this is never too slow.
 const LAG_BYTES_FREE: u64 = 1 << 10;
 
-/// A watch whose keys do not change is told its position from time to time, so that it can go on at a replica with a short
+/// A watch whose keys do not change is sent its position from time to time, so that it can go on at a replica with a short
 /// history. That takes at most one frame for this many bytes of changes.
 const BYTES_PER_POSITION: usize = 8 << 10;
 
@@ -66,8 +66,8 @@ pub(crate) struct Watches {
     ready: VecDeque<WatchId>,
     /// The watches whose connections were full.
     blocked: BTreeSet<WatchId>,
-    /// The bytes of changes since all watches were told their positions.
-    untold_bytes: usize,
+    /// The bytes of changes since all watches were sent their positions.
+    unreported_bytes: usize,
     /// The most bytes that have entered the feeds at once since they were empty.
     burst_bytes: u64,
     /// The bytes that the feeds may hold beyond bursts.
@@ -90,7 +90,7 @@ fn send(requester: Requester, event: WatchEventRef<'_>, clients: &mut Clients) {
     event.append_frame(clients.outgoing(requester.connection), requester.correlation);
 }
 
-/// Tells a client that its watch has ended.
+/// Notifies a client that its watch has ended.
 pub(crate) fn end_watch(
     requester: Requester,
     group: u32,
@@ -126,7 +126,7 @@ impl Watches {
         self.watchers.contains_key(&id_of(requester))
     }
 
-    /// Starts a watch, or tells the client why not. `is_current` says that the replica follows a leader or is one.
+    /// Starts a watch, or sends the client the reason why not. `is_current` says that the replica follows a leader or is one.
     pub(crate) fn add(
         &mut self,
         request: &WatchRequest,
@@ -219,9 +219,9 @@ impl Watches {
         let before = self.feeds.bytes();
         self.feeds.distribute(&news.items, &mut self.ready);
         self.burst_bytes = (self.feeds.bytes() - before).max(if before > 0 { self.burst_bytes } else { 0 });
-        self.untold_bytes += news.bytes;
-        if self.untold_bytes > position_bytes {
-            self.untold_bytes = 0;
+        self.unreported_bytes += news.bytes;
+        if self.unreported_bytes > position_bytes {
+            self.unreported_bytes = 0;
             self.watchers.values_mut().for_each(|watcher| watcher.lacks_position = true);
             self.feeds.wake_all(&mut self.ready);
         }
@@ -320,7 +320,7 @@ impl Watches {
         for id in self.ids_where(|_, _| true) {
             let caller = clients.caller(requester_of(id).connection);
             if let Err(denied) = caller.check_watch(&self.watchers[&id].reader.prefix) {
-                // A node that does not know the users says nothing of them. If they are gone, the next greeting tells.
+                // A node that does not know the users says nothing of them. If they are gone, the next greeting shows it.
                 let is_final = !denied.is_temporary() && !caller.is_nobody();
                 let end = if is_final { WatchEnd::BadRequest } else { WatchEnd::Unavailable };
                 self.end(id, end, 0, &denied.to_string(), clients);

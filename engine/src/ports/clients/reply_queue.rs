@@ -250,7 +250,7 @@ impl ReplyQueue {
         }
     }
 
-    /// The next script's part of the budget for replies. Only earlier replies tell how long its own may be. But even if
+    /// The next script's part of the budget for replies. Only earlier replies show how long its own may be. But even if
     /// all scripts return the longest value, they must not pass twice `outgoing_bytes_max`, which closes the connection.
     pub(crate) fn script_share(&self, outgoing_bytes_max: usize) -> usize {
         let at_worst = SHARES / (2 * outgoing_bytes_max / VALUE_BYTES_MAX).max(1);

@@ -153,12 +153,12 @@ fn a_long_answer_to_a_write_beyond_the_bound_is_asked_for_again() {
     let mut clients = Clients::new(4, 3_000, 1);
     let connection = clients.open().expect("space");
     let position = ringraft_net::wire::Position { group: 1, index: 2, position: 3 };
-    let mut told = |bytes: usize| {
+    let mut is_reported = |bytes: usize| {
         let value = vec![7; bytes];
         let current = [ringraft_net::wire::OperationResultRef::Compared { swapped: false, current: Some(&value) }];
         let reply = ReplyRef { position, outcome: OutcomeRef::Done(&current), term: 4 };
         clients.answer_write(Requester { connection, correlation: 1 }, reply)
     };
-    assert_eq!([2_000, 2_000, 2_000, 100].map(&mut told), [true, true, false, true]);
+    assert_eq!([2_000, 2_000, 2_000, 100].map(&mut is_reported), [true, true, false, true]);
     assert!(clients.outgoing(connection).len() < 5_000);
 }

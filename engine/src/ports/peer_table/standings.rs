@@ -61,7 +61,7 @@ impl Probation {
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct PeerStanding {
-    told: Standing,
+    latest: Standing,
     heard_us: u64,
     /// The latest first.
     trips_us: [u64; TRIPS_KEPT],
@@ -73,7 +73,7 @@ pub(super) struct PeerStanding {
 pub(super) struct OwnStanding {
     /// This shard's probation, as the others keep it.
     probation: Probation,
-    /// Until when this shard tells the others that it has lost a group.
+    /// Until when this shard reports to its peers that it has lost a group.
     lost_group_until_us: u64,
     /// A peer that is silent for this long is absent. It is longer than the time between two checks.
     silence_us: u64,
@@ -85,7 +85,7 @@ impl PeerTable {
     pub(crate) fn record_standing(&mut self, from: NodeId, standing: Standing, now_us: u64) {
         self.own.checked_us = now_us;
         let peer = self.peers.entry(from).or_default().standing.get_or_insert_default();
-        (peer.told, peer.heard_us) = (standing, now_us);
+        (peer.latest, peer.heard_us) = (standing, now_us);
         peer.probation.note(&standing, self.own.silence_us, now_us);
         if standing.is_answer {
             peer.trips_us.rotate_right(1);
@@ -129,7 +129,7 @@ impl PeerTable {
 
     /// What `node` has lately said of itself.
     pub(crate) fn standing(&self, node: NodeId) -> Option<&Standing> {
-        self.fresh(node).map(|peer| &peer.told)
+        self.fresh(node).map(|peer| &peer.latest)
     }
 
     fn fresh(&self, node: NodeId) -> Option<&PeerStanding> {

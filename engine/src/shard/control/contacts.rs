@@ -134,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_told_adds_nodes_and_addresses_and_takes_nothing_away() {
+    fn a_report_adds_nodes_and_addresses_and_takes_nothing_away() {
         let own = topology(&[(1, "a:1"), (2, "b:1"), (3, "c:1")], 0);
         let mut topologies = PeerTopologies::default();
         assert_eq!(found(&topologies, &own), expected(&[(2, "b:1"), (3, "c:1")]));
@@ -149,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_told_is_forgotten_when_it_is_old_or_known() {
+    fn a_report_is_forgotten_when_it_is_old_or_known() {
         let own = topology(&[(1, "a:1"), (2, "b:1")], 0);
         let newer = || topology(&[(1, "a:1"), (2, "b:1")], 2);
         let mut topologies = PeerTopologies::default();
@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn whatever_is_told_contacts_are_bounded() {
+    fn whatever_is_reported_contacts_are_bounded() {
         let own = topology(&[(1, "a:1"), (2, "b:1")], 0);
         let mut topologies = PeerTopologies::default();
         for sender in 0..1_000 {

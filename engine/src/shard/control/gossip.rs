@@ -42,9 +42,9 @@ const TRANSFER_REQUESTS_MAX: usize = 64;
 pub(in crate::shard) struct Gossip {
     reports: BTreeMap<NodeId, PeerReport>,
     groups: BTreeMap<u32, (u64, LedGroup)>,
-    /// The zone that each node has told, and the tick of that.
+    /// The zone that each node has reported, and the tick of that report.
     zones: BTreeMap<NodeId, (u64, String)>,
-    /// For each pinned group, the tick at which its leader told that, and that node.
+    /// For each pinned group, the tick at which its leader reported the pin, and that leader.
     pins: BTreeMap<u32, (u64, NodeId)>,
     transfer_requests: Vec<(GroupId, NodeId)>,
     /// Topologies that other nodes reported.
@@ -225,7 +225,7 @@ impl Gossip {
         self.record(shard.ticks, report)
     }
 
-    /// Handles the zone that another node tells.
+    /// Handles the zone that another node reports.
     pub(in crate::shard) fn on_zone<D: Disk>(&mut self, from: NodeId, zone: String, shard: &ShardPort<'_, D>) {
         if shard.settings.shard == 0 && shard.settings.topology.node(from).is_some() {
             self.zones.insert(from, (shard.ticks, zone));
@@ -244,7 +244,7 @@ impl Gossip {
         others.chain(board.pinned().map(|group| (GroupId(group), own))).collect()
     }
 
-    /// The zones that other nodes have told recently.
+    /// The zones that other nodes have reported recently.
     pub(super) fn zones(&self) -> impl Iterator<Item = (NodeId, &str)> {
         self.zones.iter().map(|(node, (_, zone))| (*node, zone.as_str()))
     }
@@ -347,7 +347,7 @@ mod tests {
     }
 
     #[test]
-    fn where_else_a_node_is_is_the_last_it_told() {
+    fn where_else_a_node_is_is_the_last_it_reported() {
         let mut gossip = Gossip::default();
         for http in ["a:80", "b:80"] {
             let (http_address, grpc_address) = (http.to_owned(), String::new());

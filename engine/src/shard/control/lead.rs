@@ -10,7 +10,7 @@
 //! - A write replaces exactly the topology that it was derived from, because it is a compare-and-set.
 //! - An operator's change is confirmed or refused based on the state committed after the request arrived. A ReadIndex
 //!   ensures that a deposed leader never refuses from stale state.
-//! - A node that loses leadership tells the waiting operators so.
+//! - A node that loses leadership notifies the waiting operators.
 //!
 //! The next leader needs none of this state.
 
@@ -297,8 +297,8 @@ impl Lead {
         }
         let (topology, peers) = (&shard.settings.topology, &shard.io.peers);
         let older = shard.settings.others().find(|node| !peers.understands(*node, STANDING_SINCE));
-        let told = gossip.zones().chain([(shard.settings.node, board.zone.as_str())]);
-        let zones: BTreeMap<NodeId, &str> = told.collect();
+        let reported = gossip.zones().chain([(shard.settings.node, board.zone.as_str())]);
+        let zones: BTreeMap<NodeId, &str> = reported.collect();
         warn_of_doubts(topology, &zones, &alive, &mut shard.io.warnings);
         // The first zones count together: a part of them would move groups to nodes whose zone is only not known yet.
         let is_whole = |next: &Topology| next.nodes().iter().all(|node| next.zone(node.id).is_some());

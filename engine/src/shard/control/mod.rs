@@ -11,7 +11,7 @@
 //!   topology reported by a peer only adds contacts (`contacts.rs`).
 //! - The exception is a shard 0 that has given up its log, and takes everything from its peers. Its repair may wait for a
 //!   removal, and that for the groups which the node's other shards lead: they must not stay with an old topology.
-//! - So is a node with another number of shards than the peer that tells it: no log reaches it (`Shard::on_bulletin`).
+//! - So is a node with another number of shards than the peer that informs it: no log reaches it (`Shard::on_bulletin`).
 //! - A replica is dropped only if its group's leader has proved that it is no longer needed.
 //! - Between exchanges, a shard keeps acting on its previous information.
 //!
@@ -77,7 +77,7 @@ pub(super) struct Control {
     pub(super) is_drain_saved: bool,
     /// The number of shards that the next start would want.
     pub(super) saved_shards: u16,
-    /// Whether the node was told to stop.
+    /// Whether the node was asked to stop.
     pub(super) is_stopping: bool,
 }
 
@@ -92,7 +92,8 @@ impl Control {
         self.is_stopping = board.is_stopping;
     }
 
-    /// On each tick of shard 0: follows the users. The certificate of a removed node is refused as soon as any peer tells.
+    /// On each tick of shard 0: follows the users. A removed node's certificate is refused as soon as any peer reports
+    /// the removal.
     pub(super) fn read_users<D: Disk>(&mut self, shard: &mut ShardPort<'_, D>) {
         let topology = self.gossip.topologies.newest().unwrap_or(&shard.settings.topology);
         self.users.read(topology.removed(), &mut shard.for_users());

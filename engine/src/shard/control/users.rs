@@ -58,7 +58,7 @@ pub(in crate::shard) struct ShardUsers {
     /// See [`Bulletin::users_version`]. It never goes back.
     version: u64,
     /// A document that a peer has sent, until the next tick.
-    told: Option<Vec<u8>>,
+    received: Option<Vec<u8>>,
     /// The epoch of the users in the data directory at the start.
     kept_epoch: u64,
     /// The number of removed nodes, and whether `newest` was in doubt, when the permissions were last published.
@@ -91,7 +91,7 @@ impl ShardUsers {
         self.is_current = serving.is_some_and(Group::is_current);
         self.is_cut_off = !replica.is_some_and(Group::is_current) && shard.ticks > STORED_PERMISSIONS_TICKS;
         // Without certificates, anybody can speak as a peer.
-        if let Some(text) = self.told.take().filter(|_| shard.settings.security.tls == Mode::Require) {
+        if let Some(text) = self.received.take().filter(|_| shard.settings.security.tls == Mode::Require) {
             self.take(Access::read(&text, cluster));
         }
         if let Some(Group { state, .. }) = serving.filter(|replica| self.read_at != Some(replica.state.last_applied()))
@@ -102,7 +102,7 @@ impl ShardUsers {
                 self.take(text.map_or_else(Access::default, |text| Access::read(text, cluster)));
             }
         }
-        // A leader of an older release does not tell its users.
+        // A leader of an older release does not send its users.
         let leader = replica
             .filter(|replica| {
                 replica.state.memory.starved_ticks() > 0
@@ -134,23 +134,26 @@ impl ShardUsers {
         }
     }
 
-    /// What this node tells of its users.
+    /// The bulletin with this node's users, for its peers.
     pub(in crate::shard) fn bulletin(&self, with_document: bool) -> Bulletin {
         let users = self.newest.as_ref().and_then(Access::text).filter(|_| with_document).unwrap_or_default().to_vec();
         Bulletin { users_version: self.version, is_current: self.is_current, users, topology: Vec::new() }
     }
 
     /// Takes the document of a peer, if that is better than what this node knows.
-    pub(in crate::shard) fn learn(&mut self, told: &Bulletin) {
-        if !told.users.is_empty() && told.users_version > self.kept_epoch && rules::takes_users(self.version, told) {
-            self.told = Some(told.users.clone());
+    pub(in crate::shard) fn learn(&mut self, bulletin: &Bulletin) {
+        if !bulletin.users.is_empty()
+            && bulletin.users_version > self.kept_epoch
+            && rules::takes_users(self.version, bulletin)
+        {
+            self.received = Some(bulletin.users.clone());
         }
     }
 
     /// Takes the bulletin of a linked peer, and sends it the document if it needs that.
-    pub(in crate::shard) fn on_bulletin(&mut self, from: NodeId, told: &Bulletin, peers: &mut Peers) {
-        self.learn(told);
-        if rules::takes_users(told.users_version, &self.bulletin(false)) {
+    pub(in crate::shard) fn on_bulletin(&mut self, from: NodeId, bulletin: &Bulletin, peers: &mut Peers) {
+        self.learn(bulletin);
+        if rules::takes_users(bulletin.users_version, &self.bulletin(false)) {
             peers.send_since(BULLETIN_SINCE, from, |out| self.bulletin(true).append_frame(out));
         }
     }

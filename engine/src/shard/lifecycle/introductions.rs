@@ -15,7 +15,7 @@
 //! rules, admits no new founder, because that founder may have run before.
 //!
 //! A sole founder has no peer to ask. Before it participates, it waits longer than other nodes pause between reconnect
-//! attempts. A node that knows its old instance then tells it (`net/PROTOCOL.md`, `expects`).
+//! attempts. A node that knows its old instance then reports it (`net/PROTOCOL.md`, `expects`).
 //!
 //! One case is not covered: a sole founder while all nodes that know it are down. It exits when one of them returns, but
 //! the writes it acknowledged until then are lost.

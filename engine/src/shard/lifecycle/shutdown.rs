@@ -42,9 +42,9 @@ mod tests {
     fn the_reason_that_an_operator_must_know_stays() {
         let mut life = NodeLife::default();
         assert_eq!(life.end(), None);
-        for (reason, told) in [(End::Asked, End::Asked), (End::Wiped, End::Wiped), (End::Removed, End::Wiped)] {
+        for (reason, expected) in [(End::Asked, End::Asked), (End::Wiped, End::Wiped), (End::Removed, End::Wiped)] {
             life.end_as(reason);
-            assert_eq!(life.end(), Some(told));
+            assert_eq!(life.end(), Some(expected));
         }
     }
 }

@@ -65,7 +65,7 @@ impl<D: Disk> Shard<D> {
         Self { repair, ..Self::new(settings, groups, wal, disk) }
     }
 
-    /// Tells a shard that has just started that the host still keeps a damaged log of it.
+    /// Notifies a shard that has just started that the host still keeps a damaged log of it.
     pub fn resume_repair(&mut self) {
         self.repair.resume();
     }

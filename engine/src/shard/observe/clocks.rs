@@ -1,4 +1,4 @@
-//! Tells the operator of a wall clock that is wrong, and of logs whose time differs from the clocks.
+//! Warns the operator of a wall clock that is wrong, and of logs whose time differs from the clocks.
 //!
 //! This code does not affect behaviour.
 

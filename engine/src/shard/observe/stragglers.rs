@@ -1,4 +1,4 @@
-//! Tells the operator of members that answer, but do not catch up with the groups that this shard leads.
+//! Warns the operator of members that answer, but do not catch up with the groups that this shard leads.
 //!
 //! A member has caught up when it holds what was committed a second ago. This code does not affect behaviour.
 

@@ -83,19 +83,19 @@ fn endpoints(Reachable { topology, shown }: &Reachable) -> Vec<Endpoint> {
     endpoints
 }
 
-/// Whether the answer to `CLUSTER ...` tells a client which addresses are masters.
+/// Whether the answer to `CLUSTER ...` shows a client which addresses are masters.
 pub(super) fn names_masters(words: &Words<'_>) -> bool {
     let part = words.get(1).unwrap_or_default();
     ["SLOTS", "SHARDS", "NODES"].iter().any(|name| part.eq_ignore_ascii_case(name.as_bytes()))
 }
 
 /// Answers `CLUSTER ...` for the shard `own` of a node.
-pub(super) fn tell(reachable: &Reachable, own: (u64, u16), words: &Words<'_>, version: Version, out: &mut Vec<u8>) {
+pub(super) fn answer(reachable: &Reachable, own: (u64, u16), words: &Words<'_>, version: Version, out: &mut Vec<u8>) {
     let endpoints = endpoints(reachable);
     let me = || endpoints.iter().find(|endpoint| (endpoint.node, endpoint.shard) == own);
     match (words.get(1).unwrap_or_default().to_ascii_uppercase().as_slice(), words.len()) {
-        (b"SLOTS", 2) => tell_slots(&endpoints, out),
-        (b"SHARDS", 2) => tell_shards(&endpoints, version, out),
+        (b"SLOTS", 2) => answer_slots(&endpoints, out),
+        (b"SHARDS", 2) => answer_shards(&endpoints, version, out),
         (b"NODES", 2) => reply::bulk(out, nodes(&endpoints, own).as_bytes()),
         (b"INFO", 2) => reply::bulk(out, info(&reachable.topology, &endpoints).as_bytes()),
         (b"MYSHARDID", 2) => {
@@ -145,7 +145,7 @@ fn advertised_ranges(endpoints: &[Endpoint]) -> Vec<((u16, u16), usize, bool)> {
     advertised
 }
 
-fn tell_slots(endpoints: &[Endpoint], out: &mut Vec<u8>) {
+fn answer_slots(endpoints: &[Endpoint], out: &mut Vec<u8>) {
     let ranges = advertised_ranges(endpoints);
     reply::array(out, ranges.len());
     for ((first, last), master, has_replicas) in ranges {
@@ -163,7 +163,7 @@ fn tell_slots(endpoints: &[Endpoint], out: &mut Vec<u8>) {
     }
 }
 
-fn tell_shards(endpoints: &[Endpoint], version: Version, out: &mut Vec<u8>) {
+fn answer_shards(endpoints: &[Endpoint], version: Version, out: &mut Vec<u8>) {
     let masters: Vec<usize> = (0..endpoints.len()).filter(|index| !endpoints[*index].slots.is_empty()).collect();
     reply::array(out, masters.len());
     for master in masters {
@@ -281,7 +281,7 @@ mod tests {
     }
 
     #[test]
-    fn a_master_of_several_groups_tells_its_replicas_for_one_slot() {
+    fn a_master_of_several_groups_lists_its_replicas_for_one_slot() {
         let endpoints = endpoints(&topology());
         let advertised = advertised_ranges(&endpoints);
         for (index, endpoint) in endpoints.iter().enumerate().filter(|(_, endpoint)| !endpoint.slots.is_empty()) {

@@ -37,7 +37,7 @@ impl Redirects {
         self.0.retain(|group, undone| {
             let responder = shard.responder(*group, false);
             let outcome = match &responder {
-                // A Redis client is told only the address.
+                // A Redis client gets only the address.
                 Responder::At(address) => OutcomeRef::Moved { group: group.0, node: 0, shard: 0, address },
                 _ if !shard.keeps_leading(*group) && shard.ticks < undone.until_tick => return true,
                 _ => OutcomeRef::NotLeader { group: group.0, leader: None },

@@ -6,7 +6,7 @@
 //!     └── the group pauses until its entries are applied, and then takes this request first ◀──┘
 //! ```
 //! Only the leader runs a script, so Lua need not be deterministic, and a failed script has no effect.
-//! Invariants: a script takes effect atomically, and only if the keys that it read are unchanged. Even its error is told
+//! Invariants: a script takes effect atomically, and only if the keys that it read are unchanged. Even its error is sent
 //! only then, because this node may no longer lead. It has the permissions of its client. Other writes outrun it at most once,
 //! unless a key expires or the leader changes.
 
@@ -19,7 +19,7 @@ use super::connection::BEHIND_FAILURE;
 use super::port::{RedisAction, RedisPort};
 use super::script_time::ScriptTime;
 use super::table::{CommandAction, Here, find};
-use super::time::ToldTime;
+use super::time::TimeCommand;
 use crate::group::Group;
 use crate::metrics::record::Rejection;
 use crate::ports::clients::{ConnectionId, Path, Requester};
@@ -91,7 +91,7 @@ impl ScriptRunner {
     }
 
     /// Runs scripts while there is time for them.
-    pub(super) fn run(&mut self, clock: &mut ToldTime, shard: &mut RedisPort<'_>) -> Vec<RedisAction> {
+    pub(super) fn run(&mut self, clock: &mut TimeCommand, shard: &mut RedisPort<'_>) -> Vec<RedisAction> {
         self.answer(shard);
         let (mut actions, mut pausing) = (Vec::new(), Vec::new());
         if self.lanes.ready.is_empty() {
@@ -131,7 +131,7 @@ impl ScriptRunner {
     fn run_lane(
         &mut self,
         lane: LaneId,
-        clock: &mut ToldTime,
+        clock: &mut TimeCommand,
         shard: &mut RedisPort<'_>,
     ) -> Option<(u16, RequestBatch)> {
         let (calls, finished) = self.try_scripts(lane, clock, shard);
@@ -156,7 +156,7 @@ impl ScriptRunner {
     fn try_scripts(
         &mut self,
         lane: LaneId,
-        clock: &mut ToldTime,
+        clock: &mut TimeCommand,
         shard: &mut RedisPort<'_>,
     ) -> (Vec<ScriptCall>, Result<Vec<Operation>, &'static str>) {
         let (now, replica) = (shard.now, replica_of(lane, shard));
@@ -205,7 +205,7 @@ impl ScriptRunner {
         let is_error = |result: &Value| matches!(result, Value::Error(_));
         let (is_shared, mut again) = (calls.len() > 1, Vec::new());
         for call in calls {
-            let told = match result {
+            let final_reply = match result {
                 Value::Null if call.losses + 1 < LOSSES_MAX => {
                     again.push(ScriptCall { losses: call.losses + 1, ..call });
                     continue;
@@ -244,7 +244,7 @@ impl ScriptRunner {
                 if matches!(result, Value::Null | Value::Error(_)) { RequestEnd::Failed } else { RequestEnd::Done };
             let kind = if call.is_read_only { RequestTime::Read } else { RequestTime::Write };
             shard.count(end, Some(kind(shard.now.clock_us.saturating_sub(call.arrived_us))));
-            shard.clients.answer_script(call.requester, &told);
+            shard.clients.answer_script(call.requester, &final_reply);
         }
         self.lanes.release(lane, again);
     }
@@ -260,7 +260,7 @@ fn in_part() -> Value {
 /// What one script can reach.
 struct ScriptHost<'a, 'b, 'c> {
     shard: &'a mut RedisPort<'c>,
-    clock: &'a mut ToldTime,
+    clock: &'a mut TimeCommand,
     /// `None` for a script without keys.
     dry_run: Option<&'a mut DryRun<'b>>,
 }
@@ -307,7 +307,7 @@ impl ScriptHost<'_, '_, '_> {
             None => reply::error(out, "ERR Unknown command called from script"),
             Some((_, false)) => reply::error(out, "ERR Wrong number of args calling command from script"),
             Some((CommandAction::Keys(command), _)) => self.use_keys(call, command, &respell::command(words), out),
-            Some((CommandAction::Here(Here::Time), _)) => self.clock.tell(self.shard.now, out),
+            Some((CommandAction::Here(Here::Time), _)) => self.clock.answer(self.shard.now, out),
             Some((CommandAction::Here(Here::Ping), _)) if words.len() == 1 => reply::simple(out, "PONG"),
             Some((CommandAction::Here(Here::Ping | Here::Echo), _)) => reply::bulk(out, words[1]),
             Some(_) => reply::error(out, "ERR This Redis command is not allowed from script"),

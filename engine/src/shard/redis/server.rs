@@ -12,7 +12,7 @@ use super::data::script_keys;
 use super::port::RedisPort;
 use super::scripts::ScriptCache;
 use super::table::{CommandAction, CommandSpec, Here, all, find, refuse_part};
-use super::time::ToldTime;
+use super::time::TimeCommand;
 use crate::group::Group;
 use crate::ports::clients::ConnectionId;
 
@@ -30,7 +30,7 @@ const SETTINGS: &[(&str, &str)] = &[
 /// What these commands remember.
 #[derive(Debug, Default)]
 pub(super) struct Server {
-    pub(super) time: ToldTime,
+    pub(super) time: TimeCommand,
     /// The shard's reply count when a client last reset the statistics.
     counted_from: u64,
 }
@@ -83,22 +83,22 @@ impl Server {
                 Ok(()) => reply::simple(&mut out, "OK"),
                 Err(text) => reply::error(&mut out, text),
             },
-            Here::Client => tell_client(client, words, &mut out),
+            Here::Client => answer_client(client, words, &mut out),
             Here::Cluster => {
                 let own = (settings.node.0, settings.shard);
-                cluster::tell(&reachable_topology(&client.shard), own, words, version, &mut out);
+                cluster::answer(&reachable_topology(&client.shard), own, words, version, &mut out);
             }
-            Here::Command => tell_commands(words, version, &mut out),
+            Here::Command => answer_commands(words, version, &mut out),
             Here::Config if words.get(1).is_some_and(|part| part.eq_ignore_ascii_case(b"RESETSTAT")) => {
                 if client.confirm_operator("reset the statistics", &mut out) {
                     (self.counted_from, client.shard.clients.opened) = (client.shard.counters.replies, 0);
                 }
             }
-            Here::Config => tell_settings(words, client.shard.health.memory_budget_bytes, version, &mut out),
-            Here::Time => self.time.tell(now, &mut out),
-            Here::Role => tell_role(client.shard.leads_any(), &mut out),
+            Here::Config => answer_settings(words, client.shard.health.memory_budget_bytes, version, &mut out),
+            Here::Time => self.time.answer(now, &mut out),
+            Here::Role => answer_role(client.shard.leads_any(), &mut out),
             Here::Script => scripts.answer(client, words, &mut out),
-            Here::Wait => tell_wait(&client.shard, words, &mut out),
+            Here::Wait => answer_wait(&client.shard, words, &mut out),
             Here::Info => reply::bulk(&mut out, sections(&info(client, blocked, self.counted_from), words).as_bytes()),
         }
         client.reply(|reply| *reply = out);
@@ -107,7 +107,7 @@ impl Server {
 }
 
 /// `WAIT replicas timeout` answers at once, so it only checks its arguments.
-fn tell_wait(shard: &RedisPort<'_>, words: &Words<'_>, out: &mut Vec<u8>) {
+fn answer_wait(shard: &RedisPort<'_>, words: &Words<'_>, out: &mut Vec<u8>) {
     let number = |position| {
         let text = std::str::from_utf8(words.get(position)?).ok()?;
         text.parse::<i64>().ok().filter(|number| number.to_string() == text)
@@ -201,7 +201,7 @@ fn authenticate(client: &Connection<'_>, words: &Words<'_>) -> Result<(), &'stat
     is_shown.then_some(()).ok_or("WRONGPASS a connection shows its token with its first command, and none other")
 }
 
-fn tell_client(client: &mut Connection<'_>, words: &Words<'_>, out: &mut Vec<u8>) {
+fn answer_client(client: &mut Connection<'_>, words: &Words<'_>, out: &mut Vec<u8>) {
     match (words.get(1).unwrap_or_default().to_ascii_uppercase().as_slice(), words.len()) {
         (b"SETINFO", 4) | (b"NO-EVICT" | b"NO-TOUCH", 3) => reply::simple(out, "OK"),
         (b"SETNAME", 3) => match words.get(2).filter(|name| is_name(name)) {
@@ -219,7 +219,7 @@ fn tell_client(client: &mut Connection<'_>, words: &Words<'_>, out: &mut Vec<u8>
 }
 
 /// Answers `ROLE` like a Redis master without replicas, or a replica without a master.
-fn tell_role(leads: bool, out: &mut Vec<u8>) {
+fn answer_role(leads: bool, out: &mut Vec<u8>) {
     reply::array(out, if leads { 3 } else { 5 });
     if leads {
         reply::bulk(out, b"master");
@@ -276,11 +276,11 @@ fn is_name(name: &[u8]) -> bool {
     name.len() <= NAME_BYTES_MAX && name.iter().all(u8::is_ascii_graphic)
 }
 
-fn tell_commands(words: &Words<'_>, version: Version, out: &mut Vec<u8>) {
+fn answer_commands(words: &Words<'_>, version: Version, out: &mut Vec<u8>) {
     match words.get(1).map(<[u8]>::to_ascii_uppercase).as_deref() {
         None => {
             reply::array(out, all().len());
-            all().for_each(|command| tell_command(&command, out));
+            all().for_each(|command| describe_command(&command, out));
         }
         Some(b"COUNT") => reply::integer(out, all().len() as i64),
         Some(b"LIST") => {
@@ -291,18 +291,18 @@ fn tell_commands(words: &Words<'_>, version: Version, out: &mut Vec<u8>) {
             let names = words.from(2);
             reply::array(out, names.len());
             names.for_each(|name| match find(name) {
-                Some(known) => tell_command(&known, out),
+                Some(known) => describe_command(&known, out),
                 None => reply::null(out, version),
             });
         }
         Some(b"DOCS") => reply::map(out, 0, version),
-        Some(b"GETKEYS") => tell_keys(words, out),
+        Some(b"GETKEYS") => answer_keys(words, out),
         Some(other) => refuse_part("COMMAND", other, out),
     }
 }
 
 /// `COMMAND GETKEYS command [argument ...]`. Clients use it when the key positions depend on the arguments.
-fn tell_keys(words: &Words<'_>, out: &mut Vec<u8>) {
+fn answer_keys(words: &Words<'_>, out: &mut Vec<u8>) {
     let text = reply::command(&words.from(2).collect::<Vec<_>>());
     if let Some(CommandAction::Script(_)) = find(words.get(2).unwrap_or_default()).map(|command| command.action) {
         let mut arguments = Arguments::default();
@@ -326,7 +326,7 @@ fn tell_keys(words: &Words<'_>, out: &mut Vec<u8>) {
     }
 }
 
-fn tell_command(command: &CommandSpec, out: &mut Vec<u8>) {
+fn describe_command(command: &CommandSpec, out: &mut Vec<u8>) {
     reply::array(out, 10);
     reply::bulk(out, command.name.as_bytes());
     reply::integer(out, command.arity.into());
@@ -340,7 +340,7 @@ fn tell_command(command: &CommandSpec, out: &mut Vec<u8>) {
     (0..2).for_each(|_| reply::array(out, 0)); // key specifications, subcommands
 }
 
-fn tell_settings(words: &Words<'_>, budget_bytes: u64, version: Version, out: &mut Vec<u8>) {
+fn answer_settings(words: &Words<'_>, budget_bytes: u64, version: Version, out: &mut Vec<u8>) {
     if !words.get(1).is_some_and(|part| part.eq_ignore_ascii_case(b"GET")) {
         return reply::error(
             out,

@@ -238,7 +238,7 @@ impl Repair {
         Some(RepairStatus { stage: "asking", waits_for, groups_left: self.lost.iter().map(|group| group.0).collect() })
     }
 
-    /// Tells the operator what the repair waits for. Each cause has its own topic, so that the log shows a change at once.
+    /// Logs what the repair waits for. Each cause has its own topic, so that the log shows a change at once.
     fn warn<D: Disk>(&mut self, shard: &mut ShardPort<'_, D>) {
         let Some(status) = self.status(shard.groups) else { return };
         let (at, peers) = (shard.settings.shard, &shard.io.peers);

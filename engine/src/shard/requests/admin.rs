@@ -19,7 +19,7 @@ use crate::shard::port::{ShardPort, port};
 /// A request, and who waits for it.
 pub(super) struct AdminCall {
     pub(super) request: AdminRequest,
-    /// 0 if the client has not told.
+    /// The client's timeout, or 0 if it sent none.
     pub(super) timeout_ms: u64,
     pub(super) requester: Requester,
 }

@@ -283,7 +283,7 @@ fn check_role<D: Disk>(
     let asks_leader =
         class != RequestClass::Read || matches!(consistency, Consistency::Linearizable | Consistency::Lease);
     if asks_leader && !replica.is_leader() {
-        // Redirect even if the queue is full: a client that is told to retry would not learn the leader.
+        // Redirect even if the queue is full: a client that is asked to retry would not learn the leader.
         return Err(not_leader(replica, settings, io));
     }
     let is_unknown = |since| since > PROTOCOL_VERSION_BEFORE && !replica.all_understand(since, &io.peers);
@@ -359,7 +359,7 @@ fn check_capacity<D: Disk>(
     let (growth, voters) = (replica.state.machine().growth(request), replica.core().membership().voters());
     let others = voters.iter().filter_map(|node| Some((*node, io.peers.table.health(*node)?)));
     let checked = io.capacity.check(growth, settings.node, voters.len(), others);
-    // Until the state has caught up, it does not tell what a write adds.
+    // Until the state has caught up, it does not show what a write adds.
     let (reason, message) = match checked.and(replica.has_taken_over().then_some(()).ok_or(Shortage::Brief)) {
         Ok(()) => return Ok(()),
         Err(Shortage::Brief) => {

@@ -1,6 +1,6 @@
 //! Routes client watches to the replica of their group, within the shard's limits.
 //!
-//! Invariant: a watch that cannot start is told the reason at once.
+//! Invariant: a watch that cannot start is sent the reason at once.
 //! `group::watches` decides which events a watch receives.
 
 use ringraft_net::wire::{WatchEnd, WatchRequest};

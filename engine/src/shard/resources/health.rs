@@ -53,7 +53,7 @@ pub(super) struct HealthMonitor {
     memory_fitted_at: u64,
     /// The report for the peers, and the last that they were sent.
     report: HealthReport,
-    told: HealthReport,
+    last_sent: HealthReport,
 }
 
 impl Default for HealthMonitor {
@@ -68,17 +68,17 @@ impl Default for HealthMonitor {
             log_fitted_at: 0,
             memory_fitted_at: 0,
             report: capacity::UNBOUNDED,
-            told: capacity::UNBOUNDED,
+            last_sent: capacity::UNBOUNDED,
         }
     }
 }
 
 /// Whether a report has changed so much that the peers should not wait for the next one.
-fn is_news(told: &HealthReport, now: &HealthReport) -> bool {
-    let has_turned = |bytes: fn(&HealthReport) -> i64| (bytes(told) > 0) != (bytes(now) > 0);
+fn is_news(last_sent: &HealthReport, now: &HealthReport) -> bool {
+    let has_turned = |bytes: fn(&HealthReport) -> i64| (bytes(last_sent) > 0) != (bytes(now) > 0);
     has_turned(|report| report.free_memory_bytes)
         || has_turned(|report| report.free_space_bytes)
-        || told.credit_bytes.abs_diff(now.credit_bytes) > now.credit_bytes / 8
+        || last_sent.credit_bytes.abs_diff(now.credit_bytes) > now.credit_bytes / 8
 }
 
 fn is_late(fitted_at: u64, ticks: u64, settings: &ShardSettings) -> bool {
@@ -153,8 +153,8 @@ impl HealthMonitor {
         let credits = shard.peers.table.health_of_all().chain([&limits.health]).map(|report| report.credit_bytes);
         limits.credit_bytes = credits.fold(limits.log_bytes.max(0).unsigned_abs(), u64::min);
         *shard.capacity = Capacity::new(limits);
-        if is_news(&self.told, &self.report) {
-            self.tell_all(fitness, shard);
+        if is_news(&self.last_sent, &self.report) {
+            self.broadcast_report(fitness, shard);
         }
     }
 
@@ -241,15 +241,15 @@ impl HealthMonitor {
     }
 
     /// Sends this shard's health report to all peers.
-    pub(super) fn tell_all<D: Disk>(&mut self, fitness: &Fitness, shard: &mut HealthPort<'_, D>) {
+    pub(super) fn broadcast_report<D: Disk>(&mut self, fitness: &Fitness, shard: &mut HealthPort<'_, D>) {
         fitness.describe(&mut self.report);
-        self.told = self.report;
+        self.last_sent = self.report;
         for node in shard.peers.nodes().collect::<Vec<_>>() {
-            self.tell(node, shard);
+            self.send_report(node, shard);
         }
     }
 
-    pub(super) fn tell<D: Disk>(&self, node: NodeId, shard: &mut HealthPort<'_, D>) {
+    pub(super) fn send_report<D: Disk>(&self, node: NodeId, shard: &mut HealthPort<'_, D>) {
         let unix_ms = shard.peers.table.own_ms();
         shard.peers.send_health(node, HealthReport { sent_us: shard.now_us, unix_ms, ..self.report });
     }
@@ -260,7 +260,7 @@ impl HealthMonitor {
         let lacks_echo = report.echo_us == 0 || shard.peers.table.echo_us(from) == 0;
         shard.peers.table.record_health(from, report);
         if lacks_echo && report.sent_us > 0 {
-            self.tell(from, shard);
+            self.send_report(from, shard);
         }
         shard.capacity.lower_credit(report.credit_bytes);
     }

@@ -75,8 +75,8 @@ impl ShardResources {
     /// Once a second.
     pub(super) fn report<D: Disk>(&mut self, fitness: &Fitness, shard: &mut ShardPort<'_, D>) {
         self.health.warn(&mut shard.for_health());
-        self.health.tell_all(fitness, &mut shard.for_health());
-        starved::tell_changes(&mut self.sent_sizes, shard);
+        self.health.broadcast_report(fitness, &mut shard.for_health());
+        starved::broadcast_sizes(&mut self.sent_sizes, shard);
     }
 
     /// The pace of the defragmenting that is under way.
@@ -91,8 +91,8 @@ impl ShardResources {
     }
 
     pub(super) fn on_link<D: Disk>(&self, node: NodeId, shard: &mut ShardPort<'_, D>) {
-        self.health.tell(node, &mut shard.for_health());
-        starved::tell_sizes(node, shard);
+        self.health.send_report(node, &mut shard.for_health());
+        starved::send_sizes(node, shard);
     }
 
     pub(super) fn on_report<D: Disk>(&self, from: NodeId, report: HealthReport, shard: &mut ShardPort<'_, D>) {

@@ -145,20 +145,20 @@ fn wants_snapshot<D: Disk>(group: &Group, shard: &ShardPort<'_, D>) -> bool {
         && rules::wants_snapshot(present_bytes(group, &shard.io.peers.table).is_some_and(|bytes| bytes <= bytes_max))
 }
 
-/// Once a second: tells all peers the states of this shard's replicas, unless they are as `told` before.
-pub(super) fn tell_changes<D: Disk>(told: &mut StateSizes, shard: &mut ShardPort<'_, D>) {
+/// Once a second: tells all peers the states of this shard's replicas, unless they are as `last_sent` before.
+pub(super) fn broadcast_sizes<D: Disk>(last_sent: &mut StateSizes, shard: &mut ShardPort<'_, D>) {
     let sizes = sizes(shard);
     let is_due = shard.ticks.is_multiple_of(shard.settings.reports(REPEAT_REPORTS));
-    if sizes != *told || is_due || sizes.0.iter().any(|size| size.wants_snapshot) {
+    if sizes != *last_sent || is_due || sizes.0.iter().any(|size| size.wants_snapshot) {
         for node in shard.io.peers.nodes().collect::<Vec<_>>() {
             shard.io.peers.send_since(STANDING_SINCE, node, |out| sizes.append_frame(out));
         }
     }
-    *told = sizes;
+    *last_sent = sizes;
 }
 
 /// Tells them to a peer that has a new link.
-pub(super) fn tell_sizes<D: Disk>(node: NodeId, shard: &mut ShardPort<'_, D>) {
+pub(super) fn send_sizes<D: Disk>(node: NodeId, shard: &mut ShardPort<'_, D>) {
     let sizes = sizes(shard);
     shard.io.peers.send_since(STANDING_SINCE, node, |out| sizes.append_frame(out));
 }

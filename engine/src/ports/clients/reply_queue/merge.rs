@@ -145,14 +145,14 @@ mod tests {
         assert_eq!(ScanCursor::of(cursor.number()), cursor);
         assert!(cursor.number() < 1 << 53);
         let next = ScanCursor { group: 3, position: 0 };
-        let told = |answer: &[u8], next| {
+        let returned_cursor = |answer: &[u8], next| {
             let mut out = Vec::new();
             scanned(answer, cursor, next, Version::Two, &mut out);
             let Some(Value::List(parts)) = Value::parse(&out) else { panic!("{out:?}") };
             ScanCursor::of(std::str::from_utf8(bytes_of(&parts[0]).unwrap()).unwrap().parse().unwrap())
         };
-        assert_eq!(told(b"*2\r\n$1\r\n9\r\n*0\r\n", Some(next)), ScanCursor { position: 9, ..cursor });
-        assert_eq!(told(b"*2\r\n$1\r\n0\r\n*0\r\n", Some(next)), next);
-        assert_eq!(told(b"*2\r\n$1\r\n0\r\n*0\r\n", None).number(), 0);
+        assert_eq!(returned_cursor(b"*2\r\n$1\r\n9\r\n*0\r\n", Some(next)), ScanCursor { position: 9, ..cursor });
+        assert_eq!(returned_cursor(b"*2\r\n$1\r\n0\r\n*0\r\n", Some(next)), next);
+        assert_eq!(returned_cursor(b"*2\r\n$1\r\n0\r\n*0\r\n", None).number(), 0);
     }
 }

@@ -258,15 +258,15 @@ impl Leadership {
     pub(super) fn take_result(&mut self, core: &RaftCore) -> Option<(Requester, AdminReply)> {
         let PendingTransfer { requester, to, ticks_left } = self.pending?;
         let (group, leads) = (self.group.0, core.role() == Role::Leader);
-        let given_up = leads && core.transfer_target().is_none();
+        let is_aborted = leads && core.transfer_target().is_none();
         let reply = match core.leader() {
             Some(leader) if leader == to => AdminReply::Transferred { group, leader: to.0, term: core.term() },
             Some(leader) if !leads => {
                 let message = format!("node {} became leader of group {group} instead of node {}", leader.0, to.0);
                 AdminReply::Refused { code: AdminRefusal::OtherLeader, message }
             }
-            _ if given_up || ticks_left == 0 => {
-                let rest = if given_up { "the old leader still leads" } else { "no new leader is known here" };
+            _ if is_aborted || ticks_left == 0 => {
+                let rest = if is_aborted { "the old leader still leads" } else { "no new leader is known here" };
                 let message = format!("node {} did not take over group {group} in time; {rest}", to.0);
                 AdminReply::Refused { code: AdminRefusal::TimedOut, message }
             }

@@ -444,8 +444,8 @@ impl Group {
         self.replication.core.put_off_resend(peer);
     }
 
-    /// Handles a peer that has given up its log.
-    pub(crate) fn on_log_given_up<D: Disk>(&mut self, peer: NodeId, io: &mut Io<D>) {
+    /// Handles a peer that has discarded its log.
+    pub(crate) fn on_log_discarded<D: Disk>(&mut self, peer: NodeId, io: &mut Io<D>) {
         self.on_unreachable(peer, io);
         self.replication.core.forget_log_of(peer);
     }

@@ -266,7 +266,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
             Some(Err(reason)) => (reason, false),
             None => (format!("cannot resolve {name} yet: no name server has answered"), true),
         };
-        self.give_up(id, &name, reason.into(), board);
+        self.on_attempt_failed(id, &name, reason.into(), board);
         if stays && let Some(sender) = self.sender(id) {
             sender.stage = DialStage::Resolving(name);
         }
@@ -372,12 +372,12 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
             && let Some(failure) = attempt.failure.take()
         {
             let name = std::mem::take(&mut attempt.name);
-            self.give_up(id, &name, failure, board);
+            self.on_attempt_failed(id, &name, failure, board);
         }
     }
 
     /// Ends a failed attempt and backs off.
-    fn give_up(&mut self, id: SenderId, name: &str, why: NotLinked, board: &mut NodeBoard) {
+    fn on_attempt_failed(&mut self, id: SenderId, name: &str, why: NotLinked, board: &mut NodeBoard) {
         let Some(sender) = self.sender(id) else { return };
         (sender.stage, sender.pauses) = (DialStage::Away, true);
         let is_known = name == sender.address;

@@ -169,10 +169,10 @@ impl Fitness {
         let is_young = shard.ticks <= u64::from(SLOW_REPORTS * shard.settings.report_ticks);
         let applies =
             shard.groups.iter().any(|group| !group.state.is_serving() && (is_young || group.core().leader().is_some()));
-        let gives_up = self.is_slow() || self.is_drained || is_log_stuck;
-        self.is_fit = !gives_up && self.full_reports == 0 && !applies && !stalled;
+        let must_step_down = self.is_slow() || self.is_drained || is_log_stuck;
+        self.is_fit = !must_step_down && self.full_reports == 0 && !applies && !stalled;
         self.warn(shard);
-        if gives_up && shard.groups.iter().any(Group::is_leader) {
+        if must_step_down && shard.groups.iter().any(Group::is_leader) {
             shard.groups.for_each(|group| {
                 if group.is_leader() {
                     group.leadership.on_unfit();

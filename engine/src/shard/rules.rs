@@ -33,7 +33,7 @@ pub(crate) fn load_hard_state(stored: ringraft_wal::HardState) -> HardState {
     HardState { current_term: stored.current_term, voted_for: stored.voted_for.map(NodeId) }
 }
 
-/// A replica that gave up an earlier log votes only for logs that reach `floor`, also after a restart (item 19 of the
+/// A replica that discarded an earlier log votes only for logs that reach `floor`, also after a restart (item 19 of the
 /// contract of `ringraft_raft`).
 #[inline]
 pub(crate) fn load_vote_floor(core: &mut RaftCore, floor: EntryId) {

@@ -14,7 +14,7 @@
 //! - A follower has at most one ReadIndex request in flight.
 //! - A response counts only for the request and the incarnation that it names. So its index was taken after all reads of
 //!   that request had arrived.
-//! - A leader holds at most one request of each node. A later request replaces it, since the node has given it up.
+//! - A leader holds at most one request of each node. A later request replaces it, since the node has abandoned it.
 
 mod queue;
 pub(crate) mod serve;

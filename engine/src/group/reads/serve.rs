@@ -265,7 +265,7 @@ impl ReadServer<'_> {
         self.drain(Lane::Leader, |_| true, |this, _, requester| this.replies.not_leader(requester, position, leader));
     }
 
-    /// Gives up the ReadIndex request in flight, and fails all follower reads that have no index yet.
+    /// Abandons the ReadIndex request in flight, and fails all follower reads that have no index yet.
     pub(in crate::group) fn fail_unconfirmed_follower_reads(&mut self) {
         self.reads.in_flight = None;
         let is_unconfirmed = |wait| matches!(wait, ReadWait::ReadIndex(_));

@@ -62,7 +62,7 @@ impl SnapshotLoader {
         self.reserved_bytes == self.needed_bytes
     }
 
-    /// Sets aside this tick's share of the memory if the node has all that is missing, and else gives up what it has.
+    /// Sets aside this tick's share of the memory if the node has all that is missing, and else releases what it has.
     pub(super) fn reserve(&mut self, ceiling: Ceiling, capacity: &mut Capacity) {
         let missing_bytes = self.needed_bytes - self.reserved_bytes;
         if capacity.node_growth_bytes(ceiling) > missing_bytes.cast_signed() {

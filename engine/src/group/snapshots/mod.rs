@@ -221,7 +221,7 @@ impl Snapshots {
             && !self.catalog.has_obsolete(storage)
     }
 
-    /// Counts timeouts, and gives up the followers that do not answer.
+    /// Counts timeouts, and aborts the transfers to followers that do not answer.
     pub(super) fn tick_timeouts<D: Disk>(&mut self, core: &mut RaftCore, port: &mut SnapshotPort<'_, D>) {
         self.catalog.pause_ticks = self.catalog.pause_ticks.saturating_sub(1);
         self.sender.tick(&self.catalog, core, port);

@@ -103,7 +103,7 @@ enum ReceiveStage {
     Complete(Box<ReceivedSnapshot>),
 }
 
-/// Why a snapshot is given up.
+/// Why a snapshot is discarded.
 #[derive(Debug, thiserror::Error)]
 enum ReceiveError {
     #[error(transparent)]
@@ -190,7 +190,8 @@ impl SnapshotReceiver {
         self.receiving.as_ref().map_or(0, |receiving| receiving.offer.file_bytes.min(STATE_BYTES_MAX))
     }
 
-    /// Counts one tick, and gives up a transfer that its leader has left: it holds memory, and blocks the own snapshots.
+    /// Counts one tick, and discards a transfer that its leader has abandoned, because it holds memory and blocks
+    /// this replica's own snapshots.
     pub(super) fn tick<D: Disk>(&mut self, patience_ticks: u32, port: &mut SnapshotPort<'_, D>) {
         self.silent_ticks = self.silent_ticks.saturating_add(1);
         let waits = matches!(self.receiving, Some(Receiving { stage: ReceiveStage::Waiting, .. }));

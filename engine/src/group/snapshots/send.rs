@@ -7,7 +7,7 @@
 //! Invariants:
 //! - Only a finished file that a mark names is sent.
 //! - The follower says where the next chunk starts, so an interrupted transfer resumes.
-//! - A transfer that gets no answer in time is given up, and the core asks for it again.
+//! - A transfer that gets no answer in time is aborted, and the core asks for it again.
 
 use std::collections::BTreeMap;
 
@@ -282,7 +282,7 @@ impl SnapshotSender {
         core.snapshot_failed(to);
     }
 
-    /// Counts one tick, and gives up the transfers that get no answer in time.
+    /// Counts one tick, and aborts the transfers that get no answer in time.
     pub(super) fn tick<D: Disk>(&mut self, catalog: &Catalog, core: &mut RaftCore, port: &mut SnapshotPort<'_, D>) {
         if core.role() != Role::Leader {
             self.recovering.clear();

@@ -177,7 +177,7 @@ impl SnapshotTaker {
         work_bytes as u64
     }
 
-    /// Gives the snapshot up if an old value could not be kept for it.
+    /// Aborts the snapshot if an old value could not be kept for it.
     fn bound_pre_images<D: Disk>(
         &mut self,
         catalog: &mut Catalog,

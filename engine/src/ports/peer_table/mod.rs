@@ -56,7 +56,7 @@ struct PeerRow {
 /// Whether a peer may lead. Greater is better.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct MayLead {
-    /// It may take over from a leader that must give up: it is not slow, full, drained or still applying.
+    /// The peer may take over from a leader that must step down: it is not slow, full, drained or still applying.
     pub(crate) if_needed: bool,
     /// It is not on probation either, so the balance of leaders may give it groups.
     pub(crate) for_balance: bool,

@@ -5,7 +5,7 @@
 //!   probation      ─ 4 s ─    ───── 8 s ─────    ────────── 16 s ──    the balance of leaders gives it no group
 //! ```
 //! The other nodes keep the probation, so it outlasts a restart of the node that has had the trouble.
-//! Invariant: a probation never keeps a node from being elected, nor from taking over from a leader that must give up.
+//! Invariant: a probation never keeps a node from being elected, nor from taking over from a leader that must step down.
 
 use ringraft_net::internal::Standing;
 use ringraft_raft::NodeId;
@@ -156,7 +156,7 @@ impl PeerTable {
         self.own.probation.lasts(self.own.checked_us)
     }
 
-    /// Whether `node` has given up its log, and can take no replica before the other nodes have answered it.
+    /// Whether `node` has discarded its log, and can take no replica before the other nodes have answered it.
     pub(crate) fn lacks_log(&self, node: NodeId) -> bool {
         self.standing(node).is_some_and(|standing| standing.lacks_log)
     }

@@ -177,7 +177,7 @@ impl Lead {
             (self.write, self.fitness) = (None, None);
             let is_leader = shard.groups.get(CONTROL_GROUP).is_some_and(|replica| replica.is_leader());
             if !is_leader || shard.stopping {
-                self.give_changes_up(leaders.hint(CONTROL_GROUP, shard.settings, shard.groups), shard);
+                self.abandon_changes(leaders.hint(CONTROL_GROUP, shard.settings, shard.groups), shard);
             }
             return;
         }
@@ -263,7 +263,7 @@ impl Lead {
     }
 
     /// Fails all pending changes. The next leader may still commit those that are in the log.
-    fn give_changes_up<D: Disk>(&mut self, leader: Option<u64>, shard: &mut ShardPort<'_, D>) {
+    fn abandon_changes<D: Disk>(&mut self, leader: Option<u64>, shard: &mut ShardPort<'_, D>) {
         for pending in std::mem::take(&mut self.changes) {
             let reply = if pending.is_written {
                 let message = "this node is no longer the leader; the change may still take effect: try again";

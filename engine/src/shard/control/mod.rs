@@ -9,7 +9,7 @@
 //! Invariants:
 //! - A shard adopts only the node's initial topology or one from group 0's log, and never an older one. A newer
 //!   topology reported by a peer only adds contacts (`contacts.rs`).
-//! - The exception is a shard 0 that has given up its log, and takes everything from its peers. Its repair may wait for a
+//! - The exception is a shard 0 that has discarded its log, and takes everything from its peers. Its repair may wait for a
 //!   removal, and that for the groups which the node's other shards lead: they must not stay with an old topology.
 //! - So is a node with another number of shards than the peer that informs it: no log reaches it (`Shard::on_bulletin`).
 //! - A replica is dropped only if its group's leader has proved that it is no longer needed.

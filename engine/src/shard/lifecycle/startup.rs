@@ -56,7 +56,7 @@ impl<D: Disk> Shard<D> {
         Ok(shard)
     }
 
-    /// Builds a shard that has given up its damaged log. `recovered` is a new, empty one.
+    /// Builds a shard that has discarded its damaged log. `recovered` is a new, empty one.
     #[must_use]
     pub fn repairing(settings: ShardSettings, wal_config: ValidWalConfig, recovered: Recovered, mut disk: D) -> Self {
         let groups = Groups::new(settings.shard, settings.shards, settings.groups);

@@ -1,4 +1,4 @@
-//! Answers the shards of other nodes that have given up their logs.
+//! Answers the shards of other nodes that have discarded their logs.
 //!
 //! Invariants: a leader forgets the asker's acknowledgements before it answers. An answer leaves only when all that it
 //! says is durable, so a log that it names still exists after a crash.
@@ -28,7 +28,7 @@ impl Answers {
         if self.0.get(&from).is_some_and(|(_, answer)| answer.question == question) {
             return;
         }
-        shard.groups.for_each(|group| group.on_log_given_up(from, shard.io));
+        shard.groups.for_each(|group| group.on_log_discarded(from, shard.io));
         let members = shard.groups.iter().flat_map(|group| group.core().membership().members());
         let answer = RepairAnswer {
             question,

@@ -43,7 +43,7 @@ pub(super) struct Inquiry {
     answers: BTreeMap<NodeId, RepairAnswer>,
     /// The answers of the round before.
     earlier: BTreeMap<NodeId, RepairAnswer>,
-    /// The nodes that have given up their own log.
+    /// The nodes that have discarded their own log.
     pub(super) repairing: BTreeSet<NodeId>,
 }
 

@@ -1,4 +1,4 @@
-//! The repair of a shard that has given up its damaged log. It runs on a new, empty one.
+//! The repair of a shard that has discarded its damaged log. It runs on a new, empty one.
 //!
 //! ```text
 //!   Asking ----------> Writing ------------------> Filling ----------------> done

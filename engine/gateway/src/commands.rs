@@ -11,15 +11,15 @@ use crate::errors::Failure;
 /// Maximum bytes of a command name quoted in an error.
 const SHOWN_BYTES_MAX: usize = 64;
 
-/// Builds a command from its words. `place` is its position in the request, counted from 1.
+/// Builds a command from its words. `position` is its position in the request, counted from 1.
 ///
 /// # Errors
 /// The command is invalid; the message says why.
-pub(crate) fn command(place: usize, words: &[Vec<u8>]) -> Result<Operation, Failure> {
+pub(crate) fn command(position: usize, words: &[Vec<u8>]) -> Result<Operation, Failure> {
     let name = words.first().map(|name| String::from_utf8_lossy(&name[..name.len().min(SHOWN_BYTES_MAX)]).into_owned());
     let refuse = |why: &str| {
         let name = name.as_deref().unwrap_or_default();
-        Err(Failure::bad_request(format!("command {place}, {name:?}: {why}")))
+        Err(Failure::bad_request(format!("command {position}, {name:?}: {why}")))
     };
     match words.first().and_then(|name| commands::find(name)) {
         None => refuse("no such command is supported here; tools/docs/redis.md lists them"),

@@ -21,7 +21,7 @@ use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
 use crate::entrance::{Entrance, Guards};
-use crate::limits::places::ConnectionPlaces;
+use crate::limits::slots::ConnectionSlots;
 use crate::listen::Listeners;
 use crate::settings::{Settings, Sources};
 use crate::state::GatewayState;
@@ -87,8 +87,8 @@ async fn listen(settings: &Settings, entrance: Entrance) -> (String, watch::Send
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap().to_string();
     let (stop, stopped) = watch::channel(false);
-    let places = Arc::new(ConnectionPlaces::new(settings.connections_max));
-    let mut listeners = Listeners::new(settings, Arc::default(), places, stopped);
+    let slots = Arc::new(ConnectionSlots::new(settings.connections_max));
+    let mut listeners = Listeners::new(settings, Arc::default(), slots, stopped);
     listeners.serve(crate::listen::Listener::Own(listener), entrance);
     tokio::spawn(listeners.run(Duration::ZERO));
     (address, stop)

@@ -1,7 +1,7 @@
 //! Accepts connections and serves HTTP/1.1 or HTTP/2, depending on their first bytes.
 //!
 //! Invariants:
-//! - A connection is served only while it has a place (`places`). One per listener waits for a place here, further ones
+//! - A connection is served only while it has a slot (`slots`). One per listener waits for a slot here, further ones
 //!   in the kernel.
 //! - A connection is closed if a request head or the HTTP/2 preface does not arrive in time, even if it sent nothing.
 //! - Each connection costs two tasks: one serves it, and one watches its limits.
@@ -42,7 +42,7 @@ use crate::auth::unverified::UnverifiedClient;
 use crate::entrance::{Answering, Entrance};
 use crate::limits::answers::ClientOutbox;
 use crate::limits::bodies::http2_windows;
-use crate::limits::places::{ConnectionPlace, ConnectionPlaces, PlaceTicket};
+use crate::limits::slots::{ConnectionSlot, ConnectionSlots, SlotTicket};
 use crate::settings::{OwnNode, Settings};
 use crate::state::ClientNames;
 
@@ -95,7 +95,7 @@ impl Listener {
 /// The listeners of a gateway and their connections.
 pub(crate) struct Listeners {
     node: Arc<OwnNode>,
-    places: Arc<ConnectionPlaces>,
+    slots: Arc<ConnectionSlots>,
     settings: Arc<Settings>,
     stopped: watch::Receiver<bool>,
     graceful: Arc<GracefulShutdown>,
@@ -106,12 +106,12 @@ impl Listeners {
     pub(crate) fn new(
         settings: &Settings,
         node: Arc<OwnNode>,
-        places: Arc<ConnectionPlaces>,
+        slots: Arc<ConnectionSlots>,
         stopped: watch::Receiver<bool>,
     ) -> Self {
         Self {
             node,
-            places,
+            slots,
             settings: Arc::new(settings.clone()),
             stopped,
             graceful: Arc::new(GracefulShutdown::new()),
@@ -133,7 +133,7 @@ impl Listeners {
         let acceptor = Acceptor {
             node: Arc::clone(&self.node),
             for_watchers,
-            places: Arc::clone(&self.places),
+            slots: Arc::clone(&self.slots),
             settings: Arc::clone(&self.settings),
             graceful: Arc::clone(&self.graceful),
             stopped: self.stopped.clone(),
@@ -165,7 +165,7 @@ struct Acceptor {
     node: Arc<OwnNode>,
     /// This listener needs no authentication, because it exposes no stored data.
     for_watchers: bool,
-    places: Arc<ConnectionPlaces>,
+    slots: Arc<ConnectionSlots>,
     settings: Arc<Settings>,
     graceful: Arc<GracefulShutdown>,
     stopped: watch::Receiver<bool>,
@@ -184,25 +184,25 @@ impl Acceptor {
                     continue;
                 }
             };
-            let Some(mut place) = self.places.take(from).await else {
+            let Some(mut slot) = self.slots.take(from).await else {
                 refuse_surplus(&stream);
                 continue;
             };
             // Its task may wait for a thread while others are accepted, and it must not count as silent meanwhile.
             if recv(&stream, &mut [0], RecvFlags::PEEK | RecvFlags::DONTWAIT).is_ok_and(|(count, _)| count > 0) {
-                place.ticket().begin();
+                slot.ticket().begin();
             }
             let (routes, watcher) = (self.routes.clone(), self.graceful.watcher());
             let (settings, node, tls) = (Arc::clone(&self.settings), Arc::clone(&self.node), self.tls.clone());
             let (mut stopped, for_watchers) = (self.stopped.clone(), self.for_watchers);
             tokio::spawn(async move {
-                let ticket = place.ticket();
+                let ticket = slot.ticket();
                 let begin = tokio::select! {
                     begin = timeout(settings.head_timeout, begin(stream, &tls, &settings, &node, &ticket)) => begin,
-                    () = place.is_displaced() => return,
+                    () = slot.is_displaced() => return,
                     _ = stopped.wait_for(|stopped| *stopped) => return,
                 };
-                let admission = Admission { routes, watcher, place };
+                let admission = Admission { routes, watcher, slot };
                 let served = match begin {
                     Ok(Ok(Begun::Plain(stream, is_http2))) => {
                         let _plain = tls.count_plain();
@@ -230,7 +230,8 @@ impl Acceptor {
     }
 }
 
-/// Tells a client that its address has too many connections, if its request has arrived. To wait for it would take a place.
+/// Sends a client the error that its address has too many connections, if its request has already arrived. Waiting for
+/// the request would take a slot.
 fn refuse_surplus(stream: &TcpStream) {
     const MESSAGE: &str = "half of http_connections_max are from this address: close some, or raise it";
     let mut request = vec![0; LAST_BYTES as usize];
@@ -263,7 +264,7 @@ async fn begin(
     tls: &Tls,
     settings: &Settings,
     node: &OwnNode,
-    ticket: &PlaceTicket,
+    ticket: &SlotTicket,
 ) -> Result<Begun, AnyError> {
     // Also let the kernel drop a client that stops reading, whatever kind of data is pending.
     let options =
@@ -360,7 +361,7 @@ impl HttpSocket for TlsStream<TcpStream> {
 struct Admission {
     routes: Arc<Entrance>,
     watcher: Watcher,
-    place: ConnectionPlace,
+    slot: ConnectionSlot,
 }
 
 async fn connection<S: HttpSocket>(
@@ -370,7 +371,7 @@ async fn connection<S: HttpSocket>(
     admission: Admission,
     settings: &Arc<Settings>,
 ) -> Result<(), AnyError> {
-    let Admission { routes, watcher, mut place } = admission;
+    let Admission { routes, watcher, mut slot } = admission;
     let is_loopback = stream.local_address()?.ip().to_canonical().is_loopback();
     let stream = TokioIo::new(stream);
     let connection = Arc::new(ClientOutbox::new(settings));
@@ -382,7 +383,7 @@ async fn connection<S: HttpSocket>(
             None => std::future::pending().await,
         }
     };
-    let ticket = Cell::new(Some(place.ticket()));
+    let ticket = Cell::new(Some(slot.ticket()));
     let source = Arc::new(RequestSource { identity: client, is_loopback, scheme: S::SCHEME });
     let service = OfConnection { routes, ticket, source, outbox: Arc::clone(&connection) };
     // In a task of its own, so that its many wake-ups do not poll the limits below. Dropping the set ends that task.
@@ -390,7 +391,7 @@ async fn connection<S: HttpSocket>(
     serving.spawn(serve(stream, is_http2, service, watcher, Arc::clone(settings)));
     tokio::select! {
         Some(served) = serving.join_next() => served?,
-        () = place.is_displaced() => Err("the client has sent no request, and its slot is needed".into()),
+        () = slot.is_displaced() => Err("the client has sent no request, and its slot is needed".into()),
         () = is_idle => Err("the client has presented neither a certificate nor a token".into()),
         () = connection.is_stalled(settings.write_timeout) => {
             Err(format!("the client has read nothing of a response for {:?}", settings.write_timeout).into())
@@ -402,7 +403,7 @@ async fn connection<S: HttpSocket>(
 struct OfConnection {
     routes: Arc<Entrance>,
     /// The first request takes it.
-    ticket: Cell<Option<PlaceTicket>>,
+    ticket: Cell<Option<SlotTicket>>,
     source: Arc<RequestSource>,
     outbox: Arc<ClientOutbox>,
 }

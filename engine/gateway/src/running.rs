@@ -20,7 +20,7 @@ use tokio::sync::mpsc::Receiver;
 use tokio::sync::watch;
 
 use crate::entrance::{Entrance, Guards};
-use crate::limits::places::ConnectionPlaces;
+use crate::limits::slots::ConnectionSlots;
 use crate::listen::{Listener, Listeners};
 use crate::settings::{OwnNode, Settings, Sources};
 use crate::shared_port::SharedPort;
@@ -159,11 +159,11 @@ pub fn launch(given: Launch) -> Result<Running, StartError> {
     if threads.get() == 1 {
         builder.on_thread_park(pacing::before_park).on_thread_unpark(pacing::after_park);
     }
-    let places = Arc::new(ConnectionPlaces::new(settings.connections_max));
-    let (shared_port, from_shard) = given.shares_port.then(|| SharedPort::new(&places)).unzip();
+    let slots = Arc::new(ConnectionSlots::new(settings.connections_max));
+    let (shared_port, from_shard) = given.shares_port.then(|| SharedPort::new(&slots)).unzip();
     let serve = move || match builder.worker_threads(threads.get()).thread_name("gateway").enable_all().build() {
         Ok(runtime) => {
-            runtime.block_on(run(given, places, from_shard, stopped, &bound));
+            runtime.block_on(run(given, slots, from_shard, stopped, &bound));
             runtime.shutdown_timeout(LEFT_BEHIND_AFTER);
         }
         Err(error) => _ = bound.send(Err(StartError::Thread(error))),
@@ -204,7 +204,7 @@ fn client(settings: &Settings) -> Result<Client, OptionsError> {
 
 async fn run(
     Launch { settings, sources, watches_max, stopping, node, .. }: Launch,
-    places: Arc<ConnectionPlaces>,
+    slots: Arc<ConnectionSlots>,
     from_shard: Option<Receiver<TcpStream>>,
     stopped: watch::Receiver<bool>,
     bound: &mpsc::Sender<Result<Addresses, StartError>>,
@@ -218,7 +218,7 @@ async fn run(
             let _ = bound.send(Ok(addresses));
             tokio::select! {
                 () = end_watches(&state, stopped.clone()) => {}
-                () = serve(listeners, places, &guards, &sources, stopped) => {}
+                () = serve(listeners, slots, &guards, &sources, stopped) => {}
                 () = watch_changes(spans.as_ref(), &sources) => {}
             }
             if let Some(spans) = spans {
@@ -250,12 +250,12 @@ async fn watch_changes(spans: Option<&Spans>, sources: &Sources) {
 
 async fn serve(
     bound: Bound,
-    places: Arc<ConnectionPlaces>,
+    slots: Arc<ConnectionSlots>,
     guards: &Arc<Guards>,
     sources: &Sources,
     stopped: watch::Receiver<bool>,
 ) {
-    let mut listeners = Listeners::new(guards.state.settings(), Arc::clone(&guards.node), places, stopped);
+    let mut listeners = Listeners::new(guards.state.settings(), Arc::clone(&guards.node), slots, stopped);
     if let Some(listener) = bound.http {
         // If gRPC has its own port, do not also serve it on the HTTP port.
         listeners.serve(listener, Entrance::of_clients(guards, true, bound.grpc.is_none()));

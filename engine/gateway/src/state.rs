@@ -529,7 +529,7 @@ impl GatewayState {
         if self.writes_here(key) {
             return WriteRoute::Here;
         }
-        timeout(time_limit, self.place(key)).await.unwrap_or(WriteRoute::Here)
+        timeout(time_limit, self.find_route(key)).await.unwrap_or(WriteRoute::Here)
     }
 
     /// Whether it is clear without a wait that this node should handle a write.
@@ -537,22 +537,22 @@ impl GatewayState {
         // Clients drop their token when they follow a redirect to another address.
         self.inner.settings.proxy
             || matches!(&self.who, Who::Client(names) if names.are_of_token())
-            || self.inner.views.cached().is_some_and(|view| self.place_in(&view, key) == WriteRoute::Here)
+            || self.inner.views.cached().is_some_and(|view| self.route_in(&view, key) == WriteRoute::Here)
     }
 
-    async fn place(&self, key: &[u8]) -> WriteRoute {
+    async fn find_route(&self, key: &[u8]) -> WriteRoute {
         if self.caller().is_ok_and(|caller| caller.check([OperationRef::Delete { key }]).is_err()) {
             return WriteRoute::Here; // the caller learns only that the write is forbidden
         }
         let Some(view) = self.view().await else { return WriteRoute::Here };
-        if self.place_in(&view, key) == WriteRoute::Here {
+        if self.route_in(&view, key) == WriteRoute::Here {
             return WriteRoute::Here;
         }
         let confirmed = self.inner.views.confirmed(CONFIRMED).await;
-        confirmed.map_or(WriteRoute::Here, |view| self.place_in(&view, key))
+        confirmed.map_or(WriteRoute::Here, |view| self.route_in(&view, key))
     }
 
-    fn place_in(&self, view: &ClusterView, key: &[u8]) -> WriteRoute {
+    fn route_in(&self, view: &ClusterView, key: &[u8]) -> WriteRoute {
         let group = slots::group_of_key(key, view.groups.max(1));
         match view.leader(group) {
             Some(leader) if leader != self.inner.settings.node => {

@@ -33,8 +33,8 @@ pub use self::purge::start_purging;
 pub const SAMPLE_BYTES: u32 = 512 << 10;
 /// With 16 GiB in use the table is half full, and it drops one sample in a hundred.
 const ROW_BITS: u32 = 13;
-const ROW_PLACES: usize = 8;
-const PLACES: usize = ROW_PLACES << ROW_BITS;
+const ROW_SLOTS: usize = 8;
+const SLOTS: usize = ROW_SLOTS << ROW_BITS;
 /// A sample keeps at most this many of its innermost frames.
 const FRAMES_MAX: usize = 47;
 const FREE: usize = 0;
@@ -60,10 +60,10 @@ struct SampledAllocation {
 static IS_SAMPLING: AtomicBool = AtomicBool::new(false);
 static DRAWS: AtomicU64 = AtomicU64::new(0);
 // Both tables are zero-initialized, so they use no memory until they are written.
-static ADDRESSES: [AtomicUsize; PLACES] = [const { AtomicUsize::new(FREE) }; PLACES];
-static SAMPLES: [SampledAllocation; PLACES] =
+static ADDRESSES: [AtomicUsize; SLOTS] = [const { AtomicUsize::new(FREE) }; SLOTS];
+static SAMPLES: [SampledAllocation; SLOTS] =
     [const { SampledAllocation { bytes: AtomicUsize::new(0), frames: [const { AtomicUsize::new(0) }; FRAMES_MAX] } };
-        PLACES];
+        SLOTS];
 
 thread_local! {
     /// Bytes that this thread allocates before its next sample.
@@ -129,7 +129,7 @@ fn freeing(memory: *mut u8) {
 /// The table slots that can hold an address (Fibonacci hashing).
 fn row(address: usize) -> std::ops::Range<usize> {
     let row = ((address as u64).wrapping_mul(0x9e37_79b9_7f4a_7c15) >> (u64::BITS - ROW_BITS)) as usize;
-    row * ROW_PLACES..(row + 1) * ROW_PLACES
+    row * ROW_SLOTS..(row + 1) * ROW_SLOTS
 }
 
 #[cold]
@@ -137,21 +137,21 @@ fn row(address: usize) -> std::ops::Range<usize> {
 fn add_sample(address: usize, bytes: usize) {
     let uniform: f64 = SmallRng::seed_from_u64(DRAWS.fetch_add(1, Relaxed)).random();
     BYTES_LEFT.set((-(1.0 - uniform).ln() * f64::from(SAMPLE_BYTES)) as usize);
-    let take = |place: &usize| ADDRESSES[*place].compare_exchange(FREE, WRITING, Acquire, Relaxed).is_ok();
-    let Some(place) = row(address).find(take) else { return };
-    let sample = &SAMPLES[place];
+    let take = |slot: &usize| ADDRESSES[*slot].compare_exchange(FREE, WRITING, Acquire, Relaxed).is_ok();
+    let Some(slot) = row(address).find(take) else { return };
+    let sample = &SAMPLES[slot];
     sample.bytes.store(bytes, Relaxed);
     let mut frames = sample.frames.iter();
     let note = |frame: &backtrace::Frame| frames.next().map(|next| next.store(frame.ip().addr(), Relaxed)).is_some();
     // SAFETY: on Linux this is `_Unwind_Backtrace`, which threads may call at once. Only Windows needs the crate's lock.
     unsafe { backtrace::trace_unsynchronized(note) };
     frames.for_each(|unused| unused.store(0, Relaxed));
-    ADDRESSES[place].store(address, Release);
+    ADDRESSES[slot].store(address, Release);
 }
 
 fn remove_sample(address: usize) {
-    if let Some(place) = ADDRESSES[row(address)].iter().find(|place| place.load(Relaxed) == address) {
-        place.store(FREE, Release);
+    if let Some(slot) = ADDRESSES[row(address)].iter().find(|slot| slot.load(Relaxed) == address) {
+        slot.store(FREE, Release);
     }
 }
 
@@ -164,14 +164,14 @@ pub fn start_sampling() {
 #[must_use]
 pub fn profile() -> Vec<Allocations> {
     let mut totals: BTreeMap<Vec<usize>, (f64, f64)> = BTreeMap::new();
-    for (place, sample) in ADDRESSES.iter().zip(&SAMPLES) {
-        let address = place.load(Acquire);
+    for (slot, sample) in ADDRESSES.iter().zip(&SAMPLES) {
+        let address = slot.load(Acquire);
         if address <= WRITING {
             continue;
         }
         let bytes = sample.bytes.load(Acquire) as f64;
         let frames = sample.frames.iter().map(|frame| frame.load(Acquire)).take_while(|frame| *frame != 0).collect();
-        if place.load(Acquire) == address {
+        if slot.load(Acquire) == address {
             // Weight each sample by the inverse of the probability that an allocation of its size is sampled.
             let objects = -1.0 / (-bytes / f64::from(SAMPLE_BYTES)).exp_m1();
             let total = totals.entry(frames).or_default();

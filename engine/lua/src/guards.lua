@@ -45,10 +45,10 @@ local function length(t)
 end
 
 local function index(given)
-    local place = to_number(given)
-    if not place then error("bad argument (number expected, got " .. type(given) .. ")", 3) end
-    if not (place > -length_max and place < 2^30) then error("bad argument (position out of bounds)", 3) end
-    return place
+    local position = to_number(given)
+    if not position then error("bad argument (number expected, got " .. type(given) .. ")", 3) end
+    if not (position > -length_max and position < 2^30) then error("bad argument (position out of bounds)", 3) end
+    return position
 end
 
 -- C computes the number of results in 32 bits, and writes past its stack on overflow (CVE-2025-46817).
@@ -104,11 +104,11 @@ function table.sort(t, before)
         for low = 1, count, 2 * width do
             local i, middle, high = low, min(low + width, count + 1), min(low + 2 * width, count + 1)
             local j = middle
-            for place = low, high - 1 do
+            for position = low, high - 1 do
                 if i < middle and (j >= high or not before(from[j], from[i])) then
-                    to[place], i = from[i], i + 1
+                    to[position], i = from[i], i + 1
                 else
-                    to[place], j = from[j], j + 1
+                    to[position], j = from[j], j + 1
                 end
             end
         end

@@ -114,16 +114,16 @@ fn name(text: &LuaString) -> mlua::Result<String> {
 fn json_of_table(table: &Table, depth: usize, deadline: Deadline) -> mlua::Result<Json> {
     let (mut count, mut last, mut is_list) = (0, 0_usize, true);
     for pair in table.pairs::<Value, Value>() {
-        let place = match pair?.0 {
-            Value::Integer(place) => usize::try_from(place).ok(),
-            Value::Number(place) if place.fract() == 0.0 && place >= 1.0 => Some(place as usize),
+        let index = match pair?.0 {
+            Value::Integer(index) => usize::try_from(index).ok(),
+            Value::Number(index) if index.fract() == 0.0 && index >= 1.0 => Some(index as usize),
             _ => None,
         };
-        is_list &= place.is_some_and(|place| place > 0);
-        (count, last) = (count + 1, last.max(place.unwrap_or(0)));
+        is_list &= index.is_some_and(|index| index > 0);
+        (count, last) = (count + 1, last.max(index.unwrap_or(0)));
     }
     if is_list && count > 0 && last <= 2 * count + 10 {
-        let members = (1..=last).map(|place| json_of(&table.raw_get(place)?, depth + 1, deadline));
+        let members = (1..=last).map(|index| json_of(&table.raw_get(index)?, depth + 1, deadline));
         return Ok(Json::Array(members.collect::<mlua::Result<_>>()?));
     }
     let mut members = Map::new();

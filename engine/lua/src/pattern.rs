@@ -1,6 +1,6 @@
 //! Lua 5.1 pattern matching (manual 5.4.1) with a deadline. Lua's own matcher can run practically forever.
 //!
-//! `place` is an offset in the text, and `at` is an offset in the pattern. A capture is open until its `)`.
+//! `offset` is an offset in the text, and `at` is an offset in the pattern. A capture is open until its `)`.
 
 use super::limits::Deadline;
 
@@ -49,9 +49,9 @@ impl<'a> Search<'a> {
 
     /// The start and end of the first match at or after `start`.
     pub(super) fn find(&mut self, start: usize) -> MatchResult<(usize, usize)> {
-        for place in start..=self.text.len() {
-            if let Some(end) = self.matches_at(place)? {
-                return Ok(Some((place, end)));
+        for offset in start..=self.text.len() {
+            if let Some(end) = self.matches_at(offset)? {
+                return Ok(Some((offset, end)));
             }
             if self.is_anchored {
                 break;
@@ -60,14 +60,14 @@ impl<'a> Search<'a> {
         Ok(None)
     }
 
-    /// The end of a match that starts exactly at `place`.
-    pub(super) fn matches_at(&mut self, place: usize) -> MatchResult<usize> {
+    /// The end of a match that starts exactly at `offset`.
+    pub(super) fn matches_at(&mut self, offset: usize) -> MatchResult<usize> {
         if self.pattern.len() > PATTERN_BYTES_MAX {
             return Err(mlua::Error::runtime("pattern too long"));
         }
         self.captures.clear();
         self.depth = 0;
-        self.matches(place, 0)
+        self.matches(offset, 0)
     }
 
     pub(super) fn is_anchored(&self) -> bool {
@@ -79,29 +79,29 @@ impl<'a> Search<'a> {
         self.deadline.check_at(self.steps)
     }
 
-    fn matches(&mut self, place: usize, at: usize) -> MatchResult<usize> {
+    fn matches(&mut self, offset: usize, at: usize) -> MatchResult<usize> {
         if self.depth == DEPTH_MAX {
             return Err(mlua::Error::runtime("pattern too complex"));
         }
         self.depth += 1;
-        let found = self.matches_from(place, at);
+        let found = self.matches_from(offset, at);
         self.depth -= 1;
         found
     }
 
-    fn matches_from(&mut self, mut place: usize, mut at: usize) -> MatchResult<usize> {
+    fn matches_from(&mut self, mut offset: usize, mut at: usize) -> MatchResult<usize> {
         loop {
             self.step()?;
-            let Some(&first) = self.pattern.get(at) else { return Ok(Some(place)) };
+            let Some(&first) = self.pattern.get(at) else { return Ok(Some(offset)) };
             let second = self.pattern.get(at + 1).copied();
             match (first, second) {
-                (b'(', Some(b')')) => return self.capture(place, at + 2, Capture::Position(place)),
-                (b'(', _) => return self.capture(place, at + 1, Capture::Open(place)),
-                (b')', _) => return self.close(place, at + 1),
-                (b'$', None) => return Ok((place == self.text.len()).then_some(place)),
+                (b'(', Some(b')')) => return self.capture(offset, at + 2, Capture::Position(offset)),
+                (b'(', _) => return self.capture(offset, at + 1, Capture::Open(offset)),
+                (b')', _) => return self.close(offset, at + 1),
+                (b'$', None) => return Ok((offset == self.text.len()).then_some(offset)),
                 (b'%', Some(b'b')) => {
-                    let Some(end) = self.balance(place, at + 2)? else { return Ok(None) };
-                    (place, at) = (end, at + 4);
+                    let Some(end) = self.balance(offset, at + 2)? else { return Ok(None) };
+                    (offset, at) = (end, at + 4);
                     continue;
                 }
                 (b'%', Some(b'f')) => {
@@ -111,8 +111,8 @@ impl<'a> Search<'a> {
                     }
                     let end = self.class_end(at_set)?;
                     let near =
-                        |place: Option<usize>| place.and_then(|place| self.text.get(place)).copied().unwrap_or(0);
-                    let (before, behind) = (near(place.checked_sub(1)), near(Some(place)));
+                        |offset: Option<usize>| offset.and_then(|offset| self.text.get(offset)).copied().unwrap_or(0);
+                    let (before, behind) = (near(offset.checked_sub(1)), near(Some(offset)));
                     if self.is_in_set(before, at_set, end - 1) || !self.is_in_set(behind, at_set, end - 1) {
                         return Ok(None);
                     }
@@ -120,40 +120,40 @@ impl<'a> Search<'a> {
                     continue;
                 }
                 (b'%', Some(digit @ b'0'..=b'9')) => {
-                    let Some(end) = self.repeats(place, digit)? else { return Ok(None) };
-                    (place, at) = (end, at + 2);
+                    let Some(end) = self.repeats(offset, digit)? else { return Ok(None) };
+                    (offset, at) = (end, at + 2);
                     continue;
                 }
                 _ => {}
             }
             let end = self.class_end(at)?;
-            let is_match = self.is_single(place, at, end);
+            let is_match = self.is_single(offset, at, end);
             match self.pattern.get(end) {
                 Some(b'?') => {
-                    if is_match && let Some(found) = self.matches(place + 1, end + 1)? {
+                    if is_match && let Some(found) = self.matches(offset + 1, end + 1)? {
                         return Ok(Some(found));
                     }
                     at = end + 1;
                 }
-                Some(b'*') => return self.most(place, at, end),
-                Some(b'+') if is_match => return self.most(place + 1, at, end),
-                Some(b'-') => return self.least(place, at, end),
+                Some(b'*') => return self.most(offset, at, end),
+                Some(b'+') if is_match => return self.most(offset + 1, at, end),
+                Some(b'-') => return self.least(offset, at, end),
                 Some(b'+') => return Ok(None),
-                _ if is_match => (place, at) = (place + 1, end),
+                _ if is_match => (offset, at) = (offset + 1, end),
                 _ => return Ok(None),
             }
         }
     }
 
     /// Greedy repetition: matches as many as possible, then backtracks.
-    fn most(&mut self, place: usize, at: usize, end: usize) -> MatchResult<usize> {
+    fn most(&mut self, offset: usize, at: usize, end: usize) -> MatchResult<usize> {
         let mut count = 0;
-        while self.is_single(place + count, at, end) {
+        while self.is_single(offset + count, at, end) {
             self.step()?;
             count += 1;
         }
         loop {
-            if let Some(found) = self.matches(place + count, end + 1)? {
+            if let Some(found) = self.matches(offset + count, end + 1)? {
                 return Ok(Some(found));
             }
             match count.checked_sub(1) {
@@ -164,37 +164,37 @@ impl<'a> Search<'a> {
     }
 
     /// Lazy repetition: matches as few as possible.
-    fn least(&mut self, mut place: usize, at: usize, end: usize) -> MatchResult<usize> {
+    fn least(&mut self, mut offset: usize, at: usize, end: usize) -> MatchResult<usize> {
         loop {
-            if let Some(found) = self.matches(place, end + 1)? {
+            if let Some(found) = self.matches(offset, end + 1)? {
                 return Ok(Some(found));
             }
-            if !self.is_single(place, at, end) {
+            if !self.is_single(offset, at, end) {
                 return Ok(None);
             }
-            place += 1;
+            offset += 1;
         }
     }
 
-    fn capture(&mut self, place: usize, at: usize, capture: Capture) -> MatchResult<usize> {
+    fn capture(&mut self, offset: usize, at: usize, capture: Capture) -> MatchResult<usize> {
         if self.captures.len() == CAPTURES_MAX {
             return Err(mlua::Error::runtime("too many captures"));
         }
         self.captures.push(capture);
         let count = self.captures.len();
-        let found = self.matches(place, at)?;
+        let found = self.matches(offset, at)?;
         if found.is_none() {
             self.captures.truncate(count - 1);
         }
         Ok(found)
     }
 
-    fn close(&mut self, place: usize, at: usize) -> MatchResult<usize> {
+    fn close(&mut self, offset: usize, at: usize) -> MatchResult<usize> {
         let open = self.captures.iter().rposition(|capture| matches!(capture, Capture::Open(_)));
         let Some(number) = open else { return Err(mlua::Error::runtime("invalid pattern capture")) };
         let Capture::Open(start) = self.captures[number] else { return Ok(None) };
-        self.captures[number] = Capture::Text(start, place);
-        let found = self.matches(place, at)?;
+        self.captures[number] = Capture::Text(start, offset);
+        let found = self.matches(offset, at)?;
         if found.is_none() {
             self.captures[number] = Capture::Open(start);
         }
@@ -202,15 +202,15 @@ impl<'a> Search<'a> {
     }
 
     /// `%bxy`
-    fn balance(&mut self, place: usize, at: usize) -> MatchResult<usize> {
+    fn balance(&mut self, offset: usize, at: usize) -> MatchResult<usize> {
         let (Some(&open), Some(&close)) = (self.pattern.get(at), self.pattern.get(at + 1)) else {
             return malformed("missing arguments to '%b'");
         };
-        if self.text.get(place) != Some(&open) {
+        if self.text.get(offset) != Some(&open) {
             return Ok(None);
         }
         let mut depth = 1;
-        for end in place + 1..self.text.len() {
+        for end in offset + 1..self.text.len() {
             self.step()?;
             let byte = self.text[end];
             if byte == close {
@@ -226,13 +226,13 @@ impl<'a> Search<'a> {
     }
 
     /// `%1`
-    fn repeats(&self, place: usize, digit: u8) -> MatchResult<usize> {
+    fn repeats(&self, offset: usize, digit: u8) -> MatchResult<usize> {
         let number = usize::from(digit).wrapping_sub(usize::from(b'1'));
         let Some(Capture::Text(start, end)) = self.captures.get(number) else {
             return Err(mlua::Error::runtime(format!("invalid capture index %{}", digit as char)));
         };
         let captured = &self.text[*start..*end];
-        Ok(self.text[place..].starts_with(captured).then_some(place + captured.len()))
+        Ok(self.text[offset..].starts_with(captured).then_some(offset + captured.len()))
     }
 
     /// The end of the character class that starts at `at`: `a`, `%a`, `.` or `[...]`.
@@ -255,8 +255,8 @@ impl<'a> Search<'a> {
         }
     }
 
-    fn is_single(&self, place: usize, at: usize, end: usize) -> bool {
-        let Some(&byte) = self.text.get(place) else { return false };
+    fn is_single(&self, offset: usize, at: usize, end: usize) -> bool {
+        let Some(&byte) = self.text.get(offset) else { return false };
         match self.pattern[at] {
             b'.' => true,
             b'%' => is_of_class(byte, self.pattern[at + 1]),

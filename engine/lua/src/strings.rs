@@ -12,7 +12,7 @@ pub(super) fn replace(lua: &Lua, string: &Table) -> mlua::Result<()> {
         string.set(name, Value::Nil)?;
     }
     type Arguments = (LuaString, LuaString, Option<f64>, Option<bool>);
-    let tell_place = |lua: &Lua, (text, pattern, start, is_plain): Arguments| {
+    let find_bounds = |lua: &Lua, (text, pattern, start, is_plain): Arguments| {
         // As in Lua, a pattern without special characters is plain text. A `)` is none of them.
         let is_special = |byte: &u8| b"^$*+?.([%-".contains(byte);
         let is_plain = is_plain == Some(true) || !pattern.as_bytes().iter().any(is_special);
@@ -41,7 +41,7 @@ pub(super) fn replace(lua: &Lua, string: &Table) -> mlua::Result<()> {
         }
         lua.create_string(text.repeat(count))
     };
-    string.set("find", lua.create_function(tell_place)?)?;
+    string.set("find", lua.create_function(find_bounds)?)?;
     string.set("match", lua.create_function(match_)?)?;
     string.set("gmatch", lua.create_function(gmatch)?)?;
     string.set("gsub", lua.create_function(gsub)?)?;
@@ -78,10 +78,10 @@ fn find(
 ) -> mlua::Result<MultiValue> {
     let start = begin(start, text.len());
     let nothing = || Ok(MultiValue::from_vec(vec![Value::Nil]));
-    let place = |(first, end): (usize, usize)| vec![Value::Number(first as f64 + 1.0), Value::Number(end as f64)];
+    let bounds = |(first, end): (usize, usize)| vec![Value::Number(first as f64 + 1.0), Value::Number(end as f64)];
     if mode == FindMode::Plain {
         let found = memchr::memmem::find(&text[start..], pattern).map(|found| start + found);
-        let found = found.map(|first| place((first, first + pattern.len())));
+        let found = found.map(|first| bounds((first, first + pattern.len())));
         return found.map_or_else(nothing, |found| Ok(MultiValue::from_vec(found)));
     }
     let mut search = Search::new(text, pattern, deadline);
@@ -89,7 +89,7 @@ fn find(
     if mode == FindMode::Captures {
         return captures(lua, &search, found.0, found.1);
     }
-    let mut values = place(found);
+    let mut values = bounds(found);
     for capture in &search.captures {
         values.push(value_of(lua, text, capture)?);
     }
@@ -105,7 +105,7 @@ fn captures(lua: &Lua, search: &Search<'_>, first: usize, end: usize) -> mlua::R
 
 fn value_of(lua: &Lua, text: &[u8], capture: &Capture) -> mlua::Result<Value> {
     match *capture {
-        Capture::Position(place) => Ok(Value::Number(place as f64 + 1.0)),
+        Capture::Position(offset) => Ok(Value::Number(offset as f64 + 1.0)),
         Capture::Text(start, end) => Ok(Value::String(lua.create_string(&text[start..end])?)),
         Capture::Open(_) => Err(mlua::Error::runtime("unfinished capture")),
     }
@@ -122,19 +122,19 @@ fn replace_all(
 ) -> mlua::Result<(Vec<u8>, usize)> {
     let mut search = Search::new(text, pattern, deadline);
     let count = count.map_or(usize::MAX, |count| count.max(0.0) as usize);
-    let (mut out, mut place, mut done) = (Vec::new(), 0, 0);
+    let (mut out, mut offset, mut done) = (Vec::new(), 0, 0);
     while done < count {
-        let found = search.matches_at(place)?;
+        let found = search.matches_at(offset)?;
         if let Some(end) = found {
             done += 1;
-            substitute(lua, &search, place, end, by, &mut out)?;
+            substitute(lua, &search, offset, end, by, &mut out)?;
             check_length(&out)?;
         }
         match found {
-            Some(end) if end > place => place = end,
-            _ if place < text.len() => {
-                out.push(text[place]);
-                place += 1;
+            Some(end) if end > offset => offset = end,
+            _ if offset < text.len() => {
+                out.push(text[offset]);
+                offset += 1;
             }
             _ => break,
         }
@@ -142,7 +142,7 @@ fn replace_all(
             break;
         }
     }
-    out.extend_from_slice(&text[place.min(text.len())..]);
+    out.extend_from_slice(&text[offset.min(text.len())..]);
     Ok((out, done))
 }
 

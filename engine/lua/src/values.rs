@@ -32,9 +32,9 @@ pub(super) fn list_of(
     deadline: Deadline,
 ) -> mlua::Result<Table> {
     let list = lua.create_table()?;
-    for (place, member) in members.enumerate() {
+    for (index, member) in members.enumerate() {
         deadline.check()?;
-        list.raw_set(place + 1, member?)?;
+        list.raw_set(index + 1, member?)?;
     }
     Ok(list)
 }

@@ -75,7 +75,7 @@ mutants! {
     StaleBatchAccepted, "stale-batch-accepted", "recovery takes what a recycled segment held before";
     MarkBeforeFile, "mark-before-file", "the log refers to a snapshot whose file is not finished";
     ReceivedUnfinished, "received-unfinished", "a snapshot that came in is installed before its file is finished";
-    InstallWithoutMark, "install-without-mark", "a leader's snapshot takes the place of the log in memory only";
+    InstallWithoutMark, "install-without-mark", "a leader's snapshot replaces the log in memory only";
     OlderSnapshotRemovedEarly, "older-snapshot-removed-early", "the older snapshot goes before the newer one's mark is durable";
     SessionsNotInSnapshot, "sessions-not-in-snapshot", "sessions are not part of a snapshot (thesis 6.3)";
     SnapshotOneAhead, "snapshot-one-ahead", "a snapshot says it holds an entry that it does not (etcd #13766)";

@@ -157,7 +157,7 @@ impl Memberships {
     #[must_use]
     pub fn at(&self, index: Index) -> &Membership {
         let behind = self.changes.partition_point(|(change, _)| *change <= index);
-        behind.checked_sub(1).map_or(&self.base, |place| &self.changes[place].1)
+        behind.checked_sub(1).map_or(&self.base, |position| &self.changes[position].1)
     }
 
     /// Whether `node` is a voter in the configuration at `index` or in a later one. Such a node may be needed until it
@@ -180,7 +180,7 @@ impl Memberships {
     #[must_use]
     pub fn committed_index(&self) -> Index {
         let last_but_one = self.changes.len().checked_sub(2);
-        last_but_one.map_or(0, |place| self.changes[place].0)
+        last_but_one.map_or(0, |position| self.changes[position].0)
     }
 
     /// The configuration at the base of the log.

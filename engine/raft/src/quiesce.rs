@@ -119,9 +119,9 @@ impl RaftCore {
         }
         let nobody = Peer { id: self.config.id, ack: HeartbeatAck::default(), silent: 0, answered: None };
         let mut found = [nobody; QUIESCED_PEERS_MAX];
-        for (place, peer) in found.iter_mut().zip(peers) {
+        for (slot, peer) in found.iter_mut().zip(peers) {
             let silent = u32::try_from(self.now - peer.contact_tick).ok()?;
-            *place = Peer { id: peer.id, ack: peer.ack, silent, answered: None };
+            *slot = Peer { id: peer.id, ack: peer.ack, silent, answered: None };
         }
         Some(QuiescedLeader {
             closed_sequence: reads.closed_sequence,

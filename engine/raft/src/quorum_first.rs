@@ -38,15 +38,15 @@ impl RaftCore {
         };
         let count = leader.peers.len();
         let first = turn % count.max(1) * needed;
-        let rank = |place: usize, peer: &Progress| {
-            (peer.next_index - peer.match_index, (place + count - first % count) % count)
+        let rank = |position: usize, peer: &Progress| {
+            (peer.next_index - peer.match_index, (position + count - first % count) % count)
         };
-        for place in 0..count {
-            let own = rank(place, &leader.peers[place]);
+        for position in 0..count {
+            let own = rank(position, &leader.peers[position]);
             let goes_before = |(other, peer): (usize, &Progress)| may_wait(peer) && rank(other, peer) < own;
             let before = leader.peers.iter().enumerate().filter(|(other, peer)| goes_before((*other, peer))).count();
-            let waits = before >= needed && may_wait(&leader.peers[place]);
-            leader.peers[place].waits_since = waits.then_some(self.now);
+            let waits = before >= needed && may_wait(&leader.peers[position]);
+            leader.peers[position].waits_since = waits.then_some(self.now);
         }
     }
 

@@ -74,8 +74,8 @@ impl Random {
 
     /// Puts the items in random order.
     pub(crate) fn shuffle<T>(&mut self, items: &mut [T]) {
-        for place in (1..items.len()).rev() {
-            items.swap(place, self.below(place as u64 + 1) as usize);
+        for position in (1..items.len()).rev() {
+            items.swap(position, self.below(position as u64 + 1) as usize);
         }
     }
 

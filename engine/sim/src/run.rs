@@ -250,14 +250,14 @@ fn converge(world: &mut World, written: bool) -> Checked {
 impl World {
     /// Why the replicas do not agree yet, if they do not.
     fn why_not_converged(&self, written: bool) -> Option<String> {
-        for (place, node) in self.nodes.iter().enumerate() {
+        for (node_index, node) in self.nodes.iter().enumerate() {
             let excused = node.lost.is_some() || !node.may_start();
             if !node.is_well() && !excused {
-                return Some(format!("node {} does not run: {:?}", place + 1, node.state));
+                return Some(format!("node {} does not run: {:?}", node_index + 1, node.state));
             }
             let is_all_sound = self.nodes.iter().all(|node| node.lost.is_none() || node.is_burnt());
             if is_all_sound && node.process.iter().flat_map(Process::shards).any(Shard::needs_operator) {
-                return Some(format!("node {} calls for an operator, and nothing is left to do", place + 1));
+                return Some(format!("node {} calls for an operator, and nothing is left to do", node_index + 1));
             }
         }
         let may_wait = |group: &u32| written || !self.is_led_by_a_lost_node(*group);
@@ -274,15 +274,15 @@ impl World {
     fn why_not_equal(&self, group: u32) -> Option<String> {
         let running = self.nodes.iter().enumerate().filter(|(_, node)| node.is_well());
         let views: Vec<_> = running
-            .filter_map(|(place, node)| Some((place, node.process.as_ref()?)))
-            .flat_map(|(place, process)| process.shards().map(move |shard| (place, shard)))
-            .flat_map(|(place, shard)| shard.group_views().map(move |view| (place, view)))
+            .filter_map(|(node_index, node)| Some((node_index, node.process.as_ref()?)))
+            .flat_map(|(node_index, process)| process.shards().map(move |shard| (node_index, shard)))
+            .flat_map(|(node_index, shard)| shard.group_views().map(move |view| (node_index, view)))
             .filter(|(_, view)| view.group == group)
             .collect();
         let Some((leader, first)) = views.iter().find(|(_, view)| view.role == ringraft_raft::Role::Leader) else {
             return Some(format!("group {group} has no leader"));
         };
-        for (place, view) in &views {
+        for (node_index, view) in &views {
             let same = view.last == first.last
                 && view.commit_index == first.last.index
                 && view.last_applied == first.last.index
@@ -290,7 +290,7 @@ impl World {
                 && view.state_hash == first.state_hash
                 && view.serving;
             if !same {
-                let (one, other) = (leader + 1, place + 1);
+                let (one, other) = (leader + 1, node_index + 1);
                 let followers = self.followers_of(*leader, group);
                 return Some(format!(
                     "group {group}: node {one} leads with {first:?}, node {other} has {view:?}; it sees {followers}"
@@ -368,11 +368,11 @@ fn compare(world: &mut World) -> Checked {
     let archive = world.checkers.archive();
     let sound = |node: &crate::node::SimNode| node.is_well() && node.lost != Some(Lost::Damaged);
     let mut sound_nodes = 0;
-    for (place, node) in world.nodes.iter_mut().enumerate().filter(|(_, node)| sound(node)) {
+    for (node_index, node) in world.nodes.iter_mut().enumerate().filter(|(_, node)| sound(node)) {
         sound_nodes += 1;
         let shards = node.process.iter().flat_map(Process::shards); // a running node has all shards
         for (shard, medium) in shards.zip(&mut node.media) {
-            disk_logs::check(place, medium, shard.group_views(), archive)?;
+            disk_logs::check(node_index, medium, shard.group_views(), archive)?;
         }
     }
     if sound_nodes == 0 {

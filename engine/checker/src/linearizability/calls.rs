@@ -32,7 +32,7 @@ pub(super) struct Unknown<'a> {
     pub(super) behind: LogPosition,
 }
 
-/// A place in the log of one group: index, position in the entry.
+/// A position in the log of one group: the entry's index, and the request's position in the entry.
 pub(super) type LogPosition = (u64, u32);
 
 /// The relevant calls of a history.
@@ -81,8 +81,8 @@ impl<'a> Calls<'a> {
         Ok(calls)
     }
 
-    /// Notes for each unknown call the highest place of `group` that was answered before it began.
-    pub(super) fn note_places(&mut self, answered: &AnsweredPositions) {
+    /// Notes for each unknown call the highest log position of `group` that was answered before it began.
+    pub(super) fn note_positions(&mut self, answered: &AnsweredPositions) {
         let Some(group) = self.known.first().map(|known| known.position.group) else { return };
         for unknown in &mut self.unknown {
             unknown.behind = answered.highest_before(group, unknown.call.invoked);
@@ -95,25 +95,25 @@ impl<'a> Calls<'a> {
         for call in self.known.iter().map(|known| known.call).chain(self.unknown.iter().map(|unknown| unknown.call)) {
             joined.join(call);
         }
-        let mut places: HashMap<usize, usize, FixedState> = HashMap::default();
+        let mut offsets: HashMap<usize, usize, FixedState> = HashMap::default();
         let mut components: Vec<Calls<'a>> = Vec::new();
         let mut component_of = |call: &'a ClientCall, components: &mut Vec<Calls<'a>>| {
             let root = joined.root_of(call)?;
             let next = components.len();
-            let place = *places.entry(root).or_insert(next);
-            if place == next {
+            let offset = *offsets.entry(root).or_insert(next);
+            if offset == next {
                 components.push(Calls::default());
             }
-            Some(place)
+            Some(offset)
         };
         for known in &self.known {
-            if let Some(place) = component_of(known.call, &mut components) {
-                components[place].known.push(*known);
+            if let Some(offset) = component_of(known.call, &mut components) {
+                components[offset].known.push(*known);
             }
         }
         for unknown in &self.unknown {
-            if let Some(place) = component_of(unknown.call, &mut components) {
-                components[place].unknown.push(*unknown);
+            if let Some(offset) = component_of(unknown.call, &mut components) {
+                components[offset].unknown.push(*unknown);
             }
         }
         components
@@ -197,13 +197,13 @@ fn check_form(known: &Known<'_>) -> Result<(), Violation> {
 /// A session id is given out once in a group, and is not 0.
 fn check_sessions(known: &[Known<'_>]) -> Result<(), Violation> {
     let mut given: HashMap<(u32, u64), usize, FixedState> = HashMap::default();
-    for (place, known_call) in known.iter().enumerate() {
+    for (offset, known_call) in known.iter().enumerate() {
         let [OperationResult::Session { client }] = known_call.results else { continue };
         let this = (known_call.number, known_call.call);
         if *client == 0 {
             return Err(Violation::of(Rule::Malformed, "session 0 means no session", [this]));
         }
-        if let Some(earlier) = given.insert((known_call.position.group, *client), place) {
+        if let Some(earlier) = given.insert((known_call.position.group, *client), offset) {
             let other = (known[earlier].number, known[earlier].call);
             return Err(Violation::of(Rule::SessionTwice, "two calls opened the same session", [other, this]));
         }
@@ -218,9 +218,9 @@ fn check_groups(known: &[Known<'_>]) -> Result<(), Violation> {
         return Ok(());
     }
     let mut groups: HashMap<&[u8], usize, FixedState> = HashMap::default();
-    for (place, known_call) in known.iter().enumerate() {
+    for (offset, known_call) in known.iter().enumerate() {
         for key in known_call.call.operations.iter().filter_map(key_of) {
-            let earlier = &known[*groups.entry(key).or_insert(place)];
+            let earlier = &known[*groups.entry(key).or_insert(offset)];
             if earlier.position.group != known_call.position.group {
                 let calls = [(earlier.number, earlier.call), (known_call.number, known_call.call)];
                 return Err(Violation::of(Rule::TwoGroups, "one key was answered by two groups", calls));
@@ -240,24 +240,24 @@ impl AnsweredPositions {
     pub(super) fn of(calls: &Calls<'_>) -> Self {
         let mut answered = Self::default();
         for known in &calls.known {
-            let place = (known.position.index, known.position.position);
-            answered.groups.entry(known.position.group).or_default().push((known.returned, place));
+            let position = (known.position.index, known.position.position);
+            answered.groups.entry(known.position.group).or_default().push((known.returned, position));
         }
-        for places in answered.groups.values_mut() {
-            places.sort_unstable();
+        for positions in answered.groups.values_mut() {
+            positions.sort_unstable();
             let mut highest = (0, 0);
-            for (_, place) in places {
-                highest = highest.max(*place);
-                *place = highest;
+            for (_, position) in positions {
+                highest = highest.max(*position);
+                *position = highest;
             }
         }
         answered
     }
 
     fn highest_before(&self, group: u32, time: u64) -> LogPosition {
-        let Some(places) = self.groups.get(&group) else { return (0, 0) };
-        let count = places.partition_point(|(returned, _)| *returned < time);
-        count.checked_sub(1).map_or((0, 0), |last| places[last].1)
+        let Some(positions) = self.groups.get(&group) else { return (0, 0) };
+        let count = positions.partition_point(|(returned, _)| *returned < time);
+        count.checked_sub(1).map_or((0, 0), |last| positions[last].1)
     }
 }
 

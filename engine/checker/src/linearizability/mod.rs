@@ -79,9 +79,9 @@ pub fn check(history: &History) -> Result<CheckSummary, Violation> {
     for mut component in calls.components() {
         let Err(contradiction) = witness::replay(&component.known) else { continue };
         summary.searched += 1;
-        component.note_places(&answered);
-        if let Some(place) = values::find_return_of_overwritten(&component) {
-            return Err(returned(history, &component, place));
+        component.note_positions(&answered);
+        if let Some(rank) = values::find_return_of_overwritten(&component) {
+            return Err(returned(history, &component, rank));
         }
         match search_with_unknown(&component, CallOrder::Given) {
             SearchResult::Explained => {}
@@ -137,7 +137,7 @@ fn classify(history: &History, component: &Calls<'_>, contradiction: &Contradict
     fresh.known.retain(|known| !known.stale);
     let only_stale = fresh.known.len() < component.known.len()
         && search_with_unknown(&fresh, CallOrder::Given) == SearchResult::Explained;
-    let culprit = component.known[contradiction.place];
+    let culprit = component.known[contradiction.rank];
     let asked = &culprit.call.operations[contradiction.mismatch.operation];
     let expected = result_text(&contradiction.mismatch.expected);
     let key = calls::key_of(asked).map(bytes_text).unwrap_or_default();
@@ -194,8 +194,8 @@ fn explain(violation: &mut Violation, history: &History, component: &Calls<'_>, 
     let touched: Vec<&[u8]> = history.calls[number].operations.iter().filter_map(calls::key_of).collect();
     let writes_to =
         |call: &ClientCall| call.operations.iter().filter_map(written).any(|(key, _)| touched.contains(&key));
-    let place = component.known.iter().position(|known| known.number == number).unwrap_or_default();
-    let before = component.known[..place].iter().rev().find(|known| writes_to(known.call));
+    let rank = component.known.iter().position(|known| known.number == number).unwrap_or_default();
+    let before = component.known[..rank].iter().rev().find(|known| writes_to(known.call));
     violation.add(before.map(|known| (known.number, known.call)));
 }
 
@@ -207,8 +207,8 @@ fn explained(mut violation: Violation, history: &History, calls: &Calls<'_>) -> 
 }
 
 /// The violation for a value that was read after it had been overwritten.
-fn returned(history: &History, component: &Calls<'_>, place: usize) -> Violation {
-    let reader = component.known[place];
+fn returned(history: &History, component: &Calls<'_>, rank: usize) -> Violation {
+    let reader = component.known[rank];
     let mut reason = format!("call {} saw a value that another write stands behind", reader.number);
     let rule = match search_with_unknown(component, CallOrder::Time) {
         _ if reader.stale => Rule::StaleRead,

@@ -131,7 +131,7 @@ impl Search<'_> {
         SearchResult::Explained
     }
 
-    /// Opens the frame of the next place with the most promising choices.
+    /// Opens the frame of the next step with the most promising choices.
     fn enter(&mut self) {
         let (first, undo_mark) = (self.choices.len(), self.model.mark());
         let complete = self.choose_first();
@@ -206,10 +206,10 @@ impl Search<'_> {
         }
     }
 
-    /// The place of the next known call in the order of the positions.
-    fn next_place(&self) -> LogPosition {
+    /// The log position of the next known call in the order of the positions.
+    fn next_position(&self) -> LogPosition {
         let next = self.pending.in_order().next();
-        next.map_or((u64::MAX, u32::MAX), |rank| place_of(&self.known[rank as usize]))
+        next.map_or((u64::MAX, u32::MAX), |rank| position_of(&self.known[rank as usize]))
     }
 
     /// The known calls that may be next, in the order of their ranks.
@@ -217,8 +217,8 @@ impl Search<'_> {
         self.window.clear();
         match self.order {
             CallOrder::Given => {
-                let (next, latest) = (self.next_place(), self.pending.first_return());
-                let same = self.pending.in_order().take_while(|rank| place_of(&self.known[*rank as usize]) == next);
+                let (next, latest) = (self.next_position(), self.pending.first_return());
+                let same = self.pending.in_order().take_while(|rank| position_of(&self.known[*rank as usize]) == next);
                 let in_time = |rank: &u32| {
                     let known = &self.known[*rank as usize];
                     known.stale || known.call.invoked <= latest
@@ -296,7 +296,7 @@ impl Search<'_> {
     /// Chooses the eligible unknown calls that change the state and satisfy `good`.
     fn choose_unknown(&mut self, good: impl Fn(&mut Self, usize) -> bool) {
         let latest = self.pending.first_return();
-        let next = if self.order == CallOrder::Given { self.next_place() } else { (u64::MAX, u32::MAX) };
+        let next = if self.order == CallOrder::Given { self.next_position() } else { (u64::MAX, u32::MAX) };
         for number in 0..self.unknown.len() {
             if self.unknown[number].call.invoked > latest {
                 break;
@@ -326,7 +326,7 @@ impl Search<'_> {
     }
 }
 
-fn place_of(known: &Known<'_>) -> LogPosition {
+fn position_of(known: &Known<'_>) -> LogPosition {
     (known.position.index, known.position.position)
 }
 

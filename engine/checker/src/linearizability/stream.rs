@@ -205,11 +205,11 @@ impl KeyVersions {
     /// Adds a call to its version. The error is a value that the call saw and that has no version.
     fn take(&mut self, call: &KeyCall, unseen: &mut UnseenWrites) -> Result<(), u64> {
         if call.effect == KeyEffect::Read {
-            let place = match self.place_of(call.value) {
-                Some(place) => place,
+            let offset = match self.offset_of(call.value) {
+                Some(offset) => offset,
                 None => self.add(unseen.writes.remove(&(call.key, call.value)).ok_or(call.value)?)?,
             };
-            let (version, times) = (&mut self.versions[place], (call.invoked, call.returned));
+            let (version, times) = (&mut self.versions[offset], (call.invoked, call.returned));
             if call.returned < version.since() {
                 version.first = times;
             }
@@ -225,13 +225,13 @@ impl KeyVersions {
         Ok(())
     }
 
-    fn place_of(&self, value: u64) -> Option<usize> {
+    fn offset_of(&self, value: u64) -> Option<usize> {
         self.versions.iter().rposition(|version| version.write.value == value)
     }
 
     fn add(&mut self, write: KeyCall) -> Result<usize, u64> {
         let depth = match write.effect {
-            KeyEffect::Swap(expected) => self.versions[self.place_of(expected).ok_or(expected)?].depth + 1,
+            KeyEffect::Swap(expected) => self.versions[self.offset_of(expected).ok_or(expected)?].depth + 1,
             KeyEffect::Put | KeyEffect::Read => 0,
         };
         self.versions.reserve_exact(usize::from(self.versions.len() < 4));
@@ -239,20 +239,20 @@ impl KeyVersions {
         Ok(self.versions.len() - 1)
     }
 
-    /// Sorts the versions into the witness. Returns the places of two that cannot stand in this order.
+    /// Sorts the versions into the witness. Returns the offsets of two that cannot stand in this order.
     fn sort(&mut self) -> Option<(usize, usize)> {
         let versions = &mut self.versions;
         versions.sort_by_key(|it| (it.depth, it.since().min(it.until()), it.since() < it.until()));
         let mut longest = 0;
-        for (place, version) in versions.iter().enumerate().skip(1) {
-            if version.depth > 0 && version.depth == versions[place - 1].depth {
-                return Some((place - 1, place));
+        for (offset, version) in versions.iter().enumerate().skip(1) {
+            if version.depth > 0 && version.depth == versions[offset - 1].depth {
+                return Some((offset - 1, offset));
             }
             if version.since() < versions[longest].until() {
-                return Some((longest, place));
+                return Some((longest, offset));
             }
             if version.until() > versions[longest].until() {
-                longest = place;
+                longest = offset;
             }
         }
         None

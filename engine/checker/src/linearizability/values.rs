@@ -70,7 +70,7 @@ pub(super) fn find_return_of_overwritten(calls: &Calls<'_>) -> Option<usize> {
     let writers = writers(calls);
     let mut last_write: HashMap<&[u8], usize, FixedState> = HashMap::default();
     let mut first_seen: HashMap<Pair<'_>, Option<usize>, FixedState> = HashMap::default();
-    for (place, known) in calls.known.iter().enumerate() {
+    for (rank, known) in calls.known.iter().enumerate() {
         for (operation, result) in known.call.operations.iter().zip(known.results) {
             if let Some(pair) = observation(operation, result)
                 && !known.call.operations.iter().filter_map(written).any(|own| own == pair)
@@ -79,7 +79,7 @@ pub(super) fn find_return_of_overwritten(calls: &Calls<'_>) -> Option<usize> {
                 let last = last_write.get(pair.0).copied();
                 let expected = if writer.is_some() { *writer } else { *first_seen.entry(pair).or_insert(last) };
                 if expected != last {
-                    return Some(place);
+                    return Some(rank);
                 }
             }
             if let Some(key) = key_of(operation)

@@ -13,7 +13,7 @@ use crate::history::{CallOutcome, ClientCall, Ended};
 pub enum Rule {
     /// A call's results do not fit its operations, or it returned before its invocation.
     Malformed,
-    /// Two writes name the same place in the log.
+    /// Two writes name the same position in the log.
     SamePlace,
     /// One session was given to two calls.
     SessionTwice,
@@ -36,7 +36,7 @@ pub struct Violation {
     pub rule: Rule,
     /// The evidence.
     pub reason: String,
-    /// The calls involved: their places in [`crate::history::History::calls`].
+    /// The calls involved: their indexes in [`crate::history::History::calls`].
     pub calls: Vec<usize>,
     lines: Vec<String>,
 }
@@ -107,12 +107,12 @@ fn describe(number: usize, call: &ClientCall) -> String {
         }
         Some(Ended { returned, outcome: CallOutcome::Done { position, results } }) => {
             let results: Vec<String> = results.iter().map(result_text).collect();
-            let place = match position.position {
+            let location = match position.position {
                 u32::MAX => format!("after {}:{}", position.group, position.index),
-                place => format!("at {}:{}:{place}", position.group, position.index),
+                in_entry => format!("at {}:{}:{in_entry}", position.group, position.index),
             };
             let results = results.join(", ");
-            format!("call {number} of client {client}, from {invoked} to {returned}, {place}: {asked} -> {results}")
+            format!("call {number} of client {client}, from {invoked} to {returned}, {location}: {asked} -> {results}")
         }
     }
 }

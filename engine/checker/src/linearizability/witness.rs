@@ -12,8 +12,8 @@ use crate::history::ClientCall;
 /// A call whose results are not what the replay gives.
 #[derive(Clone, Debug)]
 pub(super) struct Contradiction {
-    /// Its place in the order.
-    pub(super) place: usize,
+    /// The contradicted call's rank in the order.
+    pub(super) rank: usize,
     pub(super) mismatch: Mismatch,
 }
 
@@ -39,7 +39,7 @@ pub(super) fn check_time(known: &[Known<'_>]) -> Result<(), Violation> {
             && !previous.reads_only
             && !this.reads_only
         {
-            let reason = "each place of the log has one request";
+            let reason = "each position of the log has one request";
             return Err(Violation::of(Rule::SamePlace, reason, pair(previous, this)));
         }
         previous = Some(this);
@@ -67,11 +67,11 @@ fn pair<'a>(first: &Known<'a>, second: &Known<'a>) -> [(usize, &'a ClientCall); 
 pub(super) fn replay(known: &[Known<'_>]) -> Result<(), Contradiction> {
     let mut model = Model::new();
     let mut group = None;
-    for (place, this) in known.iter().enumerate() {
+    for (rank, this) in known.iter().enumerate() {
         if group != Some(this.position.group) {
             (model, group) = (Model::new(), Some(this.position.group));
         }
-        model.apply(&this.call.operations, this.results).map_err(|mismatch| Contradiction { place, mismatch })?;
+        model.apply(&this.call.operations, this.results).map_err(|mismatch| Contradiction { rank, mismatch })?;
         model.forget_undo();
     }
     Ok(())

@@ -20,7 +20,7 @@ impl Item<'_> {
         !other.stale && self.answer.is_some_and(|(_, _, returned)| returned < other.call.invoked)
     }
 
-    fn place(&self) -> Option<(u64, u32)> {
+    fn log_position(&self) -> Option<(u64, u32)> {
         self.answer.map(|(position, _, _)| (position.index, position.position))
     }
 }
@@ -28,7 +28,7 @@ impl Item<'_> {
 /// Whether some order of the calls explains all replies. With `positions`, it must follow the log positions.
 pub(crate) fn is_linearizable(history: &History, positions: bool) -> bool {
     let items: Vec<Item<'_>> = history.calls.iter().filter_map(item).filter(|item| positions || !item.stale).collect();
-    if positions && !places_agree_with_time(&items) {
+    if positions && !positions_agree_with_time(&items) {
         return false;
     }
     let mut left: Vec<&Item<'_>> = items.iter().collect();
@@ -47,13 +47,15 @@ fn item(call: &ClientCall) -> Option<Item<'_>> {
     }
 }
 
-fn places_agree_with_time(items: &[Item<'_>]) -> bool {
-    let is_read = |item: &Item<'_>| item.place().is_some_and(|place| place.1 == u32::MAX);
+fn positions_agree_with_time(items: &[Item<'_>]) -> bool {
+    let is_read = |item: &Item<'_>| item.log_position().is_some_and(|log_position| log_position.1 == u32::MAX);
     items.iter().enumerate().all(|(at, one)| {
         items.iter().enumerate().all(|(other_at, other)| {
-            let (Some(place), Some(other_place)) = (one.place(), other.place()) else { return true };
-            let same = at != other_at && place == other_place && !is_read(one) && !is_read(other);
-            !(same || one.precedes(other) && place > other_place)
+            let (Some(log_position), Some(other_position)) = (one.log_position(), other.log_position()) else {
+                return true;
+            };
+            let same = at != other_at && log_position == other_position && !is_read(one) && !is_read(other);
+            !(same || one.precedes(other) && log_position > other_position)
         })
     })
 }
@@ -66,8 +68,9 @@ fn explain(state: &State, left: &mut Vec<&Item<'_>>, positions: bool) -> bool {
         let item = left[at];
         let too_early = left.iter().any(|other| {
             // A stale read sees committed state, so an unknown call that began later comes after it too.
-            let earlier_place = positions && item.place().is_some() && other.place() < item.place();
-            other.precedes(item) || other.place().is_some() && earlier_place
+            let earlier_position =
+                positions && item.log_position().is_some() && other.log_position() < item.log_position();
+            other.precedes(item) || other.log_position().is_some() && earlier_position
         });
         if too_early {
             continue;

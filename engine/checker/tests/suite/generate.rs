@@ -163,7 +163,7 @@ impl World {
     }
 }
 
-/// Changes one thing of a history: a result, a place, a time, or how a call ended.
+/// Changes one thing of a history: a result, a position, a time, or how a call ended.
 pub(crate) fn damage(seed: u64, history: &mut History) {
     let mut random = SmallRng::seed_from_u64(seed);
     let values: Vec<Vec<u8>> =
@@ -172,10 +172,10 @@ pub(crate) fn damage(seed: u64, history: &mut History) {
     match random.random_range(0..5) {
         0..2 => damage_result(&mut random, &values, &mut history.calls[first]),
         2 => {
-            let place = place_of(&history.calls[first]);
-            let other = place_of(&history.calls[second]);
-            set_place(&mut history.calls[first], other);
-            set_place(&mut history.calls[second], place);
+            let location = position_of(&history.calls[first]);
+            let other = position_of(&history.calls[second]);
+            set_position(&mut history.calls[first], other);
+            set_position(&mut history.calls[second], location);
         }
         3 => {
             let call = &mut history.calls[first];
@@ -219,7 +219,7 @@ fn damage_result(random: &mut SmallRng, values: &[Vec<u8>], call: &mut ClientCal
     }
 }
 
-fn place_of(call: &ClientCall) -> Option<Position> {
+fn position_of(call: &ClientCall) -> Option<Position> {
     match &call.ended {
         Some(Ended { outcome: CallOutcome::Done { position, .. }, .. }) => Some(*position),
         _ => None,
@@ -227,13 +227,13 @@ fn place_of(call: &ClientCall) -> Option<Position> {
 }
 
 /// Moves a call to another position. Between a read and a write, only the index is copied.
-fn set_place(call: &mut ClientCall, place: Option<Position>) {
-    let (Some(place), Some(Ended { outcome: CallOutcome::Done { position, .. }, .. })) = (place, &mut call.ended)
+fn set_position(call: &mut ClientCall, location: Option<Position>) {
+    let (Some(location), Some(Ended { outcome: CallOutcome::Done { position, .. }, .. })) = (location, &mut call.ended)
     else {
         return;
     };
-    position.index = place.index;
-    if (position.position == u32::MAX) == (place.position == u32::MAX) {
-        position.position = place.position;
+    position.index = location.index;
+    if (position.position == u32::MAX) == (location.position == u32::MAX) {
+        position.position = location.position;
     }
 }

@@ -47,7 +47,7 @@ impl Script {
         self
     }
 
-    /// A write, answered with its place `(index, position)`.
+    /// A write, answered with its position `(index, position)`.
     pub(crate) fn write(
         &mut self,
         span: Range<u64>,
@@ -91,8 +91,8 @@ pub(crate) fn execute(state: &mut State, operations: &[Operation]) -> Vec<Operat
     let results: Vec<_> = operations.iter().map(|operation| execute_one(&mut after, operation)).collect();
     let refused = |result: &OperationResult| matches!(result, OperationResult::Compared { swapped: false, .. });
     if let Some(at) = results.iter().position(refused) {
-        let not_applied = |(place, result): (usize, &OperationResult)| {
-            if place == at { result.clone() } else { OperationResult::NotApplied }
+        let not_applied = |(offset, result): (usize, &OperationResult)| {
+            if offset == at { result.clone() } else { OperationResult::NotApplied }
         };
         return results.iter().enumerate().map(not_applied).collect();
     }

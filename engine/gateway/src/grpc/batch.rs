@@ -110,21 +110,21 @@ async fn run(call: &CallContext, operations: Vec<Operation>, freshness: Freshnes
     call.state.check_operations(&operations).map_err(status::of)?;
     let mut outcomes: Vec<Option<ItemOutcome>> = operations.iter().map(|_| None).collect();
     let mut asked = JoinSet::new();
-    for (group, (places, part)) in split(operations, call.groups().await?) {
+    for (group, (offsets, part)) in split(operations, call.groups().await?) {
         let call = call.clone();
-        asked.spawn(async move { (group, places, call.ask(part, freshness).await) });
+        asked.spawn(async move { (group, offsets, call.ask(part, freshness).await) });
     }
     while let Some(joined) = asked.join_next().await {
-        let (group, places, answer) = joined.map_err(|error| Status::internal(error.to_string()))?;
+        let (group, offsets, answer) = joined.map_err(|error| Status::internal(error.to_string()))?;
         match answer {
             Ok((position, results)) => {
-                for (place, result) in places.into_iter().zip(results) {
-                    outcomes[place] = Some(Ok((position, result)));
+                for (offset, result) in offsets.into_iter().zip(results) {
+                    outcomes[offset] = Some(Ok((position, result)));
                 }
             }
             Err(error) => {
                 let error = item_error(&error.in_group(group, None));
-                places.into_iter().for_each(|place| outcomes[place] = Some(Err(error.clone())));
+                offsets.into_iter().for_each(|offset| outcomes[offset] = Some(Err(error.clone())));
             }
         }
     }
@@ -137,10 +137,10 @@ type GroupPart = (Vec<usize>, Vec<Operation>);
 
 fn split(operations: Vec<Operation>, groups: u32) -> BTreeMap<u32, GroupPart> {
     let mut parts: BTreeMap<u32, GroupPart> = BTreeMap::new();
-    for (place, operation) in operations.into_iter().enumerate() {
+    for (offset, operation) in operations.into_iter().enumerate() {
         let key = operation.as_operation_ref().key().unwrap_or_default();
         let part = parts.entry(slots::group_of_key(key, groups)).or_default();
-        part.0.push(place);
+        part.0.push(offset);
         part.1.push(operation);
     }
     parts
@@ -181,17 +181,17 @@ mod tests {
     }
 
     #[test]
-    fn items_keep_their_places() {
+    fn items_keep_their_order() {
         let keys: Vec<Vec<u8>> = (0..100_u32).map(|number| format!("key-{number}").into_bytes()).collect();
         let parts = split(keys.iter().map(|key| Operation::Get { key: key.clone() }).collect(), 4);
         assert_eq!(parts.len(), 4);
         let mut seen = Vec::new();
-        for (group, (places, operations)) in parts {
-            assert_eq!(places.len(), operations.len());
-            for (place, operation) in places.into_iter().zip(operations) {
-                assert_eq!(operation, Operation::Get { key: keys[place].clone() });
-                assert_eq!(slots::group_of_key(&keys[place], 4), group);
-                seen.push(place);
+        for (group, (offsets, operations)) in parts {
+            assert_eq!(offsets.len(), operations.len());
+            for (offset, operation) in offsets.into_iter().zip(operations) {
+                assert_eq!(operation, Operation::Get { key: keys[offset].clone() });
+                assert_eq!(slots::group_of_key(&keys[offset], 4), group);
+                seen.push(offset);
             }
         }
         seen.sort_unstable();

@@ -18,7 +18,8 @@ pub(super) async fn run(
         return Err(status::bad_request("there are no commands"));
     }
     let checks = checks.into_iter().map(|Check { key, version }| Operation::Check { key, version });
-    let commands = (1..).zip(&commands).map(|(place, Command { words })| command(place, words).map_err(status::of));
+    let commands =
+        (1..).zip(&commands).map(|(position, Command { words })| command(position, words).map_err(status::of));
     let operations: Vec<Operation> = checks.map(Ok).chain(commands).collect::<Result<_, _>>()?;
     let (position, results) = call.ask(operations, Freshness::default()).await?;
     let version = version(&position);

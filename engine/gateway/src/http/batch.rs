@@ -90,30 +90,30 @@ pub(super) async fn batch(CallerState(state): CallerState, request: Request<Body
     state.check_operations(&operations)?;
     let groups = state.groups().await?;
     let mut parts = Parts::new();
-    for (place, operation) in operations.iter().enumerate() {
+    for (offset, operation) in operations.iter().enumerate() {
         let key = operation.as_operation_ref().key().unwrap_or_default();
-        parts.entry(slots::group_of_key(key, groups)).or_default().push(place);
+        parts.entry(slots::group_of_key(key, groups)).or_default().push(offset);
     }
     let mut asked = JoinSet::new();
-    for (group, places) in parts {
+    for (group, offsets) in parts {
         let state = state.clone();
-        let part: Vec<_> = places.iter().map(|place| operations[*place].clone()).collect();
+        let part: Vec<_> = offsets.iter().map(|offset| operations[*offset].clone()).collect();
         asked.spawn(async move {
             let answered = state.request(part, consistency, staleness, timeout).await.map_err(Failure::from);
-            (group, places, answered)
+            (group, offsets, answered)
         });
     }
     let mut results = vec![Value::Null; operations.len()];
     let mut failures = Vec::new();
     let mut space = state.settings().body_bytes_max;
     while let Some(answered) = asked.join_next().await {
-        let (group, places, answered) = answered.map_err(|error| Failure::new(Code::Internal, error.to_string()))?;
+        let (group, offsets, answered) = answered.map_err(|error| Failure::new(Code::Internal, error.to_string()))?;
         let reported: GroupResult = answered.map(|answer| {
             debug_assert_eq!(answer.position.group, group);
             (Stand { position: answer.position, term: answer.term }, answer.value)
         });
         failures.extend(reported.as_ref().err().cloned());
-        failures.extend(fill(&mut results, &operations, &places, &reported, &mut space));
+        failures.extend(fill(&mut results, &operations, &offsets, &reported, &mut space));
     }
     let none_done = results.iter().all(|result| result.get("error").is_some());
     let body = json!({ "results": results });
@@ -133,13 +133,13 @@ type GroupResult = Result<(Stand, Vec<OperationResult>), Failure>;
 fn fill(
     results: &mut [Value],
     operations: &[Operation],
-    places: &[usize],
+    offsets: &[usize],
     reported: &GroupResult,
     space: &mut usize,
 ) -> Option<Failure> {
     let mut failed = None;
-    for (at, place) in places.iter().enumerate() {
-        let key = operations[*place].as_operation_ref().key().unwrap_or_default();
+    for (at, offset) in offsets.iter().enumerate() {
+        let key = operations[*offset].as_operation_ref().key().unwrap_or_default();
         let mut body = Map::new();
         insert_bytes(&mut body, "key", key);
         match reported {
@@ -156,7 +156,7 @@ fn fill(
             }
             Err(failure) => _ = body.insert("error".into(), failure.body()),
         }
-        results[*place] = Value::Object(body);
+        results[*offset] = Value::Object(body);
     }
     failed
 }

@@ -72,9 +72,9 @@ impl Wanted {
             let key = bytes_of("key", key, key_base64)?;
             Ok(Operation::Check { key: key.ok_or_else(|| Failure::bad_request("a check has no \"key\""))?, version })
         });
-        let commands = (1..).zip(self.commands).map(|(place, words)| {
+        let commands = (1..).zip(self.commands).map(|(position, words)| {
             let words: Vec<Vec<u8>> = words.into_iter().map(word).collect::<Result<_, _>>()?;
-            command(place, &words)
+            command(position, &words)
         });
         checks.chain(commands).collect()
     }

@@ -339,9 +339,9 @@ async fn redirect(
         return None;
     }
     let asked = Instant::now();
-    let place = Box::pin(state.place_of(key, *time_left)).await;
+    let route = Box::pin(state.place_of(key, *time_left)).await;
     *time_left = time_left.saturating_sub(asked.elapsed());
-    let WriteRoute::Elsewhere { group, leader, http: Some(address), .. } = place else { return None };
+    let WriteRoute::Elsewhere { group, leader, http: Some(address), .. } = route else { return None };
     let path = uri.path_and_query().map_or(uri.path(), |path| path.as_str());
     let location = HeaderValue::try_from(format!("{scheme}://{address}{path}")).ok()?;
     let message = format!("node {} does not lead group {group}: node {leader} does", state.settings().node);

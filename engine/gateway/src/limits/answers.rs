@@ -139,7 +139,7 @@ pub(crate) type Handling = Pin<Box<dyn Future<Output = Response> + Send>>;
 #[derive(Clone, Debug)]
 pub(crate) struct Lane {
     /// Limits concurrent requests; `None` means unlimited.
-    places: Option<Arc<Semaphore>>,
+    slots: Option<Arc<Semaphore>>,
     space: Arc<Semaphore>,
     space_max: u32,
     bodies: Arc<Bodies>,
@@ -160,12 +160,12 @@ impl Lane {
     fn new(settings: &Settings, bytes_max: usize) -> Self {
         let space_max = units(bytes_max);
         let space = Arc::new(Semaphore::new(space_max as usize));
-        Self { places: None, space, space_max, bodies: Bodies::new(settings), settings: Arc::new(settings.clone()) }
+        Self { slots: None, space, space_max, bodies: Bodies::new(settings), settings: Arc::new(settings.clone()) }
     }
 
     /// A lane that shares this byte budget but has its own concurrency limit.
     pub(crate) fn beside(&self) -> Arc<Self> {
-        Arc::new(Self { places: Some(Arc::new(Semaphore::new(self.settings.requests_max))), ..self.clone() })
+        Arc::new(Self { slots: Some(Arc::new(Semaphore::new(self.settings.requests_max))), ..self.clone() })
     }
 
     /// Lets `handle` answer a request, within the limits.
@@ -177,19 +177,19 @@ impl Lane {
     ) -> Response {
         let is_grpc = is_grpc(request.headers());
         let share = self.bodies.count(&mut request);
-        let answer = match self.places.clone().map(Semaphore::try_acquire_owned).transpose() {
+        let answer = match self.slots.clone().map(Semaphore::try_acquire_owned).transpose() {
             Err(_) => Err(Failure::new(Code::Overloaded, "this node has reached its limit of concurrent requests")),
-            Ok(_place) if is_grpc && is_stream(request.uri().path()) => Ok(handle(request).await),
+            Ok(_slot) if is_grpc && is_stream(request.uri().path()) => Ok(handle(request).await),
             // Boxed, so that the future of a plain write stays small.
-            Ok(place) if may_be_long(&request) || connection.space.available_permits() == 0 => {
-                Box::pin(deliver(&self, connection, request, handle, place)).await
+            Ok(slot) if may_be_long(&request) || connection.space.available_permits() == 0 => {
+                Box::pin(deliver(&self, connection, request, handle, slot)).await
             }
-            Ok(place) => {
+            Ok(slot) => {
                 let mut response = handle(request).await;
                 whole(response.body_mut()).await.and_then(|(bytes, trailers)| {
                     let space = self.space_now(&connection, bytes.len()).ok_or_else(|| dropped(response.status()))?;
                     *response.body_mut() =
-                        Body::new(Outgoing { bytes, trailers, hold: Hold::new(connection, place, space) });
+                        Body::new(Outgoing { bytes, trailers, hold: Hold::new(connection, slot, space) });
                     Ok(response)
                 })
             }
@@ -273,7 +273,7 @@ async fn deliver(
     connection: Arc<ClientOutbox>,
     request: Request,
     mut handle: impl FnMut(Request) -> Handling,
-    place: Option<OwnedSemaphorePermit>,
+    slot: Option<OwnedSemaphorePermit>,
 ) -> Result<Response, Failure> {
     let settings = &lane.settings;
     let until = Instant::now() + settings.request_timeout;
@@ -314,7 +314,7 @@ async fn deliver(
                 }
             };
         }
-        let hold = Hold::new(connection, place, space);
+        let hold = Hold::new(connection, slot, space);
         return Ok(Response::from_parts(head, Body::new(Outgoing { bytes, trailers, hold })));
     }
 }
@@ -392,7 +392,7 @@ struct Hold {
 }
 
 impl Hold {
-    fn new(connection: Arc<ClientOutbox>, place: Option<OwnedSemaphorePermit>, space: Space) -> Arc<Self> {
+    fn new(connection: Arc<ClientOutbox>, slot: Option<OwnedSemaphorePermit>, space: Space) -> Arc<Self> {
         let number = {
             let mut leaving = connection.leaving();
             leaving.next += 1;
@@ -403,7 +403,7 @@ impl Hold {
             }
             number
         };
-        Arc::new(Self { connection, number, _held: (place, space) })
+        Arc::new(Self { connection, number, _held: (slot, space) })
     }
 }
 

@@ -154,7 +154,7 @@ impl BodyShare {
 
     /// Waits for `bytes` or for the pass. Returns whether it got one of them.
     async fn wait(&self, bytes: u32) -> bool {
-        let Ok(_place) = self.all.waiting.try_acquire() else { return false };
+        let Ok(_slot) = self.all.waiting.try_acquire() else { return false };
         tokio::select! {
             biased;
             Ok(permit) = self.all.bytes.acquire_many(bytes) => self.hold(permit),

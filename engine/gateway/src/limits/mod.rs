@@ -3,4 +3,4 @@
 pub(crate) mod answers;
 pub(crate) mod bodies;
 pub(crate) mod leftovers;
-pub(crate) mod places;
+pub(crate) mod slots;

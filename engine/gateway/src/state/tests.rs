@@ -76,7 +76,7 @@ fn a_question_that_failed_answers_all_who_came_before_it() {
 }
 
 #[test]
-fn nobody_waits_for_a_place_longer_than_the_request_may_take() {
+fn nobody_waits_for_a_route_longer_than_the_request_may_take() {
     run(async {
         let fake = Fake::start().await;
         fake.script().answers = false;
@@ -96,8 +96,8 @@ fn a_write_is_sent_to_another_node_only_by_what_is_known_now() {
         let state = fake.state(|_| {});
         fake.script().leader = OTHER;
         assert!(state.view_now().await.is_some());
-        let place = state.place_of(b"k", Duration::from_secs(30)).await;
-        assert!(matches!(place, WriteRoute::Elsewhere { leader: OTHER, .. }), "{place:?}");
+        let route = state.place_of(b"k", Duration::from_secs(30)).await;
+        assert!(matches!(route, WriteRoute::Elsewhere { leader: OTHER, .. }), "{route:?}");
         fake.script().leader = 1;
         while state.place_of(b"k", Duration::from_secs(30)).await != WriteRoute::Here {
             sleep(CONFIRMED).await;

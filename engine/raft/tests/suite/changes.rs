@@ -96,7 +96,7 @@ fn compaction_overtakes_a_slow_follower_in_the_middle_of_its_stream() {
 }
 
 #[test]
-fn a_snapshot_never_takes_the_place_of_what_is_held() {
+fn a_snapshot_never_replaces_what_is_held() {
     let mut cluster = Cluster::new(3, 3);
     cluster.elect(1);
     entries(&mut cluster, 1, 8);

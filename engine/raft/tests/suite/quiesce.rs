@@ -55,9 +55,9 @@ fn idle() -> Cluster {
 /// Gives the events to an awake and a quiesced core until the latter wakes. Returns how many it handled quiesced.
 fn sleep(core: &RaftCore, events: &[Event]) -> usize {
     let (mut awake, mut quiesced, mut ticks) = (core.clone(), core.quiesce().expect("it is idle"), 0);
-    for (place, event) in events.iter().enumerate() {
+    for (position, event) in events.iter().enumerate() {
         let (mut received, before) = (Vec::new(), (awake.clone(), ticks));
-        let now_us = 10 * place as u64;
+        let now_us = 10 * position as u64;
         let quiesced_cores = match message(*event) {
             None => {
                 ticks += 1;
@@ -80,7 +80,7 @@ fn sleep(core: &RaftCore, events: &[Event]) -> usize {
             let mut slept = core.clone();
             slept.wake(&quiesced, before.1);
             compare(before.0, slept);
-            return place;
+            return position;
         }
         assert_eq!(quiesce::said(&mut awake), received);
     }

@@ -27,10 +27,10 @@ pub(crate) fn commits(nodes: &[SimNode]) -> BTreeMap<u32, Index> {
 /// Who has not got back, if anybody. `committed` are the [`commits`] of a second ago.
 pub(crate) fn who_lags(plan: &RunPlan, nodes: &[SimNode], committed: &BTreeMap<u32, Index>) -> Option<String> {
     let damaged = nodes.iter().position(|node| plan.repairs && node.is_damaged() && node.may_start());
-    if let Some(place) = damaged {
-        let shards = nodes[place].process.iter().flat_map(Process::shards).map(Shard::status);
+    if let Some(node_index) = damaged {
+        let shards = nodes[node_index].process.iter().flat_map(Process::shards).map(Shard::status);
         let states: Vec<_> = shards.map(|status| (status.repair, status.damaged_files, status.warnings)).collect();
-        return Some(format!("node {} is not healed: {states:?}", place + 1));
+        return Some(format!("node {} is not healed: {states:?}", node_index + 1));
     }
     let led = shards(nodes).flat_map(|shard| shard.replicas().filter_map(|group| shard.membership(group)));
     for led in led.filter(|view| view.leads) {

@@ -100,9 +100,9 @@ impl Chronicle {
     /// Notes which replicas run.
     pub(super) fn observe(&mut self, nodes: &[SimNode], now_us: u64) {
         let before = std::mem::take(&mut self.held_since_us);
-        for (place, node) in nodes.iter().enumerate().filter(|(_, node)| node.lost.is_none()) {
+        for (node_index, node) in nodes.iter().enumerate().filter(|(_, node)| node.lost.is_none()) {
             let views = node.process.iter().flat_map(Process::shards).flat_map(Shard::group_views);
-            for key in views.filter(|view| view.last.index > 0).map(|view| (place, view.group)) {
+            for key in views.filter(|view| view.last.index > 0).map(|view| (node_index, view.group)) {
                 self.held_since_us.insert(key, before.get(&key).copied().unwrap_or(now_us));
             }
         }

@@ -18,7 +18,7 @@ const REFUSED: Value = Value::Error(String::new());
 #[derive(Clone, Debug)]
 pub(super) struct CommandWrite {
     pub(super) index: Index,
-    /// The place of its request in that entry.
+    /// The position of its request in that entry.
     pub(super) position: u32,
     pub(super) value: Vec<u8>,
     expires_ms: Option<u64>,

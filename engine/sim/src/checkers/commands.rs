@@ -22,13 +22,13 @@ use crate::history::{CallOutcome, ClientCall, Ended};
 
 /// Compares the clients' replies with the logs.
 pub(crate) fn check(calls: &[ClientCall], logs: &BTreeMap<u32, Replayed>) -> Checked {
-    let mut places: BTreeMap<_, Vec<(u32, Index, u32)>> = BTreeMap::new();
+    let mut positions: BTreeMap<_, Vec<(u32, Index, u32)>> = BTreeMap::new();
     for (group, log) in logs {
         for ((index, position), (operations, _)) in log.effects() {
             if let [Operation::Command { text, group: named }] | [Operation::Command { text, group: named }, _, _] =
                 &operations[..]
             {
-                places.entry((named, text)).or_default().push((*group, *index, *position));
+                positions.entry((named, text)).or_default().push((*group, *index, *position));
             }
         }
     }
@@ -40,7 +40,7 @@ pub(crate) fn check(calls: &[ClientCall], logs: &BTreeMap<u32, Replayed>) -> Che
             continue;
         };
         let reads = is_read(&words(&call.operations[0]));
-        let found = places.get(&(named, text)).map_or(&[][..], Vec::as_slice);
+        let found = positions.get(&(named, text)).map_or(&[][..], Vec::as_slice);
         let outcome = call.ended.as_ref().map(|ended| &ended.outcome);
         let is_right = match outcome {
             _ if reads => true,
@@ -72,32 +72,32 @@ fn check_named(calls: &[ClientCall], logs: &BTreeMap<u32, Replayed>) -> Checked 
         }
     }
     for call in calls.iter().filter(|call| call.operations.len() == 2) {
-        let places = done.get(words(&call.operations[1])[2]).map_or(&[][..], Vec::as_slice);
+        let executions = done.get(words(&call.operations[1])[2]).map_or(&[][..], Vec::as_slice);
         let is_right = match call.ended.as_ref().map(|ended| &ended.outcome) {
             Some(CallOutcome::Done { position, results }) => {
-                let [(version, first)] = places else { return Err(twice(call, places)) };
+                let [(version, first)] = executions else { return Err(twice(call, executions)) };
                 match (&results[..], results.last().and_then(reply)) {
                     ([result, _], Some(Value::Null)) => {
                         result == *first && items::version_at(position.index, position.position) == *version
                     }
                     (_, Some(Value::List(kept))) => {
-                        let OperationResult::Reply(first) = first else { return Err(twice(call, places)) };
+                        let OperationResult::Reply(first) = first else { return Err(twice(call, executions)) };
                         kept[0] == Value::Integer(version.cast_signed()) && kept[2] == Value::Bytes(first.clone())
                     }
                     _ => false,
                 }
             }
-            _ => places.len() <= 1,
+            _ => executions.len() <= 1,
         };
         if !is_right {
-            return Err(twice(call, places));
+            return Err(twice(call, executions));
         }
     }
     Ok(())
 }
 
-fn twice(call: &ClientCall, places: &[(u64, &OperationResult)]) -> Violation {
-    Violation::new("a write with a name is done once", format!("{call:?} was done at {places:?}"))
+fn twice(call: &ClientCall, executions: &[(u64, &OperationResult)]) -> Violation {
+    Violation::new("a write with a name is done once", format!("{call:?} was done at {executions:?}"))
 }
 
 /// The answered calls, each with its return time, log position and reply.

@@ -220,7 +220,7 @@ mod tests {
     }
 
     #[test]
-    fn a_leaders_snapshot_takes_the_place_of_what_contradicts_it() {
+    fn a_leaders_snapshot_replaces_what_contradicts_it() {
         assert!(may_become((0, &[1, 1]), (4, &ARCHIVED)), "it lay behind");
         assert!(may_become((0, &[1, 1, 1, 1, 1]), (4, &ARCHIVED)), "it held other entries");
         assert!(!may_become((0, &[1, 1, 2, 2, 5]), (4, &ARCHIVED)), "an entry behind the base it agrees with stays");

@@ -98,7 +98,7 @@ fn follow<'a>(attempts: &[&Attempt], log: &'a Replayed) -> Result<BTreeMap<u64, 
             match words[..] {
                 [b"SET", _, value, b"GET", ..] => {
                     let may_pass = attempts.iter().any(|own| own.value == value && own.asked_us >= own.deadline_us);
-                    // A waiter that was taken for dead, or that was refused a place, does not know the queue.
+                    // A waiter that was taken for dead, or that was refused a position, does not know the queue.
                     let is_new = commands.len() == 3;
                     let is_listed = commands.len() > 3 && lock.waiters.iter().any(|(id, _)| *id == value);
                     if (is_new || is_listed) && !may_pass && lock.waiters.first().is_some_and(|(id, _)| *id != value) {

@@ -33,7 +33,7 @@ pub(crate) fn check(
             continue;
         }
         let history = histories.get(&change.key[..]).map_or(&[][..], Vec::as_slice);
-        let place = match seen.get(&change.key[..]) {
+        let position = match seen.get(&change.key[..]) {
             Some(&next) => Some(next).filter(|_| is_complete && history.get(next) == Some(&change)),
             None if is_complete => {
                 (0..history.len()).find(|&at| history[at] == change && (at == 0 || history[at - 1].value.is_none()))
@@ -43,7 +43,7 @@ pub(crate) fn check(
         let wrong = || format!("the listing of \"{}\" got {change:?}", prefix.escape_ascii());
         seen.insert(
             &change.key,
-            1 + place.ok_or_else(|| Violation::new("a listing and its changes fit together", wrong()))?,
+            1 + position.ok_or_else(|| Violation::new("a listing and its changes fit together", wrong()))?,
         );
     }
     let is_behind = |(key, history): (&&[u8], &Vec<&Change>)| {

@@ -10,15 +10,15 @@ use crate::node::SimNode;
 
 /// Compares every two replicas of every group.
 pub(crate) fn check(nodes: &[SimNode], archive: &Archive) -> Checked {
-    for (place, one) in nodes.iter().enumerate() {
-        for (step, other) in nodes.iter().enumerate().skip(place + 1) {
-            compare(place, one, step, other, archive)?;
+    for (node_index, one) in nodes.iter().enumerate() {
+        for (step, other) in nodes.iter().enumerate().skip(node_index + 1) {
+            compare(node_index, one, step, other, archive)?;
         }
     }
     Ok(())
 }
 
-fn compare(place: usize, one: &SimNode, other_place: usize, other: &SimNode, archive: &Archive) -> Checked {
+fn compare(node_index: usize, one: &SimNode, other_node_index: usize, other: &SimNode, archive: &Archive) -> Checked {
     let (Some(left), Some(right)) = (&one.process, &other.process) else { return Ok(()) };
     for (left, right) in left.shards().flat_map(|left| right.shards().map(move |right| (left, right))) {
         for one in left.group_views() {
@@ -35,7 +35,8 @@ fn compare(place: usize, one: &SimNode, other_place: usize, other: &SimNode, arc
             let first = one.base.index.min(other.base.index) + 1;
             let last = one.last.index.min(other.last.index);
             if let Some((agreed, index)) = difference(first, last, one_at, other_at) {
-                let (one, other) = (ReplicaKey { node: place, group }, ReplicaKey { node: other_place, group });
+                let (one, other) =
+                    (ReplicaKey { node: node_index, group }, ReplicaKey { node: other_node_index, group });
                 let seen = format!("{one} and {other} agree at index {agreed} and differ at {index}");
                 return Err(Violation::new("log matching", seen));
             }

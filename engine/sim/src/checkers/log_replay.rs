@@ -186,7 +186,7 @@ fn apply_plainly(values: &mut Values, operations: &[Operation], results: &[Opera
             && results
                 .iter()
                 .enumerate()
-                .all(|(place, result)| place == failed || *result == OperationResult::NotApplied);
+                .all(|(offset, result)| offset == failed || *result == OperationResult::NotApplied);
         return if same { Ok(()) } else { Err(differs(at, operations, &given, results)) };
     }
     if given != results {
@@ -222,13 +222,13 @@ pub(crate) fn compare(history: &History, logs: &BTreeMap<u32, Replayed>) -> Chec
     let effects = effects_by_value(logs)?;
     for (number, call) in history.calls.iter().enumerate() {
         let Some(unique) = call.operations.iter().find_map(value_of) else { continue };
-        let places = effects.get(unique);
+        let found_at = effects.get(unique);
         match call.ended.as_ref().map(|ended| &ended.outcome) {
             Some(CallOutcome::Done { position, results }) => {
                 let found = logs.get(&position.group).and_then(|log| log.effect(position));
                 let Some((_, given)) = found.filter(|(operations, _)| *operations == call.operations) else {
                     let text =
-                        format!("call {number} ({call:?}) was acknowledged and is not there; it is at {places:?}");
+                        format!("call {number} ({call:?}) was acknowledged and is not there; it is at {found_at:?}");
                     return Err(Violation::new("acknowledged is never lost", text));
                 };
                 if given != results {
@@ -237,8 +237,8 @@ pub(crate) fn compare(history: &History, logs: &BTreeMap<u32, Replayed>) -> Chec
                 }
             }
             Some(CallOutcome::Failed) => {
-                if let Some(place) = places {
-                    let text = format!("call {number} ({call:?}) was told to have failed and stands at {place:?}");
+                if let Some(location) = found_at {
+                    let text = format!("call {number} ({call:?}) was told to have failed and stands at {location:?}");
                     return Err(Violation::new("what failed has no effect", text));
                 }
             }

@@ -66,10 +66,10 @@ impl Losses {
 
     /// A replica came back without entries up to `last`.
     pub(super) fn begin(&mut self, replica: ReplicaKey, last: EntryId, hard_state: HardState) {
-        let place = (replica.node, replica.group);
-        self.losers.insert(place);
-        let last = self.short.get(&place).map_or(last, |short| short.last.max(last));
-        self.short.insert(place, ShortenedLog { last, hard_state, reported: 0 });
+        let key = (replica.node, replica.group);
+        self.losers.insert(key);
+        let last = self.short.get(&key).map_or(last, |short| short.last.max(last));
+        self.short.insert(key, ShortenedLog { last, hard_state, reported: 0 });
     }
 
     /// Records term and vote at a restart. A replica that was unaware of its loss stays unaware.
@@ -96,14 +96,14 @@ impl Losses {
         view: &GroupView,
         reported: Option<Loss>,
     ) -> Result<bool, Violation> {
-        let place = (replica.node, replica.group);
-        if reported.is_some() && !self.losers.contains(&place) {
+        let key = (replica.node, replica.group);
+        if reported.is_some() && !self.losers.contains(&key) {
             let seen = format!("{replica} takes {reported:?} for lost, and its disk has kept everything");
             return Err(Violation::new("nobody is told of a loss that was none", seen));
         }
-        let Some(short) = self.short.get_mut(&place) else { return Ok(false) };
+        let Some(short) = self.short.get_mut(&key) else { return Ok(false) };
         if view.last >= short.last && view.durable_index >= short.last.index {
-            self.short.remove(&place);
+            self.short.remove(&key);
             return Ok(false);
         }
         let reported = reported.map_or(0, |loss| loss.last);

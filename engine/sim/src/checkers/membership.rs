@@ -93,7 +93,7 @@ impl MembershipChecker {
     pub(crate) fn at(&self, group: u32, index: Index) -> &Membership {
         let committed = &self.committed[group as usize];
         let behind = committed.partition_point(|(change, _)| *change <= index);
-        behind.checked_sub(1).map_or(&self.initial[group as usize], |place| &committed[place].1)
+        behind.checked_sub(1).map_or(&self.initial[group as usize], |position| &committed[position].1)
     }
 
     /// Checks that a newly committed configuration brings back none of the `removed` nodes. They may be learners of
@@ -180,9 +180,9 @@ impl MembershipChecker {
 
     /// Whether a replica is leader and has proposed a new change since the last check.
     pub(crate) fn proposes(&mut self, replica: ReplicaKey, view: &GroupView, found: &Memberships) -> bool {
-        let (place, index) = ((replica.node, replica.group), found.last_index());
+        let (key, index) = ((replica.node, replica.group), found.last_index());
         let leads = view.role == Role::Leader && index > view.commit_index;
-        leads && self.proposed.insert(place, index) != Some(index)
+        leads && self.proposed.insert(key, index) != Some(index)
     }
 
     /// Checks the votes of a new leader.
@@ -193,7 +193,7 @@ impl MembershipChecker {
         if membership.has_quorum(voted) {
             return Ok(());
         }
-        let votes: Vec<usize> = votes.iter().map(|place| place + 1).collect();
+        let votes: Vec<usize> = votes.iter().map(|node_index| node_index + 1).collect();
         let seen =
             format!("{replica} leads in term {term} by the votes of nodes {votes:?}, the members are {membership:?}");
         Err(Violation::new("a leader has the votes of a quorum", seen))

@@ -28,13 +28,13 @@ pub(crate) struct Allowance {
 }
 
 /// Checks a node after a start, a tick or a turn of one of its shards.
-pub(crate) fn check(place: usize, node: &SimNode, allowance: Allowance) -> Checked {
+pub(crate) fn check(node_index: usize, node: &SimNode, allowance: Allowance) -> Checked {
     let bytes: u64 = node.process.iter().flat_map(Process::shards).map(Shard::state_memory_bytes).sum();
     let bytes_max = if allowance.is_lowered { allowance.limit_bytes } else { allowance.budget_bytes / 8 * 9 };
     if bytes <= bytes_max {
         return Ok(());
     }
-    let seen = format!("node {} holds {bytes} bytes with {allowance:?}", place + 1);
+    let seen = format!("node {} holds {bytes} bytes with {allowance:?}", node_index + 1);
     Err(Violation::new("no node runs out of memory", seen))
 }
 
@@ -81,7 +81,7 @@ impl DataSize {
     }
 
     /// Checks that the replicas of a node which serve would fit together, each with its largest size since its snapshot.
-    pub(crate) fn check_replay(&self, place: usize, node: &SimNode, allowance: Allowance) -> Checked {
+    pub(crate) fn check_replay(&self, node_index: usize, node: &SimNode, allowance: Allowance) -> Checked {
         let groups = node.process.iter().flat_map(Process::shards).flat_map(|shard| shard.status().groups);
         let peaks = groups.filter(|group| group.serving).filter_map(|group| {
             let sizes = self.by_index[group.group as usize].iter().take(group.last_applied as usize + 1);
@@ -91,7 +91,7 @@ impl DataSize {
         if allowance.is_lowered || bytes <= allowance.budget_bytes / 8 * 9 {
             return Ok(());
         }
-        let seen = format!("a start of node {} would pass through {bytes} bytes, with {allowance:?}", place + 1);
+        let seen = format!("a start of node {} would pass through {bytes} bytes, with {allowance:?}", node_index + 1);
         Err(Violation::new("a start needs no more than the budget", seen))
     }
 

@@ -133,7 +133,7 @@ impl fmt::Display for Violation {
     }
 }
 
-/// A replica's place in the tables of the checkers.
+/// A replica's key in the tables of the checkers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct ReplicaKey {
     pub(crate) node: usize,
@@ -324,12 +324,12 @@ impl Checkers {
             let topologies = nodes.iter().filter_map(|node| node.process.as_ref()).flat_map(Process::shards);
             let newest = topologies.map(Shard::topology).max_by_key(|topology| topology.epoch());
             self.members.keeps_out(replica.group, entry.index, newest.map_or(&[], |newest| newest.removed()))?;
-            let holds = |place| self.holds(place, replica.group, entry, nodes);
+            let holds = |node_index| self.holds(node_index, replica.group, entry, nodes);
             self.on_quorum(replica, entry, &[self.members.at(replica.group, entry.index)], holds)?;
         }
         if let Some(entry) = committed {
             // A configuration after this entry may or may not count already.
-            let holds = |place| self.holds(place, replica.group, entry, nodes);
+            let holds = |node_index| self.holds(node_index, replica.group, entry, nodes);
             let either = [found.current(), self.members.at(replica.group, entry.index)];
             self.on_quorum(replica, entry, &either, holds)?;
         }
@@ -349,12 +349,12 @@ impl Checkers {
 
     /// Whether a node has an entry on its disk. A node that lost its data counts as still having it. A destroyed
     /// machine counts with its last durable state.
-    fn holds(&self, place: usize, group: u32, entry: EntryId, nodes: &[SimNode]) -> bool {
-        let node = &nodes[place];
+    fn holds(&self, node_index: usize, group: u32, entry: EntryId, nodes: &[SimNode]) -> bool {
+        let node = &nodes[node_index];
         match node.process.as_ref().and_then(|process| process.shard_of(group)) {
-            _ if self.losses.had(ReplicaKey { node: place, group }, entry) => true,
+            _ if self.losses.had(ReplicaKey { node: node_index, group }, entry) => true,
             _ if node.lost.is_some() && !node.is_burnt() => true,
-            None => self.durability.holds(ReplicaKey { node: place, group }, entry),
+            None => self.durability.holds(ReplicaKey { node: node_index, group }, entry),
             Some(machine) => {
                 let durable = |view: GroupView| {
                     let covered = || entry.index <= view.base.index;
@@ -443,21 +443,21 @@ impl Checkers {
         }
     }
 
-    /// The log that a shard uses takes the place of the damaged one. The cluster has these `nodes` now.
+    /// The log that a shard uses replaces the damaged one. The cluster has these `nodes` now.
     pub(crate) fn log_is_replaced(
         &mut self,
         node: usize,
         shard: usize,
-        place: &mut SimNode,
+        sim_node: &mut SimNode,
         nodes: &[NodeId],
     ) -> Checked {
-        self.repairs.check_answers(node, shard, u64::from(place.incarnation), nodes)?;
-        let recovered = place.media[shard].recover();
-        if recovered.is_err() && place.media[shard].was_damaged {
+        self.repairs.check_answers(node, shard, u64::from(sim_node.incarnation), nodes)?;
+        let recovered = sim_node.media[shard].recover();
+        if recovered.is_err() && sim_node.media[shard].was_damaged {
             return Ok(()); // a shard that repairs single groups runs on a log that can be damaged anew
         }
         let recovered = recovered.map_err(|error| Violation::new("the log can be read back", error.to_string()))?;
-        for group in place.process.iter().filter_map(|process| process.shard(shard)).flat_map(lost_groups) {
+        for group in sim_node.process.iter().filter_map(|process| process.shard(shard)).flat_map(lost_groups) {
             let replica = ReplicaKey { node, group };
             self.members.forgets(replica, self.repairs.check(replica, recovered.groups.get(&group))?);
         }
@@ -543,8 +543,8 @@ fn lost_groups(machine: &Shard<SimDisk>) -> Vec<u32> {
 fn record_of<'a>(machine: &'a Shard<SimDisk>, medium: &Medium, group: u32, entry: EntryId) -> Option<Cow<'a, [u8]>> {
     let bytes = match machine.entry(group, entry.index)? {
         EntryRecord::Cached(bytes) => Cow::Borrowed(bytes),
-        EntryRecord::OnDisk(place) => {
-            let bytes = medium.record(place);
+        EntryRecord::OnDisk(location) => {
+            let bytes = medium.record(location);
             record::parse(&bytes).ok()??;
             Cow::Owned(bytes)
         }

@@ -66,13 +66,14 @@ impl Pipeline {
 
     fn check(&self, periods: &BTreeMap<Vec<u8>, Vec<Period>>) -> Checked {
         let (mut at_us, unwritten) = (self.sent_us, vec![NEVER_WRITTEN]);
-        for (place, (key, reply)) in self.keys.iter().zip(self.replies()).enumerate() {
+        for (position, (key, reply)) in self.keys.iter().zip(self.replies()).enumerate() {
             let Ok(value) = reply else { continue };
             let fits = |period: &&Period| period.until_us >= at_us && period.value.as_deref() == value;
             let Some(period) = periods.get(key).unwrap_or(&unwritten).iter().find(fits) else {
                 let (sent_us, key, value) = (self.sent_us, key.escape_ascii(), value.map(String::from_utf8_lossy));
-                let seen =
-                    format!("read {place} of {sent_us} us saw {key} as {value:?}, which it was not from {at_us} us on");
+                let seen = format!(
+                    "read {position} of {sent_us} us saw {key} as {value:?}, which it was not from {at_us} us on"
+                );
                 return Err(Violation::new("a pipeline reads in order", seen));
             };
             at_us = at_us.max(period.from_us);
@@ -98,9 +99,9 @@ pub(crate) fn check(pipelines: &[Pipeline], history: &History, logs: &BTreeMap<u
     let mut starts: Vec<_> =
         fresh.filter_map(|call| answer(call).map(|(group, index, _)| (group, index, call.invoked))).collect();
     starts.sort_unstable();
-    for place in 1..starts.len() {
-        if starts[place - 1].0 == starts[place].0 {
-            starts[place].2 = starts[place].2.max(starts[place - 1].2);
+    for position in 1..starts.len() {
+        if starts[position - 1].0 == starts[position].0 {
+            starts[position].2 = starts[position].2.max(starts[position - 1].2);
         }
     }
     let missed_at_us = |group: u32, index: u64| {

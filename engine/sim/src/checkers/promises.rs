@@ -90,8 +90,8 @@ fn check_terms(node: usize, peer: usize, parsed: &Frame<'_>, machine: &Shard<Sim
 fn is_kept(node: usize, peer: usize, message: &PeerMessage, view: &GroupView) -> bool {
     let durable = view.durable_hard_state;
     let term_is_durable = durable.current_term >= message.term;
-    let voted = |place: usize| {
-        let vote = NodeId(place as u64 + 1);
+    let voted = |node_index: usize| {
+        let vote = NodeId(node_index as u64 + 1);
         durable.current_term > message.term || (term_is_durable && durable.voted_for == Some(vote))
     };
     match message.body {

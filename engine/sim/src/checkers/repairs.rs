@@ -1,6 +1,6 @@
 //! A repaired shard keeps the promises of the log that it gave up.
 //!
-//! Properties, checked on the disk when the new log takes the place of the damaged one:
+//! Properties, checked on the disk when the new log replaces the damaged one:
 //! - It cannot vote again in a term in which the old log voted for another node.
 //! - Its floor covers every entry that was committed when the shard began to ask.
 //! - Every other node has answered two rounds of this process.

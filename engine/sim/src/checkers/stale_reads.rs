@@ -17,16 +17,17 @@ pub(super) struct StaleReads {
 impl StaleReads {
     pub(super) fn check(&mut self, nodes: &[SimNode], chronicle: &Chronicle) -> Checked {
         let before = std::mem::take(&mut self.serving);
-        for (place, node) in nodes.iter().enumerate() {
+        for (node_index, node) in nodes.iter().enumerate() {
             let shards = || node.process.iter().flat_map(Process::shards);
             // A replica may have to load a leader's snapshot before it serves again.
             let installed: u64 = shards().map(Shard::snapshots_installed).sum();
             for view in shards().flat_map(Shard::group_views) {
-                let (key, run) = ((place, view.group), (chronicle.held_since_us(place, view.group), installed));
+                let (key, run) =
+                    ((node_index, view.group), (chronicle.held_since_us(node_index, view.group), installed));
                 if view.serving {
                     self.serving.insert(key, run);
                 } else if run.0.is_some() && view.base.index > 0 && before.get(&key) == Some(&run) {
-                    let seen = format!("group {} on node {} has stopped to serve", view.group, place + 1);
+                    let seen = format!("group {} on node {} has stopped to serve", view.group, node_index + 1);
                     return Err(Violation::new("stale reads go on", seen));
                 }
             }

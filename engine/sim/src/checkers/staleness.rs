@@ -45,8 +45,8 @@ pub(super) fn fresh_answers(history: &History) -> BTreeMap<u32, Answers> {
 /// Checks the reads in `bounded`: (index in the history, bound in milliseconds).
 pub(crate) fn check(history: &History, bounded: &[(usize, u32)], slowest_clock_percent: u64) -> Checked {
     let groups = fresh_answers(history);
-    for (place, bound_ms) in bounded {
-        let call = &history.calls[*place];
+    for (call_index, bound_ms) in bounded {
+        let call = &history.calls[*call_index];
         let Some((group, index, _)) = answer(call) else { continue };
         let bound_us = u64::from(*bound_ms) * 1_000 * slowest_clock_percent / 100;
         let Some(before_us) = call.invoked.checked_sub(bound_us) else { continue };
@@ -55,7 +55,7 @@ pub(crate) fn check(history: &History, bounded: &[(usize, u32)], slowest_clock_p
         let needed = count.checked_sub(1).map_or(0, |last| answers[last].1);
         if index < needed {
             let seen = format!(
-                "call {place} allowed {bound_ms} ms and saw group {group} at {index}; {needed} was answered before"
+                "call {call_index} allowed {bound_ms} ms and saw group {group} at {index}; {needed} was answered before"
             );
             return Err(Violation::new("a read is as old as it allows at most", seen));
         }

@@ -28,8 +28,10 @@ struct Second {
 impl Users {
     /// Once a second. Returns whether it could judge.
     pub(super) fn check(&mut self, nodes: &[SimNode], chronicle: &Chronicle, now_us: u64) -> Result<bool, Violation> {
-        let firsts =
-            nodes.iter().enumerate().filter_map(|(place, node)| Some((place, node.process.as_ref()?.shard(0)?)));
+        let firsts = nodes
+            .iter()
+            .enumerate()
+            .filter_map(|(node_index, node)| Some((node_index, node.process.as_ref()?.shard(0)?)));
         let mut leaders = firsts.filter(|(_, shard)| {
             shard.group_views().any(|view| view.group == 0 && view.role == Role::Leader && view.serving)
         });

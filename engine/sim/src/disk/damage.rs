@@ -72,10 +72,10 @@ impl Medium {
         if targets.is_empty() {
             return None;
         }
-        let (number, place) = *random.pick(&targets);
-        let (other_number, other_place) = *random.pick(&targets);
-        let other: Block = self.files[other_number].blocks[other_place].clone();
-        let target = &mut self.files[number].blocks[place];
+        let (number, block_index) = *random.pick(&targets);
+        let (other_number, other_block_index) = *random.pick(&targets);
+        let other: Block = self.files[other_number].blocks[other_block_index].clone();
+        let target = &mut self.files[number].blocks[block_index];
         match damage {
             BlockDamage::Zeroed => *target = None,
             BlockDamage::Misdirected => *target = other,
@@ -85,7 +85,7 @@ impl Medium {
                 bytes[bit / 8] ^= 1 << (bit % 8);
             }
         }
-        Some(format!("{damage:?} in block {place} of {number:04}.segment"))
+        Some(format!("{damage:?} in block {block_index} of {number:04}.segment"))
     }
 
     /// Blocks (file, block) of batches that a later batch declares durable.
@@ -93,14 +93,14 @@ impl Medium {
         let mut batches = Vec::new();
         let mut called = 0;
         for (number, file) in self.files.iter().enumerate() {
-            let mut place = 0;
-            while let Some(Some(block)) = file.blocks.get(place)
+            let mut block_index = 0;
+            while let Some(Some(block)) = file.blocks.get(block_index)
                 && let Ok(header) = BatchHeader::decode(block)
             {
                 called = called.max(header.durable_sequence);
                 let blocks = header.blocks(self.config.block_bytes) as usize;
-                batches.push((header.sequence, number, place..place + blocks));
-                place += blocks;
+                batches.push((header.sequence, number, block_index..block_index + blocks));
+                block_index += blocks;
             }
         }
         let durable = batches.into_iter().filter(|(sequence, ..)| *sequence <= called);

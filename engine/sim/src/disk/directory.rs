@@ -55,8 +55,8 @@ impl Directory {
             }
             Step::Write(path, text) => _ = self.entries.insert(path.clone(), Entry::Text(text.clone())),
             Step::Rename(from, to) => {
-                let has_place = to.parent().is_some_and(|parent| self.has(parent)) && self.list(to).is_empty();
-                assert!(self.has(from) && has_place, "{step:?} in {:?}", self.entries);
+                let is_target_free = to.parent().is_some_and(|parent| self.has(parent)) && self.list(to).is_empty();
+                assert!(self.has(from) && is_target_free, "{step:?} in {:?}", self.entries);
                 let moved: Vec<_> = self.entries.extract_if(.., |path, _| path.starts_with(from)).collect();
                 let renamed = |path: PathBuf| to.iter().chain(path.iter().skip(from.iter().count())).collect();
                 self.entries.extend(moved.into_iter().map(|(path, entry)| (renamed(path), entry)));

@@ -53,8 +53,8 @@ impl Medium {
 
     /// Applies a late write to the medium. Returns `false` if no late write has this id.
     pub(crate) fn land(&mut self, name: u64) -> bool {
-        let Some(place) = self.late.iter().position(|(late, _)| *late == name) else { return false };
-        if let (_, DiskOperation::Write { file, offset, buffer, length, .. }) = self.late.remove(place) {
+        let Some(position) = self.late.iter().position(|(late, _)| *late == name) else { return false };
+        if let (_, DiskOperation::Write { file, offset, buffer, length, .. }) = self.late.remove(position) {
             self.write_unflushed(file, offset, &buffer.as_ref().as_ref()[..length]);
         }
         true
@@ -81,9 +81,10 @@ impl Medium {
     /// Writes bytes that a power loss may revert.
     pub(super) fn write_unflushed(&mut self, file: FileNumber, offset: u64, bytes: &[u8]) {
         let first = (offset / self.config.block_bytes as u64) as usize;
-        let places = first..first + bytes.len() / self.config.block_bytes;
+        let block_indexes = first..first + bytes.len() / self.config.block_bytes;
         let blocks = &self.files[file.0 as usize].blocks;
-        let before: Vec<_> = places.map(|place| (file.0, place, blocks[place].clone())).collect();
+        let before: Vec<_> =
+            block_indexes.map(|block_index| (file.0, block_index, blocks[block_index].clone())).collect();
         self.write(file, offset, bytes);
         self.unflushed.blocks.extend(before);
     }
@@ -91,7 +92,7 @@ impl Medium {
     /// Marks blocks as flushed: a power loss can no longer revert them.
     pub(super) fn is_flushed(&mut self, file: FileNumber, blocks: std::ops::Range<usize>) {
         if !self.unflushed.blocks.is_empty() {
-            self.unflushed.blocks.retain(|(other, place, _)| *other != file.0 || !blocks.contains(place));
+            self.unflushed.blocks.retain(|(other, block_index, _)| *other != file.0 || !blocks.contains(block_index));
         }
     }
 
@@ -105,11 +106,11 @@ impl Medium {
         if random.chance(500_000) {
             self.reach[0] = self.reach[1].clone();
         }
-        for (file, place, before) in blocks.into_iter().rev() {
+        for (file, block_index, before) in blocks.into_iter().rev() {
             if random.chance(500_000)
                 && let Some(file) = self.files.get_mut(file as usize)
             {
-                file.blocks[place] = before;
+                file.blocks[block_index] = before;
             }
         }
         if let Some(meta) = meta

@@ -236,8 +236,8 @@ impl Medium {
         verdict: DiskVerdict,
         random: &mut Random,
     ) -> Option<DiskCompletion<Buffer>> {
-        let place = self.pending.iter().position(|(pending, _)| *pending == name)?;
-        let (_, operation) = self.pending.remove(place);
+        let position = self.pending.iter().position(|(pending, _)| *pending == name)?;
+        let (_, operation) = self.pending.remove(position);
         let ticket = operation.ticket();
         let failed = |operation, file: FileNumber| Err(injected(operation, file));
         let result = match (&operation, verdict) {
@@ -284,8 +284,8 @@ impl Medium {
         let block_bytes = self.config.block_bytes;
         let first = (offset / block_bytes as u64) as usize;
         let blocks = &mut self.files[file.0 as usize].blocks;
-        for (place, block) in bytes.chunks_exact(block_bytes).enumerate() {
-            match &mut blocks[first + place] {
+        for (block_index, block) in bytes.chunks_exact(block_bytes).enumerate() {
+            match &mut blocks[first + block_index] {
                 Some(old) => old.copy_from_slice(block),
                 none => *none = Some(block.into()),
             }
@@ -296,8 +296,8 @@ impl Medium {
         let block_bytes = self.config.block_bytes;
         let first = (offset / block_bytes as u64) as usize;
         let mut bytes = vec![0; length];
-        for (place, target) in bytes.chunks_mut(block_bytes).enumerate() {
-            if let Some(block) = &self.files[file.0 as usize].blocks[first + place] {
+        for (block_index, target) in bytes.chunks_mut(block_bytes).enumerate() {
+            if let Some(block) = &self.files[file.0 as usize].blocks[first + block_index] {
                 target.copy_from_slice(block);
             }
         }
@@ -305,13 +305,13 @@ impl Medium {
     }
 
     /// The bytes of a record, as stored on the medium.
-    pub(crate) fn record(&self, place: RecordPlace) -> Vec<u8> {
+    pub(crate) fn record(&self, location: RecordPlace) -> Vec<u8> {
         let block_bytes = self.config.block_bytes as u64;
-        let start = place.offset / block_bytes * block_bytes;
-        let end = (place.offset + place.bytes as u64).next_multiple_of(block_bytes);
-        let mut bytes = self.read(place.file, start, (end - start) as usize);
-        bytes.drain(..(place.offset - start) as usize);
-        bytes.truncate(place.bytes);
+        let start = location.offset / block_bytes * block_bytes;
+        let end = (location.offset + location.bytes as u64).next_multiple_of(block_bytes);
+        let mut bytes = self.read(location.file, start, (end - start) as usize);
+        bytes.drain(..(location.offset - start) as usize);
+        bytes.truncate(location.bytes);
         bytes
     }
 
@@ -400,8 +400,8 @@ impl Medium {
 
     fn survive_in_part(&mut self, file: FileNumber, offset: u64, bytes: &[u8], random: &mut Random) {
         let block_bytes = self.config.block_bytes;
-        for (place, block) in bytes.chunks_exact(block_bytes).enumerate() {
-            let at = offset + (place * block_bytes) as u64;
+        for (block_index, block) in bytes.chunks_exact(block_bytes).enumerate() {
+            let at = offset + (block_index * block_bytes) as u64;
             match random.below(3) {
                 0 => {}
                 1 => self.write_unflushed(file, at, block),

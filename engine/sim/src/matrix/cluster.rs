@@ -238,8 +238,8 @@ impl MatrixCluster {
                 let status = &node.shard.status().groups[group as usize];
                 status.role == "leader" && status.serving
             };
-            if let Some(place) = self.nodes.iter().position(|node| node.as_ref().is_some_and(serves)) {
-                return Ok(place);
+            if let Some(node_index) = self.nodes.iter().position(|node| node.as_ref().is_some_and(serves)) {
+                return Ok(node_index);
             }
             self.tick()?;
         }

@@ -152,11 +152,11 @@ fn try_replica(replica: &KilledReplica, options: &MatrixOptions) -> ReplicaFindi
     let work = |worker: usize| {
         let mut found = ReplicaFindings::default();
         let mut pair = 0;
-        for (place, one) in damages.iter().enumerate() {
-            if place % threads == worker {
+        for (position, one) in damages.iter().enumerate() {
+            if position % threads == worker {
                 found.note(replica, &[*one]);
             }
-            for other in &damages[place + 1..] {
+            for other in &damages[position + 1..] {
                 pair += 1;
                 let chosen = pair % options.pair_stride == 0 && pair / options.pair_stride % threads == worker;
                 if chosen && (one.file, one.block) != (other.file, other.block) {

@@ -156,17 +156,17 @@ impl KilledReplica {
 
     /// All single faults: in each block of the log and the block after it, in each segment file, and in `wal.meta`.
     pub(super) fn damages(&self) -> Vec<ImageDamage> {
-        let mut places: Vec<(FileNumber, usize)> = Vec::new();
+        let mut locations: Vec<(FileNumber, usize)> = Vec::new();
         for batch in &self.batches {
-            places.extend((batch.blocks.0..batch.blocks.1).map(|block| (batch.file, block)));
+            locations.extend((batch.blocks.0..batch.blocks.1).map(|block| (batch.file, block)));
         }
-        if let Some((file, last)) = places.last().copied()
+        if let Some((file, last)) = locations.last().copied()
             && last + 1 < self.config.segment_blocks() as usize
         {
-            places.push((file, last + 1));
+            locations.push((file, last + 1));
         }
         let mut damages = Vec::new();
-        for (file, block) in places {
+        for (file, block) in locations {
             damages.extend(ImageDamageKind::OF_BLOCKS.map(|kind| ImageDamage { kind, file, block }));
         }
         for file in self.image.files.keys() {

@@ -16,11 +16,11 @@ const CRASH_PER_MILLION: u32 = 40_000;
 impl World {
     /// Returns whether all new logs were written.
     pub(super) fn carry(&mut self, node: usize, carry: &Carry) -> Result<bool, Violation> {
-        let place = &mut self.nodes[node];
-        let may_repair = self.plan.repairs && place.is_damaged();
+        let sim_node = &mut self.nodes[node];
+        let may_repair = self.plan.repairs && sim_node.is_damaged();
         let mut logs = Vec::new();
         for source in &carry.sources {
-            let medium = source.as_ref().and_then(|dir| place.log_in(dir)).filter(|medium| !medium.is_empty());
+            let medium = source.as_ref().and_then(|dir| sim_node.log_in(dir)).filter(|medium| !medium.is_empty());
             logs.push(medium.and_then(|medium| {
                 medium.open_with(false, medium.file_count(), None).ok()?;
                 let recovered = medium.recover().ok()?;
@@ -32,7 +32,8 @@ impl World {
                 (!carry.mixes_sources() || verify().is_ok()).then_some(recovered)
             }));
         }
-        let (trouble, needed_bytes) = (place.trouble, place.used_bytes() + carry.needed_bytes(&logs, &self.plan.wal));
+        let (trouble, needed_bytes) =
+            (sim_node.trouble, sim_node.used_bytes() + carry.needed_bytes(&logs, &self.plan.wal));
         if trouble.full
             || [trouble.failing_reads, trouble.failing_writes, trouble.failing_creates] != [0; 3]
             || self.volume_bytes().is_some_and(|bytes| bytes < needed_bytes)
@@ -84,7 +85,7 @@ impl World {
         for &(source, record) in &new.records {
             let mut bytes = Vec::new();
             match (record, carry.sources[source].as_ref().and_then(|dir| self.nodes[node].log_in(dir))) {
-                (Carried::Entry(place), Some(old)) => bytes = old.record(place),
+                (Carried::Entry(location), Some(old)) => bytes = old.record(location),
                 (Carried::Mark(group, mark), Some(old)) => medium.link(old, SnapshotName { group, index: mark.index }),
                 _ => {}
             }

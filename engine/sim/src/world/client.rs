@@ -101,18 +101,18 @@ impl World {
                 let Some((node, shard)) = found else {
                     return Err(Violation::new("the plan", format!("a client dials {address}")));
                 };
-                let place = &mut self.clients[client];
-                let dialer = Party::Client { client, generation: place.generation };
+                let sim_client = &mut self.clients[client];
+                let dialer = Party::Client { client, generation: sim_client.generation };
                 let acceptor = Party::Shard { node, incarnation: 0, shard };
                 let (link, due) = self.network.dial(dialer, acceptor, now_us);
-                place.links.insert(connection, link);
-                place.connections.insert(link, connection);
+                sim_client.links.insert(connection, link);
+                sim_client.connections.insert(link, connection);
                 self.due(due);
             }
             Action::Close { connection } => {
-                let place = &mut self.clients[client];
-                if let Some(link) = place.links.remove(&connection) {
-                    place.connections.remove(&link);
+                let sim_client = &mut self.clients[client];
+                if let Some(link) = sim_client.links.remove(&connection) {
+                    sim_client.connections.remove(&link);
                     let due = self.network.leave(link, Side::Dialer, now_us);
                     self.due(due);
                 }
@@ -123,9 +123,9 @@ impl World {
 
     fn client_send(&mut self, client: usize, connection: ConnectionId) {
         let now_us = self.now_us();
-        let place = &mut self.clients[client];
-        let Some(link) = place.links.get(&connection).copied() else { return };
-        let Some(outgoing) = place.core.outgoing(connection) else { return };
+        let sim_client = &mut self.clients[client];
+        let Some(link) = sim_client.links.get(&connection).copied() else { return };
+        let Some(outgoing) = sim_client.core.outgoing(connection) else { return };
         if self.network.takes(link, Side::Dialer, 1) == 0 {
             return; // sent when the server has read something, or lost with the connection
         }
@@ -138,22 +138,22 @@ impl World {
     /// Handles network input for a client.
     pub(crate) fn client_part(&mut self, client: usize, generation: u32, link: LinkId, part: Delivery) -> Checked {
         let now_us = self.now_us();
-        let place = &mut self.clients[client];
-        if place.generation != generation {
+        let sim_client = &mut self.clients[client];
+        if sim_client.generation != generation {
             return Ok(());
         }
-        let Some(connection) = place.connections.get(&link).copied() else { return Ok(()) };
+        let Some(connection) = sim_client.connections.get(&link).copied() else { return Ok(()) };
         match part {
             Delivery::Open => {}
-            Delivery::Opened => place.core.connected(connection, now_us),
+            Delivery::Opened => sim_client.core.connected(connection, now_us),
             Delivery::Bytes(bytes) => {
-                place.core.receive(connection, &bytes, now_us);
+                sim_client.core.receive(connection, &bytes, now_us);
                 self.space_again(link, Side::Acceptor)?;
             }
             Delivery::End => {
-                place.links.remove(&connection);
-                place.connections.remove(&link);
-                place.core.disconnected(connection, now_us);
+                sim_client.links.remove(&connection);
+                sim_client.connections.remove(&link);
+                sim_client.core.disconnected(connection, now_us);
                 let due = self.network.leave(link, Side::Dialer, now_us);
                 self.due(due);
             }
@@ -164,23 +164,23 @@ impl World {
 
     pub(crate) fn client_tick(&mut self, client: usize, generation: u32) -> Checked {
         let now_us = self.now_us();
-        let place = &mut self.clients[client];
-        if place.generation != generation || place.tick_at_us > now_us {
+        let sim_client = &mut self.clients[client];
+        if sim_client.generation != generation || sim_client.tick_at_us > now_us {
             return Ok(());
         }
-        place.tick_at_us = u64::MAX;
-        place.core.tick(now_us);
+        sim_client.tick_at_us = u64::MAX;
+        sim_client.core.tick(now_us);
         self.pump(client)
     }
 
     fn schedule_tick(&mut self, client: usize) {
         let now_us = self.now_us();
-        let place = &mut self.clients[client];
-        let Some(at_us) = place.core.next_deadline_us() else { return };
+        let sim_client = &mut self.clients[client];
+        let Some(at_us) = sim_client.core.next_deadline_us() else { return };
         let at_us = at_us.max(now_us + 1);
-        if at_us < place.tick_at_us {
-            place.tick_at_us = at_us;
-            let generation = place.generation;
+        if at_us < sim_client.tick_at_us {
+            sim_client.tick_at_us = at_us;
+            let generation = sim_client.generation;
             self.events.at(at_us, Event::ClientTick { client, generation });
         }
     }
@@ -260,9 +260,9 @@ impl World {
     /// Records the outcomes of completed calls.
     fn completed(&mut self, client: usize) -> Checked {
         let now_us = self.now_us();
-        let place = &mut self.clients[client];
+        let sim_client = &mut self.clients[client];
         let mut of_part = None;
-        while let Some(completion) = place.core.next_completion() {
+        while let Some(completion) = sim_client.core.next_completion() {
             let (tag, position) = (completion.tag, completion.position);
             if tag == OF_PART {
                 of_part = Some(completion.result.map(|results| (position, results.into_owned())));
@@ -279,7 +279,7 @@ impl World {
                 }
                 Err(_) => CallOutcome::Failed,
             };
-            let Some(call) = place.open.remove(&tag) else {
+            let Some(call) = sim_client.open.remove(&tag) else {
                 let text = format!("client {client}: a call ended twice or was never made: tag {tag}, {outcome:?}");
                 return Err(Violation::new("every call ends once", text));
             };
@@ -295,7 +295,7 @@ impl World {
             match &outcome {
                 CallOutcome::Done { results, .. } => {
                     self.statistics.done += 1;
-                    place.generator.learn(&call.operations, results);
+                    sim_client.generator.learn(&call.operations, results);
                     self.tenant.on_done(&call.operations);
                 }
                 CallOutcome::Failed => self.statistics.failed += 1,
@@ -320,13 +320,13 @@ impl World {
     /// Restarts the client's process. The outcomes of its pending calls stay unknown.
     pub(crate) fn restart_client(&mut self, client: usize) -> Checked {
         let now_us = self.now_us();
-        let place = &mut self.clients[client];
-        place.generation += 1;
-        place.core = new_core(&self.plan, client, place.generation);
-        place.open.clear();
-        place.tick_at_us = u64::MAX;
-        place.links.clear();
-        let links: Vec<LinkId> = std::mem::take(&mut place.connections).into_keys().collect();
+        let sim_client = &mut self.clients[client];
+        sim_client.generation += 1;
+        sim_client.core = new_core(&self.plan, client, sim_client.generation);
+        sim_client.open.clear();
+        sim_client.tick_at_us = u64::MAX;
+        sim_client.links.clear();
+        let links: Vec<LinkId> = std::mem::take(&mut sim_client.connections).into_keys().collect();
         for link in links {
             let due = self.network.leave(link, Side::Dialer, now_us);
             self.due(due);

@@ -14,15 +14,15 @@ impl World {
     /// Whether the nemesis may damage a shard in a plan with repairs. Two nodes that lose the same group would wait for each
     /// other, and every group must keep a majority without this node and a destroyed one.
     pub(super) fn may_damage(&self, node: usize, shard: usize) -> bool {
-        let place = &self.nodes[node];
-        let is_made = place.may_start() && !place.being_made && !place.newcomer;
+        let sim_node = &self.nodes[node];
+        let is_made = sim_node.may_start() && !sim_node.being_made && !sim_node.newcomer;
         let Some(newest) = self.newest_topology() else { return false };
         let is_there = |other: &usize| *other != node && newest.node(NodeId(*other as u64 + 1)).is_some();
         let burnt = (0..self.plan.nodes).filter(is_there).find(|other| self.nodes[*other].is_burnt());
         let mut others = (0..self.plan.nodes).filter(|other| *other != node).map(|other| &self.nodes[other]);
-        let is_here = |group: &u32| *group as usize % place.media.len() == shard;
+        let is_here = |group: &u32| *group as usize % sim_node.media.len() == shard;
         is_made
-            && place.directory.log_in(&LAYOUT.log(shard as u16)) == Some(place.media[shard].id)
+            && sim_node.directory.log_in(&LAYOUT.log(shard as u16)) == Some(sim_node.media[shard].id)
             && !others.any(|other| other.is_damaged() && (burnt.is_some() || other.damaged_groups.iter().any(is_here)))
             && burnt.is_none_or(|burnt| self.has_majorities_without([node, burnt], newest))
     }
@@ -71,19 +71,19 @@ impl World {
     /// A damaged node is sound again when a start would find nothing. After the faults, it restarts for the damage that
     /// only a start finds.
     pub(super) fn check_whether_healed(&mut self, node: usize, shard: usize) -> Checked {
-        let place = &mut self.nodes[node];
+        let sim_node = &mut self.nodes[node];
         let is_due =
-            place.process.as_ref().and_then(|process| process.shard(0)).is_some_and(|first| first.ticks() % 16 == 0);
-        let runs = place.state == SimNodeState::Running && place.repairs.is_empty();
-        if !self.plan.repairs || shard > 0 || !is_due || !runs || place.lost != Some(Lost::Damaged) {
+            sim_node.process.as_ref().and_then(|process| process.shard(0)).is_some_and(|first| first.ticks() % 16 == 0);
+        let runs = sim_node.state == SimNodeState::Running && sim_node.repairs.is_empty();
+        if !self.plan.repairs || shard > 0 || !is_due || !runs || sim_node.lost != Some(Lost::Damaged) {
             return Ok(());
         }
-        if place.media.iter_mut().all(crate::disk::Medium::is_whole) {
-            place.lost = None;
-            place.damaged_groups.clear();
+        if sim_node.media.iter_mut().all(crate::disk::Medium::is_whole) {
+            sim_node.lost = None;
+            sim_node.damaged_groups.clear();
             self.statistics.nodes_healed += 1;
             self.note(format_args!("n{} is healed", node + 1));
-        } else if place.media.iter().any(|medium| medium.needs_start()) && self.are_faults_over() {
+        } else if sim_node.media.iter().any(|medium| medium.needs_start()) && self.are_faults_over() {
             self.stop_gracefully(node, 10_000);
         }
         Ok(())

@@ -77,14 +77,14 @@ impl World {
     fn whom_a_change_needs(&mut self) -> Option<usize> {
         let mut changing = Vec::new();
         let mut control = None;
-        for (place, node) in self.nodes.iter().enumerate() {
+        for (node_index, node) in self.nodes.iter().enumerate() {
             let shards = node.process.iter().flat_map(Process::shards);
             let views = shards.flat_map(|shard| shard.replicas().filter_map(|group| shard.membership(group)));
             for view in views.filter(|view| view.leads) {
                 if view.members.is_joint() || !view.is_committed() {
-                    changing.push(place);
+                    changing.push(node_index);
                 }
-                control = if view.group == 0 { Some(place) } else { control };
+                control = if view.group == 0 { Some(node_index) } else { control };
             }
         }
         if let Some(newest) = self.newest_topology() {
@@ -184,12 +184,12 @@ impl World {
         let (mut bytes, mut received) = (Vec::new(), ReceiveBuffer::new());
         request.append_frame(&mut bytes, 1);
         received.extend(&bytes);
-        let place = &mut self.nodes[node];
-        let incarnation = place.incarnation;
-        if place.state != SimNodeState::Running {
+        let sim_node = &mut self.nodes[node];
+        let incarnation = sim_node.incarnation;
+        if sim_node.state != SimNodeState::Running {
             return;
         }
-        let Some(host) = place.host(incarnation, shard) else { return };
+        let Some(host) = sim_node.host(incarnation, shard) else { return };
         let machine = host.server.shard_mut();
         let Some(operator) = machine.clients().open() else { return };
         machine.client_bytes(operator, &mut received).expect("a good frame is taken");
@@ -452,13 +452,13 @@ impl World {
         if !self.has_begun() || others + 1 > (self.plan.nodes - 1) / 2 || was.as_ref().is_some_and(|was| *was != lost) {
             return Ok(());
         }
-        let place = &mut self.nodes[node];
+        let sim_node = &mut self.nodes[node];
         match action {
-            FaultAction::StallForEver { .. } => place.trouble.stalled_until_us = u64::MAX,
+            FaultAction::StallForEver { .. } => sim_node.trouble.stalled_until_us = u64::MAX,
             FaultAction::DeadDisk { .. } => {
-                place.trouble.failing_writes = u32::MAX;
-                place.trouble.failing_reads = u32::MAX;
-                place.trouble.failing_snapshot_writes = u32::MAX;
+                sim_node.trouble.failing_writes = u32::MAX;
+                sim_node.trouble.failing_reads = u32::MAX;
+                sim_node.trouble.failing_snapshot_writes = u32::MAX;
             }
             FaultAction::Damage { damage, .. } => {
                 let shard = self.streams.crash.below(u64::from(self.nodes[node].shards())) as usize;
@@ -480,8 +480,8 @@ impl World {
                 }
             }
             _ => {
-                place.lost = Some(lost);
-                place.media.iter_mut().for_each(crate::disk::Medium::wipe);
+                sim_node.lost = Some(lost);
+                sim_node.media.iter_mut().for_each(crate::disk::Medium::wipe);
                 self.end_process(node, ProcessEnding::PowerLost, Some(100_000))?;
                 self.checkers.wiped(node);
                 self.found_again(node);

@@ -14,9 +14,9 @@ use crate::node::{LAYOUT, SetTrap};
 impl World {
     /// The introductions that a starting process loads from its files.
     pub(crate) fn introductions(&self, node: usize) -> Introductions {
-        let place = &self.nodes[node];
+        let sim_node = &self.nodes[node];
         let others = || (1..=self.plan.founders as u64).filter(|id| *id != node as u64 + 1).collect::<BTreeSet<u64>>();
-        Introductions::new(place.others.clone(), place.newcomer.then(others)).of_joined(!place.founder)
+        Introductions::new(sim_node.others.clone(), sim_node.newcomer.then(others)).of_joined(!sim_node.founder)
     }
 
     /// Some first starts are interrupted: the directory is there, and any part of its logs.
@@ -48,11 +48,11 @@ impl World {
         let topology = Arc::new(self.plan.initial_topology());
         let instance = self.streams.crash.number() | 1;
         self.make_media(node, self.plan.shards);
-        let place = &mut self.nodes[node];
-        (place.instance, place.newcomer, place.kept) = (instance, true, topology);
-        (place.has_identity, place.being_made) = (false, true);
-        place.others.instances.clear();
-        place.others.let_in_by.clear();
+        let sim_node = &mut self.nodes[node];
+        (sim_node.instance, sim_node.newcomer, sim_node.kept) = (instance, true, topology);
+        (sim_node.has_identity, sim_node.being_made) = (false, true);
+        sim_node.others.instances.clear();
+        sim_node.others.let_in_by.clear();
         self.statistics.founders_wiped += 1;
         self.note(format_args!("n{} is to start with --init over its wiped disk", node + 1));
     }

@@ -83,15 +83,15 @@ impl World {
         }
         self.active_faults.refusing_until_us.remove(&node);
         self.cancel_coming_faults(node);
-        let place = &mut self.nodes[node];
-        place.is_healed = true;
-        place.trouble.slow_us = 0;
-        if place.trouble.stalled_until_us != u64::MAX {
-            place.trouble.stalled_until_us = place.trouble.stalled_until_us.min(now_us);
+        let sim_node = &mut self.nodes[node];
+        sim_node.is_healed = true;
+        sim_node.trouble.slow_us = 0;
+        if sim_node.trouble.stalled_until_us != u64::MAX {
+            sim_node.trouble.stalled_until_us = sim_node.trouble.stalled_until_us.min(now_us);
         }
-        let incarnation = place.incarnation;
-        match place.state {
-            SimNodeState::Down if place.may_start() => self.start_after(node, 100_000),
+        let incarnation = sim_node.incarnation;
+        match sim_node.state {
+            SimNodeState::Down if sim_node.may_start() => self.start_after(node, 100_000),
             SimNodeState::Paused => self.resume(node, incarnation)?,
             SimNodeState::Down | SimNodeState::Opening | SimNodeState::Running => {}
         }
@@ -100,14 +100,14 @@ impl World {
 
     /// Ends the faults that a node meets only when it next does something, such as a write that will fail.
     pub(super) fn cancel_coming_faults(&mut self, node: usize) {
-        let place = &mut self.nodes[node];
-        place.trap = None;
-        place.trouble.full = false;
-        place.trouble.failing_creates = 0;
-        place.trouble.failing_snapshot_writes = 0;
-        if place.lost != Some(Lost::DeadDisk) {
-            place.trouble.failing_writes = 0;
-            place.trouble.failing_reads = 0;
+        let sim_node = &mut self.nodes[node];
+        sim_node.trap = None;
+        sim_node.trouble.full = false;
+        sim_node.trouble.failing_creates = 0;
+        sim_node.trouble.failing_snapshot_writes = 0;
+        if sim_node.lost != Some(Lost::DeadDisk) {
+            sim_node.trouble.failing_writes = 0;
+            sim_node.trouble.failing_reads = 0;
         }
     }
 

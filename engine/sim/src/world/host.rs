@@ -25,9 +25,9 @@ const LATE_US_MAX: u64 = 2_000_000;
 impl World {
     /// Schedules a turn for a shard that has work.
     pub(crate) fn raise(&mut self, node: usize, shard: usize) {
-        let place = &mut self.nodes[node];
-        let (incarnation, paused) = (place.incarnation, place.state == SimNodeState::Paused);
-        let Some(host) = place.host(incarnation, shard) else { return };
+        let sim_node = &mut self.nodes[node];
+        let (incarnation, paused) = (sim_node.incarnation, sim_node.state == SimNodeState::Paused);
+        let Some(host) = sim_node.host(incarnation, shard) else { return };
         if host.turn_scheduled || paused {
             return;
         }
@@ -51,9 +51,9 @@ impl World {
 
     pub(crate) fn tick(&mut self, node: usize, incarnation: u32, shard: usize) -> Checked {
         let now = self.clocks(node);
-        let place = &mut self.nodes[node];
-        let (paused, tick_us) = (place.state == SimNodeState::Paused, place.tick_us);
-        let Some(host) = place.host(incarnation, shard) else { return Ok(()) };
+        let sim_node = &mut self.nodes[node];
+        let (paused, tick_us) = (sim_node.state == SimNodeState::Paused, sim_node.tick_us);
+        let Some(host) = sim_node.host(incarnation, shard) else { return Ok(()) };
         if paused {
             host.tick_missed = true; // resuming ticks once
             return Ok(());
@@ -187,10 +187,10 @@ impl World {
             self.note(format_args!("n{} shard {shard}: a write of a process that was killed lands", node + 1));
             return Ok(());
         }
-        let place = &mut self.nodes[node];
-        let Some(kind) = place.media[shard].kind(operation) else { return Ok(()) };
-        if place.trouble.stalled_until_us > now_us {
-            if place.trouble.stalled_until_us != u64::MAX {
+        let sim_node = &mut self.nodes[node];
+        let Some(kind) = sim_node.media[shard].kind(operation) else { return Ok(()) };
+        if sim_node.trouble.stalled_until_us > now_us {
+            if sim_node.trouble.stalled_until_us != u64::MAX {
                 let extra_us = 1 + self.streams.disk.waiting_us(self.plan.disk.write_us);
                 let at_us = self.nodes[node].trouble.stalled_until_us + extra_us;
                 self.events.at(at_us, Event::DiskDone { node, shard, operation });
@@ -210,14 +210,14 @@ impl World {
             host.map_or(Ok(()), |host| shortage::filled(&self.plan, host.server.shard(), &files))?;
             verdict = DiskVerdict::NoSpace;
         }
-        let place = &mut self.nodes[node];
-        let Some(completion) = place.media[shard].finish(operation, verdict, &mut self.streams.disk) else {
+        let sim_node = &mut self.nodes[node];
+        let Some(completion) = sim_node.media[shard].finish(operation, verdict, &mut self.streams.disk) else {
             return Ok(());
         };
         if verdict == DiskVerdict::Failed {
             // A snapshot error must not stop the node, unless it has no memory for a state beside the one in the file.
             let has_budget = !self.plan.resources.budget_bytes.is_empty();
-            place.may_fail |= !kind.is_of_snapshot() || kind == OperationKind::SnapshotRead && has_budget;
+            sim_node.may_fail |= !kind.is_of_snapshot() || kind == OperationKind::SnapshotRead && has_budget;
             self.note(format_args!("n{} shard {shard}: a disk {kind:?} fails", node + 1));
         }
         match kind {
@@ -268,10 +268,10 @@ impl World {
     fn failed(&mut self, node: usize, shard: usize, fatal: &Fatal) -> Checked {
         self.note(format_args!("n{} shard {shard} stops: {fatal}", node + 1));
         self.statistics.stops_with_error += 1;
-        let place = &self.nodes[node];
-        let damaged = place.lost == Some(Lost::Damaged);
+        let sim_node = &self.nodes[node];
+        let damaged = sim_node.lost == Some(Lost::Damaged);
         let excused = match fatal {
-            Fatal::Wal(_) => place.may_fail || damaged,
+            Fatal::Wal(_) => sim_node.may_fail || damaged,
             Fatal::Unreadable { .. } => damaged,
             Fatal::Conflict { .. } | Fatal::Diverged { .. } | Fatal::Topology(_) => false,
         };
@@ -338,22 +338,22 @@ impl World {
     pub(crate) fn end_process(&mut self, node: usize, ending: ProcessEnding, down_us: Option<u64>) -> Checked {
         self.count_reads(node);
         self.checkers.chronicle.process_ends(node, self.events.now_us());
-        let place = &mut self.nodes[node];
-        for shard in place.process.iter().flat_map(Process::shards) {
+        let sim_node = &mut self.nodes[node];
+        for shard in sim_node.process.iter().flat_map(Process::shards) {
             self.checkers.shard_ends(node, shard);
         }
-        for (shard, medium) in place.media.iter_mut().enumerate() {
+        for (shard, medium) in sim_node.media.iter_mut().enumerate() {
             for operation in medium.crash(ending, &mut self.streams.crash) {
                 let delay_us = self.streams.crash.magnitude(100, LATE_US_MAX);
                 self.events.after(delay_us, Event::DiskDone { node, shard, operation });
             }
         }
-        place.process = None;
-        place.state = SimNodeState::Down;
-        place.deferred.clear();
-        place.trap = None;
-        place.may_fail = false;
-        place.powered = ending != ProcessEnding::PowerLost;
+        sim_node.process = None;
+        sim_node.state = SimNodeState::Down;
+        sim_node.deferred.clear();
+        sim_node.trap = None;
+        sim_node.may_fail = false;
+        sim_node.powered = ending != ProcessEnding::PowerLost;
         let now_us = self.now_us();
         if ending == ProcessEnding::PowerLost {
             self.nodes[node].booted_us = now_us;

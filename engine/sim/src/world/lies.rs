@@ -48,8 +48,8 @@ impl World {
 
     /// Cuts a node's power, and makes one of its disks lose flushed writes.
     pub(crate) fn lose_tail(&mut self, node: usize, down_us: u64) -> Checked {
-        let place = &self.nodes[node];
-        let is_sound = place.state == SimNodeState::Running && place.lost.is_none();
+        let sim_node = &self.nodes[node];
+        let is_sound = sim_node.state == SimNodeState::Running && sim_node.lost.is_none();
         if self.are_faults_over() || !is_sound || self.losers_beside(node) + 1 > (self.plan.nodes - 1) / 2 {
             return Ok(());
         }

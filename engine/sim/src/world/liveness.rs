@@ -132,9 +132,9 @@ impl World {
         let mut report = ClusterReport::default();
         let mut nodes = Vec::new();
         for node in self.member_nodes() {
-            let place = &self.nodes[node];
-            let addresses = plan::addresses(node, place.shards());
-            let process = place.process.as_ref().filter(|_| place.state != SimNodeState::Paused);
+            let sim_node = &self.nodes[node];
+            let addresses = plan::addresses(node, sim_node.shards());
+            let process = sim_node.process.as_ref().filter(|_| sim_node.state != SimNodeState::Paused);
             for (shard, address) in addresses.iter().enumerate() {
                 match process.and_then(|process| process.shard(shard)) {
                     Some(shard) => report.shards.push(ShardReport::parse(&shard.status_json()).expect("a status")),

@@ -31,8 +31,8 @@ impl World {
     }
 
     fn set_shards(&mut self, node: usize, shards: u16) {
-        let place = &mut self.nodes[node];
-        place.directory.unused.append(&mut place.media);
+        let sim_node = &mut self.nodes[node];
+        sim_node.directory.unused.append(&mut sim_node.media);
         for shard in 0..shards {
             self.nodes[node].media.push(Medium::new(self.plan.wal_of(node, shard.into())));
             self.use_log(node, shard.into(), &LAYOUT.log(shard));
@@ -41,38 +41,38 @@ impl World {
 
     /// Lets a shard use the log in a directory. That is empty if there was none.
     pub(super) fn use_log(&mut self, node: usize, shard: usize, dir: &Path) {
-        let place = &mut self.nodes[node];
-        let id = place.directory.log_in(dir);
-        let id = id.unwrap_or_else(|| place.directory.add_log(dir, Medium::new(self.plan.wal_of(node, shard))));
-        place.directory.swap(&mut place.media[shard], id);
+        let sim_node = &mut self.nodes[node];
+        let id = sim_node.directory.log_in(dir);
+        let id = id.unwrap_or_else(|| sim_node.directory.add_log(dir, Medium::new(self.plan.wal_of(node, shard))));
+        sim_node.directory.swap(&mut sim_node.media[shard], id);
     }
 
     /// The task of a node that starts, if it has any step.
     pub(super) fn task_at_start(&self, node: usize) -> Option<Task> {
-        let place = &self.nodes[node];
-        let wanted = (!place.has_kept_shards).then(|| place.kept.wanted_shards());
-        let tasks = [Task::UndoRestore { owns_logs: true }, Task::Start { shards: place.shards(), wanted }];
-        let task = tasks.into_iter().find(|task| !next_steps(*task, &LAYOUT, &place.directory).is_empty());
-        task.or(place.lacks_backup.then_some(Task::Restore))
+        let sim_node = &self.nodes[node];
+        let wanted = (!sim_node.has_kept_shards).then(|| sim_node.kept.wanted_shards());
+        let tasks = [Task::UndoRestore { owns_logs: true }, Task::Start { shards: sim_node.shards(), wanted }];
+        let task = tasks.into_iter().find(|task| !next_steps(*task, &LAYOUT, &sim_node.directory).is_empty());
+        task.or(sim_node.lacks_backup.then_some(Task::Restore))
     }
 
     /// Does those tasks, and then opens the shards.
     pub(crate) fn maintain(&mut self, node: usize, incarnation: u32) -> Checked {
-        let place = &self.nodes[node];
-        if (place.incarnation, place.state) != (incarnation, SimNodeState::Opening)
-            || place.trouble.stalled_until_us == u64::MAX
+        let sim_node = &self.nodes[node];
+        if (sim_node.incarnation, sim_node.state) != (incarnation, SimNodeState::Opening)
+            || sim_node.trouble.stalled_until_us == u64::MAX
         {
             return Ok(());
         }
-        if place.media.iter().any(Medium::is_written_to) {
+        if sim_node.media.iter().any(Medium::is_written_to) {
             self.events.after(LOCK_PAUSE_US, Event::Maintain { node, incarnation });
             return Ok(());
         }
         while let Some(task) = self.task_at_start(node) {
-            let place = &mut self.nodes[node];
-            place.lacks_backup |= matches!(task, Task::UndoRestore { .. });
-            if task == Task::Restore && !place.directory.list(&LAYOUT.data).is_empty() {
-                let seen = format!("nothing marks {:?}", place.directory.list(&LAYOUT.data));
+            let sim_node = &mut self.nodes[node];
+            sim_node.lacks_backup |= matches!(task, Task::UndoRestore { .. });
+            if task == Task::Restore && !sim_node.directory.list(&LAYOUT.data).is_empty() {
+                let seen = format!("nothing marks {:?}", sim_node.directory.list(&LAYOUT.data));
                 return Err(Violation::new("no node starts from half a restore", seen));
             }
             if !self.carry_out(node, task)? {
@@ -103,14 +103,14 @@ impl World {
                 break;
             }
         }
-        let place = &mut self.nodes[node];
-        let repairs = (0..place.shards()).filter_map(|shard| {
-            let (files, dirs) = (&place.directory, LAYOUT.shard(shard, &place.directory));
+        let sim_node = &mut self.nodes[node];
+        let repairs = (0..sim_node.shards()).filter_map(|shard| {
+            let (files, dirs) = (&sim_node.directory, LAYOUT.shard(shard, &sim_node.directory));
             let keeps_log = files.has(&dirs.new) && files.has(&dirs.log) || !files.list(&dirs.damaged).is_empty();
             (files.has(&dirs.new) || files.has(&dirs.damaged)).then_some((shard.into(), keeps_log))
         });
-        place.repairs = repairs.collect();
-        Ok(place.state != SimNodeState::Down)
+        sim_node.repairs = repairs.collect();
+        Ok(sim_node.state != SimNodeState::Down)
     }
 
     /// Restores a backup without keys.
@@ -123,8 +123,8 @@ impl World {
             self.use_log(node, shard.into(), &LAYOUT.log(shard));
             self.nodes[node].media[usize::from(shard)].open(SPACE_SEGMENTS, None).expect("it is empty");
         }
-        let place = &mut self.nodes[node];
-        (place.lacks_backup, place.being_made, place.has_identity) = (false, false, true);
+        let sim_node = &mut self.nodes[node];
+        (sim_node.lacks_backup, sim_node.being_made, sim_node.has_identity) = (false, false, true);
         Ok(())
     }
 
@@ -197,17 +197,17 @@ impl World {
 
     /// That write completes.
     pub(crate) fn kept(&mut self, node: usize) {
-        let place = &mut self.nodes[node];
-        let Some(process) = &mut place.process else { return };
+        let sim_node = &mut self.nodes[node];
+        let Some(process) = &mut sim_node.process else { return };
         let Some(save) = process.housekeeping.writes.take() else { return };
         process.board.on_saved(save.clone());
         match save {
-            Save::Instances(others) => place.others = others,
-            Save::Budget(bytes) => place.budget_before = bytes,
-            Save::Admission => place.newcomer = false,
-            Save::Drain(is_drained) => place.is_drained = is_drained,
-            Save::Users(access) => place.access = access.text().map(|text| (access.epoch(), text.to_vec())),
-            Save::Topology(topology) => place.kept = topology,
+            Save::Instances(others) => sim_node.others = others,
+            Save::Budget(bytes) => sim_node.budget_before = bytes,
+            Save::Admission => sim_node.newcomer = false,
+            Save::Drain(is_drained) => sim_node.is_drained = is_drained,
+            Save::Users(access) => sim_node.access = access.text().map(|text| (access.epoch(), text.to_vec())),
+            Save::Topology(topology) => sim_node.kept = topology,
         }
         self.wake_housekeeping(node);
     }

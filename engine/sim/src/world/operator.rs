@@ -238,10 +238,10 @@ impl World {
     }
 
     pub(crate) fn control_leader(&self) -> Option<usize> {
-        let leads = |place: &usize| {
-            let node = &self.nodes[*place];
+        let leads = |node_index: &usize| {
+            let node = &self.nodes[*node_index];
             let mut views = node.process.iter().flat_map(Process::shards).flat_map(Shard::group_views);
-            let stays_paused = node.state == SimNodeState::Paused && self.keeps_faults(*place);
+            let stays_paused = node.state == SimNodeState::Paused && self.keeps_faults(*node_index);
             !stays_paused && views.any(|view| view.group == 0 && view.role == Role::Leader)
         };
         (0..self.nodes.len()).find(leads)
@@ -251,8 +251,8 @@ impl World {
     fn make_dir(&mut self, new: usize, topology: Arc<Topology>) {
         let instance = self.operator.random.number() | 1;
         self.make_media(new, topology.shards());
-        let place = &mut self.nodes[new];
-        (place.born, place.instance, place.kept) = (true, instance, topology);
+        let sim_node = &mut self.nodes[new];
+        (sim_node.born, sim_node.instance, sim_node.kept) = (true, instance, topology);
         if self.operator.random.chance(150_000) {
             self.start_after(new, 1_000); // start before the cluster has replied
         }
@@ -262,10 +262,10 @@ impl World {
     fn burn(&mut self, node: usize) -> Checked {
         self.statistics.nodes_burnt += 1;
         self.end_process(node, ProcessEnding::PowerLost, None)?;
-        let place = &mut self.nodes[node];
-        place.lost = Some(Lost::Burnt);
-        place.refused = Some(String::from("it burnt down"));
-        place.media.iter_mut().for_each(Medium::wipe);
+        let sim_node = &mut self.nodes[node];
+        sim_node.lost = Some(Lost::Burnt);
+        sim_node.refused = Some(String::from("it burnt down"));
+        sim_node.media.iter_mut().for_each(Medium::wipe);
         Ok(())
     }
 
@@ -280,8 +280,10 @@ impl World {
         let asks_leader = self.operator.random.chance(800_000);
         let leader = self.control_leader().filter(|leader| asks_leader && running.contains(leader));
         let node = leader.unwrap_or(any);
-        let (number, addresses) =
-            (|place: usize| place as u64 + 1, |place| plan::addresses(place, self.nodes[place].shards()));
+        let (number, addresses) = (
+            |node_index: usize| node_index as u64 + 1,
+            |node_index| plan::addresses(node_index, self.nodes[node_index].shards()),
+        );
         let request = match job {
             Job::Add { new } => AdminRequest::AddNode {
                 node: number(new),

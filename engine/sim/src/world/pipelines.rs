@@ -22,7 +22,7 @@ const OPEN_MAX: usize = 8;
 /// The pipelines of a run.
 pub(crate) struct Pipelines {
     random: Random,
-    /// The place in `all` of each open connection.
+    /// The position in `all` of each open connection.
     open: BTreeMap<LinkId, usize>,
     pub(crate) all: Vec<Pipeline>,
 }
@@ -64,8 +64,8 @@ impl World {
         let (link, due) = self.network.dial(Party::Client { client: 1, generation: 0 }, acceptor, now_us);
         open.insert(link, all.len());
         let (number, write_percent) = (all.len(), [0, 30, 0, 30, 0, 0, 0][all.len() % 7]);
-        let draw = |place| match random.below(100) < write_percent {
-            true => format!("{DELETED}{number}-{place}").into_bytes(),
+        let draw = |position| match random.below(100) < write_percent {
+            true => format!("{DELETED}{number}-{position}").into_bytes(),
             false => random.pick(&hot).clone(),
         };
         all.push(Pipeline { keys: (0..COMMANDS).map(draw).collect(), ..Pipeline::default() });
@@ -97,7 +97,7 @@ impl World {
     }
 
     fn close_pipeline(&mut self, link: LinkId) {
-        let closed = self.pipelines.open.remove(&link).map(|place| &self.pipelines.all[place]);
+        let closed = self.pipelines.open.remove(&link).map(|position| &self.pipelines.all[position]);
         let answered = closed.map_or(0, |pipeline| pipeline.replies().flatten().count());
         self.note(format_args!("a pipeline ends with {answered} of {COMMANDS} commands done"));
         let due = self.network.leave(link, Side::Dialer, self.events.now_us());

@@ -82,7 +82,7 @@ pub(crate) fn key_of(group: u32, plan: &RunPlan) -> Vec<u8> {
 }
 
 impl RunPlan {
-    /// The prober's place among the clients.
+    /// The prober's index among the clients.
     pub(super) fn prober(&self) -> usize {
         self.load.clients + 1
     }

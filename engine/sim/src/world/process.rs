@@ -50,25 +50,28 @@ const CONNECTIONS_PER_ADDRESS_MAX: usize = 1_024;
 impl World {
     /// Starts the process of a node that is down.
     pub(crate) fn start(&mut self, node: usize, attempt: u32) -> Checked {
-        let place = &mut self.nodes[node];
-        if place.state != SimNodeState::Down || place.starts != attempt || place.refused.is_some() || !place.may_start()
+        let sim_node = &mut self.nodes[node];
+        if sim_node.state != SimNodeState::Down
+            || sim_node.starts != attempt
+            || sim_node.refused.is_some()
+            || !sim_node.may_start()
         {
             return Ok(());
         }
-        if place.lost == Some(Lost::Wiped) && !place.newcomer {
+        if sim_node.lost == Some(Lost::Wiped) && !sim_node.newcomer {
             // `identity.rs`: a directory that holds no node is not used without --init.
-            place.refused = Some(String::from("its directory holds no node"));
+            sim_node.refused = Some(String::from("its directory holds no node"));
             self.statistics.refused_starts += 1;
             self.note(format_args!("n{} refuses to start over an empty directory", node + 1));
             return Ok(());
         }
-        place.state = SimNodeState::Opening;
-        place.incarnation += 1;
-        place.powered = true;
-        place.may_fail = false;
-        place.has_kept_shards = false;
-        let incarnation = place.incarnation;
-        let stalled_until_us = place.trouble.stalled_until_us;
+        sim_node.state = SimNodeState::Opening;
+        sim_node.incarnation += 1;
+        sim_node.powered = true;
+        sim_node.may_fail = false;
+        sim_node.has_kept_shards = false;
+        let incarnation = sim_node.incarnation;
+        let stalled_until_us = sim_node.trouble.stalled_until_us;
         let due = self.network.reboot(node, self.events.now_us());
         self.due(due);
         if stalled_until_us == u64::MAX {
@@ -84,11 +87,11 @@ impl World {
     }
 
     pub(super) fn open_shards(&mut self, node: usize) {
-        let place = &self.nodes[node];
-        let (incarnation, stalled_until_us) = (place.incarnation, place.trouble.stalled_until_us);
+        let sim_node = &self.nodes[node];
+        let (incarnation, stalled_until_us) = (sim_node.incarnation, sim_node.trouble.stalled_until_us);
         let mut delay_us = 0;
-        for shard in 0..place.media.len() {
-            if shard == 0 || !place.being_made {
+        for shard in 0..sim_node.media.len() {
+            if shard == 0 || !sim_node.being_made {
                 delay_us = self.streams.host.magnitude(2_000, self.plan.open_us);
             }
             let wanted_us = self.now_us() + delay_us;
@@ -98,21 +101,21 @@ impl World {
 
     /// A shard of the process has read its log.
     pub(crate) fn opened(&mut self, node: usize, incarnation: u32, shard: usize) -> Checked {
-        let place = &mut self.nodes[node];
-        if place.incarnation != incarnation || place.state != SimNodeState::Opening {
+        let sim_node = &mut self.nodes[node];
+        if sim_node.incarnation != incarnation || sim_node.state != SimNodeState::Opening {
             return Ok(());
         }
-        let is_ending = place.process.as_ref().is_some_and(|process| process.board.life().end().is_some());
-        if place.trouble.stalled_until_us == u64::MAX || is_ending {
+        let is_ending = sim_node.process.as_ref().is_some_and(|process| process.board.life().end().is_some());
+        if sim_node.trouble.stalled_until_us == u64::MAX || is_ending {
             return Ok(());
         }
-        if place.media.iter().any(|medium| medium.is_written_to()) && place.process.is_none()
-            || place.media[shard].is_written_to()
+        if sim_node.media.iter().any(|medium| medium.is_written_to()) && sim_node.process.is_none()
+            || sim_node.media[shard].is_written_to()
         {
             self.events.after(LOCK_PAUSE_US, Event::Opened { node, incarnation, shard });
             return Ok(());
         }
-        if place.process.is_none() {
+        if sim_node.process.is_none() {
             self.begin_process(node)?;
         }
         if self.nodes[node].state != SimNodeState::Opening {
@@ -164,17 +167,18 @@ impl World {
 
     /// Whether the disk has no space for another file of a shard.
     pub(super) fn is_full(&self, node: usize, shard: usize) -> bool {
-        let place = &self.nodes[node];
-        place.trouble.full || self.plan.resources.has_one_log && place.repairs.get(&shard) == Some(&true)
+        let sim_node = &self.nodes[node];
+        sim_node.trouble.full || self.plan.resources.has_one_log && sim_node.repairs.get(&shard) == Some(&true)
     }
 
     /// Creates the process when its first shard opens. A trap may instead kill it while the shards create their logs.
     fn begin_process(&mut self, node: usize) -> Checked {
-        let place = &mut self.nodes[node];
-        place.makes_logs = !std::mem::replace(&mut place.has_identity, true) || creation_goes_on(place.being_made);
-        place.trip(Trap::Opening);
-        place.has_lowered_budget = self.plan.lowers_budget(node, self.events.now_us());
-        if place.is_tripped() {
+        let sim_node = &mut self.nodes[node];
+        sim_node.makes_logs =
+            !std::mem::replace(&mut sim_node.has_identity, true) || creation_goes_on(sim_node.being_made);
+        sim_node.trip(Trap::Opening);
+        sim_node.has_lowered_budget = self.plan.lowers_budget(node, self.events.now_us());
+        if sim_node.is_tripped() {
             let steps = self.streams.crash.below(4) as u32;
             for medium in &mut self.nodes[node].media {
                 if self.streams.crash.chance(700_000) {
@@ -183,9 +187,9 @@ impl World {
             }
             return self.spring(node);
         }
-        let (shards, kept) = (place.shards(), Topology::clone(&place.kept));
-        place.kept = Arc::new(kept.with_shards(shards).expect("every node has a host of its own"));
-        let mut board = NodeBoard::new(Arc::clone(&place.kept)).with_introductions(self.introductions(node));
+        let (shards, kept) = (sim_node.shards(), Topology::clone(&sim_node.kept));
+        sim_node.kept = Arc::new(kept.with_shards(shards).expect("every node has a host of its own"));
+        let mut board = NodeBoard::new(Arc::clone(&sim_node.kept)).with_introductions(self.introductions(node));
         if self.plan.users {
             let kept = self.nodes[node].access.as_ref().map(|(_, text)| Access::read(text, self.plan.cluster()));
             board = board.with_users(self.plan.cluster(), kept);
@@ -202,18 +206,18 @@ impl World {
 
     /// A shard begins to serve.
     fn serve(&mut self, node: usize, shard: usize, host: SimHost) -> Checked {
-        let place = &mut self.nodes[node];
-        let Some(process) = &mut place.process else { return Ok(()) };
-        if place.lost == Some(Lost::Damaged) {
+        let sim_node = &mut self.nodes[node];
+        let Some(process) = &mut sim_node.process else { return Ok(()) };
+        if sim_node.lost == Some(Lost::Damaged) {
             self.checkers.logs_are_given_up(node, host.server.shard());
         }
         self.checkers.shard_starts(node, shard, host.server.shard())?;
         process.hosts[shard] = Some(host);
         if process.hosts.iter().all(Option::is_some) {
-            (place.state, place.being_made) = (SimNodeState::Running, false);
+            (sim_node.state, sim_node.being_made) = (SimNodeState::Running, false);
             self.checkers.losses.is_open(node);
             self.statistics.starts += 1;
-            let incarnation = place.incarnation;
+            let incarnation = sim_node.incarnation;
             self.note(format_args!("n{} runs (incarnation {incarnation})", node + 1));
         }
         let (incarnation, tick_us) = (self.nodes[node].incarnation, self.nodes[node].tick_us);
@@ -229,11 +233,12 @@ impl World {
         let settings = self.settings(node, shard);
         let share_bytes = self.allowance(node).unwrap_or_default().budget_bytes / u64::from(self.nodes[node].shards());
         let is_full = self.is_full(node, shard);
-        let place = &mut self.nodes[node];
-        let space = if is_full { place.media[shard].file_count() } else { SPACE_SEGMENTS };
-        let medium = &mut place.media[shard];
-        let opened =
-            medium.open_with(place.being_made, space, None).and_then(|()| medium.recover().map_err(OpenError::Refused));
+        let sim_node = &mut self.nodes[node];
+        let space = if is_full { sim_node.media[shard].file_count() } else { SPACE_SEGMENTS };
+        let medium = &mut sim_node.media[shard];
+        let opened = medium
+            .open_with(sim_node.being_made, space, None)
+            .and_then(|()| medium.recover().map_err(OpenError::Refused));
         let recovered = match opened {
             Ok(recovered) => recovered,
             Err(error) => return Ok(Err(error)),
@@ -253,7 +258,7 @@ impl World {
         let mut machine = started.map_err(|error| {
             Violation::new("the plan", format!("the consensus settings are out of bounds: {error}"))
         })?;
-        if place.directory.has(&LAYOUT.shard(shard as u16, &place.directory).damaged) {
+        if sim_node.directory.has(&LAYOUT.shard(shard as u16, &sim_node.directory).damaged) {
             machine.resume_repair();
         }
         machine.scrub_every(if self.plan.repairs { u64::from(self.plan.ticks(SCRUB_US)) } else { 0 });
@@ -271,19 +276,19 @@ impl World {
     }
 
     fn settings(&self, node: usize, shard: usize) -> ShardSettings {
-        let (plan, place) = (&self.plan, &self.nodes[node]);
+        let (plan, sim_node) = (&self.plan, &self.nodes[node]);
         let id = NodeId(node as u64 + 1);
         let seed = plan.seed ^ id.0.wrapping_mul(0x9E37_79B9_7F4A_7C15);
-        let lease_drift_percent = plan.lease_drift_percent(node, place.incarnation);
+        let lease_drift_percent = plan.lease_drift_percent(node, sim_node.incarnation);
         ShardSettings {
-            initial: if place.founder { plan.initial_topology().memberships() } else { Vec::new() },
+            initial: if sim_node.founder { plan.initial_topology().memberships() } else { Vec::new() },
             limits: plan.limits,
             consensus: Config { id, seed, tick_us: plan.tick_us, lease_drift_percent, ..plan.consensus },
             entry_bytes_max: plan.entry_bytes_max,
             peer_queue_bytes_max: plan.peer_queue_bytes_max,
             leader_priority: plan.leader_priority(node),
             report_ticks: plan.ticks(plan.report_us),
-            incarnation: u64::from(place.incarnation),
+            incarnation: u64::from(sim_node.incarnation),
             security: plan.security(),
             watches: if plan.has_watchers() {
                 WatchSettings { watches_max: 64, ring_bytes: 0 }
@@ -302,7 +307,7 @@ impl World {
                 catch_up_bytes: CATCH_UP_BYTES,
                 snapshots: plan.snapshots,
             },
-            ..ShardSettings::new(id, shard as u16, Arc::clone(&place.kept))
+            ..ShardSettings::new(id, shard as u16, Arc::clone(&sim_node.kept))
         }
     }
 
@@ -350,23 +355,23 @@ impl World {
 
     /// Pauses the process: it gets no ticks or turns, and its input is queued.
     pub(crate) fn pause(&mut self, node: usize, for_us: u64) {
-        let place = &mut self.nodes[node];
-        if place.state != SimNodeState::Running {
+        let sim_node = &mut self.nodes[node];
+        if sim_node.state != SimNodeState::Running {
             return;
         }
-        place.state = SimNodeState::Paused;
-        let incarnation = place.incarnation;
+        sim_node.state = SimNodeState::Paused;
+        let incarnation = sim_node.incarnation;
         self.events.after(for_us, Event::Resume { node, incarnation });
     }
 
     /// Resumes the process. All queued input arrives at once, and any missed ticks collapse into one.
     pub(crate) fn resume(&mut self, node: usize, incarnation: u32) -> Checked {
-        let place = &mut self.nodes[node];
-        if place.incarnation != incarnation || place.state != SimNodeState::Paused {
+        let sim_node = &mut self.nodes[node];
+        if sim_node.incarnation != incarnation || sim_node.state != SimNodeState::Paused {
             return Ok(());
         }
-        place.state = SimNodeState::Running;
-        let deferred = std::mem::take(&mut place.deferred);
+        sim_node.state = SimNodeState::Running;
+        let deferred = std::mem::take(&mut sim_node.deferred);
         self.note(format_args!("n{} goes on; {} things waited", node + 1, deferred.len()));
         let ticks_first = self.streams.host.chance(500_000);
         let shards = self.nodes[node].media.len();

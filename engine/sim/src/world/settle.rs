@@ -105,10 +105,10 @@ impl World {
     }
 
     fn why_node_not_settled(&self, node: usize, newest: &Topology) -> Option<String> {
-        let (place, id) = (&self.nodes[node], NodeId(node as u64 + 1));
+        let (sim_node, id) = (&self.nodes[node], NodeId(node as u64 + 1));
         let is_member = newest.node(id).is_some();
-        let Some(process) = place.process.as_ref().filter(|_| place.state == SimNodeState::Running) else {
-            return is_member.then(|| format!("node {id} is a member and does not run: {:?}", place.state));
+        let Some(process) = sim_node.process.as_ref().filter(|_| sim_node.state == SimNodeState::Running) else {
+            return is_member.then(|| format!("node {id} is a member and does not run: {:?}", sim_node.state));
         };
         if !is_member {
             let linked: Vec<_> = process.shards().map(|shard| shard.status().peers_connected).collect();

@@ -26,9 +26,9 @@ impl World {
 
     /// Whether a node is down for good.
     fn is_gone(&self, node: usize) -> bool {
-        let place = &self.nodes[node];
-        let never_starts = matches!(place.lost, Some(Lost::Stalled | Lost::DeadDisk | Lost::Wiped));
-        place.refused.is_some() || never_starts && place.state != SimNodeState::Running
+        let sim_node = &self.nodes[node];
+        let never_starts = matches!(sim_node.lost, Some(Lost::Stalled | Lost::DeadDisk | Lost::Wiped));
+        sim_node.refused.is_some() || never_starts && sim_node.state != SimNodeState::Running
     }
 
     /// A step of the operator: now and then it restarts a node that has the old number. Returns whether a change is under way.
@@ -49,9 +49,9 @@ impl World {
         let random = &mut self.operator.random;
         self.operator.next_resharding_us = now_us + random.magnitude(STEP_US, 3_000_000);
         let (node, down_us) = (*random.pick(&unchanged), random.magnitude(2_000, 500_000));
-        let place = &self.nodes[node];
+        let sim_node = &self.nodes[node];
         // A node that has missed the end of a change must follow by itself, unless it has tried that.
-        if place.state != SimNodeState::Running || newest.next_shards().is_none() && !place.has_kept_shards {
+        if sim_node.state != SimNodeState::Running || newest.next_shards().is_none() && !sim_node.has_kept_shards {
             return Ok(true);
         }
         self.checkers.chronicle.hinder(Cause::Shards, now_us, STEP_US);

@@ -401,12 +401,12 @@ impl World {
     pub(crate) fn frame_arrived(&mut self, to: usize, shard: usize, datagram: u64) -> Checked {
         let Some((from, bytes)) = self.network.take_datagram(datagram, to) else { return Ok(()) };
         let now = self.clocks(to);
-        let place = &mut self.nodes[to];
-        if place.state == SimNodeState::Paused {
+        let sim_node = &mut self.nodes[to];
+        if sim_node.state == SimNodeState::Paused {
             return Ok(()); // lost
         }
-        let incarnation = place.incarnation;
-        let Some(host) = place.host(incarnation, shard) else { return Ok(()) };
+        let incarnation = sim_node.incarnation;
+        let Some(host) = sim_node.host(incarnation, shard) else { return Ok(()) };
         let machine = host.server.shard_mut();
         machine.observe_time(now);
         if machine.peer_bytes(NodeId(from as u64 + 1), &bytes).is_err() {

@@ -82,9 +82,9 @@ impl World {
             self.are_faults_over() && self.nodes.iter().any(|node| node.lost.is_some());
         self.checkers.weigh_data(now_us)?;
         if now_us.is_multiple_of(REPLAY_CHECK_US) {
-            for (place, node) in self.nodes.iter().enumerate() {
-                self.allowance(place)
-                    .map_or(Ok(()), |allowance| self.checkers.memory.check_replay(place, node, allowance))?;
+            for (node_index, node) in self.nodes.iter().enumerate() {
+                self.allowance(node_index)
+                    .map_or(Ok(()), |allowance| self.checkers.memory.check_replay(node_index, node, allowance))?;
             }
         }
         if self.clients[client].open.len() >= OPEN_MAX || self.plan.tenant_rests(now_us) {
@@ -115,10 +115,10 @@ impl World {
         }
         self.checkers.weigh_data(now_us)?;
         let (memory_bytes, file_bytes) = self.checkers.memory.newest();
-        let lacks = |(place, node): (usize, &SimNode)| {
-            let held_bytes = memory_bytes.max(self.resident_bytes(place));
+        let lacks = |(node_index, node): (usize, &SimNode)| {
+            let held_bytes = memory_bytes.max(self.resident_bytes(node_index));
             node.process.is_some()
-                && (self.allowance(place).is_some_and(|allowance| held_bytes > allowance.budget_bytes / 3 * 2)
+                && (self.allowance(node_index).is_some_and(|allowance| held_bytes > allowance.budget_bytes / 3 * 2)
                     || self
                         .volume_bytes()
                         .is_some_and(|bytes| !shortage::fits(&self.plan, node.shards(), file_bytes, bytes)))

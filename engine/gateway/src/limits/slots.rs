@@ -1,8 +1,8 @@
-//! The places of a gateway's connections, and who gets one when all are taken.
+//! The slots of a gateway's connections, and who gets one when all are taken.
 //!
 //! Invariants:
 //! - At most `connections_max` connections are served, at most half of them from one address.
-//! - A connection that has sent no request gives its place up to a new one. One that has sent a request keeps it.
+//! - A connection that has sent no request gives its slot up to a new one. One that has sent a request keeps it.
 //! - The log names a limit that is reached, at most once in ten seconds for each cause.
 
 use std::collections::BTreeMap;
@@ -23,20 +23,21 @@ const FULL_PAUSE: Duration = Duration::from_millis(5);
 const LINE_PAUSE_US: u64 = 10_000_000;
 
 const DISPLACED: &str = "connections that have sent no request are closed, because new ones need their slots";
+/// The manual quotes this line, and operators search for it, so it keeps its wording.
 const FULL: &str = "new connections wait, because all places are taken: close some, or raise http_connections_max";
 const OF_ONE_ADDRESS: &str = "connections are closed, because half of http_connections_max are from their address";
 
-/// The places of all listeners of a gateway.
-pub(crate) struct ConnectionPlaces {
+/// The slots of all listeners of a gateway.
+pub(crate) struct ConnectionSlots {
     max: usize,
-    /// One for each free place.
+    /// One for each free slot.
     pub(crate) permits: Arc<Semaphore>,
     started: Instant,
-    holders: Mutex<PlaceHolders>,
+    holders: Mutex<SlotHolders>,
 }
 
 #[derive(Default)]
-struct PlaceHolders {
+struct SlotHolders {
     /// The number of connections of each source address.
     counts: BTreeMap<IpAddr, usize>,
     pending: PendingConnections<mpsc::Sender<()>>,
@@ -44,16 +45,16 @@ struct PlaceHolders {
     logged_us: BTreeMap<&'static str, u64>,
 }
 
-/// Why a connection gets no place at once.
-enum NoPlace {
+/// Why a connection gets no slot at once.
+enum NoSlot {
     AllTaken,
-    /// Its address has half of all places. With the connection of that address that must make space, if there is one.
+    /// Its address has half of all slots. With the connection of that address that must make space, if there is one.
     ShareUsed(Option<PendingConnection<mpsc::Sender<()>>>),
 }
 
-/// The place of one connection. Dropping it frees the place.
-pub(crate) struct ConnectionPlace {
-    ticket: PlaceTicket,
+/// The slot of one connection. Dropping it frees the slot.
+pub(crate) struct ConnectionSlot {
+    ticket: SlotTicket,
     from: IpAddr,
     _permit: OwnedSemaphorePermit,
     displaced: mpsc::Receiver<()>,
@@ -61,18 +62,18 @@ pub(crate) struct ConnectionPlace {
 
 /// Reports the progress of a connection's handshake.
 #[derive(Clone)]
-pub(crate) struct PlaceTicket {
-    places: Arc<ConnectionPlaces>,
+pub(crate) struct SlotTicket {
+    slots: Arc<ConnectionSlots>,
     number: u64,
     is_settled: Arc<AtomicBool>,
 }
 
-impl ConnectionPlaces {
+impl ConnectionSlots {
     pub(crate) fn new(max: usize) -> Self {
         Self { max, permits: Arc::new(Semaphore::new(max)), started: Instant::now(), holders: Mutex::default() }
     }
 
-    fn holders(&self) -> MutexGuard<'_, PlaceHolders> {
+    fn holders(&self) -> MutexGuard<'_, SlotHolders> {
         self.holders.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -80,14 +81,14 @@ impl ConnectionPlaces {
         self.started.elapsed().as_micros() as u64
     }
 
-    /// Waits for a place. Returns `None` if the address has used up its share.
-    pub(crate) async fn take(self: &Arc<Self>, from: IpAddr) -> Option<ConnectionPlace> {
+    /// Waits for a slot. Returns `None` if the address has used up its share.
+    pub(crate) async fn take(self: &Arc<Self>, from: IpAddr) -> Option<ConnectionSlot> {
         loop {
             match self.try_take(from) {
-                Ok(place) => return Some(place),
-                Err(NoPlace::AllTaken) => self.make_space(from).await,
-                Err(NoPlace::ShareUsed(Some(own))) => self.displace(own).await,
-                Err(NoPlace::ShareUsed(None)) => {
+                Ok(slot) => return Some(slot),
+                Err(NoSlot::AllTaken) => self.make_space(from).await,
+                Err(NoSlot::ShareUsed(Some(own))) => self.displace(own).await,
+                Err(NoSlot::ShareUsed(None)) => {
                     self.log(OF_ONE_ADDRESS, from);
                     return None;
                 }
@@ -96,20 +97,20 @@ impl ConnectionPlaces {
     }
 
     /// Checks and counts under one lock, because several listeners accept at once.
-    fn try_take(self: &Arc<Self>, from: IpAddr) -> Result<ConnectionPlace, NoPlace> {
+    fn try_take(self: &Arc<Self>, from: IpAddr) -> Result<ConnectionSlot, NoSlot> {
         let mut holders = self.holders();
         if holders.counts.get(&socket::source(from)).is_some_and(|count| *count >= self.max.div_ceil(2)) {
-            return Err(NoPlace::ShareUsed(holders.pending.take_of(from, self.now_us())));
+            return Err(NoSlot::ShareUsed(holders.pending.take_of(from, self.now_us())));
         }
-        let permit = Arc::clone(&self.permits).try_acquire_owned().map_err(|_| NoPlace::AllTaken)?;
+        let permit = Arc::clone(&self.permits).try_acquire_owned().map_err(|_| NoSlot::AllTaken)?;
         let (link, displaced) = mpsc::channel(1);
         *holders.counts.entry(socket::source(from)).or_insert(0) += 1;
         let number = holders.pending.add(link, from, self.now_us());
-        let ticket = PlaceTicket { places: Arc::clone(self), number, is_settled: Arc::default() };
-        Ok(ConnectionPlace { ticket, from, _permit: permit, displaced })
+        let ticket = SlotTicket { slots: Arc::clone(self), number, is_settled: Arc::default() };
+        Ok(ConnectionSlot { ticket, from, _permit: permit, displaced })
     }
 
-    /// Closes an overdue connection, or waits a moment for a free place.
+    /// Closes an overdue connection, or waits a moment for a free slot.
     async fn make_space(&self, from: IpAddr) {
         let overdue = self.holders().pending.take_overdue(self.now_us());
         if let Some(overdue) = overdue {
@@ -121,7 +122,7 @@ impl ConnectionPlaces {
         let _ = timeout(FULL_PAUSE, self.permits.acquire()).await;
     }
 
-    /// Ends a connection, and waits until its place is free or it has sent a request after all.
+    /// Ends a connection, and waits until its slot is free or it has sent a request after all.
     async fn displace(&self, connection: PendingConnection<mpsc::Sender<()>>) {
         self.log(DISPLACED, connection.from);
         let _ = connection.link.try_send(()); // it may have ended
@@ -138,12 +139,12 @@ impl ConnectionPlaces {
     }
 }
 
-impl ConnectionPlace {
-    pub(crate) fn ticket(&self) -> PlaceTicket {
+impl ConnectionSlot {
+    pub(crate) fn ticket(&self) -> SlotTicket {
         self.ticket.clone()
     }
 
-    /// Returns when the connection must give up its place.
+    /// Returns when the connection must give up its slot.
     pub(crate) async fn is_displaced(&mut self) {
         // Another thread may have chosen this connection just before its request came.
         if self.displaced.recv().await.is_none() || self.ticket.is_settled.load(Ordering::Relaxed) {
@@ -153,9 +154,9 @@ impl ConnectionPlace {
     }
 }
 
-impl Drop for ConnectionPlace {
+impl Drop for ConnectionSlot {
     fn drop(&mut self) {
-        let (mut holders, from) = (self.ticket.places.holders(), socket::source(self.from));
+        let (mut holders, from) = (self.ticket.slots.holders(), socket::source(self.from));
         holders.pending.remove(self.ticket.number);
         if let Some(count) = holders.counts.get_mut(&from) {
             *count -= 1;
@@ -166,16 +167,16 @@ impl Drop for ConnectionPlace {
     }
 }
 
-impl PlaceTicket {
+impl SlotTicket {
     /// Records that the first bytes have arrived.
     pub(crate) fn begin(&self) {
-        self.places.holders().pending.begin(self.number);
+        self.slots.holders().pending.begin(self.number);
     }
 
-    /// Records that a request has arrived: the connection keeps its place.
+    /// Records that a request has arrived: the connection keeps its slot.
     pub(crate) fn settle(self) {
         self.is_settled.store(true, Ordering::Relaxed);
-        self.places.holders().pending.remove(self.number);
+        self.slots.holders().pending.remove(self.number);
     }
 }
 
@@ -185,17 +186,17 @@ mod tests {
     use crate::fake::run;
 
     #[test]
-    fn a_request_that_comes_while_its_connection_is_displaced_keeps_the_place() {
+    fn a_request_that_comes_while_its_connection_is_displaced_keeps_the_slot() {
         run(async {
-            let (places, from) = (Arc::new(ConnectionPlaces::new(2)), IpAddr::from([10, 0, 0, 1]));
-            let mut place = places.take(from).await.unwrap();
-            let Err(NoPlace::ShareUsed(Some(chosen))) = places.try_take(from) else { panic!("it must make space") };
-            place.ticket().settle();
+            let (slots, from) = (Arc::new(ConnectionSlots::new(2)), IpAddr::from([10, 0, 0, 1]));
+            let mut slot = slots.take(from).await.unwrap();
+            let Err(NoSlot::ShareUsed(Some(chosen))) = slots.try_take(from) else { panic!("it must make space") };
+            slot.ticket().settle();
             tokio::select! {
-                () = place.is_displaced() => panic!("its request would get no answer"),
-                () = places.displace(chosen) => {}
+                () = slot.is_displaced() => panic!("its request would get no answer"),
+                () = slots.displace(chosen) => {}
             }
-            assert!(places.take(from).await.is_none());
+            assert!(slots.take(from).await.is_none());
         });
     }
 }

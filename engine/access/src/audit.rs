@@ -208,12 +208,12 @@ mod tests {
     }
 
     #[test]
-    fn a_change_of_the_users_is_told_one_by_one() {
+    fn a_change_of_the_users_is_logged_one_by_one() {
         let user = |role: &str| User { roles: [String::from(role)].into(), ..User::default() };
         let before = Document { users: [(String::from("eve"), user("admin"))].into(), ..Document::default() };
         let after = Document { enforced: true, users: [(String::from("bob"), user("shop"))].into(), ..before.clone() };
-        let told = r#"switch access on; remove user eve; set user bob to {"roles":["shop"]}"#;
-        assert_eq!(changes(&before, &after), told);
+        let logged = r#"switch access on; remove user eve; set user bob to {"roles":["shop"]}"#;
+        assert_eq!(changes(&before, &after), logged);
         assert_eq!(changes(&after, &after), "change the users");
         let many = (0..50).map(|user| (user.to_string(), User::default())).collect();
         assert!(changes(&before, &Document { users: many, ..Document::default() }).ends_with("; 31 more changes"));
@@ -222,9 +222,9 @@ mod tests {
     #[test]
     fn whoever_is_refused_again_and_again_gets_a_line_a_second() {
         let mut refusals = Refusals::default();
-        let told =
+        let logged =
             [0, 10, 20, SECOND_US, SECOND_US + 1, 9 * SECOND_US].map(|now_us| refusals.note("shop", "request", now_us));
-        assert_eq!(told, [Some(0), None, None, Some(2), None, Some(1)]);
+        assert_eq!(logged, [Some(0), None, None, Some(2), None, Some(1)]);
         assert_eq!(refusals.note("bob", "request", 0), Some(0));
         assert_eq!(refusals.note("bob", "change", 1), Some(0), "nothing hides behind something else");
         for user in 0..2 * REFUSED_MAX {

@@ -323,8 +323,8 @@ mod tests {
             assert_eq!(may(OperationRef::CompareAndSet { key, expected: None, value }), read && write);
         }
         let mixed = [OperationRef::Get { key: b"shop/1" }, OperationRef::Get { key: b"other" }];
-        let told = shop().check(mixed).unwrap_err().to_string();
-        assert_eq!(told, "user shop may not read the key \"other\": no role of the user allows it");
+        let message = shop().check(mixed).unwrap_err().to_string();
+        assert_eq!(message, "user shop may not read the key \"other\": no role of the user allows it");
     }
 
     #[test]
@@ -392,8 +392,8 @@ mod tests {
         assert!(caller.check_watch(b"a\x7fb").is_ok() && caller.check_watch(b"shop/").is_err());
         assert!(caller.check_watch(b"a").is_err() && caller.check_watch(b"").is_err());
         assert!(caller.check_cluster(ClusterRight::Status).is_ok());
-        let told = caller.check_cluster(ClusterRight::Nodes).unwrap_err().to_string();
-        assert!(told.contains("user shop") && told.contains("--cluster nodes"), "{told}");
+        let message = caller.check_cluster(ClusterRight::Nodes).unwrap_err().to_string();
+        assert!(message.contains("user shop") && message.contains("--cluster nodes"), "{message}");
         assert_eq!((caller.name(), Caller::UNBOUND.name()), (Some("shop"), None));
     }
 

@@ -346,7 +346,7 @@ mod tests {
     #[test]
     fn what_is_not_allowed_is_named() {
         let long = "x".repeat(59);
-        for (from, to, told) in [
+        for (from, to, expected) in [
             (r#""roles":["shop"]"#, r#""roles":["sale"]"#, "has the role sale, which does not exist"),
             (r#""ada""#, r#""ada lovelace""#, "cannot name a user"),
             (r#""ada""#, &format!("{long:?}"), "cannot name a user"),
@@ -368,7 +368,7 @@ mod tests {
             let text = TEXT.replacen(from, to, 1);
             assert_ne!(text, TEXT, "{from}");
             let problem = Document::decode(text.as_bytes()).unwrap_err().to_string();
-            assert!(problem.contains(told), "{to}: {problem}");
+            assert!(problem.contains(expected), "{to}: {problem}");
         }
         for text in ["", "{}", "[]", "{\"format\":1}"] {
             assert!(Document::decode(text.as_bytes()).is_err(), "{text}");

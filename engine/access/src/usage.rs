@@ -108,7 +108,7 @@ mod tests {
     }
 
     #[test]
-    fn who_has_to_wait_is_told_for_how_long() {
+    fn a_refusal_reports_how_long_to_wait() {
         let limits = UserLimits { bytes: Some(1_000), ..UserLimits::default() };
         let (caller, mut usages) = (Caller::limited("shop", limits), Usages::default());
         assert_eq!(usages.take(&caller, 1, 3_000, 0), Ok(()));

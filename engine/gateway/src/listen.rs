@@ -149,7 +149,7 @@ impl Listeners {
         });
     }
 
-    /// Runs until told to stop, then waits at most `drain` for requests in flight.
+    /// Runs until asked to stop, then waits at most `drain` for requests in flight.
     pub(crate) async fn run(mut self, drain: Duration) {
         while self.accepting.join_next().await.is_some() {}
         // Even without listeners, wait for the stop signal.

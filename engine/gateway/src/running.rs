@@ -134,7 +134,7 @@ pub struct Launch {
     pub threads: NonZero<usize>,
     /// The most watches at a time.
     pub watches_max: usize,
-    /// Set when the node is told to stop. It is no longer ready then.
+    /// Set when the node is asked to stop. It is no longer ready then.
     pub stopping: Arc<AtomicBool>,
     /// Its node.
     pub node: OwnNode,

@@ -84,9 +84,9 @@ struct Inner {
     /// Limits concurrent watches.
     watches: Arc<Semaphore>,
     watches_max: usize,
-    /// The node is told to stop.
+    /// The node has been asked to stop.
     stopping: Arc<AtomicBool>,
-    /// The gateway is told to stop.
+    /// The gateway has been asked to stop.
     is_ending: watch::Sender<bool>,
     /// The limits for client requests and for operator requests.
     lanes: [Arc<Lane>; 2],

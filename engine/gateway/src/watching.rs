@@ -69,7 +69,7 @@ struct RunningWatch<F> {
     prefix: Vec<u8>,
     shape: F,
     checked_at: Instant,
-    /// The present keys are being told.
+    /// The current keys are being sent.
     is_listing: bool,
     _permit: OwnedSemaphorePermit,
 }

@@ -1,9 +1,9 @@
 //! Turns return addresses into the names of functions, by the symbol table of the running binary.
 //!
 //! Invariant: debug information is not read. Line tables name a function without its path, so the allocator's frames
-//! could not be told from its caller's, and builds would differ in their profiles.
+//! could not be distinguished from its caller's, and builds would differ in their profiles.
 //!
-//! `unsafe`: the standard library does not tell where the binary was loaded.
+//! `unsafe`: the standard library does not expose where the binary was loaded.
 
 use std::fs::File;
 

@@ -49,7 +49,7 @@ mutants! {
     LateAppendTruncates, "late-append-truncates", "a late AppendEntries removes what it does not name (openraft #511)";
     HeartbeatCommitsAnything, "heartbeat-commits-anything", "a heartbeat commits what the follower holds, whether it is the leader's or not (cockroachdb #122690)";
     LossIgnored, "loss-ignored", "a leader takes a voter that lost the end of its log for one that answers late, for ever";
-    LossForgotten, "loss-forgotten", "a voter that was told that it lost the end of its log votes for whoever lacks it too (FAST 2018)";
+    LossForgotten, "loss-forgotten", "a voter that has learned that it lost the end of its log votes for whoever lacks it too (FAST 2018)";
     ReadContextReused, "read-context-reused", "late heartbeat answers confirm a later read (etcd #20418)";
     AnswerConfirmsAnyRound, "answer-confirms-any-round", "the answer to a gathered heartbeat confirms rounds that it was not sent for";
     ReadBeforeOwnCommit, "read-before-own-commit", "a new leader reads before it committed anything (etcd #7331)";
@@ -58,11 +58,11 @@ mutants! {
     LeaseKeptInTransfer, "lease-kept-in-transfer", "a lease is held while leadership is handed over (thesis 6.4.1)";
     LeaseWithoutDrift, "lease-without-drift", "a lease is not shortened by the drift of clocks (thesis 6.4.1)";
     LeaseIgnoresPauses, "lease-ignores-pauses", "a lease is counted in ticks, which stand still while a process is paused";
-    FollowerReadBeforeApply, "follower-read-before-apply", "a follower answers before it applied the index it was told (thesis 6.4)";
+    FollowerReadBeforeApply, "follower-read-before-apply", "a follower answers before it applied the index it was sent (thesis 6.4)";
     StalledLeaderStays, "stalled-leader-stays", "a leader whose disk hangs goes on leading (etcd #15247)";
     ReplyByIndexAlone, "reply-by-index-alone", "a reply goes to whoever waits at the index, whatever the term";
     RetryAppliedTwice, "retry-applied-twice", "sessions are not looked up: a retry is applied again (thesis 6.3)";
-    UnknownToldAsFailed, "unknown-told-as-failed", "requests of a lost leadership are told as certainly not done";
+    UnknownToldAsFailed, "unknown-told-as-failed", "requests of a lost leadership are reported as certainly not done";
     AppliedAheadOfData, "applied-ahead-of-data", "the applied index moves past an entry not applied (etcd #13766)";
     FlushErrorIgnored, "flush-error-ignored", "a failed flush counts as done (fsyncgate; Rebello 2020)";
     DurableOutOfOrder, "durable-out-of-order", "a finished flush reports earlier unfinished ones as durable";

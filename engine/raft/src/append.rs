@@ -42,7 +42,7 @@ impl RaftCore {
         }
         if !self.follow(from, term) {
             if term < self.hard_state.current_term {
-                self.reject(from, prev.index); // tells a deposed leader the term
+                self.reject(from, prev.index); // sends a deposed leader the term
             }
             return AppendOutcome::Ignored;
         }

@@ -8,7 +8,7 @@ use crate::{core::RaftCore, ids::NodeId, message::Message, role::RoleState};
 
 impl RaftCore {
     /// Reports that bytes of `peer` have arrived in the last heartbeat interval, but that its heartbeats or responses still
-    /// wait behind a long message. A follower tells its leader that it is there, since it has nothing to respond to.
+    /// wait behind a long message. A follower notifies its leader that it is there, since it has nothing to respond to.
     #[doc(hidden)]
     pub fn excuse_silence(&mut self, peer: NodeId) {
         let interval = self.config.heartbeat_ticks;

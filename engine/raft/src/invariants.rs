@@ -37,7 +37,7 @@ impl RaftCore {
         assert_hard_state(before.durable_hard_state, self.durable_hard_state);
         assert!(self.durable_hard_state.current_term <= self.hard_state.current_term, "the disk is never ahead");
         assert!(self.memberships.last_index() <= last.index, "configurations in force are in the log");
-        assert!(self.outbox.noop.is_none_or(|noop| noop == last), "a no-op is told before anything follows it");
+        assert!(self.outbox.noop.is_none_or(|noop| noop == last), "a no-op is reported before anything follows it");
         match &self.role {
             RoleState::Follower(follower) => {
                 assert!(follower.match_index <= last.index, "what matches the leader is in the log");

@@ -70,7 +70,7 @@
 //! 17. **[`Ready::membership_due`]: the leader's host proposes that configuration.** It ends a joint one, and is
 //!     requested again every tick until it is proposed. [`ChangeError::Pending`] means that the host should retry.
 //! 18. **A new member is a learner first** and becomes a voter when [`RaftCore::has_caught_up`] says so; the host polls
-//!     it. A node that is in no configuration any more may be told to stop; the core only stops leading. The host
+//!     it. A node that is in no configuration any more may be asked to stop; the core only stops leading. The host
 //!     provides links and records for new members.
 //!
 //! 19. **A newly created replica knows no members**: it has an empty [`Membership`]. It listens until entries or a

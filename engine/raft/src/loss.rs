@@ -13,7 +13,7 @@
 //! at least as up to date as (that leader's term, `leader_commit`) holds all these entries: by log matching if its last
 //! entry is of that term (Raft 5.3), by leader completeness if it is of a later one (Raft 5.4). "Protocol-Aware
 //! Recovery for Consensus-Based Storage" (FAST '18) keeps a damaged replica's promises in the same way. Before the
-//! leader lowers `match_index`, it tells the member how far it committed with the member's acknowledgements; afterwards
+//! leader lowers `match_index`, it sends the member how far it committed with the member's acknowledgements; afterwards
 //! only the member remembers them. Once the link to a member breaks, its earlier acknowledgements count for no new
 //! commit until it repeats them.
 //!

@@ -66,7 +66,7 @@ pub(crate) struct Progress {
     allowance: i64,
 }
 
-/// A suspected loss. The leader first tells the member what it had acknowledged, and only then accepts the loss.
+/// A suspected loss. The leader first sends the member what it had acknowledged, and only then accepts the loss.
 #[derive(Clone, Copy, Debug)]
 struct SuspectedLoss {
     /// The first heartbeat round that notifies the member.
@@ -80,7 +80,7 @@ struct SuspectedLoss {
 pub(crate) enum RefusalMeaning {
     /// The rejection shows where the logs may match, or is stale.
     Expected,
-    /// The member may have lost entries: a round of heartbeats has to tell it what it acknowledged.
+    /// The member may have lost entries: a round of heartbeats has to send it what it acknowledged.
     LossSuspected,
     /// The member was notified and still rejects. It lost entries up to this index, and the leader resends them.
     Lost(Index),

@@ -41,7 +41,8 @@ impl RaftCore {
         Ok(ReadContext { term, sequence: leader.reads.closed_sequence + 1 })
     }
 
-    /// The same for a read at `node`. That member is told at once when it may apply the index of the round.
+    /// Like [`RaftCore::read_index`], for a read at the member `node`. That member gets a heartbeat as soon as it may
+    /// apply the round's index.
     #[doc(hidden)]
     pub fn read_index_for(&mut self, node: NodeId) -> Result<ReadContext, ReadError> {
         if let RoleState::Leader(leader) = &mut self.role {

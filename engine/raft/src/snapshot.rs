@@ -121,7 +121,7 @@ impl RaftCore {
         if follows {
             self.accept(from, last.index, last.index);
         } else if term < self.hard_state.current_term {
-            self.reject(from, last.index); // tells a deposed leader the term
+            self.reject(from, last.index); // sends a deposed leader the term
         }
         self.check();
         if held { InstallOutcome::Held } else { InstallOutcome::Replaced }

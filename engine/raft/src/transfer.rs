@@ -57,7 +57,7 @@ impl RaftCore {
         Ok(())
     }
 
-    /// Steps down at once and tells `to` to campaign. Meant for a leader whose disk has stalled, so that it cannot wait
+    /// Steps down at once and asks `to` to campaign. Meant for a leader whose disk has stalled, so that it cannot wait
     /// for a transfer. If `to` is not another voter or misses the message, a normal election follows.
     pub fn step_down_for(&mut self, to: NodeId) {
         let term = self.hard_state.current_term;
@@ -80,7 +80,7 @@ impl RaftCore {
         self.transfer_target().is_some()
     }
 
-    /// Tells the target to campaign as soon as it has everything and everything is committed.
+    /// Asks the target to campaign as soon as it has everything and everything is committed.
     pub(crate) fn hand_over(&mut self) {
         let (term, last_index) = (self.hard_state.current_term, self.log.last().index);
         if self.commit_index < last_index {

@@ -128,7 +128,7 @@ pub(crate) struct SimNode {
     pub(crate) trap: Option<SetTrap>,
     pub(crate) deferred: Vec<Deferred>,
     pub(crate) starts: u32,
-    /// It has a data directory: it founded the cluster, or was told to join it.
+    /// It has a data directory: it founded the cluster, or was asked to join it.
     pub(crate) born: bool,
     /// A process has made its data directory (`identity.json`).
     pub(crate) has_identity: bool,
@@ -382,7 +382,7 @@ pub(crate) struct InboundLink {
     /// Bytes that came since the server last took any.
     pub(crate) unread: usize,
     pub(crate) reading: Reading,
-    /// It was told to rest after its last read, and had sent nothing when the clients were polled.
+    /// It was asked to rest after its last read, and had sent nothing when the clients were polled.
     pub(crate) is_deferred: bool,
 }
 

@@ -75,7 +75,7 @@ counters! {
     transfers;
     /// Nodes that were admitted to the cluster.
     nodes_added;
-    /// Nodes that were told to leave.
+    /// Nodes that were asked to leave.
     nodes_removed;
     /// Requested changes of users.
     users_changed;

@@ -120,7 +120,7 @@ fn operations_of_one_request_are_in_their_order() {
 }
 
 #[test]
-fn positions_that_lie_are_told_from_results_that_lie() {
+fn wrong_positions_are_distinguished_from_wrong_results() {
     let mut script = Script::default();
     script.write(10..50, 1, 0, vec![put("x", "1")], vec![NEW]);
     script.write(10..50, 2, 0, vec![put("x", "2")], vec![REPLACED]);

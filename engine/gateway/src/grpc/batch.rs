@@ -166,7 +166,7 @@ mod tests {
     use crate::grpc::generated::kv::GetBatchResponse;
 
     #[test]
-    fn values_that_stock_clients_would_not_take_are_told_as_errors() {
+    fn values_that_stock_clients_would_not_take_are_reported_as_errors() {
         use get_batch_response::{Item, item::Result as Answer};
         let value = |bytes| GetResponse { found: true, value: vec![b'v'; bytes], ..GetResponse::default() };
         let items = |bytes: usize, count| vec![Item { result: Some(Answer::Done(value(bytes))) }; count];

@@ -175,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn roles_are_told_apart() {
+    fn roles_are_distinguished() {
         let role = |node, role| role_of(node, &replica(role, 1));
         assert_eq!((role(1, "leader"), role(1, "follower")), (Role::Leader, Role::Follower));
         assert_eq!((role(1, "candidate"), role(1, "pre_candidate")), (Role::Candidate, Role::PreCandidate));
@@ -183,7 +183,7 @@ mod tests {
     }
 
     #[test]
-    fn the_leader_of_the_highest_term_tells() {
+    fn the_leader_of_the_highest_term_is_believed() {
         let of = |node, role, term| replica_status(node, &replica(role, term));
         let group = group_status(3, vec![of(2, "leader", 6), of(1, "leader", 5), of(3, "follower", 7)]);
         assert_eq!((group.leader_id, group.current_term, group.commit_index), (2, 6, 8));

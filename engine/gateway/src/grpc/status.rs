@@ -187,14 +187,14 @@ mod tests {
     }
 
     #[test]
-    fn a_good_time_to_ask_again_is_told() {
+    fn a_good_time_to_ask_again_is_reported() {
         let status = of(Failure::new(Code::Overloaded, "full"));
         assert!(status.get_details_retry_info().unwrap().retry_delay.is_some());
         assert_eq!(status.message(), "full");
     }
 
     #[test]
-    fn the_leader_is_told_where_known() {
+    fn the_leader_is_reported_where_known() {
         let node = crate::view::NodeView { node: 2, http_address: "h:1".into(), ..Default::default() };
         let elsewhere = crate::view::ElsewhereView { group: 5, leader: 2, term: 1 };
         let view =

@@ -280,7 +280,7 @@ mod tests {
     }
 
     #[test]
-    fn of_several_failures_the_same_one_tells_whichever_came_first() {
+    fn of_several_failures_the_same_one_is_reported_whichever_came_first() {
         let reported = |codes: &[Code]| {
             let failures: Vec<_> = codes.iter().map(|code| Failure::new(*code, "why")).collect();
             most_significant(&failures).map(|failure| failure.code)

@@ -167,7 +167,7 @@ mod tests {
     }
 
     #[test]
-    fn replies_are_told_as_json() {
+    fn replies_are_sent_as_json() {
         let list = vec![
             Reply::Null,
             Reply::Integer(-1),

@@ -137,8 +137,8 @@ fn a_snapshot_of_a_leader_that_was_deposed_meanwhile_is_taken_all_the_same() {
     assert!(core.covers(last));
     let mut ready = ringraft_raft::Ready::new();
     core.ready(&mut ready);
-    let told = ready.messages.iter().chain(&ready.after_flush).filter(|(to, _)| *to == NodeId(1));
-    assert!(told.clone().count() > 0 && told.clone().all(|(_, message)| message.term() == term + 1), "{ready:?}");
+    let sent = ready.messages.iter().chain(&ready.after_flush).filter(|(to, _)| *to == NodeId(1));
+    assert!(sent.clone().count() > 0 && sent.clone().all(|(_, message)| message.term() == term + 1), "{ready:?}");
 }
 
 #[test]
@@ -362,11 +362,11 @@ fn a_leader_that_can_do_nothing_more_lets_another_campaign_at_once() {
     cluster.run(NodeId(2));
     cluster.settle();
     assert_eq!(cluster.core(2).role(), Role::Follower);
-    assert_eq!(cluster.leader(), None, "nobody was told");
+    assert_eq!(cluster.leader(), None, "nobody was notified");
 }
 
 #[test]
-fn only_the_leader_can_tell_a_follower_to_campaign() {
+fn only_the_leader_can_ask_a_follower_to_campaign() {
     let mut cluster = Cluster::new(3, 8);
     cluster.elect(1);
     let term = cluster.core(1).term();

@@ -66,7 +66,7 @@ fn append_1_reply_false_if_the_term_is_past() {
     let [(NodeId(3), Message::AppendEntriesResponse { term: 5, result: AppendResult::Rejected { .. } })] =
         ready.messages[..]
     else {
-        panic!("told the term: {ready:?}");
+        panic!("sent the term: {ready:?}");
     };
     assert_eq!((solo.core.leader(), solo.core.commit_index(), solo.terms()), (Some(NodeId(2)), 0, vec![1]));
 }
@@ -170,7 +170,7 @@ fn all_servers_apply_what_is_committed_in_order() {
     let mut solo = Solo::follower(3, 5, &[1, 1, 1]);
     let _ = solo.append(2, 5, id(1, 1), 2, &[1]);
     assert_eq!(solo.ready().commit_index, Some(2));
-    assert_eq!(solo.ready().commit_index, None, "told once");
+    assert_eq!(solo.ready().commit_index, None, "reported once");
     let _ = solo.append(2, 5, id(1, 3), 3, &[5]);
     assert_eq!(solo.ready().commit_index, Some(3));
 }

@@ -162,11 +162,11 @@ fn a_transfer_ends_the_lease_until_it_is_given_up() {
     assert_eq!((solo.core.transfer_target(), solo.core.last()), (None, entry));
     let sent_us = beat(&mut solo, 300_000);
     receive(&mut solo, 2, sent_us);
-    assert!(solo.core.holds_lease(), "the target was never told");
+    assert!(solo.core.holds_lease(), "the target was never asked to campaign");
 }
 
 #[test]
-fn once_the_target_was_told_there_is_no_lease_in_this_term() {
+fn once_timeout_now_was_sent_there_is_no_lease_in_this_term() {
     let mut solo = leader(3, 10);
     let sent_us = beat(&mut solo, 20_000);
     receive(&mut solo, 2, sent_us);

@@ -263,7 +263,7 @@ fn check_quorum_an_isolated_leader_steps_down_by_itself() {
 }
 
 #[test]
-fn a_node_stuck_in_a_higher_term_tells_the_leader_and_is_not_left_behind() {
+fn a_node_stuck_in_a_higher_term_notifies_the_leader_and_is_not_left_behind() {
     let mut solo = Solo::new(3, 9, &[1]);
     solo.step(2, heartbeat(5, 0, 0));
     let _ = solo.append(2, 5, id(1, 1), 0, &[5]);
@@ -322,10 +322,14 @@ fn etcd_15247_a_leader_told_that_its_disk_is_stuck_steps_down() {
 }
 
 #[test]
-fn a_no_op_that_was_replaced_before_the_host_saw_it_is_never_told() {
+fn a_no_op_that_was_replaced_before_the_host_saw_it_is_never_reported() {
     let mut solo = Solo::new(3, 5, &[1]);
     solo.win();
-    assert_eq!(solo.core.propose(10), Err(ProposeError::NotLeader { leader: None }), "not before the no-op is told");
+    assert_eq!(
+        solo.core.propose(10),
+        Err(ProposeError::NotLeader { leader: None }),
+        "not before the no-op is reported"
+    );
     let outcome = solo.append(2, 7, id(1, 1), 0, &[7]);
     assert_eq!(outcome, AppendOutcome::Accepted { skip: 0, truncate_from: Some(2) });
     assert_eq!(solo.ready().noop, None);
@@ -376,7 +380,7 @@ fn a_heartbeat_of_a_past_term_confirms_nothing_in_this_one() {
     assert_eq!(
         answers,
         [Message::HeartbeatResponse { term: 5, read_sequence: 0, sent_us: 0, shield_us: 0 }],
-        "the term is told, no round"
+        "the term is sent, no round"
     );
 }
 

@@ -26,8 +26,8 @@ const OFFSETS_KEY: &[u8] = b"\0ringraft/ahead";
 const ELECTION_MS: u64 = 600;
 /// With right clocks, it loses no more than this and two round trips.
 const LOST_MS: u64 = 50;
-/// Replicas have told each other the time of their log within this.
-const TELL_US: u64 = 3_000_000;
+/// Replicas have sent each other their log's time within this many microseconds.
+const SYNC_US: u64 = 3_000_000;
 /// A node uses the reading of another node's wall clock for this long at most.
 const READING_US: u64 = 25_000_000;
 
@@ -90,7 +90,7 @@ pub(crate) fn check_absolute_times(logs: &BTreeMap<u32, Replayed>, Judge { plan,
             };
             let times = &log.command_model.times;
             let (earlier, later) = times.split_at(times.partition_point(|(at, _)| *at < index));
-            let until_us = later.first().map_or(u64::MAX, |(_, ms)| Calendar::true_us(ms + offset_ms) + TELL_US / 10);
+            let until_us = later.first().map_or(u64::MAX, |(_, ms)| Calendar::true_us(ms + offset_ms) + SYNC_US / 10);
             let is_between =
                 |election: &&Election| election.group == *group && (from_us..=until_us).contains(&election.at_us);
             let elections = chronicle.elections.iter().filter(is_between);
@@ -99,7 +99,7 @@ pub(crate) fn check_absolute_times(logs: &BTreeMap<u32, Replayed>, Judge { plan,
                     let logged_us = earlier
                         .iter()
                         .map(|(_, ms)| Calendar::true_us(ms + offset_ms))
-                        .rfind(|at_us| *at_us + TELL_US / 10 < election.at_us);
+                        .rfind(|at_us| *at_us + SYNC_US / 10 < election.at_us);
                     chronicle.may_lose_time(
                         election,
                         logged_us.unwrap_or(0).saturating_sub(offset_ms.abs_diff(before_ms) * 1_000),
@@ -148,13 +148,13 @@ impl Judge<'_> {
         for election in self.elections(grant, returned_us) {
             lost_ms += ELECTION_MS;
             if let Some(until_us) = self.hindered_until_us(grant, election) {
-                from_us = from_us.max(until_us).max(election.at_us + TELL_US);
+                from_us = from_us.max(until_us).max(election.at_us + SYNC_US);
             } else if !self.is_witnessed(grant, election) {
                 let (least, most): (Vec<i64>, Vec<i64>) =
                     self.off_ranges_ms(grant.asked_us.saturating_sub(READING_US), returned_us).unzip();
                 let apart_ms =
                     most.iter().max().zip(least.iter().min()).map_or(0, |(most, least)| most.abs_diff(*least));
-                lost_ms += apart_ms.min((election.at_us + TELL_US - grant.asked_us) / 1_000);
+                lost_ms += apart_ms.min((election.at_us + SYNC_US - grant.asked_us) / 1_000);
             }
         }
         let counted_ms = held_us.saturating_sub(from_us) / 10 / self.plan.slowest_clock_percent();
@@ -170,14 +170,14 @@ impl Judge<'_> {
     }
 
     fn hindered_until_us(&self, grant: &Grant, election: &Election) -> Option<u64> {
-        self.chronicle.hindered_until_us(grant.asked_us.saturating_sub(TELL_US), election.at_us + TELL_US)
+        self.chronicle.hindered_until_us(grant.asked_us.saturating_sub(SYNC_US), election.at_us + SYNC_US)
     }
 
     /// Whether the new leader reaches a replica that has run since before the lock.
     fn is_witnessed(&self, grant: &Grant, election: &Election) -> bool {
         let is_witness = |&(node, since_us): &(usize, u64)| {
-            since_us + TELL_US / 2 < grant.asked_us
-                && !self.chronicle.has_ended(node, election.at_us, election.at_us + TELL_US)
+            since_us + SYNC_US / 2 < grant.asked_us
+                && !self.chronicle.has_ended(node, election.at_us, election.at_us + SYNC_US)
         };
         election.members.iter().any(is_witness) && self.hindered_until_us(grant, election).is_none()
     }
@@ -193,7 +193,7 @@ impl Judge<'_> {
         // The log has recorded what the clocks did until shortly before the first trouble.
         let known_us = grant.asked_us.saturating_sub(READING_US);
         let elected_us = self.elections(grant, until_us).map(|election| election.at_us).fold(until_us, u64::min);
-        let from_us = self.chronicle.next_trouble_us(known_us).min(elected_us).saturating_sub(TELL_US).max(known_us);
+        let from_us = self.chronicle.next_trouble_us(known_us).min(elected_us).saturating_sub(SYNC_US).max(known_us);
         let (mut least, mut most): (Vec<i64>, Vec<i64>) = self.off_ranges_ms(from_us, until_us).unzip();
         least.sort_unstable();
         most.sort_unstable();

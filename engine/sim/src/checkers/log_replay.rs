@@ -238,7 +238,7 @@ pub(crate) fn compare(history: &History, logs: &BTreeMap<u32, Replayed>) -> Chec
             }
             Some(CallOutcome::Failed) => {
                 if let Some(location) = found_at {
-                    let text = format!("call {number} ({call:?}) was told to have failed and stands at {location:?}");
+                    let text = format!("call {number} ({call:?}) was reported as failed but is at {location:?}");
                     return Err(Violation::new("what failed has no effect", text));
                 }
             }

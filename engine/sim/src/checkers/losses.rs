@@ -1,7 +1,7 @@
 //! Losses: tracks which replicas lost acknowledged entries because a disk lied about flushes, and whether they know.
 //!
 //! ```text
-//!   power lost, the disk had lied -> short, unaware -> told by its leader -> aware, votes for nobody without them
+//!   power lost, the disk had lied -> short, unaware -> notified by leader -> aware, votes for nobody without them
 //!                                        |                                     |
 //!                                        +---- its log reaches as far again ---+--> whole
 //! ```
@@ -99,7 +99,7 @@ impl Losses {
         let key = (replica.node, replica.group);
         if reported.is_some() && !self.losers.contains(&key) {
             let seen = format!("{replica} takes {reported:?} for lost, and its disk has kept everything");
-            return Err(Violation::new("nobody is told of a loss that was none", seen));
+            return Err(Violation::new("only real losses are reported", seen));
         }
         let Some(short) = self.short.get_mut(&key) else { return Ok(false) };
         if view.last >= short.last && view.durable_index >= short.last.index {

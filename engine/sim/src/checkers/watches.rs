@@ -180,14 +180,14 @@ mod tests {
 
     #[test]
     fn gaps_repeats_and_losses_to_other_keys_are_seen() {
-        let (started, told) =
+        let (started, sent) =
             (WatchMessage::Started { group: 0, index: 1 }, |index| WatchMessage::Change(change(index)));
         let gap = WatchMessage::Compacted { group: 0, first_index: 5 };
-        assert_eq!(judged(&[started.clone(), told(2), gap, told(6)], &[(WatchEnd::TooSlow, 3)]), Ok(false));
-        assert_eq!(judged(&[started.clone(), told(2)], &[]), Ok(true));
+        assert_eq!(judged(&[started.clone(), sent(2), gap, sent(6)], &[(WatchEnd::TooSlow, 3)]), Ok(false));
+        assert_eq!(judged(&[started.clone(), sent(2)], &[]), Ok(true));
         for wrong in [6, 2] {
             assert!(
-                judged(&[started.clone(), told(2), told(wrong)], &[]).is_err_and(|rule| rule.contains("of the log"))
+                judged(&[started.clone(), sent(2), sent(wrong)], &[]).is_err_and(|rule| rule.contains("of the log"))
             );
         }
         for end in [(WatchEnd::TooSlow, 5), (WatchEnd::Compacted, 3)] {

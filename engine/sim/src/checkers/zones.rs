@@ -7,7 +7,7 @@ use ringraft_raft::{GroupId, NodeId};
 
 use crate::plan::RunPlan;
 
-/// A group that depends on a zone, if there is one. The zones are those of the plan, not those that the nodes have told.
+/// A group that depends on a zone, if there is one. Uses the plan's zones, not the zones that the nodes report.
 pub(crate) fn why_unsafe(plan: &RunPlan, topology: &Topology) -> Option<String> {
     let zone_of = |node: NodeId| plan.zone(node.0 as usize - 1);
     let zones: BTreeSet<String> = topology.nodes().iter().map(|node| zone_of(node.id)).collect();

@@ -68,7 +68,7 @@ struct ReplicaFindings {
     violation_count: u64,
 }
 
-/// Runs the whole matrix, and tells which cases were repaired.
+/// Runs the whole matrix, and reports which cases were repaired.
 ///
 /// # Errors
 /// The undamaged cluster does not do what it should.

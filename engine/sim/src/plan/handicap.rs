@@ -16,7 +16,7 @@ pub(crate) enum Handicap {
     Lossy,
     /// It is cut off for two seconds of every five.
     Flapping,
-    /// An operator has told it to lead nothing.
+    /// An operator has asked the node to lead nothing.
     Drained,
 }
 

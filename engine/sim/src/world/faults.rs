@@ -94,7 +94,7 @@ impl World {
         if changing.is_empty() { control } else { Some(*self.streams.nemesis.pick(&changing)) }
     }
 
-    /// Tells the chronicle for how long an action hinders the nodes.
+    /// Records in the chronicle for how long an action hinders the nodes.
     fn note_hindrance(&mut self, action: FaultAction) {
         if let Some(for_us) = action.hinders_for_us() {
             let is_of_disk = matches!(

@@ -50,7 +50,7 @@ impl World {
         }
     }
 
-    /// Lets the stalls of the minority last `for_us` longer, and tells the chronicle of all that hinders it.
+    /// Lets the stalls of the minority last `for_us` longer, and records in the chronicle all that hinders it.
     pub(super) fn prolong_faults(&mut self, for_us: u64) {
         let now_us = self.now_us();
         let chronicle = &mut self.checkers.chronicle;

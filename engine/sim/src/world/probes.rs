@@ -195,7 +195,7 @@ impl World {
         Ok(())
     }
 
-    /// Tells the checker of a probe that has ended, or repeats it.
+    /// Reports a finished probe to the checker, or repeats the probe.
     fn follow_probe(&mut self, group: u32) -> Checked {
         let now_us = self.now_us();
         let probes = &mut self.prober.groups[group as usize];

@@ -393,7 +393,7 @@ impl World {
             host.server.sent(buffer, length);
             self.relieve(node, shard, link)?;
         }
-        self.raise(node, shard); // send waiting replies, and tell the cores about dropped messages
+        self.raise(node, shard); // send waiting replies, and report dropped messages to the cores
         Ok(())
     }
 

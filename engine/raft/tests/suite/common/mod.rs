@@ -374,7 +374,7 @@ impl Cluster {
         self.network.push(Envelope { from, to, message, entries });
     }
 
-    /// Flushes the next `records` records and tells the core.
+    /// Flushes the next `records` records and notifies the core.
     pub fn flush(&mut self, id: NodeId, records: usize) {
         let node = self.nodes.get_mut(&id).expect("a node of the cluster");
         let Some(core) = node.core.as_mut() else { return };

@@ -27,8 +27,8 @@ pub fn assert_same(mut awake: RaftCore, mut slept: RaftCore) {
 /// Picks a sample of states to check, because comparing is slow.
 fn is_picked(core: &RaftCore) -> bool {
     (core.term() + core.commit_index() + core.last().index).is_multiple_of(7) && {
-        let mut told = core.clone();
-        !told.ready(&mut Ready::new()) // the host took the last `ready`
+        let mut polled = core.clone();
+        !polled.ready(&mut Ready::new()) // the host took the last `ready`
     }
 }
 

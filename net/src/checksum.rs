@@ -33,7 +33,7 @@ fn of_short(bytes: &[u8]) -> u32 {
 mod tests {
     #[test]
     fn every_length_has_the_checksum_of_the_crate() {
-        let bytes: Vec<u8> = (0..1_000_u32).map(|place| (place * place / 7) as u8).collect();
+        let bytes: Vec<u8> = (0..1_000_u32).map(|offset| (offset * offset / 7) as u8).collect();
         for part in (0..=bytes.len()).map(|start| &bytes[start..]) {
             assert_eq!(super::checksum(part), crc32c::crc32c(part));
         }

@@ -10,8 +10,8 @@ use std::net::IpAddr;
 
 use crate::socket::source;
 
-/// A connection has this long for its first bytes. Divided by it, the places of a listener give the rate at which it gets
-/// through a backlog of silent connections.
+/// How long a connection may take to send its first bytes, in microseconds. A listener's number of slots divided by
+/// this time is the rate at which the listener clears a backlog of silent connections.
 const SILENT_US: u64 = 20_000;
 /// A connection that has sent something has this long for its handshake.
 const BEGUN_US: u64 = 250_000;

@@ -39,8 +39,8 @@ pub struct SocketOptions {
     pub keepalive: Option<Duration>,
     /// Probes without an answer before the connection is given up.
     pub keepalive_probes: u32,
-    /// How long the other side may acknowledge nothing, or read nothing while its buffer is full. It also takes the place
-    /// of `keepalive_probes`. `None` uses the kernel default.
+    /// How long the other side may acknowledge nothing, or read nothing while its buffer is full. It also overrides
+    /// `keepalive_probes`. `None` uses the kernel default.
     pub user_timeout: Option<Duration>,
     /// `SO_SNDBUF`; `None`: the kernel tunes it.
     pub send_buffer_bytes: Option<usize>,

@@ -27,7 +27,7 @@ pub enum Carried {
     HardState(u32, HardState),
     /// A snapshot, whose file the new directory needs too.
     Mark(u32, SnapshotMark),
-    /// An entry, which is at this place of the old log.
+    /// An entry, with the position of its record in the old log.
     Entry(RecordPlace),
 }
 
@@ -66,7 +66,7 @@ impl Recovered {
 }
 
 impl<D: Disk> Wal<D> {
-    /// Appends a record of another log. `bytes` are those at the place of an entry.
+    /// Appends a record of another log. For an entry, `bytes` is its record as read from the old log.
     ///
     /// # Errors
     /// As the other appends. After a retryable one, the caller lets the disk work and tries again.

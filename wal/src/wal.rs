@@ -247,7 +247,7 @@ impl<D: Disk> Wal<D> {
     /// The size of a closed batch that is still in memory, as every batch is until it is durable.
     #[must_use]
     pub fn batch_size(&self, sequence: u64) -> Option<BatchSize> {
-        let first = self.batches.front()?.closed.place.sequence;
+        let first = self.batches.front()?.closed.placement.sequence;
         let batch = self.batches.get(usize::try_from(sequence.checked_sub(first)?).ok()?)?;
         Some(BatchSize { bytes: batch.closed.length, records: batch.closed.header.record_count })
     }
@@ -307,13 +307,13 @@ impl<D: Disk> Wal<D> {
             return EntryBytes::Missing;
         };
         if let Some(open) = &self.open
-            && location.is_of_batch(open.place.sequence)
+            && location.is_of_batch(open.placement.sequence)
         {
             return EntryBytes::Cached(open.record(location));
         }
         let Some(front) = self.batches.front() else { return EntryBytes::OnDisk };
-        let cached = self.batches.get(location.batches_after(front.closed.place.sequence)).and_then(|batch| {
-            let here = location.is_in(batch.closed.place.segment_id);
+        let cached = self.batches.get(location.batches_after(front.closed.placement.sequence)).and_then(|batch| {
+            let here = location.is_in(batch.closed.placement.segment_id);
             if here { batch.closed.record(location, self.config.block_bytes, &self.packs) } else { None }
         });
         cached.map_or(EntryBytes::OnDisk, EntryBytes::Cached)
@@ -361,8 +361,8 @@ impl<D: Disk> Wal<D> {
         assert!(self.durable_sequence <= self.submitted_sequence, "a batch is durable that was not submitted");
         assert!(self.submitted_sequence < self.next_sequence, "a batch was submitted that does not exist");
         assert!(self.in_flight() <= self.config.flushes_in_flight_max);
-        let newest = self.open.as_ref().map(|open| open.place.sequence);
-        let newest = newest.or_else(|| self.batches.back().map(|batch| batch.closed.place.sequence));
+        let newest = self.open.as_ref().map(|open| open.placement.sequence);
+        let newest = newest.or_else(|| self.batches.back().map(|batch| batch.closed.placement.sequence));
         assert!(newest.is_none_or(|newest| newest == self.accepted_sequence()), "a batch got lost");
     }
 
@@ -371,7 +371,7 @@ impl<D: Disk> Wal<D> {
         let held: usize = self.batches.iter().map(|batch| batch.closed.held_bytes()).sum();
         // A batch that found no space has no ticket either, but it was submitted.
         let unwritten = self.batches.iter().filter(|batch| batch.ticket.is_none());
-        let waiting = unwritten.filter(|batch| !self.refused.contains(&batch.closed.place.sequence));
+        let waiting = unwritten.filter(|batch| !self.refused.contains(&batch.closed.placement.sequence));
         let waiting: usize = waiting.map(|batch| batch.closed.length).sum();
         let live: u64 = self.segments.log().iter().map(|segment| segment.live_entries).sum();
         let entries: usize = self.groups.values().map(|group| group.locations.len()).sum();

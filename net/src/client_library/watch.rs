@@ -212,8 +212,8 @@ mod tests {
             let log: Vec<u64> = (1..).zip(&entries).flat_map(|(index, count)| (0..*count).map(move |at| version_at(index, at))).collect();
             let (mut progress, mut out) = (WatchProgress::new(from), Vec::new());
             let mut cuts = cuts.iter().copied().chain(std::iter::repeat((100, false)));
-            let place_of = |index: u64| log.iter().position(|version| index_of_version(*version) >= index).unwrap_or(log.len());
-            let mut at = place_of(progress.ask());
+            let offset_of = |index: u64| log.iter().position(|version| index_of_version(*version) >= index).unwrap_or(log.len());
+            let mut at = offset_of(progress.ask());
             while at < log.len() {
                 let (count, breaks) = cuts.next().unwrap();
                 let end = (at + count).min(log.len());
@@ -224,10 +224,10 @@ mod tests {
                 let last = index_of_version(log[end - 1]);
                 let ends_inside = log.get(end).is_some_and(|version| index_of_version(*version) == last);
                 progress.changes(0, if ends_inside { last } else { last + 1 }, &bytes, &mut out).unwrap();
-                at = if breaks { place_of(progress.ask()) } else { end };
+                at = if breaks { offset_of(progress.ask()) } else { end };
             }
             let delivered: Vec<u64> = out.iter().filter_map(change).collect();
-            prop_assert_eq!(delivered, log[place_of(from)..].to_vec());
+            prop_assert_eq!(delivered, log[offset_of(from)..].to_vec());
         }
     }
 }

@@ -53,7 +53,7 @@ pub enum Read {
 /// The byte ranges of a command's words. Reused across commands, so that parsing does not allocate.
 #[derive(Debug, Default)]
 pub struct Arguments {
-    places: Vec<Range<usize>>,
+    ranges: Vec<Range<usize>>,
 }
 
 impl Arguments {
@@ -62,7 +62,7 @@ impl Arguments {
     /// # Errors
     /// [`ProtocolError`]
     pub fn read(&mut self, bytes: &[u8], bytes_max: usize) -> Result<Read, ProtocolError> {
-        self.places.clear();
+        self.ranges.clear();
         if bytes.starts_with(LINE_END) {
             return Ok(Read::Whole(LINE_END.len())); // `redis-cli --pipe` ends with one
         }
@@ -87,7 +87,7 @@ impl Arguments {
                 Some(LINE_END) => {}
                 Some(_) => return Err(ProtocolError::Length),
             }
-            self.places.push(start..end);
+            self.ranges.push(start..end);
             offset = end + LINE_END.len();
         }
         Ok(Read::Whole(offset))
@@ -96,7 +96,7 @@ impl Arguments {
     /// The words of the command that was read from these bytes.
     #[must_use]
     pub fn words<'a>(&'a self, bytes: &'a [u8]) -> Words<'a> {
-        Words { bytes, places: &self.places }
+        Words { bytes, ranges: &self.ranges }
     }
 }
 
@@ -104,39 +104,39 @@ impl Arguments {
 #[derive(Clone, Copy, Debug)]
 pub struct Words<'a> {
     bytes: &'a [u8],
-    places: &'a [Range<usize>],
+    ranges: &'a [Range<usize>],
 }
 
 impl<'a> Words<'a> {
     /// The number of words; 0 for an empty command.
     #[must_use]
     pub fn len(&self) -> usize {
-        self.places.len()
+        self.ranges.len()
     }
 
     /// Whether the command is empty.
     #[must_use]
     pub fn is_empty(&self) -> bool {
-        self.places.is_empty()
+        self.ranges.is_empty()
     }
 
     /// The word at an index; 0 is the command name.
     #[must_use]
-    pub fn get(&self, place: usize) -> Option<&'a [u8]> {
-        self.places.get(place).map(|range| &self.bytes[range.clone()])
+    pub fn get(&self, index: usize) -> Option<&'a [u8]> {
+        self.ranges.get(index).map(|range| &self.bytes[range.clone()])
     }
 
     /// The encoded command, provided that it starts at the beginning of the buffer.
     #[must_use]
     pub fn text(&self) -> &'a [u8] {
-        let end = self.places.last().map_or(0, |place| place.end + LINE_END.len());
+        let end = self.ranges.last().map_or(0, |range| range.end + LINE_END.len());
         &self.bytes[..end]
     }
 
     /// The words from this index on.
-    pub fn from(&self, place: usize) -> impl ExactSizeIterator<Item = &'a [u8]> + Clone + use<'a> {
+    pub fn from(&self, index: usize) -> impl ExactSizeIterator<Item = &'a [u8]> + Clone + use<'a> {
         let bytes = self.bytes;
-        self.places[place.min(self.places.len())..].iter().map(move |range| &bytes[range.clone()])
+        self.ranges[index.min(self.ranges.len())..].iter().map(move |range| &bytes[range.clone()])
     }
 }
 

@@ -239,28 +239,29 @@ fn returns_value<'a>(words: impl Iterator<Item = &'a [u8]>) -> bool {
 /// Looks up a command by name, ignoring case.
 #[must_use]
 pub fn find(name: &[u8]) -> Option<&'static Command> {
-    let mut place = home_of(name)?;
+    let mut bucket = home_of(name)?;
     loop {
-        let command = BY_NAME[place]?;
+        let command = BY_NAME[bucket]?;
         // A name has only letters, and this bit makes one lower case.
         if command.name.len() == name.len() && command.name.bytes().zip(name).all(|(own, given)| own == given | 0x20) {
             return Some(command);
         }
-        place = (place + 1) % PLACES;
+        bucket = (bucket + 1) % BUCKETS;
     }
 }
 
-const PLACES: usize = 512;
+/// The number of buckets of [`BY_NAME`], a power of two.
+const BUCKETS: usize = 512;
 
 /// A hash table with linear probing. A command is looked up about ten times on its way, so this must be cheap.
-static BY_NAME: [Option<&Command>; PLACES] = {
-    let (mut table, mut rest) = ([None; PLACES], COMMANDS);
+static BY_NAME: [Option<&Command>; BUCKETS] = {
+    let (mut table, mut rest) = ([None; BUCKETS], COMMANDS);
     while let [command, others @ ..] = rest {
-        let mut place = home_of(command.name.as_bytes()).expect("a name has three letters");
-        while table[place].is_some() {
-            place = (place + 1) % PLACES;
+        let mut bucket = home_of(command.name.as_bytes()).expect("a name has three letters");
+        while table[bucket].is_some() {
+            bucket = (bucket + 1) % BUCKETS;
         }
-        table[place] = Some(command);
+        table[bucket] = Some(command);
         rest = others;
     }
     table
@@ -269,7 +270,7 @@ static BY_NAME: [Option<&Command>; PLACES] = {
 const fn home_of(name: &[u8]) -> Option<usize> {
     let [first, second, .., last] = *name else { return None };
     let letters = u32::from_le_bytes([first, second, last, name.len() as u8]) | 0x20_2020;
-    Some((letters.wrapping_mul(0x9e37_79b9) >> (u32::BITS - PLACES.ilog2())) as usize)
+    Some((letters.wrapping_mul(0x9e37_79b9) >> (u32::BITS - BUCKETS.ilog2())) as usize)
 }
 
 /// `ONCE key name mark ms`, as the last command, makes a request idempotent. Gateways add it on behalf of their
@@ -307,8 +308,8 @@ pub fn parse(text: &[u8]) -> Option<(&'static Command, Strings<'_>)> {
 /// # Errors
 /// The Redis error text for an invalid timeout.
 pub fn wait_s(command: &Command, words: &Words<'_>) -> Result<f64, &'static str> {
-    let place = if matches!(command.verb, Verb::BLMPop | Verb::BZMPop) { 1 } else { words.len() - 1 };
-    let seconds = words.get(place).and_then(|word| std::str::from_utf8(word).ok()?.parse::<f64>().ok());
+    let index = if matches!(command.verb, Verb::BLMPop | Verb::BZMPop) { 1 } else { words.len() - 1 };
+    let seconds = words.get(index).and_then(|word| std::str::from_utf8(word).ok()?.parse::<f64>().ok());
     match seconds {
         Some(seconds) if seconds < 0.0 => Err("ERR timeout is negative"),
         Some(seconds) if seconds <= WAIT_S_MAX => Ok(seconds),
@@ -325,15 +326,15 @@ pub fn keys(text: &[u8]) -> impl Iterator<Item = &[u8]> {
     let ((first, last, step), counted) = command.map_or((GROUP, 0), |command| (command.keys, command.counted));
     let last = if last < 0 { count + last } else { last };
     let mut more = 0; // counted keys that follow
-    (1..if counted == 0 { last + 1 } else { count }).zip(words).filter_map(move |(place, word)| {
+    (1..if counted == 0 { last + 1 } else { count }).zip(words).filter_map(move |(index, word)| {
         let is_counted = more > 0;
         more -= i32::from(is_counted);
-        if place == counted {
+        if index == counted {
             let named = std::str::from_utf8(word).ok().and_then(|number| number.parse::<i32>().ok());
-            more = named.filter(|named| *named <= count - 1 - place).unwrap_or(0);
+            more = named.filter(|named| *named <= count - 1 - index).unwrap_or(0);
         }
-        let is_placed = first > 0 && (first..=last).contains(&place) && (place - first) % step == 0;
-        (is_counted || is_placed).then_some(word)
+        let is_in_key_range = first > 0 && (first..=last).contains(&index) && (index - first) % step == 0;
+        (is_counted || is_in_key_range).then_some(word)
     })
 }
 
@@ -535,9 +536,9 @@ mod tests {
 
     #[test]
     fn names_are_found_in_any_case_and_stand_there_once() {
-        for (place, command) in COMMANDS.iter().enumerate() {
+        for (index, command) in COMMANDS.iter().enumerate() {
             let found = find(command.name.to_uppercase().as_bytes()).expect("it is there");
-            assert!(std::ptr::eq(found, &raw const COMMANDS[place]), "{} stands there twice", command.name);
+            assert!(std::ptr::eq(found, &raw const COMMANDS[index]), "{} stands there twice", command.name);
         }
         assert!(COMMANDS.is_sorted_by_key(|command| command.name));
         assert!(find(b"eval").is_none() && find(&[b'a'; 99]).is_none());

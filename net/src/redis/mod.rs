@@ -58,7 +58,7 @@ pub fn first_token(bytes: &[u8]) -> Result<Option<Token>, TokenError> {
         Ok(Read::Part(_)) => Ok(None),
         Ok(Read::Whole(_)) => {
             let words = arguments.words(bytes);
-            let error = if password_place(&words).is_some() { TokenError::Malformed } else { TokenError::Missing };
+            let error = if password_index(&words).is_some() { TokenError::Malformed } else { TokenError::Missing };
             token_in(&words).ok_or(error).map(Some)
         }
         Err(_) => Err(TokenError::Missing),
@@ -68,16 +68,16 @@ pub fn first_token(bytes: &[u8]) -> Result<Option<Token>, TokenError> {
 /// The token in an `AUTH` or `HELLO` command.
 #[must_use]
 pub fn token_in(words: &Words<'_>) -> Option<Token> {
-    Token::parse(std::str::from_utf8(words.get(password_place(words)?)?).ok()?).ok()
+    Token::parse(std::str::from_utf8(words.get(password_index(words)?)?).ok()?).ok()
 }
 
 /// The index of a command's password argument.
-fn password_place(words: &Words<'_>) -> Option<usize> {
-    let is = |place: usize, name: &[u8]| words.get(place).is_some_and(|word| word.eq_ignore_ascii_case(name));
+fn password_index(words: &Words<'_>) -> Option<usize> {
+    let is = |index: usize, name: &[u8]| words.get(index).is_some_and(|word| word.eq_ignore_ascii_case(name));
     if is(0, b"AUTH") {
-        return words.len().checked_sub(1).filter(|place| *place > 0);
+        return words.len().checked_sub(1).filter(|index| *index > 0);
     }
-    (1..words.len()).find(|place| is(0, b"HELLO") && is(*place, b"AUTH")).map(|place| place + 2)
+    (1..words.len()).find(|index| is(0, b"HELLO") && is(*index, b"AUTH")).map(|index| index + 2)
 }
 
 #[cfg(test)]

@@ -135,10 +135,10 @@ pub fn decimal(number: f64) -> String {
     }
     let text = format!("{number:e}");
     let (digits, exponent) = text.split_once('e').unwrap_or((&text, "0"));
-    let places = digits.bytes().filter(u8::is_ascii_digit).count() as i32;
+    let digit_count = digits.bytes().filter(u8::is_ascii_digit).count() as i32;
     let exponent: i32 = exponent.parse().unwrap_or_default();
-    let zeros = exponent + 1 - places; // after the digits, or before them if negative
-    let is_plain = if zeros >= 0 { exponent < places + 7 } else { zeros > -7 || exponent.abs() < 4 };
+    let zeros = exponent + 1 - digit_count; // after the digits, or before them if negative
+    let is_plain = if zeros >= 0 { exponent < digit_count + 7 } else { zeros > -7 || exponent.abs() < 4 };
     if is_plain { number.to_string() } else { format!("{digits}e{exponent:+}") }
 }
 

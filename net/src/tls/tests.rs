@@ -65,16 +65,16 @@ fn talk(sides: &mut [Session; 2], said: [&[u8]; 2]) -> io::Result<[Vec<u8>; 2]> 
     let mut plain = [ReceiveBuffer::new(), ReceiveBuffer::new()];
     let mut has_said = [false; 2];
     for _ in 0..20 {
-        for place in 0..2 {
+        for position in 0..2 {
             let mut sealed = Vec::new();
-            sides[place].take_sealed(&mut sealed)?;
-            if !sides[place].is_greeting() && !std::mem::replace(&mut has_said[place], true) {
-                sides[place].seal(said[place], &mut sealed)?;
+            sides[position].take_sealed(&mut sealed)?;
+            if !sides[position].is_greeting() && !std::mem::replace(&mut has_said[position], true) {
+                sides[position].seal(said[position], &mut sealed)?;
             }
             for piece in sealed.chunks(100) {
                 let mut wire = ReceiveBuffer::new();
                 wire.extend(piece);
-                sides[1 - place].open(&mut wire, &mut plain[1 - place])?;
+                sides[1 - position].open(&mut wire, &mut plain[1 - position])?;
             }
         }
     }
@@ -206,11 +206,11 @@ fn a_client_without_a_certificate_begins_with_its_token() {
 /// A company's chain: a root, an intermediate and a leaf with these usages, which end after these numbers of days.
 fn of_company(dir: &Authority, usages: &[ExtendedKeyUsagePurpose], days: [u32; 3]) -> (Files, [u64; 3]) {
     let ends = days.map(|days| SystemTime::now() + days * DAY);
-    let parameters = |place: usize| {
+    let parameters = |position: usize| {
         let mut parameters = CertificateParams::new([name(CLUSTER, None)]).unwrap();
-        parameters.distinguished_name.push(rcgen::DnType::CommonName, place.to_string());
-        parameters.not_after = ends[place].into();
-        match place {
+        parameters.distinguished_name.push(rcgen::DnType::CommonName, position.to_string());
+        parameters.not_after = ends[position].into();
+        match position {
             2 => parameters.extended_key_usages = usages.to_vec(),
             _ => parameters.is_ca = IsCa::Ca(BasicConstraints::Unconstrained),
         }

@@ -54,8 +54,8 @@ proptest! {
         let mut bytes = Vec::new();
         HeartbeatsRef { sent_us: 1, groups: &groups }.append_frame(&mut bytes);
         let mut head = bytes.split_off(HEADER_BYTES);
-        let place = at.index(head.len());
-        head[place] = byte;
+        let offset = at.index(head.len());
+        head[offset] = byte;
         if let Ok(view) = wire::view_heartbeats(&head) {
             prop_assert!((1..=groups.len()).contains(&view.heartbeats().len()));
         }

@@ -118,8 +118,8 @@ impl MemDisk {
     ///
     /// # Panics
     /// If there is no such operation.
-    pub fn finish(&mut self, place: usize) -> DiskCompletion<MemBuffer> {
-        let operation = self.pending.remove(place);
+    pub fn finish(&mut self, position: usize) -> DiskCompletion<MemBuffer> {
+        let operation = self.pending.remove(position);
         let ticket = operation.ticket();
         let result = match operation {
             DiskOperation::Write { file, offset, buffer, length, .. } => {
@@ -192,8 +192,8 @@ impl MemDisk {
     ///
     /// # Panics
     /// If there is no such operation.
-    pub fn fail(&mut self, place: usize, error: DiskError) -> DiskCompletion<MemBuffer> {
-        let ticket = self.pending.remove(place).ticket();
+    pub fn fail(&mut self, position: usize, error: DiskError) -> DiskCompletion<MemBuffer> {
+        let ticket = self.pending.remove(position).ticket();
         DiskCompletion { ticket, result: Err(error) }
     }
 

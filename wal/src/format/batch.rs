@@ -140,8 +140,8 @@ impl BatchHeader {
             self.identity,
             self.live_segments,
         ];
-        for (place, word) in words.iter().enumerate() {
-            out[32 + 4 * place..36 + 4 * place].copy_from_slice(&word.to_le_bytes());
+        for (position, word) in words.iter().enumerate() {
+            out[32 + 4 * position..36 + 4 * position].copy_from_slice(&word.to_le_bytes());
         }
         let crc = crc32c::crc32c(&out[..HEADER_CRC_AT]);
         out[HEADER_CRC_AT..HEADER_BYTES].copy_from_slice(&crc.to_le_bytes());

@@ -206,10 +206,10 @@ mod tests {
         let mut list = Locations::default();
         (0..2_000).for_each(|number| list.push_back(location(number / 700, number)));
         assert_eq!((list.chunks.len(), list.in_segment(0), list.in_segment(1)), (4, 700, 0));
-        let place = std::ptr::from_ref(list.get(1_999).unwrap());
+        let address = std::ptr::from_ref(list.get(1_999).unwrap());
         list.drop_front(1_100);
         assert_eq!((list.len(), list.chunks.len(), list.in_segment(1)), (900, 2, 300));
-        assert_eq!(list.get(899).map(std::ptr::from_ref), Some(place));
+        assert_eq!(list.get(899).map(std::ptr::from_ref), Some(address));
         list.drop_front(900);
         assert_eq!((list.is_empty(), list.get(0)), (true, None));
         assert_eq!(list.pop_back(), None);

@@ -20,13 +20,14 @@ const SEGMENTS_APART_MAX: u64 = 1 << 30;
 
 /// One segment of the log, with its last batch that belongs to the chain.
 struct ChainSegment {
-    place: usize,
+    /// The index of the segment in the list of scans.
+    scan_index: usize,
     last_sequence: u64,
 }
 
 /// A break in the chain from one segment downward. The damage is at the end of the scan that it refers to.
 struct Break {
-    place: usize,
+    scan_index: usize,
     sequence: u64,
     /// The segment that is missing entirely, if any.
     missing: Option<u64>,
@@ -53,7 +54,7 @@ pub(super) fn link(
         }
     }
     // A value can imitate an unsalted header. All real ones are older than any salted batch, so they add nothing to it.
-    if !parts.first().is_some_and(|part| scans[part.place].ends_salted()) {
+    if !parts.first().is_some_and(|part| scans[part.scan_index].ends_salted()) {
         scans.iter_mut().for_each(SegmentScan::trust_unsalted_claims);
         // No batch of this log confirms the salt. A wrong `wal.meta` must not hide what was written after the conversion.
         let hidden = scans.iter().find_map(|scan| Some((scan.file, scan.other_salt_block?)));
@@ -63,25 +64,25 @@ pub(super) fn link(
     }
     let scans = &scans[..];
     let end = parts.first().map_or(0, |part| part.last_sequence);
-    let live_first = parts.last().and_then(|part| scans[part.place].segment_id).unwrap_or(0);
+    let live_first = parts.last().and_then(|part| scans[part.scan_index].segment_id).unwrap_or(0);
     let claims = claims_beyond(scans, &parts, live_first);
     let durable = rules::known_durable(claims.iter().map(|(_, claim)| claim.durable_max).max().unwrap_or(0), reached);
     if rules::is_corruption(end, durable) {
         return Err(damage(config, scans, &parts, first_break.as_ref(), &claims, durable));
     }
-    if let Some(scan) = parts.first().map(|part| &scans[part.place])
+    if let Some(scan) = parts.first().map(|part| &scans[part.scan_index])
         && let StopReason::Version(version) = scan.stop
     {
         let offset = scan.stop_block * config.block_bytes as u64;
         return Err(RecoveryError::Version { file: scan.file, offset, version });
     }
-    let newest = parts.first().and_then(|part| scans[part.place].segment_id).unwrap_or(0);
+    let newest = parts.first().and_then(|part| scans[part.scan_index].segment_id).unwrap_or(0);
     if let Some(scan) = scans.iter().find(|scan| !is_plausible(scan, live_first, newest, end)) {
         let (file, sequence, reason) = (scan.file, end + 1, StopReason::Contradiction);
         let damage = LogDamage { file, offset: 0, sequence, durable_sequence: end, reason, lost: Vec::new() };
         return Err(RecoveryError::Corruption(Box::new(damage)));
     }
-    if let Some(StopReason::Sealed { next, .. }) = parts.first().map(|part| scans[part.place].stop)
+    if let Some(StopReason::Sealed { next, .. }) = parts.first().map(|part| scans[part.scan_index].stop)
         && next.0 >= file_count
     {
         return Err(RecoveryError::Uncounted { file: next, counted: file_count });
@@ -116,7 +117,7 @@ fn is_plausible(scan: &SegmentScan, live_first: u64, newest: u64, end: u64) -> b
 /// Positions of the scans that begin with a batch, highest segment id first.
 fn newest_first(scans: &[SegmentScan]) -> Result<Vec<usize>, RecoveryError> {
     let mut order: Vec<(u64, usize)> =
-        scans.iter().enumerate().filter_map(|(place, scan)| Some((scan.segment_id?, place))).collect();
+        scans.iter().enumerate().filter_map(|(scan_index, scan)| Some((scan.segment_id?, scan_index))).collect();
     order.sort_unstable_by(|left, right| right.cmp(left));
     for pair in order.windows(2) {
         if pair[0].0 == pair[1].0 {
@@ -124,37 +125,41 @@ fn newest_first(scans: &[SegmentScan]) -> Result<Vec<usize>, RecoveryError> {
             return Err(RecoveryError::DuplicateSegment { file, other, segment_id: pair[0].0 });
         }
     }
-    Ok(order.into_iter().map(|(_, place)| place).collect())
+    Ok(order.into_iter().map(|(_, scan_index)| scan_index).collect())
 }
 
 /// The unbroken chain from the first of `order` down to the oldest segment it needs, newest first.
 fn chain_down(scans: &[SegmentScan], order: &[usize]) -> Result<Vec<ChainSegment>, Break> {
     let top = &scans[order[0]];
     let Some(last) = top.batches.last().map(|batch| batch.header) else {
-        return Err(Break { place: order[0], sequence: 1, missing: None });
+        return Err(Break { scan_index: order[0], sequence: 1, missing: None });
     };
     let needed = last.live_segment();
-    let mut parts = vec![ChainSegment { place: order[0], last_sequence: last.sequence }];
+    let mut parts = vec![ChainSegment { scan_index: order[0], last_sequence: last.sequence }];
     let mut below = order[1..].iter();
     loop {
-        let current = &scans[parts[parts.len() - 1].place];
+        let current = &scans[parts[parts.len() - 1].scan_index];
         let first = current.batches[0].header;
         if first.segment_id == needed {
             return Ok(parts);
         }
         let wanted = first.sequence - 1;
         // Segments that begin after the wanted batch were left over by a torn tail that this chain replaced.
-        let found = below.find(|place| scans[**place].first_sequence() <= wanted);
-        let Some(place) = found.copied().filter(|place| scans[*place].segment_id >= Some(needed)) else {
-            return Err(Break { place: parts[parts.len() - 1].place, sequence: wanted, missing: Some(needed) });
+        let found = below.find(|scan_index| scans[**scan_index].first_sequence() <= wanted);
+        let Some(scan_index) = found.copied().filter(|scan_index| scans[*scan_index].segment_id >= Some(needed)) else {
+            return Err(Break {
+                scan_index: parts[parts.len() - 1].scan_index,
+                sequence: wanted,
+                missing: Some(needed),
+            });
         };
-        match scans[place].batch(wanted) {
+        match scans[scan_index].batch(wanted) {
             Some(batch) if batch.header.header_crc == first.previous_crc => {
-                parts.push(ChainSegment { place, last_sequence: wanted });
+                parts.push(ChainSegment { scan_index, last_sequence: wanted });
             }
             _ => {
-                let end = scans[place].batches.last().map_or(1, |batch| batch.header.sequence + 1);
-                return Err(Break { place, sequence: end.min(wanted), missing: None });
+                let end = scans[scan_index].batches.last().map_or(1, |batch| batch.header.sequence + 1);
+                return Err(Break { scan_index, sequence: end.min(wanted), missing: None });
             }
         }
     }
@@ -163,15 +168,15 @@ fn chain_down(scans: &[SegmentScan], order: &[usize]) -> Result<Vec<ChainSegment
 /// The claims of all headers that belong neither to the chain nor to a dead segment.
 fn claims_beyond(scans: &[SegmentScan], parts: &[ChainSegment], live_first: u64) -> Vec<(usize, Claim)> {
     let mut claims = Vec::new();
-    for (place, scan) in scans.iter().enumerate() {
-        let in_chain = parts.iter().any(|part| part.place == place);
+    for (scan_index, scan) in scans.iter().enumerate() {
+        let in_chain = parts.iter().any(|part| part.scan_index == scan_index);
         let segment_id = scan.segment_id.filter(|segment_id| *segment_id >= live_first && !in_chain);
         if segment_id.is_some() {
-            claims.push((place, claim_of_batches(scan)));
+            claims.push((scan_index, claim_of_batches(scan)));
         }
         for (segment_id, claim) in &scan.claims {
             if *segment_id >= live_first {
-                claims.push((place, claim.clone()));
+                claims.push((scan_index, claim.clone()));
             }
         }
     }
@@ -201,10 +206,10 @@ fn damage(
 ) -> RecoveryError {
     let end = parts.first().map_or(0, |part| part.last_sequence);
     let sequence = first_break.map_or(end + 1, |broken| broken.sequence);
-    let (file, offset, reason) = damaged_place(config, scans, parts, first_break, claims);
+    let (file, offset, reason) = locate_damage(config, scans, parts, first_break, claims);
     let mut last_indexes: BTreeMap<u32, u64> = BTreeMap::new();
     for part in parts.iter().rev() {
-        for record in scans[part.place].records_up_to(part.last_sequence) {
+        for record in scans[part.scan_index].records_up_to(part.last_sequence) {
             match record {
                 ScannedRecord::Entry { group, index, .. } => {
                     last_indexes.insert(*group, *index);
@@ -240,7 +245,7 @@ fn damage(
 }
 
 /// The file and offset of the damage, and what was found there.
-fn damaged_place(
+fn locate_damage(
     config: &ValidConfig,
     scans: &[SegmentScan],
     parts: &[ChainSegment],
@@ -254,12 +259,14 @@ fn damaged_place(
         let file = with_rest.or_else(|| scans.iter().find(headless)).map_or(FileNumber(0), |scan| scan.file);
         return (file, 0, StopReason::SegmentMissing { segment_id });
     }
-    let place = first_break
-        .map(|broken| broken.place)
-        .or_else(|| parts.first().map(|part| part.place))
-        .or_else(|| claims.first().map(|(place, _)| *place))
+    let scan_index = first_break
+        .map(|broken| broken.scan_index)
+        .or_else(|| parts.first().map(|part| part.scan_index))
+        .or_else(|| claims.first().map(|(scan_index, _)| *scan_index))
         .unwrap_or(0);
-    let Some(scan) = scans.get(place) else { return (FileNumber(0), 0, StopReason::SegmentMissing { segment_id: 1 }) };
+    let Some(scan) = scans.get(scan_index) else {
+        return (FileNumber(0), 0, StopReason::SegmentMissing { segment_id: 1 });
+    };
     match scan.stop {
         StopReason::Sealed { next, .. } if (next.0 as usize) < scans.len() => {
             let next_scan = &scans[next.0 as usize];
@@ -278,20 +285,20 @@ fn assemble(
 ) -> Result<Recovered, RecoveryError> {
     let mut recovered = Recovered::empty(config, file_count);
     for part in parts.iter().rev() {
-        let scan = &scans[part.place];
+        let scan = &scans[part.scan_index];
         let (id, first_sequence) = (scan.segment_id.unwrap_or(0), scan.first_sequence());
         recovered.segments.push(RecoveredSegment { id, file: scan.file, first_sequence });
         recovered.notes.extend(scan.notes.iter().cloned());
         scan.records_up_to(part.last_sequence).iter().try_for_each(|record| recovered.apply(record))?;
     }
-    let in_log = |file: FileNumber| parts.iter().any(|part| scans[part.place].file == file);
+    let in_log = |file: FileNumber| parts.iter().any(|part| scans[part.scan_index].file == file);
     let mut free: Vec<&SegmentScan> = scans.iter().filter(|scan| !in_log(scan.file)).collect();
     free.sort_by_key(|scan| (scan.segment_id, scan.file)); // never used ones first, then the oldest
     recovered.free_files = free.into_iter().map(|scan| scan.file).collect();
     let ids = scans.iter().flat_map(|scan| scan.segment_id.into_iter().chain(scan.claims.keys().copied()));
     recovered.next_segment_id = ids.max().unwrap_or(0) + 1;
     let Some(top) = parts.first() else { return Ok(recovered) };
-    let scan = &scans[top.place];
+    let scan = &scans[top.scan_index];
     let segment_id = scan.segment_id.unwrap_or(0);
     if let Some(last) = scan.batches.last().map(|batch| batch.header) {
         recovered.next_sequence = last.sequence + 1;

@@ -101,7 +101,7 @@ pub enum StopReason {
     /// A header of another cluster, node or shard.
     #[error("the batch belongs to another cluster, node or shard")]
     Foreign,
-    /// A header that belongs to another place.
+    /// A header that belongs to another block.
     #[error("the batch was meant for block {block_offset}")]
     Misplaced {
         /// Where it belongs.
@@ -372,7 +372,7 @@ impl Scanner<'_> {
         Ok(header)
     }
 
-    /// The header at a block, if it is intact, ours, and meant for this place.
+    /// The header at a block, if it is intact, ours, and meant for this block.
     fn header(&self, block: u64) -> Result<BatchHeader, StopReason> {
         let header = BatchHeader::decode(self.block(block)).map_err(|error| match error {
             HeaderError::NotABatch { zero: true } => StopReason::Zero,
@@ -468,12 +468,12 @@ impl Scanner<'_> {
             return false;
         }
         let half = states.len() / 2;
-        for place in 0..states.len() {
-            let counterpart = states[(place + half) % states.len()].1;
-            let (at, state) = states[place];
+        for position in 0..states.len() {
+            let counterpart = states[(position + half) % states.len()].1;
+            let (at, state) = states[position];
             let Some((group, expected)) = state.or(counterpart) else { return false };
             let mut built = [0; HARD_STATE_BYTES];
-            record::write_hard_state(&mut built, group, expected, place >= half);
+            record::write_hard_state(&mut built, group, expected, position >= half);
             heads[at] = record::head(&built);
         }
         heads.iter().fold(0, |crc, head| batch::digest(crc, head)) == header.records_crc

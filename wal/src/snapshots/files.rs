@@ -104,8 +104,8 @@ impl SnapshotFiles {
 
     /// Records a completion and returns its snapshot; `None` if the ticket is not that of a snapshot operation.
     pub(crate) fn ended<B>(&mut self, ticket: Ticket, result: &Result<Done<B>, DiskError>) -> Option<SnapshotName> {
-        let place = self.pending.iter().position(|pending| pending.ticket == ticket)?;
-        let Pending { snapshot, kind, .. } = self.pending.swap_remove(place);
+        let position = self.pending.iter().position(|pending| pending.ticket == ticket)?;
+        let Pending { snapshot, kind, .. } = self.pending.swap_remove(position);
         match (kind, result) {
             (FileOperation::Finish, Ok(_)) => {
                 let part = self.parts.remove(&snapshot);

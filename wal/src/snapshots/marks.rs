@@ -29,7 +29,7 @@ impl<D: Disk> Wal<D> {
         self.make_space(SpaceNeeded { bytes, hard_states: 0, purpose: Purpose::SnapshotMark }, disk)?;
         let open = self.open.as_mut().expect("space was made");
         open.push_snapshot_mark(group, &mark, false);
-        let sequence = open.place.sequence;
+        let sequence = open.placement.sequence;
         let durable = self.summary(group);
         durable.snapshot = Some(mark.index);
         if mark.replaces_log {
@@ -87,7 +87,7 @@ impl<D: Disk> Wal<D> {
         self.make_space(SpaceNeeded { bytes, hard_states: 0, purpose: Purpose::SnapshotMark }, disk)?;
         let open = self.open.as_mut().expect("space was made");
         open.push_beginning(group, &beginning, carried);
-        let sequence = open.place.sequence;
+        let sequence = open.placement.sequence;
         let known = self.groups.entry(group).or_default();
         known.beginning = Some(beginning);
         known.mark_sequence = sequence;

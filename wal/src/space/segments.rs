@@ -159,13 +159,13 @@ impl Segments {
     }
 
     fn find(&mut self, segment_id: u64) -> Option<&mut Segment> {
-        let place = self.log.binary_search_by_key(&segment_id, |segment| segment.id).ok()?;
-        self.log.get_mut(place)
+        let position = self.log.binary_search_by_key(&segment_id, |segment| segment.id).ok()?;
+        self.log.get_mut(position)
     }
 
     pub(crate) fn file_of(&self, segment_id: u64) -> Option<FileNumber> {
-        let place = self.log.binary_search_by_key(&segment_id, |segment| segment.id).ok()?;
-        Some(self.log[place].file)
+        let position = self.log.binary_search_by_key(&segment_id, |segment| segment.id).ok()?;
+        Some(self.log[position].file)
     }
 
     /// The highest id in use; every location's segment is near it.
@@ -239,10 +239,10 @@ impl Segments {
             Reusable::Undeclared => seal_sequence,
         };
         let candidates = self.free.iter().enumerate();
-        let (place, file, submit_after) = candidates
-            .filter_map(|(place, (file, reusable))| Some((place, *file, waits(reusable)?)))
-            .min_by_key(|(place, file, submit_after)| (*submit_after, self.surplus(*file), *place))?;
-        Some((place, NextSegment { file, id: self.next_id, submit_after }))
+        let (position, file, submit_after) = candidates
+            .filter_map(|(position, (file, reusable))| Some((position, *file, waits(reusable)?)))
+            .min_by_key(|(position, file, submit_after)| (*submit_after, self.surplus(*file), *position))?;
+        Some((position, NextSegment { file, id: self.next_id, submit_after }))
     }
 
     /// How far a file is beyond those that are kept.
@@ -264,8 +264,8 @@ impl Segments {
     /// Stops counting the last file and returns it, if it is free and not needed.
     pub(crate) fn take_surplus(&mut self, config: &ValidConfig) -> Option<FileNumber> {
         let last = FileNumber(self.file_count.checked_sub(1)?);
-        let place = self.free.iter().position(|free| *free == (last, Reusable::Now));
-        self.free.remove(place.filter(|_| self.has_surplus(config))?);
+        let position = self.free.iter().position(|free| *free == (last, Reusable::Now));
+        self.free.remove(position.filter(|_| self.has_surplus(config))?);
         self.file_count -= 1;
         self.check();
         Some(last)
@@ -280,9 +280,9 @@ impl Segments {
     }
 
     /// Makes the picked segment the active one.
-    pub(crate) fn begin(&mut self, place: usize, next: NextSegment, first_sequence: u64) {
-        assert!(self.free[place].1 != Reusable::Undeclared, "no batch declares the segment in {} dead", next.file);
-        let taken = self.free.remove(place).map(|(file, _)| file);
+    pub(crate) fn begin(&mut self, position: usize, next: NextSegment, first_sequence: u64) {
+        assert!(self.free[position].1 != Reusable::Undeclared, "no batch declares the segment in {} dead", next.file);
+        let taken = self.free.remove(position).map(|(file, _)| file);
         assert!(taken == Some(next.file) && next.id == self.next_id, "another segment was picked");
         self.next_id += 1;
         self.log.push_back(Segment { id: next.id, file: next.file, first_sequence, live_entries: 0 });

@@ -153,7 +153,7 @@ impl<D: Disk> Wal<D> {
         self.make_space(SpaceNeeded { bytes: 0, hard_states: 1, purpose: Purpose::HardState }, disk)?;
         let open = self.open.as_mut().expect("space was made");
         open.push_hard_state(group, state);
-        let sequence = open.place.sequence;
+        let sequence = open.placement.sequence;
         self.groups.entry(group).or_default().hard_state = Some(state);
         self.summary(group).hard_state = Some((current_term, voted_for));
         self.stats.record_bytes += HARD_STATE_BYTES as u64;
@@ -171,7 +171,7 @@ impl<D: Disk> Wal<D> {
         self.make_space(SpaceNeeded { bytes, hard_states: 0, purpose: Purpose::HardState }, disk)?;
         let open = self.open.as_mut().expect("space was made");
         open.push_mark();
-        Ok(Appended { sequence: open.place.sequence, length: record::HEADER_BYTES as u32 })
+        Ok(Appended { sequence: open.placement.sequence, length: record::HEADER_BYTES as u32 })
     }
 
     /// Whether entry records totalling `bytes` (padding included) would be accepted now.
@@ -257,7 +257,7 @@ impl<D: Disk> Wal<D> {
     pub(crate) fn make_space(&mut self, space: SpaceNeeded, disk: &mut D) -> Result<(), WalError> {
         if let Some(open) = &mut self.open {
             let bytes = open.closing_bytes(space.bytes, space.hard_states);
-            let blocks_max = open.place.blocks_max_for(space.purpose);
+            let blocks_max = open.placement.blocks_max_for(space.purpose);
             if self.config.blocks(bytes) <= blocks_max && bytes <= self.config.batch_bytes_max {
                 open.ensure_capacity(bytes, &mut self.buffers, disk);
                 return Ok(());
@@ -311,7 +311,7 @@ impl<D: Disk> Wal<D> {
         debug_assert!(self.counts_are_right());
         let cursor = self.segments.cursor;
         let seal_sequence = cursor.map(|_| self.next_sequence);
-        let Some((place, next)) = self.segments.next_segment(seal_sequence) else {
+        let Some((position, next)) = self.segments.next_segment(seal_sequence) else {
             self.stats.pool_empty += 1;
             return Err(WalError::Full);
         };
@@ -338,7 +338,7 @@ impl<D: Disk> Wal<D> {
         if self.segments.log().front().is_some_and(|first| first.id > 1) {
             self.stats.segments_recycled += 1;
         }
-        self.segments.begin(place, next, self.next_sequence);
+        self.segments.begin(position, next, self.next_sequence);
         self.segment_submit_after = next.submit_after;
         Ok(())
     }
@@ -353,7 +353,7 @@ impl<D: Disk> Wal<D> {
         let grown = blocks.max((self.config.batch_bytes_max / self.config.block_bytes) as u64);
         let without = |purpose| left.saturating_sub(self.kept_blocks(purpose));
         let blocks_max = grown.min(left);
-        let place = BatchPlacement {
+        let placement = BatchPlacement {
             sequence: self.next_sequence,
             segment_id: cursor.segment_id,
             file: cursor.file,
@@ -367,7 +367,7 @@ impl<D: Disk> Wal<D> {
         let block = self.config.block_bytes;
         let buffer = self.buffers.take(blocks as usize * block, blocks_max as usize * block, disk);
         let durables = self.spare_durables.pop().unwrap_or_default();
-        self.open = Some(OpenBatch::new(place, block, buffer, durables));
+        self.open = Some(OpenBatch::new(placement, block, buffer, durables));
         if cursor.next_block == 0 {
             self.carry_forward();
         }
@@ -397,12 +397,12 @@ impl<D: Disk> Wal<D> {
 
     fn close_with(&mut self, flags: u16) {
         let Some(open) = self.open.take() else { return };
-        let (sequence, block) = (open.place.sequence, open.place.block);
+        let (sequence, block) = (open.placement.sequence, open.placement.block);
         assert!(self.submitted_sequence < sequence, "batch {sequence} was submitted while it was open");
         let closed = open.close(self.identity, self.segments.live_id(), flags);
         self.segments.declare(sequence);
-        self.segments.advance(closed.place.segment_id, block, (closed.length / self.config.block_bytes) as u64);
-        let before = self.batches.back().map(|batch| batch.closed.place.sequence);
+        self.segments.advance(closed.placement.segment_id, block, (closed.length / self.config.block_bytes) as u64);
+        let before = self.batches.back().map(|batch| batch.closed.placement.sequence);
         assert!(before.is_none_or(|before| before + 1 == sequence), "batch {sequence} does not follow {before:?}");
         // The first batch of a segment also has all hard states. If it counted, the next hundred buffers would be too long,
         // and too short for reuse once they are trimmed.
@@ -419,7 +419,7 @@ impl<D: Disk> Wal<D> {
     pub(crate) fn summary(&mut self, group: u32) -> &mut Durable {
         self.marks = 0;
         let open = self.open.as_mut().expect("a batch is open");
-        let sequence = open.place.sequence;
+        let sequence = open.placement.sequence;
         let index = self.groups.entry(group).or_default();
         if index.summary.0 != sequence {
             index.summary = (sequence, open.durables.len() as u32);
@@ -445,7 +445,7 @@ impl<D: Disk> Wal<D> {
         self.summary(group).entry = Some((term, index));
         let length = location.padded();
         self.stats.record_bytes += length as u64;
-        let sequence = self.open.as_ref().map_or(0, |open| open.place.sequence);
+        let sequence = self.open.as_ref().map_or(0, |open| open.placement.sequence);
         Appended { sequence, length: length as u32 }
     }
 }

@@ -31,8 +31,8 @@ impl<D: Disk> Buffers<D> {
     pub(crate) fn take(&mut self, bytes_min: usize, bytes_max: usize, disk: &mut D) -> Rc<D::Buffer> {
         let bytes = self.expected_bytes.min(bytes_max).max(bytes_min).next_multiple_of(self.block_bytes);
         let sizes = self.free.iter().map(|buffer| (**buffer).as_ref().len()).enumerate();
-        if let Some((place, _)) = sizes.filter(|(_, size)| *size >= bytes).min_by_key(|(_, size)| *size) {
-            let buffer = self.free.swap_remove(place);
+        if let Some((position, _)) = sizes.filter(|(_, size)| *size >= bytes).min_by_key(|(_, size)| *size) {
+            let buffer = self.free.swap_remove(position);
             assert!(Rc::strong_count(&buffer) == 1, "a pooled buffer is not shared");
             return buffer;
         }
@@ -48,10 +48,10 @@ impl<D: Disk> Buffers<D> {
         if self.free.len() == POOLED_MAX {
             let length = (*buffer).as_ref().len();
             let sizes = self.free.iter().map(|buffer| (**buffer).as_ref().len()).enumerate();
-            let Some((place, _)) = sizes.min_by_key(|(_, size)| *size).filter(|(_, size)| *size < length) else {
+            let Some((position, _)) = sizes.min_by_key(|(_, size)| *size).filter(|(_, size)| *size < length) else {
                 return;
             };
-            self.free.swap_remove(place);
+            self.free.swap_remove(position);
         }
         self.free.push(buffer);
         assert!(self.free.len() <= POOLED_MAX);

@@ -45,7 +45,7 @@ impl<D: Disk> Wal<D> {
         self.check_poison()?;
         let mut submitted = 0;
         while self.in_flight() < self.config.flushes_in_flight_max {
-            let waiting = self.open.as_ref().map_or(self.next_sequence, |open| open.place.sequence);
+            let waiting = self.open.as_ref().map_or(self.next_sequence, |open| open.placement.sequence);
             if self.submitted_sequence + 1 == waiting {
                 match &self.open {
                     Some(open) if !open.is_empty() => self.close_open(),
@@ -66,15 +66,15 @@ impl<D: Disk> Wal<D> {
     fn submit_next(&mut self, disk: &mut D) -> bool {
         let Some(front) = self.batches.front() else { return false };
         let sequence = self.submitted_sequence + 1;
-        let place = (sequence - front.closed.place.sequence) as usize;
-        let batch = &mut self.batches[place];
-        if batch.closed.place.submit_after > self.durable_sequence {
+        let position = (sequence - front.closed.placement.sequence) as usize;
+        let batch = &mut self.batches[position];
+        if batch.closed.placement.submit_after > self.durable_sequence {
             return false;
         }
-        assert!(batch.ticket.is_none() && batch.closed.place.sequence == sequence, "batch {sequence} is next");
+        assert!(batch.ticket.is_none() && batch.closed.placement.sequence == sequence, "batch {sequence} is next");
         self.previous_crc = batch.closed.seal_header(self.durable_sequence, self.previous_crc);
         let length = batch.closed.length;
-        self.write(place, disk);
+        self.write(position, disk);
         self.submitted_sequence = sequence;
         assert!(self.waiting_bytes >= length, "{length} bytes were submitted, and fewer waited");
         self.waiting_bytes -= length;
@@ -84,22 +84,22 @@ impl<D: Disk> Wal<D> {
     }
 
     /// Hands a batch whose header is sealed to the disk.
-    fn write(&mut self, place: usize, disk: &mut D) {
-        let (batch, ticket) = (&mut self.batches[place], self.tickets.take());
+    fn write(&mut self, position: usize, disk: &mut D) {
+        let (batch, ticket) = (&mut self.batches[position], self.tickets.take());
         batch.ticket = Some(ticket);
-        let (file, length) = (batch.closed.place.file, batch.closed.length);
-        let offset = batch.closed.place.block * self.config.block_bytes as u64;
+        let (file, length) = (batch.closed.placement.file, batch.closed.length);
+        let offset = batch.closed.placement.block * self.config.block_bytes as u64;
         assert!(offset + length as u64 <= self.config.segment_bytes, "a batch would extend {file}");
         disk.submit(DiskOperation::Write { ticket, file, offset, buffer: batch.closed.buffer(), length });
     }
 
     /// Writes the batches again that have found no space.
     fn write_refused(&mut self, disk: &mut D) {
-        let first = self.batches.front().map_or(0, |front| front.closed.place.sequence);
+        let first = self.batches.front().map_or(0, |front| front.closed.placement.sequence);
         for at in 0..self.refused.len() {
-            let place = (self.refused[at] - first) as usize;
-            if self.batches[place].ticket.is_none() && self.poison.is_none() {
-                self.write(place, disk);
+            let position = (self.refused[at] - first) as usize;
+            if self.batches[position].ticket.is_none() && self.poison.is_none() {
+                self.write(position, disk);
             }
         }
     }
@@ -179,7 +179,7 @@ impl<D: Disk> Wal<D> {
         let in_flight =
             self.batches.iter_mut().rev().filter(|batch| batch.ticket == Some(ticket)).find(|batch| !batch.done);
         let Some(batch) = in_flight else { return self.check_poison().map(|()| None) };
-        let sequence = batch.closed.place.sequence;
+        let sequence = batch.closed.placement.sequence;
         self.refused.retain(|refused| *refused != sequence);
         if self.repeats_refused && result.as_ref().is_err_and(rules::may_write_again) {
             batch.ticket = None;
@@ -199,15 +199,15 @@ impl<D: Disk> Wal<D> {
 
     fn advance_durable(&mut self, out: &mut Vec<Durable>) {
         let Some(front) = self.batches.front() else { return };
-        let first = front.closed.place.sequence;
+        let first = front.closed.placement.sequence;
         while self.durable_sequence < self.submitted_sequence {
-            let place = (self.durable_sequence + 1 - first) as usize;
-            if !rules::oldest_is_durable(self.batches.range(place..).map(|batch| batch.done)) {
+            let position = (self.durable_sequence + 1 - first) as usize;
+            if !rules::oldest_is_durable(self.batches.range(position..).map(|batch| batch.done)) {
                 break;
             }
-            let batch = &mut self.batches[place];
+            let batch = &mut self.batches[position];
             self.durable_sequence += 1;
-            assert!(batch.closed.place.sequence == self.durable_sequence, "the durable sequence skipped a batch");
+            assert!(batch.closed.placement.sequence == self.durable_sequence, "the durable sequence skipped a batch");
             assert!(self.cache_bytes >= batch.closed.length, "a durable batch was not counted in the cache");
             self.cache_bytes -= batch.closed.length;
             if let Some(buffer) = batch.closed.pack(&mut self.packs) {
@@ -230,7 +230,7 @@ impl<D: Disk> Wal<D> {
     fn evict(&mut self) {
         while self.cache_bytes > self.config.cache_bytes_max
             && let Some(front) = self.batches.front()
-            && front.closed.place.sequence <= self.durable_sequence
+            && front.closed.placement.sequence <= self.durable_sequence
             && let Some(batch) = self.batches.pop_front()
         {
             self.cache_bytes -= batch.closed.held_bytes();

@@ -81,7 +81,7 @@ struct OpenEntry {
 /// The open batch.
 #[derive(Debug)]
 pub(crate) struct OpenBatch<D: Disk> {
-    pub(crate) place: BatchPlacement,
+    pub(crate) placement: BatchPlacement,
     block_bytes: usize,
     buffer: Rc<D::Buffer>,
     used: usize,
@@ -104,7 +104,7 @@ pub(crate) enum BatchBytes<D: Disk> {
 /// A batch that is complete except for its header.
 #[derive(Debug)]
 pub(crate) struct ClosedBatch<D: Disk> {
-    pub(crate) place: BatchPlacement,
+    pub(crate) placement: BatchPlacement,
     pub(crate) header: BatchHeader,
     pub(crate) held: BatchBytes<D>,
     pub(crate) length: usize,
@@ -113,17 +113,17 @@ pub(crate) struct ClosedBatch<D: Disk> {
 
 impl<D: Disk> OpenBatch<D> {
     pub(crate) fn new(
-        place: BatchPlacement,
+        placement: BatchPlacement,
         block_bytes: usize,
         buffer: Rc<D::Buffer>,
         durables: Vec<Durable>,
     ) -> Self {
         assert!(durables.is_empty(), "what an earlier batch reported was taken");
-        let for_marks = place.blocks_max_for(Purpose::SnapshotMark);
-        let for_hard_states = place.blocks_max_for(Purpose::HardState);
-        assert!(for_hard_states <= for_marks && place.blocks_max_for(Purpose::Entry) <= for_hard_states);
+        let for_marks = placement.blocks_max_for(Purpose::SnapshotMark);
+        let for_hard_states = placement.blocks_max_for(Purpose::HardState);
+        assert!(for_hard_states <= for_marks && placement.blocks_max_for(Purpose::Entry) <= for_hard_states);
         Self {
-            place,
+            placement,
             block_bytes,
             buffer,
             used: HEADER_BYTES,
@@ -154,7 +154,7 @@ impl<D: Disk> OpenBatch<D> {
         if bytes <= capacity {
             return;
         }
-        let bytes_max = self.place.blocks_max as usize * self.block_bytes;
+        let bytes_max = self.placement.blocks_max as usize * self.block_bytes;
         assert!(self.used <= capacity && bytes <= bytes_max, "a batch grows beyond its {bytes_max} bytes");
         let mut larger = buffers.take(bytes.max((2 * capacity).min(bytes_max)), bytes_max, disk);
         let target = D::bytes_mut(Rc::get_mut(&mut larger).expect("a pooled buffer is not shared"));
@@ -176,10 +176,10 @@ impl<D: Disk> OpenBatch<D> {
     }
 
     fn location(&self, start: usize, length: usize) -> Location {
-        let batch_bytes = self.place.blocks_max * self.block_bytes as u64;
+        let batch_bytes = self.placement.blocks_max * self.block_bytes as u64;
         assert!((start + length) as u64 <= batch_bytes, "a record reaches beyond its batch");
-        let offset = self.place.block * self.block_bytes as u64 + start as u64;
-        Location::new(self.place.segment_id, offset, length as u32, self.place.sequence)
+        let offset = self.placement.block * self.block_bytes as u64 + start as u64;
+        Location::new(self.placement.segment_id, offset, length as u32, self.placement.sequence)
     }
 
     pub(crate) fn begin_entry(&mut self, payload_bytes: usize, header: RecordHeader) {
@@ -246,7 +246,10 @@ impl<D: Disk> OpenBatch<D> {
 
     pub(crate) fn push_seal(&mut self, next_file: FileNumber, next_segment: u64) {
         assert!(self.is_empty(), "a seal shares its batch with another record");
-        assert!(next_segment > self.place.segment_id && next_file != self.place.file, "a seal does not point forward");
+        assert!(
+            next_segment > self.placement.segment_id && next_file != self.placement.file,
+            "a seal does not point forward"
+        );
         let start = self.used;
         record::write_seal(&mut self.bytes_mut()[start..], next_file.0, next_segment);
         self.advance(record::SEAL_BYTES);
@@ -261,7 +264,7 @@ impl<D: Disk> OpenBatch<D> {
 
     /// The padded bytes of a record of this batch.
     pub(crate) fn record(&self, location: &Location) -> &[u8] {
-        let start = (location.offset() - self.place.block * self.block_bytes as u64) as usize;
+        let start = (location.offset() - self.placement.block * self.block_bytes as u64) as usize;
         &(*self.buffer).as_ref()[start..start + location.padded()]
     }
 
@@ -294,31 +297,31 @@ impl<D: Disk> OpenBatch<D> {
     /// [`ClosedBatch::seal_header`].
     pub(crate) fn close(mut self, identity: u32, live_segment: u64, flags: u16) -> ClosedBatch<D> {
         assert!(self.open_entry.is_none(), "an entry was not finished");
-        assert!(live_segment <= self.place.segment_id, "a batch declares its own segment dead");
+        assert!(live_segment <= self.placement.segment_id, "a batch declares its own segment dead");
         self.push_copies();
         let used = self.used;
         let length = used.next_multiple_of(self.block_bytes);
-        assert!(length as u64 <= self.place.blocks_max * self.block_bytes as u64, "a batch outgrew its blocks");
+        assert!(length as u64 <= self.placement.blocks_max * self.block_bytes as u64, "a batch outgrew its blocks");
         self.bytes_mut()[used..length].fill(0);
         D::trim(Rc::get_mut(&mut self.buffer).expect("the open batch's buffer is not shared"), length);
-        let first = if self.place.block == 0 { FLAG_FIRST } else { 0 };
+        let first = if self.placement.block == 0 { FLAG_FIRST } else { 0 };
         let header = BatchHeader {
             version: VERSION,
             flags: flags | first,
-            segment_id: self.place.segment_id,
-            sequence: self.place.sequence,
+            segment_id: self.placement.segment_id,
+            sequence: self.placement.sequence,
             durable_sequence: 0,
-            block_offset: self.place.block as u32,
+            block_offset: self.placement.block as u32,
             body_length: (used - HEADER_BYTES) as u32,
             records_crc: batch::digest_all(&(*self.buffer).as_ref()[HEADER_BYTES..used]),
             record_count: self.record_count,
             previous_crc: 0,
             identity,
-            live_segments: u32::try_from(self.place.segment_id - live_segment).expect("a log has fewer segments"),
+            live_segments: u32::try_from(self.placement.segment_id - live_segment).expect("a log has fewer segments"),
             header_crc: 0,
         };
         ClosedBatch {
-            place: self.place,
+            placement: self.placement,
             header,
             held: BatchBytes::Buffer(self.buffer),
             length,
@@ -341,7 +344,7 @@ impl<D: Disk> ClosedBatch<D> {
 
     /// The padded bytes of a record of this batch.
     pub(crate) fn record<'a>(&'a self, location: &Location, block_bytes: usize, packs: &'a Packs) -> Option<&'a [u8]> {
-        let start = location.offset().checked_sub(self.place.block * block_bytes as u64)? as usize;
+        let start = location.offset().checked_sub(self.placement.block * block_bytes as u64)? as usize;
         let bytes = match &self.held {
             BatchBytes::Buffer(buffer) => (**buffer).as_ref(),
             BatchBytes::Packed(packed) => packs.get(packed),

@@ -73,7 +73,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 32, ..ProptestConfig::default() })]
 
     #[test]
-    fn a_batch_is_whole_blocks_at_its_own_place_and_zeros_behind_its_records(steps in lives()) {
+    fn a_batch_is_whole_blocks_at_its_own_offset_and_zeros_behind_its_records(steps in lives()) {
         for life in live(&steps) {
             for (written, header) in life.written() {
                 prop_assert_eq!(written.offset, u64::from(header.block_offset) * BLOCK as u64);

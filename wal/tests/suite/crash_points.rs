@@ -14,20 +14,20 @@ fn every_crash(tracked: &Tracked, visit: &mut dyn FnMut(MemDisk)) -> usize {
     assert!(blocks <= 12, "the window is too large to try all: {blocks}");
     let mut crashes = 0;
     for subset in 0..1_u32 << blocks {
-        let mut place = 0;
+        let mut position = 0;
         visit(tracked.log.disk.crash(&mut |_, _| {
-            place += 1;
-            if subset >> (place - 1) & 1 == 1 { Survival::Kept } else { Survival::Lost }
+            position += 1;
+            if subset >> (position - 1) & 1 == 1 { Survival::Kept } else { Survival::Lost }
         }));
         crashes += 1;
     }
     for torn in 0..blocks {
         for bytes in [1, 16, 60, 64, 100, BLOCK - 1] {
             for others in [Survival::Kept, Survival::Lost] {
-                let mut place = 0;
+                let mut position = 0;
                 visit(tracked.log.disk.crash(&mut |_, _| {
-                    place += 1;
-                    if place - 1 == torn { Survival::Torn(bytes) } else { others }
+                    position += 1;
+                    if position - 1 == torn { Survival::Torn(bytes) } else { others }
                 }));
                 crashes += 1;
             }

@@ -17,8 +17,8 @@ fn errors() -> impl Strategy<Value = DiskError> {
     ])
 }
 
-/// Runs the steps, leaves at least one write in flight, and fails the one that `place` selects.
-fn failed(steps: &[Step], flushes: usize, place: usize, error: &DiskError) -> Tracked {
+/// Runs the steps, leaves at least one write in flight, and fails the one that `position` selects.
+fn failed(steps: &[Step], flushes: usize, position: usize, error: &DiskError) -> Tracked {
     let mut config = small();
     config.flushes_in_flight_max = flushes;
     let mut tracked = Tracked::new(config.validate(identity()).unwrap());
@@ -29,10 +29,10 @@ fn failed(steps: &[Step], flushes: usize, place: usize, error: &DiskError) -> Tr
     let writes = |tracked: &Tracked| -> Vec<usize> {
         let pending = tracked.log.disk.pending().iter().enumerate();
         let writes = pending.filter(|(_, operation)| matches!(operation, DiskOperation::Write { .. }));
-        writes.map(|(place, _)| place).collect()
+        writes.map(|(position, _)| position).collect()
     };
     let pending = writes(&tracked);
-    let completion = tracked.log.disk.fail(pending[place % pending.len()], error.clone());
+    let completion = tracked.log.disk.fail(pending[position % pending.len()], error.clone());
     let log = &mut tracked.log;
     let ended = log.wal.complete(completion, &mut log.durables, &mut log.disk).map(|_| ());
     assert_eq!(ended, Err(WalError::Poisoned { cause: error.clone() }));
@@ -42,9 +42,9 @@ fn failed(steps: &[Step], flushes: usize, place: usize, error: &DiskError) -> Tr
 proptest! {
     #[test]
     fn after_a_failed_write_nothing_succeeds_and_nothing_is_written(
-        steps in prop::collection::vec(step(), 0..60), flushes in 1..5_usize, place in 0..4_usize, error in errors(),
+        steps in prop::collection::vec(step(), 0..60), flushes in 1..5_usize, position in 0..4_usize, error in errors(),
     ) {
-        let mut tracked = failed(&steps, flushes, place, &error);
+        let mut tracked = failed(&steps, flushes, position, &error);
         let log = &mut tracked.log;
         let (durable, reported, mut pending) = (log.wal.durable_sequence(), log.durables.len(), log.disk.pending().len());
         let poisoned = Err(WalError::Poisoned { cause: error });
@@ -73,10 +73,10 @@ proptest! {
 
     #[test]
     fn after_a_failed_write_a_start_finds_all_that_was_acknowledged(
-        steps in prop::collection::vec(step(), 0..60), flushes in 1..5_usize, place in 0..4_usize, error in errors(),
+        steps in prop::collection::vec(step(), 0..60), flushes in 1..5_usize, position in 0..4_usize, error in errors(),
         kept in any::<u64>(),
     ) {
-        let tracked = failed(&steps, flushes, place, &error);
+        let tracked = failed(&steps, flushes, position, &error);
         let mut number = 0;
         let disk = tracked.log.disk.crash(&mut |_, _| {
             number += 1;

@@ -130,9 +130,9 @@ proptest! {
     #[test]
     fn any_images_are_a_log_or_an_error(blocks in prop::collection::vec((0..64_usize, prop::collection::vec(any::<u8>(), 0..BLOCK), any::<bool>()), 0..20), pieces in prop::collection::vec(0..3_000_usize, 0..20)) {
         let mut disk = MemDisk::new(&config(), 2);
-        for (place, bytes, header) in blocks {
-            let file = FileNumber(place as u32 / 32);
-            let start = place % 32 * BLOCK;
+        for (block_number, bytes, header) in blocks {
+            let file = FileNumber(block_number as u32 / 32);
+            let start = block_number % 32 * BLOCK;
             let target = &mut disk.files_mut().get_mut(&file).unwrap()[start..start + BLOCK];
             target[..bytes.len()].copy_from_slice(&bytes);
             if header {

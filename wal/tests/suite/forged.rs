@@ -21,7 +21,7 @@ fn number(bytes: &[u8]) -> u64 {
 
 /// The start and end offsets (without padding) of a file's batches, as far as their headers can be followed.
 fn batches(image: &[u8]) -> Vec<(usize, usize)> {
-    let (mut places, mut start) = (Vec::new(), 0);
+    let (mut spans, mut start) = (Vec::new(), 0);
     while let Some(header) = image.get(start..start + 64)
         && &header[..4] == b"RWAL"
     {
@@ -29,24 +29,24 @@ fn batches(image: &[u8]) -> Vec<(usize, usize)> {
         if end > image.len() {
             break;
         }
-        places.push((start, end));
+        spans.push((start, end));
         start = end.next_multiple_of(BLOCK);
     }
-    places
+    spans
 }
 
 /// The start and end offsets of the records of one batch.
 fn records(image: &[u8], start: usize, end: usize) -> Vec<(usize, usize)> {
-    let (mut places, mut at) = (Vec::new(), start + 64);
+    let (mut spans, mut at) = (Vec::new(), start + 64);
     while at + 32 <= end {
         let length = number(&image[at + 4..at + 8]) as usize;
         if length < 32 || at + length > end {
             break;
         }
-        places.push((at, at + length));
+        spans.push((at, at + length));
         at = (at + length).next_multiple_of(8);
     }
-    places
+    spans
 }
 
 /// Recomputes all checksums: of records, of batches, and from each batch to the next over all files.
@@ -106,10 +106,10 @@ struct Forgery {
 impl Forgery {
     fn apply(&self, disk: &mut MemDisk) {
         let image = disk.files_mut().get_mut(&FileNumber(self.file)).unwrap();
-        let places = batches(image);
-        let chosen = self.batch.map(|batch| batch % places.len().max(1));
-        for (place, batch) in places.into_iter().enumerate() {
-            if chosen.is_some_and(|chosen| chosen != place) {
+        let spans = batches(image);
+        let chosen = self.batch.map(|batch| batch % spans.len().max(1));
+        for (position, batch) in spans.into_iter().enumerate() {
+            if chosen.is_some_and(|chosen| chosen != position) {
                 continue;
             }
             if !self.in_record {

@@ -57,7 +57,7 @@ proptest! {
     ) {
         let log = written();
         let mut disk = log.crashed();
-        damages.iter().for_each(|(file, place, at, byte)| block(&mut disk, *file, *place)[*at] ^= byte);
+        damages.iter().for_each(|(file, block_number, at, byte)| block(&mut disk, *file, *block_number)[*at] ^= byte);
         if let Some((group, index)) = lost {
             disk.snapshots_mut().remove(&SnapshotName { group, index });
         }

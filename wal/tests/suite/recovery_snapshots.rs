@@ -7,8 +7,8 @@ use ringraft_wal::{RecoveryError, SnapshotName};
 use crate::common::{BLOCK, Log, Model, block, config, recover_twice, refused, ten, three_segments};
 
 /// Changes bytes of the only record in a one-block batch and recomputes all checksums.
-fn patch_record(disk: &mut MemDisk, place: u64, at: usize, bytes: &[u8]) {
-    let block = block(disk, 0, place);
+fn patch_record(disk: &mut MemDisk, block_number: u64, at: usize, bytes: &[u8]) {
+    let block = block(disk, 0, block_number);
     block[64 + at..64 + at + bytes.len()].copy_from_slice(bytes);
     let length = u32::from_le_bytes(block[68..72].try_into().unwrap()) as usize;
     let crc = crc32c::crc32c(&block[68..64 + length]);
@@ -22,9 +22,9 @@ fn patch_record(disk: &mut MemDisk, place: u64, at: usize, bytes: &[u8]) {
 /// The offset of the index in a record.
 const INDEX_AT: usize = 24;
 
-fn gap(log: &Log, place: u64, index: u64) -> RecoveryError {
+fn gap(log: &Log, block_number: u64, index: u64) -> RecoveryError {
     let mut disk = log.crashed();
-    patch_record(&mut disk, place, INDEX_AT, &index.to_le_bytes());
+    patch_record(&mut disk, block_number, INDEX_AT, &index.to_le_bytes());
     let error = refused(&log.config, &disk);
     assert!(error.to_string().contains("is damaged"), "{error}");
     error

@@ -233,11 +233,11 @@ fn row_10_bit_flip_in_a_durable_body() {
 #[test]
 fn row_11_zeroed_durable_block() {
     let (log, _) = ten();
-    for place in 0..8 {
+    for block_number in 0..8 {
         let mut disk = log.crashed();
-        block(&mut disk, 0, place).fill(0);
+        block(&mut disk, 0, block_number).fill(0);
         let damage = damage(&log.config, &disk);
-        assert_eq!((damage.offset, damage.reason), (place * BLOCK as u64, StopReason::Zero));
+        assert_eq!((damage.offset, damage.reason), (block_number * BLOCK as u64, StopReason::Zero));
     }
 }
 
@@ -257,10 +257,10 @@ fn row_12_a_durable_write_that_never_reached_a_recycled_file() {
     // One of the blocks written since is put back to what it was: a lost write.
     let mut found = 0;
     for (file, image) in &before {
-        for place in 0..32 {
+        for block_number in 0..32 {
             let mut disk = log.crashed();
-            let start = place as usize * BLOCK;
-            let now = block(&mut disk, file.0, place);
+            let start = block_number as usize * BLOCK;
+            let now = block(&mut disk, file.0, block_number);
             if now == &image[start..start + BLOCK] {
                 continue;
             }
@@ -300,7 +300,7 @@ fn row_13_misdirected_write() {
 }
 
 #[test]
-fn row_13_a_batch_of_another_history_at_the_right_place() {
+fn row_13_a_batch_of_another_history_at_the_right_offset() {
     let (log, _) = ten();
     let mut disk = log.crashed();
     patch(&mut disk, 5, 48, b"else");
@@ -380,8 +380,8 @@ fn row_21_one_copy_of_a_hard_state_is_damaged() {
         for set in sets {
             for byte in 0..48 {
                 let mut disk = log.crashed();
-                for (place, at) in set {
-                    block(&mut disk, 0, *place)[at + byte] ^= 0x40;
+                for (block_number, at) in set {
+                    block(&mut disk, 0, *block_number)[at + byte] ^= 0x40;
                 }
                 let recovered = recover_twice(&log.config, &disk);
                 assert_eq!(Model::of(&recovered), model, "{set:?} {byte}");
@@ -455,9 +455,9 @@ fn row_25_a_header_that_contradicts_itself_is_not_believed() {
     patch(&mut disk, 5, 24, &10_u64.to_le_bytes());
     assert_eq!(damage(&log.config, &disk).reason, StopReason::Contradiction);
     // So is a batch after block 0 that is flagged as first, and a first batch without the flag.
-    for (place, flags) in [(5, 1_u16), (0, 0)] {
+    for (block_number, flags) in [(5, 1_u16), (0, 0)] {
         let mut disk = log.crashed();
-        patch(&mut disk, place, 6, &flags.to_le_bytes());
+        patch(&mut disk, block_number, 6, &flags.to_le_bytes());
         assert_eq!(damage(&log.config, &disk).reason, StopReason::Contradiction);
     }
     drop(model);
@@ -466,11 +466,11 @@ fn row_25_a_header_that_contradicts_itself_is_not_believed() {
 #[test]
 fn row_26_a_bad_batch_at_a_segments_end_that_the_next_segment_calls_durable() {
     let (log, _) = three_segments();
-    for place in [28, 30, 31] {
+    for block_number in [28, 30, 31] {
         let mut disk = log.crashed();
-        block(&mut disk, 0, place)[70] ^= 1;
+        block(&mut disk, 0, block_number)[70] ^= 1;
         let damage = damage(&log.config, &disk);
-        assert_eq!((damage.file, damage.offset), (FileNumber(0), place * BLOCK as u64));
+        assert_eq!((damage.file, damage.offset), (FileNumber(0), block_number * BLOCK as u64));
     }
 }
 
@@ -535,9 +535,9 @@ fn bytes_of_any_kind_never_panic() {
     for _ in 0..3000 {
         let mut disk = log.crashed();
         for _ in 0..1 + random() % 6 {
-            let place = random() % 14;
+            let block_number = random() % 14;
             let at = random() % BLOCK;
-            let bytes = block(&mut disk, 0, place as u64);
+            let bytes = block(&mut disk, 0, block_number as u64);
             match random() % 3 {
                 0 => bytes[at] = random() as u8,
                 1 => bytes[at..].fill(0xFF),

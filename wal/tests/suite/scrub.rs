@@ -36,15 +36,15 @@ fn a_whole_log_has_no_damage_in_pieces_of_any_size_and_after_a_restart() {
 fn every_damaged_block_is_found_and_healed_by_a_snapshot() {
     let blocks = three_segments().0.config.segment_blocks();
     let mut refused = 0;
-    for (file, place) in (0..3).flat_map(|file| (0..blocks).map(move |place| (file, place))) {
+    for (file, block_number) in (0..3).flat_map(|file| (0..blocks).map(move |block_number| (file, block_number))) {
         let (mut log, _) = three_segments();
         idle(&mut log);
-        block(&mut log.disk, file, place)[8..80].iter_mut().for_each(|byte| *byte ^= 0x10);
+        block(&mut log.disk, file, block_number)[8..80].iter_mut().for_each(|byte| *byte ^= 0x10);
         if log.crashed().recover(&log.config).is_ok() {
             continue; // unused, or one of the idle marks
         }
         refused += 1;
-        let found = pass(&mut log, 3).unwrap_or_else(|| panic!("block {place} of file {file}"));
+        let found = pass(&mut log, 3).unwrap_or_else(|| panic!("block {block_number} of file {file}"));
         assert!(found.starts_with(&format!("{}: at byte", FileNumber(file))), "{found}");
         assert_eq!(log.wal.retiring(), Some(FileNumber(file)));
         let (_, last) = log.wal.entry_range(1).unwrap();
@@ -53,7 +53,9 @@ fn every_damaged_block_is_found_and_healed_by_a_snapshot() {
         log.reclaim(1, last + 1);
         idle(&mut log);
         assert_eq!((log.wal.retiring(), pass(&mut log, 3)), (None, None));
-        log.crashed().recover(&log.config).unwrap_or_else(|error| panic!("block {place} of file {file}: {error}"));
+        log.crashed()
+            .recover(&log.config)
+            .unwrap_or_else(|error| panic!("block {block_number} of file {file}: {error}"));
     }
     assert!(refused > 2 * blocks, "{refused}");
 }

@@ -30,7 +30,7 @@ enum Step {
         part: bool,
     },
     End {
-        place: usize,
+        position: usize,
         fails: bool,
     },
 }
@@ -43,7 +43,7 @@ fn step() -> impl Strategy<Value = Step> {
         3 => name.clone().prop_map(|name| Step::Finish { name }),
         3 => (name.clone(), 0..4_u64, 1..3_usize).prop_map(|(name, block, blocks)| Step::Read { name, block, blocks }),
         1 => (name, any::<bool>()).prop_map(|(name, part)| Step::Remove { name, part }),
-        9 => (0..8_usize, prop::bool::weighted(0.15)).prop_map(|(place, fails)| Step::End { place, fails }),
+        9 => (0..8_usize, prop::bool::weighted(0.15)).prop_map(|(position, fails)| Step::End { position, fails }),
     ]
 }
 
@@ -86,8 +86,8 @@ impl Model {
     }
 
     fn ended(&mut self, ticket: Ticket, result: &Result<Done<ringraft_wal::mem::MemBuffer>, DiskError>) {
-        let place = self.doing.iter().position(|(known, ..)| *known == ticket).expect("it was begun");
-        let (_, name, doing) = self.doing.remove(place);
+        let position = self.doing.iter().position(|(known, ..)| *known == ticket).expect("it was begun");
+        let (_, name, doing) = self.doing.remove(position);
         match (doing, result) {
             (Doing::Write | Doing::Finish, Err(_)) => {
                 self.parts.get_mut(&name).unwrap().1 = true;
@@ -166,13 +166,13 @@ fn begin(log: &mut Log, model: &mut Model, step: &Step, number: u8) -> Result<()
     Ok(())
 }
 
-fn end(log: &mut Log, model: &mut Model, place: usize, fails: bool) {
+fn end(log: &mut Log, model: &mut Model, position: usize, fails: bool) {
     let pending = log.disk.pending().len();
     if pending == 0 {
         return;
     }
-    let place = place % pending;
-    let completion = if fails { log.disk.fail(place, DiskError::NoSpace) } else { log.disk.finish(place) };
+    let position = position % pending;
+    let completion = if fails { log.disk.fail(position, DiskError::NoSpace) } else { log.disk.finish(position) };
     let ended = log.wal.complete(completion, &mut log.durables, &mut log.disk).unwrap();
     let Some(Completed::Snapshot(done)) = ended else { panic!("{ended:?}") };
     model.ended(done.ticket, &done.result);
@@ -186,7 +186,7 @@ proptest! {
         let (mut log, mut model) = (Log::new(config()), Model::default());
         for (number, step) in steps.iter().enumerate() {
             match step {
-                Step::End { place, fails } => end(&mut log, &mut model, *place, *fails),
+                Step::End { position, fails } => end(&mut log, &mut model, *position, *fails),
                 step => begin(&mut log, &mut model, step, number as u8)?,
             }
             let found: Vec<_> = log.disk.snapshots().iter().map(|(name, bytes)| (name.index, bytes)).collect();

@@ -261,7 +261,7 @@ fn a_read_of_a_segment_that_is_used_again_meanwhile_is_no_damage() {
 }
 
 #[test]
-fn a_read_of_damaged_bytes_names_the_place() {
+fn a_read_of_damaged_bytes_names_the_file_and_offset() {
     let mut log = Log::new(config());
     log.flushed_entries(1, 1, 3, 100);
     crate::common::block(&mut log.disk, 0, 1)[150] ^= 1;

@@ -57,7 +57,7 @@ impl Core {
     #[inline]
     pub(super) fn first_try(&mut self, index: u32, known: bool, now_us: u64) {
         if !known {
-            self.slab.get_mut(index).place = SlotLocation::Unrouted;
+            self.slab.get_mut(index).location = SlotLocation::Unrouted;
             self.slab.push_back(&mut self.unrouted, index);
             self.bootstrap(now_us);
             return;
@@ -90,7 +90,7 @@ impl Core {
     /// Puts a request on its wait list. It must not be on any list yet.
     pub(super) fn wait(&mut self, index: u32, front: bool) {
         let slot = self.slab.get_mut(index);
-        slot.place = SlotLocation::Waiting;
+        slot.location = SlotLocation::Waiting;
         let (kind, group) = (slot.kind, slot.group as usize);
         let list = match kind {
             RequestKind::Status => &mut self.statuses,
@@ -107,7 +107,7 @@ impl Core {
     pub(super) fn unlist(&mut self, index: u32) {
         let slot = self.slab.get(index);
         let (kind, group) = (slot.kind, slot.group as usize);
-        let list = match slot.place {
+        let list = match slot.location {
             SlotLocation::Free => return,
             SlotLocation::Unrouted => &mut self.unrouted,
             SlotLocation::Sent { connection } | SlotLocation::Abandoned { connection } => {
@@ -186,42 +186,42 @@ impl Core {
 
     /// Sends a waiting request; `false`: it stays where it is.
     fn send_waiting(&mut self, index: u32, now_us: u64) -> bool {
-        let Some(place) = self.choose(index, now_us) else { return false };
+        let Some(connection_index) = self.choose(index, now_us) else { return false };
         self.unlist(index);
-        self.transmit(index, place, now_us);
+        self.transmit(index, connection_index, now_us);
         true
     }
 
     /// Sends a request that is on no list. Returns `false`, without queueing it, if it cannot be sent.
     #[inline]
     fn send(&mut self, index: u32, now_us: u64) -> bool {
-        let Some(place) = self.choose(index, now_us) else { return false };
-        self.transmit(index, place, now_us);
+        let Some(connection_index) = self.choose(index, now_us) else { return false };
+        self.transmit(index, connection_index, now_us);
         true
     }
 
     #[inline]
-    pub(super) fn transmit(&mut self, index: u32, place: u32, now_us: u64) {
+    pub(super) fn transmit(&mut self, index: u32, connection_index: u32, now_us: u64) {
         let correlation = self.slab.next_correlation(index);
         let slot = self.slab.get_mut(index);
         frame::set_correlation(&mut slot.frame, correlation);
-        let connection = &mut self.connections[place as usize];
-        slot.place = SlotLocation::Sent { connection: place };
+        let connection = &mut self.connections[connection_index as usize];
+        slot.location = SlotLocation::Sent { connection: connection_index };
         slot.sent_us = now_us;
         slot.stream_offset = connection.outgoing.end_total();
         connection.outgoing.tail().extend_from_slice(&slot.frame);
         self.slab.push_back(&mut connection.sent, index);
         self.statistics.sends += 1;
-        self.mark_writable(place);
+        self.mark_writable(connection_index);
         self.note_timer(now_us + self.times.stall_us.min(OVERDUE_US));
     }
 
     #[inline]
-    pub(super) fn mark_writable(&mut self, place: u32) {
-        let connection = &mut self.connections[place as usize];
+    pub(super) fn mark_writable(&mut self, connection_index: u32) {
+        let connection = &mut self.connections[connection_index as usize];
         if !connection.writable {
             connection.writable = true;
-            let id = self.id_of(place);
+            let id = self.id_of(connection_index);
             self.writable.push_back(id);
         }
     }
@@ -239,11 +239,11 @@ impl Core {
                 self.stale_turn += 1;
                 // Prefer the near node only on the first attempt.
                 let near = self.options.near.filter(|_| slot.sent_us == 0);
-                let near = near.and_then(|node| self.routing.place_of(node));
+                let near = near.and_then(|node| self.routing.node_index_of(node));
                 let turn = near.unwrap_or(self.stale_turn % self.routing.nodes.len());
                 let any = self.routing.endpoint_of(turn, slot.group);
-                if let Some(place) = self.ready_connection(any, now_us) {
-                    return Some(place);
+                if let Some(connection_index) = self.ready_connection(any, now_us) {
+                    return Some(connection_index);
                 }
                 self.routing.target(self.slab.get(index).group)
             }
@@ -267,9 +267,9 @@ impl Core {
             if state.turn >= state.connections.len() {
                 state.turn = 0;
             }
-            let place = state.connections[state.turn];
-            if self.connections[place as usize].state == ConnectionState::Ready {
-                return Some(place);
+            let connection_index = state.connections[state.turn];
+            if self.connections[connection_index as usize].state == ConnectionState::Ready {
+                return Some(connection_index);
             }
         }
         None
@@ -287,20 +287,21 @@ impl Core {
             return;
         }
         let to = Destination::shard(self.routing.cluster, state.node, state.shard);
-        let is_opening = |place: &&u32| self.connections[**place as usize].state != ConnectionState::Ready;
+        let is_opening =
+            |connection_index: &&u32| self.connections[**connection_index as usize].state != ConnectionState::Ready;
         let opening = state.connections.iter().filter(is_opening).count();
         let missing = (self.options.connections - state.connections.len()).min(OPENING_MAX.saturating_sub(opening));
         for _ in 0..missing {
-            let Some(place) = self.open(address.clone(), endpoint, to, now_us) else { return };
-            self.routing.endpoints[endpoint as usize].connections.push(place);
+            let Some(connection_index) = self.open(address.clone(), endpoint, to, now_us) else { return };
+            self.routing.endpoints[endpoint as usize].connections.push(connection_index);
         }
     }
 
     pub(super) fn open(&mut self, address: Address, endpoint: u32, to: Destination, now_us: u64) -> Option<u32> {
-        let place = match self.free_connections.pop() {
-            Some(place) => {
-                self.connections[place as usize].reuse(address.clone(), endpoint, to, now_us);
-                place
+        let connection_index = match self.free_connections.pop() {
+            Some(connection_index) => {
+                self.connections[connection_index as usize].reuse(address.clone(), endpoint, to, now_us);
+                connection_index
             }
             None if self.connections.len() >= CONNECTIONS_MAX => return None,
             None => {
@@ -309,9 +310,9 @@ impl Core {
             }
         };
         self.statistics.connects += 1;
-        self.actions.push_back(Action::Connect { connection: self.id_of(place), address });
+        self.actions.push_back(Action::Connect { connection: self.id_of(connection_index), address });
         self.note_timer(now_us + self.times.connect_us.min(OVERDUE_US));
-        Some(place)
+        Some(connection_index)
     }
 
     /// Gives a write its session numbers if it needs them.
@@ -386,13 +387,13 @@ impl Core {
     /// Handles a reply that endpoint `asked` does not lead the group. `leader` is its hint.
     pub(super) fn redirect(&mut self, group: u32, asked: u32, leader: Option<u64>, now_us: u64) {
         self.statistics.redirects += 1;
-        if leader.is_some_and(|node| self.routing.place_of(node).is_none()) {
+        if leader.is_some_and(|node| self.routing.node_index_of(node).is_none()) {
             self.refresh_topology(now_us);
         }
         let hint = leader
-            .and_then(|node| self.routing.place_of(node))
-            .filter(|&place| self.is_worth_asking(place, group, asked));
-        let Some(place) = hint else {
+            .and_then(|node| self.routing.node_index_of(node))
+            .filter(|&node_index| self.is_worth_asking(node_index, group, asked));
+        let Some(node_index) = hint else {
             // A leader that cannot be reached has a better explanation: the error of its connection.
             if leader.is_none() {
                 let node = self.routing.endpoints[asked as usize].node;
@@ -402,16 +403,16 @@ impl Core {
             return self.pause(group, 0, now_us);
         };
         let state = &mut self.routing.groups[group as usize];
-        if state.leader == Some(place) {
+        if state.leader == Some(node_index) {
             return;
         }
-        state.leader = Some(place);
+        state.leader = Some(node_index);
         if state.attempts < REDIRECTS_AT_ONCE {
-            state.guess = place;
+            state.guess = node_index;
             state.attempts += 1;
         } else {
             // If this hint is wrong too, the search goes on behind the node that gave it, so that it reaches every node.
-            if state.guess == self.routing.endpoints[asked as usize].node_place {
+            if state.guess == self.routing.endpoints[asked as usize].node_index {
                 state.guess = (state.guess + 1) % self.routing.nodes.len();
             }
             self.pause(group, 0, now_us);
@@ -419,11 +420,11 @@ impl Core {
     }
 
     /// False for the endpoint that was just asked, and for one that was recently unreachable.
-    fn is_worth_asking(&self, place: usize, group: u32, asked: u32) -> bool {
-        let endpoint = self.routing.endpoint_of(place, group);
+    fn is_worth_asking(&self, node_index: usize, group: u32, asked: u32) -> bool {
+        let endpoint = self.routing.endpoint_of(node_index, group);
         let state = &self.routing.endpoints[endpoint as usize];
         let reachable = state.attempts == 0
-            || state.connections.iter().any(|&place| self.connections[place as usize].state == ConnectionState::Ready);
+            || state.connections.iter().any(|&own| self.connections[own as usize].state == ConnectionState::Ready);
         endpoint != asked && reachable
     }
 
@@ -439,70 +440,71 @@ impl Core {
 
     /// The driver's socket is connected.
     pub fn connected(&mut self, connection: ConnectionId, now_us: u64) {
-        let Some(place) = self.place_of(connection) else { return };
-        let state = &mut self.connections[place as usize];
+        let Some(connection_index) = self.connection_index_of(connection) else { return };
+        let state = &mut self.connections[connection_index as usize];
         if state.state != ConnectionState::Connecting {
             return;
         }
         state.state = ConnectionState::Greeting;
         state.last_activity_us = now_us;
         state.protocol.greet(state.outgoing.tail());
-        self.mark_writable(place);
+        self.mark_writable(connection_index);
         self.note_timer(now_us + self.times.connect_us.min(OVERDUE_US));
     }
 
     /// The driver's socket could not connect, or broke. It is gone.
     pub fn disconnected(&mut self, connection: ConnectionId, now_us: u64) {
-        if let Some(place) = self.place_of(connection) {
-            self.lose(place, now_us);
+        if let Some(connection_index) = self.connection_index_of(connection) {
+            self.lose(connection_index, now_us);
         }
     }
 
     /// Like `disconnected`, with a reason that [`Core::problem`] then reports.
     pub fn broke(&mut self, connection: ConnectionId, reason: &io::Error, now_us: u64) {
-        if let Some(place) = self.place_of(connection) {
-            self.note_problem(format!("{}: {reason}", self.connections[place as usize].address), now_us);
-            self.lose(place, now_us);
+        if let Some(connection_index) = self.connection_index_of(connection) {
+            self.note_problem(format!("{}: {reason}", self.connections[connection_index as usize].address), now_us);
+            self.lose(connection_index, now_us);
         }
     }
 
     /// Closes a connection on the core's own initiative.
-    pub(super) fn give_up(&mut self, place: u32, problem: &str, now_us: u64) {
-        self.note_problem(format!("{}: {problem}", self.connections[place as usize].address), now_us);
-        self.actions.push_back(Action::Close { connection: self.id_of(place) });
-        self.lose(place, now_us);
+    pub(super) fn give_up(&mut self, connection_index: u32, problem: &str, now_us: u64) {
+        self.note_problem(format!("{}: {problem}", self.connections[connection_index as usize].address), now_us);
+        self.actions.push_back(Action::Close { connection: self.id_of(connection_index) });
+        self.lose(connection_index, now_us);
     }
 
-    fn lose(&mut self, place: u32, now_us: u64) {
-        let was_ready = self.connections[place as usize].state == ConnectionState::Ready;
-        let endpoint = self.connections[place as usize].endpoint;
-        self.free(place);
-        if self.bootstrap.connection == Some(place) {
+    fn lose(&mut self, connection_index: u32, now_us: u64) {
+        let was_ready = self.connections[connection_index as usize].state == ConnectionState::Ready;
+        let endpoint = self.connections[connection_index as usize].endpoint;
+        self.free(connection_index);
+        if self.bootstrap.connection == Some(connection_index) {
             self.lose_bootstrap(now_us);
         }
         if endpoint == NO_ENDPOINT {
             self.pump_all(now_us);
         } else {
-            self.lose_endpoint(endpoint, place, was_ready, now_us);
+            self.lose_endpoint(endpoint, connection_index, was_ready, now_us);
         }
     }
 
     /// Frees a connection and recovers its in-flight requests.
-    pub(super) fn free(&mut self, place: u32) {
-        self.statistics.breaks += u64::from(self.connections[place as usize].state == ConnectionState::Ready);
-        while let Some(index) = self.connections[place as usize].sent.back() {
+    pub(super) fn free(&mut self, connection_index: u32) {
+        self.statistics.breaks +=
+            u64::from(self.connections[connection_index as usize].state == ConnectionState::Ready);
+        while let Some(index) = self.connections[connection_index as usize].sent.back() {
             self.unlist(index);
-            self.recover(index, place);
+            self.recover(index, connection_index);
         }
-        self.connections[place as usize].state = ConnectionState::Free;
-        self.free_connections.push(place);
+        self.connections[connection_index as usize].state = ConnectionState::Free;
+        self.free_connections.push(connection_index);
     }
 
     /// Retries a request whose connection broke, or fails it with an unknown outcome.
-    fn recover(&mut self, index: u32, place: u32) {
-        let sent_total = self.connections[place as usize].outgoing.sent_total();
+    fn recover(&mut self, index: u32, connection_index: u32) {
+        let sent_total = self.connections[connection_index as usize].outgoing.sent_total();
         let slot = self.slab.get_mut(index);
-        if matches!(slot.place, SlotLocation::Abandoned { .. }) {
+        if matches!(slot.location, SlotLocation::Abandoned { .. }) {
             return self.release(index);
         }
         if slot.kind == RequestKind::Write && sent_total > slot.stream_offset {
@@ -516,10 +518,10 @@ impl Core {
         self.wait(index, true);
     }
 
-    fn lose_endpoint(&mut self, endpoint: u32, place: u32, was_ready: bool, now_us: u64) {
+    fn lose_endpoint(&mut self, endpoint: u32, connection_index: u32, was_ready: bool, now_us: u64) {
         let (min_us, max_us) = (self.times.backoff_min_us, self.times.backoff_max_us);
         let state = &mut self.routing.endpoints[endpoint as usize];
-        state.connections.retain(|&other| other != place);
+        state.connections.retain(|&other| other != connection_index);
         state.attempts = if was_ready { 0 } else { state.attempts };
         let ceiling = ceiling_us(min_us, max_us, state.attempts);
         state.attempts += 1;

@@ -19,42 +19,42 @@ use crate::wire::{self, ArchivedOutcome, ArchivedReply, Outcome};
 impl Core {
     /// Handles bytes received on a connection.
     pub fn receive(&mut self, connection: ConnectionId, bytes: &[u8], now_us: u64) {
-        let Some(place) = self.place_of(connection) else { return };
-        let state = &mut self.connections[place as usize];
+        let Some(connection_index) = self.connection_index_of(connection) else { return };
+        let state = &mut self.connections[connection_index as usize];
         state.last_activity_us = now_us;
         let mut buffer = std::mem::take(&mut state.incoming);
         let result = if buffer.filled().is_empty() {
-            self.process(place, bytes, now_us).map(|consumed| buffer.extend(&bytes[consumed..]))
+            self.process(connection_index, bytes, now_us).map(|consumed| buffer.extend(&bytes[consumed..]))
         } else {
             buffer.extend(bytes);
-            self.process(place, buffer.filled(), now_us).map(|consumed| buffer.consume(consumed))
+            self.process(connection_index, buffer.filled(), now_us).map(|consumed| buffer.consume(consumed))
         };
-        if self.place_of(connection).is_none() {
+        if self.connection_index_of(connection).is_none() {
             // Processing these bytes closed the connection.
             return;
         }
-        self.connections[place as usize].incoming = buffer;
+        self.connections[connection_index as usize].incoming = buffer;
         if let Err(problem) = result {
-            self.give_up(place, &problem, now_us);
+            self.give_up(connection_index, &problem, now_us);
         }
     }
 
     /// Handles all complete frames. Returns the number of bytes consumed.
-    fn process(&mut self, place: u32, bytes: &[u8], now_us: u64) -> Result<usize, String> {
+    fn process(&mut self, connection_index: u32, bytes: &[u8], now_us: u64) -> Result<usize, String> {
         let mut consumed = 0;
         loop {
-            let connection = &mut self.connections[place as usize];
+            let connection = &mut self.connections[connection_index as usize];
             if !matches!(connection.state, ConnectionState::Greeting | ConnectionState::Ready) {
                 return Ok(consumed);
             }
             match connection.protocol.decode(&bytes[consumed..], &self.options.limits) {
                 Ok(Some(decoded)) => {
                     consumed += decoded.total_bytes;
-                    self.handle(place, decoded, now_us)?;
+                    self.handle(connection_index, decoded, now_us)?;
                 }
                 Ok(None) => return Ok(consumed),
                 Err(error) => {
-                    self.note_refusal(place, &error, now_us);
+                    self.note_refusal(connection_index, &error, now_us);
                     return Err(error.to_string());
                 }
             }
@@ -62,23 +62,23 @@ impl Core {
     }
 
     #[inline]
-    fn handle(&mut self, place: u32, decoded: Decoded<'_>, now_us: u64) -> Result<(), String> {
+    fn handle(&mut self, connection_index: u32, decoded: Decoded<'_>, now_us: u64) -> Result<(), String> {
         match decoded.message {
-            NodeMessage::Welcome(welcome) => self.welcomed(place, &welcome, now_us),
+            NodeMessage::Welcome(welcome) => self.welcomed(connection_index, &welcome, now_us),
             NodeMessage::Reply(reply) => {
-                let Some(index) = self.sent_on(place, decoded.correlation) else { return Ok(()) };
+                let Some(index) = self.sent_on(connection_index, decoded.correlation) else { return Ok(()) };
                 if self.slab.get(index).kind == RequestKind::Status {
                     return Err(String::from("a status request was answered with a Reply"));
                 }
-                self.reply(index, place, reply, now_us)
+                self.reply(index, connection_index, reply, now_us)
             }
             NodeMessage::Status(json) => {
-                let Some(index) = self.sent_on(place, decoded.correlation) else { return Ok(()) };
+                let Some(index) = self.sent_on(connection_index, decoded.correlation) else { return Ok(()) };
                 let slot = self.slab.get(index);
                 if slot.kind != RequestKind::Status {
                     return Err(String::from("a request was answered with a StatusReply"));
                 }
-                let (tag, abandoned) = (slot.tag, matches!(slot.place, SlotLocation::Abandoned { .. }));
+                let (tag, abandoned) = (slot.tag, matches!(slot.location, SlotLocation::Abandoned { .. }));
                 self.unlist(index);
                 if !abandoned {
                     self.completions.status(tag, json.to_owned());
@@ -87,7 +87,7 @@ impl Core {
                 Ok(())
             }
             NodeMessage::Goodbye => {
-                self.leave(place);
+                self.leave(connection_index);
                 Ok(())
             }
             NodeMessage::Admin(_) | NodeMessage::Watch(..) | NodeMessage::Unexpected => {
@@ -97,8 +97,8 @@ impl Core {
     }
 
     /// The node is about to stop: its groups will be led by others.
-    fn leave(&mut self, place: u32) {
-        let endpoint = self.connections[place as usize].endpoint;
+    fn leave(&mut self, connection_index: u32) {
+        let endpoint = self.connections[connection_index as usize].endpoint;
         for group in 0..self.routing.groups.len() as u32 {
             if self.routing.target(group) == endpoint {
                 self.routing.forget_leader(group, endpoint);
@@ -107,10 +107,12 @@ impl Core {
     }
 
     #[inline]
-    fn sent_on(&self, place: u32, correlation: u32) -> Option<u32> {
+    fn sent_on(&self, connection_index: u32, correlation: u32) -> Option<u32> {
         let index = self.slab.find(correlation)?;
-        match self.slab.get(index).place {
-            SlotLocation::Sent { connection } | SlotLocation::Abandoned { connection } if connection == place => {
+        match self.slab.get(index).location {
+            SlotLocation::Sent { connection } | SlotLocation::Abandoned { connection }
+                if connection == connection_index =>
+            {
                 Some(index)
             }
             _ => None,
@@ -118,17 +120,17 @@ impl Core {
     }
 
     #[inline]
-    fn reply(&mut self, index: u32, place: u32, reply: &ArchivedReply, now_us: u64) -> Result<(), String> {
+    fn reply(&mut self, index: u32, connection_index: u32, reply: &ArchivedReply, now_us: u64) -> Result<(), String> {
         self.unlist(index);
-        if matches!(self.slab.get(index).place, SlotLocation::Abandoned { .. }) {
+        if matches!(self.slab.get(index).location, SlotLocation::Abandoned { .. }) {
             if self.slab.get(index).kind == RequestKind::LeaderCheck {
-                self.leader_checked(index, place, reply, now_us);
+                self.leader_checked(index, connection_index, reply, now_us);
             }
             self.release(index);
             return Ok(());
         }
         let ArchivedOutcome::Done(results) = &reply.outcome else {
-            self.refused(index, place, reply, now_us);
+            self.refused(index, connection_index, reply, now_us);
             return Ok(());
         };
         let slot = self.slab.get(index);
@@ -137,7 +139,7 @@ impl Core {
         if slot.frame.len() > LONG_REQUEST_BYTES && now_us - slot.sent_us < self.times.stall_us {
             self.long_stalls = 0;
         }
-        let asked = self.routing.endpoints[self.connections[place as usize].endpoint as usize].node_place;
+        let asked = self.routing.endpoints[self.connections[connection_index as usize].endpoint as usize].node_index;
         let state = &mut self.routing.groups[group as usize];
         state.attempts = 0;
         if state.leader.is_none() && !matches!(kind, RequestKind::StaleRead | RequestKind::ReplicaRead) {
@@ -185,12 +187,12 @@ impl Core {
     }
 
     /// Handles a reply other than `Done`: retries on another node, retries later, or fails the request.
-    fn refused(&mut self, index: u32, place: u32, reply: &ArchivedReply, now_us: u64) {
+    fn refused(&mut self, index: u32, connection_index: u32, reply: &ArchivedReply, now_us: u64) {
         let slot = self.slab.get(index);
         let (kind, group, sequence) = (slot.kind, slot.group, slot.sequence);
         let maybe_applied = slot.maybe_applied;
         let is_write = matches!(kind, RequestKind::Write | RequestKind::OpenSession);
-        let asked = self.connections[place as usize].endpoint;
+        let asked = self.connections[connection_index as usize].endpoint;
         match reply.to_owned_reply().outcome {
             Outcome::Done(_) => {}
             Outcome::NotLeader { .. } | Outcome::Unavailable { .. } if kind == RequestKind::ReplicaRead => {
@@ -212,13 +214,14 @@ impl Core {
                 self.moved(group, node, shard, &address, now_us);
             }
             Outcome::Overloaded { retry_after_us } => {
-                self.note_problem(format!("{} is overloaded", self.connections[place as usize].address), now_us);
+                let address = &self.connections[connection_index as usize].address;
+                self.note_problem(format!("{address} is overloaded"), now_us);
                 self.again(index);
                 self.pause(group, retry_after_us.min(self.times.backoff_max_us), now_us);
             }
             Outcome::Unavailable { message } if is_write && wire::is_out_of_room(&message) => {
                 // A leader cannot name itself, because clients of older releases match the whole text.
-                let address = &self.connections[place as usize].address;
+                let address = &self.connections[connection_index as usize].address;
                 let message =
                     if message == wire::DISK_FULL { format!("{message} (the node at {address})") } else { message };
                 self.out_of_space(index, message, now_us);
@@ -340,7 +343,7 @@ impl Core {
     /// Handles `Moved`: the group is on a different shard than the client assumed.
     fn moved(&mut self, group: u32, node: u64, shard: u16, address: &str, now_us: u64) {
         self.statistics.redirects += 1;
-        if self.routing.place_of(node).is_none() {
+        if self.routing.node_index_of(node).is_none() {
             self.refresh_topology(now_us);
         }
         if shard >= self.routing.shards || self.routing.groups[group as usize].shard == shard {

@@ -50,7 +50,10 @@ impl Core {
             groups,
             shards: self.shards(),
             nodes: self.nodes().to_vec(),
-            addresses: self.addresses().map(|(place, address)| (place, address.to_string())).collect(),
+            addresses: self
+                .addresses()
+                .map(|(node_and_shard, address)| (node_and_shard, address.to_string()))
+                .collect(),
             leaders: (0..groups).map(|group| self.leader(group)).collect(),
             problem: self.problem().map(str::to_owned),
             statistics: self.statistics(),

@@ -288,8 +288,8 @@ impl Core {
     /// The leader of a group, if this client knows it.
     #[must_use]
     pub fn leader(&self, group: u32) -> Option<u64> {
-        let place = self.routing.groups.get(group as usize)?.leader?;
-        self.routing.nodes.get(place).copied()
+        let node_index = self.routing.groups.get(group as usize)?.leader?;
+        self.routing.nodes.get(node_index).copied()
     }
 
     /// The latest reason for a retry, such as a connection error, as readable text.
@@ -456,7 +456,7 @@ impl Core {
         } else {
             self.completions.failed(tag, error);
         }
-        if !matches!(self.slab.get(index).place, SlotLocation::Abandoned { .. }) {
+        if !matches!(self.slab.get(index).location, SlotLocation::Abandoned { .. }) {
             self.release(index);
         }
     }
@@ -469,8 +469,8 @@ impl Core {
     /// A connection that got new bytes to send since it was last returned here.
     pub fn next_writable(&mut self) -> Option<ConnectionId> {
         while let Some(id) = self.writable.pop_front() {
-            if let Some(place) = self.place_of(id) {
-                self.connections[place as usize].writable = false;
+            if let Some(connection_index) = self.connection_index_of(id) {
+                self.connections[connection_index as usize].writable = false;
                 return Some(id);
             }
         }
@@ -479,8 +479,8 @@ impl Core {
 
     /// Bytes to send on a connection, `None` when it is gone.
     pub fn outgoing(&mut self, connection: ConnectionId) -> Option<&mut SendBuffer> {
-        let place = self.place_of(connection)?;
-        Some(&mut self.connections[place as usize].outgoing)
+        let connection_index = self.connection_index_of(connection)?;
+        Some(&mut self.connections[connection_index as usize].outgoing)
     }
 
     /// The next completion. It borrows the core: take what is needed from it before the next call.
@@ -502,14 +502,14 @@ impl Core {
 
     /// The table index of a connection, if the id is still current.
     #[inline]
-    fn place_of(&self, id: ConnectionId) -> Option<u32> {
+    fn connection_index_of(&self, id: ConnectionId) -> Option<u32> {
         let connection = self.connections.get(id.place())?;
         let current = u32::from(connection.generation) == id.0 >> 16 && connection.state != ConnectionState::Free;
         current.then_some(id.0 & 0xffff)
     }
 
-    fn id_of(&self, place: u32) -> ConnectionId {
-        ConnectionId(u32::from(self.connections[place as usize].generation) << 16 | place)
+    fn id_of(&self, connection_index: u32) -> ConnectionId {
+        ConnectionId(u32::from(self.connections[connection_index as usize].generation) << 16 | connection_index)
     }
 }
 

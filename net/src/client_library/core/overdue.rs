@@ -40,20 +40,20 @@ impl Core {
     pub(super) fn tick_overdue(&mut self, now_us: u64) {
         let nodes = self.routing.nodes.len();
         let mut checked = Vec::new();
-        for place in 0..self.connections.len() as u32 {
-            let Some(overdue_us) = self.overdue_at_us(place).filter(|_| nodes > 1) else { continue };
+        for connection_index in 0..self.connections.len() as u32 {
+            let Some(overdue_us) = self.overdue_at_us(connection_index).filter(|_| nodes > 1) else { continue };
             let due_us = overdue_us.max(self.leader_checks.next_us);
             if now_us < due_us {
                 self.note_timer(due_us);
                 continue;
             }
             self.note_timer(now_us + PAUSE_US);
-            let endpoint = self.connections[place as usize].endpoint;
+            let endpoint = self.connections[connection_index as usize].endpoint;
             if !checked.contains(&endpoint)
-                && let Some(group) = self.waiting_group(place)
+                && let Some(group) = self.waiting_group(connection_index)
             {
                 checked.push(endpoint);
-                let silent = self.routing.endpoints[endpoint as usize].node_place;
+                let silent = self.routing.endpoints[endpoint as usize].node_index;
                 let other = (silent + 1 + self.leader_checks.round % (nodes - 1)) % nodes;
                 self.send_leader_check(group, silent, other, now_us);
             }
@@ -65,8 +65,8 @@ impl Core {
     }
 
     /// When a connection to a known shard becomes overdue; `None` if it owes nothing.
-    fn overdue_at_us(&self, place: u32) -> Option<u64> {
-        let connection = &self.connections[place as usize];
+    fn overdue_at_us(&self, connection_index: u32) -> Option<u64> {
+        let connection = &self.connections[connection_index as usize];
         let since_us = match connection.state {
             _ if connection.endpoint == NO_ENDPOINT => return None,
             ConnectionState::Free => return None,
@@ -76,13 +76,13 @@ impl Core {
         Some(since_us + OVERDUE_US)
     }
 
-    fn is_overdue(&self, place: u32, now_us: u64) -> bool {
-        self.overdue_at_us(place).is_some_and(|overdue_us| overdue_us <= now_us)
+    fn is_overdue(&self, connection_index: u32, now_us: u64) -> bool {
+        self.overdue_at_us(connection_index).is_some_and(|overdue_us| overdue_us <= now_us)
     }
 
     /// A group whose requests wait for this connection because they need its leader.
-    fn waiting_group(&self, place: u32) -> Option<u32> {
-        let connection = &self.connections[place as usize];
+    fn waiting_group(&self, connection_index: u32) -> Option<u32> {
+        let connection = &self.connections[connection_index as usize];
         if connection.state != ConnectionState::Ready {
             let mut waiting = (0..self.groups()).filter(|group| !self.routing.groups[*group as usize].is_quiet());
             return waiting.find(|group| self.routing.target(*group) == connection.endpoint);
@@ -94,8 +94,8 @@ impl Core {
 
     /// Asks the node at the index `other` whether it leads in place of the one at `silent`. Returns the slot of the check.
     fn send_leader_check(&mut self, group: u32, silent: usize, other: usize, now_us: u64) -> Option<u32> {
-        let place = self.ready_connection(self.routing.endpoint_of(other, group), now_us)?;
-        if self.is_overdue(place, now_us) {
+        let connection_index = self.ready_connection(self.routing.endpoint_of(other, group), now_us)?;
+        if self.is_overdue(connection_index, now_us) {
             return None;
         }
         let index = self.slab.take(0, RequestKind::LeaderCheck, u64::MAX)?;
@@ -107,24 +107,25 @@ impl Core {
         slot.asked = (self.routing.nodes[silent], 0);
         let bytes = request.append_frame(&mut slot.frame, 0);
         self.slab.pending_bytes += bytes;
-        self.transmit(index, place, now_us);
-        self.slab.get_mut(index).place = SlotLocation::Abandoned { connection: place };
+        self.transmit(index, connection_index, now_us);
+        self.slab.get_mut(index).location = SlotLocation::Abandoned { connection: connection_index };
         Some(index)
     }
 
-    /// Handles the reply to a check, which has come on the connection `place`.
-    pub(super) fn leader_checked(&mut self, index: u32, place: u32, reply: &ArchivedReply, now_us: u64) {
+    /// Handles the reply to a check, which has come on the connection `connection_index`.
+    pub(super) fn leader_checked(&mut self, index: u32, connection_index: u32, reply: &ArchivedReply, now_us: u64) {
         let slot = self.slab.get(index);
         let group = slot.group;
-        let Some(silent) = self.routing.place_of(slot.asked.0) else { return };
+        let Some(silent) = self.routing.node_index_of(slot.asked.0) else { return };
         match reply.to_owned_reply().outcome {
             Outcome::Done(_) => {
-                let leader = self.routing.endpoints[self.connections[place as usize].endpoint as usize].node_place;
+                let leader =
+                    self.routing.endpoints[self.connections[connection_index as usize].endpoint as usize].node_index;
                 self.move_to(leader, group, self.routing.endpoint_of(silent, group), now_us);
             }
             // Only one hint is followed, because two nodes may name each other.
             Outcome::NotLeader { leader: Some(hint), .. } if slot.refusals == 0 => {
-                let other = self.routing.place_of(hint).filter(|other| *other != silent);
+                let other = self.routing.node_index_of(hint).filter(|other| *other != silent);
                 if let Some(check) = other.and_then(|other| self.send_leader_check(group, silent, other, now_us)) {
                     self.slab.get_mut(check).refusals = 1;
                 }
@@ -137,7 +138,7 @@ impl Core {
     /// Leaves an endpoint that has lost `group` to `leader`, if it is still silent. Its other groups have probably gone there too.
     fn move_to(&mut self, leader: usize, group: u32, silent: u32, now_us: u64) {
         let mut overdue = self.routing.endpoints[silent as usize].connections.clone();
-        overdue.retain(|place| self.is_overdue(*place, now_us));
+        overdue.retain(|connection_index| self.is_overdue(*connection_index, now_us));
         if overdue.is_empty() {
             return;
         }
@@ -150,8 +151,8 @@ impl Core {
         }
         // A write without a session cannot be repeated, so only its reply can tell its outcome.
         if self.options.sessions {
-            for place in overdue {
-                self.give_up(place, "it is silent, and another node leads", now_us);
+            for connection_index in overdue {
+                self.give_up(connection_index, "it is silent, and another node leads", now_us);
             }
         }
         self.pump_all(now_us);

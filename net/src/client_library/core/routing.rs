@@ -22,7 +22,7 @@ use std::ops::Range;
 pub(super) struct Endpoint {
     pub(super) node: u64,
     /// Index of that node.
-    pub(super) node_place: usize,
+    pub(super) node_index: usize,
     pub(super) shard: u16,
     /// `None` if the topology has no valid address for this shard.
     pub(super) address: Option<Address>,
@@ -100,7 +100,7 @@ impl Routing {
         self.groups = (0..*groups)
             .map(|group| {
                 let reported = leaders.get(group as usize).copied().flatten();
-                let leader = reported.and_then(|node| self.place_of(node));
+                let leader = reported.and_then(|node| self.node_index_of(node));
                 GroupRoute::new(slots::shard_of_group(group, *shards), leader, group as usize % nodes.len())
             })
             .collect();
@@ -109,10 +109,10 @@ impl Routing {
 
     fn set_nodes(&mut self, nodes: NodeAddresses) {
         (self.nodes, self.spans, self.endpoints) = Default::default();
-        for (node_place, (node, addresses)) in nodes.into_iter().enumerate() {
+        for (node_index, (node, addresses)) in nodes.into_iter().enumerate() {
             let first = self.endpoints.len() as u32;
             let endpoints = addresses.into_iter().zip(0..);
-            self.endpoints.extend(endpoints.map(|(address, shard)| Endpoint::new(node, node_place, shard, address)));
+            self.endpoints.extend(endpoints.map(|(address, shard)| Endpoint::new(node, node_index, shard, address)));
             self.nodes.push(node);
             self.spans.push(first..self.endpoints.len() as u32);
         }
@@ -129,30 +129,32 @@ impl Routing {
 
     /// Whether a node shows a newer topology, or another number of shards than it was known to have.
     pub(super) fn is_news(&self, welcome: &Welcome) -> bool {
-        let differs = |place: usize| self.spans[place].len() != usize::from(welcome.topology.shards);
-        welcome.topology.epoch > self.epoch || self.place_of(welcome.node).is_some_and(differs)
+        let differs = |node_index: usize| self.spans[node_index].len() != usize::from(welcome.topology.shards);
+        welcome.topology.epoch > self.epoch || self.node_index_of(welcome.node).is_some_and(differs)
     }
 
-    fn endpoints_of(&self, node_place: usize) -> &[Endpoint] {
-        let span = &self.spans[node_place];
+    fn endpoints_of(&self, node_index: usize) -> &[Endpoint] {
+        let span = &self.spans[node_index];
         &self.endpoints[span.start as usize..span.end as usize]
     }
 
     /// The nodes and their addresses after a `Welcome`. A node shows all others with its own number of shards, so one
     /// that is connected keeps the number that it has told itself.
     fn nodes_after(&self, welcome: &Welcome, is_ready: impl Fn(u32) -> bool) -> NodeAddresses {
-        let known = |place| self.endpoints_of(place).iter().map(|endpoint| endpoint.address.clone()).collect();
+        let known =
+            |node_index| self.endpoints_of(node_index).iter().map(|endpoint| endpoint.address.clone()).collect();
         let mut shown = addresses_of(&welcome.topology);
         if welcome.topology.epoch <= self.epoch {
             let mut own = shown.into_iter().find(|(node, _)| *node == welcome.node);
-            let mut pick = |(place, &node)| own.take_if(|own| own.0 == node).unwrap_or_else(|| (node, known(place)));
+            let mut pick =
+                |(node_index, &node)| own.take_if(|own| own.0 == node).unwrap_or_else(|| (node, known(node_index)));
             return self.nodes.iter().enumerate().map(&mut pick).collect();
         }
         for (node, addresses) in shown.iter_mut().filter(|(node, _)| *node != welcome.node) {
-            let Some(place) = self.place_of(*node) else { continue };
-            let mut connections = self.endpoints_of(place).iter().flat_map(|endpoint| &endpoint.connections);
-            if self.spans[place].len() != addresses.len() && connections.any(|connection| is_ready(*connection)) {
-                *addresses = known(place);
+            let Some(node_index) = self.node_index_of(*node) else { continue };
+            let mut connections = self.endpoints_of(node_index).iter().flat_map(|endpoint| &endpoint.connections);
+            if self.spans[node_index].len() != addresses.len() && connections.any(|connection| is_ready(*connection)) {
+                *addresses = known(node_index);
             }
         }
         shown
@@ -165,19 +167,20 @@ impl Routing {
         let (old_nodes, old_endpoints) = (std::mem::take(&mut self.nodes), std::mem::take(&mut self.endpoints));
         self.epoch = self.epoch.max(topology.epoch);
         self.set_nodes(nodes);
-        let new: BTreeMap<_, _> = self.endpoints.iter().zip(0_u32..).map(|(state, at)| (state.place(), at)).collect();
-        let moves: Vec<_> = old_endpoints.iter().map(|old| new.get(&old.place()).copied()).collect();
+        let new: BTreeMap<_, _> =
+            self.endpoints.iter().zip(0_u32..).map(|(state, at)| (state.identity(), at)).collect();
+        let moves: Vec<_> = old_endpoints.iter().map(|old| new.get(&old.identity()).copied()).collect();
         for (old, now) in old_endpoints.iter().zip(&moves) {
             if let Some(now) = now {
                 let state = &mut self.endpoints[*now as usize];
                 (state.attempts, state.retry_at_us) = (old.attempts, old.retry_at_us);
             }
         }
-        let places: Vec<_> = old_nodes.iter().map(|node| self.place_of(*node)).collect();
+        let new_indexes: Vec<_> = old_nodes.iter().map(|node| self.node_index_of(*node)).collect();
         let nodes = self.nodes.len();
         for (group, state) in self.groups.iter_mut().enumerate() {
-            state.leader = state.leader.and_then(|place| places[place]);
-            state.guess = places[state.guess].unwrap_or(group % nodes);
+            state.leader = state.leader.and_then(|node_index| new_indexes[node_index]);
+            state.guess = new_indexes[state.guess].unwrap_or(group % nodes);
         }
         self.learn_leaders(&topology.leaders);
         moves
@@ -186,20 +189,20 @@ impl Routing {
     /// Fills in unknown leaders from another node's list.
     pub(super) fn learn_leaders(&mut self, leaders: &[Option<u64>]) {
         for (group, leader) in leaders.iter().enumerate().take(self.groups.len()) {
-            let place = leader.and_then(|node| self.place_of(node));
+            let node_index = leader.and_then(|node| self.node_index_of(node));
             let known = &mut self.groups[group].leader;
-            *known = known.or(place);
+            *known = known.or(node_index);
         }
     }
 
-    pub(super) fn place_of(&self, node: u64) -> Option<usize> {
+    pub(super) fn node_index_of(&self, node: u64) -> Option<usize> {
         self.nodes.iter().position(|&known| known == node)
     }
 
     /// The endpoint of a node that hosts a group.
     #[inline]
-    pub(super) fn endpoint_of(&self, node_place: usize, group: u32) -> u32 {
-        let span = &self.spans[node_place];
+    pub(super) fn endpoint_of(&self, node_index: usize, group: u32) -> u32 {
+        let span = &self.spans[node_index];
         let shards = span.len() as u16;
         let shard = if shards == self.shards {
             self.groups[group as usize].shard
@@ -211,7 +214,7 @@ impl Routing {
 
     /// The endpoint of a node's shard.
     pub(super) fn find(&self, node: u64, shard: u16) -> Option<u32> {
-        self.spans[self.place_of(node)?].clone().nth(usize::from(shard))
+        self.spans[self.node_index_of(node)?].clone().nth(usize::from(shard))
     }
 
     /// The endpoint to send a group's requests to.
@@ -236,7 +239,7 @@ impl Routing {
     /// Records that endpoint `asked` does not lead the group. Moves on to the next node unless another leader is known.
     pub(super) fn forget_leader(&mut self, group: u32, asked: u32) {
         let nodes = self.nodes.len();
-        let asked = self.endpoints[asked as usize].node_place;
+        let asked = self.endpoints[asked as usize].node_index;
         let state = &mut self.groups[group as usize];
         if state.leader == Some(asked) {
             state.leader = None;
@@ -266,12 +269,12 @@ fn is_sensible(topology: &Topology) -> bool {
 
 impl Endpoint {
     /// The endpoint's identity. Its connections are usable only while this stays the same.
-    fn place(&self) -> (u64, u16, Option<&Address>) {
+    fn identity(&self) -> (u64, u16, Option<&Address>) {
         (self.node, self.shard, self.address.as_ref())
     }
 
-    fn new(node: u64, node_place: usize, shard: u16, address: Option<Address>) -> Self {
-        Self { node, node_place, shard, address, connections: Vec::new(), turn: 0, attempts: 0, retry_at_us: 0 }
+    fn new(node: u64, node_index: usize, shard: u16, address: Option<Address>) -> Self {
+        Self { node, node_index, shard, address, connections: Vec::new(), turn: 0, attempts: 0, retry_at_us: 0 }
     }
 }
 

@@ -79,7 +79,7 @@ pub(super) struct Slot {
     pub(super) asked: (u64, u16),
     pub(super) generation: u16,
     pub(super) kind: RequestKind,
-    pub(super) place: SlotLocation,
+    pub(super) location: SlotLocation,
     /// An earlier attempt was sent and got no definite reply.
     pub(super) maybe_applied: bool,
     /// The number of replicas that could not answer it.
@@ -171,7 +171,7 @@ impl Slab {
         let slot = &mut self.slots[index as usize];
         debug_assert!(slot.previous == NONE && slot.next == NONE, "released while on a list");
         self.pending_bytes -= slot.frame.len();
-        slot.place = SlotLocation::Free;
+        slot.location = SlotLocation::Free;
         slot.frame.clear();
         if slot.frame.capacity() > KEPT_BUFFER_BYTES_MAX {
             slot.frame = Vec::new();
@@ -209,7 +209,7 @@ impl Slab {
     pub(super) fn find(&self, correlation: u32) -> Option<u32> {
         let index = correlation & 0xffff;
         let slot = self.slots.get(index as usize)?;
-        (u32::from(slot.generation) == correlation >> 16 && slot.place != SlotLocation::Free).then_some(index)
+        (u32::from(slot.generation) == correlation >> 16 && slot.location != SlotLocation::Free).then_some(index)
     }
 
     #[inline]
@@ -266,7 +266,7 @@ impl Slot {
             asked: (0, 0),
             generation: 0,
             kind: RequestKind::Read,
-            place: SlotLocation::Free,
+            location: SlotLocation::Free,
             maybe_applied: false,
             refusals: 0,
             no_space: None,
@@ -297,7 +297,7 @@ mod tests {
             order.push(index);
         }
         assert_eq!(order, [taken[0], taken[1], taken[3]]);
-        slab.get_mut(taken[0]).place = SlotLocation::Waiting;
+        slab.get_mut(taken[0]).location = SlotLocation::Waiting;
         let first = slab.next_correlation(taken[0]);
         assert_eq!(slab.find(first), Some(taken[0]));
         let second = slab.next_correlation(taken[0]);

@@ -38,8 +38,8 @@ impl Core {
     }
 
     fn tick_connections(&mut self, now_us: u64) {
-        for place in 0..self.connections.len() as u32 {
-            let connection = &self.connections[place as usize];
+        for connection_index in 0..self.connections.len() as u32 {
+            let connection = &self.connections[connection_index as usize];
             let (due_us, problem) = match connection.state {
                 ConnectionState::Free => continue,
                 ConnectionState::Connecting => {
@@ -59,7 +59,7 @@ impl Core {
                 }
             };
             if now_us >= due_us {
-                self.give_up(place, problem, now_us);
+                self.give_up(connection_index, problem, now_us);
             } else {
                 self.note_timer(due_us);
             }
@@ -69,8 +69,8 @@ impl Core {
     fn tick_requests(&mut self, now_us: u64) {
         for index in 0..self.slab.len() as u32 {
             let slot = self.slab.get(index);
-            let place = slot.place;
-            if matches!(place, SlotLocation::Free | SlotLocation::Abandoned { .. }) {
+            let location = slot.location;
+            if matches!(location, SlotLocation::Free | SlotLocation::Abandoned { .. }) {
                 continue;
             }
             if now_us < slot.deadline_us {
@@ -78,13 +78,13 @@ impl Core {
                 self.note_timer(deadline_us);
                 continue;
             }
-            let sent = matches!(place, SlotLocation::Sent { .. });
+            let sent = matches!(location, SlotLocation::Sent { .. });
             let outcome_unknown = slot.kind == RequestKind::Write && (slot.maybe_applied || sent);
             let no_space = slot.no_space.as_ref().filter(|_| !outcome_unknown).map(|no_space| no_space.error.clone());
-            if let SlotLocation::Sent { connection } = place {
+            if let SlotLocation::Sent { connection } = location {
                 // Keep the slot until the reply arrives or the connection closes, so that no other request gets the
                 // reply.
-                self.slab.get_mut(index).place = SlotLocation::Abandoned { connection };
+                self.slab.get_mut(index).location = SlotLocation::Abandoned { connection };
             } else {
                 self.unlist(index);
             }

@@ -66,7 +66,8 @@ impl Core {
     fn someone(&mut self) -> Address {
         let turn = self.bootstrap.next_endpoint;
         self.bootstrap.next_endpoint += 1;
-        let is_ready = |place: &u32| self.connections[*place as usize].state == ConnectionState::Ready;
+        let is_ready =
+            |connection_index: &u32| self.connections[*connection_index as usize].state == ConnectionState::Ready;
         let endpoints = &self.routing.endpoints;
         if self.bootstrap.attempts.is_multiple_of(2) {
             let ready = || endpoints.iter().filter(|endpoint| endpoint.connections.iter().any(is_ready));
@@ -91,8 +92,8 @@ impl Core {
     }
 
     /// Fails the requests that wait for the cluster if `error` shows that no node will accept this client.
-    pub(super) fn note_refusal(&mut self, place: u32, error: &ProtocolError, now_us: u64) {
-        if self.connections[place as usize].endpoint == NO_ENDPOINT
+    pub(super) fn note_refusal(&mut self, connection_index: u32, error: &ProtocolError, now_us: u64) {
+        if self.connections[connection_index as usize].endpoint == NO_ENDPOINT
             && let Some(refusal) = error.lasting_refusal()
         {
             // A seed address may belong to another cluster by now, while the others are still right.
@@ -106,9 +107,9 @@ impl Core {
         }
     }
 
-    pub(super) fn welcomed(&mut self, place: u32, welcome: &Welcome, now_us: u64) -> Result<(), String> {
-        let first = self.connections[place as usize].endpoint == NO_ENDPOINT;
-        let newer = self.learn(welcome, place)?;
+    pub(super) fn welcomed(&mut self, connection_index: u32, welcome: &Welcome, now_us: u64) -> Result<(), String> {
+        let first = self.connections[connection_index as usize].endpoint == NO_ENDPOINT;
+        let newer = self.learn(welcome, connection_index)?;
         self.bootstrap.refreshed_at_us = now_us;
         if first {
             self.bootstrap.wanted = false;
@@ -120,9 +121,9 @@ impl Core {
             }
         }
         // The new topology may give this node another address. Then treat the connection as a discovery connection.
-        let homeless = self.connections[place as usize].endpoint == NO_ENDPOINT;
-        if !homeless || self.keep(place, welcome) {
-            let connection = &mut self.connections[place as usize];
+        let homeless = self.connections[connection_index as usize].endpoint == NO_ENDPOINT;
+        if !homeless || self.keep(connection_index, welcome) {
+            let connection = &mut self.connections[connection_index as usize];
             connection.state = ConnectionState::Ready;
             let endpoint = connection.endpoint as usize;
             self.routing.endpoints[endpoint].attempts = 0;
@@ -134,7 +135,7 @@ impl Core {
     }
 
     /// Adopts new information from a `Welcome`. Returns whether it had a new topology.
-    fn learn(&mut self, welcome: &Welcome, place: u32) -> Result<bool, String> {
+    fn learn(&mut self, welcome: &Welcome, connection_index: u32) -> Result<bool, String> {
         let topology = &welcome.topology;
         if self.routing.is_known() && !self.routing.is_news(welcome) {
             self.routing.learn_leaders(&topology.leaders);
@@ -147,7 +148,7 @@ impl Core {
         if !self.routing.can_follow(topology) {
             return Err(String::from("it reports a topology that does not follow from the previous one"));
         }
-        self.follow(welcome, place);
+        self.follow(welcome, connection_index);
         if self.routing.find(welcome.node, welcome.shard).is_none() {
             return Err(String::from("it is not part of the topology that it reports"));
         }
@@ -157,23 +158,24 @@ impl Core {
     /// Switches to a newer topology and closes connections to removed nodes, except `kept`, which the caller handles.
     fn follow(&mut self, welcome: &Welcome, kept: u32) {
         self.statistics.topologies += 1;
-        let is_ready = |place: u32| self.connections[place as usize].state == ConnectionState::Ready;
+        let is_ready =
+            |connection_index: u32| self.connections[connection_index as usize].state == ConnectionState::Ready;
         let moves = self.routing.follow(welcome, is_ready);
-        for place in 0..self.connections.len() as u32 {
-            let connection = &mut self.connections[place as usize];
+        for connection_index in 0..self.connections.len() as u32 {
+            let connection = &mut self.connections[connection_index as usize];
             if connection.state == ConnectionState::Free || connection.endpoint == NO_ENDPOINT {
                 continue;
             }
             match moves[connection.endpoint as usize] {
                 Some(endpoint) => {
                     connection.endpoint = endpoint;
-                    self.routing.endpoints[endpoint as usize].connections.push(place);
+                    self.routing.endpoints[endpoint as usize].connections.push(connection_index);
                 }
-                None if place == kept => connection.endpoint = NO_ENDPOINT,
+                None if connection_index == kept => connection.endpoint = NO_ENDPOINT,
                 None => {
                     connection.endpoint = NO_ENDPOINT;
-                    self.actions.push_back(Action::Close { connection: self.id_of(place) });
-                    self.free(place);
+                    self.actions.push_back(Action::Close { connection: self.id_of(connection_index) });
+                    self.free(connection_index);
                 }
             }
         }
@@ -181,18 +183,18 @@ impl Core {
     }
 
     /// Keeps a discovery connection if its endpoint needs another connection; otherwise closes it.
-    fn keep(&mut self, place: u32, welcome: &Welcome) -> bool {
+    fn keep(&mut self, connection_index: u32, welcome: &Welcome) -> bool {
         let missing = self
             .routing
             .find(welcome.node, welcome.shard)
             .filter(|endpoint| self.routing.endpoints[*endpoint as usize].connections.len() < self.options.connections);
         if let Some(endpoint) = missing {
-            self.connections[place as usize].endpoint = endpoint;
-            self.routing.endpoints[endpoint as usize].connections.push(place);
+            self.connections[connection_index as usize].endpoint = endpoint;
+            self.routing.endpoints[endpoint as usize].connections.push(connection_index);
             return true;
         }
-        self.actions.push_back(Action::Close { connection: self.id_of(place) });
-        self.free(place);
+        self.actions.push_back(Action::Close { connection: self.id_of(connection_index) });
+        self.free(connection_index);
         false
     }
 

@@ -217,11 +217,11 @@ impl Driver {
     fn complete(&mut self) {
         while let Some(completion) = self.core.next_completion() {
             let Some(reply) = self.waiting.remove(&completion.tag) else { continue };
-            let place = (completion.position, completion.term);
+            let position_and_term = (completion.position, completion.term);
             // The caller may have stopped waiting.
             let _ = reply.send(completion.result.map(|results| match results {
-                Results::Status(json) => (place, CallReply::Status(json)),
-                results => (place, CallReply::Results(results.into_owned())),
+                Results::Status(json) => (position_and_term, CallReply::Status(json)),
+                results => (position_and_term, CallReply::Results(results.into_owned())),
             }));
         }
         if self.core.is_ready() {

@@ -169,7 +169,7 @@ impl Client {
         self.request(request, Consistency::Linearizable).await.map(|answer| (answer.position, answer.value))
     }
 
-    /// The next message of the `wanted` watch, which takes the place of the `open` one.
+    /// The next message of the `wanted` watch, which replaces the `open` one.
     async fn next_message(
         &self,
         wanted: Option<KeyWatch>,

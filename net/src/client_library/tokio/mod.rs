@@ -329,9 +329,9 @@ impl Client {
 /// Waits for the first of these futures that is ready, and removes it. It never returns if there is none.
 async fn first_of<F: Future + Unpin>(futures: &mut Vec<F>) -> F::Output {
     poll_fn(|context| {
-        for place in 0..futures.len() {
-            if let Poll::Ready(output) = std::pin::Pin::new(&mut futures[place]).poll(context) {
-                futures.remove(place);
+        for index in 0..futures.len() {
+            if let Poll::Ready(output) = std::pin::Pin::new(&mut futures[index]).poll(context) {
+                futures.remove(index);
                 return Poll::Ready(output);
             }
         }

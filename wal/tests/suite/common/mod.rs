@@ -179,9 +179,9 @@ impl Log {
         }
     }
 
-    /// Completes the `place`-th pending operation.
-    pub(crate) fn finish(&mut self, place: usize) {
-        let completion = self.disk.finish(place);
+    /// Completes the `position`-th pending operation.
+    pub(crate) fn finish(&mut self, position: usize) {
+        let completion = self.disk.finish(position);
         self.wal.complete(completion, &mut self.durables, &mut self.disk).unwrap();
     }
 
@@ -518,8 +518,8 @@ pub(crate) fn three_segments() -> (Log, Model) {
 }
 
 /// Changes a batch header and recomputes its checksum.
-pub(crate) fn patch(disk: &mut MemDisk, place: u64, at: usize, bytes: &[u8]) {
-    let block = block(disk, 0, place);
+pub(crate) fn patch(disk: &mut MemDisk, block_number: u64, at: usize, bytes: &[u8]) {
+    let block = block(disk, 0, block_number);
     block[at..at + bytes.len()].copy_from_slice(bytes);
     let crc = crc32c::crc32c(&block[..60]);
     block[60..64].copy_from_slice(&crc.to_le_bytes());

@@ -13,7 +13,7 @@ pub(crate) enum Step {
     Replace { group: u32, back: u64, bytes: usize },
     HardState { group: u32, term: u64 },
     Submit,
-    Finish { place: usize },
+    Finish { position: usize },
     Flush,
     Reclaim { group: u32, keep: u64 },
     Crash { seed: u64 },
@@ -33,7 +33,7 @@ pub(crate) fn step() -> impl Strategy<Value = Step> {
             .prop_map(|(group, back, bytes)| Step::Replace { group, back, bytes }),
         2 => (group.clone(), 1..50_u64).prop_map(|(group, term)| Step::HardState { group, term }),
         6 => Just(Step::Submit),
-        5 => (0..4_usize).prop_map(|place| Step::Finish { place }),
+        5 => (0..4_usize).prop_map(|position| Step::Finish { position }),
         2 => Just(Step::Flush),
         2 => (group.clone(), 0..8_u64).prop_map(|(group, keep)| Step::Reclaim { group, keep }),
         2 => (group.clone(), 0..5_u64).prop_map(|(group, back)| Step::Snapshot { group, back }),
@@ -75,10 +75,10 @@ pub(crate) fn apply(tracked: &mut Tracked, step: &Step, term: u64) {
         }
         Step::HardState { group, term } => tracked.hard_state(group, term, (term % 3 == 0).then_some(term)),
         Step::Submit => tracked.log.submit(),
-        Step::Finish { place } => {
+        Step::Finish { position } => {
             let pending = tracked.log.disk.pending().len();
             if pending > 0 {
-                tracked.log.finish(place % pending);
+                tracked.log.finish(position % pending);
             }
         }
         Step::Flush => tracked.log.flush(),

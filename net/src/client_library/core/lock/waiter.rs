@@ -20,10 +20,10 @@ use crate::wire::items::version_at;
 use crate::wire::{Operation, OperationResult, Position};
 
 /// A waiter's key lives as long as its lock, within these bounds. A dead waiter holds up the others for so long.
-const PLACE_MIN_US: u64 = 3_000_000;
-const PLACE_MAX_US: u64 = 10_000_000;
+const WAITER_TTL_MIN_US: u64 = 3_000_000;
+const WAITER_TTL_MAX_US: u64 = 10_000_000;
 /// The first waiter renews the list, which must outlast its death.
-const LIST_US: u64 = 3 * PLACE_MAX_US;
+const LIST_US: u64 = 3 * WAITER_TTL_MAX_US;
 /// Whoever finds the lock free at its deadline leaves it to earlier waiters for this long. They may be dead.
 const YIELD_US: u64 = 500_000;
 
@@ -131,8 +131,8 @@ impl Waiter {
         let unlist = |id: &[u8]| command(&[b"LREM", list, b"0", id]);
         let keep_list = || command(&[b"PEXPIRE", list, &milliseconds(LIST_US)]);
         let leave = || [unlist(&self.id), command(&[b"DEL", own_key]), keep_list()];
-        let keep_own = || command(&[b"SET", own_key, b"", b"PX", &milliseconds(self.place_us())]);
-        let place_of = |id: &[u8]| command(&[b"LPOS", list, id]);
+        let keep_own = || command(&[b"SET", own_key, b"", b"PX", &milliseconds(self.waiter_ttl_us())]);
+        let position_of = |id: &[u8]| command(&[b"LPOS", list, id]);
         let exists = || command(&[b"EXISTS", &self.awaited()]);
         WaiterStep::Request(match self.phase {
             Take => {
@@ -149,8 +149,12 @@ impl Waiter {
             Look => vec![exists()],
             Remove => vec![check(&self.awaited(), 0), unlist(self.before.as_deref().unwrap_or_default()), keep_list()],
             Stay => {
-                let request =
-                    [exists(), place_of(self.before.as_ref().unwrap_or(&self.id)), place_of(&self.id), keep_own()];
+                let request = [
+                    exists(),
+                    position_of(self.before.as_ref().unwrap_or(&self.id)),
+                    position_of(&self.id),
+                    keep_own(),
+                ];
                 request.into_iter().chain(self.is_next.then(keep_list)).collect()
             }
             Confirm => self.holder.renewal(),
@@ -191,7 +195,7 @@ impl Waiter {
                 if now_us - self.sent_us > self.holder.ttl_us / 3 { Confirm } else { self.hold() }
             }
             (Join | Stay, Ok((_, values, _))) => {
-                self.stay_us = (self.sent_us + self.place_us() / 2).max(now_us + self.place_us() / 4);
+                self.stay_us = (self.sent_us + self.waiter_ttl_us() / 2).max(now_us + self.waiter_ttl_us() / 4);
                 let is_behind_another = matches!(values[..], [Value::Integer(1), Value::Integer(other), Value::Integer(own), _] if other + 1 == own);
                 if is_behind_another && self.watch.is_some() { Wait } else { Look }
             }
@@ -237,10 +241,10 @@ impl Waiter {
         if let [_, Value::List(ids)] = values {
             let ids: Vec<_> =
                 ids.iter().filter_map(|id| if let Value::Bytes(id) = id { Some(id) } else { None }).collect();
-            let place = ids.iter().position(|id| **id == self.id);
-            self.is_next = place == Some(0);
-            let Some(place) = place else { return WaiterPhase::Join };
-            let before = ids[..place].last().copied();
+            let position = ids.iter().position(|id| **id == self.id);
+            self.is_next = position == Some(0);
+            let Some(position) = position else { return WaiterPhase::Join };
+            let before = ids[..position].last().copied();
             if before != self.before.as_ref() {
                 self.before = before.cloned();
                 return WaiterPhase::Look;
@@ -277,8 +281,8 @@ impl Waiter {
         if self.has_joined { WaiterPhase::Leave } else { WaiterPhase::End }
     }
 
-    fn place_us(&self) -> u64 {
-        self.holder.ttl_us.clamp(PLACE_MIN_US, PLACE_MAX_US)
+    fn waiter_ttl_us(&self) -> u64 {
+        self.holder.ttl_us.clamp(WAITER_TTL_MIN_US, WAITER_TTL_MAX_US)
     }
 
     fn key_of(&self, id: &[u8]) -> Vec<u8> {

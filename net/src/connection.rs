@@ -138,7 +138,7 @@ impl Connection {
     #[doc(hidden)]
     pub async fn connect(address: SocketAddr, options: &SocketOptions, wait: Wait) -> io::Result<Self> {
         let socket = Socket::new(Domain::for_address(address), Type::STREAM.nonblocking(), None)?;
-        // Each further call tells how the first one has ended (connect(2)).
+        // Each further call reports how the first one has ended (connect(2)).
         loop {
             match rustix::net::connect(&socket, &address) {
                 Ok(()) | Err(Errno::ISCONN) => return Self::of(socket.into(), options, wait),

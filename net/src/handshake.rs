@@ -139,7 +139,7 @@ impl<'a> Acceptor<'a> {
         Self { proven, ..self }
     }
 
-    /// Sets the values behind the configuration digest, which a dialer with another digest is told.
+    /// Sets the values behind the configuration digest, which are sent to a dialer with another digest.
     #[doc(hidden)]
     #[must_use]
     pub fn sharing(self, shared: &'a [(String, String)]) -> Self {

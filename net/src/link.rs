@@ -290,7 +290,7 @@ mod tests {
     }
 
     #[test]
-    fn the_bound_holds_and_drops_are_counted_and_told_once() {
+    fn the_bound_holds_and_drops_are_counted_and_reported_once() {
         let mut outgoing = Outgoing::new(10);
         assert!(outgoing.push(|out| out.extend_from_slice(&[0; 6])));
         let held = outgoing.take().unwrap();

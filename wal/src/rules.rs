@@ -21,7 +21,7 @@ pub(crate) fn may_write_again(error: &DiskError) -> bool {
     *error == DiskError::NoSpace
 }
 
-/// Batches become durable in sequence order, each by its own flush. `flushed` tells for the pending batches, oldest first,
+/// Batches become durable in sequence order, each by its own flush. `flushed` says for the pending batches, oldest first,
 /// whether their flush has finished.
 #[inline]
 pub(crate) fn oldest_is_durable(mut flushed: impl Iterator<Item = bool>) -> bool {

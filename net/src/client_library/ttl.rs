@@ -91,7 +91,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_conditional_write_tells_what_it_found() {
+    fn a_conditional_write_reports_what_it_found() {
         let cas = |expected: Option<&str>| Operation::CompareAndSet {
             key: b"k".to_vec(),
             expected: expected.map(Into::into),

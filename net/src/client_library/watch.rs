@@ -76,7 +76,7 @@ pub enum ListWatchMessage {
     Reset,
     /// A key that is present, or after [`Self::Complete`] a change.
     Change(Change),
-    /// All present keys have been told.
+    /// All present keys have been reported.
     Complete,
 }
 
@@ -176,7 +176,7 @@ mod tests {
     }
 
     #[test]
-    fn starts_are_told_once_and_gaps_always() {
+    fn starts_are_reported_once_and_gaps_always() {
         let (mut progress, mut out) = (WatchProgress::new(WatchFrom::Now.of_group(3)), Vec::new());
         assert_eq!(progress.ask(), 0);
         progress.changes(3, 8, &[], &mut out).unwrap();

@@ -134,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn results_are_told_as_each_command_wants_it() {
+    fn results_are_encoded_as_each_command_wants_it() {
         use OperationResultRef::{ComparedVersion, Deleted, NotApplied, Put, Reply, Value};
         let put = Put { replaced: true };
         let (some, none) = (Value(Some(b"ab")), Value(None));

@@ -70,7 +70,7 @@ fn examine_in_order(
     Ok(ChainValidity { own_ends, chain_ends, authority_ends, may_serve, may_dial })
 }
 
-/// When one certificate ends. webpki tells this only in the error for a later time, which is its first check.
+/// When one certificate ends. webpki reports this only in the error for a later time, which is its first check.
 fn ends(certificate: &CertificateDer<'_>) -> u64 {
     let Ok(parsed) = EndEntityCert::try_from(certificate) else { return NEVER };
     match parsed.verify_for_usage(&[], &[], &[], unix(NEVER), KeyUsage::server_auth(), None, None) {

@@ -17,7 +17,7 @@ pub fn successor_names(cluster: [u8; 16], former: [u8; 16]) -> [String; 2] {
     [format!("{FORMER}{}.{}", crate::hex(&former), name(cluster, None)), name(former, None)]
 }
 
-/// The former cluster and its successor, if this name tells of them.
+/// The former cluster and its successor, if this name encodes them.
 fn succession(name: &str) -> Option<(String, &str)> {
     let (former, successor) = name.strip_prefix(FORMER)?.split_once('.')?;
     Some((format!("{former}{DOMAIN}"), successor))

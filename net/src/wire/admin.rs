@@ -216,7 +216,7 @@ impl AdminRequest {
     }
 }
 
-/// Like [`AdminRequest::append_frame`]. A request for a snapshot also tells how long its client waits.
+/// Like [`AdminRequest::append_frame`]. A request for a snapshot also says how long its client waits.
 pub fn append_admin_request(
     request: &AdminRequest,
     timeout: Option<Duration>,
@@ -232,7 +232,7 @@ pub fn append_admin_request(
     frame.finish()
 }
 
-/// Reads that time from the tail of an `Admin` frame; 0 if the client tells none.
+/// Reads that time from the tail of an `Admin` frame; 0 if the client sent none.
 #[must_use]
 pub fn admin_timeout_ms(tail: &[u8]) -> u64 {
     tail.first_chunk().map_or(0, |bytes| u32::from_le_bytes(*bytes).into())

@@ -1,4 +1,4 @@
-//! Peer messages: what the replicas of a group tell each other.
+//! Peer messages: what the replicas of a group send each other.
 //!
 //! Data path 6b/9.
 //!

@@ -1,4 +1,4 @@
-//! What shards tell each other so that good nodes lead, and so that the time of a log outlives its leaders.
+//! What shards report to each other so that good nodes lead, and so that the time of a log outlives its leaders.
 //!
 //! Both messages are heads of `Report` frames. They are soft state: losing one makes no log wrong.
 

@@ -1,4 +1,4 @@
-//! The zone of a node: a rack, a room or a site. Shard 0 tells it to its peers before each of its reports.
+//! The zone of a node: a rack, a room or a site. Shard 0 sends it to its peers before each of its reports.
 //!
 //! The head of the `Report` frame is the name as text. An empty one means that the node has no zone.
 

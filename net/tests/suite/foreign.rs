@@ -146,7 +146,7 @@ proptest! {
         Introduction { instance: 8, newcomer: false, expects: 0 }.append_frame(&mut introduced);
         let accepted = Acceptor::new(&identity).receive(&introduced, Topology::default, &mut answer);
         prop_assert!(!matches!(accepted, Ok(None)), "whole frames are enough");
-        prop_assert!(!answer.is_empty(), "whoever dials is told");
+        prop_assert!(!answer.is_empty(), "every dialer gets an answer");
         for dialer in [Dialer::peer(&identity, 1, wire::PROTOCOL_VERSION), Dialer::client([1; 16], 1, 0)] {
             prop_assert!(!matches!(dialer.receive(&bytes), Ok(None)), "a whole frame is enough");
         }

@@ -15,7 +15,7 @@ pub struct Mount {
     pub at: String,
     /// Number of the device, `major:minor`.
     pub device: String,
-    /// It is an overlay that was told to skip flushes.
+    /// It is an overlay that is configured to skip flushes.
     is_volatile: bool,
 }
 
@@ -54,7 +54,7 @@ pub fn ignored_flushes(directory: &Path) -> Option<&'static str> {
     if own_mount(directory).filter(|mount| mount.kind == "overlay")?.is_volatile {
         return Some("a volatile overlay");
     }
-    // A container cannot see the mount of the upper layer. But the overlay passes its sizes on, and ramfs tells none.
+    // A container cannot see the mount of the upper layer. But the overlay passes its sizes on, and ramfs reports none.
     let probe = directory.join(".ringraft-probe");
     fs::create_dir(&probe).ok(); // a crash may have left it
     let is_tmpfs = fs::metadata(&probe).is_ok_and(|found| found.len() == TMPFS_DIRECTORY_BYTES);

@@ -85,7 +85,7 @@ proptest! {
 }
 
 #[test]
-fn a_report_tells_what_each_group_holds() {
+fn a_report_shows_what_each_group_holds() {
     let log = written();
     let report = inspect::verify(temp_dir(&log.crashed()).path()).unwrap();
     assert_eq!((report.files, report.segment_bytes, report.block_bytes), (5, 32 * BLOCK as u64, BLOCK as u64));

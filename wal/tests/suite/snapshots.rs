@@ -216,7 +216,7 @@ fn marks_fit_the_log() {
 }
 
 #[test]
-fn a_mark_tells_when_it_is_durable_and_a_replacing_one_empties_the_log_at_once() {
+fn a_mark_reports_when_it_is_durable_and_a_replacing_one_empties_the_log_at_once() {
     let mut log = idle();
     log.durables.clear();
     log.mark(1, 2, false);

@@ -51,7 +51,7 @@ fn requests_of_all_groups_go_to_the_shard_that_hosts_them() {
     world.settle();
     assert!(world.results().values().all(|result| **result == put_done(false)));
     assert_eq!(world.cluster.sessions(), 16, "one session per group");
-    assert_eq!(world.core.statistics().redirects, 0, "the welcome told the leaders");
+    assert_eq!(world.core.statistics().redirects, 0, "the welcome named the leaders");
     assert!(world.sockets.len() <= 12);
 }
 
@@ -203,7 +203,7 @@ fn reads_are_sent_again_whatever_happens() {
 }
 
 #[test]
-fn a_silent_leader_is_given_up_even_if_no_node_tells_who_leads() {
+fn a_silent_leader_is_abandoned_even_if_no_node_names_another() {
     let mut world = World::new(1, 1, options());
     world.cluster.is_old = true;
     world.put(1, "a");

@@ -73,7 +73,7 @@ fn the_welcome_of_a_reconnection_is_enough() {
 }
 
 #[test]
-fn a_node_that_is_reached_where_it_was_and_told_to_be_elsewhere() {
+fn a_node_that_is_reached_where_it_was_and_reported_to_be_elsewhere() {
     for connections in 1..=2 {
         let mut world = connected(Options { connections, ..options() });
         world.cluster.topology.epoch += 1;
@@ -100,7 +100,7 @@ fn a_caller_that_only_listens_learns_of_nodes_by_looking() {
     let connects = world.core.statistics().connects;
     world.core.look(10_000_000, world.now_us);
     world.run(1_000_000, usize::MAX);
-    assert_eq!((world.core.epoch(), world.core.statistics().connects), (1, connects), "a node told it just now");
+    assert_eq!((world.core.epoch(), world.core.statistics().connects), (1, connects), "a node reported it just now");
     world.now_us += 10_000_000;
     world.core.look(10_000_000, world.now_us);
     world.run(1_000_000, usize::MAX);

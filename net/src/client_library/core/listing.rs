@@ -29,7 +29,7 @@ enum ListPhase {
 pub enum ListStep {
     /// Send this linearizable read, and call [`Listing::on_page`].
     Read(Operation),
-    /// Tell [`ListWatchMessage::Complete`].
+    /// Deliver [`ListWatchMessage::Complete`].
     Complete,
     /// Give the next message of the watch to [`Listing::on_message`].
     Watch,
@@ -40,9 +40,11 @@ pub enum ListStep {
 pub struct Listing {
     prefix: Vec<u8>,
     phase: ListPhase,
-    /// How many keys of the last page are told, how many are not, and whether its group has more.
-    told: u32,
-    untold: usize,
+    /// The number of keys of the last page that were delivered to the caller.
+    delivered: u32,
+    /// The number of keys of the last page that were not delivered yet.
+    undelivered: usize,
+    /// Whether the last page's group has more keys after that page.
     has_more: bool,
     /// By group: the first key of each page, and the index at which it was read.
     pages: Vec<Vec<(Vec<u8>, u64)>>,
@@ -53,7 +55,7 @@ impl Listing {
     #[must_use]
     pub fn new(prefix: Vec<u8>, groups: u32) -> Self {
         let phase = ListPhase::Starting((0..groups).collect());
-        Self { prefix, phase, told: 0, untold: 0, has_more: false, pages: vec![Vec::new(); groups as usize] }
+        Self { prefix, phase, delivered: 0, undelivered: 0, has_more: false, pages: vec![Vec::new(); groups as usize] }
     }
 
     /// The next step.
@@ -64,12 +66,12 @@ impl Listing {
             return ListStep::Complete;
         }
         // A caller that was too slow for its last page gets a shorter one.
-        let limit = if self.untold > 0 { self.told } else { 0 };
+        let limit = if self.undelivered > 0 { self.delivered } else { 0 };
         let (start, end) = (start.clone(), prefix_end(&self.prefix));
         ListStep::Read(Operation::Range { group: *group, start, end, limit, keys_only: false })
     }
 
-    /// Takes the page that was read at `index`. Its keys go through [`Self::tell`]: the first one, and as many more as the
+    /// Takes the page that was read at `index`. Its keys go through [`Self::deliver`]: the first one, and as many more as the
     /// driver can keep. The others are read again.
     ///
     /// # Errors
@@ -84,7 +86,7 @@ impl Listing {
             version,
         };
         let keys: VecDeque<Change> = items::all_items(bytes)?.into_iter().map(pair).collect();
-        (self.told, self.untold, self.has_more) = (0, keys.len(), has_more);
+        (self.delivered, self.undelivered, self.has_more) = (0, keys.len(), has_more);
         self.pages[group as usize].push((start.clone(), index));
         if keys.is_empty() {
             self.phase = ListPhase::Listing(group + 1, self.prefix.clone());
@@ -93,21 +95,21 @@ impl Listing {
     }
 
     /// Moves the listing past a key of its page.
-    pub fn tell(&mut self, pair: Change) -> ListWatchMessage {
-        self.told += 1;
-        self.untold -= 1;
-        self.phase = match self.untold > 0 || self.has_more {
+    pub fn deliver(&mut self, pair: Change) -> ListWatchMessage {
+        self.delivered += 1;
+        self.undelivered -= 1;
+        self.phase = match self.undelivered > 0 || self.has_more {
             true => ListPhase::Listing(pair.group, key_behind(&pair.key)),
             false => ListPhase::Listing(pair.group + 1, self.prefix.clone()),
         };
         ListWatchMessage::Change(pair)
     }
 
-    pub(crate) fn is_page_told(&self) -> bool {
-        self.untold == 0
+    pub(crate) fn is_page_delivered(&self) -> bool {
+        self.undelivered == 0
     }
 
-    /// Takes a message of the watch. Returns what is to be told of it.
+    /// Takes a message of the watch. Returns the message for the caller, if there is one.
     pub fn on_message(&mut self, message: WatchMessage) -> Option<ListWatchMessage> {
         let lists = match (&mut self.phase, message) {
             (

@@ -149,7 +149,7 @@ impl Core {
                 state.guess = leader;
             }
         }
-        // A write without a session cannot be repeated, so only its reply can tell its outcome.
+        // A write without a session cannot be repeated, so only its reply can show its outcome.
         if self.options.sessions {
             for connection_index in overdue {
                 self.give_up(connection_index, "it is silent, and another node leads", now_us);

@@ -138,8 +138,8 @@ impl Routing {
         &self.endpoints[span.start as usize..span.end as usize]
     }
 
-    /// The nodes and their addresses after a `Welcome`. A node shows all others with its own number of shards, so one
-    /// that is connected keeps the number that it has told itself.
+    /// The nodes and their addresses after a `Welcome`. A node reports all others with its own number of shards, so a
+    /// connected node keeps the number that it reported for itself.
     fn nodes_after(&self, welcome: &Welcome, is_ready: impl Fn(u32) -> bool) -> NodeAddresses {
         let known =
             |node_index| self.endpoints_of(node_index).iter().map(|endpoint| endpoint.address.clone()).collect();

@@ -62,10 +62,10 @@ impl ListWatch {
         None
     }
 
-    /// Waits for one page or one message of the watch. Returns what is to be told of it.
+    /// Waits for one page or one message of the watch. Returns the message for the caller, if there is one.
     async fn step(&mut self) -> Result<Option<ListWatchMessage>, ClientError> {
         if let Some(pair) = self.unread.pop() {
-            return Ok(Some(self.tell(pair)));
+            return Ok(Some(self.deliver(pair)));
         }
         match self.listing.step() {
             ListStep::Read(range) => self.read_page(&range).await,
@@ -77,9 +77,9 @@ impl ListWatch {
         }
     }
 
-    fn tell(&mut self, pair: Change) -> ListWatchMessage {
-        let message = self.listing.tell(pair);
-        if self.listing.is_page_told() {
+    fn deliver(&mut self, pair: Change) -> ListWatchMessage {
+        let message = self.listing.deliver(pair);
+        if self.listing.is_page_delivered() {
             self.unread = Page::default();
         }
         message
@@ -97,7 +97,7 @@ impl ListWatch {
         let mut keys = self.listing.on_page(position.index, &bytes, more).map_err(malformed)?;
         let Some(first) = keys.pop_front() else { return Ok(None) };
         self.unread = self.client.watch_links.page_space.keep(keys, bytes.len().saturating_sub(FREE_BYTES), space);
-        Ok(Some(self.tell(first)))
+        Ok(Some(self.deliver(first)))
     }
 
     /// Reads a page once there is space for it, so that many watches that begin together take little memory.

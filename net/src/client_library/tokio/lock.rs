@@ -187,7 +187,7 @@ impl Client {
         stream.next().await.ok_or(ClientError::Closed { outcome_unknown: false })?
     }
 
-    /// Starts the task that renews the lock, and releases it when it is told to or the lock is dropped.
+    /// Starts the task that renews the lock, and releases it on request or when the lock is dropped.
     fn hold(self, mut holder: Holder) -> Lock {
         let (held, held_until) = watch::channel(holder.until_us());
         let (release, mut asked) = oneshot::channel::<Released>();

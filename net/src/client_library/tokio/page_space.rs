@@ -19,7 +19,7 @@ const KEPT: Duration = Duration::from_millis(500);
 
 type Content = Mutex<Option<(VecDeque<Change>, OwnedSemaphorePermit)>>;
 
-/// The keys of a page that are not told yet.
+/// The keys of a page that are not delivered yet.
 #[derive(Debug, Default)]
 pub(super) struct Page(Arc<Content>);
 

@@ -150,7 +150,7 @@ fn answers_about_nodes_and_snapshots() {
             AdminReply::SnapshotTaken { group: 3, index: 0x0102 },
         ),
         (
-            "topology told",
+            "topology reported",
             r"
                 5252 01 0d 4a000000 00000000 05000000 bfae7b9f 2a82371c
                 7b2265706f6368223a317d636c75737465725f696467726f757073ffff34ffffffffffffff8a000000e6ffffff30306666ffffffff
@@ -195,7 +195,7 @@ fn times_of_an_entry() {
         03000000 0900000000000000 1100000000000000 1200000000000000 1300000000000000 1400000000000000 0200000000000000
         07 0100000000000000 c3ffffff01000000 00000000 # Times: node, entries, unused
     ";
-    check_answers(&[("times told", golden, AdminReply::Times { node: 1, entries: vec![times] })]);
+    check_answers(&[("times reported", golden, AdminReply::Times { node: 1, entries: vec![times] })]);
 }
 
 fn check_answers(replies: &[(&str, &str, AdminReply)]) {
@@ -225,7 +225,7 @@ fn users_and_roles() {
         7b22666f726d6174223a317d
         08 8c000000f3ffffff 000000000000000000000000 # Access: text, unused
     ";
-    check_answers(&[("access told", reported, AdminReply::Access { text: String::from("{\"format\":1}") })]);
+    check_answers(&[("access reported", reported, AdminReply::Access { text: String::from("{\"format\":1}") })]);
 }
 
 #[test]

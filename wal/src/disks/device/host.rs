@@ -32,7 +32,7 @@ pub trait DiskHost {
     /// Lets a task that uses glommio sleep. Meanwhile the host need not let glommio run for it.
     fn pause(&self, time: Duration) -> Task<()>;
 
-    /// Tells that a read or write is tried again, and why.
+    /// Reports that a read or write is retried, and why.
     fn on_retry(&self, cause: String);
 
     /// If so, the disk uses glommio, `write` and `flush`. Otherwise it uses only `on_thread`.

@@ -335,7 +335,7 @@ impl Cluster {
                 let version = self.version(key);
                 OperationResult::ComparedVersion { swapped: version == *expected, version }
             }
-            Operation::Clock { .. } => panic!("no client tells the time"),
+            Operation::Clock { .. } => panic!("clients do not set the clock"),
         }
     }
 }

@@ -1,4 +1,4 @@
-//! What a shard that has given up its damaged log asks the same shard of every other node, and their answers.
+//! What a shard that has discarded its damaged log asks the same shard of every other node, and their answers.
 //!
 //! Both are heads of `Report` frames, with the correlations [`REPAIR_QUESTION`] and [`REPAIR_ANSWER`].
 
@@ -56,7 +56,7 @@ pub struct RepairAnswer {
     pub epoch: u64,
     /// All members of the sender's replicas.
     pub members: Vec<u64>,
-    /// Every group of the shard, in order. Empty if the sender has given up its own log too.
+    /// Every group of the shard, in order. Empty if the sender has discarded its own log too.
     pub groups: Vec<GroupWitness>,
 }
 

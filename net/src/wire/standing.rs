@@ -30,7 +30,7 @@ pub struct Standing {
     pub is_slow: bool,
     /// It has just lost a group, other than to the balance of leaders.
     pub has_lost_group: bool,
-    /// It has given up its log, and waits for the answers of other nodes.
+    /// It has discarded its log, and waits for the answers of other nodes.
     pub lacks_log: bool,
 }
 

@@ -44,7 +44,7 @@ pub enum Tagged {
     Report(Report),
     /// The health of a shard of an older version.
     Condition(Condition),
-    /// A shard has given up its log.
+    /// A shard has discarded its log.
     RepairQuestion(RepairQuestion),
     /// What it may have promised.
     RepairAnswer(RepairAnswer),

@@ -11,7 +11,7 @@ fn indexes(log: &Log) -> Vec<u64> {
     recovered.groups.get(&1).map_or(Vec::new(), |found| found.memberships.iter().map(|(index, _)| *index).collect())
 }
 
-fn given_up(index: u64) -> Beginning {
+fn discarded(index: u64) -> Beginning {
     Beginning { held: false, term: 1, index, is_first: false }
 }
 
@@ -111,7 +111,7 @@ fn records_of_a_leader_keep_their_flag_and_other_flags_are_refused() {
 }
 
 #[test]
-fn row_37_a_replica_that_was_given_up_does_not_come_back() {
+fn row_37_a_replica_that_was_discarded_does_not_come_back() {
     let (mut log, mut model) = ten();
     log.membership(1, 1, 11);
     log.hard_state(1, 7, Some(2));
@@ -121,13 +121,13 @@ fn row_37_a_replica_that_was_given_up_does_not_come_back() {
     model.hard_state(1, 7, Some(2));
     model.mark(1, 8, false);
     model.entry(2, 1, 1, 100);
-    log.try_begin(1, given_up(11)).unwrap();
+    log.try_begin(1, discarded(11)).unwrap();
     assert_eq!((log.wal.entry_range(1), log.wal.snapshot_marks(1).len()), (None, 0));
     let busy = log.wal.remove_snapshot(SnapshotName { group: 1, index: 8 }, false, &mut log.disk);
     assert!(busy.is_err(), "a crash now brings the mark back: {busy:?}");
     assert_eq!(Model::of(&recover_twice(&log.config, &log.crashed())), model, "not durable yet: all of it is there");
     log.flush();
-    model.begin(1, given_up(11));
+    model.begin(1, discarded(11));
     let recovered = recover_twice(&log.config, &log.crashed());
     assert_eq!(Model::of(&recovered), model);
     assert_eq!(recovered.groups[&1].hard_state.unwrap().current_term, 7, "terms and votes stay");
@@ -143,17 +143,17 @@ fn row_37_a_replica_that_was_given_up_does_not_come_back() {
     (81..=160).for_each(|index| model.entry(2, 1, index, 100));
     assert!(log.wal.stats().segments_recycled > 0);
     let recovered = recover_twice(&log.config, &log.crashed());
-    assert_eq!(recovered.groups[&1].beginning, Some(given_up(11)));
+    assert_eq!(recovered.groups[&1].beginning, Some(discarded(11)));
     assert_eq!((recovered.groups[&1].entries.len(), recovered.groups[&1].marks.len()), (0, 0));
     let (log, _) = Log::open(config(), log.crashed()).unwrap();
-    assert_eq!(log.wal.beginning(1), Some(given_up(11)));
+    assert_eq!(log.wal.beginning(1), Some(discarded(11)));
 }
 
 #[test]
 fn row_37_a_replica_that_begins_anew_starts_at_entry_1_or_at_a_snapshot() {
     for at in [1_u64, 40] {
         let (mut log, mut model) = ten();
-        log.try_begin(1, given_up(10)).unwrap();
+        log.try_begin(1, discarded(10)).unwrap();
         log.try_begin(1, begun(10)).unwrap();
         model.begin(1, begun(10));
         assert!(matches!(log.try_entry(1, 2, 2, 10), Err(WalError::Gap { next: 1, .. })));
@@ -174,9 +174,9 @@ fn row_37_a_replica_that_begins_anew_starts_at_entry_1_or_at_a_snapshot() {
 }
 
 #[test]
-fn row_37_space_of_a_log_that_was_given_up_comes_back() {
+fn row_37_space_of_a_log_that_was_discarded_comes_back() {
     let (mut log, _) = crate::common::three_segments();
-    log.try_begin(1, given_up(80)).unwrap();
+    log.try_begin(1, discarded(80)).unwrap();
     log.flush();
     assert_eq!(log.wal.stats().segments, 1);
     let durable = log.durables.last().unwrap();

@@ -165,7 +165,7 @@ fn a_full_log_keeps_its_reserve_and_its_entries_over_a_restart() {
 }
 
 #[test]
-fn giving_up_a_replica_frees_a_log_that_is_too_full_for_anything_else() {
+fn discarding_a_replica_frees_a_log_that_is_too_full_for_anything_else() {
     let mut log = limited_to_three_files();
     log.fill_up();
     assert_eq!(count_flushed(&mut log, |log| log.wal.append_mark(&mut log.disk).is_ok()), 3);

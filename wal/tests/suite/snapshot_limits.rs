@@ -40,12 +40,12 @@ fn marked() -> Log {
 #[test]
 fn a_file_is_protected_until_the_record_that_drops_its_mark_is_durable() {
     type Append = fn(&mut Log) -> u64;
-    const GIVEN_UP: Beginning = Beginning { held: false, term: 1, index: 10, is_first: false };
+    const DISCARDED: Beginning = Beginning { held: false, term: 1, index: 10, is_first: false };
     let cases: [(Append, &[u64]); 5] = [
         (|log| log.mark(1, 9, false), &[6, 9]),
         (|log| log.mark(1, 5, false), &[3, 5]),
         (|log| log.mark(1, 20, true), &[20]),
-        (|log| log.try_begin(1, GIVEN_UP).unwrap().sequence, &[]),
+        (|log| log.try_begin(1, DISCARDED).unwrap().sequence, &[]),
         (|log| log.wal.note_loss(1, 1, 12, &mut log.disk).unwrap().sequence, &[3, 6]),
     ];
     for (append, remaining) in cases {

@@ -31,7 +31,7 @@ const GONE: [&str; 15] = [
 ];
 /// Instructions between deadline checks. A single instruction may copy a string as large as the memory limit.
 const INSTRUCTIONS: u32 = 25;
-/// A sandbox is given up when compiled scripts and garbage take this much memory.
+/// A sandbox is discarded when compiled scripts and garbage take this much memory.
 const KEPT_BYTES_MAX: usize = 512 << 10;
 /// The script's name in error messages.
 const NAME: &str = "@user_script";

@@ -87,10 +87,10 @@ mutants! {
     LearnerCounts, "learner-counts", "copies of learners count for commits (thesis 4.2.1)";
     SecondChange, "second-change", "a change of members begins before the one before is committed (raft-dev 2015)";
     OutdatedTarget, "outdated-target", "a leader drives its group to the members of an older topology than the leader before it";
-    DroppedWithoutProof, "dropped-without-proof", "a node gives up a replica as soon as the topology places it elsewhere";
+    DroppedWithoutProof, "dropped-without-proof", "a node discards a replica as soon as the topology places it elsewhere";
     SnapshotMembersIgnored, "snapshot-members-ignored", "a leader's snapshot does not bring its members (thesis 5.1)";
     TruncatedMembersStay, "truncated-members-stay", "a configuration outlives its truncated entry (etcd #13466)";
-    ForgetfulVotes, "forgetful-votes", "a replica does not know that it gave up a log, and votes before it holds it again (thesis 4.2.1)";
+    ForgetfulVotes, "forgetful-votes", "a replica does not know that it discarded a log, and votes before it holds it again (thesis 4.2.1)";
     DamagedFrameTaken, "damaged-frame-taken", "checksums of frames are not compared";
     ReadyAtAnyCommit, "ready-at-any-commit", "a restarted node is ready when it has what a leader called committed before it knew (commit 0)";
     LeftOutForEver, "left-out-for-ever", "a member that a commit did not need gets the entries only with the next ones, which may never come";
@@ -138,7 +138,7 @@ mutants! {
     ReshardingLosesVote, "resharding-loses-vote", "a node that changes its number of shards forgets whom it voted for (Raft figure 2)";
     ReshardingLosesFloor, "resharding-loses-floor", "a node that changes its number of shards forgets what earlier logs may have acknowledged";
     ReshardingLosesTail, "resharding-loses-tail", "a node that changes its number of shards keeps only the entries that it knows to be committed";
-    DamageSpreads, "damage-spreads", "a change of the number of shards gives up sound groups with the damaged ones that share their new shard";
+    DamageSpreads, "damage-spreads", "a change of the number of shards discards sound groups with the damaged ones that share their new shard";
     LostGroupForgotten, "lost-group-forgotten", "a group of a damaged log begins empty in its new shard, without a repair";
     ReshardingMarkedEarly, "resharding-marked-early", "new logs count as complete before they are written";
     RenamesNotFinished, "renames-not-finished", "a start does not finish the renames of a repair that a crash has interrupted";

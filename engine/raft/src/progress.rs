@@ -339,7 +339,7 @@ impl Progress {
         }
     }
 
-    /// The member has given up its log. Probing starts over at `next_index` when it answers a heartbeat.
+    /// The member has discarded its log. Probing starts over at `next_index` when it answers a heartbeat.
     pub(crate) fn forget_log(&mut self, next_index: Index, now: u64) {
         (self.match_index, self.suspected_loss) = (0, None);
         self.unreachable(now);

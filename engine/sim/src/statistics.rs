@@ -87,7 +87,7 @@ counters! {
     memberships_proposed;
     /// Replicas that nodes made.
     replicas_created;
-    /// Replicas that nodes gave up.
+    /// Replicas that nodes discarded.
     replicas_dropped;
     /// Leader snapshots that replaced a replica's log.
     snapshots_installed;

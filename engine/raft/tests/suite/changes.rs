@@ -484,7 +484,7 @@ fn a_change_in_the_log_says_after_a_restart_that_the_one_before_it_is_committed(
     };
     let learner = Membership::with(ids([1, 2]), Vec::new(), ids([3]));
     assert_eq!(restarted(&[]), (10, None));
-    assert_eq!(restarted(&[(13, learner.clone())]), (10, None), "it may be given up");
+    assert_eq!(restarted(&[(13, learner.clone())]), (10, None), "it may be discarded");
     let two = [(13, learner), (16, joint.clone())];
     assert_eq!(restarted(&two), (13, Some(13)), "the host is notified");
     let [first, second] = two;

@@ -73,7 +73,7 @@ impl Durability {
 
     /// Forgets a dropped replica, except for its term and vote. Returns its last durable entry: it acknowledged nothing
     /// beyond that.
-    pub(crate) fn given_up(&mut self, replica: ReplicaKey) -> EntryId {
+    pub(crate) fn discarded(&mut self, replica: ReplicaKey) -> EntryId {
         let known = &mut self.known[replica.node][replica.group as usize];
         let last = known.last();
         *known = Durable { hard_state: known.hard_state, ..Durable::default() };

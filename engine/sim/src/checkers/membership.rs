@@ -50,7 +50,7 @@ pub(crate) struct MembershipChecker {
     /// The newest log with which a candidate asked for votes, by group, term and its node index. A vote may come when
     /// the candidate is down.
     asked_with: BTreeMap<(u32, Term, usize), EntryId>,
-    /// The last entry that a replica gave up or lost, by node and group.
+    /// The last entry that a replica discarded or lost, by node and group.
     forgotten: BTreeMap<(usize, u32), EntryId>,
     /// The last change that each replica was seen to propose, by node and group.
     proposed: BTreeMap<(usize, u32), Index>,
@@ -161,10 +161,10 @@ impl MembershipChecker {
             return Ok(());
         }
         let seen = format!(
-            "{voter} votes in term {term} for node {}, and neither log goes beyond {last}; the one it gave up went up to {held}",
+            "{voter} votes in term {term} for node {}, and neither log goes beyond {last}; the one it discarded went up to {held}",
             candidate + 1
         );
-        Err(Violation::new("who gave up a log votes for nobody without it", seen))
+        Err(Violation::new("a voter keeps the promises of a discarded log", seen))
     }
 
     /// Checks that a recreated replica has its predecessor's entries, or knows how far they reached.
@@ -175,7 +175,7 @@ impl MembershipChecker {
         }
         let seen =
             format!("{replica}, at {last}, would vote from {withheld_until} on; its earlier log went up to {held}");
-        Err(Violation::new("who gave up a log votes for nobody without it", seen))
+        Err(Violation::new("a voter keeps the promises of a discarded log", seen))
     }
 
     /// Whether a replica is leader and has proposed a new change since the last check.
@@ -207,7 +207,7 @@ impl MembershipChecker {
 
     /// Checks a dropped replica. Its log ended at `last`, and it may have acknowledged the durable part, up to
     /// `promised`.
-    pub(crate) fn given_up(&mut self, replica: ReplicaKey, last: EntryId, promised: EntryId) -> Checked {
+    pub(crate) fn discarded(&mut self, replica: ReplicaKey, last: EntryId, promised: EntryId) -> Checked {
         self.forgets(replica, promised);
         let node = NodeId(replica.node as u64 + 1);
         let later = self.committed[replica.group as usize].iter().filter(|(index, _)| *index > last.index);
@@ -215,7 +215,7 @@ impl MembershipChecker {
         if in_force.any(|membership| !membership.contains(node)) {
             return Ok(());
         }
-        let seen = format!("{replica} was given up with a log up to {last}, and was a member ever since");
+        let seen = format!("{replica} was discarded with a log up to {last}, and was a member ever since");
         Err(Violation::new("members keep their replicas", seen))
     }
 }
@@ -334,11 +334,11 @@ mod tests {
         let (mut members, _) = known();
         let last = |index| EntryId { term: 1, index };
         assert!(
-            members.given_up(ReplicaKey { node: 0, group: 0 }, last(2), last(2)).is_ok(),
+            members.discarded(ReplicaKey { node: 0, group: 0 }, last(2), last(2)).is_ok(),
             "entry 3 leaves node 1 out"
         );
         assert!(
-            members.given_up(ReplicaKey { node: 1, group: 0 }, last(2), last(2)).is_err(),
+            members.discarded(ReplicaKey { node: 1, group: 0 }, last(2), last(2)).is_err(),
             "node 2 is a member ever since"
         );
         let voter = ReplicaKey { node: 0, group: 0 };

@@ -282,8 +282,8 @@ impl Checkers {
             self.commit_rule.forget(replica);
             self.hashes.forget(replica);
             self.readiness.forget(replica);
-            let promised = self.durability.given_up(replica);
-            self.members.given_up(replica, last, promised)?;
+            let promised = self.durability.discarded(replica);
+            self.members.discarded(replica, last, promised)?;
         }
         Ok(())
     }
@@ -433,7 +433,7 @@ impl Checkers {
     }
 
     /// A shard of a damaged node starts, perhaps without the logs of some groups.
-    pub(crate) fn logs_are_given_up(&mut self, node: usize, machine: &Shard<SimDisk>) {
+    pub(crate) fn logs_are_discarded(&mut self, node: usize, machine: &Shard<SimDisk>) {
         let nodes: Vec<NodeId> = machine.topology().nodes().iter().map(|node| node.id).collect();
         for group in lost_groups(machine) {
             let (replica, index) = (ReplicaKey { node, group }, self.archive.last_index(group));

@@ -1,4 +1,4 @@
-//! A repaired shard keeps the promises of the log that it gave up.
+//! A repaired shard keeps the promises of the log that it discarded.
 //!
 //! Properties, checked on the disk when the new log replaces the damaged one:
 //! - It cannot vote again in a term in which the old log voted for another node.
@@ -13,7 +13,7 @@ use ringraft_wal::RecoveredGroup;
 
 use super::{Checked, ReplicaKey, Violation};
 
-/// The promises of the logs that were given up, and the answers that were sent.
+/// The promises of the logs that were discarded, and the answers that were sent.
 #[derive(Debug, Default)]
 pub(crate) struct Repairs {
     /// By node and group: the last vote for another node, as its term, and the last committed entry.
@@ -25,7 +25,7 @@ pub(crate) struct Repairs {
 }
 
 impl Repairs {
-    /// A replica has given up a log with this hard state.
+    /// A replica has discarded a log with this hard state.
     pub(super) fn begin(&mut self, replica: ReplicaKey, old: HardState, committed: EntryId, nodes: &[NodeId]) {
         let voted = old.voted_for.filter(|node| node.0 != replica.node as u64 + 1).map_or(0, |_| old.current_term);
         let promised = self.promised.entry((replica.node, replica.group)).or_default();

@@ -16,7 +16,7 @@ use crate::random::Random;
 
 const STEP_US: u64 = 30_000;
 const COMMANDS: usize = 12;
-/// Beyond this, it gives up its oldest connection.
+/// Beyond this, it closes its oldest connection.
 const OPEN_MAX: usize = 8;
 
 /// The pipelines of a run.

@@ -142,7 +142,7 @@ impl World {
             Err(error @ (OpenError::Refused(_) | OpenError::NoBeginning(_)))
                 if self.plan.repairs && self.nodes[node].lost == Some(Lost::Damaged) =>
             {
-                self.note(format_args!("n{} shard {shard} gives up its log: {error:?}", node + 1));
+                self.note(format_args!("n{} shard {shard} discards its log: {error:?}", node + 1));
                 // As after `ringraft repair`, or with the setting `repair = auto`.
                 let has_crashed =
                     self.streams.crash.chance(300_000) && !self.carry_out(node, Task::GiveUp(shard as u16))?;
@@ -209,7 +209,7 @@ impl World {
         let sim_node = &mut self.nodes[node];
         let Some(process) = &mut sim_node.process else { return Ok(()) };
         if sim_node.lost == Some(Lost::Damaged) {
-            self.checkers.logs_are_given_up(node, host.server.shard());
+            self.checkers.logs_are_discarded(node, host.server.shard());
         }
         self.checkers.shard_starts(node, shard, host.server.shard())?;
         process.hosts[shard] = Some(host);

@@ -22,7 +22,7 @@ use crate::random::Random;
 
 /// How often the timers of the watchers are looked at.
 const STEP_US: u64 = 20_000;
-/// As the production driver, a watcher gives up a link that has not been greeted for this long.
+/// As the production driver, a watcher closes a link that has not been greeted for this long.
 const CONNECT_US: u64 = 2_000_000;
 /// All keys, nested prefixes of hot and of cold keys, and one that nobody writes.
 const PREFIXES: [&str; 7] = ["", "{t", "{t0}", "{t0}k1", "{t1", "{t7}k", "quiet/"];

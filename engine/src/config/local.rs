@@ -1,4 +1,5 @@
-//! The open home of settings. [`NodeConfig`](super::NodeConfig) is frozen, so every new setting is declared here.
+//! The settings that were added later. [`NodeConfig`](super::NodeConfig) is frozen, so every new setting is declared
+//! here.
 //!
 //! Invariant: none of them is `shared`. The shared ones are hashed into the handshake, so one more would keep two
 //! releases from linking.
@@ -11,28 +12,29 @@ settings! {
     /// Settings that each node chooses for itself, beside those of `NodeConfig`.
     pub struct LocalSettings {}
     numbers {
-        /// The Redis command KEYS is refused if it would have to look at more keys than this. The shard serves nobody
-        /// else while it looks.
+        /// The Redis command KEYS is refused if it would have to look at more keys than this. The shard serves no other
+        /// request during the scan.
         redis_keys_max: u32 = 100_000, 0..=100_000, "keys", "RINGRAFT_REDIS_KEYS_MAX", own + reload;
-        /// After SIGTERM or SIGINT, the node serves on for this long while /readyz returns 503. Give a load balancer the
-        /// time that it needs to notice.
+        /// After SIGTERM or SIGINT, the node keeps serving for this long while /readyz returns 503. Give a load
+        /// balancer the time that it needs to notice.
         stop_delay_ms: u64 = 0, 0..=30_000, "ms", "RINGRAFT_STOP_DELAY_MS", own;
     }
     texts {
-        /// off: one node leads all groups of a shard where it can, which needs the least CPU in all. on: every node leads as
-        /// many groups as the others, which takes load off a core that is full. Give all nodes the same value: that of
-        /// the leader of group 0 counts.
+        /// How leaders are distributed. off: if possible, one node leads all groups of a shard, which needs the least
+        /// CPU in total. on: all nodes lead equally many groups, which takes load off a saturated core. Give all nodes
+        /// the same value, because the cluster uses the value of the leader of group 0.
         spread_leaders: Switch = "off", "off or on", "RINGRAFT_SPREAD_LEADERS", own + reload;
-        /// The rack, room or site of this node. No zone gets a majority of the replicas of a group, if the nodes allow that.
-        /// Zones begin to count when every node has one.
+        /// The rack, room or site of this node. No zone gets a majority of the replicas of a group, if the nodes allow
+        /// that. Zones take effect once every node has one.
         zone: Zone = "", "up to 63 letters, digits, and the signs - _ . or empty", "RINGRAFT_ZONE", own + reload;
-        /// How the shards reach sockets and files. io_uring: the node does not start without it. epoll: a slower fallback
-        /// with the same guarantees and files. auto: io_uring, or epoll if the machine refuses that or has no direct I/O.
+        /// How the shards do network and file I/O. io_uring: the node does not start without it. epoll: a slower
+        /// fallback with the same guarantees and files. auto: io_uring, or epoll if the machine does not allow io_uring
+        /// or has no direct I/O.
         io_backend: IoBackend = "auto", "auto, io_uring or epoll", "RINGRAFT_IO_BACKEND", own;
     }
 }
 
-/// How the shards reach sockets and files.
+/// How the shards do network and file I/O.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum IoBackend {
     /// io_uring if the machine allows it, else epoll.

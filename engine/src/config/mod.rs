@@ -46,7 +46,7 @@ pub use crate::compat::DocumentFlags;
 /// The settings of a node as flags and environment variables; the configuration file has the same keys.
 #[derive(Clone, Debug, Default, clap::Args)]
 pub struct NodeArgs {
-    /// Configuration file in TOML, YAML or JSON, by its extension. It has the keys of the flags, with
+    /// Configuration file in TOML, YAML or JSON, depending on its extension. Its keys are the names of the flags, with
     /// underscores for dashes.
     ///
     /// `ringraft config default` prints one. If a setting is given in several places, the flag wins, then the
@@ -90,8 +90,8 @@ settings! {
         /// Number of replicas of each group, if the cluster has that many nodes. Group 0, which stores the cluster's
         /// topology, has up to five.
         replication_factor: u32 = 3, 1..=9, "replicas", "RINGRAFT_REPLICATION_FACTOR", shared;
-        /// Number of shards of every node, one CPU core each. `ringraft node shards` changes it for an existing cluster; from
-        /// then on, the number in the data directory counts.
+        /// Number of shards of every node, one CPU core each. `ringraft node shards` changes it for an existing
+        /// cluster; from then on, the node uses the number in its data directory.
         shards: u16 = 1, 1..=256, "shards", "RINGRAFT_SHARDS", shared;
         /// Length of a tick. Heartbeats and election timeouts are counted in ticks.
         tick_ms: u64 = 25, 1..=1_000, "milliseconds", "RINGRAFT_TICK_MS", own;
@@ -102,8 +102,8 @@ settings! {
         election_ticks_min: u32 = 20, 2..=10_000, "ticks", "RINGRAFT_ELECTION_TICKS_MIN", own;
         /// Longest election timeout. Must be at least 1.5 times election_ticks_min, and at least 4 ticks longer.
         election_ticks_max: u32 = 40, 6..=20_000, "ticks", "RINGRAFT_ELECTION_TICKS_MAX", own;
-        /// Preference for leadership. Of the replicas that could lead a group, one on a node with the highest number
-        /// takes over within seconds; nodes with equal numbers share the leaderships.
+        /// Preference for leadership. Among the replicas that could lead a group, one on a node with the highest
+        /// priority takes over within seconds. Nodes with equal priority share the leaderships.
         leader_priority: u32 = 100, 0..=1_000, "a number", "RINGRAFT_LEADER_PRIORITY", own;
         /// Largest difference in clock rate between two nodes that leases tolerate; leases are shortened by it. Only
         /// used with lease_reads.
@@ -119,17 +119,19 @@ settings! {
         segment_pool: u32 = 2, 1..=64, "files", "RINGRAFT_SEGMENT_POOL", own;
         /// How many flushes of a shard's log may overlap.
         flushes_in_flight_max: u32 = 2, 1..=64, "flushes", "RINGRAFT_FLUSHES_IN_FLIGHT_MAX", own;
-        /// Longest time that a write in a steady stream waits for others, so that they share a flush. 0: it waits only for the
-        /// writes in flight. A client that writes while nobody else does never waits.
+        /// Longest time that a write waits for other writes under steady load, so that they share a flush. 0: a write
+        /// waits only for the writes in flight. A client that is the only writer never waits.
         commit_delay_max_us: u64 = 1_500, 0..=100_000, "microseconds", "RINGRAFT_COMMIT_DELAY_MAX_US", own + reload;
         /// Largest batch that a single flush makes durable.
         batch_bytes_max: u64 = 1_048_576, 131_072..=8_388_608, "bytes", "RINGRAFT_BATCH_BYTES_MAX", own;
         /// How many bytes of log records may wait for a flush, per shard.
         backlog_bytes_max: u64 = 33_554_432, 16_777_216..=1_073_741_824, "bytes", "RINGRAFT_BACKLOG_BYTES_MAX", own;
-        /// Memory budget of the node. Near it, writes that add bytes are refused. 0: four fifths of the limit of its cgroup,
-        /// or of the machine's memory. Otherwise at least 32 MiB. A small budget lowers the limits of caches and queues.
+        /// Memory budget of the node. Close to the budget, the node refuses writes that add data. 0: four fifths of the
+        /// cgroup's memory limit, or of the machine's memory. Any other value must be at least 32 MiB. A small budget
+        /// lowers the limits of caches and queues.
         memory_bytes_max: u64 = 0, 0..=1_125_899_906_842_624, "bytes", "RINGRAFT_MEMORY_BYTES_MAX", own + reload;
-        /// Memory for recent log records, per shard. Followers and the state machine are fed from it.
+        /// Memory for recent log records, per shard. Entries for followers and for the state machine are read from this
+        /// cache.
         cache_bytes_max: u64 = 33_554_432, 1_048_576..=68_719_476_736, "bytes", "RINGRAFT_CACHE_BYTES_MAX", own;
         /// Requests are packed into one log entry up to this size. A larger request gets an entry of its own.
         entry_bytes_max: u32 = 262_144, 4_096..=4_194_304, "bytes", "RINGRAFT_ENTRY_BYTES_MAX", own;
@@ -143,14 +145,14 @@ settings! {
         key_bytes_max: u32 = 4_096, 64..=4_096, "bytes", "RINGRAFT_KEY_BYTES_MAX", shared;
         /// Longest value that is accepted.
         value_bytes_max: u32 = 1_048_576, 65_536..=1_048_576, "bytes", "RINGRAFT_VALUE_BYTES_MAX", shared;
-        /// Longest request that is accepted, as a frame.
+        /// Longest request that is accepted, measured as a frame of the client protocol.
         request_bytes_max: u32 = 4_194_304, 65_536..=4_194_304, "bytes", "RINGRAFT_REQUEST_BYTES_MAX", shared;
         /// Largest number of operations in one request.
         operations_max: u32 = 1_024, 1..=1_024, "operations", "RINGRAFT_OPERATIONS_MAX", shared;
-        /// Number of client sessions kept per group. If there are more, the session unused for longest is dropped.
+        /// Number of client sessions kept per group. If there are more, the least recently used session is dropped.
         sessions_max: u32 = 10_000, 1..=1_000_000, "sessions", "RINGRAFT_SESSIONS_MAX", shared;
         /// Number of replies kept per session, for retries. A client may run this many requests ahead of its oldest
-        /// one without a reply.
+        /// unanswered request.
         session_window_max: u32 = 8_192, 1..=65_536, "requests", "RINGRAFT_SESSION_WINDOW_MAX", shared;
         /// Memory for the replies kept in all sessions of a group.
         sessions_bytes_max: u64 = 67_108_864, 1_048_576..=17_179_869_184, "bytes", "RINGRAFT_SESSIONS_BYTES_MAX", shared;
@@ -169,29 +171,31 @@ settings! {
         /// How long an idle shard polls before it sleeps. It takes effect only with cpus; use it only on cores that
         /// nothing else needs.
         spin_before_park_us: u64 = 0, 0..=1_000_000, "microseconds", "RINGRAFT_SPIN_BEFORE_PARK_US", own;
-        /// Buffers of a shard for small reads from the disk; larger reads and the log use ordinary memory. They count three
-        /// times as locked memory (`ulimit -l`).
+        /// Size of a shard's buffers for small disk reads; larger reads and the log use ordinary memory. The buffers
+        /// need three times their size in locked memory (`ulimit -l`).
         io_memory_bytes: u64 = 65_536, 65_536..=1_073_741_824, "bytes", "RINGRAFT_IO_MEMORY_BYTES", own;
         /// Number of entries in each io_uring queue of a shard's executor, which reads the log and writes snapshots; a power
         /// of two. An entry needs up to 384 bytes of locked memory.
         io_ring_depth: u32 = 512, 128..=32_768, "entries", "RINGRAFT_IO_RING_DEPTH", own;
-        /// Minimum catch-up rate for a replica that lags behind, while the others commit without it. It gets this or
-        /// three times the incoming write rate, whichever is higher. This holds for each group. 0: no limit.
+        /// Catch-up rate of a lagging replica while the others commit without it, per group. The leader sends at this
+        /// rate or at three times the incoming write rate, whichever is higher. 0: no limit.
         catch_up_bytes_per_second: u64 = 8_388_608, 0..=1_099_511_627_776, "bytes", "RINGRAFT_CATCH_UP_BYTES_PER_SECOND", own;
-        /// A new replica gets its vote when it lacks at most this many bytes of what is committed. A member that lacks
-        /// more counts as lagging. Keep it at append_bytes_max or above: under load a leader may hold back half of that.
+        /// A new replica becomes a voter when it is at most this many bytes behind the committed log. A member that is
+        /// further behind counts as lagging. Keep this at append_bytes_max or above, because a leader under load may
+        /// hold back half of append_bytes_max.
         catch_up_bytes: u64 = 1_048_576, 0..=1_073_741_824, "bytes", "RINGRAFT_CATCH_UP_BYTES", own + reload;
-        /// A group takes a snapshot when it has applied this many bytes of log entries since the last one, and also at
-        /// least snapshot_state_percent of the size of its state.
+        /// A group takes a snapshot when the log entries that it has applied since its last snapshot reach both this
+        /// many bytes and snapshot_state_percent of the size of its state.
         snapshot_log_bytes: u64 = 268_435_456, 65_536..=1_099_511_627_776, "bytes", "RINGRAFT_SNAPSHOT_LOG_BYTES", own + reload;
-        /// Lower limit for snapshot_log_bytes, relative to the size of the group's state: a large state is not written
-        /// again after a few changes.
+        /// Lower limit for snapshot_log_bytes, as a percentage of the size of the group's state. It keeps a large state
+        /// from being written again after a few changes.
         snapshot_state_percent: u32 = 100, 0..=10_000, "percent", "RINGRAFT_SNAPSHOT_STATE_PERCENT", own + reload;
         /// A group also takes a snapshot when it has applied this many log entries since the last one.
         snapshot_log_entries: u64 = 4_000_000, 16..=1_000_000_000_000, "entries", "RINGRAFT_SNAPSHOT_LOG_ENTRIES", own + reload;
-        /// When a shard's log has more files than this, the groups in its oldest file take snapshots, however little
-        /// they wrote. The files that snapshot_state_percent asks for do not count: twice that share of all states.
-        /// 0 chooses by the number of the shard's groups: one file for every 16 of them, at least 2 and at most 32.
+        /// Number of files that a shard's log may have before snapshots are forced. Beyond it, every group with entries
+        /// in the oldest file takes a snapshot, so that the file can be freed. A shard with much data may keep extra
+        /// files: enough to hold twice snapshot_state_percent of its data. 0: one file for every 16 groups of the
+        /// shard, but at least 2 and at most 32.
         snapshot_segments: u32 = 0, 0..=65_536, "files", "RINGRAFT_SNAPSHOT_SEGMENTS", own + reload;
         /// Speed limit for writing snapshots, in bytes per second and shard.
         snapshot_write_bytes_per_second: u64 = 268_435_456, 1_048_576..=1_099_511_627_776, "bytes", "RINGRAFT_SNAPSHOT_WRITE_BYTES_PER_SECOND", own + reload;
@@ -199,19 +203,20 @@ settings! {
         snapshot_send_bytes_per_second: u64 = 134_217_728, 1_048_576..=1_099_511_627_776, "bytes", "RINGRAFT_SNAPSHOT_SEND_BYTES_PER_SECOND", own + reload;
         /// How many snapshots a shard sends at the same time.
         snapshot_streams_max: u32 = 2, 1..=64, "snapshots", "RINGRAFT_SNAPSHOT_STREAMS_MAX", own + reload;
-        /// Memory for recent changes, per shard, shared equally by its groups. Watches that start in the past read
-        /// from it. A quarter more keeps older changes of quiet keys, and changes that wait for slow watchers may take four
-        /// times as much.
+        /// Memory for recent changes, per shard, shared equally by its groups. Watches that start in the past read from
+        /// it. The shard uses a quarter of this size in addition for older changes of rarely written keys, and up to
+        /// four times this size for changes that wait for slow watchers.
         watch_ring_bytes: u64 = 4_194_304, 65_536..=1_073_741_824, "bytes", "RINGRAFT_WATCH_RING_BYTES", own;
-        /// Largest number of watches that a node serves, however many groups there are. Its gateway takes as many from
-        /// clients of HTTP and gRPC, but no more than http_connections_max.
+        /// Largest number of watches that a node serves, however many groups there are. The node accepts the same
+        /// number from HTTP and gRPC clients, but no more than http_connections_max.
         watches_max: u32 = 16_384, 1..=65_536, "watches", "RINGRAFT_WATCHES_MAX", own;
         /// A leader steps down when its own flushes make no progress for this long.
         disk_stall_ms: u64 = 2_000, 10..=600_000, "milliseconds", "RINGRAFT_DISK_STALL_MS", own + reload;
         /// Time between two passes in which a shard reads its snapshots and its log back, to find and replace damaged files.
         /// 0: never.
         scrub_interval_ms: u64 = 3_600_000, 0..=31_536_000_000, "milliseconds", "RINGRAFT_SCRUB_INTERVAL_MS", own;
-        /// With repair = auto, a shard that is damaged again this soon after a repair stops the node: its disk is failing.
+        /// With repair = auto, the node stops if a shard is damaged again this soon after a repair, because its disk
+        /// may be failing.
         repair_pause_ms: u64 = 86_400_000, 0..=31_536_000_000, "milliseconds", "RINGRAFT_REPAIR_PAUSE_MS", own;
         /// The node stops when one of its shards makes no progress for this long.
         watchdog_ms: u64 = 10_000, 100..=3_600_000, "milliseconds", "RINGRAFT_WATCHDOG_MS", own;
@@ -225,29 +230,29 @@ settings! {
         http_answers_bytes_max: u64 = 67_108_864, 8_388_608..=68_719_476_736, "bytes", "RINGRAFT_HTTP_ANSWERS_BYTES_MAX", own;
         /// The node closes an HTTP or gRPC connection when the client reads nothing of a reply for this long.
         http_write_timeout_ms: u64 = 30_000, 10..=86_400_000, "milliseconds", "RINGRAFT_HTTP_WRITE_TIMEOUT_MS", own;
-        /// The node closes an HTTP connection when the headers of the next request are not complete after this long. A
-        /// body may take as long, but at most 10 s.
+        /// The node closes an HTTP connection when the headers of the next request are not complete after this long.
+        /// The same timeout applies to a body, but is at most 10 s there.
         http_head_timeout_ms: u64 = 60_000, 10..=86_400_000, "milliseconds", "RINGRAFT_HTTP_HEAD_TIMEOUT_MS", own;
-        /// Timeout of every gRPC call, even of one with a later deadline, and of HTTP requests without timeout_ms.
+        /// Timeout of HTTP requests without timeout_ms, and of all gRPC calls, even those with a later deadline.
         http_request_timeout_ms: u64 = 5_000, 10..=3_600_000, "milliseconds", "RINGRAFT_HTTP_REQUEST_TIMEOUT_MS", own;
         /// Time between two comparisons of the replicas' state hashes.
         digest_ms: u64 = 1_000, 10..=3_600_000, "milliseconds", "RINGRAFT_DIGEST_MS", own + reload;
     }
     texts {
-        /// Id of the cluster. Create one with `openssl rand -hex 16`. If it is left out and the peers are not those of a
-        /// configuration file, it is made from them.
+        /// Id of the cluster. Create one with `openssl rand -hex 16`. If you leave it out, it is derived from the
+        /// peers, unless they come from a configuration file.
         cluster_id: ClusterId = "", "32 hexadecimal digits", "RINGRAFT_CLUSTER_ID", shared;
         /// Data directory of this node.
         data_dir: PathBuf = "", "a path", "RINGRAFT_DATA_DIR", own | "data_dir" | "raft-dir" | "raft_dir";
         /// Directory of the write-ahead log, if it should be on another disk. Empty: data_dir/wal.
         wal_dir: Option<PathBuf> = "", "a path or empty", "RINGRAFT_WAL_DIR", own;
-        /// The nodes that found the cluster, including this one. A node that joins later names only itself. Shard s of
+        /// The founding nodes of the cluster, including this one. A node that joins later names only itself. Shard s of
         /// a node uses the given port plus s. The cluster itself keeps track of nodes that are added or removed later.
         peers: Peers = "", "id=host:port, separated by commas", "RINGRAFT_PEERS", own;
         /// Address to listen on, if it differs from this node's address in peers. Shard s adds s to the port.
         listen: Option<Address> = "", "host:port or empty", "RINGRAFT_LISTEN", own;
-        /// Addresses of nodes that have changed: this node connects to the new one in place of the old one. Needed only if all
-        /// nodes of a cluster have moved. Then run `ringraft node move` for each node, and remove the setting.
+        /// Node addresses that have changed: this node connects to each new address instead of the old one. Needed only
+        /// if all nodes of a cluster have moved. Then run `ringraft node move` for each node, and remove the setting.
         moved: Moved = "", "old=new, separated by commas; both are host:port", "RINGRAFT_MOVED", own;
         /// Address that serves HTTP, and also gRPC unless grpc_address is set. Empty: none. Without TLS it may be
         /// the address on which the node listens, so that one port serves every protocol.
@@ -259,7 +264,7 @@ settings! {
         /// Address that serves only profiles: /debug/pprof/heap, and /debug/pprof/profile, which runs perf. Let only
         /// operators reach this address. Empty: none.
         pprof_address: Option<Address> = "", "host:port or empty", "RINGRAFT_PPROF_ADDRESS", own;
-        /// What a follower does with an HTTP write. on: it passes the write on to the leader. off: it returns 307 and
+        /// What a follower does with an HTTP write. on: it forwards the write to the leader. off: it returns 307 and
         /// names the leader.
         http_proxy: Switch = "off", "off or on", "RINGRAFT_HTTP_PROXY", own;
         /// Whether to send traces of requests and of role changes to a collector, with OTLP over gRPC.
@@ -271,22 +276,22 @@ settings! {
         /// Share of requests to trace, unless the caller decides it with a traceparent header. 1: all. Changes of role,
         /// leader and term are always traced.
         tracing_sample_ratio: Ratio = "1", "0 to 1, in steps of 0.000001", "RINGRAFT_TRACING_SAMPLE_RATIO", own;
-        /// Which connections use TLS, of nodes, clients and HTTP. off: none. accept: those that start with TLS, while
-        /// this node connects to others without it. prefer: this node connects to others with it. require: all; others
-        /// are refused. Only require protects the cluster.
+        /// Use of TLS on the connections of nodes, clients and HTTP. off: no TLS. accept: this node accepts TLS, but
+        /// connects to other nodes without it. prefer: it also connects to other nodes with TLS. require: it refuses
+        /// every connection without TLS. Only require protects the cluster.
         tls: Mode = "off", "off, accept, prefer or require", "RINGRAFT_TLS", own;
         /// Whether a new node may listen on a network without `tls = require`. Whoever can connect to such a node can read and
         /// change all data. Loopback addresses are always allowed.
         open_network: Switch = "off", "off or on", "RINGRAFT_OPEN_NETWORK", own;
-        /// File with the certificate of this node, in PEM. `ringraft tls node` makes one. All three files are read again when the
-        /// configuration is.
+        /// File with the certificate of this node, in PEM. `ringraft tls node` makes one. A reload of the configuration
+        /// reads all three TLS files again.
         tls_certificate: Option<PathBuf> = "", "a path or empty", "RINGRAFT_TLS_CERTIFICATE", own + reload;
-        /// File with the key of that certificate, in PEM. Only the user of the node may read it.
+        /// File with the private key of this node's certificate, in PEM. Only the user that runs the node may read it.
         tls_key: Option<PathBuf> = "", "a path or empty", "RINGRAFT_TLS_KEY", own + reload;
-        /// File with the certificates of the CAs that sign those of nodes and clients, in PEM.
+        /// File with the certificates of the CAs that sign node and client certificates, in PEM.
         tls_authorities: Option<PathBuf> = "", "a path or empty", "RINGRAFT_TLS_AUTHORITIES", own + reload;
-        /// File for the audit log: a JSON line for each change of the cluster and of its users, with who asked for it, and for
-        /// refused users. Empty: none.
+        /// File for the audit log: a JSON line for each change to the cluster or its users, naming who requested it,
+        /// and for refused users. Empty: none.
         audit_file: Option<PathBuf> = "", "a path or empty", "RINGRAFT_AUDIT_FILE", own;
         /// Whether a leader that holds a lease may serve lease reads without asking a majority. This is safe only if
         /// the clocks of two nodes differ in rate by less than lease_drift_percent and keep running during every pause.
@@ -295,11 +300,11 @@ settings! {
         /// Whether Redis clients may run Lua scripts. The interpreter is C code that runs inside the node, so switch
         /// this off if no client needs it.
         scripts: Switch = "on", "off or on", "RINGRAFT_SCRIPTS", own + reload;
-        /// How log writes are made durable. auto measures both methods at the start, and uses dsync, which needs less CPU,
-        /// unless fdatasync is clearly faster.
+        /// How log writes are made durable. auto measures both methods at startup, and uses dsync, which needs less
+        /// CPU, unless fdatasync is clearly faster.
         flush_method: FlushMethod = "auto", "auto, fdatasync or dsync", "RINGRAFT_FLUSH_METHOD", own;
-        /// What a start does with a damaged log. off: it stops with exit code 65, and waits for `ringraft repair`. auto: the
-        /// shard discards the log, and gets its data from the other nodes.
+        /// What a node does if it finds a damaged log at startup. off: it stops with exit code 65, and waits for
+        /// `ringraft repair`. auto: the shard discards the log, and gets its data from the other nodes.
         repair: Repair = "off", "off or auto", "RINGRAFT_REPAIR", own;
         /// CPU core of each shard. none: the kernel decides.
         cpus: Cpus = "none", "none, or one core number per shard: 0,1 and so on", "RINGRAFT_CPUS", own;

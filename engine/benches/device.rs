@@ -209,7 +209,8 @@ impl Row {
 fn cpu_seconds() -> f64 {
     let stat = fs::read_to_string("/proc/self/stat").unwrap_or_default();
     let behind_name = stat.rsplit(')').next().unwrap_or_default();
-    let ticks = |place: usize| behind_name.split_whitespace().nth(place).and_then(|field| field.parse::<f64>().ok());
+    let ticks =
+        |position: usize| behind_name.split_whitespace().nth(position).and_then(|field| field.parse::<f64>().ok());
     (ticks(11).unwrap_or(0.0) + ticks(12).unwrap_or(0.0)) / 100.0
 }
 
@@ -234,12 +235,12 @@ async fn compare(arguments: &Arguments, bytes: usize, json: &mut Vec<String>) {
     let mut rows: Vec<Row> = bare_names.iter().map(|name| Row::new(name)).collect();
     rows.extend(contenders.iter().map(|contender| Row::new(contender.name)));
     for _ in 0..arguments.rounds {
-        for (place, row) in rows.iter_mut().enumerate().filter(|(_, row)| row.name.contains(&arguments.only)) {
+        for (position, row) in rows.iter_mut().enumerate().filter(|(_, row)| row.name.contains(&arguments.only)) {
             let (start, cpu) = (Instant::now(), cpu_seconds());
-            let rate = match place {
-                0 | 1 => bare_system_calls(&bare, bytes, arguments.slice, place == 1),
-                2 | 3 => BareLog::in_glommio(bare_glommio(&bare, bytes, arguments.slice, place == 3)).await,
-                _ => contenders[place - 4].run(arguments.slice).await,
+            let rate = match position {
+                0 | 1 => bare_system_calls(&bare, bytes, arguments.slice, position == 1),
+                2 | 3 => BareLog::in_glommio(bare_glommio(&bare, bytes, arguments.slice, position == 3)).await,
+                _ => contenders[position - 4].run(arguments.slice).await,
             };
             row.rates.push(rate);
             row.cpu_us.push((cpu_seconds() - cpu) * 1e6 / (rate * start.elapsed().as_secs_f64()));

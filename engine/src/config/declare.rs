@@ -99,7 +99,7 @@ impl clap::Args for GivenSettings {
             let flag = Arg::new(info.key).long(info.key.replace('_', "-")).aliases(info.aliases).env(info.environment);
             let first = FIRST_SETTINGS.iter().position(|key| *key == info.key);
             let flag = match first {
-                Some(place) => flag.help_heading(FIRST_HEADING).display_order(place),
+                Some(position) => flag.help_heading(FIRST_HEADING).display_order(position),
                 None => flag.help_heading("Other settings").hide_short_help(true),
             };
             flag.value_name(info.value_name()).help(info.text.trim_start()).long_help(info.long_help.trim_start())

@@ -24,8 +24,8 @@ impl Lookup {
             return Self(Arc::new(OnceLock::from(Ok(vec![address]))));
         }
         let (name, answer) = (name.to_owned(), Arc::new(OnceLock::new()));
-        let place = Arc::clone(&answer);
-        let asked = thread::Builder::new().name(String::from("lookup")).spawn(move || place.set(resolve(&name)));
+        let slot = Arc::clone(&answer);
+        let asked = thread::Builder::new().name(String::from("lookup")).spawn(move || slot.set(resolve(&name)));
         if let Err(error) = asked {
             let _ = answer.set(Err(format!("cannot start a thread: {error}"))); // nobody else sets it
         }

@@ -279,8 +279,8 @@ mod tests {
     #[test]
     fn reasons_stand_in_the_order_of_their_counts() {
         let mut tally = Tally::default();
-        for (place, reason) in Rejection::ALL.into_iter().enumerate() {
-            assert_eq!(reason as usize, place);
+        for (position, reason) in Rejection::ALL.into_iter().enumerate() {
+            assert_eq!(reason as usize, position);
             tally.reject(reason);
         }
         let mut sum = tally;

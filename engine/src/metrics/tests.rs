@@ -88,11 +88,11 @@ fn has(text: &str, line: &str) {
 
 #[test]
 fn names_follow_their_rules() {
-    for (place, metric) in METRICS.iter().enumerate() {
+    for (position, metric) in METRICS.iter().enumerate() {
         let name = metric.name;
         let known = ["raft_", "ringraft_", "process_"].iter().any(|prefix| name.starts_with(prefix));
         assert!(known && name.bytes().all(|byte| byte == b'_' || byte.is_ascii_lowercase()), "{name}");
-        assert!(METRICS[..place].iter().all(|other| other.name != name), "{name} is listed twice");
+        assert!(METRICS[..position].iter().all(|other| other.name != name), "{name} is listed twice");
         assert!(metric.help.ends_with('.') && !metric.help.contains('\n'), "{name}");
     }
     for name in ["raft_term_current", "raft_state", "raft_log_entries_total", "raft_commits_total"] {

@@ -61,8 +61,8 @@ impl Timeline {
 
     /// The leader that proposed the entry with this number has applied and answered it.
     pub(crate) fn applied(&mut self, number: u64, now_us: u64) {
-        let place = number.checked_sub(self.forgotten);
-        if let Some((_, times)) = place.and_then(|place| self.entries.get_mut(place as usize)) {
+        let position = number.checked_sub(self.forgotten);
+        if let Some((_, times)) = position.and_then(|position| self.entries.get_mut(position as usize)) {
             (times.applied_us, times.decided_by) = (now_us, self.cause);
         }
     }

@@ -373,10 +373,10 @@ mod tests {
         for length in (0..bytes.len()).step_by(4_096).chain([1, 5_000]) {
             assert!(read(&bytes[..length], 1_000).is_err(), "{length} bytes");
         }
-        for place in (0..bytes.len()).step_by(211) {
+        for offset in (0..bytes.len()).step_by(211) {
             let mut changed = bytes.clone();
-            changed[place] ^= 0x10;
-            assert!(read(&changed, 10_000).is_err(), "byte {place}");
+            changed[offset] ^= 0x10;
+            assert!(read(&changed, 10_000).is_err(), "byte {offset}");
         }
         assert_eq!(read(&[&bytes[..], b"x"].concat(), 10_000), Err(BackupError::Long));
         let (begin, mut later) = (bytes.len() - BLOCK_BYTES, bytes.clone());

@@ -89,11 +89,11 @@ impl Header {
         chunk[0..4].copy_from_slice(&MAGIC);
         chunk[8..10].copy_from_slice(&VERSION.to_le_bytes());
         chunk[10..12].copy_from_slice(&[self.kind as u8, 0]);
-        for (place, word) in [payload_bytes, self.group, self.head_crc].into_iter().enumerate() {
-            chunk[12 + 4 * place..16 + 4 * place].copy_from_slice(&word.to_le_bytes());
+        for (position, word) in [payload_bytes, self.group, self.head_crc].into_iter().enumerate() {
+            chunk[12 + 4 * position..16 + 4 * position].copy_from_slice(&word.to_le_bytes());
         }
-        for (place, word) in [self.last.index, self.last.term, self.sequence].into_iter().enumerate() {
-            chunk[24 + 8 * place..32 + 8 * place].copy_from_slice(&word.to_le_bytes());
+        for (position, word) in [self.last.index, self.last.term, self.sequence].into_iter().enumerate() {
+            chunk[24 + 8 * position..32 + 8 * position].copy_from_slice(&word.to_le_bytes());
         }
         let crc = crc32c::crc32c(&chunk[CHECKED_FROM..]);
         chunk[4..8].copy_from_slice(&crc.to_le_bytes());

@@ -110,9 +110,9 @@ fn streams_of_any_length_come_back_and_stand_where_the_layout_says() {
             let layout = Layout::new(head.chunk_bytes, file.len() as u64).unwrap();
             assert_eq!(layout.chunks(), chunks.len() as u64);
             for (sequence, chunk) in (0..).zip(&chunks) {
-                let place = layout.place(sequence).unwrap();
-                assert_eq!(file[place.start as usize..place.end as usize], *chunk);
-                assert_eq!(chunk_length(&file[place.start as usize..]), Ok(chunk.len()));
+                let range = layout.place(sequence).unwrap();
+                assert_eq!(file[range.start as usize..range.end as usize], *chunk);
+                assert_eq!(chunk_length(&file[range.start as usize..]), Ok(chunk.len()));
             }
             assert_eq!((layout.place(chunks.len() as u64), layout.place(u64::MAX)), (None, None));
         }

@@ -9,7 +9,7 @@
 //! ```text
 //!  state hash = combine( XOR over live keys     xxh3(key . value, seed = combine(version, key length)),
 //!                        XOR over sessions      combine(client, acknowledged, last used)
-//!                        XOR over kept answers  combine(client, sequence, place in the log, content) )
+//!                        XOR over kept answers  combine(client, sequence, log position, content) )
 //!              combined with the time of the log, once it has one
 //! ```
 

@@ -21,7 +21,7 @@ pub(crate) enum Growth {
     Frees,
     /// It replaces values by others that are not longer.
     Replaces,
-    /// It adds no value, but may add a longer name, a place in an index or a stored answer.
+    /// It adds no value, but may add a longer name, an entry in an index or a stored answer.
     Shifts,
     Adds,
 }

@@ -271,32 +271,32 @@ impl StateMachine {
         request: &ArchivedRequest,
         reply: &mut impl FnMut(Position, Applied<'_>),
     ) {
-        let place = RequestPosition::new(index, position);
+        let log_position = RequestPosition::new(index, position);
         let at = Position { group: self.group, index, position };
         if let Some(salt) = session_salt(request) {
-            let client = self.sessions.open(place, salt);
+            let client = self.sessions.open(log_position, salt);
             return reply(at, OutcomeRef::Done(&[OperationResultRef::Session { client }]));
         }
         if let Some(unix_ms) = request.clock() {
-            self.tell_time(place, unix_ms);
+            self.tell_time(log_position, unix_ms);
             return reply(at, OutcomeRef::Done(&[]));
         }
         match wire::validate_request(request, &self.wire_limits) {
             Ok(RequestClass::OpenSession) => {
-                let client = self.sessions.open(place, 0);
+                let client = self.sessions.open(log_position, 0);
                 return reply(at, OutcomeRef::Done(&[OperationResultRef::Session { client }]));
             }
             Ok(RequestClass::Read | RequestClass::Write) => {}
             Err(error) => return reply(at, OutcomeRef::BadRequest { message: &error.to_string() }),
         }
         let Some(client) = rules::session_of(request) else {
-            return self.execute(place, request, |_, outcome| reply(at, outcome));
+            return self.execute(log_position, request, |_, outcome| reply(at, outcome));
         };
         let (sequence, acknowledged) = (request.sequence.to_native(), request.acknowledged.to_native());
-        match self.sessions.begin(client, sequence, acknowledged, place) {
-            SessionLookup::Fresh(handle) => self.execute(place, request, |sessions, outcome| {
+        match self.sessions.begin(client, sequence, acknowledged, log_position) {
+            SessionLookup::Fresh(handle) => self.execute(log_position, request, |sessions, outcome| {
                 if let OutcomeRef::Done(results) = outcome {
-                    sessions.record(handle, sequence, place, results);
+                    sessions.record(handle, sequence, log_position, results);
                 }
                 reply(at, outcome);
             }),
@@ -312,7 +312,7 @@ impl StateMachine {
 
     /// Advances the time of the log. Expired keys are absent from now on, and a bounded number of them is removed.
     #[cold]
-    fn tell_time(&mut self, place: RequestPosition, unix_ms: u64) {
+    fn tell_time(&mut self, log_position: RequestPosition, unix_ms: u64) {
         self.store.tell_time(unix_ms);
         let end_bytes = self.store.bytes().saturating_sub(REMOVED_BYTES_MAX);
         for removed in 0..REMOVED_MAX {
@@ -324,7 +324,7 @@ impl StateMachine {
             }
             let Some(key) = self.store.remove_due() else { break };
             if let Some(recent) = &mut self.recent {
-                recent.note(&ItemRef { key: &key, value: None, version: place.as_u64() });
+                recent.note(&ItemRef { key: &key, value: None, version: log_position.as_u64() });
             }
         }
     }
@@ -333,12 +333,12 @@ impl StateMachine {
     #[inline]
     fn execute(
         &mut self,
-        place: RequestPosition,
+        log_position: RequestPosition,
         request: &ArchivedRequest,
         done: impl FnOnce(&mut Sessions, Applied<'_>),
     ) {
         if request.has_commands() {
-            let Some(results) = self.apply_commands(request, place.as_u64()) else {
+            let Some(results) = self.apply_commands(request, log_position.as_u64()) else {
                 return done(&mut self.sessions, OutcomeRef::Overloaded { retry_after_us: WINDOW_RETRY_AFTER_US });
             };
             let results: Vec<_> = results.iter().map(wire::OperationResult::as_result_ref).collect();
@@ -352,15 +352,15 @@ impl StateMachine {
             if let OperationRef::Range { .. } = operation {
                 return done(sessions, OutcomeRef::BadRequest { message: "a range is not for the log" });
             }
-            let result = execute_one(store, operation, place.as_u64());
-            note_change(recent, &operation, &result, place.as_u64());
+            let result = execute_one(store, operation, log_position.as_u64());
+            note_change(recent, &operation, &result, log_position.as_u64());
             return done(sessions, OutcomeRef::Done(&[result]));
         }
-        match transaction::execute(store, request, place.as_u64(), self.answer_bytes_max) {
+        match transaction::execute(store, request, log_position.as_u64(), self.answer_bytes_max) {
             Ok(results) => {
                 let results: Vec<_> = results.iter().map(wire::OperationResult::as_result_ref).collect();
                 for (operation, result) in request.operations().zip(&results) {
-                    note_change(recent, &operation, result, place.as_u64());
+                    note_change(recent, &operation, result, log_position.as_u64());
                 }
                 done(sessions, OutcomeRef::Done(&results));
             }

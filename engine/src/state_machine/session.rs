@@ -2,7 +2,7 @@
 //!
 //! Data path 8/9.
 //! Invariants: a sequence of a session is executed at most once; the answer to a repeated one is the first answer, with
-//! the first place in the log; eviction picks the least recently used session by log position, so every replica evicts
+//! the first position in the log; eviction picks the least recently used session by log position, so every replica evicts
 //! the same one; `hash` and `bytes` are functions of the sessions' state. Memory: `sessions_max` sessions, each with at
 //! most `session_window_max` answers of 16 bytes; answers that need more than a flag and a log position are boxed; all
 //! of it together is at most `sessions_bytes_max` plus one answer. While a snapshot runs (`copy`), a session it has not
@@ -114,7 +114,7 @@ impl Small {
 /// Results that need memory of their own.
 #[derive(Debug)]
 struct Large {
-    place: RequestPosition,
+    position: RequestPosition,
     content_hash: u64,
     bytes: u64,
     results: Box<[OperationResult]>,
@@ -123,20 +123,20 @@ struct Large {
 #[derive(Debug)]
 enum CachedAnswer {
     Missing,
-    Small { place: RequestPosition, small: Small },
+    Small { position: RequestPosition, small: Small },
     Large(Box<Large>),
 }
 
 impl CachedAnswer {
-    fn new(place: RequestPosition, results: &[OperationResultRef<'_>]) -> Self {
+    fn new(position: RequestPosition, results: &[OperationResultRef<'_>]) -> Self {
         if let Some(small) = Small::of(results) {
-            return Self::Small { place, small };
+            return Self::Small { position, small };
         }
         let content_hash = results_hash(results);
         let results: Box<[OperationResult]> = results.iter().map(|result| OperationResult::from(*result)).collect();
         let values: usize = results.iter().map(|result| value_of(&result.as_result_ref()).map_or(0, <[u8]>::len)).sum();
         let bytes = (size_of::<Large>() + size_of_val(&*results) + values) as u64;
-        Self::Large(Box::new(Large { place, content_hash, bytes, results }))
+        Self::Large(Box::new(Large { position, content_hash, bytes, results }))
     }
 
     /// Heap bytes, in addition to the slot in the window.
@@ -150,12 +150,12 @@ impl CachedAnswer {
 
     #[inline]
     fn hash(&self, client: u64, sequence: u64) -> u64 {
-        let (place, content) = match self {
+        let (position, content) = match self {
             Self::Missing => return 0,
-            Self::Small { place, small } => (*place, small.code()),
-            Self::Large(large) => (large.place, large.content_hash),
+            Self::Small { position, small } => (*position, small.code()),
+            Self::Large(large) => (large.position, large.content_hash),
         };
-        combine(combine(client, sequence), combine(place.as_u64(), content))
+        combine(combine(client, sequence), combine(position.as_u64(), content))
     }
 }
 
@@ -238,14 +238,14 @@ pub(super) struct Handle(u32);
 pub(super) struct FirstAnswer<'a>(&'a CachedAnswer);
 
 impl FirstAnswer<'_> {
-    /// Calls `answer` with the first place in the log and the results.
+    /// Calls `answer` with the first position in the log and the results.
     pub(super) fn with<R>(self, answer: impl FnOnce(RequestPosition, &[OperationResultRef<'_>]) -> R) -> R {
         match self.0 {
             CachedAnswer::Missing => unreachable!("a missing answer is fresh"),
-            CachedAnswer::Small { place, small } => answer(*place, &[small.result()]),
+            CachedAnswer::Small { position, small } => answer(*position, &[small.result()]),
             CachedAnswer::Large(large) => {
                 let results: Vec<_> = large.results.iter().map(OperationResult::as_result_ref).collect();
-                answer(large.place, &results)
+                answer(large.position, &results)
             }
         }
     }
@@ -302,21 +302,21 @@ impl Sessions {
         self.bytes
     }
 
-    /// Opens a session for the request at `place` and returns the client id. The id cannot be guessed without the salt;
+    /// Opens a session for the request at `position` and returns the client id. The id cannot be guessed without the salt;
     /// a salt of 0 makes it predictable.
-    pub(super) fn open(&mut self, place: RequestPosition, salt: u64) -> u64 {
+    pub(super) fn open(&mut self, position: RequestPosition, salt: u64) -> u64 {
         while self.len() >= self.sessions_max {
             self.evict(self.oldest);
         }
-        let client = if salt == 0 { place.client() } else { self.secret_client(place, salt) };
-        let slot = self.insert(SessionState::new(client, 1, place, self.epoch));
+        let client = if salt == 0 { position.client() } else { self.secret_client(position, salt) };
+        let slot = self.insert(SessionState::new(client, 1, position, self.epoch));
         self.link_newest(slot);
         client
     }
 
     /// A unique client id that cannot be guessed without the salt.
-    fn secret_client(&self, place: RequestPosition, salt: u64) -> u64 {
-        let mut client = combine(place.as_u64(), salt) | SECRET;
+    fn secret_client(&self, position: RequestPosition, salt: u64) -> u64 {
+        let mut client = combine(position.as_u64(), salt) | SECRET;
         while self.by_client.contains_key(&client) {
             client = combine(client, salt) | SECRET;
         }
@@ -337,21 +337,21 @@ impl Sessions {
             }
         };
         let earlier = self.by_client.insert(client, slot);
-        assert!(earlier.is_none(), "two requests at one place of the log");
+        assert!(earlier.is_none(), "two requests at one position of the log");
         slot
     }
 
-    /// Looks up the request at `place`. Marks its session as used and drops the acknowledged answers.
+    /// Looks up the request at `position`. Marks its session as used and drops the acknowledged answers.
     #[inline]
     pub(super) fn begin(
         &mut self,
         client: u64,
         sequence: u64,
         acknowledged: u64,
-        place: RequestPosition,
+        position: RequestPosition,
     ) -> SessionLookup<'_> {
         let Some(&slot) = self.by_client.get(&client) else { return SessionLookup::Unknown };
-        self.touch(slot, acknowledged, place);
+        self.touch(slot, acknowledged, position);
         let session = &self.slots[slot as usize];
         let Some(ahead) = sequence.checked_sub(session.acknowledged) else { return SessionLookup::Acknowledged };
         match session.answers.get(usize::try_from(ahead).unwrap_or(usize::MAX)) {
@@ -369,12 +369,12 @@ impl Sessions {
         &mut self,
         handle: Handle,
         sequence: u64,
-        place: RequestPosition,
+        position: RequestPosition,
         results: &[OperationResultRef<'_>],
     ) {
         let session = &mut self.slots[handle.0 as usize];
         let ahead = (sequence - session.acknowledged) as usize;
-        let answer = CachedAnswer::new(place, results);
+        let answer = CachedAnswer::new(position, results);
         self.hash ^= answer.hash(session.client, sequence);
         let mut added = answer.boxed_bytes();
         if ahead >= session.answers.len() {
@@ -393,7 +393,7 @@ impl Sessions {
     }
 
     #[inline]
-    fn touch(&mut self, slot: u32, acknowledged: u64, place: RequestPosition) {
+    fn touch(&mut self, slot: u32, acknowledged: u64, position: RequestPosition) {
         let session = &mut self.slots[slot as usize];
         if let Some(copying) = &mut self.copying {
             copy::keep(copying, session);
@@ -409,7 +409,7 @@ impl Sessions {
             session.acknowledged += 1;
         }
         session.acknowledged = session.acknowledged.max(acknowledged);
-        session.last_used = place;
+        session.last_used = position;
         self.hash ^= session.header_hash();
         if session.answers.capacity() > 64 && session.answers.len() * 8 < session.answers.capacity() {
             session.answers.shrink_to(session.answers.len() * 2);

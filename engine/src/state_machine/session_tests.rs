@@ -16,9 +16,9 @@ fn request(
     client: u64,
     sequence: u64,
     acknowledged: u64,
-    place: RequestPosition,
+    position: RequestPosition,
 ) -> &'static str {
-    request_with(sessions, client, sequence, acknowledged, place, PUT)
+    request_with(sessions, client, sequence, acknowledged, position, PUT)
 }
 
 fn request_with(
@@ -26,12 +26,12 @@ fn request_with(
     client: u64,
     sequence: u64,
     acknowledged: u64,
-    place: RequestPosition,
+    position: RequestPosition,
     results: &[OperationResultRef<'_>],
 ) -> &'static str {
-    let word = match sessions.begin(client, sequence, acknowledged, place) {
+    let word = match sessions.begin(client, sequence, acknowledged, position) {
         SessionLookup::Fresh(handle) => {
-            sessions.record(handle, sequence, place, results);
+            sessions.record(handle, sequence, position, results);
             "fresh"
         }
         SessionLookup::Repeated(_) => "repeated",
@@ -48,7 +48,7 @@ fn at(index: u64) -> RequestPosition {
 }
 
 #[test]
-fn an_id_is_the_place_of_its_opening_and_never_zero() {
+fn an_id_is_the_position_of_its_opening_and_never_zero() {
     let mut sessions = sessions(|_| {});
     assert_eq!(sessions.open(RequestPosition::new(1, 0), 0), (1 << 16) + 1);
     assert_eq!(sessions.open(RequestPosition::new(1, 7), 0), (1 << 16) + 8);
@@ -63,7 +63,9 @@ fn a_repeated_sequence_gets_the_first_answer_until_it_is_acknowledged() {
     assert_eq!(request(&mut sessions, client, 1, 1, at(2)), "fresh");
     assert_eq!(request(&mut sessions, client, 1, 1, at(3)), "repeated");
     match sessions.begin(client, 1, 1, at(4)) {
-        SessionLookup::Repeated(answer) => answer.with(|place, results| assert_eq!((place, results), (at(2), PUT))),
+        SessionLookup::Repeated(answer) => {
+            answer.with(|position, results| assert_eq!((position, results), (at(2), PUT)))
+        }
         other => panic!("{other:?}"),
     }
     assert_eq!(request(&mut sessions, client, 2, 2, at(5)), "fresh");
@@ -161,7 +163,7 @@ fn every_kind_of_result_is_kept_as_it_was() {
 }
 
 #[test]
-fn with_a_salt_ids_say_nothing_of_their_places() {
+fn with_a_salt_ids_say_nothing_of_their_positions() {
     let mut sessions = Sessions::new(&Limits::default());
     let first = sessions.open(at(1), 7);
     let others = [sessions.open(at(2), 7), sessions.open(at(3), 8), sessions.open(at(4), 0)];

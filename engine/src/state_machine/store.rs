@@ -370,11 +370,11 @@ mod tests {
         let mut store = Store::new();
         assert!(!store.put(b"key", &[1; 1000], 1));
         let capacity = |store: &Store| store.table.iter().next().unwrap().block_bytes();
-        let place = |store: &Store| store.get(b"key").unwrap().as_ptr();
-        let before = place(&store);
+        let address = |store: &Store| store.get(b"key").unwrap().as_ptr();
+        let before = address(&store);
         for length in [1000, 1005, 900] {
             assert!(store.put(b"key", &vec![2; length], 2));
-            assert_eq!(place(&store), before);
+            assert_eq!(address(&store), before);
             assert_eq!(store.bytes(), 3 + length as u64);
         }
         assert!(store.put(b"key", &[3; 10], 3));

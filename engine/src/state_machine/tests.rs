@@ -171,7 +171,7 @@ fn what_changed_is_kept_for_those_who_watch_and_nothing_else() {
 }
 
 #[test]
-fn replies_carry_the_place_of_their_request_and_no_ops_count() {
+fn replies_carry_the_position_of_their_request_and_no_ops_count() {
     let mut machine = machine(|_| {});
     assert!(apply(&mut machine, &[]).is_empty());
     let replies = apply(&mut machine, &[plain(vec![put("a", "1")]), plain(vec![put("b", "2")])]);
@@ -277,7 +277,7 @@ fn what_no_leader_should_have_let_in_is_refused_the_same_everywhere() {
 }
 
 #[test]
-fn a_retry_takes_effect_once_and_gets_the_first_answer_at_the_first_place() {
+fn a_retry_takes_effect_once_and_gets_the_first_answer_at_the_first_position() {
     let mut machine = machine(|_| {});
     let client = open(&mut machine);
     let request = in_session(client, 1, 1, cas("k", None, "1"));
@@ -369,9 +369,9 @@ impl Model {
         reply
     }
 
-    fn execute(&mut self, operations: &[Operation], place: Position) -> Vec<OperationResult> {
+    fn execute(&mut self, operations: &[Operation], position: Position) -> Vec<OperationResult> {
         let (before, mut results) = (self.map.clone(), Vec::new());
-        let version = place.index << 16 | u64::from(place.position);
+        let version = position.index << 16 | u64::from(position.position);
         for (at, operation) in operations.iter().enumerate() {
             results.push(match operation.clone() {
                 Operation::Put { key, value } => {
@@ -522,13 +522,13 @@ proptest! {
         let mut histories = Histories { clients: Default::default() };
         let requests: Vec<Request> = steps.iter().filter_map(|step| histories.request(step)).collect();
         let (mut one, mut other) = (machine(|_| {}), machine(|_| {}));
-        let place = at.index(requests.len() + 1);
+        let changed = at.index(requests.len() + 1);
         for (number, request) in requests.iter().enumerate() {
             apply(&mut one, std::slice::from_ref(request));
             let different = [request.clone(), plain(vec![put("only here", "x")])];
-            apply(&mut other, if number == place { &different } else { &different[..1] });
+            apply(&mut other, if number == changed { &different } else { &different[..1] });
         }
-        prop_assert_eq!(one.digest() == other.digest(), place >= requests.len());
+        prop_assert_eq!(one.digest() == other.digest(), changed >= requests.len());
     }
 
     #[test]

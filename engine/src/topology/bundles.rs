@@ -12,7 +12,7 @@
 use std::cmp::Reverse;
 
 /// Bundles the groups. `able` has the nodes that may lead each group, as numbers below `nodes`. Lower numbers are preferred.
-/// A bundle lists places in `able`. A group that no node may lead is in none.
+/// A bundle lists positions in `able`. A group that no node may lead is in none.
 pub(super) fn bundle(able: &[Vec<usize>], nodes: usize) -> Vec<Vec<usize>> {
     // Every cover has a node of the first group.
     let first_nodes = std::iter::once(0).chain(able.first().into_iter().flatten().copied());

@@ -104,8 +104,8 @@ impl Topology {
     pub fn add(&self, id: NodeId, addresses: &[String], instance: u64) -> Result<Option<Self>, ChangeError> {
         self.refuse_removed(id)?;
         let mut next = self.clone();
-        match self.place_of(id) {
-            Some(place) => next.nodes[place] = self.nodes[place].presented(addresses, instance)?,
+        match self.position_of(id) {
+            Some(position) => next.nodes[position] = self.nodes[position].presented(addresses, instance)?,
             None => next.insert(id, id.0, addresses, instance)?,
         }
         self.changed(next)
@@ -120,10 +120,10 @@ impl Topology {
         if self.removed.binary_search(&id.0).is_ok() {
             return Ok(None);
         }
-        let place = self.known_place(id)?;
+        let position = self.known_position(id)?;
         let mut next = self.clone();
-        next.nodes[place].state = NodeState::Leaving;
-        if let Some(former) = self.replaced_by(&self.nodes[place]) {
+        next.nodes[position].state = NodeState::Leaving;
+        if let Some(former) = self.replaced_by(&self.nodes[position]) {
             next.nodes[former].state = NodeState::Active;
             next.hand_over(id, self.nodes[former].id);
         }
@@ -133,7 +133,7 @@ impl Topology {
         self.changed(next)
     }
 
-    /// The place of the node whose seat a joining node takes over, while that node is still there. If the seat was
+    /// The position of the node whose seat a joining node takes over, while that node is still there. If the seat was
     /// handed on several times, it is the one with the lowest id.
     fn replaced_by(&self, new: &NodeRecord) -> Option<usize> {
         let is_former = |node: &NodeRecord| node.seat == new.seat && node.state == NodeState::Leaving;
@@ -166,9 +166,9 @@ impl Topology {
         if let Some(node) = self.node(id) {
             return self.replaced_before(old, node, addresses, instance);
         }
-        let place = self.known_place(old)?;
+        let position = self.known_position(old)?;
         let mut next = self.clone();
-        let former = &mut next.nodes[place];
+        let former = &mut next.nodes[position];
         // Pass on the seat even if the node was already leaving: it may still hold its groups.
         former.state = NodeState::Leaving;
         let seat = former.seat;
@@ -189,7 +189,7 @@ impl Topology {
         instance: u64,
     ) -> Result<Option<Self>, ChangeError> {
         if self.removed.binary_search(&old.0).is_err() {
-            let former = &self.nodes[self.known_place(old)?];
+            let former = &self.nodes[self.known_position(old)?];
             if former.is_placeable() {
                 return Err(ChangeError::NotNew { id: node.id.0, old: old.0 });
             }
@@ -202,8 +202,8 @@ impl Topology {
             return Err(ChangeError::TooHigh { id: id.0 });
         }
         let record = NodeRecord { id, seat, addresses: addresses.to_vec(), instance, state: NodeState::Joining };
-        let place = self.nodes.partition_point(|node| node.id < id);
-        self.nodes.insert(place, record);
+        let position = self.nodes.partition_point(|node| node.id < id);
+        self.nodes.insert(position, record);
         Ok(())
     }
 
@@ -214,8 +214,8 @@ impl Topology {
         }
     }
 
-    fn known_place(&self, id: NodeId) -> Result<usize, ChangeError> {
-        self.place_of(id).ok_or_else(|| {
+    fn known_position(&self, id: NodeId) -> Result<usize, ChangeError> {
+        self.position_of(id).ok_or_else(|| {
             let known: Vec<String> = self.nodes.iter().map(|node| node.id.0.to_string()).collect();
             ChangeError::Unknown { id: id.0, known: known.join(", ") }
         })

@@ -86,16 +86,16 @@ impl Leaders {
         let mut moves = Vec::new();
         while moves.len() < moves_max {
             let Some(chain) = self.shortest_chain() else { break };
-            for (place, to) in chain.into_iter().rev().take(moves_max - moves.len()) {
-                moves.push(self.follow(place, to));
+            for (position, to) in chain.into_iter().rev().take(moves_max - moves.len()) {
+                moves.push(self.follow(position, to));
             }
         }
         moves
     }
 
     /// Applies one link of a chain, and excludes its group from further moves.
-    fn follow(&mut self, place: usize, to: NodeId) -> Move {
-        let led = &mut self.groups[place];
+    fn follow(&mut self, position: usize, to: NodeId) -> Move {
+        let led = &mut self.groups[position];
         let (group, from) = (led.group, led.leader);
         led.candidates.clear();
         for (node, change) in [(from, -1), (to, 1)] {
@@ -120,9 +120,9 @@ impl Leaders {
     /// For each pair of nodes the first group that could move from one to the other.
     fn links(&self) -> TransferGraph {
         let mut links = TransferGraph::new();
-        for (place, led) in self.groups.iter().enumerate() {
+        for (position, led) in self.groups.iter().enumerate() {
             for candidate in &led.candidates {
-                links.entry(led.leader).or_default().entry(*candidate).or_insert(place);
+                links.entry(led.leader).or_default().entry(*candidate).or_insert(position);
             }
         }
         links
@@ -140,9 +140,9 @@ impl Leaders {
             }
             let mut next_level = Vec::new();
             for node in level {
-                for (next, place) in links.get(&node).into_iter().flatten() {
+                for (next, position) in links.get(&node).into_iter().flatten() {
                     if let Entry::Vacant(entry) = came_by.entry(*next) {
-                        entry.insert(Some((node, *place)));
+                        entry.insert(Some((node, *position)));
                         next_level.push(*next);
                     }
                 }
@@ -156,8 +156,8 @@ impl Leaders {
 fn trace(last: NodeId, came_by: &Reached) -> Vec<(usize, NodeId)> {
     let mut chain = Vec::new();
     let mut node = last;
-    while let Some((before, place)) = came_by[&node] {
-        chain.push((place, node));
+    while let Some((before, position)) = came_by[&node] {
+        chain.push((position, node));
         node = before;
     }
     chain.reverse();

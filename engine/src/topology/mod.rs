@@ -74,7 +74,7 @@ pub enum NodeState {
 pub struct NodeRecord {
     /// Its id, never used again once it was removed.
     pub id: NodeId,
-    /// Its place on the ring: its own id, or the place of the node it replaced, so that it takes over the same groups.
+    /// Its seat on the ring: its own id, or the seat of the node it replaced, so that it takes over the same groups.
     pub seat: u64,
     /// `host:port` of each shard, in order.
     pub addresses: Vec<String>,
@@ -185,7 +185,7 @@ impl Topology {
     /// The node of this id.
     #[must_use]
     pub fn node(&self, id: NodeId) -> Option<&NodeRecord> {
-        self.place_of(id).map(|place| &self.nodes[place])
+        self.position_of(id).map(|position| &self.nodes[position])
     }
 
     /// The ids of removed nodes, sorted. They are never reused.
@@ -219,13 +219,14 @@ impl Topology {
         leaders::preferred(&self.placements)
     }
 
-    /// The place of a node in the order in which a shard prefers its leaders. Each shard begins with another node.
+    /// The position of a node in the order in which a shard prefers its leaders. Each shard begins with another node.
     pub(crate) fn rank(&self, shard: u16, node: NodeId) -> usize {
-        let (count, place) = (self.nodes.len(), self.place_of(node).unwrap_or(0));
-        (place + count - usize::from(shard) % count) % count
+        let count = self.nodes.len();
+        let position = self.position_of(node).unwrap_or(0);
+        (position + count - usize::from(shard) % count) % count
     }
 
-    fn place_of(&self, id: NodeId) -> Option<usize> {
+    fn position_of(&self, id: NodeId) -> Option<usize> {
         self.nodes.binary_search_by_key(&id, |node| node.id).ok()
     }
 
@@ -238,8 +239,8 @@ impl Topology {
         let mut seats: Vec<(u64, NodeId)> = self.placeable().map(|node| (node.seat, node.id)).collect();
         seats.sort_unstable();
         let ring = Ring::new(seats.iter().map(|(seat, _)| *seat));
-        let in_nodes = |places: Vec<usize>| {
-            let mut replicas: Vec<NodeId> = places.into_iter().map(|place| seats[place].1).collect();
+        let in_nodes = |positions: Vec<usize>| {
+            let mut replicas: Vec<NodeId> = positions.into_iter().map(|position| seats[position].1).collect();
             replicas.sort_unstable();
             replicas
         };

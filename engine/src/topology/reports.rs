@@ -65,9 +65,9 @@ impl<'a> ControllerView<'a> {
     ) -> Self {
         let mut known: Vec<Option<&GroupReport>> = vec![None; topology.placements.len()];
         for report in reports.iter().filter(|report| report.epoch == topology.epoch) {
-            let Some(place) = known.get_mut(report.group.0 as usize) else { continue };
-            if place.is_none_or(|before| before.term < report.term) {
-                *place = Some(report);
+            let Some(slot) = known.get_mut(report.group.0 as usize) else { continue };
+            if slot.is_none_or(|before| before.term < report.term) {
+                *slot = Some(report);
             }
         }
         Self { topology, reports: known, alive, rules }

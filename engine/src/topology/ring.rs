@@ -48,7 +48,7 @@ impl Ring {
         let mut points: Vec<(u64, usize)> = seats
             .iter()
             .enumerate()
-            .flat_map(|(place, &seat)| (0..POINTS_PER_SEAT).map(move |number| (point(seat, number), place)))
+            .flat_map(|(position, &seat)| (0..POINTS_PER_SEAT).map(move |number| (point(seat, number), position)))
             .collect();
         points.sort_unstable();
         Self { points, seats: seats.len() }
@@ -110,11 +110,11 @@ impl Ring {
         let hash = xxh3_64_with_seed(&group.0.to_le_bytes(), SEED_OF_GROUPS);
         let start = self.points.partition_point(|(point, _)| *point < hash);
         let mut seen = 0_u64;
-        let seats = self.points[start..].iter().chain(&self.points[..start]).map(|(_, place)| *place);
+        let seats = self.points[start..].iter().chain(&self.points[..start]).map(|(_, position)| *position);
         seats
-            .filter(move |place| {
-                let is_new = seen & (1 << place) == 0;
-                seen |= 1 << place;
+            .filter(move |position| {
+                let is_new = seen & (1 << position) == 0;
+                seen |= 1 << position;
                 is_new
             })
             .take(self.seats)

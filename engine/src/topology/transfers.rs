@@ -69,8 +69,8 @@ pub(super) fn transfers(view: &ControllerView<'_>, balance: Balance, transfers_m
             transfers.extend(to.map(|to| transfer(report, to)));
         }
     }
-    let others = (0..bundles.len()).filter(|place| !moved.contains(place));
-    for bundle in moved.iter().copied().chain(others).map(|place| &bundles[place]) {
+    let others = (0..bundles.len()).filter(|position| !moved.contains(position));
+    for bundle in moved.iter().copied().chain(others).map(|position| &bundles[position]) {
         let Some(home) = bundle.home.filter(|_| bundle.is_settled) else { continue };
         // Group 0 goes last, because its leader makes this plan.
         let away = bundle.reports.iter().rev().filter(|report| report.leader != home && !view.is_pinned(report));
@@ -79,9 +79,9 @@ pub(super) fn transfers(view: &ControllerView<'_>, balance: Balance, transfers_m
     }
     let mut counts = vec![0; if balance == Balance::Shards { view.topology.shards().into() } else { 1 }];
     transfers.retain(|transfer| {
-        let place = transfer.group.0 as usize % counts.len();
-        counts[place] += 1;
-        counts[place] <= transfers_max
+        let position = transfer.group.0 as usize % counts.len();
+        counts[position] += 1;
+        counts[position] <= transfers_max
     });
     transfers
 }
@@ -99,13 +99,14 @@ fn bundles_of_shard<'a>(view: &ControllerView<'a>, shard: u16) -> Vec<Bundle<'a>
         return vec![Bundle { is_settled: false, ..whole }];
     }
     let ranks = |nodes: &Vec<NodeId>| nodes.iter().map(|node| view.topology.rank(shard, *node)).collect();
-    let places = bundle(&able.iter().map(ranks).collect::<Vec<_>>(), view.topology.nodes().len());
-    let to_bundle = |places: Vec<usize>| {
-        let reports: Vec<&GroupReport> = places.iter().map(|place| whole.reports[*place]).collect();
-        let home = main_leader(&reports, |report| places.iter().all(|place| able[*place].contains(&report.leader)));
+    let positions = bundle(&able.iter().map(ranks).collect::<Vec<_>>(), view.topology.nodes().len());
+    let to_bundle = |positions: Vec<usize>| {
+        let reports: Vec<&GroupReport> = positions.iter().map(|position| whole.reports[*position]).collect();
+        let home =
+            main_leader(&reports, |report| positions.iter().all(|position| able[*position].contains(&report.leader)));
         Bundle { reports, home, is_settled: true }
     };
-    places.into_iter().map(to_bundle).collect()
+    positions.into_iter().map(to_bundle).collect()
 }
 
 /// A bundle of these groups whose home is one of their leaders.
@@ -124,12 +125,12 @@ fn main_leader(reports: &[&GroupReport], may_stay: impl Fn(&GroupReport) -> bool
     main.map(|(node, _)| node)
 }
 
-/// Gives a home to the bundles without one, and another to at most `moves_max`. Returns the places of those, in the order in
+/// Gives a home to the bundles without one, and another to at most `moves_max`. Returns the positions of those, in the order in
 /// which they should move.
 fn even_out(view: &ControllerView<'_>, bundles: &mut [Bundle<'_>], moves_max: usize) -> Vec<usize> {
     let staying = view.topology.placeable().map(|node| node.id).filter(|node| view.is_alive(*node));
     let mut leaders = Leaders::new(staying);
-    for (place, bundle) in (0..).zip(bundles.iter()) {
+    for (position, bundle) in (0..).zip(bundles.iter()) {
         let Some(first) = bundle.reports.first() else {
             leaders.count_unknown();
             continue;
@@ -139,7 +140,7 @@ fn even_out(view: &ControllerView<'_>, bundles: &mut [Bundle<'_>], moves_max: us
         let is_held = bundle.reports.iter().any(|report| report.leader == home && view.is_pinned(report));
         // Group 0 stays, because its leader runs the controller.
         if bundle.is_settled && !is_held && first.group != CONTROL_GROUP {
-            leaders.offer(LedGroup { group: place, leader: home, candidates: candidates_of_all(view, bundle) });
+            leaders.offer(LedGroup { group: position, leader: home, candidates: candidates_of_all(view, bundle) });
         }
     }
     for bundle in bundles.iter_mut().filter(|bundle| bundle.home.is_none()) {
@@ -148,9 +149,9 @@ fn even_out(view: &ControllerView<'_>, bundles: &mut [Bundle<'_>], moves_max: us
         bundle.home = leader.or_else(|| leaders.least(candidates));
         bundle.home.into_iter().for_each(|home| leaders.count(home));
     }
-    let follow = |Move { group: place, to }| {
-        bundles[place as usize].home = Some(to);
-        place as usize
+    let follow = |Move { group: position, to }| {
+        bundles[position as usize].home = Some(to);
+        position as usize
     };
     leaders.even_out(moves_max).into_iter().map(follow).collect()
 }

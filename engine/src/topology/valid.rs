@@ -201,7 +201,7 @@ impl Topology {
         demand(is_ascending(replicas), || {
             format!("group {}: a replica is named twice, or they are not in the order of their ids", group.0)
         })?;
-        match replicas.iter().find(|id| self.place_of(**id).is_none()) {
+        match replicas.iter().find(|id| self.position_of(**id).is_none()) {
             Some(id) => Err(TopologyError::Contradiction(format!(
                 "group {}: it has a replica on node {}, but there is no such node",
                 group.0, id.0

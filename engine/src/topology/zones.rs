@@ -117,7 +117,9 @@ impl Topology {
             others.map(|node| [replicas, &[*node]].concat()).min_by_key(cost)
         };
         let shrunk = |replicas: &[NodeId]| {
-            (0..replicas.len()).map(|place| [&replicas[..place], &replicas[place + 1..]].concat()).min_by_key(cost)
+            (0..replicas.len())
+                .map(|position| [&replicas[..position], &replicas[position + 1..]].concat())
+                .min_by_key(cost)
         };
         while let Some(next) = match replicas.len().cmp(&size) {
             std::cmp::Ordering::Less => grown(&replicas),

@@ -74,16 +74,16 @@ impl Meter {
             request.append_frame(&mut bytes, self.correlation);
         }
         self.incoming.extend(&bytes);
-        let place = self.leader as usize - 1;
+        let slot = self.leader as usize - 1;
         self.on_leader(|meter| {
-            let node = &mut meter.cluster.nodes[place];
+            let node = &mut meter.cluster.nodes[slot];
             let client = node.client;
             node.shard.client_bytes(client, &mut meter.incoming).expect("good frames");
             node.shard.turn();
         });
         let leader = self.leader;
         for follower in (1..=3).filter(|node| *node != leader) {
-            let sent = self.on_leader(|meter| meter.cluster.nodes[place].shard.peers().take_outgoing(NodeId(follower)));
+            let sent = self.on_leader(|meter| meter.cluster.nodes[slot].shard.peers().take_outgoing(NodeId(follower)));
             let sent = sent.expect("the entry goes out in the same turn");
             self.counted.sent_to_peers += sent.len() as u64;
             let target = &mut self.cluster.nodes[follower as usize - 1].shard;
@@ -94,17 +94,17 @@ impl Meter {
                 target.disk_done(completion);
             }
             target.turn();
-            self.on_leader(|meter| meter.cluster.nodes[place].shard.peers().give_back(NodeId(follower), sent));
+            self.on_leader(|meter| meter.cluster.nodes[slot].shard.peers().give_back(NodeId(follower), sent));
             let target = &mut self.cluster.nodes[follower as usize - 1].shard;
             let response = target.peers().take_outgoing(NodeId(leader)).expect("a response after the flush");
             self.on_leader(|meter| {
-                let shard = &mut meter.cluster.nodes[place].shard;
+                let shard = &mut meter.cluster.nodes[slot].shard;
                 shard.peer_bytes(NodeId(follower), &response).expect("frames of a peer");
             });
             self.cluster.nodes[follower as usize - 1].shard.peers().give_back(NodeId(leader), response);
         }
         self.on_leader(|meter| {
-            let node = &mut meter.cluster.nodes[place];
+            let node = &mut meter.cluster.nodes[slot];
             while !node.shard.disk().pending().is_empty() {
                 let completion = node.shard.disk().finish(0);
                 node.shard.disk_done(completion);

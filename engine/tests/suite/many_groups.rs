@@ -65,14 +65,14 @@ fn groups_that_feed_a_follower_over_a_slow_link_do_not_overflow_its_queue() {
     cluster.crash(3);
     write(&mut cluster);
     cluster.restart(3);
-    let dropped = |cluster: &mut Cluster| [0, 1].map(|place| cluster.nodes[place].shard.peers().dropped());
+    let dropped = |cluster: &mut Cluster| [0, 1].map(|slot| cluster.nodes[slot].shard.peers().dropped());
     let before = dropped(&mut cluster);
     for _ in 0..40 {
-        for place in 0..3 {
+        for slot in 0..3 {
             // The disk serves many reads before the link takes anything.
-            cluster.nodes[place].shard.tick();
-            (0..50).for_each(|_| _ = cluster.nodes[place].turn().expect("a turn"));
-            cluster.turn(place);
+            cluster.nodes[slot].shard.tick();
+            (0..50).for_each(|_| _ = cluster.nodes[slot].turn().expect("a turn"));
+            cluster.turn(slot);
         }
     }
     assert_eq!(dropped(&mut cluster), before);

@@ -72,8 +72,8 @@ fn check(cluster: &mut Cluster, numbers: std::ops::Range<u32>) {
 }
 
 fn holders(cluster: &Cluster) -> Vec<u64> {
-    let holds = |place: &usize| cluster.nodes[*place].shard.replicas().any(|held| held == group());
-    (0..cluster.nodes.len()).filter(holds).map(|place| place as u64 + 1).collect()
+    let holds = |slot: &usize| cluster.nodes[*slot].shard.replicas().any(|held| held == group());
+    (0..cluster.nodes.len()).filter(holds).map(|slot| slot as u64 + 1).collect()
 }
 
 fn isolate(cluster: &mut Cluster, side: &[u64]) {
@@ -218,7 +218,7 @@ fn a_change_is_carried_on_after_a_crash_of_its_leader_at_any_step() {
         cluster.retarget(group(), &[3, 4, 5], &[]);
         // Advance in small steps, so that the leader can crash at any stage.
         for step in 0..crash_at {
-            (0..5).for_each(|place| cluster.nodes[place].flushing = step % 2 == 0 || place % 2 == 0);
+            (0..5).for_each(|slot| cluster.nodes[slot].flushing = step % 2 == 0 || slot % 2 == 0);
             cluster.tick(1);
         }
         cluster.nodes.iter_mut().for_each(|node| node.flushing = true);
@@ -286,7 +286,7 @@ fn a_partition_in_the_middle_of_a_joint_configuration_heals() {
         for _ in 0..30 {
             if cluster.status(1, group()).outgoing.is_empty() {
                 let learning = cluster.status(1, group()).learners == [4, 5];
-                [1, 2].iter().for_each(|place| cluster.nodes[*place].flushing = !learning);
+                [1, 2].iter().for_each(|slot| cluster.nodes[*slot].flushing = !learning);
                 cluster.tick(1);
             }
         }
@@ -553,11 +553,11 @@ fn a_node_that_had_no_space_is_not_added_when_it_falls_silent() {
 fn a_topology_is_not_written_again_while_it_may_still_be_committed() {
     let mut cluster = Cluster::new(3);
     let leader = cluster.leader(0);
-    let (place, before) = (leader as usize - 1, cluster.status(leader, 0).last_index);
+    let (slot, before) = (leader as usize - 1, cluster.status(leader, 0).last_index);
     (1..).zip(&mut cluster.nodes).for_each(|(id, node)| node.flushing = id == leader);
-    let mut board = NodeBoard::new(Arc::clone(cluster.nodes[place].shard.topology()));
+    let mut board = NodeBoard::new(Arc::clone(cluster.nodes[slot].shard.topology()));
     for _ in 0..400 {
-        cluster.nodes[place].shard.exchange(&mut board); // a new cluster writes its first topology
+        cluster.nodes[slot].shard.exchange(&mut board); // a new cluster writes its first topology
         cluster.tick(1);
     }
     assert_eq!(cluster.find_leader(0), Some(leader));

@@ -94,8 +94,8 @@ impl Schedule {
             }
             6 => self.cluster.cut.clear(),
             7 => {
-                let place = self.below(NODES) as usize;
-                self.cluster.nodes[place].flushing = !self.cluster.nodes[place].flushing;
+                let slot = self.below(NODES) as usize;
+                self.cluster.nodes[slot].flushing = !self.cluster.nodes[slot].flushing;
             }
             8..12 => self.write(),
             _ => {

@@ -70,10 +70,10 @@ fn every_kind_of_read_lists_keys_in_order() {
 fn the_first_range_waits_until_the_keys_are_in_order_and_nothing_else_does() {
     let (mut cluster, group, leader) = written(10_000);
     cluster.tick(8); // an idle shard runs its slices without pauses
-    let place = leader as usize - 1;
+    let slot = leader as usize - 1;
     let correlation = cluster.send(leader, &with(Consistency::Stale, range(group, &key(9_000), "", 3)));
-    cluster.nodes[place].shard.turn();
-    assert!(cluster.nodes[place].shard.wants_turn(), "a slice is done, more are to come");
+    cluster.nodes[slot].shard.turn();
+    assert!(cluster.nodes[slot].shard.wants_turn(), "a slice is done, more are to come");
     assert!(!cluster.answers.replies.contains_key(&correlation));
     // A concurrent write is visible: the reply shows the state at the time it is produced.
     assert!(matches!(cluster.ask(leader, &put(&key(9_000), "new")), Some(Outcome::Done(_))));

@@ -108,9 +108,9 @@ fn a_paused_leader_answers_nothing_old_when_it_goes_on() {
     let (mut cluster, group, leader, _) = written();
     cluster.nodes[leader as usize - 1].paused = true;
     let next = replace(&mut cluster, group, leader, |_| {});
-    let place = leader as usize - 1;
+    let slot = leader as usize - 1;
     // The old leader sees the request before any tick or any message from the new leader.
-    cluster.nodes[place].paused = false;
+    cluster.nodes[slot].paused = false;
     assert!(leads(&cluster, leader, group), "it does not know better");
     assert_eq!(alone(&mut cluster, leader, &lease()), None);
     cluster.resume(leader);
@@ -190,7 +190,7 @@ fn a_restarted_follower_serves_only_with_what_was_committed_while_it_was_down() 
         if step % 3 == 0 {
             cluster.nodes[leader as usize - 1].shard.tick();
         }
-        (0..3).for_each(|place| _ = cluster.turn(place));
+        (0..3).for_each(|slot| _ = cluster.turn(slot));
         let (own, led) = (cluster.status(node, group_of("a")), cluster.status(leader, group_of("a")));
         assert!(!own.serving || own.last_applied == led.commit_index, "{} of {}", own.last_applied, led.commit_index);
     }

@@ -114,13 +114,13 @@ fn a_damaged_snapshot_falls_back_to_the_one_before_and_two_damaged_ones_are_an_e
     same_state(&mut cluster, 3);
     let leader = cluster.leader(group);
     let victim = (1..=3).find(|node| *node != leader).expect("a follower");
-    let place = victim as usize - 1;
+    let slot = victim as usize - 1;
     cluster.crash(victim);
-    let mut names: Vec<_> = cluster.nodes[place].shard.disk().snapshots().keys().copied().collect();
+    let mut names: Vec<_> = cluster.nodes[slot].shard.disk().snapshots().keys().copied().collect();
     names.retain(|name| name.group == group);
     let [.., older, newest] = names[..] else { panic!("two snapshots: {names:?}") };
     let damage = |cluster: &mut Cluster, name, bit: u8| {
-        let bytes = cluster.nodes[place].shard.disk().snapshots_mut().get_mut(&name).expect("a file");
+        let bytes = cluster.nodes[slot].shard.disk().snapshots_mut().get_mut(&name).expect("a file");
         let middle = bytes.len() / 2;
         bytes[middle] ^= bit;
     };
@@ -129,14 +129,14 @@ fn a_damaged_snapshot_falls_back_to_the_one_before_and_two_damaged_ones_are_an_e
     assert_eq!(cluster.status(victim, group).last_applied, older.index, "the one before, then the log");
     same_state(&mut cluster, 3);
     cluster.crash(victim);
-    let names: Vec<_> = cluster.nodes[place].shard.disk().snapshots().keys().copied().collect();
+    let names: Vec<_> = cluster.nodes[slot].shard.disk().snapshots().keys().copied().collect();
     let names: Vec<_> = names.into_iter().filter(|name| name.group == group).collect();
     names.iter().for_each(|name| damage(&mut cluster, *name, 2));
     let recovered = {
         let config = wal_config(victim);
-        cluster.nodes[place].shard.disk().recover(&config).expect("the log itself is whole")
+        cluster.nodes[slot].shard.disk().recover(&config).expect("the log itself is whole")
     };
-    let disk = cluster.nodes[place].shard.disk();
+    let disk = cluster.nodes[slot].shard.disk();
     let read = |name, loader: &mut ringraft_engine::snapshot::FileLoader| {
         loader.push(&disk.snapshots()[&name]).map_err(|error| error.to_string())
     };
@@ -256,16 +256,16 @@ fn a_replica_stops_if_a_leader_contradicts_its_snapshot() {
 fn a_leader_takes_a_new_snapshot_however_often_it_fails_to_send_its_damaged_ones() {
     let (mut cluster, group) = (Cluster::with(3, eager()), group_of("{k}"));
     let leader = cluster.leader(group);
-    let (place, away) = (leader as usize - 1, leader % 3 + 1);
+    let (slot, away) = (leader as usize - 1, leader % 3 + 1);
     cluster.crash(away);
     write(&mut cluster, 0, 300);
     cluster.administrate(leader, &AdminRequest::Snapshot { group });
     cluster.tick(40);
     write(&mut cluster, 300, 1); // too little for a snapshot to fall due
-    cluster.nodes[place].shard.disk().snapshots_mut().values_mut().for_each(|file| file.fill(0));
+    cluster.nodes[slot].shard.disk().snapshots_mut().values_mut().for_each(|file| file.fill(0));
     cluster.restart(away);
     cluster.tick(100);
-    assert!(cluster.nodes[place].shard.status().counters.snapshots_failed > 0);
+    assert!(cluster.nodes[slot].shard.status().counters.snapshots_failed > 0);
     same_state(&mut cluster, 3);
 }
 

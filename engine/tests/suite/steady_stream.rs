@@ -54,7 +54,7 @@ fn a_group_with_few_writes_beside_a_stream_leaves_no_follower_behind() {
             seen = rounds; // in every second round
             cluster.send(leader, &put(key_of(1), "1"));
         }
-        (0..3).for_each(|place| _ = cluster.turn(place));
+        (0..3).for_each(|slot| _ = cluster.turn(slot));
         for (group, proposed) in (0..).zip(&mut proposed) {
             let led = view(&cluster, leader, group);
             proposed.push_back(led.last.index);
@@ -74,18 +74,18 @@ fn a_follower_starts_a_large_flush_before_it_applies() {
     for (bytes, is_put_off) in [(100, false), (13_000, true)] {
         let (mut cluster, leader) = led_by_one();
         let (follower, group) = (leader % 3 + 1, group_of("a"));
-        let place = follower as usize - 1;
+        let slot = follower as usize - 1;
         cluster.send(leader, &put("a", "1"));
         cluster.settle();
-        cluster.nodes[place].flushing = false;
+        cluster.nodes[slot].flushing = false;
         cluster.send(leader, &put("a", &"2".repeat(bytes)));
         cluster.turn(leader as usize - 1);
-        cluster.turn(place);
+        cluster.turn(slot);
         let seen = view(&cluster, follower, group);
         assert_eq!(seen.last_applied < seen.commit_index, is_put_off, "{bytes} bytes");
-        assert!(!cluster.nodes[place].shard.disk().pending().is_empty(), "the flush is under way");
-        assert_eq!(cluster.nodes[place].shard.wants_turn(), is_put_off);
-        cluster.turn(place);
+        assert!(!cluster.nodes[slot].shard.disk().pending().is_empty(), "the flush is under way");
+        assert_eq!(cluster.nodes[slot].shard.wants_turn(), is_put_off);
+        cluster.turn(slot);
         assert_eq!(view(&cluster, follower, group).last_applied, seen.commit_index, "it does not wait for the disk");
     }
 }

@@ -65,7 +65,7 @@ fn a_leader_that_reaches_nobody_stops_as_before() {
 fn nodes_that_stop_together_do_not_hand_leadership_around() {
     let (mut cluster, group, leader) = written();
     let term = cluster.status(leader, group).term;
-    (0..3).for_each(|place| cluster.nodes[place].shard.begin_stop());
+    (0..3).for_each(|slot| cluster.nodes[slot].shard.begin_stop());
     cluster.settle();
     assert_eq!(cluster.status(leader, group).term, term, "nobody took over");
     assert!(cluster.nodes[leader as usize - 1].shard.is_drained(), "its successor has declined");
@@ -158,8 +158,8 @@ fn an_operator_learns_of_another_leader_than_the_one_asked_for() {
 fn a_leader_whose_disk_stands_still_tells_another_to_campaign() {
     let (mut cluster, group, leader) = written();
     let term = cluster.status(leader, group).term;
-    let place = leader as usize - 1;
-    cluster.nodes[place].flushing = false;
+    let slot = leader as usize - 1;
+    cluster.nodes[slot].flushing = false;
     cluster.send(leader, &put("a", "2"));
     cluster.settle();
     while cluster.status(leader, group).role == "leader" {
@@ -175,15 +175,15 @@ fn a_leader_whose_disk_stands_still_tells_another_to_campaign() {
 #[test]
 fn a_transfer_to_a_node_whose_disk_stands_still_is_not_followed() {
     let (mut cluster, group, leader) = written();
-    let (place, still) = (leader as usize - 1, leader % 3 + 1);
+    let (slot, still) = (leader as usize - 1, leader % 3 + 1);
     cluster.nodes[still as usize - 1].flushing = false;
     cluster.ask(leader, &put("a", "2")).expect("acknowledged by the others");
     cluster.tick(100);
-    let mut board = NodeBoard::new(Arc::clone(cluster.nodes[place].shard.topology()));
+    let mut board = NodeBoard::new(Arc::clone(cluster.nodes[slot].shard.topology()));
     let mut request = Vec::new();
     TransferWish { group, to: still }.append_frame(&mut request);
     for round in 0..40 {
-        let shard = &mut cluster.nodes[place].shard;
+        let shard = &mut cluster.nodes[slot].shard;
         shard.peer_bytes(NodeId(still), &request).expect("a good frame");
         (0..2).for_each(|_| shard.exchange(&mut board));
         let told = cluster.ask(leader, &put("a", &round.to_string()));
@@ -196,13 +196,13 @@ fn a_transfer_to_a_node_whose_disk_stands_still_is_not_followed() {
 fn a_write_gets_through_between_two_failed_handovers_to_a_preferred_node() {
     let (mut cluster, group, leader) = written();
     cluster.tick(25); // all have told that they are fit
-    let (place, deaf) = (leader as usize - 1, leader % 3 + 1);
+    let (slot, deaf) = (leader as usize - 1, leader % 3 + 1);
     cluster.cut.push((leader, deaf)); // it has every entry, so it seems to keep up
-    let mut board = NodeBoard::new(Arc::clone(cluster.nodes[place].shard.topology()));
+    let mut board = NodeBoard::new(Arc::clone(cluster.nodes[slot].shard.topology()));
     let mut request = Vec::new();
     TransferWish { group, to: deaf }.append_frame(&mut request);
     let mut tick_and_prefer = |cluster: &mut Cluster| {
-        let shard = &mut cluster.nodes[place].shard;
+        let shard = &mut cluster.nodes[slot].shard;
         shard.tick();
         shard.peer_bytes(NodeId(deaf), &request).expect("a good frame");
         (0..2).for_each(|_| shard.exchange(&mut board));
@@ -257,9 +257,9 @@ fn campaign_of_full_leaders_that_do_not_hand_over_to_full_followers() {
 
 #[test]
 fn a_leader_that_is_stopped_asks_the_next_voter_if_one_declines() {
-    for place in [1, 2] {
+    for offset in [1, 2] {
         let (mut cluster, group, leader) = written();
-        let (declines, takes) = ((leader + place - 1) % 3 + 1, (leader + 2 - place) % 3 + 1);
+        let (declines, takes) = ((leader + offset - 1) % 3 + 1, (leader + 2 - offset) % 3 + 1);
         [declines, leader].into_iter().for_each(|node| cluster.nodes[node as usize - 1].shard.begin_stop());
         cluster.settle();
         cluster.tick(3);

@@ -140,7 +140,7 @@ fn each_foreign_variable_comes_to_its_setting_or_says_why_not() {
 }
 
 #[test]
-fn peers_without_ids_are_numbered_by_their_place() {
+fn peers_without_ids_are_numbered_by_their_position() {
     let peers = ("APP_PEERS", "10.0.0.1:8081,10.0.0.2:8081,10.0.0.3:8081");
     let (config, warnings) = valid("--data-dir=d", &[("APP_NODE_ID", "2"), peers]);
     assert_eq!(value(&config, "peers"), "1=10.0.0.1:8081,2=10.0.0.2:8081,3=10.0.0.3:8081");

@@ -26,7 +26,7 @@ use crate::server::{AcceptedConnection, AfterReceive, Greeting, Proof, READ_BYTE
 const HOUSEKEEPING_PAUSE: Duration = Duration::from_millis(5);
 /// Polling interval while waiting for space for another connection.
 const FULL_PAUSE: Duration = Duration::from_millis(10);
-/// Time for connections that were closed to give up their places.
+/// Time for connections that were closed to release their slots.
 const CLOSING_PAUSE: Duration = Duration::from_millis(1);
 /// Pause after a failed `accept`.
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
@@ -36,7 +36,7 @@ const LAST_WORDS: Duration = Duration::from_millis(100);
 const FIRST_WORDS: Duration = Duration::from_millis(20);
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(3);
 /// The same for a connection to a node that takes TLS. A client that is short of CPU and opens many connections works on
-/// all of them at once. If places are short, a slow handshake gives up its own earlier.
+/// all of them at once. If slots are short, a slow handshake is closed earlier.
 const TLS_TIMEOUT: Duration = Duration::from_secs(30);
 /// How long a client may read nothing, or acknowledge nothing, before the kernel ends its connection. It is far above
 /// the limit between nodes, because a program may stand still in a debugger or while its machine swaps.
@@ -125,7 +125,7 @@ enum Greeted {
 }
 
 /// Gives a connection to the gateway, if that shares this port and the client speaks HTTP. No byte is taken from it.
-/// If the gateway is full, the connection is refused: waiting here, it would take the place of a client of the shard.
+/// If the gateway is full, the connection is refused: waiting here, it would take the slot of a client of the shard.
 async fn hand_over(
     host: &ShardHost,
     link: &ConnectionHandle,

@@ -191,7 +191,7 @@ async fn write_log(
         let mut from = OldLog { dir: source, segment: None, bytes: Vec::new() };
         for &(_, record) in records {
             match record {
-                Carried::Entry(place) => from.read(place),
+                Carried::Entry(entry) => from.read(entry),
                 Carried::Mark(group, mark) => from.link(SnapshotName { group, index: mark.index }, &dir),
                 Carried::Beginning(..) | Carried::HardState(..) => Ok(()),
             }
@@ -215,19 +215,19 @@ struct OldLog {
 }
 
 impl OldLog {
-    fn read(&mut self, place: RecordPlace) -> io::Result<()> {
-        let (_, mut reader, offset) = match self.segment.take().filter(|(file, ..)| *file == place.file) {
+    fn read(&mut self, record: RecordPlace) -> io::Result<()> {
+        let (_, mut reader, offset) = match self.segment.take().filter(|(file, ..)| *file == record.file) {
             Some(open) => open,
             None => (
-                place.file,
-                BufReader::with_capacity(READ_BYTES, File::open(self.dir.join(place.file.to_string()))?),
+                record.file,
+                BufReader::with_capacity(READ_BYTES, File::open(self.dir.join(record.file.to_string()))?),
                 0,
             ),
         };
-        reader.seek_relative(place.offset.cast_signed() - offset.cast_signed())?;
-        self.bytes.resize(place.bytes, 0);
+        reader.seek_relative(record.offset.cast_signed() - offset.cast_signed())?;
+        self.bytes.resize(record.bytes, 0);
         reader.read_exact(&mut self.bytes)?;
-        self.segment = Some((place.file, reader, place.offset + place.bytes as u64));
+        self.segment = Some((record.file, reader, record.offset + record.bytes as u64));
         Ok(())
     }
 

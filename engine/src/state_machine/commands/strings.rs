@@ -160,13 +160,13 @@ pub(super) fn range(value: &[u8], words: &Words<'_>, view: KeyspaceView<'_>, out
     let length = value.len() as i64;
     let number = |word: usize| numbers::integer(words.get(word).unwrap_or_default());
     let (start, end) = (number(2)?, number(3)?);
-    let place = |number: i64| if number < 0 { number.saturating_add(length) } else { number };
+    let resolve = |number: i64| if number < 0 { number.saturating_add(length) } else { number };
     // A logged command compares the resolved indexes: that is part of the log's format (`redis::respell`).
-    let compared = if view.is_logged { (place(start), place(end)) } else { (start, end) };
+    let compared = if view.is_logged { (resolve(start), resolve(end)) } else { (start, end) };
     if compared.0 < 0 && compared.1 < 0 && compared.0 > compared.1 {
         return bulk_or_null(Some(&[]), view, out);
     }
-    let (start, end) = (place(start).max(0), place(end).max(0).min(length - 1));
+    let (start, end) = (resolve(start).max(0), resolve(end).max(0).min(length - 1));
     let part = if start <= end { &value[start as usize..=end as usize] } else { &[] };
     bulk_or_null(Some(part), view, out)
 }

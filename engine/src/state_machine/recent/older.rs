@@ -156,7 +156,7 @@ impl Older {
         });
     }
 
-    /// The place of the range that holds a key. If there is none, it extends a neighbour that it continues, or makes one.
+    /// The index of the range that holds a key. If there is none, it extends a neighbour that it continues, or makes one.
     fn range_for(&mut self, key: &[u8]) -> usize {
         let at = self.ranges.partition_point(|range| range.last.as_slice() < key);
         let is_similar = |range: &KeyRange, end: &[u8]| {
@@ -174,7 +174,7 @@ impl Older {
         at
     }
 
-    /// The places of the ranges of the most crowded prefix. From the empty prefix on, it follows the longer prefix that has
+    /// The indexes of the ranges of the most crowded prefix. From the empty prefix on, it follows the longer prefix that has
     /// the most ranges, while that has several. So a prefix with few ranges keeps them, however many another one needs.
     fn crowd(&self) -> Range<usize> {
         let mut crowd = 0..self.ranges.len();

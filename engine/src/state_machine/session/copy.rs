@@ -35,12 +35,12 @@ fn append(out: &mut VecDeque<u8>, session: &SessionState) {
     for (ahead, answer) in kept() {
         match answer {
             CachedAnswer::Missing => {}
-            CachedAnswer::Small { place, small } => {
-                records::append_answer(out, ahead, place.as_u64(), &[small.result()]);
+            CachedAnswer::Small { position, small } => {
+                records::append_answer(out, ahead, position.as_u64(), &[small.result()]);
             }
             CachedAnswer::Large(large) => {
                 let results: Vec<_> = large.results.iter().map(OperationResult::as_result_ref).collect();
-                records::append_answer(out, ahead, large.place.as_u64(), &results);
+                records::append_answer(out, ahead, large.position.as_u64(), &results);
             }
         }
     }
@@ -127,8 +127,8 @@ impl SessionsLoader {
             return Err(LoadProblem::SessionsMax { sessions_max: sessions.sessions_max });
         }
         let opened = client.checked_sub(1).map(RequestPosition);
-        let is_of_place = |opened: RequestPosition| opened.0 <= last_used || client & SECRET != 0;
-        let known = opened.is_some_and(is_of_place) && RequestPosition(last_used).index() <= self.last_index;
+        let is_plausible = |opened: RequestPosition| opened.0 <= last_used || client & SECRET != 0;
+        let known = opened.is_some_and(is_plausible) && RequestPosition(last_used).index() <= self.last_index;
         if !known || acknowledged == 0 || u64::from(answers) > sessions.window_max {
             return Err(LoadProblem::Session { client });
         }
@@ -143,7 +143,7 @@ impl SessionsLoader {
     pub(in super::super) fn answer(
         &mut self,
         ahead: u32,
-        place: u64,
+        position: u64,
         results: &[OperationResultRef<'_>],
     ) -> Result<(), LoadProblem> {
         if self.answers_left == 0 {
@@ -156,10 +156,10 @@ impl SessionsLoader {
         let (Some(sequence), Some(gap)) = (sequence, gap) else {
             return Err(LoadProblem::Answer { client: session.client, ahead });
         };
-        if u64::from(ahead) >= *window_max || RequestPosition(place).index() > self.last_index {
+        if u64::from(ahead) >= *window_max || RequestPosition(position).index() > self.last_index {
             return Err(LoadProblem::Answer { client: session.client, ahead });
         }
-        let answer = CachedAnswer::new(RequestPosition(place), results);
+        let answer = CachedAnswer::new(RequestPosition(position), results);
         let added = (gap as u64 + 1) * ANSWER_BYTES + answer.boxed_bytes();
         if *bytes + added > self.bytes_max {
             return Err(LoadProblem::SessionsBytesMax { bytes_max: self.bytes_max });

@@ -59,7 +59,7 @@ impl Store {
             if out.len() >= end || copying.left == 0 {
                 break;
             }
-            if copying.cursor >= table.places() {
+            if copying.cursor >= table.positions_end() {
                 copying.cursor = 0;
             }
             let (item, next) = table.at_mut(copying.cursor);

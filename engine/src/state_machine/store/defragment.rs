@@ -15,7 +15,7 @@ const SLICE_KEYS: usize = (SLICE_BYTES / MOVE_BYTES) as usize;
 /// Where a pass over a store goes on.
 #[derive(Debug)]
 pub(crate) enum DefragmentCursor {
-    /// At this place of the table.
+    /// At this position in the table.
     Items(usize),
     /// At this part of the table.
     Parts(usize),
@@ -36,7 +36,7 @@ impl Store {
     pub(in super::super) fn defragment(&mut self, cursor: DefragmentCursor) -> Option<DefragmentCursor> {
         use DefragmentCursor::*;
         match cursor {
-            Items(place) => Some(self.move_items(place).map_or(Parts(0), Items)),
+            Items(position) => Some(self.move_items(position).map_or(Parts(0), Items)),
             Parts(part) => Some(self.move_parts(part).map_or(Order(Box::default()), Parts)),
             Order(key) => Some(self.order.keys.defragment(&key).map_or(LongKeys(Box::default()), Order)),
             LongKeys(key) => {
@@ -46,21 +46,21 @@ impl Store {
         }
     }
 
-    fn move_items(&mut self, mut place: usize) -> Option<usize> {
+    fn move_items(&mut self, mut position: usize) -> Option<usize> {
         let mut bytes = 0;
         while bytes < SLICE_BYTES {
-            if place >= self.table.places() {
+            if position >= self.table.positions_end() {
                 return None;
             }
-            let (item, next) = self.table.at_mut(place);
-            (place, bytes) = (next, bytes + 1);
+            let (item, next) = self.table.at_mut(position);
+            (position, bytes) = (next, bytes + 1);
             if let Some(item) = item {
                 *item = item.clone();
                 note_walked(1);
                 bytes += item.block_bytes().max(MOVE_BYTES);
             }
         }
-        Some(place)
+        Some(position)
     }
 
     fn move_parts(&mut self, mut part: usize) -> Option<usize> {
@@ -110,16 +110,16 @@ mod tests {
             store.set(&key.to_le_bytes(), Content { value: &[7; 300], expires_ms: Some(u64::from(key) + 1) }, 1);
         }
         while !store.build_order() {}
-        let places = |store: &Store| -> Vec<_> {
+        let addresses = |store: &Store| -> Vec<_> {
             (0..3_000_u32).map(|key| store.get(&key.to_le_bytes()).unwrap().as_ptr()).collect()
         };
-        let (before, hash, bytes) = (places(&store), store.hash(), store.data_bytes());
+        let (before, hash, bytes) = (addresses(&store), store.hash(), store.data_bytes());
         let (mut cursor, mut slices) = (Some(DefragmentCursor::START), 0);
         while let Some(at) = cursor {
             (cursor, slices) = (store.defragment(at), slices + 1);
         }
         assert!((25..45).contains(&slices), "{slices} slices");
-        assert!(places(&store).iter().zip(&before).all(|(now, before)| now != before));
+        assert!(addresses(&store).iter().zip(&before).all(|(now, before)| now != before));
         assert_eq!((store.recompute_hash(), store.expiring(), store.is_ordered()), (hash, 3_000, true));
         assert!(store.data_bytes() <= bytes);
     }

@@ -289,7 +289,7 @@ impl Item {
         word(self.head(), WORD_BYTES)
     }
 
-    /// The place in the log of the request that wrote it.
+    /// The log position of the request that wrote it.
     #[inline]
     pub(in super::super) fn version(&self) -> u64 {
         word(self.head(), 0)

@@ -9,7 +9,7 @@ use super::{Content, Item, Leftovers, Store, TREE_KEY_BYTES, Table, allocated};
 use crate::state_machine::LASTING_KEYS;
 
 impl Item {
-    /// The memory of the item's bytes and of its places in the indexes.
+    /// The memory of the item's bytes and of its entries in the indexes.
     #[inline]
     pub(super) fn memory_bytes(&self) -> u64 {
         let key_bytes = self.key().len();

@@ -7,7 +7,7 @@
 //! it doubles and moves all items.
 //!
 //! ```text
-//!   hash  | tag 7 | ...... directory bits ...... | place in the part 10 |
+//!   hash  | tag 7 | ...... directory bits ...... | bucket in the part 10 |
 //!
 //!   directory  00 ─▶ part 0, depth 2        a full part is split by one more bit;
 //!              01 ─▶ part 1, depth 1        when its depth is the directory's, the directory doubles: its
@@ -211,19 +211,19 @@ impl Table {
 
     /// The exclusive end of the positions in a walk. Inserts and removals can move other items, also to positions that
     /// a walk has already passed.
-    pub(super) fn places(&self) -> usize {
-        self.parts.len() << PLACE_BITS
+    pub(super) fn positions_end(&self) -> usize {
+        self.parts.len() << BUCKET_BITS
     }
 
-    /// The item at `place`, which must be below [`Table::places`], and the place to look at next.
-    pub(super) fn at_mut(&mut self, place: usize) -> (Option<&mut Item>, usize) {
-        let (part, bucket) = (&mut self.parts[place >> PLACE_BITS].items, place & PLACE_MASK);
+    /// The item at `position`, which must be below [`Table::positions_end`], and the position to look at next.
+    pub(super) fn at_mut(&mut self, position: usize) -> (Option<&mut Item>, usize) {
+        let (part, bucket) = (&mut self.parts[position >> BUCKET_BITS].items, position & BUCKET_MASK);
         if bucket.is_multiple_of(PREFETCHED_BUCKETS) {
             prefetch_values((bucket..bucket + PREFETCHED_BUCKETS).filter_map(|ahead| part.get_bucket(ahead)));
         }
         match bucket < part.num_buckets() {
-            true => (part.get_bucket_mut(bucket), place + 1),
-            false => (None, (place | PLACE_MASK) + 1),
+            true => (part.get_bucket_mut(bucket), position + 1),
+            false => (None, (position | BUCKET_MASK) + 1),
         }
     }
 }
@@ -234,8 +234,8 @@ fn part_bytes(buckets: usize) -> u64 {
 }
 
 /// The low bits of a position select the bucket within its part. This is far more than a part normally needs.
-const PLACE_BITS: u32 = 32;
-const PLACE_MASK: usize = (1 << PLACE_BITS) - 1;
+const BUCKET_BITS: u32 = 32;
+const BUCKET_MASK: usize = (1 << BUCKET_BITS) - 1;
 
 /// The hash bits that index the directory: those that a part's table does not use, lowest first.
 #[inline]
@@ -272,11 +272,11 @@ mod tests {
             }
             assert_eq!(self.iter().count(), self.count);
             assert_eq!(self.bytes, self.parts.iter().map(|part| part_bytes(part.items.num_buckets())).sum::<u64>());
-            let (mut place, mut walked) = (0, 0);
-            while place < self.places() {
-                let (item, next) = self.at_mut(place);
-                assert!(next > place);
-                (place, walked) = (next, walked + usize::from(item.is_some()));
+            let (mut position, mut walked) = (0, 0);
+            while position < self.positions_end() {
+                let (item, next) = self.at_mut(position);
+                assert!(next > position);
+                (position, walked) = (next, walked + usize::from(item.is_some()));
             }
             assert_eq!(walked, self.count, "a walk passes by everything");
         }

@@ -82,9 +82,9 @@ impl StateLoader {
             Record::Session { client, acknowledged, last_used, answers } => {
                 self.sessions.session(client, acknowledged, last_used, answers)
             }
-            Record::Answer { ahead, place, body } => {
+            Record::Answer { ahead, position, body } => {
                 let results = records::results(body, self.sessions.operations_max())?;
-                self.sessions.answer(ahead, place, &results)
+                self.sessions.answer(ahead, position, &results)
             }
         }
     }

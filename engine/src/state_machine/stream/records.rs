@@ -9,14 +9,14 @@
 //!  session  0   1        9              17          25             29
 //!           | 2 | client | acknowledged | last used | answers: u32 |   as many answers follow at once
 //!  answer   0   1            5       13            17
-//!           | 3 | ahead: u32 | place | body length | results, one after the other |
+//!           | 3 | ahead: u32 | position | body length | results, one after the other |
 //!  expiring | 4 | key length   | value length   | version | key | expires: u64 | value |
 //!  clock    | 5 | time: u64 |
 //!  result   | 0x10 put, +1 replaced | 0x20 deleted, +1 existed | 0x30 no value | 0x31, u32 length, value |
 //!           | 0x40 compared, +1 swapped | 0x42 the same, u32 length, value found | 0x50, client | 0x60 not applied |
 //!           | 0x70 version compared, +1 swapped, u64 version | 0x80, u32 length, reply of a command |
 //! ```
-//! Integers are little endian, lengths u32, all others u64; places are `index << 16 | position`; an answer's sequence
+//! Integers are little endian, lengths u32, all others u64; positions are `index << 16 | position`; an answer's sequence
 //! is `acknowledged + ahead`; times are milliseconds since 1970. The clock comes before the keys, and only if the log
 //! has a time. There are no checksums: the chunks around the stream have them, and the state's hash is compared at the
 //! end.
@@ -90,7 +90,7 @@ pub(in super::super) enum Record<'a> {
     Key { key: &'a [u8], value: &'a [u8], expires_ms: Option<u64>, version: u64 },
     Clock { unix_ms: u64 },
     Session { client: u64, acknowledged: u64, last_used: u64, answers: u32 },
-    Answer { ahead: u32, place: u64, body: &'a [u8] },
+    Answer { ahead: u32, position: u64, body: &'a [u8] },
 }
 
 /// Where records are written: `Vec<u8>` and `VecDeque<u8>`.
@@ -141,11 +141,16 @@ pub(in super::super) fn append_session(
 }
 
 /// Appends a kept answer of the session before it.
-pub(in super::super) fn append_answer(out: &mut impl Out, ahead: u32, place: u64, results: &[OperationResultRef<'_>]) {
+pub(in super::super) fn append_answer(
+    out: &mut impl Out,
+    ahead: u32,
+    position: u64,
+    results: &[OperationResultRef<'_>],
+) {
     let body_bytes: usize = results.iter().map(result_bytes).sum();
     out.extend(&[ANSWER]);
     out.extend(&ahead.to_le_bytes());
-    out.extend(&place.to_le_bytes());
+    out.extend(&position.to_le_bytes());
     out.extend(&(body_bytes as u32).to_le_bytes());
     for result in results {
         append_result(out, result);
@@ -294,7 +299,7 @@ pub(in super::super) fn decode(record: &[u8]) -> Record<'_> {
         },
         _ => Record::Answer {
             ahead: read_u32(record, 1),
-            place: read_u64(record, 5),
+            position: read_u64(record, 5),
             body: &record[ANSWER_HEADER_BYTES..],
         },
     }
@@ -412,7 +417,7 @@ mod tests {
         append_answer(&mut out, 1, 2, &written);
         let bounds = RecordBounds::new(&Limits::default());
         assert_eq!(wanted(&out, &bounds), Ok(out.len()));
-        let Record::Answer { ahead: 1, place: 2, body } = decode(&out) else { panic!() };
+        let Record::Answer { ahead: 1, position: 2, body } = decode(&out) else { panic!() };
         assert_eq!(results(body, written.len()).unwrap(), written);
         assert_eq!(results(body, written.len() - 1), Err(RecordError::Results { at: body.len() - 9 }));
         assert_eq!(results(&body[..body.len() - 1], 99), Err(RecordError::Results { at: body.len() - 9 }));

@@ -140,14 +140,14 @@ impl World {
 
     /// Groups make progress, then the controller plans.
     fn turn(&mut self) -> ControllerPlan {
-        for place in 0..self.groups.len() {
-            self.progress(place);
+        for slot in 0..self.groups.len() {
+            self.progress(slot);
         }
         let mut reports = Vec::new();
         let loses_reports = self.happens(2);
-        for place in 0..self.groups.len() {
-            if self.is_led(place) && !(loses_reports && self.happens(10)) {
-                reports.push(self.report(place));
+        for slot in 0..self.groups.len() {
+            if self.is_led(slot) && !(loses_reports && self.happens(10)) {
+                reports.push(self.report(slot));
             }
         }
         let live = |node| LiveNode { node, leader_priority: 100 };
@@ -173,8 +173,8 @@ impl World {
         let staying = self.topology.nodes().iter().filter(|node| node.is_placeable()).count();
         let mut moving = 0;
         let mut newly_moving = 0;
-        for (place, group) in self.groups.iter().enumerate() {
-            let id = GroupId(place as u32);
+        for (slot, group) in self.groups.iter().enumerate() {
+            let id = GroupId(slot as u32);
             let (before, after) = (self.topology.replicas(id), next.replicas(id));
             if before != after {
                 let most = if id == CONTROL_GROUP { CONTROL_VOTERS_MAX } else { next.replication_factor() as usize };
@@ -182,8 +182,8 @@ impl World {
                 assert!(after.iter().all(|node| before.contains(node) || !self.dead.contains(node)), "{id}");
                 let alive = after.iter().filter(|node| !self.dead.contains(node)).count();
                 assert!(alive > after.len() / 2, "{id} is left to the dead");
-                self.retargeted[place] += 1;
-                assert!(self.retargeted[place] <= 1, "{id} flaps");
+                self.retargeted[slot] += 1;
+                assert!(self.retargeted[slot] <= 1, "{id} flaps");
             }
             let now = &group.membership;
             let learns = id != CONTROL_GROUP && !now.learners().is_empty();
@@ -200,30 +200,30 @@ impl World {
         }
     }
 
-    fn is_led(&self, place: usize) -> bool {
-        self.groups[place].membership.has_quorum(|node| !self.dead.contains(&node))
+    fn is_led(&self, slot: usize) -> bool {
+        self.groups[slot].membership.has_quorum(|node| !self.dead.contains(&node))
     }
 
-    fn report(&self, place: usize) -> GroupReport {
-        let group = &self.groups[place];
+    fn report(&self, slot: usize) -> GroupReport {
+        let group = &self.groups[slot];
         let behind = group.behind.iter().copied().collect();
         let (epoch, membership) = (group.topology.epoch(), group.membership.clone());
-        GroupReport { group: GroupId(place as u32), term: group.term, epoch, leader: group.leader, membership, behind }
+        GroupReport { group: GroupId(slot as u32), term: group.term, epoch, leader: group.leader, membership, behind }
     }
 
     /// One step of a group's leader toward the target that it knows.
-    fn progress(&mut self, place: usize) {
-        if !self.is_led(place) || self.happens(3) {
+    fn progress(&mut self, slot: usize) {
+        if !self.is_led(slot) || self.happens(3) {
             return;
         }
-        self.elect(place);
+        self.elect(slot);
         if self.happens(2) {
-            self.groups[place].topology = self.topology.clone();
+            self.groups[slot].topology = self.topology.clone();
         }
         let can_catch_up = self.happens(2);
         let dead = &self.dead;
-        let group = &mut self.groups[place];
-        let id = GroupId(place as u32);
+        let group = &mut self.groups[slot];
+        let id = GroupId(slot as u32);
         if can_catch_up {
             group.behind.retain(|node| dead.contains(node));
         }
@@ -247,15 +247,15 @@ impl World {
         assert!(next == now || now.may_become(&next), "{now:?} to {next:?}");
         group.behind.retain(|node| next.contains(*node));
         group.membership = next;
-        if self.is_led(place) {
-            self.elect(place);
+        if self.is_led(slot) {
+            self.elect(slot);
         }
     }
 
     /// Replaces a leader that is dead or no longer a voter with a live voter.
-    fn elect(&mut self, place: usize) {
+    fn elect(&mut self, slot: usize) {
         let dead = &self.dead;
-        let group = &mut self.groups[place];
+        let group = &mut self.groups[slot];
         let may_lead = |node: &NodeId| group.membership.voters().contains(node) && !dead.contains(node);
         if !may_lead(&group.leader) {
             group.leader = *group.membership.voters().iter().find(|node| may_lead(node)).expect("a quorum is alive");
@@ -290,10 +290,10 @@ impl World {
         let wanted = self.topology.placements_of_ring(self.topology.groups());
         assert!(self.topology.nodes().iter().all(|node| node.state == NodeState::Active), "{:?}", self.topology);
         let mut led = vec![0_usize; self.topology.nodes().len()];
-        for (place, group) in self.groups.iter().enumerate() {
-            let id = GroupId(place as u32);
-            assert_eq!(self.topology.replicas(id), wanted[place]);
-            let expected = Membership::with(wanted[place].clone(), Vec::new(), self.topology.learners(id));
+        for (slot, group) in self.groups.iter().enumerate() {
+            let id = GroupId(slot as u32);
+            assert_eq!(self.topology.replicas(id), wanted[slot]);
+            let expected = Membership::with(wanted[slot].clone(), Vec::new(), self.topology.learners(id));
             assert_eq!(group.membership, expected);
             led[self.topology.nodes().iter().position(|node| node.id == group.leader).expect("a node leads")] += 1;
         }

@@ -183,9 +183,9 @@ proptest! {
 
     /// A valid text with one byte changed is either refused, or is another valid text that decodes faithfully.
     #[test]
-    fn no_damage_panics_or_passes_for_something_else(place in 0..GOLDEN.len(), byte in any::<u8>()) {
+    fn no_damage_panics_or_passes_for_something_else(offset in 0..GOLDEN.len(), byte in any::<u8>()) {
         let mut bytes = GOLDEN.as_bytes().to_vec();
-        bytes[place] = byte;
+        bytes[offset] = byte;
         if let Ok(topology) = Topology::decode(&bytes) {
             prop_assert_eq!(Topology::decode(&topology.encode()), Ok(topology));
         }

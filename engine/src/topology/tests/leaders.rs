@@ -68,10 +68,10 @@ fn fits(groups: &[Vec<NodeId>], cap: usize) -> bool {
                 led.entry(*node).or_default().push(group);
                 return true;
             }
-            for place in 0..count {
-                let other = led[node][place];
+            for position in 0..count {
+                let other = led[node][position];
                 if assign(other, groups, cap, led, seen) {
-                    led.get_mut(node).expect("it is full")[place] = group;
+                    led.get_mut(node).expect("it is full")[position] = group;
                     return true;
                 }
             }

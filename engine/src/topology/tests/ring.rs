@@ -12,7 +12,7 @@ use ringraft_raft::{GroupId, NodeId};
 fn seats_of(numbers: &BTreeSet<u64>, groups: u32, factor: usize) -> Vec<BTreeSet<u64>> {
     let names: Vec<u64> = numbers.iter().copied().collect();
     let placed = Ring::new(names.iter().copied()).place(groups, factor);
-    placed.into_iter().map(|places| places.into_iter().map(|place| names[place]).collect()).collect()
+    placed.into_iter().map(|seats| seats.into_iter().map(|seat| names[seat]).collect()).collect()
 }
 
 /// Replicas that are in `after` and were not in `before`.

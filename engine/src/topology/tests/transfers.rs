@@ -21,15 +21,22 @@ struct Model {
 }
 
 impl Model {
-    /// `leaders` has, for each group, the place of its leader among its voters.
+    /// `leaders` has, for each group, the position of its leader among its voters.
     fn new(nodes: u64, shards: u16, leaders: &[usize]) -> Self {
         let members = (1..=nodes).map(|id| (NodeId(id), addresses(id, shards)));
         let topology = Topology::initial(members, leaders.len() as u32, shards, 3).expect("a valid cluster");
-        let report = |(group, place): (u32, &usize)| {
+        let report = |(group, position): (u32, &usize)| {
             let (group, epoch) = (GroupId(group), topology.epoch());
             let voters = topology.replicas(group);
             let membership = Membership::with(voters.to_vec(), Vec::new(), topology.learners(group));
-            GroupReport { group, term: 1, epoch, leader: voters[place % voters.len()], membership, behind: Vec::new() }
+            GroupReport {
+                group,
+                term: 1,
+                epoch,
+                leader: voters[position % voters.len()],
+                membership,
+                behind: Vec::new(),
+            }
         };
         let reports = (0..).zip(leaders).map(report).collect();
         let alive = (1..=nodes).map(|id| LiveNode { node: NodeId(id), leader_priority: 100 }).collect();

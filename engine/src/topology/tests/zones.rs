@@ -24,8 +24,9 @@ fn fatal(topology: &Topology, replicas: &[NodeId]) -> BTreeSet<&'static str> {
 /// Every set of `size` nodes that stay.
 fn choices(topology: &Topology, size: usize) -> Vec<Vec<NodeId>> {
     let nodes: Vec<NodeId> = topology.placeable().map(|node| node.id).collect();
-    let chosen =
-        |bits: u32| (0..nodes.len()).filter(|place| bits >> place & 1 == 1).map(|place| nodes[place]).collect();
+    let chosen = |bits: u32| {
+        (0..nodes.len()).filter(|position| bits >> position & 1 == 1).map(|position| nodes[position]).collect()
+    };
     (0..1_u32 << nodes.len()).filter(|bits| bits.count_ones() as usize == size).map(chosen).collect()
 }
 

@@ -184,8 +184,8 @@ impl Cluster {
     pub(crate) fn settle(&mut self) {
         for _ in 0..400 {
             let mut moved = false;
-            for place in 0..self.nodes.len() {
-                moved |= self.turn(place);
+            for slot in 0..self.nodes.len() {
+                moved |= self.turn(slot);
             }
             if !moved {
                 return;
@@ -193,19 +193,19 @@ impl Cluster {
         }
     }
 
-    pub(crate) fn turn(&mut self, place: usize) -> bool {
-        let node = &mut self.nodes[place];
+    pub(crate) fn turn(&mut self, slot: usize) -> bool {
+        let node = &mut self.nodes[slot];
         if !node.up || node.paused {
             return false;
         }
         node.show_clock();
-        let mut moved = node.turn().unwrap_or_else(|fatal| panic!("node {}: {fatal}", place + 1));
-        while let Some((to, bytes)) = self.nodes[place].next_sent() {
-            self.deliver(place as u64 + 1, to.0, &bytes);
+        let mut moved = node.turn().unwrap_or_else(|fatal| panic!("node {}: {fatal}", slot + 1));
+        while let Some((to, bytes)) = self.nodes[slot].next_sent() {
+            self.deliver(slot as u64 + 1, to.0, &bytes);
             moved = true;
         }
         while !self.deaf
-            && let Some(bytes) = self.nodes[place].next_replied()
+            && let Some(bytes) = self.nodes[slot].next_replied()
         {
             self.answers.take(&bytes).expect("answers");
             moved = true;
@@ -242,9 +242,9 @@ impl Cluster {
 
     /// At most one node leads a group in a term.
     fn note_leaders(&mut self) {
-        for (place, node) in self.nodes.iter().enumerate().filter(|(_, node)| node.up) {
+        for (slot, node) in self.nodes.iter().enumerate().filter(|(_, node)| node.up) {
             for view in node.shard.group_views().filter(|view| view.role == Role::Leader) {
-                let (group, term, own) = (view.group, view.hard_state.current_term, place as u64 + 1);
+                let (group, term, own) = (view.group, view.hard_state.current_term, slot as u64 + 1);
                 let leader = *self.leaders.entry((group, term)).or_insert(own);
                 assert_eq!(leader, own, "two leaders of group {group} in term {term}");
             }
@@ -256,15 +256,14 @@ impl Cluster {
     fn follow_targets(&mut self) {
         for (group, target) in self.targets.clone() {
             let up = self.nodes.iter().enumerate().filter(|(_, node)| node.up);
-            let views =
-                up.filter_map(|(place, node)| Some((place as u64 + 1, node.shard.membership(group)?))).collect();
+            let views = up.filter_map(|(slot, node)| Some((slot as u64 + 1, node.shard.membership(group)?))).collect();
             let reports = self.reports.entry(group).or_default();
             reports.push_back(views);
             let old = reports.len().saturating_sub(1 + self.report_delay_ticks);
             reports.drain(..old);
             let views = &reports[0];
-            for (place, node) in self.nodes.iter_mut().enumerate().filter(|(_, node)| node.up) {
-                let own = NodeId(place as u64 + 1);
+            for (slot, node) in self.nodes.iter_mut().enumerate().filter(|(_, node)| node.up) {
+                let own = NodeId(slot as u64 + 1);
                 node.shard.set_target(group, target.clone());
                 let here = node.shard.replicas().any(|held| held == group);
                 let belongs = target.voters().contains(&own) || target.learners().contains(&own);
@@ -301,10 +300,10 @@ impl Cluster {
                         && status.learners == learners
                 })
         };
-        let holds = |place: usize| {
-            let own = place as u64 + 1;
-            let held = self.nodes[place].shard.replicas().any(|held| held == group);
-            !self.nodes[place].up || held == (voters.contains(&own) || learners.contains(&own))
+        let holds = |slot: usize| {
+            let own = slot as u64 + 1;
+            let held = self.nodes[slot].shard.replicas().any(|held| held == group);
+            !self.nodes[slot].up || held == (voters.contains(&own) || learners.contains(&own))
         };
         self.nodes.iter().any(leads) && (0..self.nodes.len()).all(holds)
     }
@@ -340,7 +339,7 @@ impl Cluster {
     /// The node that leads in the highest term, if any does.
     pub(crate) fn find_leader(&self, group: u32) -> Option<u64> {
         let up = self.nodes.iter().enumerate().filter(|(_, node)| node.up);
-        let all = up.flat_map(|(place, node)| node.shard.group_views().map(move |view| (place as u64 + 1, view)));
+        let all = up.flat_map(|(slot, node)| node.shard.group_views().map(move |view| (slot as u64 + 1, view)));
         let leaders = all.filter(|(_, view)| view.group == group && view.role == Role::Leader && view.serving);
         leaders.max_by_key(|(_, view)| view.hard_state.current_term).map(|(node, _)| node)
     }
@@ -366,9 +365,9 @@ impl Cluster {
     /// Lets the clients read their replies from now on.
     pub(crate) fn listen(&mut self) {
         self.deaf = false;
-        for place in 0..self.nodes.len() {
-            let (mut bytes, id) = (Vec::new(), self.nodes[place].client);
-            assert!(self.nodes[place].shard.clients().take_outgoing(id, &mut bytes));
+        for slot in 0..self.nodes.len() {
+            let (mut bytes, id) = (Vec::new(), self.nodes[slot].client);
+            assert!(self.nodes[slot].shard.clients().take_outgoing(id, &mut bytes));
             self.answers.take(&bytes).expect("answers");
         }
     }
@@ -397,10 +396,10 @@ impl Cluster {
     }
 
     pub(crate) fn crash(&mut self, node: u64) {
-        let place = node as usize - 1;
-        self.nodes[place].up = false;
+        let slot = node as usize - 1;
+        self.nodes[slot].up = false;
         for other in 0..self.nodes.len() {
-            if other != place && self.nodes[other].up {
+            if other != slot && self.nodes[other].up {
                 self.nodes[other].shard.peer_disconnected(NodeId(node));
             }
         }
@@ -408,9 +407,9 @@ impl Cluster {
 
     /// Resumes a paused node and delivers its queued messages at once.
     pub(crate) fn resume(&mut self, node: u64) {
-        let place = node as usize - 1;
-        self.nodes[place].paused = false;
-        for (from, bytes) in std::mem::take(&mut self.nodes[place].inbox) {
+        let slot = node as usize - 1;
+        self.nodes[slot].paused = false;
+        for (from, bytes) in std::mem::take(&mut self.nodes[slot].inbox) {
             self.deliver(from, node, &bytes);
         }
     }
@@ -426,11 +425,11 @@ impl Cluster {
     }
 
     pub(crate) fn restart_with(&mut self, node: u64, disk: MemDisk) {
-        let place = node as usize - 1;
-        let (clock_us, incarnation) = (self.nodes[place].clock_us, self.nodes[place].settings.incarnation + 1);
-        self.nodes[place].settings.incarnation = incarnation;
-        self.nodes[place] = start_with(self.nodes[place].settings.clone(), disk);
-        self.nodes[place].clock_us = clock_us;
+        let slot = node as usize - 1;
+        let (clock_us, incarnation) = (self.nodes[slot].clock_us, self.nodes[slot].settings.incarnation + 1);
+        self.nodes[slot].settings.incarnation = incarnation;
+        self.nodes[slot] = start_with(self.nodes[slot].settings.clone(), disk);
+        self.nodes[slot].clock_us = clock_us;
         self.link_all();
     }
 }

@@ -265,9 +265,9 @@ impl TestCluster {
     pub(crate) fn settle(&mut self) {
         for _ in 0..400 {
             let mut moved = false;
-            for place in 0..self.nodes.len() {
+            for slot in 0..self.nodes.len() {
                 for shard in 0..usize::from(SHARDS) {
-                    moved |= self.turn(place, shard);
+                    moved |= self.turn(slot, shard);
                 }
             }
             if !moved {
@@ -276,8 +276,8 @@ impl TestCluster {
         }
     }
 
-    fn turn(&mut self, place: usize, number: usize) -> bool {
-        let node = &mut self.nodes[place];
+    fn turn(&mut self, slot: usize, number: usize) -> bool {
+        let node = &mut self.nodes[slot];
         let (from, Some(process)) = (node.id, &mut node.process) else { return false };
         if self.asleep == Some(from) {
             return false;
@@ -295,7 +295,7 @@ impl TestCluster {
                 Ok(taken) => assert_eq!(taken, bytes.len(), "whole frames"),
                 Err(reason) => {
                     assert!(reason.contains("was removed"), "{reason}");
-                    let process = self.nodes[place].process.as_mut().expect("it runs");
+                    let process = self.nodes[slot].process.as_mut().expect("it runs");
                     process.shards[number].shard.peer_disconnected(to);
                 }
             }

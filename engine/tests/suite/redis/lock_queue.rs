@@ -6,7 +6,7 @@ use ringraft_sim::internal::{Holder, Waiter, WaiterStep};
 use crate::cluster::{Cluster, group_of};
 
 const TTL_US: u64 = 10_000_000;
-/// By this time a waiter renews its place.
+/// By this time a waiter renews its position in the queue.
 const RENEWAL_US: u64 = TTL_US / 2;
 
 fn waiter(id: u64) -> Waiter {
@@ -61,7 +61,7 @@ fn a_renewal_finds_out_that_another_waiter_stands_before_it() {
     let (mut cluster, holder) = with_a_holder();
     let mut waiters = [1, 2, 3].map(waiter);
     let [_, key_of_first, _] = waiters.each_mut().map(|waiter| awaited_key(&mut cluster, waiter, 0));
-    // The second waiter loses its place, and joins again behind the third.
+    // The second waiter loses its position, and joins again behind the third.
     let list = [holder.check().0, b":waiters"].concat();
     execute(&mut cluster, vec![Operation::command(&[b"LREM", &list, b"0", b"0000000000000002"])]);
     drive(&mut cluster, &mut waiters[1], RENEWAL_US);

@@ -58,11 +58,11 @@ impl Client {
     /// only when more input arrives.
     fn send(&mut self, cluster: &mut Cluster, bytes: &[u8]) -> Result<(), String> {
         self.received.extend(bytes);
-        let place = self.node as usize - 1;
+        let slot = self.node as usize - 1;
         loop {
-            cluster.nodes[place].show_clock();
-            let taken = cluster.nodes[place].shard.client_bytes(self.id, &mut self.received);
-            let is_full = cluster.nodes[place].shard.clients().is_full(self.id);
+            cluster.nodes[slot].show_clock();
+            let taken = cluster.nodes[slot].shard.client_bytes(self.id, &mut self.received);
+            let is_full = cluster.nodes[slot].shard.clients().is_full(self.id);
             let before = self.replies.len();
             while self.takes(cluster) {}
             taken?;
@@ -446,7 +446,7 @@ fn many_refusals_or_long_replies_hold_nothing_up() {
 fn long_values_never_wait_all_at_once() {
     let mut cluster = Cluster::new(3);
     let (key, leader) = (key(0, 0), cluster.leader(0));
-    let place = leader as usize - 1;
+    let slot = leader as usize - 1;
     cluster.tick(4);
     let mut client = Client::new(&mut cluster, leader);
     let value = vec![b'v'; 1 << 20];
@@ -456,10 +456,10 @@ fn long_values_never_wait_all_at_once() {
     client.received.extend(&get.repeat(200));
     let (mut longest, mut total) = (0, 0);
     for _ in 0..2_000 {
-        cluster.nodes[place].shard.client_bytes(client.id, &mut client.received).expect("good commands");
-        (0..3).for_each(|place| _ = cluster.turn(place));
+        cluster.nodes[slot].shard.client_bytes(client.id, &mut client.received).expect("good commands");
+        (0..3).for_each(|slot| _ = cluster.turn(slot));
         let mut sent = Vec::new();
-        assert!(cluster.nodes[place].shard.clients().take_outgoing(client.id, &mut sent), "it is closed");
+        assert!(cluster.nodes[slot].shard.clients().take_outgoing(client.id, &mut sent), "it is closed");
         (longest, total) = (longest.max(sent.len()), total + sent.len());
     }
     assert!(total > 200 << 20, "all are answered: {total} bytes");

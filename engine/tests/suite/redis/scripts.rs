@@ -61,9 +61,9 @@ fn a_stream_of_other_writes_does_not_starve_a_script() {
         if writes == 3 {
             scripted.queue(&mut cluster, &["EVAL", LIMITER, "1", &key]);
         }
-        for place in 0..3 {
-            cluster.nodes[place].clock_us += 1_000;
-            cluster.turn(place);
+        for slot in 0..3 {
+            cluster.nodes[slot].clock_us += 1_000;
+            cluster.turn(slot);
         }
         cluster.nodes[scripted.node as usize - 1].shard.clients().take_outgoing(scripted.id, &mut reply);
         assert!(writes < 30, "the script still waits");
@@ -77,11 +77,11 @@ fn a_stream_of_other_writes_does_not_starve_a_script() {
 #[test]
 fn a_client_that_has_gone_holds_up_no_other() {
     let ((mut cluster, mut clients), key) = (cluster_and_clients(3), key(0, 0));
-    let place = clients[0].node as usize - 1;
+    let slot = clients[0].node as usize - 1;
     clients[0].queue(&mut cluster, &["EVAL", LIMITER, "1", &key]);
-    cluster.turn(place);
+    cluster.turn(slot);
     clients[1..].iter_mut().for_each(|client| client.queue(&mut cluster, &["EVAL", LIMITER, "1", &key]));
-    clients[..2].iter().for_each(|client| cluster.nodes[place].shard.clients().close(client.id));
+    clients[..2].iter().for_each(|client| cluster.nodes[slot].shard.clients().close(client.id));
     assert_eq!(clients[2].await_reply(&mut cluster), ":2", "the first one ran, the second one was only queued");
 }
 

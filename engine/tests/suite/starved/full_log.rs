@@ -177,8 +177,8 @@ fn the_file_that_a_log_has_borrowed_is_kept_for_its_oldest_entries() {
         assert!(matches!(cluster.ask(3, &put(&busy_key, &"x".repeat(3_000))), Some(Outcome::Done(_))));
         run_on_small_volume(&mut cluster, 1);
         let shard = &mut cluster.nodes[0].shard;
-        while let Some(place) = shard.disk().pending().iter().position(is_no_read) {
-            let completion = shard.disk().finish(place);
+        while let Some(position) = shard.disk().pending().iter().position(is_no_read) {
+            let completion = shard.disk().finish(position);
             shard.disk_done(completion);
         }
     }

@@ -35,14 +35,14 @@ impl SplitMix64 {
 
     /// `count` distinct indexes below `end`, sorted; all of them if there are fewer (Floyd's algorithm).
     pub(super) fn some(&mut self, count: usize, end: usize) -> BTreeSet<usize> {
-        let mut places = BTreeSet::new();
+        let mut indexes = BTreeSet::new();
         for last in end.saturating_sub(count)..end {
-            let place = self.below(last + 1);
-            if !places.insert(place) {
-                places.insert(last);
+            let index = self.below(last + 1);
+            if !indexes.insert(index) {
+                indexes.insert(last);
             }
         }
-        places
+        indexes
     }
 }
 
@@ -67,7 +67,7 @@ impl RandomChoice {
     }
 
     /// The indexes to return from a collection of `length` members. They may repeat if the count is negative.
-    pub(super) fn places(&self, random: &mut SplitMix64, length: usize) -> Vec<usize> {
+    pub(super) fn indexes(&self, random: &mut SplitMix64, length: usize) -> Vec<usize> {
         match self.count.unwrap_or(1) {
             _ if length == 0 => Vec::new(),
             count @ ..0 => (0..count.unsigned_abs()).map(|_| random.below(length)).collect(),

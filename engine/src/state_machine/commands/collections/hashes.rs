@@ -52,13 +52,13 @@ fn read_all(view: KeyspaceView<'_>, verb: Verb, words: &Words<'_>, out: &mut Vec
 fn choose(view: KeyspaceView<'_>, words: &Words<'_>, out: &mut Vec<u8>) -> Result<(), Failed> {
     let fields = view.members(word(words, 1), Kind::Hash)?;
     let choice = RandomChoice::read(words.from(2), "WITHVALUES")?;
-    let places = choice.places(&mut SplitMix64::of_read(view), fields.len());
+    let indexes = choice.indexes(&mut SplitMix64::of_read(view), fields.len());
     match (choice.count, choice.has_values) {
-        (None, _) => return bulk_or_null(places.first().map(|place| fields.name(*place)), view, out),
-        (_, true) => reply::pairs(out, places.len()),
-        (_, false) => reply::array(out, places.len()),
+        (None, _) => return bulk_or_null(indexes.first().map(|index| fields.name(*index)), view, out),
+        (_, true) => reply::pairs(out, indexes.len()),
+        (_, false) => reply::array(out, indexes.len()),
     }
-    for (field, value) in places.into_iter().map(|place| fields.pair(place)) {
+    for (field, value) in indexes.into_iter().map(|index| fields.pair(index)) {
         bulk_or_null(Some(field), view, out)?;
         if choice.has_values {
             bulk_or_null(Some(value), view, out)?;

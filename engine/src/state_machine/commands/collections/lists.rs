@@ -14,8 +14,8 @@ pub(super) fn read(view: KeyspaceView<'_>, verb: Verb, words: &Words<'_>, out: &
     match verb {
         Verb::LLen => integer(members.len() as i64, out),
         Verb::LIndex => {
-            let place = place(numbers::integer(word(words, 2))?, members.len());
-            bulk_or_null(place.map(|rank| members.name(rank)), view, out)
+            let found = resolve_index(numbers::integer(word(words, 2))?, members.len());
+            bulk_or_null(found.map(|rank| members.name(rank)), view, out)
         }
         Verb::LRange => {
             let (start, end) = (numbers::integer(word(words, 2))?, numbers::integer(word(words, 3))?);
@@ -29,7 +29,7 @@ pub(super) fn read(view: KeyspaceView<'_>, verb: Verb, words: &Words<'_>, out: &
 }
 
 /// Resolves a list index. A negative one counts from the end.
-fn place(number: i64, length: usize) -> Option<usize> {
+fn resolve_index(number: i64, length: usize) -> Option<usize> {
     let place = if number < 0 { number.saturating_add(length as i64) } else { number };
     usize::try_from(place).ok().filter(|place| *place < length)
 }
@@ -105,7 +105,7 @@ fn set(members: &Members<'_>, words: &Words<'_>, out: &mut Vec<u8>) -> Result<Op
     if members.len() == 0 {
         return Err(Failed::new("ERR no such key"));
     }
-    let rank = place(number, members.len()).ok_or_else(|| Failed::new("ERR index out of range"))?;
+    let rank = resolve_index(number, members.len()).ok_or_else(|| Failed::new("ERR index out of range"))?;
     reply::simple(out, "OK");
     Ok(Some(members.edit(vec![members.replacing(rank..rank + 1, [word(words, 3)])])))
 }

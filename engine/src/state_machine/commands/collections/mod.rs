@@ -121,8 +121,8 @@ fn check_reply<'a>(reply_bytes_max: usize, members: impl Iterator<Item = &'a [u8
     if bytes <= reply_bytes_max { Ok(()) } else { Err(Failed::limit(text)) }
 }
 
-fn word<'a>(words: &Words<'a>, place: usize) -> &'a [u8] {
-    words.get(place).unwrap_or_default()
+fn word<'a>(words: &Words<'a>, position: usize) -> &'a [u8] {
+    words.get(position).unwrap_or_default()
 }
 
 fn is(word: &[u8], name: &str) -> bool {
@@ -130,17 +130,17 @@ fn is(word: &[u8], name: &str) -> bool {
 }
 
 /// Parses the optional count argument at this position.
-fn count(words: &Words<'_>, place: usize) -> Result<Option<usize>, Failed> {
-    let Some(word) = words.get(place) else { return Ok(None) };
+fn count(words: &Words<'_>, position: usize) -> Result<Option<usize>, Failed> {
+    let Some(word) = words.get(position) else { return Ok(None) };
     let count = usize::try_from(numbers::integer(word)?);
     count.map(Some).map_err(|_| Failed::new("ERR value is out of range, must be positive"))
 }
 
 /// `[COUNT count]` at the end of a command; 1 without it.
-fn count_option(words: &Words<'_>, place: usize) -> Result<usize, Failed> {
-    let wanted = match words.len().saturating_sub(place) {
+fn count_option(words: &Words<'_>, position: usize) -> Result<usize, Failed> {
+    let wanted = match words.len().saturating_sub(position) {
         0 => 1,
-        2 if is(word(words, place), "COUNT") => count(words, place + 1).ok().flatten().unwrap_or(0),
+        2 if is(word(words, position), "COUNT") => count(words, position + 1).ok().flatten().unwrap_or(0),
         _ => return Err(Failed::syntax()),
     };
     if wanted == 0 { Err(Failed::new("ERR count should be greater than 0")) } else { Ok(wanted) }
@@ -149,22 +149,22 @@ fn count_option(words: &Words<'_>, place: usize) -> Result<usize, Failed> {
 /// The part of `length` members from `start` to `end`, both included; negative indexes count from the end.
 fn span(start: i64, end: i64, length: usize) -> std::ops::Range<usize> {
     let length = length as i64;
-    let place = |place: i64| if place < 0 { place.saturating_add(length) } else { place };
-    let (start, end) = (place(start).max(0), place(end).min(length - 1));
+    let resolve = |index: i64| if index < 0 { index.saturating_add(length) } else { index };
+    let (start, end) = (resolve(start).max(0), resolve(end).min(length - 1));
     if start <= end { start as usize..end as usize + 1 } else { 0..0 }
 }
 
 /// Parses `numkeys key [key ...]` at this position. Also returns the position after the keys.
 fn counted_keys<'a>(
     words: &Words<'a>,
-    place: usize,
+    position: usize,
 ) -> Result<(impl ExactSizeIterator<Item = &'a [u8]> + Clone + use<'a>, usize), Failed> {
-    let count = numbers::integer(word(words, place)).ok().and_then(|count| usize::try_from(count).ok()).unwrap_or(0);
-    let behind = place.saturating_add(1).saturating_add(count);
+    let count = numbers::integer(word(words, position)).ok().and_then(|count| usize::try_from(count).ok()).unwrap_or(0);
+    let behind = position.saturating_add(1).saturating_add(count);
     if count == 0 || behind > words.len() {
         return Err(Failed::new(commands::wrong_count(words.text())));
     }
-    Ok((words.from(place + 1).take(count), behind))
+    Ok((words.from(position + 1).take(count), behind))
 }
 
 /// `key cursor [MATCH pattern] [COUNT count] [NOVALUES|NOSCORES]`: one call returns the whole collection, so the next

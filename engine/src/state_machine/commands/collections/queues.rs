@@ -159,10 +159,10 @@ pub(super) fn move_one(
 pub(super) fn pop_any(
     keys: &mut Keyspace<'_>,
     words: &Words<'_>,
-    place: usize,
+    position: usize,
     out: &mut Vec<u8>,
 ) -> Result<(), Failed> {
-    let (names, behind) = counted_keys(words, place)?;
+    let (names, behind) = counted_keys(words, position)?;
     let end = ListEnd::read(word(words, behind))?;
     let wanted = count_option(words, behind + 1)?;
     for key in names {

@@ -52,7 +52,7 @@ pub(super) fn read(view: KeyspaceView<'_>, verb: Verb, words: &Words<'_>, out: &
         Verb::SRandMember => {
             let members = members()?;
             let choice = RandomChoice::read(words.from(2), "")?;
-            let ranks = choice.places(&mut SplitMix64::of_read(view), members.len());
+            let ranks = choice.indexes(&mut SplitMix64::of_read(view), members.len());
             if choice.count.is_none() {
                 return bulk_or_null(ranks.first().map(|rank| members.name(*rank)), view, out);
             }

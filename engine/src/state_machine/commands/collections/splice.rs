@@ -190,12 +190,14 @@ mod tests {
         pairs.retain(|(member, _)| adds || !is_named(member));
         for (name, number) in given.iter().filter(|_| adds) {
             let is_it = |pair: &(Vec<u8>, _)| pair.0 == [*name];
-            let (place, new) = match kind {
+            let (position, new) = match kind {
                 Kind::Hash => (pairs.iter().position(is_it), vec![b'0' + number]),
                 _ => (pairs.iter().rposition(is_it), f64::from(*number).to_le_bytes().to_vec()),
             };
-            match place {
-                Some(place) => is_changed |= score(&std::mem::replace(&mut pairs[place].1, new)) != f64::from(*number),
+            match position {
+                Some(position) => {
+                    is_changed |= score(&std::mem::replace(&mut pairs[position].1, new)) != f64::from(*number)
+                }
                 None => pairs.push((vec![*name], new)),
             }
         }

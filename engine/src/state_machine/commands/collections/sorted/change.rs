@@ -27,9 +27,9 @@ struct AddOptions {
 impl AddOptions {
     /// Parses a command's options. Also returns the position of its first score.
     fn read(words: &Words<'_>) -> Result<(Self, usize), Failed> {
-        let (mut options, mut place) = (Self::default(), 2);
+        let (mut options, mut position) = (Self::default(), 2);
         loop {
-            match word(words, place).to_ascii_uppercase().as_slice() {
+            match word(words, position).to_ascii_uppercase().as_slice() {
                 b"NX" => options.only_new = true,
                 b"XX" => options.only_old = true,
                 b"GT" => options.only_greater = true,
@@ -38,9 +38,9 @@ impl AddOptions {
                 b"INCR" => options.adds = true,
                 _ => break,
             }
-            place += 1;
+            position += 1;
         }
-        let pairs = words.len().saturating_sub(place);
+        let pairs = words.len().saturating_sub(position);
         if pairs == 0 || !pairs.is_multiple_of(2) {
             return Err(Failed::syntax());
         }
@@ -53,7 +53,7 @@ impl AddOptions {
         if options.adds && pairs > 2 {
             return Err(Failed::new("ERR INCR option supports a single increment-element pair"));
         }
-        Ok((options, place))
+        Ok((options, position))
     }
 
     /// The score that a member gets; `None`: it stays as it is.
@@ -70,11 +70,11 @@ impl AddOptions {
 
 /// `ZADD key [NX | XX] [GT | LT] [CH] [INCR] score member [score member ...]`, `ZINCRBY key increment member`
 pub(super) fn set(keys: &mut Keyspace<'_>, verb: Verb, words: &Words<'_>, out: &mut Vec<u8>) -> Result<(), Failed> {
-    let (options, place) = match verb {
+    let (options, position) = match verb {
         Verb::ZIncrBy => (AddOptions { adds: true, ..AddOptions::default() }, 2),
         _ => AddOptions::read(words)?,
     };
-    let given = words.from(place).step_by(2).zip(words.from(place + 1).step_by(2));
+    let given = words.from(position).step_by(2).zip(words.from(position + 1).step_by(2));
     let given = given.map(|(text, member)| Ok(ScoredMember { member, score: score(text, NO_FLOAT)? }));
     let given = given.collect::<Result<Vec<_>, Failed>>()?;
     keys.change(word(words, 1), Kind::Sorted, |set| {
@@ -221,10 +221,10 @@ pub(super) fn pop_first(
 pub(super) fn pop_any(
     keys: &mut Keyspace<'_>,
     words: &Words<'_>,
-    place: usize,
+    position: usize,
     out: &mut Vec<u8>,
 ) -> Result<(), Failed> {
-    let (names, behind) = counted_keys(words, place)?;
+    let (names, behind) = counted_keys(words, position)?;
     let is_lowest = match word(words, behind) {
         side if is(side, "MIN") => true,
         side if is(side, "MAX") => false,

@@ -38,10 +38,10 @@ struct Combined<'a> {
     limit: usize,
 }
 
-fn combine<'a>(view: KeyspaceView<'a>, verb: Verb, words: &Words<'_>, place: usize) -> Result<Combined<'a>, Failed> {
-    let (keys, behind) = counted_keys(words, place)?;
+fn combine<'a>(view: KeyspaceView<'a>, verb: Verb, words: &Words<'_>, position: usize) -> Result<Combined<'a>, Failed> {
+    let (keys, behind) = counted_keys(words, position)?;
     let (mut weights, mut aggregate, mut has_scores, mut limit) = (vec![1.0; keys.len()], Aggregate::Sum, false, 0);
-    let (is_difference, is_stored) = (matches!(verb, Verb::ZDiff | Verb::ZDiffStore), place > 1);
+    let (is_difference, is_stored) = (matches!(verb, Verb::ZDiff | Verb::ZDiffStore), position > 1);
     let mut options = words.from(behind);
     while let Some(option) = options.next() {
         match option.to_ascii_uppercase().as_slice() {
@@ -69,11 +69,11 @@ fn combine<'a>(view: KeyspaceView<'a>, verb: Verb, words: &Words<'_>, place: usi
     let is_union = matches!(verb, Verb::ZUnion | Verb::ZUnionStore);
     // For each member: its score so far and the number of sets that contain it. Sorted later.
     let (mut found, count) = (HashMap::<&[u8], (f64, usize), FixedState>::default(), keys.len());
-    for (place, (key, weight)) in keys.zip(weights).enumerate() {
+    for (position, (key, weight)) in keys.zip(weights).enumerate() {
         for ScoredMember { member, score } in members(view, key)? {
             let weighted = score * weight;
             let weighted = if weighted.is_nan() { 0.0 } else { weighted };
-            if place == 0 || is_union {
+            if position == 0 || is_union {
                 let (score, sets) = found.entry(member).or_insert((weighted, 0));
                 *score = if *sets == 0 { weighted } else { aggregate.of(*score, weighted) };
                 *sets += 1;

@@ -135,7 +135,7 @@ pub(super) fn read(view: KeyspaceView<'_>, verb: Verb, words: &Words<'_>, out: &
         Verb::ZRank | Verb::ZRevRank => rank(&set, verb, words, out),
         Verb::ZRandMember => {
             let choice = RandomChoice::read(words.from(2), "WITHSCORES")?;
-            let ranks = choice.places(&mut SplitMix64::of_read(view), set.len());
+            let ranks = choice.indexes(&mut SplitMix64::of_read(view), set.len());
             if choice.count.is_none() {
                 return bulk_or_null(ranks.first().map(|rank| set.name(*rank)), view, out);
             }
@@ -157,7 +157,7 @@ fn rank(set: &Members<'_>, verb: Verb, words: &Words<'_>, out: &mut Vec<u8>) -> 
         4 if is(word(words, 3), "WITHSCORE") => true,
         _ => return Err(Failed::syntax()),
     };
-    let Some(place) = set.ranks_of(word(words, 2)).next() else {
+    let Some(ascending_rank) = set.ranks_of(word(words, 2)).next() else {
         if has_score {
             reply::null_array(out, Version::Two);
         } else {
@@ -165,13 +165,13 @@ fn rank(set: &Members<'_>, verb: Verb, words: &Words<'_>, out: &mut Vec<u8>) -> 
         }
         return Ok(());
     };
-    let rank = if verb == Verb::ZRank { place } else { set.len() - 1 - place };
+    let rank = if verb == Verb::ZRank { ascending_rank } else { set.len() - 1 - ascending_rank };
     if !has_score {
         return integer(rank as i64, out);
     }
     reply::array(out, 2);
     reply::integer(out, rank as i64);
-    reply::double(out, member_at(set, place).score);
+    reply::double(out, member_at(set, ascending_rank).score);
     Ok(())
 }
 

@@ -48,16 +48,16 @@ pub fn try_io_uring() -> Result<(), HostError> {
 }
 
 /// Creates the first node of a new cluster, and says what became of the users and roles. Together, the backups must contain
-/// each group exactly once. `tell` receives the progress in the current file: bytes read and total bytes.
+/// each group exactly once. `progress` receives the progress in the current file: bytes read and total bytes.
 ///
 /// # Errors
 /// [`RestoreError`]
 pub fn restore_with_users(
     config: &ValidNodeConfig,
     backups: &[PathBuf],
-    tell: impl FnMut(u64, u64),
+    progress: impl FnMut(u64, u64),
 ) -> Result<(Restored, RestoredUsers), RestoreError> {
-    restore_above(config, backups, SinceBackup::now(0), tell).map(|(restored, users, _)| (restored, users))
+    restore_above(config, backups, SinceBackup::now(0), progress).map(|(restored, users, _)| (restored, users))
 }
 
 /// Like [`restore_with_users`], but does not say what became of the users and roles.
@@ -67,9 +67,9 @@ pub fn restore_with_users(
 pub fn restore(
     config: &ValidNodeConfig,
     backups: &[PathBuf],
-    tell: impl FnMut(u64, u64),
+    progress: impl FnMut(u64, u64),
 ) -> Result<Restored, RestoreError> {
-    restore_with_users(config, backups, tell).map(|(restored, _)| restored)
+    restore_with_users(config, backups, progress).map(|(restored, _)| restored)
 }
 
 /// All metrics of a node as text. Those that a [`NodeSample`] has no field for are 0.

@@ -267,7 +267,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_in_its_format_is_told_with_the_format() {
+    fn what_is_not_in_its_format_is_reported_with_the_format() {
         for (name, text, says) in [
             ("a.toml", "tick_ms: 5", "as TOML"),
             ("a.yaml", "tick_ms: [5", "as YAML"),

@@ -86,7 +86,7 @@ impl MemoryLimit {
                 let found = if is_version_2 {
                     [number("memory.max"), number("memory.high")]
                 } else {
-                    // Only version 1 tells the limits of the parents that a cgroup namespace hides.
+                    // Only version 1 reports the limits of the parents that a cgroup namespace hides.
                     [
                         number("memory.limit_in_bytes"),
                         figure(&read(&dir.join("memory.stat")), "hierarchical_memory_limit"),

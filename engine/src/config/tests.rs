@@ -301,19 +301,19 @@ proptest! {
 }
 
 #[test]
-fn others_are_told_where_http_and_grpc_are() {
+fn the_addresses_of_http_and_grpc_are_announced() {
     let services = |arguments: &[&str]| {
         let services = with_required(arguments).load().unwrap().0.services();
         (services.http, services.grpc)
     };
-    let told = |http: &str, grpc: &str| (http.to_owned(), grpc.to_owned());
-    assert_eq!(services(&[]), told("", ""));
-    assert_eq!(services(&["--http-address=0.0.0.0:8080"]), told("127.0.0.1:8080", "127.0.0.1:8080"));
+    let announced = |http: &str, grpc: &str| (http.to_owned(), grpc.to_owned());
+    assert_eq!(services(&[]), announced("", ""));
+    assert_eq!(services(&["--http-address=0.0.0.0:8080"]), announced("127.0.0.1:8080", "127.0.0.1:8080"));
     assert_eq!(
         services(&["--http-address=[::]:8080", "--grpc-address=db-2:8090"]),
-        told("127.0.0.1:8080", "db-2:8090")
+        announced("127.0.0.1:8080", "db-2:8090")
     );
-    assert_eq!(services(&["--grpc-address=[::1]:8090"]), told("", "[::1]:8090"));
+    assert_eq!(services(&["--grpc-address=[::1]:8090"]), announced("", "[::1]:8090"));
     for (arguments, reason) in [
         (&["--http-address=0.0.0.0:7100"][..], "http_address: port 7100 is used by a shard"),
         (

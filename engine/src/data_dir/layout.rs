@@ -28,7 +28,7 @@ pub const ACCESS: &str = "access.json";
 pub const BUDGET: &str = "BUDGET";
 /// A running node holds an advisory lock on this file.
 pub const LOCK: &str = "LOCK";
-/// An operator has told the node to lead no group.
+/// An operator has drained the node, so it leads no group.
 pub const DRAINED: &str = "DRAINED";
 /// A backup is being restored, so the directory holds no usable node yet.
 pub const RESTORING: &str = "RESTORING";

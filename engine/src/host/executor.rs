@@ -168,7 +168,7 @@ impl ShardHost {
                     spawn(peer::link_forever(Rc::clone(self), sender));
                 }
                 Some(HostCommand::Tell(Notice::Audited(event))) => self.node.audit.note(&event),
-                Some(HostCommand::Tell(notice)) => tell(notice),
+                Some(HostCommand::Tell(notice)) => log_notice(notice),
                 None => return,
             }
         }
@@ -292,7 +292,7 @@ impl ShardHost {
                     Err(_) => self.not_sent(buffer),
                 }
                 link.0.relieved.raise();
-                self.work.raise(); // send waiting replies, and tell the cores about dropped messages
+                self.work.raise(); // send waiting replies, and notify the cores of dropped messages
             }
         }
     }
@@ -311,7 +311,7 @@ impl ShardHost {
                 for WarningLine { topic, text } in shard.take_warnings() {
                     text.map_or_else(|| info!(topic, "the warning has ended"), |text| warn!(topic, "{text}"));
                 }
-                self.tell_of_disk(shard.is_disk_full(), shard.is_disk_stalled());
+                self.log_disk_changes(shard.is_disk_full(), shard.is_disk_stalled());
                 if let Err(error) = self.repair.follow(shard) {
                     return self.fail(error);
                 }
@@ -324,7 +324,7 @@ impl ShardHost {
         }
     }
 
-    fn tell_of_disk(&self, is_full: bool, is_stalled: bool) {
+    fn log_disk_changes(&self, is_full: bool, is_stalled: bool) {
         let (was_full, was_stalled) = self.disk.replace((is_full, is_stalled));
         match (was_stalled, is_stalled) {
             (false, true) => {
@@ -345,7 +345,7 @@ impl ShardHost {
 }
 
 /// Writes a line to the log.
-fn tell(notice: Notice) {
+fn log_notice(notice: Notice) {
     match notice {
         Notice::Linked { node, address } => info!(peer = node.0, address, "connected to a peer"),
         Notice::NotLinked { node, reason } => {
@@ -360,12 +360,12 @@ fn tell(notice: Notice) {
         Notice::MoreRefused(count) => warn!(count, "more connections were refused"),
         Notice::Closed { from, reason } => info!(%from, reason, "a client connection was closed"),
         Notice::MoreClosed(count) => info!(count, "more client connections were closed"),
-        Notice::Changed(change) => tell_of_group(change),
+        Notice::Changed(change) => log_group_change(change),
         Notice::Audited(_) => {} // the audit log has it
     }
 }
 
-fn tell_of_group(change: GroupChange) {
+fn log_group_change(change: GroupChange) {
     match change {
         GroupChange::Led { group, term, leader } => info!(group, term, leader, "the group has a leader"),
         GroupChange::Leaderless { group, term } => info!(group, term, "the group has no leader that this node hears"),

@@ -53,7 +53,7 @@ impl Observer {
         Self { access: Arc::new(access), ..Self::default() }
     }
 
-    /// A flag that is set when the node is told to stop.
+    /// A flag that is set when the node is asked to stop.
     #[doc(hidden)]
     #[must_use]
     pub fn stopping(&self) -> Arc<AtomicBool> {
@@ -210,7 +210,7 @@ mod tests {
     }
 
     #[test]
-    fn changes_are_told_in_the_time_of_day() {
+    fn changes_are_reported_in_the_time_of_day() {
         let now = SystemTime::now();
         let transition = |since_us, at_us| Transition {
             group: 1,

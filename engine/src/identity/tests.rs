@@ -68,7 +68,7 @@ fn a_new_node_has_an_id_that_every_reader_of_json_holds() {
 }
 
 #[test]
-fn a_new_node_is_open_to_a_network_only_if_it_is_told_to() {
+fn a_new_node_is_open_to_a_network_only_if_it_is_configured_to() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("node");
     let with = |settings: &'static str| {

@@ -313,6 +313,6 @@ mod tests {
         }
         let terms: Vec<u64> = recorder.take_transitions().map(|transition| transition.term).collect();
         assert_eq!((terms.len(), terms[0], terms[1]), (TRANSITIONS_MAX, 4, 5));
-        assert_eq!(recorder.take_transitions().count(), 0, "each is told once");
+        assert_eq!(recorder.take_transitions().count(), 0, "each is reported once");
     }
 }

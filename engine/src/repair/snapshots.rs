@@ -1,4 +1,4 @@
-//! Loads the snapshot files of a directory, and tells damage from other causes: permissions, limits, or a bug.
+//! Loads the snapshot files of a directory, and distinguishes damage from other causes: permissions, limits, or a bug.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -29,7 +29,7 @@ pub(crate) fn is_bad_block(error: &io::Error) -> bool {
     [libc::EIO, libc::EBADMSG, libc::ENODATA].map(Some).contains(&error.raw_os_error())
 }
 
-/// Feeds a file to its loader, for as long as `goes_on` holds. That is told the size of each piece.
+/// Feeds a file to its loader, for as long as `goes_on` holds. `goes_on` receives the size of each piece.
 pub(crate) fn read_file(
     path: &Path,
     loader: &mut FileLoader,

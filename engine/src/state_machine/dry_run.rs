@@ -80,7 +80,7 @@ impl StateMachine {
     #[must_use]
     pub fn dry_run(&self, slot: u16, now_ms: u64) -> DryRun<'_> {
         let mut copies = Store::new();
-        copies.tell_time(now_ms.max(self.store.now_ms()));
+        copies.advance_time(now_ms.max(self.store.now_ms()));
         copies.copy_key(AHEAD_KEY, &self.store);
         DryRun {
             machine: self,

@@ -33,7 +33,7 @@ impl StateMachine {
         if self.is_hollow() { self.data_bytes() } else { self.held_bytes() }
     }
 
-    /// The memory of the keys, their indexes and the sessions. A hollow state tells what it will have.
+    /// The memory of the keys, their indexes and the sessions. A hollow state reports what it will have.
     #[inline]
     #[doc(hidden)]
     #[must_use]

@@ -278,7 +278,7 @@ impl StateMachine {
             return reply(at, OutcomeRef::Done(&[OperationResultRef::Session { client }]));
         }
         if let Some(unix_ms) = request.clock() {
-            self.tell_time(log_position, unix_ms);
+            self.advance_time(log_position, unix_ms);
             return reply(at, OutcomeRef::Done(&[]));
         }
         match wire::validate_request(request, &self.wire_limits) {
@@ -312,8 +312,8 @@ impl StateMachine {
 
     /// Advances the time of the log. Expired keys are absent from now on, and a bounded number of them is removed.
     #[cold]
-    fn tell_time(&mut self, log_position: RequestPosition, unix_ms: u64) {
-        self.store.tell_time(unix_ms);
+    fn advance_time(&mut self, log_position: RequestPosition, unix_ms: u64) {
+        self.store.advance_time(unix_ms);
         let end_bytes = self.store.bytes().saturating_sub(REMOVED_BYTES_MAX);
         for removed in 0..REMOVED_MAX {
             if removed % PREFETCH_KEYS_MAX == 1 {

@@ -42,13 +42,13 @@ impl Topology {
         self.zones.get(&node).map(String::as_str)
     }
 
-    /// Records the zones that nodes have told. An empty name means none. `None` if nothing changes.
+    /// Records the zones that nodes have reported. An empty name means none. `None` if nothing changes.
     pub(crate) fn with_zones<'a>(
         &self,
-        told: impl Iterator<Item = (NodeId, &'a str)>,
+        zones: impl Iterator<Item = (NodeId, &'a str)>,
     ) -> Result<Option<Self>, ChangeError> {
         let mut next = self.clone();
-        next.zones.extend(told.map(|(node, zone)| (node, zone.to_owned())));
+        next.zones.extend(zones.map(|(node, zone)| (node, zone.to_owned())));
         next.zones.retain(|node, zone| !zone.is_empty() && self.node(*node).is_some());
         self.changed(next)
     }

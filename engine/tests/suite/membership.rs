@@ -466,7 +466,7 @@ fn a_stale_member_cannot_win_with_a_replica_that_came_back_empty() {
 }
 
 #[test]
-fn who_waits_at_a_replica_that_is_given_up_is_told() {
+fn a_client_that_waits_at_a_replica_that_is_given_up_gets_a_reply() {
     let mut cluster = Cluster::with(4, SnapshotSettings::default());
     write(&mut cluster, 0..20);
     cluster.retarget(group(), &[1, 2, 3], &[]);

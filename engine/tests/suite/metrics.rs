@@ -124,7 +124,7 @@ fn a_shard_shows_itself_once_a_second_and_a_reader_needs_no_shard() {
 }
 
 #[test]
-fn what_replicas_become_is_told_once_and_in_order() {
+fn what_replicas_become_is_reported_once_and_in_order() {
     let (mut cluster, number, leader) = serving();
     let term = group(&sample(&cluster, leader), number).term;
     for id in 1..=3 {
@@ -136,21 +136,21 @@ fn what_replicas_become_is_told_once_and_in_order() {
             shard.tick();
             shard.exchange(&mut board);
         }
-        let told: Vec<Transition> =
+        let reported: Vec<Transition> =
             board.take_transitions().into_iter().filter(|transition| transition.group == number).collect();
-        assert_eq!(board.take_transitions(), [], "each is told once");
-        for (first, second) in told.iter().zip(&told[1..]) {
+        assert_eq!(board.take_transitions(), [], "each is reported once");
+        for (first, second) in reported.iter().zip(&reported[1..]) {
             assert_eq!((second.before, second.since_us), (first.state, first.at_us));
-            assert!(second.at_us >= first.at_us && second.term >= first.term, "{told:?}");
+            assert!(second.at_us >= first.at_us && second.term >= first.term, "{reported:?}");
         }
         let knew = |one: &&Transition| one.leader == leader && one.term == term;
-        let known = told.iter().find(knew).expect("the leader became known");
+        let known = reported.iter().find(knew).expect("the leader became known");
         let expected = if id == leader {
             (ReplicaState::Candidate, ReplicaState::Leader)
         } else {
             (ReplicaState::Follower, ReplicaState::Follower)
         };
-        assert_eq!((known.before, known.state), expected, "{told:?}");
-        assert!(known.at_us > 0 && told[0].since_us == 0 && told[0].before == ReplicaState::Follower);
+        assert_eq!((known.before, known.state), expected, "{reported:?}");
+        assert!(known.at_us > 0 && reported[0].since_us == 0 && reported[0].before == ReplicaState::Follower);
     }
 }

@@ -62,7 +62,7 @@ fn every_kind_of_read_lists_keys_in_order() {
         assert_eq!(listed(cluster.ask(node, &request)), (expected(8..12), false), "{consistency:?}");
     }
     let refused = cluster.ask(other, &range(group, "", "", 0));
-    assert!(matches!(refused, Some(Outcome::NotLeader { leader: told, .. }) if told == Some(leader)));
+    assert!(matches!(refused, Some(Outcome::NotLeader { leader: named, .. }) if named == Some(leader)));
     assert!(listed(cluster.ask(leader, &range(group, "x", "y", 0))).0.is_empty());
 }
 

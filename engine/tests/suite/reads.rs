@@ -77,7 +77,7 @@ fn a_leader_with_a_lease_asks_nobody() {
     assert_eq!(alone(&mut cluster, leader, &lease()), value("old"));
     assert_eq!(counters(&cluster, leader), (1, 0));
     let elsewhere = cluster.ask(other, &lease());
-    assert!(matches!(elsewhere, Some(Outcome::NotLeader { leader: told, .. }) if told == Some(leader)));
+    assert!(matches!(elsewhere, Some(Outcome::NotLeader { leader: named, .. }) if named == Some(leader)));
 }
 
 #[test]
@@ -235,7 +235,7 @@ fn reads_of_a_turn_share_a_read_index_request_and_later_ones_gather() {
 #[test]
 fn a_follower_waits_until_it_has_applied_what_the_leader_names() {
     let (mut cluster, _, leader, [node, _]) = written();
-    // The follower's disk stalls: it acknowledges nothing, and is not told that the others have committed.
+    // The follower's disk stalls: it acknowledges nothing, and does not learn that the others have committed.
     cluster.nodes[node as usize - 1].flushing = false;
     assert!(matches!(cluster.ask(leader, &put("a", "new")), Some(Outcome::Done(_))));
     let asked = cluster.send(node, &follower());
@@ -247,7 +247,7 @@ fn a_follower_waits_until_it_has_applied_what_the_leader_names() {
     assert_eq!(cluster.answers.replies.remove(&asked).map(|reply| reply.outcome), value("new"));
 }
 
-/// Seed 9000980: reads that could never complete filled a follower's queue, so it told every client to retry later.
+/// Seed 9000980: reads that could never complete filled a follower's queue, so it asked every client to retry later.
 #[test]
 fn a_follower_that_applies_nothing_gives_its_reads_up_and_still_names_the_leader() {
     let waiting_max = 3;
@@ -263,14 +263,20 @@ fn a_follower_that_applies_nothing_gives_its_reads_up_and_still_names_the_leader
     assert!(asked.iter().all(|read| !cluster.answers.replies.contains_key(read)), "they wait");
     assert!(matches!(cluster.ask(node, &follower()), Some(Outcome::Overloaded { .. })));
     for request in [get("a"), lease(), put("a", "newer")] {
-        let told = cluster.ask(node, &request);
-        assert!(matches!(told, Some(Outcome::NotLeader { leader: Some(told), .. }) if told == leader), "{told:?}");
+        let answered = cluster.ask(node, &request);
+        assert!(
+            matches!(answered, Some(Outcome::NotLeader { leader: Some(named), .. }) if named == leader),
+            "{answered:?}"
+        );
     }
     isolate(&mut cluster, node);
     cluster.tick(25);
     for read in asked {
-        let told = cluster.answers.replies.remove(&read).map(|reply| reply.outcome);
-        assert!(matches!(&told, Some(Outcome::Unavailable { message }) if message.contains("ask another")), "{told:?}");
+        let answered = cluster.answers.replies.remove(&read).map(|reply| reply.outcome);
+        assert!(
+            matches!(&answered, Some(Outcome::Unavailable { message }) if message.contains("ask another")),
+            "{answered:?}"
+        );
     }
 }
 

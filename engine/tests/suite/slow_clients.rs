@@ -62,7 +62,7 @@ fn reads_wait_until_their_client_takes_replies_and_nobody_else_does() {
 }
 
 #[test]
-fn long_answers_of_writes_beyond_the_bound_are_told_as_unknown() {
+fn long_answers_of_writes_beyond_the_bound_are_reported_as_unknown() {
     let (mut cluster, leader) = written();
     let compare = Operation::CompareAndSet { key: b"a".to_vec(), expected: None, value: b"y".to_vec() };
     let request = Request { operations: vec![compare], ..Request::default() };
@@ -73,9 +73,9 @@ fn long_answers_of_writes_beyond_the_bound_are_told_as_unknown() {
     cluster.settle();
     let outcomes: Vec<_> =
         writes.iter().map(|write| cluster.answers.replies.remove(write).expect("a reply").outcome).collect();
-    let told = outcomes.iter().filter(|outcome| match outcome {
+    let answered = outcomes.iter().filter(|outcome| match outcome {
         Outcome::Done(results) => matches!(results[..], [OperationResult::Compared { swapped: false, .. }]),
         other => **other != Outcome::OutcomeUnknown && panic!("{other:?}"),
     });
-    assert!((10..12).contains(&told.count()));
+    assert!((10..12).contains(&answered.count()));
 }

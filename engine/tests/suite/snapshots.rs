@@ -177,7 +177,7 @@ fn a_snapshot_that_is_reported_as_taken_survives_a_power_failure() {
     panic!("no snapshot was reported");
 }
 
-/// No append follows such a snapshot, and so none tells the follower what is committed.
+/// No append follows such a snapshot, and so none brings the follower the commit index.
 #[test]
 fn a_follower_serves_after_a_snapshot_that_ends_the_log() {
     let mut cluster = Cluster::with(3, eager());

@@ -8,7 +8,7 @@ use ringraft_wal::mem::MemDisk;
 
 use crate::cluster::{settings, wal_config};
 
-/// Until then, the host has had no chance to tell it how much space the volume has.
+/// Until then, the host has had no chance to report how much space the volume has.
 #[test]
 fn a_shard_makes_no_file_before_its_first_tick() {
     let config = wal_config(1);

@@ -184,7 +184,7 @@ fn stand(cluster: &mut Cluster, node: u64, request: &Request) -> (u64, u64) {
 }
 
 #[test]
-fn replies_tell_the_term_of_their_entry() {
+fn replies_carry_the_term_of_their_entry() {
     let mut cluster = Cluster::new(3);
     let group = group_of("a");
     let first = cluster.leader(group);

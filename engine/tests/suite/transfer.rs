@@ -45,8 +45,8 @@ fn a_leader_that_is_stopped_hands_over_at_once() {
     assert_ne!(next, leader);
     assert_eq!(cluster.status(next, group).term, term + 1);
     assert_eq!(cluster.ask(next, &get("a")), value("1"));
-    let told = cluster.ask(leader, &put("a", "2"));
-    assert_eq!(told, Some(Outcome::NotLeader { group, leader: Some(next) }), "the client goes on there");
+    let answered = cluster.ask(leader, &put("a", "2"));
+    assert_eq!(answered, Some(Outcome::NotLeader { group, leader: Some(next) }), "the client goes on there");
 }
 
 #[test]
@@ -155,7 +155,7 @@ fn an_operator_learns_of_another_leader_than_the_one_asked_for() {
 }
 
 #[test]
-fn a_leader_whose_disk_stands_still_tells_another_to_campaign() {
+fn a_leader_whose_disk_stands_still_asks_another_to_campaign() {
     let (mut cluster, group, leader) = written();
     let term = cluster.status(leader, group).term;
     let slot = leader as usize - 1;
@@ -186,8 +186,8 @@ fn a_transfer_to_a_node_whose_disk_stands_still_is_not_followed() {
         let shard = &mut cluster.nodes[slot].shard;
         shard.peer_bytes(NodeId(still), &request).expect("a good frame");
         (0..2).for_each(|_| shard.exchange(&mut board));
-        let told = cluster.ask(leader, &put("a", &round.to_string()));
-        assert!(matches!(told, Some(Outcome::Done(_))), "round {round}: {told:?}");
+        let answered = cluster.ask(leader, &put("a", &round.to_string()));
+        assert!(matches!(answered, Some(Outcome::Done(_))), "round {round}: {answered:?}");
         cluster.tick(1);
     }
 }
@@ -195,7 +195,7 @@ fn a_transfer_to_a_node_whose_disk_stands_still_is_not_followed() {
 #[test]
 fn a_write_gets_through_between_two_failed_handovers_to_a_preferred_node() {
     let (mut cluster, group, leader) = written();
-    cluster.tick(25); // all have told that they are fit
+    cluster.tick(25); // all have reported that they are fit
     let (slot, deaf) = (leader as usize - 1, leader % 3 + 1);
     cluster.cut.push((leader, deaf)); // it has every entry, so it seems to keep up
     let mut board = NodeBoard::new(Arc::clone(cluster.nodes[slot].shard.topology()));
@@ -213,14 +213,14 @@ fn a_write_gets_through_between_two_failed_handovers_to_a_preferred_node() {
     tick_and_prefer(&mut cluster);
     assert!(!cluster.answers.replies.contains_key(&write), "the handover holds it up");
     (0..25).for_each(|_| tick_and_prefer(&mut cluster));
-    let told = cluster.answers.replies.remove(&write).map(|reply| reply.outcome);
-    assert!(matches!(told, Some(Outcome::Done(_))), "{told:?}");
+    let answered = cluster.answers.replies.remove(&write).map(|reply| reply.outcome);
+    assert!(matches!(answered, Some(Outcome::Done(_))), "{answered:?}");
 }
 
 #[test]
 fn a_leader_whose_disk_is_full_hands_over_to_one_with_space() {
     let (mut cluster, group, leader) = written();
-    cluster.tick(25); // all have told that they are fit
+    cluster.tick(25); // all have reported that they are fit
     cluster.nodes[leader as usize - 1].shard.disk().files_max = Some(3);
     let large = "x".repeat(50_000);
     let mut number = 0;

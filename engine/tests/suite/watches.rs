@@ -62,7 +62,7 @@ fn started() -> (Cluster, u32, u64) {
 }
 
 #[test]
-fn every_replica_tells_the_same_changes_in_order() {
+fn every_replica_sends_the_same_changes_in_order() {
     let (mut cluster, group, _) = started();
     let before: Vec<_> = (1..=3).map(|node| cluster.watch(node, &request(group, 1, "{k}"))).collect();
     let now: Vec<_> = (1..=3).map(|node| cluster.watch(node, &request(group, 0, ""))).collect();
@@ -82,22 +82,22 @@ fn every_replica_tells_the_same_changes_in_order() {
     done(&mut cluster, vec![Operation::CompareVersion { key: text("{k}b"), version: 0, value: Some(text("4")) }]);
     done(&mut cluster, vec![Operation::Put { key: text("{k}c"), value: text("5") }, cas("never")]); // undone
     cluster.tick(4);
-    let (told, next) = changes(&cluster, before[0]);
-    let kinds: Vec<_> = told.iter().map(|(key, value, _)| (key.as_str(), value.clone())).collect();
+    let (reported, next) = changes(&cluster, before[0]);
+    let kinds: Vec<_> = reported.iter().map(|(key, value, _)| (key.as_str(), value.clone())).collect();
     assert_eq!(
         kinds,
         [("{k}a", Some(text("1"))), ("{k}a", Some(text("2"))), ("{k}a", None), ("{k}b", Some(text("4")))]
     );
-    assert!(told.windows(2).all(|pair| pair[0].2 <= pair[1].2), "versions grow");
+    assert!(reported.windows(2).all(|pair| pair[0].2 <= pair[1].2), "versions grow");
     for (at_first, at_now) in before.iter().zip(&now) {
-        assert_eq!(changes(&cluster, *at_first).0, told);
+        assert_eq!(changes(&cluster, *at_first).0, reported);
         let all = changes(&cluster, *at_now).0;
-        assert_eq!(all.len(), told.len() + 1, "the other prefix too");
-        assert!(all.iter().filter(|change| change.0.starts_with("{k}")).eq(&told));
+        assert_eq!(all.len(), reported.len() + 1, "the other prefix too");
+        assert!(all.iter().filter(|change| change.0.starts_with("{k}")).eq(&reported));
     }
     // Start one watch in the middle of the history, and one at a future index.
-    let middle = cluster.watch(2, &request(group, index_of_version(told[1].2), "{k}"));
-    assert_eq!(changes(&cluster, middle).0, told[1..]);
+    let middle = cluster.watch(2, &request(group, index_of_version(reported[1].2), "{k}"));
+    assert_eq!(changes(&cluster, middle).0, reported[1..]);
     let later = cluster.watch(3, &request(group, next + 2, ""));
     assert_eq!(changes(&cluster, later), (vec![], next + 2));
     write(&mut cluster, 0..4, 1);
@@ -115,15 +115,15 @@ fn what_is_forgotten_is_said() {
     let Some((WatchEnd::Compacted, first)) = end(&cluster, watch) else { panic!("{:?}", cluster.answers.watch_events) };
     assert!(first > 50, "32 KiB are kept, not from {first} on");
     let watch = cluster.watch(leader, &request(group, first, ""));
-    let (told, _) = changes(&cluster, watch);
-    assert_eq!(index_of_version(told[0].2), first);
-    assert_eq!(told.last().map(|change| change.0.as_str()), Some("{k}99"));
+    let (reported, _) = changes(&cluster, watch);
+    assert_eq!(index_of_version(reported[0].2), first);
+    assert_eq!(reported.last().map(|change| change.0.as_str()), Some("{k}99"));
     let refused = cluster.watch(leader, &request(GROUPS, 0, ""));
     assert_eq!(end(&cluster, refused), Some((WatchEnd::BadRequest, 0)));
 }
 
 #[test]
-fn who_does_not_take_what_it_is_told_is_cut_off_and_nobody_waits_for_it() {
+fn a_watcher_that_does_not_read_is_cut_off_and_nobody_waits_for_it() {
     let (mut cluster, group, leader) = started();
     let slow = cluster.watch(leader, &request(group, 0, ""));
     let elsewhere = cluster.watch(leader % 3 + 1, &request(group, 0, "{k}1"));
@@ -136,8 +136,8 @@ fn who_does_not_take_what_it_is_told_is_cut_off_and_nobody_waits_for_it() {
     cluster.listen();
     cluster.tick(2);
     assert_eq!(end(&cluster, slow), Some((WatchEnd::TooSlow, 0)));
-    let (told, next) = changes(&cluster, slow);
-    assert!((300..700).contains(&told.len()), "{} changes of 1,000", told.len());
+    let (reported, next) = changes(&cluster, slow);
+    assert!((300..700).contains(&reported.len()), "{} changes of 1,000", reported.len());
     let again = cluster.watch(leader, &request(group, next, ""));
     assert!(matches!(end(&cluster, again), Some((WatchEnd::Compacted, first)) if first > next));
     // The other watch needed little buffer space and received everything.
@@ -147,7 +147,7 @@ fn who_does_not_take_what_it_is_told_is_cut_off_and_nobody_waits_for_it() {
 }
 
 #[test]
-fn a_full_connection_is_told_the_rest_when_it_has_space() {
+fn a_full_connection_is_sent_the_rest_when_it_has_space() {
     let (mut cluster, group, leader) = started();
     let watch = cluster.watch(leader, &request(group, 0, ""));
     cluster.deaf = true;
@@ -218,8 +218,8 @@ fn a_replica_without_a_leader_sends_its_watches_away_and_others_go_on() {
     let watch = cluster.watch(away, &request(group, 0, ""));
     write(&mut cluster, 0..5, 10);
     cluster.tick(4);
-    let (told, next) = changes(&cluster, watch);
-    assert_eq!(told.len(), 5);
+    let (reported, next) = changes(&cluster, watch);
+    assert_eq!(reported.len(), 5);
     cluster.cut = (1..=3).filter(|other| *other != away).flat_map(|other| [(away, other), (other, away)]).collect();
     write(&mut cluster, 5..10, 10);
     cluster.tick(40);
@@ -252,7 +252,7 @@ fn a_watch_that_is_ended_or_whose_client_is_gone_is_forgotten() {
 }
 
 #[test]
-fn a_replica_that_gets_a_snapshot_or_restarts_says_what_it_cannot_tell() {
+fn a_replica_that_gets_a_snapshot_or_restarts_says_what_it_cannot_send() {
     let snapshots = SnapshotSettings {
         identity: 7,
         log_bytes: 8 << 10,

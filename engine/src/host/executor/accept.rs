@@ -171,7 +171,7 @@ async fn greet(
             }
             // Send no refusal: a client that is about to start TLS could not read it.
             Greeting::Refused if !is_begun && host.node.tls.mode() != Mode::Off => return Ok(Greeted::Refused),
-            // The first bytes tell in which protocol to refuse.
+            // The first bytes show in which protocol to refuse.
             Greeting::Refused if !is_begun && has_spoken(link, received).await => is_begun = true,
             Greeting::Stays | Greeting::Refused => {
                 link.stream().write_all(&answer).await.map_err(|error| error.to_string())?;
@@ -336,7 +336,7 @@ async fn discard(link: &ConnectionHandle) {
     }
 }
 
-/// Reads from a client when its set tells that it has sent something. After a long read it tries at once, because that is
+/// Reads from a client when its set reports that it has sent something. After a long read it tries at once, because that is
 /// seldom the last.
 async fn read_client(link: &ConnectionHandle, received: &mut ReceiveBuffer, was_long: bool) -> io::Result<usize> {
     if was_long {

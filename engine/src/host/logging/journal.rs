@@ -5,7 +5,7 @@
 use std::env;
 use std::os::fd::AsFd;
 
-/// Whether this is the stream to the journal. The variable alone does not tell: a child inherits it, whatever its output.
+/// Whether this is the stream to the journal. The variable alone is not enough: a child inherits it, whatever its output.
 pub(in crate::host) fn is_at(output: impl AsFd) -> bool {
     let own = rustix::fs::fstat(output).map(|own| format!("{}:{}", own.st_dev, own.st_ino));
     own.is_ok_and(|own| env::var("JOURNAL_STREAM") == Ok(own))

@@ -70,13 +70,13 @@ pub(in crate::host) fn left_out() -> u64 {
 /// It takes no lock that other threads hold, runs no exit handlers, and leaves all writing to another thread.
 pub fn end(code: i32, last_words: impl Display + Send + 'static) -> ! {
     let (done, reported) = mpsc::channel::<()>();
-    let tell = move || {
+    let print = move || {
         let words = format!("{last_words}\n");
         finish();
         write(io::stderr(), words.as_bytes(), &AtomicU64::new(0));
         drop(done);
     };
-    if thread::Builder::new().name(String::from("last-words")).spawn(tell).is_ok() {
+    if thread::Builder::new().name(String::from("last-words")).spawn(print).is_ok() {
         let _ = reported.recv_timeout(LAST_WORDS_MAX);
     }
     signal_hook::low_level::exit(code)
@@ -166,7 +166,7 @@ impl<W: AsFd> Writer<W> {
                 messages.recv().map_err(|_| RecvTimeoutError::Disconnected)
             };
             if Instant::now() >= round_ends {
-                self.tell();
+                self.report_left_out();
                 round_ends = Instant::now() + ROUND;
             }
             match message {
@@ -177,10 +177,10 @@ impl<W: AsFd> Writer<W> {
                     let bytes = line.len() + LINE_OVERHEAD_BYTES;
                     let before = self.counts.waiting_bytes.fetch_sub(bytes, Ordering::Relaxed);
                     if before == bytes && self.left_out() > 0 {
-                        self.tell();
+                        self.report_left_out();
                     }
                 }
-                Ok(Message::Finish(_)) => self.tell(),
+                Ok(Message::Finish(_)) => self.report_left_out(),
                 Err(RecvTimeoutError::Timeout) => {}
                 Err(RecvTimeoutError::Disconnected) => return,
             }
@@ -192,7 +192,7 @@ impl<W: AsFd> Writer<W> {
         self.counts.left_out.load(Ordering::Relaxed) - self.reported
     }
 
-    fn tell(&mut self) {
+    fn report_left_out(&mut self) {
         for line in self.repeats.end_round() {
             write(&self.output, &line, &self.counts.writes);
         }
@@ -254,7 +254,7 @@ mod tests {
     }
 
     #[test]
-    fn nobody_waits_for_a_pipe_and_what_is_missing_is_told_when_it_moves() {
+    fn nobody_waits_for_a_pipe_and_what_is_missing_is_reported_when_it_moves() {
         let (reader, writer, before) = full_pipe();
         let lines = Lines::to(writer).unwrap();
         let long = "y".repeat(1 << 10);

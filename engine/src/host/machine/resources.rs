@@ -109,7 +109,7 @@ impl ResidentMemory {
     }
 }
 
-/// The space and the files of each shard, and whether a quota bounds some of it. `None` if a directory is missing, or its file system tells
+/// The space and the files of each shard, and whether a quota bounds some of it. `None` if a directory is missing, or its file system reports
 /// no size.
 fn volume_bytes(config: &ValidNodeConfig) -> Option<(Vec<(u64, ShardFiles)>, bool)> {
     let mut is_under_quota = false;

@@ -1,7 +1,7 @@
 //! Lets a shard that starts leave time to other processes on its core, such as the other nodes of a local cluster.
 //!
 //! A start reads the log, loads the snapshots and replays, which keeps a core and the disk busy for seconds. The clients are
-//! elsewhere, so `background` sees no load. The kernel tells whether others want the core: the thread then waits in its run queue.
+//! elsewhere, so `background` sees no load. The kernel reports whether others want the core: the thread then waits in its run queue.
 //!
 //! Invariants: a shard that has its core to itself never pauses. The pauses are never longer than the work between them.
 

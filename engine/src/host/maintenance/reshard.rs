@@ -31,12 +31,12 @@ use crate::topology::Topology;
 
 const READ_BYTES: usize = 1 << 20;
 
-/// Changes the number of shards of a node, if its cluster has. `tell` gets a line for each step. If the machine does not
+/// Changes the number of shards of a node, if its cluster has. `report` gets a line for each step. If the machine does not
 /// allow the new number, it says why, and the node keeps the old one.
 ///
 /// # Errors
 /// The new logs are complete, but cannot be put in place. The node must not start.
-pub fn change_shards(config: &ValidNodeConfig, tell: impl Fn(&str)) -> Result<(), HostError> {
+pub fn change_shards(config: &ValidNodeConfig, report: impl Fn(&str)) -> Result<(), HostError> {
     // The start refuses a topology that is damaged, or of another cluster.
     let topology = Topology::read_file(&config.data_dir).ok().flatten().filter(|known| known.groups() == config.groups);
     let (layout, mut shards) = (config.layout(), config.shards);
@@ -58,10 +58,10 @@ pub fn change_shards(config: &ValidNodeConfig, tell: impl Fn(&str)) -> Result<()
         for step in next {
             match step {
                 Step::Carry(carry) => {
-                    tell(&format!("note: the cluster changes to {} shard(s): writing new logs", carry.shards));
+                    report(&format!("note: the cluster changes to {} shard(s): writing new logs", carry.shards));
                     if let Err(cause) = write_logs(config, carry.clone(), has_copies) {
                         let result = if carry.is_resumed { "old logs unread" } else { &format!("{shards} shard(s)") };
-                        tell(&format!(
+                        report(&format!(
                             "warning: this node keeps its {result}, because {cause}. Fix that, and restart the node"
                         ));
                         wanted = None;
@@ -76,7 +76,7 @@ pub fn change_shards(config: &ValidNodeConfig, tell: impl Fn(&str)) -> Result<()
                         .iter()
                         .chain([&layout.data])
                         .try_for_each(|dir| identity::set_shards(dir, shards))?;
-                    tell(&format!("note: this node has {shards} shard(s) now"));
+                    report(&format!("note: this node has {shards} shard(s) now"));
                 }
                 step => disk::perform(step).map_err(failed)?,
             }

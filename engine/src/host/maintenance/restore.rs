@@ -192,7 +192,7 @@ fn io_error(path: &Path) -> impl FnOnce(io::Error) -> RestoreError + '_ {
     |error| RestoreError::Io { path: path.to_owned(), error }
 }
 
-/// Creates the first node of a new cluster. Together, the backups must contain each group exactly once. `tell` receives
+/// Creates the first node of a new cluster. Together, the backups must contain each group exactly once. `progress` receives
 /// the progress in the current file: bytes read and total bytes.
 /// Also says what became of the users and roles, and the version above which the new ones begin.
 ///
@@ -203,7 +203,7 @@ pub fn restore_above(
     config: &ValidNodeConfig,
     backups: &[PathBuf],
     since: SinceBackup,
-    mut tell: impl FnMut(u64, u64),
+    mut progress: impl FnMut(u64, u64),
 ) -> Result<(Restored, RestoredUsers, u64), RestoreError> {
     if config.peers.0.len() != 1 {
         return Err(RestoreError::Peers);
@@ -215,7 +215,7 @@ pub fn restore_above(
     // Without the lock, a second restore would delete the files that a running one is writing.
     let lock = File::open(data_dir).map_err(io_error(data_dir))?;
     lock.try_lock().map_err(|_| RestoreError::Busy { path: data_dir.to_owned() })?;
-    let restored = copy_alone(config, dirs, backups, since, &mut tell);
+    let restored = copy_alone(config, dirs, backups, since, &mut progress);
     if restored.is_err() {
         for (dir, _) in dirs.into_iter().zip(made).filter(|(_, was_made)| *was_made) {
             let _ = fs::remove_dir(dir); // unless somebody else's files are in it
@@ -239,7 +239,7 @@ fn copy_alone(
     dirs: [&Path; 2],
     backups: &[PathBuf],
     since: SinceBackup,
-    tell: &mut impl FnMut(u64, u64),
+    progress: &mut impl FnMut(u64, u64),
 ) -> Result<(Restored, RestoredUsers, u64), RestoreError> {
     let [wal_dir, data_dir] = dirs;
     let steps = |task| next_steps(task, &config.layout(), &OnDisk);
@@ -256,7 +256,7 @@ fn copy_alone(
     for step in steps(Task::Restore) {
         match step {
             Step::CopyBackup => {
-                restored = Some(copy(config, backups, since, tell).or_else(|error| undo(true).and(Err(error)))?);
+                restored = Some(copy(config, backups, since, progress).or_else(|error| undo(true).and(Err(error)))?);
             }
             step => perform(&step)?,
         }
@@ -269,20 +269,20 @@ fn copy(
     config: &ValidNodeConfig,
     backups: &[PathBuf],
     since: SinceBackup,
-    tell: &mut impl FnMut(u64, u64),
+    progress: &mut impl FnMut(u64, u64),
 ) -> Result<(Restored, RestoredUsers, u64), RestoreError> {
     for path in backups {
         if !fs::metadata(path).map_err(io_error(path))?.is_file() {
             return Err(RestoreError::NoFile { path: path.clone() });
         }
     }
-    let (plan, head) = RestorePlan::read(config, backups, since, LogOffsets::default(), tell)?;
+    let (plan, head) = RestorePlan::read(config, backups, since, LogOffsets::default(), progress)?;
     let own = config.cluster_id.to_string();
     if head.cluster_id == own {
         return Err(RestoreError::SameCluster(own));
     }
     let identity = NodeIdentity::restore(config)?;
-    let marks = plan.copy(config, backups, tell)?;
+    let marks = plan.copy(config, backups, progress)?;
     for shard in 0..config.shards {
         let own = marks.iter().filter(|(group, _)| slots::shard_of_group(*group, config.shards) == shard);
         write_log(shard, config, own.copied().collect())?;
@@ -313,12 +313,12 @@ fn contents(dir: &Path) -> Result<Vec<PathBuf>, RestoreError> {
 fn read(
     backups: &[PathBuf],
     offsets: &mut LogOffsets,
-    tell: &mut impl FnMut(u64, u64),
+    progress: &mut impl FnMut(u64, u64),
     mut each: impl FnMut(KeyRecord<'_>) -> Result<(), RestoreError>,
 ) -> Result<(BackupHead, EntryId), RestoreError> {
     let (mut first, mut lasts, mut given) = (None, Vec::new(), Vec::new());
     for path in backups {
-        let (head, groups) = read_one(path, offsets, tell, &mut each)?;
+        let (head, groups) = read_one(path, offsets, progress, &mut each)?;
         let first: &mut BackupHead = first.get_or_insert(head.clone());
         first.begun_s = first.begun_s.min(head.begun_s);
         if (&head.cluster_id, head.groups) != (&first.cluster_id, first.groups) {
@@ -354,7 +354,7 @@ fn read(
 fn read_one(
     path: &Path,
     offsets: &mut LogOffsets,
-    tell: &mut impl FnMut(u64, u64),
+    progress: &mut impl FnMut(u64, u64),
     each: &mut impl FnMut(KeyRecord<'_>) -> Result<(), RestoreError>,
 ) -> Result<(BackupHead, Vec<BackupGroup>), RestoreError> {
     let wrong = |error| RestoreError::Backup { path: path.to_owned(), error };
@@ -376,7 +376,7 @@ fn read_one(
         pushed.map_err(wrong)?;
         taken?;
         bytes += count as u64;
-        tell(bytes, all);
+        progress(bytes, all);
     }
 }
 
@@ -408,12 +408,12 @@ impl RestorePlan {
         backups: &[PathBuf],
         since: SinceBackup,
         mut offsets: LogOffsets,
-        tell: &mut impl FnMut(u64, u64),
+        progress: &mut impl FnMut(u64, u64),
     ) -> Result<(Self, BackupHead), RestoreError> {
         let mut groups = vec![KeysDigest::default(); config.groups as usize];
         let (mut keys, mut users) = (0, RestoredUsers::Absent);
         let is_first = offsets.is_empty();
-        let (head, highest) = read(backups, &mut offsets, tell, |key| {
+        let (head, highest) = read(backups, &mut offsets, progress, |key| {
             let Some(group) = group_for(&key, config) else {
                 users = RestoredUsers::Dropped;
                 return Ok(());
@@ -434,7 +434,7 @@ impl RestorePlan {
             Ok(())
         })?;
         if is_first && !offsets.is_empty() {
-            return Self::read(config, backups, since, offsets, tell); // some keys came before their offset
+            return Self::read(config, backups, since, offsets, progress); // some keys came before their offset
         }
         let last = EntryId { index: since.first_index(highest.index, head.begun_s), ..highest };
         Ok((Self { groups, keys, users, highest, last, offsets }, head))
@@ -445,10 +445,10 @@ impl RestorePlan {
         &self,
         config: &ValidNodeConfig,
         backups: &[PathBuf],
-        tell: &mut impl FnMut(u64, u64),
+        progress: &mut impl FnMut(u64, u64),
     ) -> Result<Vec<(u32, SnapshotMark)>, RestoreError> {
         let mut copies = self.begin(config)?;
-        let (_, highest) = read(backups, &mut self.offsets.clone(), tell, |key| {
+        let (_, highest) = read(backups, &mut self.offsets.clone(), progress, |key| {
             let Some(copy) = group_for(&key, config).map(|group| &mut copies[group]) else { return Ok(()) };
             copy.digest.add(&key);
             copy.writer.push(key.record, &mut |chunk| copy.chunks.extend_from_slice(chunk));

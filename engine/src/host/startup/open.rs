@@ -59,7 +59,7 @@ enum Refusal {
 }
 
 impl Opening<'_> {
-    /// Returns `None` if the node is told to stop first.
+    /// Returns `None` if the node is asked to stop first.
     pub(in crate::host) async fn build(&self, repair: &HostRepair) -> Result<Option<Shard<GlommioDisk>>, HostError> {
         let dirs = &repair.dirs;
         repair.carry_out(Task::Open)?;

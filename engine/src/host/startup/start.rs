@@ -93,7 +93,7 @@ async fn run_shard(
     failed.map_or(Ok(()), Err)
 }
 
-/// Awaits `starting`, or returns `None` if the node is told to stop first. Startup can wait a long time for a slow disk
+/// Awaits `starting`, or returns `None` if the node is asked to stop first. Startup can wait a long time for a slow disk
 /// or for writes of the previous process.
 async fn unless_stopped<T>(node: &NodeContext, starting: impl Future<Output = T>) -> Option<T> {
     let stopped = async {

@@ -46,7 +46,7 @@ impl Service {
         let (address, (alive, dropped)) = (Self::of_environment().address?, mpsc::channel());
         let feed = move || {
             while dropped.recv_timeout(Duration::from_secs(1)) == Err(RecvTimeoutError::Timeout) {
-                tell(&address, b"WATCHDOG=1").ok();
+                notify(&address, b"WATCHDOG=1").ok();
             }
         };
         std::thread::Builder::new().name(String::from("keep-alive")).spawn(feed).ok().map(|_| alive)
@@ -57,7 +57,7 @@ impl Service {
         let Some(address) = &self.address else { return };
         let listens = self.is_ready || node.shards_to_listen.load(Ordering::Relaxed) == 0;
         let state: &[u8] = if listens && !self.is_ready { b"READY=1\nWATCHDOG=1" } else { b"WATCHDOG=1" };
-        match tell(address, state) {
+        match notify(address, state) {
             Ok(()) => self.is_ready = listens,
             Err(error) if error.kind() == ErrorKind::WouldBlock => {} // retry in the next round
             Err(error) => self.note(&error),
@@ -71,7 +71,7 @@ impl Service {
     }
 }
 
-fn tell(address: &SocketAddr, state: &[u8]) -> io::Result<()> {
+fn notify(address: &SocketAddr, state: &[u8]) -> io::Result<()> {
     let socket = UnixDatagram::unbound()?;
     socket.set_nonblocking(true)?;
     socket.send_to_addr(state, address).map(|_| ())

@@ -163,7 +163,7 @@ fn the_calls_of_the_log_run_in_order_while_all_other_threads_for_files_hang() {
 
 #[test]
 #[ignore = "needs io_uring"]
-fn an_io_uring_write_keeps_its_buffer_until_it_has_ended_and_tells_its_error() {
+fn an_io_uring_write_keeps_its_buffer_until_it_has_ended_and_reports_its_error() {
     on_ring(|| async {
         let dir = tempfile::tempdir_in(env!("CARGO_MANIFEST_DIR")).unwrap();
         let path = dir.path().join("log");
@@ -215,7 +215,7 @@ fn a_reader_is_woken_while_its_socket_is_a_member_and_has_input() {
     });
 }
 
-/// Sends bytes to and fro, writes through the ring, and renames the file with glommio. Tells of each step.
+/// Sends bytes to and fro, writes through the ring, and renames the file with glommio. Reports each step.
 async fn mixed_work(step: mpsc::Sender<()>) {
     let echoes = async {
         let (options, listener) = (SocketOptions::default(), listener("127.0.0.1:0".parse().unwrap()).unwrap());

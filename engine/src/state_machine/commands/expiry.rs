@@ -59,7 +59,7 @@ fn invalid(name: &str) -> Failed {
 }
 
 /// `TTL`, `PTTL`, `EXPIRETIME`, `PEXPIRETIME`: -1 for never, -2 for a key that is absent.
-pub(super) fn tell(view: KeyspaceView<'_>, verb: Verb, key: &[u8]) -> i64 {
+pub(super) fn query(view: KeyspaceView<'_>, verb: Verb, key: &[u8]) -> i64 {
     let Some(item) = view.store.item(key) else { return -2 };
     let Some(expires_ms) = item.expires_ms() else { return -1 };
     let left_ms = expires_ms.saturating_sub(view.now_ms);

@@ -135,7 +135,7 @@ fn read_any(view: KeyspaceView<'_>, command: &Command, words: &Words<'_>, out: &
             Ok(())
         }
         Verb::Ttl | Verb::PTtl | Verb::ExpireTime | Verb::PExpireTime => {
-            integer(expiry::tell(view, command.verb, key), out)
+            integer(expiry::query(view, command.verb, key), out)
         }
         Verb::Watch => {
             reply::array(out, words.len() - 1);

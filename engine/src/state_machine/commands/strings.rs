@@ -32,7 +32,7 @@ impl SetCondition<'_> {
 /// `SET key value [NX | XX | IFEQ value] [GET] [EX s | PX ms | EXAT s | PXAT ms | KEEPTTL]`
 pub(super) fn set(keys: &mut Keyspace<'_>, words: &Words<'_>, out: &mut Vec<u8>) -> Result<(), Failed> {
     let (key, value) = (words.get(1).unwrap_or_default(), words.get(2).unwrap_or_default());
-    let (mut condition, mut tells, mut expiry) = (None, false, None);
+    let (mut condition, mut returns_old, mut expiry) = (None, false, None);
     let mut options = words.from(3);
     while let Some(option) = options.next() {
         let wanted = match option.to_ascii_uppercase().as_slice() {
@@ -40,7 +40,7 @@ pub(super) fn set(keys: &mut Keyspace<'_>, words: &Words<'_>, out: &mut Vec<u8>)
             b"XX" => SetCondition::IsThere,
             b"IFEQ" => SetCondition::Is(options.next().ok_or_else(Failed::syntax)?),
             b"GET" => {
-                tells = true;
+                returns_old = true;
                 continue;
             }
             _ => {
@@ -57,10 +57,10 @@ pub(super) fn set(keys: &mut Keyspace<'_>, words: &Words<'_>, out: &mut Vec<u8>)
     }
     let expires_ms = expiry.unwrap_or(Expiry::Never).time(keys, key, "set")?;
     let condition = condition.unwrap_or(SetCondition::Always);
-    let tells_text = tells || matches!(condition, SetCondition::Is(_));
-    let current = if tells_text { keys.view().text(key)? } else { keys.store.get(key) };
+    let needs_text = returns_old || matches!(condition, SetCondition::Is(_));
+    let current = if needs_text { keys.view().text(key)? } else { keys.store.get(key) };
     let is_done = condition.holds(current);
-    match (tells, is_done) {
+    match (returns_old, is_done) {
         (true, _) => bulk_or_null(current, keys.view(), out)?,
         (false, true) => reply::simple(out, "OK"),
         (false, false) => reply::null(out, Version::Three),

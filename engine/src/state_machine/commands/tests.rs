@@ -27,12 +27,12 @@ impl Group {
     }
 
     pub(super) fn apply(&mut self, operations: Vec<Operation>) -> Outcome {
-        let (mut archive, mut payload, mut told) = (Vec::new(), Vec::new(), None);
+        let (mut archive, mut payload, mut answered) = (Vec::new(), Vec::new(), None);
         Request { operations, ..Request::default() }.append_to(&mut archive);
         push_request(&mut payload, &archive);
         let index = self.machine.last_applied() + 1;
         let reply = |_, outcome: super::super::Applied<'_>| {
-            told = Some(match outcome {
+            answered = Some(match outcome {
                 ringraft_net::wire::OutcomeRef::Done(results) => {
                     Outcome::Done(results.iter().map(|result| OperationResult::from(*result)).collect())
                 }
@@ -44,7 +44,7 @@ impl Group {
         };
         self.machine.apply_entry(index, 1, &payload, reply).unwrap();
         assert_eq!(self.machine.digest(), self.machine.recompute_digest());
-        told.expect("an answer")
+        answered.expect("an answer")
     }
 
     pub(super) fn put(&mut self, key: &[u8], value: Vec<u8>) {
@@ -343,8 +343,8 @@ fn who_watches_learns_of_keys_that_expire() {
     group.pass(10);
     let out = group.machine.history().unwrap().since(from, b"");
     let items = ringraft_net::wire::items::all_items(&out).unwrap();
-    let told: Vec<_> = items.iter().map(|item| (item.key, item.value)).collect();
-    assert_eq!(told, [(&b"a"[..], Some(&b"1"[..])), (b"b", Some(b"1")), (b"a", None)]);
+    let changes: Vec<_> = items.iter().map(|item| (item.key, item.value)).collect();
+    assert_eq!(changes, [(&b"a"[..], Some(&b"1"[..])), (b"b", Some(b"1")), (b"a", None)]);
 }
 
 #[test]

@@ -19,7 +19,7 @@ use super::super::RESERVED;
 
 /// Beyond this many ranges, two of the most crowded prefix become one.
 const RANGES_MAX: usize = 32;
-/// Only this much of a key tells its range.
+/// Only this much of a key decides its range.
 const KEY_BYTES_MAX: usize = 128;
 
 /// A change of a user's key.

@@ -63,7 +63,7 @@ impl Store {
     }
 
     /// Advances the time of the log. An earlier time is ignored.
-    pub(in super::super) fn tell_time(&mut self, unix_ms: u64) {
+    pub(in super::super) fn advance_time(&mut self, unix_ms: u64) {
         self.now_ms = self.now_ms.max(unix_ms);
     }
 
@@ -131,16 +131,16 @@ mod tests {
     fn a_key_is_absent_from_its_time_on_whether_its_item_is_removed_or_not() {
         let mut store = Store::new();
         store.set(b"a", expiring(b"1", 100), 1);
-        store.tell_time(99);
+        store.advance_time(99);
         assert_eq!((store.remove_due(), store.get(b"a")), (None, Some(&b"1"[..])));
         assert!(!store.is_due_by(b"a", 99) && store.is_due_by(b"a", 100));
-        store.tell_time(100);
-        store.tell_time(50);
+        store.advance_time(100);
+        store.advance_time(50);
         assert_eq!((store.get(b"a"), store.version(b"a"), store.len()), (None, 0, 1));
         assert!(!store.set(b"a", expiring(b"2", 200), 2), "it had no value");
         assert_eq!((store.remove_due(), store.get(b"a")), (None, Some(&b"2"[..])));
-        store.tell_time(200);
-        assert!(!store.delete(b"a") && store.len() == 1, "it stays, so that its removal is told once");
+        store.advance_time(200);
+        assert!(!store.delete(b"a") && store.len() == 1, "it stays, so that its removal is reported once");
         assert_eq!((store.remove_due().as_deref(), store.len(), store.next_due_ms()), (Some(&b"a"[..]), 0, None));
     }
 
@@ -149,7 +149,7 @@ mod tests {
         let mut store = Store::new();
         store.set(b"a", expiring(b"1", 100), 1);
         store.put(b"a", b"1", 2);
-        store.tell_time(1_000);
+        store.advance_time(1_000);
         assert_eq!((store.get(b"a"), store.expiring()), (Some(&b"1"[..]), 0));
         assert_eq!(store.hash(), store.recompute_hash());
     }
@@ -161,7 +161,7 @@ mod tests {
             store.put(key, b"", version);
             store.set(&[key, LEASE_SUFFIX].concat(), expiring(b"", 100), 5);
         }
-        store.tell_time(100);
+        store.advance_time(100);
         assert_eq!(std::iter::from_fn(|| store.remove_due()).count(), 4);
         assert_eq!(store.next_unleased(), Some((&b"b:token"[..], 5)));
         store.put(b"b:token", b"", 7);
@@ -182,7 +182,7 @@ mod tests {
                 store.set(&key, Content { value: b"value", expires_ms }, version);
                 model.insert(key.to_vec(), expires_ms);
                 now += passes;
-                store.tell_time(now);
+                store.advance_time(now);
                 let mut removed: Vec<_> = std::iter::from_fn(|| store.remove_due()).take(2).collect();
                 let mut due: Vec<_> = model.iter().filter(|(_, time)| time.is_some_and(|time| time <= now)).collect();
                 due.sort_by_key(|(key, time)| (**time, key.to_vec()));

@@ -89,7 +89,7 @@ mod tests {
         store.put(b"\0ringraft/topology", b"", 1);
         store.set(b"gone", super::super::Content { value: b"", expires_ms: Some(5) }, 1);
         store.put(b"here", b"", 1);
-        store.tell_time(5);
+        store.advance_time(5);
         let scanned = store.scan(0, 10);
         assert_eq!((scanned.keys, scanned.next), (vec![&b"here"[..]], None));
     }

@@ -76,7 +76,7 @@ impl StateLoader {
         match record {
             Record::Key { key, value, expires_ms, version } => self.key(key, Content { value, expires_ms }, version),
             Record::Clock { unix_ms } => {
-                self.store.tell_time(unix_ms);
+                self.store.advance_time(unix_ms);
                 Ok(())
             }
             Record::Session { client, acknowledged, last_used, answers } => {

@@ -73,9 +73,9 @@ fn two_nodes_join_and_get_their_share_and_one_leaves() {
     }
     cluster.write(2);
     cluster.read_all();
-    let told = cluster.node(2).shard(0).peer_bytes(NodeId(1), &[]);
+    let answered = cluster.node(2).shard(0).peer_bytes(NodeId(1), &[]);
     assert!(
-        told.unwrap_err().contains("removed"),
+        answered.unwrap_err().contains("removed"),
         "a link that it still has is closed: it learns why when it dials again"
     );
     // The removed node cannot rejoin, whatever its disk holds.
@@ -283,7 +283,7 @@ fn who_founded_a_cluster_alone_and_lost_its_lead_is_found_by_the_others() {
         }
         cluster.tick(1);
     }
-    assert!(cluster.node(1).removed, "it gave up what it held, and was told: {:#?}", cluster.newest());
+    assert!(cluster.node(1).removed, "it gave up what it held, and was notified: {:#?}", cluster.newest());
     cluster.rest();
     cluster.read_all();
 }
@@ -372,7 +372,7 @@ fn everything_is_restarted_in_the_middle() {
 }
 
 #[test]
-fn requests_for_groups_that_are_elsewhere_are_told_whom_to_ask() {
+fn requests_for_groups_that_are_elsewhere_are_redirected() {
     let mut cluster = cluster(5);
     cluster.tick(100); // leaders are balanced, and all nodes know them
     for group in 1..GROUPS {

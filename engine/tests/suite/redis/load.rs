@@ -125,7 +125,7 @@ fn replies_that_have_grown_during_the_wait_do_not_pile_up() {
     assert!(reader.await_lines(&mut cluster, 41)[1..].iter().all(|line| line.len() == 300_000));
 }
 
-/// Lets a follower tell the leader how many bytes it takes in a tick.
+/// Lets a follower report to the leader how many bytes it takes in a tick.
 fn report_credit(cluster: &mut Cluster, leader: u64, credit_bytes: u64) {
     let health =
         HealthReport { free_memory_bytes: 1 << 30, free_space_bytes: 1 << 30, credit_bytes, ..HealthReport::default() };

@@ -31,7 +31,7 @@ fn a_node_that_has_just_started_guesses_no_masters() {
 }
 
 #[test]
-fn without_a_majority_the_masters_are_told_at_once_after_a_while() {
+fn without_a_majority_the_masters_are_reported_at_once_after_a_while() {
     let mut cluster = Cluster::new(3);
     cluster.crash(1);
     cluster.crash(2);

@@ -546,6 +546,6 @@ fn info_counts_the_keys_only_for_a_client_that_may_read_them() {
     let clients = cluster.nodes[0].shard.clients();
     client.id = clients.open_for([].into(), ringraft_access::Caller::nobody()).expect("space");
     clients.speak_redis(client.id);
-    let told = client.ask(&mut cluster, "INFO keyspace");
-    assert!(told.contains("# Keyspace") && !told.contains("keys="), "{told}");
+    let answered = client.ask(&mut cluster, "INFO keyspace");
+    assert!(answered.contains("# Keyspace") && !answered.contains("keys="), "{answered}");
 }

@@ -88,7 +88,7 @@ pub(super) fn pop(keys: &mut Keyspace<'_>, verb: Verb, words: &Words<'_>, out: &
         (None, _) if !is_there => reply::null(out, Version::Three),
         _ if !is_there => reply::null_array(out, Version::Two),
         (None, Some(member)) => reply::bulk(out, member),
-        _ => tell(&taken, out),
+        _ => reply_members(&taken, out),
     }
     if !taken.is_empty() {
         keys.edit_all([(key, rest)])?;
@@ -107,7 +107,7 @@ pub(super) fn pop_first(
     for key in words.from(1).take(words.len() - 2) {
         let (rest, taken) = end.take(&keys.view().members(key, Kind::List)?, 1);
         if let Some(member) = taken.first() {
-            tell(&[key, member], out);
+            reply_members(&[key, member], out);
             return keys.edit_all([(key, rest)]);
         }
     }
@@ -115,7 +115,7 @@ pub(super) fn pop_first(
     Ok(())
 }
 
-fn tell(members: &[&[u8]], out: &mut Vec<u8>) {
+fn reply_members(members: &[&[u8]], out: &mut Vec<u8>) {
     reply::array(out, members.len());
     members.iter().for_each(|member| reply::bulk(out, member));
 }
@@ -173,7 +173,7 @@ pub(super) fn pop_any(
         check_reply(keys.reply_bytes_max, taken.iter().copied())?;
         reply::array(out, 2);
         reply::bulk(out, key);
-        tell(&taken, out);
+        reply_members(&taken, out);
         return keys.edit_all([(key, rest)]);
     }
     reply::null_array(out, Version::Two);

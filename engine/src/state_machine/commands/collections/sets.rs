@@ -20,7 +20,7 @@ pub(super) fn read(view: KeyspaceView<'_>, verb: Verb, words: &Words<'_>, out: &
     match verb {
         Verb::SDiff | Verb::SInter | Verb::SUnion => {
             let members = combine(view, verb, words.from(1))?;
-            tell(members.iter().copied(), out);
+            reply_members(members.iter().copied(), out);
             return Ok(());
         }
         Verb::SInterCard => {
@@ -60,13 +60,13 @@ pub(super) fn read(view: KeyspaceView<'_>, verb: Verb, words: &Words<'_>, out: &
             ranks.into_iter().try_for_each(|rank| bulk_or_null(Some(members.name(rank)), view, out))
         }
         _ => {
-            tell(view.parts(key, Kind::Set)?, out);
+            reply_members(view.parts(key, Kind::Set)?, out);
             Ok(())
         }
     }
 }
 
-fn tell<'a>(members: impl Iterator<Item = &'a [u8]> + Clone, out: &mut Vec<u8>) {
+fn reply_members<'a>(members: impl Iterator<Item = &'a [u8]> + Clone, out: &mut Vec<u8>) {
     reply::set(out, members.clone().count());
     members.for_each(|member| reply::bulk(out, member));
 }
@@ -168,7 +168,7 @@ fn pop(keys: &mut Keyspace<'_>, key: &[u8], words: &Words<'_>, out: &mut Vec<u8>
         match (count, ranks.first()) {
             (None, None) => reply::null(out, Version::Three),
             (None, Some(rank)) => reply::bulk(out, members.name(*rank)),
-            (Some(_), _) => tell(chosen, out),
+            (Some(_), _) => reply_members(chosen, out),
         }
         Ok((!ranks.is_empty()).then(|| members.edit(members.removing(&ranks))))
     })

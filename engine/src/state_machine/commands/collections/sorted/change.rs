@@ -9,7 +9,7 @@ use ringraft_net::redis::{Version, Words, reply};
 use super::super::super::{Failed, Keyspace};
 use super::super::splice::{Edit, remove_ranks};
 use super::super::{check_reply, count, count_option, counted_keys, is, word};
-use super::{NO_FLOAT, Range, ScoredMember, build, member_at, order, partition_point, score, sort, tell};
+use super::{NO_FLOAT, Range, ScoredMember, build, member_at, order, partition_point, reply_members, score, sort};
 use crate::state_machine::store::Members;
 
 /// The options of `ZADD`.
@@ -108,7 +108,7 @@ pub(super) fn set(keys: &mut Keyspace<'_>, verb: Verb, words: &Words<'_>, out: &
     })
 }
 
-/// Puts members where they belong in a regular set. `ranks` tells where the set has them now.
+/// Puts members where they belong in a regular set. `ranks` says where the set has them now.
 fn insert(set: &Members<'_>, mut new: Vec<ScoredMember<'_>>, ranks: &BTreeMap<&[u8], usize>) -> Edit {
     sort(&mut new);
     let mut splices = Vec::new();
@@ -153,7 +153,7 @@ fn take(
     key: &[u8],
     is_lowest: bool,
     count: usize,
-    mut tell: impl FnMut(Vec<ScoredMember<'_>>),
+    mut on_taken: impl FnMut(Vec<ScoredMember<'_>>),
 ) -> Result<bool, Failed> {
     let reply_bytes_max = keys.reply_bytes_max;
     let mut has_taken = false;
@@ -168,7 +168,7 @@ fn take(
             taken.reverse();
         }
         check_reply(reply_bytes_max, taken.iter().map(|entry| entry.member))?;
-        tell(taken);
+        on_taken(taken);
         has_taken = true;
         Ok(Some(set.edit(vec![set.replacing(ranks, [])])))
     })?;
@@ -182,8 +182,8 @@ pub(super) fn pop(keys: &mut Keyspace<'_>, verb: Verb, words: &Words<'_>, out: &
     }
     let wanted = count(words, 2)?;
     let is_done = take(keys, word(words, 1), verb == Verb::ZPopMin, wanted.unwrap_or(1), |taken| match wanted {
-        Some(_) => tell(taken.into_iter(), true, out),
-        None => tell_one(&[], &taken, out), // without a list around it
+        Some(_) => reply_members(taken.into_iter(), true, out),
+        None => reply_flat(&[], &taken, out), // without a list around it
     })?;
     if !is_done {
         reply::array(out, 0);
@@ -192,7 +192,7 @@ pub(super) fn pop(keys: &mut Keyspace<'_>, verb: Verb, words: &Words<'_>, out: &
 }
 
 /// Writes one flat array: the words in `before`, then a member and its score.
-fn tell_one(before: &[&[u8]], taken: &[ScoredMember<'_>], out: &mut Vec<u8>) {
+fn reply_flat(before: &[&[u8]], taken: &[ScoredMember<'_>], out: &mut Vec<u8>) {
     reply::array(out, before.len() + 2);
     before.iter().for_each(|word| reply::bulk(out, word));
     for entry in taken {
@@ -209,7 +209,7 @@ pub(super) fn pop_first(
     out: &mut Vec<u8>,
 ) -> Result<(), Failed> {
     for key in words.from(1).take(words.len() - 2) {
-        if take(keys, key, verb == Verb::BZPopMin, 1, |taken| tell_one(&[key], &taken, out))? {
+        if take(keys, key, verb == Verb::BZPopMin, 1, |taken| reply_flat(&[key], &taken, out))? {
             return Ok(());
         }
     }
@@ -235,7 +235,7 @@ pub(super) fn pop_any(
         let is_done = take(keys, key, is_lowest, wanted, |taken| {
             reply::array(out, 2);
             reply::bulk(out, key);
-            tell_lists(&taken, out);
+            reply_nested(&taken, out);
         })?;
         if is_done {
             return Ok(());
@@ -246,7 +246,7 @@ pub(super) fn pop_any(
 }
 
 /// Writes each member and its score as a two-element array, whatever protocol version the client uses.
-fn tell_lists(entries: &[ScoredMember<'_>], out: &mut Vec<u8>) {
+fn reply_nested(entries: &[ScoredMember<'_>], out: &mut Vec<u8>) {
     reply::array(out, entries.len());
-    entries.iter().for_each(|entry| tell_one(&[], std::slice::from_ref(entry), out));
+    entries.iter().for_each(|entry| reply_flat(&[], std::slice::from_ref(entry), out));
 }

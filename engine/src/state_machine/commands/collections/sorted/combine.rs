@@ -8,7 +8,7 @@ use ringraft_net::redis::commands::Verb;
 
 use super::super::super::{Failed, Keyspace, KeyspaceView, integer, numbers};
 use super::super::{counted_keys, word};
-use super::{ScoredMember, build, score, sort, store, tell};
+use super::{ScoredMember, build, reply_members, score, sort, store};
 
 /// How a member's scores from several sets are combined.
 #[derive(Clone, Copy)]
@@ -103,7 +103,7 @@ pub(super) fn read(view: KeyspaceView<'_>, verb: Verb, words: &Words<'_>, out: &
     if verb == Verb::ZInterCard {
         return integer(if limit == 0 { entries.len() } else { entries.len().min(limit) } as i64, out);
     }
-    tell(entries.into_iter(), has_scores, out);
+    reply_members(entries.into_iter(), has_scores, out);
     Ok(())
 }
 

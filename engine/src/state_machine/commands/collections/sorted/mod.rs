@@ -84,7 +84,7 @@ fn score(text: &[u8], error: &str) -> Result<f64, Failed> {
 const NO_FLOAT: &str = "ERR value is not a valid float";
 
 /// Writes members to the reply, with their scores if requested.
-fn tell<'a>(entries: impl ExactSizeIterator<Item = ScoredMember<'a>>, has_scores: bool, out: &mut Vec<u8>) {
+fn reply_members<'a>(entries: impl ExactSizeIterator<Item = ScoredMember<'a>>, has_scores: bool, out: &mut Vec<u8>) {
     if has_scores {
         reply::pairs(out, entries.len());
     } else {
@@ -117,7 +117,7 @@ pub(super) fn read(view: KeyspaceView<'_>, verb: Verb, words: &Words<'_>, out: &
         if matches!(verb, Verb::ZCount | Verb::ZLexCount) {
             return integer(found.len() as i64, out);
         }
-        tell(found, range.has_scores, out);
+        reply_members(found, range.has_scores, out);
         return Ok(());
     }
     match verb {
@@ -140,7 +140,7 @@ pub(super) fn read(view: KeyspaceView<'_>, verb: Verb, words: &Words<'_>, out: &
                 return bulk_or_null(ranks.first().map(|rank| set.name(*rank)), view, out);
             }
             check_reply(view.reply_bytes_max, ranks.iter().map(|rank| set.name(*rank)))?;
-            tell(ranks.into_iter().map(|rank| member_at(&set, rank)), choice.has_values, out);
+            reply_members(ranks.into_iter().map(|rank| member_at(&set, rank)), choice.has_values, out);
             Ok(())
         }
         _ => {

@@ -16,13 +16,13 @@ use crate::rules;
 /// The logs to read, and the logs to write.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Carry {
-    /// The directory of each old shard; `None` if its log was given up.
+    /// The directory of each old shard; `None` if its log was discarded.
     pub sources: Vec<Option<PathBuf>>,
     /// The new number of shards.
     pub shards: u16,
     /// The shards that get a log, and its directory.
     pub(crate) targets: Vec<(u16, PathBuf)>,
-    /// An earlier start has given up the damaged sources already.
+    /// An earlier start has discarded the damaged sources already.
     pub(crate) is_resumed: bool,
     /// A start may have begun to remove the sources, so a group that none of them names counts as lost.
     pub(super) may_lack_sources: bool,
@@ -44,7 +44,7 @@ pub struct NewShard {
 impl Carry {
     /// The change of a node from `old_shards` to `shards`.
     pub(super) fn to(shards: u16, old_shards: u16, layout: &Layout, files: &impl Files) -> Self {
-        let source = |shard| (!layout.shard(shard, files).is_given_up(files)).then(|| layout.log(shard));
+        let source = |shard| (!layout.shard(shard, files).is_discarded(files)).then(|| layout.log(shard));
         let targets = (0..shards).map(|shard| (shard, layout.staged().log(shard))).collect();
         let sources = (0..old_shards).map(source).collect();
         Self { sources, shards, targets, is_resumed: false, may_lack_sources: false }
@@ -66,7 +66,7 @@ impl Carry {
     }
 
     /// Whether a new log gets groups of several old ones. A source then counts as sound only if its snapshots are: the
-    /// start would give up the whole new log for one of them.
+    /// start would discard the whole new log for one of them.
     #[must_use]
     pub fn mixes_sources(&self) -> bool {
         !usize::from(self.shards).is_multiple_of(self.sources.len())

@@ -3,10 +3,10 @@
 //! ```text
 //!   data_dir/                  the files below, and wal/ unless the node has a wal_dir
 //!   wal/identity.json          only in a wal_dir: a copy, so that two directories cannot be mixed up
-//!   wal/shard-0                a log with its snapshots. With a file REPAIRING in it, the next start gives it up
+//!   wal/shard-0                a log with its snapshots. With a file REPAIRING in it, the next start discards it
 //!   wal/shard-0.new            the new log of a repair, until its bounds are durable. No start trusts it
 //!   wal/shard-0.next           the same once they are, until it has taken the place of shard-0
-//!   wal/shard-0.damaged/       the sign of a repair whose replicas are not whole yet; 1/ is the log that was given up
+//!   wal/shard-0.damaged/       the sign of a repair whose replicas are not whole yet; 1/ is the log that was discarded
 //!   wal/shard-0.repaired       an empty file with the time of the last repair
 //!   wal/shards.new/shard-0     a log for another number of shards. No start trusts it before RESHARDING exists
 //!   wal/shards.old/shard-0     a log from before that change, kept during a repair until its space is needed
@@ -111,15 +111,15 @@ pub struct ShardDirectories {
     /// The new log of a repair.
     pub new: PathBuf,
     pub(crate) next: PathBuf,
-    /// The sign of a repair, with the logs that were given up.
+    /// The sign of a repair, with the logs that were discarded.
     pub damaged: PathBuf,
     pub(crate) stamp: PathBuf,
 }
 
 impl ShardDirectories {
-    /// Whether an operator has given the log up, or it was removed during a repair.
+    /// Whether an operator has discarded the log, or it was removed during a repair.
     #[must_use]
-    pub fn is_given_up(&self, files: &impl Files) -> bool {
+    pub fn is_discarded(&self, files: &impl Files) -> bool {
         files.has(&self.log.join(REPAIRING)) || (!files.has(&self.log) && files.has(&self.new))
     }
 }

@@ -47,8 +47,8 @@ pub enum Task {
     },
     /// Finishes a [`Task::ReplaceLog`] that a crash has interrupted, before the shard opens its log.
     Open(u16),
-    /// Makes the next start give the log up.
-    GiveUp(u16),
+    /// Makes the next start discard the log.
+    Discard(u16),
     /// Makes an empty directory for the new log of a repair.
     BeginRepair(u16),
     /// Ends a repair that has promised nothing.

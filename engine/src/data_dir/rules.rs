@@ -24,7 +24,7 @@ pub fn next_steps(task: Task, layout: &Layout, files: &impl Files) -> Vec<Step> 
         Task::Start { shards, wanted } => start(shards, wanted, layout, files),
         Task::Open(shard) if files.has(&dirs(shard).next) => replace_log(&dirs(shard), files),
         // An empty file could be taken for that of `Carry::left_undone`.
-        Task::GiveUp(shard) => vec![Step::Write(dirs(shard).log.join(REPAIRING), String::from("given up\n"))],
+        Task::Discard(shard) => vec![Step::Write(dirs(shard).log.join(REPAIRING), String::from("given up\n"))],
         // The directory itself must stay, because it may be the only sign of the repair.
         Task::BeginRepair(shard) => {
             [vec![Step::CreateDirectory(dirs(shard).new)], remove(files.list(&dirs(shard).new), files)].concat()
@@ -75,7 +75,7 @@ fn start(shards: u16, wanted: Option<u16>, layout: &Layout, files: &impl Files) 
     if let Some(interrupted) = all.iter().find(|dirs| files.has(&dirs.next)) {
         return replace_log(interrupted, files);
     }
-    if all.iter().any(|dirs| !files.has(&dirs.log) && !dirs.is_given_up(files)) {
+    if all.iter().any(|dirs| !files.has(&dirs.log) && !dirs.is_discarded(files)) {
         return Vec::new(); // the start names the missing log, and nothing that could stand in for it is removed
     }
     if let Some(carry) = Carry::left_undone(shards, layout, files).filter(|_| wanted.is_some()) {
@@ -89,7 +89,7 @@ fn start(shards: u16, wanted: Option<u16>, layout: &Layout, files: &impl Files) 
         let carry = Carry::to(wanted, shards, layout, files);
         return [leftovers, vec![Step::Carry(carry), Step::Write(marker, wanted.to_string())]].concat();
     }
-    let is_repairing = all.iter().any(|dirs| dirs.is_given_up(files) || files.has(&dirs.damaged));
+    let is_repairing = all.iter().any(|dirs| dirs.is_discarded(files) || files.has(&dirs.damaged));
     if is_repairing { remove([layout.staged().wal], files) } else { leftovers }
 }
 

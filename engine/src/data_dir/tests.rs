@@ -40,13 +40,13 @@ fn a_start_finishes_the_renames_of_a_repair_also_behind_a_link() {
         if log != "wal/shard-0" {
             std::os::unix::fs::symlink("disk/log/", layout.log(0)).unwrap();
         }
-        run(Task::GiveUp(0), &layout, 1);
+        run(Task::Discard(0), &layout, 1);
         assert_eq!(run(Task::ReplaceLog(0), &layout, count), count == 5);
         run(Task::Open(0), &layout, usize::MAX);
         let dirs = layout.shard(0, &OnDisk);
         assert_eq!(origin(&layout, "shard-0/file"), new);
         assert_eq!(fs::read_to_string(dirs.damaged.join("1/file")).unwrap(), old);
-        assert!(!dirs.is_given_up(&OnDisk) && since_repair(&dirs).is_some());
+        assert!(!dirs.is_discarded(&OnDisk) && since_repair(&dirs).is_some());
         free_slowly(&dirs.damaged).unwrap();
         run(Task::EndRepair(0), &layout, usize::MAX);
         assert!(!dirs.damaged.exists());
@@ -54,13 +54,13 @@ fn a_start_finishes_the_renames_of_a_repair_also_behind_a_link() {
 }
 
 #[test]
-fn a_missing_log_is_not_given_up_unless_a_repair_has_begun() {
+fn a_missing_log_is_not_discarded_unless_a_repair_has_begun() {
     let (_data, layout) = node_with(&["wal/shard-1.new/file"]);
-    assert!(!layout.shard(0, &OnDisk).is_given_up(&OnDisk));
+    assert!(!layout.shard(0, &OnDisk).is_discarded(&OnDisk));
     run(Task::BeginRepair(1), &layout, usize::MAX);
     run(Task::AbandonRepair(1), &layout, usize::MAX);
     let dirs = layout.shard(1, &OnDisk);
-    assert!(dirs.is_given_up(&OnDisk) && OnDisk.list(&dirs.new).is_empty());
+    assert!(dirs.is_discarded(&OnDisk) && OnDisk.list(&dirs.new).is_empty());
 }
 
 #[test]
@@ -98,7 +98,7 @@ fn old_logs_are_carried_only_into_a_shard_that_has_never_had_one() {
     let old = ["wal/shards.old/shard-0/a", "wal/shards.old/shard-1/REPAIRING", "wal/shards.old/shard-2/a"];
     let (_data, layout) =
         node_with(&[&old[..], &["wal/shard-0/REPAIRING", "wal/shard-0/wal.meta", "wal/shard-1/REPAIRING"]].concat());
-    assert_eq!(Carry::left_undone(2, &layout, &OnDisk), None, "an operator has given these up");
+    assert_eq!(Carry::left_undone(2, &layout, &OnDisk), None, "an operator has discarded these");
     (0..2).for_each(|shard| fs::write(layout.log(shard).join(layout::REPAIRING), "").unwrap());
     let carry = Carry::left_undone(2, &layout, &OnDisk).unwrap();
     assert_eq!(carry.sources.iter().map(Option::is_some).collect::<Vec<_>>(), [true, false, true]);

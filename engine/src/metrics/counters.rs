@@ -50,7 +50,7 @@ pub struct Counters {
     pub memberships_proposed: u64,
     /// Replicas made here since the start.
     pub replicas_created: u64,
-    /// Replicas given up here since the start.
+    /// Replicas discarded here since the start.
     pub replicas_dropped: u64,
     /// Frames of peers for groups that this node has no replica of.
     pub frames_without_replica: u64,

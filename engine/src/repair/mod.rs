@@ -1,4 +1,4 @@
-//! Finds the damaged shards of a stopped node, and gives them up. The node's next start repairs them (`shard/repair`).
+//! Finds the damaged shards of a stopped node, and discards them. The node's next start repairs them (`shard/repair`).
 //!
 //! Invariant: a log counts as damaged only if a start would refuse it, and not because it belongs elsewhere or is missing.
 
@@ -89,14 +89,14 @@ impl StoppedNode {
         self.config.shards
     }
 
-    /// Reads a shard as a start would. Returns what is damaged, or that the shard was given up before.
+    /// Reads a shard as a start would. Returns what is damaged, or that the shard was discarded before.
     ///
     /// # Errors
     /// Its log is missing, belongs elsewhere, or may not be read.
     pub fn damage(&self, shard: u16) -> Result<Option<String>, RepairError> {
         let dirs = self.layout.shard(shard, &OnDisk);
         let log = match Log::open(&dirs.log) {
-            _ if dirs.is_given_up(&OnDisk) || dirs.next.exists() => {
+            _ if dirs.is_discarded(&OnDisk) || dirs.next.exists() => {
                 return Ok(Some(String::from("it is already marked for repair")));
             }
             Ok(log) => log,
@@ -135,18 +135,18 @@ impl StoppedNode {
         self.layout.shard(shard, &OnDisk).damaged.exists()
     }
 
-    /// Makes the next start give up the log of a shard, and repair it.
+    /// Makes the next start discard the log of a shard, and repair it.
     ///
     /// # Errors
     /// There is no other node, or its directory cannot be written, or could not be renamed.
     pub fn give_up(&self, shard: u16) -> Result<(), RepairError> {
         let dirs = self.layout.shard(shard, &OnDisk);
-        if dirs.is_given_up(&OnDisk) || dirs.next.exists() {
+        if dirs.is_discarded(&OnDisk) || dirs.next.exists() {
             Ok(())
         } else if self.is_alone {
             Err(refused(&dirs.log, "its cluster has no other node to get it from. If it is damaged, restore a backup"))
         } else {
-            let steps = next_steps(Task::GiveUp(shard), &self.layout, &OnDisk);
+            let steps = next_steps(Task::Discard(shard), &self.layout, &OnDisk);
             let marked = disk::check_movable(&dirs.log).and_then(|()| steps.iter().try_for_each(disk::perform));
             marked.map_err(|error| refused(&dirs.log, &error))
         }

@@ -136,7 +136,7 @@ fn a_group_shrinks_from_five_to_three_to_one_and_nothing_is_left_behind() {
         cluster.crash(node);
         cluster.restart(node);
     }
-    assert_eq!(holders(&cluster), [3], "what was given up does not come back with a restart");
+    assert_eq!(holders(&cluster), [3], "what was discarded does not come back with a restart");
     write(&mut cluster, 200..220);
     check(&mut cluster, 0..220);
 }
@@ -343,7 +343,7 @@ fn a_new_replica_begins_with_a_snapshot_if_the_log_has_lost_its_front() {
 }
 
 #[test]
-fn a_replica_that_was_given_up_comes_back_as_a_new_one() {
+fn a_replica_that_was_discarded_comes_back_as_a_new_one() {
     for restart in [false, true] {
         let mut cluster = Cluster::with(4, eager());
         write(&mut cluster, 0..60);
@@ -369,7 +369,7 @@ fn a_replica_that_was_given_up_comes_back_as_a_new_one() {
 }
 
 #[test]
-fn a_crash_before_the_replica_is_given_up_for_good_leaves_it_whole() {
+fn a_crash_before_the_replica_is_discarded_for_good_leaves_it_whole() {
     let mut cluster = Cluster::with(4, eager());
     write(&mut cluster, 0..60);
     cluster.retarget(group(), &[1, 2, 3], &[]);
@@ -398,7 +398,7 @@ fn a_crash_before_the_replica_is_given_up_for_good_leaves_it_whole() {
 }
 
 #[test]
-fn replicas_are_not_given_up_without_proof() {
+fn replicas_are_not_discarded_without_proof() {
     let mut cluster = Cluster::founded(4, 3, SnapshotSettings::default());
     write(&mut cluster, 0..20);
     let leader = cluster.leader(group());
@@ -436,7 +436,7 @@ fn a_stale_member_cannot_win_with_a_replica_that_came_back_empty() {
             break;
         }
     }
-    assert_eq!(holders(&cluster), [2, 3, 4, 5], "node 1 gave its replica up");
+    assert_eq!(holders(&cluster), [2, 3, 4, 5], "node 1 discarded its replica");
     cluster.targets.clear();
     for restart in [false, true] {
         if restart {
@@ -466,7 +466,7 @@ fn a_stale_member_cannot_win_with_a_replica_that_came_back_empty() {
 }
 
 #[test]
-fn a_client_that_waits_at_a_replica_that_is_given_up_gets_a_reply() {
+fn a_client_that_waits_at_a_replica_that_is_discarded_gets_a_reply() {
     let mut cluster = Cluster::with(4, SnapshotSettings::default());
     write(&mut cluster, 0..20);
     cluster.retarget(group(), &[1, 2, 3], &[]);

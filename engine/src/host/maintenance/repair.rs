@@ -1,4 +1,4 @@
-//! The host's part of a repair: it decides whether a damaged log is given up, and carries out the steps of `data_dir`.
+//! The host's part of a repair: it decides whether a damaged log is discarded, and carries out the steps of `data_dir`.
 
 use std::cell::{Cell, RefCell};
 use std::io;
@@ -43,7 +43,7 @@ impl HostRepair {
     /// Decides about a log that is damaged.
     ///
     /// # Errors
-    /// The node stops with `exit_code`, because it may not give the log up by itself.
+    /// The node stops with `exit_code`, because it may not discard the log by itself.
     pub(in crate::host) fn allow(
         &self,
         damage: &str,

@@ -125,7 +125,7 @@ fn check_machine(config: &ValidNodeConfig, next: &ValidNodeConfig) -> Result<(),
     threads.and_then(ShardThreads::join).map_err(|error| error.to_string())
 }
 
-/// Reads an old log. `None` if it is given up.
+/// Reads an old log. `None` if it is discarded.
 async fn recover(
     config: &ValidNodeConfig,
     carry: &Carry,
@@ -136,10 +136,10 @@ async fn recover(
         let only_copy = || format!("the log of shard {shard} was discarded, and no other node has its groups");
         return (has_copies || carry.is_resumed).then_some(None).ok_or_else(only_copy);
     };
-    let may_give_up = |damage: &str| HostRepair::new(shard, config).allow(damage, exit::DATA_CORRUPT, config).is_ok();
+    let may_discard = |damage: &str| HostRepair::new(shard, config).allow(damage, exit::DATA_CORRUPT, config).is_ok();
     match read_log(config, dir, shard, carry.mixes_sources()).await {
         Ok(recovered) => Ok(Some(recovered)),
-        Err(Unloaded { text, is_damage: true }) if carry.is_resumed || has_copies && may_give_up(&text) => Ok(None),
+        Err(Unloaded { text, is_damage: true }) if carry.is_resumed || has_copies && may_discard(&text) => Ok(None),
         Err(Unloaded { text, .. }) => Err(text),
     }
 }

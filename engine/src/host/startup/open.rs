@@ -63,7 +63,7 @@ impl Opening<'_> {
     pub(in crate::host) async fn build(&self, repair: &HostRepair) -> Result<Option<Shard<GlommioDisk>>, HostError> {
         let dirs = &repair.dirs;
         repair.carry_out(Task::Open)?;
-        if dirs.is_given_up(&OnDisk) {
+        if dirs.is_discarded(&OnDisk) {
             info!(shard = self.shard, "the log was discarded: the shard gets its data from the other nodes");
         } else {
             match self.load(&dirs.log).await {

@@ -208,7 +208,7 @@ mod tests {
     }
 
     #[test]
-    fn one_that_is_given_up_leaves_nothing_behind() {
+    fn one_that_is_abandoned_leaves_nothing_behind() {
         let mut store = Store::new();
         for number in 0..1_000 {
             store.put(&key(number), b"x", 1);

@@ -35,7 +35,7 @@ impl Store {
         cleared_bytes + collection_bytes + if self.counted > 0 { 0 } else { self.data_bytes() }
     }
 
-    /// Gives up all keys but the cluster's lasting ones, as if they had only been counted.
+    /// Discards all keys but the cluster's lasting ones, as if they had only been counted.
     pub(in super::super) fn count_all(&mut self) -> Leftovers {
         let lasting: Vec<Item> = LASTING_KEYS.into_iter().filter_map(|key| self.take(key)).collect();
         let remains = self.take_keys();

@@ -29,7 +29,7 @@ pub(in super::super) struct Copying {
     pub(in super::super) cursor: usize,
     /// Records for the next slice.
     pub(in super::super) pending: VecDeque<u8>,
-    /// Beyond this many pending bytes the snapshot gives up, rather than the process.
+    /// Beyond this many pending bytes the snapshot fails, so that the process does not run out of memory.
     pub(in super::super) pending_bytes_max: usize,
     /// A pre-image was not kept, so the snapshot cannot be finished.
     pub(in super::super) has_overflowed: bool,

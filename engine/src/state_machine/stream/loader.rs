@@ -47,7 +47,7 @@ impl StateLoader {
         }
     }
 
-    /// Gives up the keys so far, and only verifies and measures the others. The result [is hollow](StateMachine::is_hollow).
+    /// Discards the keys so far, and only verifies and measures the others. The result [is hollow](StateMachine::is_hollow).
     pub(crate) fn make_hollow(&mut self) -> Leftovers {
         if std::mem::replace(&mut self.is_hollow, true) { Leftovers::default() } else { self.store.count_all() }
     }

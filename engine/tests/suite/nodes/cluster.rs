@@ -170,7 +170,7 @@ impl TestCluster {
         self.node(id).start();
     }
 
-    /// Restarts a stopped node whose shard 0 has given up its log. No host takes the steps of that repair.
+    /// Restarts a stopped node whose shard 0 has discarded its log. No host takes the steps of that repair.
     pub(crate) fn start_repairing(&mut self, id: u64) {
         let (node, config) = (self.node(id), wal_config(id, 0));
         node.start();

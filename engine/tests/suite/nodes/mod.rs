@@ -283,7 +283,7 @@ fn who_founded_a_cluster_alone_and_lost_its_lead_is_found_by_the_others() {
         }
         cluster.tick(1);
     }
-    assert!(cluster.node(1).removed, "it gave up what it held, and was notified: {:#?}", cluster.newest());
+    assert!(cluster.node(1).removed, "it discarded what it held, and was notified: {:#?}", cluster.newest());
     cluster.rest();
     cluster.read_all();
 }

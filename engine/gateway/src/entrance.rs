@@ -130,7 +130,9 @@ impl Entrance {
             let handle = move |request| kv::answer(&state, &of_handler, request);
             return self.guards.pass(&source, Some(kv::ROUTE), request, |request| lane.serve(outbox, request, handle));
         }
-        if let Some(calls) = self.grpc_keys.clone().filter(|_| request.uri().path().starts_with(keys::PREFIX)) {
+        if let Some(calls) = self.grpc_keys.clone()
+            && request.uri().path().starts_with(keys::PREFIX)
+        {
             let lane = Arc::clone(&calls.lane);
             let of_handler = Arc::clone(&source);
             let handle = move |request| calls.answer(&of_handler, request);

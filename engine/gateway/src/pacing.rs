@@ -96,7 +96,9 @@ impl Drop for OpenWrite {
 /// The runtime calls this before it waits for its sockets.
 pub(crate) fn before_park() {
     let (period, woke_at) = PACING.with_borrow_mut(|pacing| (pacing.next_period(), pacing.woke_at));
-    if let Some(woke_at) = woke_at.filter(|_| !period.is_zero()) {
+    if let Some(woke_at) = woke_at
+        && !period.is_zero()
+    {
         std::thread::sleep(period.saturating_sub(woke_at.elapsed()));
     }
 }

@@ -120,7 +120,8 @@ fn json_of_table(table: &Table, depth: usize, deadline: Deadline) -> mlua::Resul
             _ => None,
         };
         is_list &= index.is_some_and(|index| index > 0);
-        (count, last) = (count + 1, last.max(index.unwrap_or(0)));
+        count += 1;
+        last = last.max(index.unwrap_or(0));
     }
     if is_list && count > 0 && last <= 2 * count + 10 {
         let members = (1..=last).map(|index| json_of(&table.raw_get(index)?, depth + 1, deadline));

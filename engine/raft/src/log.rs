@@ -187,7 +187,10 @@ impl LogTerms {
     /// Forgets the entries up to and including `to`, which becomes the base.
     pub(crate) fn compact(&mut self, to: Index) {
         assert!(to <= self.last.index, "only what is in the log is compacted: {to}");
-        let Some(term) = self.term_at(to).filter(|_| to > self.base.index) else { return };
+        if to <= self.base.index {
+            return;
+        }
+        let Some(term) = self.term_at(to) else { return };
         self.offsets.drop_front((to - self.base.index) as usize);
         let gone = self.runs.partition_point(|run| run.first_index <= to);
         if to < self.last.index && self.runs.get(gone).is_none_or(|next| next.first_index > to + 1) {

@@ -316,7 +316,8 @@ impl Progress {
                 }
             }
             refused = RefusalMeaning::Lost(self.match_index);
-            (self.match_index, self.suspected_loss) = (0, None);
+            self.match_index = 0;
+            self.suspected_loss = None;
         }
         let lowest = self.match_index + 1;
         // The logs match at most up to `bound`. They do match where both have an entry of `conflict_term`.
@@ -341,7 +342,8 @@ impl Progress {
 
     /// The member has discarded its log. Probing starts over at `next_index` when it answers a heartbeat.
     pub(crate) fn forget_log(&mut self, next_index: Index, now: u64) {
-        (self.match_index, self.suspected_loss) = (0, None);
+        self.match_index = 0;
+        self.suspected_loss = None;
         self.unreachable(now);
         self.next_index = next_index;
     }

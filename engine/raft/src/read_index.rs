@@ -129,7 +129,9 @@ impl RaftCore {
                 peer.awaited_commit = Some(index);
             }
         }
-        (leader.reads.open, leader.reads.is_needed, leader.reads.is_held) = (false, false, false);
+        leader.reads.open = false;
+        leader.reads.is_needed = false;
+        leader.reads.is_held = false;
         leader.reads.closed_sequence = rules::next_read_round(leader.reads.closed_sequence);
         let round = ReadRound { sequence: leader.reads.closed_sequence, index };
         leader.reads.waiting.push_back(round);

@@ -110,7 +110,8 @@ pub(crate) struct ReadRounds {
 impl ReadRounds {
     /// Opens a round for the core itself.
     pub(crate) fn need(&mut self) {
-        (self.open, self.is_needed) = (true, true);
+        self.open = true;
+        self.is_needed = true;
     }
 }
 

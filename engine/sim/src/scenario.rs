@@ -90,7 +90,8 @@ fn busy(seed: u64) -> RunPlan {
 fn with_tenant(seed: u64, nodes: usize, tenancy: Tenancy) -> RunPlan {
     let mut plan = RunPlan::calm(seed, nodes, 1, 4);
     plan.add_tenant(tenancy);
-    (plan.snapshots.log_entries, plan.snapshots.segments) = (1 << 30, 4_000);
+    plan.snapshots.log_entries = 1 << 30;
+    plan.snapshots.segments = 4_000;
     plan
 }
 
@@ -133,15 +134,19 @@ fn wrong_clocks(seed: u64) -> RunPlan {
     let mut plan = three(seed);
     let hour_ms = 3_600_000;
     plan.calendar = Calendar::set_together(&[(0, hour_ms), (4 * SECOND_US, 0), (40 * SECOND_US, hour_ms)]);
-    (plan.snapshots.log_bytes, plan.snapshots.log_entries, plan.snapshots.segments) = (1 << 30, 1 << 30, 1 << 10);
-    (plan.commands_per_million, plan.faults_until_us) = (900_000, 50 * SECOND_US);
+    plan.snapshots.log_bytes = 1 << 30;
+    plan.snapshots.log_entries = 1 << 30;
+    plan.snapshots.segments = 1 << 10;
+    plan.commands_per_million = 900_000;
+    plan.faults_until_us = 50 * SECOND_US;
     plan
 }
 
 /// Locks are taken all the time in one group, while all clocks are set as `settings` say.
 fn with_locks(seed: u64, settings: &[(u64, i64)]) -> RunPlan {
     let mut plan = RunPlan { calendar: Calendar::set_together(settings), groups: 1, ..wrong_clocks(seed) };
-    (plan.load.pause_us, plan.faults_until_us) = (15 * MILLISECOND_US, 26 * SECOND_US);
+    plan.load.pause_us = 15 * MILLISECOND_US;
+    plan.faults_until_us = 26 * SECOND_US;
     plan
 }
 

@@ -283,7 +283,8 @@ impl KeyVersions {
             let is_overwritten = version.since() < until || version.depth < depth;
             overwritten += usize::from(is_overwritten);
             if version.since() < horizon {
-                (until, depth) = (until.max(version.until()), depth.max(version.depth));
+                until = until.max(version.until());
+                depth = depth.max(version.depth);
             }
             !is_overwritten || overwritten == 1
         });

@@ -69,7 +69,8 @@ pub(super) fn replay(known: &[Known<'_>]) -> Result<(), Contradiction> {
     let mut group = None;
     for (rank, this) in known.iter().enumerate() {
         if group != Some(this.position.group) {
-            (model, group) = (Model::new(), Some(this.position.group));
+            model = Model::new();
+            group = Some(this.position.group);
         }
         model.apply(&this.call.operations, this.results).map_err(|mismatch| Contradiction { rank, mismatch })?;
         model.forget_undo();

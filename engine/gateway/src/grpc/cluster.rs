@@ -93,9 +93,12 @@ pub(super) async fn status(state: &GatewayState) -> Result<GetClusterStatusRespo
     while let Some(joined) = asked.join_next().await {
         let (node, shard, answer) = joined.map_err(|error| Status::internal(error.to_string()))?;
         let Some(view) = answer.ok().and_then(|text| ShardReport::parse(&text).ok()) else { continue };
-        if let Some(status) = nodes.get_mut(&node).filter(|_| shard == 0) {
+        if shard == 0
+            && let Some(status) = nodes.get_mut(&node)
+        {
             status.live = true;
-            (status.http_address, status.grpc_address) = (view.http_address, view.grpc_address);
+            status.http_address = view.http_address;
+            status.grpc_address = view.grpc_address;
         }
         for replica in view.groups {
             replicas.entry(replica.group).or_default().push(replica_status(node, &replica.into()));

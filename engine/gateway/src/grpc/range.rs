@@ -49,7 +49,8 @@ fn fitting(mut page: RangeResponse) -> RangeResponse {
     };
     let count = page.items.iter().take_while(fits).count();
     if let Some(next) = page.items.get_mut(count) {
-        (page.more, page.next_start) = (true, std::mem::take(&mut next.key));
+        page.more = true;
+        page.next_start = std::mem::take(&mut next.key);
         page.items.truncate(count);
     }
     page

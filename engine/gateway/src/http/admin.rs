@@ -48,7 +48,7 @@ impl NodeName {
 /// The number that a name ends in: `node4`, `node-4` and `4` are 4.
 fn id_of(name: &str) -> Option<u64> {
     let digits = name.trim_start_matches(|letter: char| letter.is_ascii_alphabetic() || matches!(letter, '-' | '_'));
-    digits.parse().ok().filter(|_| digits.bytes().all(|byte| byte.is_ascii_digit()))
+    if digits.bytes().all(|byte| byte.is_ascii_digit()) { digits.parse().ok() } else { None }
 }
 
 #[derive(Debug, Deserialize)]

@@ -162,7 +162,9 @@ impl HttpBody for TracedBody {
         let frame = ready!(Pin::new(&mut self.body).poll_frame(context));
         match &frame {
             Some(Ok(frame)) => {
-                if let Some(trailers) = frame.trailers_ref().filter(|_| self.call.is_grpc) {
+                if self.call.is_grpc
+                    && let Some(trailers) = frame.trailers_ref()
+                {
                     self.call.ended_grpc(trailers);
                 }
             }

@@ -65,11 +65,13 @@ fn settings(node: usize, takes_snapshots: bool) -> ShardSettings {
         seed: 7,
         ..settings.consensus
     };
-    (settings.entry_bytes_max, settings.first_election_ticks) = (1 << 10, 2);
+    settings.entry_bytes_max = 1 << 10;
+    settings.first_election_ticks = 2;
     settings.live.commit_delay_max_us = 0;
     if takes_snapshots {
         let snapshots = &mut settings.live.snapshots;
-        (snapshots.log_entries, snapshots.chunk_bytes) = (8, ChunkBytes::new(4 << 10).expect("one block"));
+        snapshots.log_entries = 8;
+        snapshots.chunk_bytes = ChunkBytes::new(4 << 10).expect("one block");
     }
     settings
 }

@@ -79,12 +79,19 @@ impl RunPlan {
     pub(crate) fn place_far(&mut self, far: FarNode) {
         self.level();
         let load = &mut self.load;
-        (load.clients, load.pause_us, load.outstanding_max) = (4, 25 * MILLISECOND_US, 12);
-        (load.value_bytes_min, load.value_bytes_max) = (500, 1_000);
-        (load.cold_tags, load.hot_per_million, load.mix[2]) = (100, 0, 30);
+        load.clients = 4;
+        load.pause_us = 25 * MILLISECOND_US;
+        load.outstanding_max = 12;
+        load.value_bytes_min = 500;
+        load.value_bytes_max = 1_000;
+        load.cold_tags = 100;
+        load.hot_per_million = 0;
+        load.mix[2] = 30;
         let snapshots = &mut self.snapshots;
-        (snapshots.log_bytes, snapshots.state_percent) = (32 << 10, 0);
-        (snapshots.chunk_bytes, snapshots.write_bytes_per_tick) = (super::chunk_bytes(4 << 10), 1 << 20);
+        snapshots.log_bytes = 32 << 10;
+        snapshots.state_percent = 0;
+        snapshots.chunk_bytes = super::chunk_bytes(4 << 10);
+        snapshots.write_bytes_per_tick = 1 << 20;
         self.consensus.inflight_bytes_max = 256 << 10;
         self.faults_until_us = self.faults_until_us.min(12 * SECOND_US);
         self.resources.away = Some((far.node, self.faults_until_us - 4 * SECOND_US, 4 * SECOND_US));

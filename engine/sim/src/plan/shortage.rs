@@ -67,10 +67,17 @@ impl RunPlan {
     fn hoarding(seed: u64, nodes: usize, groups: u32, tags: u64) -> Self {
         let mut plan = Self::calm(seed, nodes, 1, groups);
         let load = &mut plan.load;
-        (load.value_bytes_min, load.value_bytes_max, load.cold_tags, load.hot_per_million) = (2_000, 3_000, tags, 0);
-        (load.pause_us, load.outstanding_max, load.mix) = (8 * MILLISECOND_US, 1_000, [1, 0, 12, 1, 0, 0, 0]);
-        (plan.snapshots.write_bytes_per_tick, plan.snapshots.send_bytes_per_tick) = (1 << 20, 1 << 20);
-        (plan.snapshots.chunk_bytes, plan.snapshots.log_entries) = (super::chunk_bytes(64 << 10), 1 << 30);
+        load.value_bytes_min = 2_000;
+        load.value_bytes_max = 3_000;
+        load.cold_tags = tags;
+        load.hot_per_million = 0;
+        load.pause_us = 8 * MILLISECOND_US;
+        load.outstanding_max = 1_000;
+        load.mix = [1, 0, 12, 1, 0, 0, 0];
+        plan.snapshots.write_bytes_per_tick = 1 << 20;
+        plan.snapshots.send_bytes_per_tick = 1 << 20;
+        plan.snapshots.chunk_bytes = super::chunk_bytes(64 << 10);
+        plan.snapshots.log_entries = 1 << 30;
         plan.faults_until_us = 14 * SECOND_US;
         plan
     }
@@ -88,11 +95,13 @@ pub(super) fn draw(plan: &mut RunPlan) {
         7 | 8 => return *plan = with_stranded_entries(seed, random),
         _ => {
             if random.chance(200_000) {
-                (plan.resources.is_squeezed, plan.resources.budget_bytes) = (true, vec![SQUEEZED_BYTES; plan.nodes]);
+                plan.resources.is_squeezed = true;
+                plan.resources.budget_bytes = vec![SQUEEZED_BYTES; plan.nodes];
             }
             plan.resources.volume_bytes =
                 random.chance(200_000).then(|| random.between(5, 30) * u64::from(plan.shards) * plan.wal.segment_bytes);
-            (plan.resources.is_copied, plan.resources.has_one_log) = (random.chance(400_000), random.chance(400_000));
+            plan.resources.is_copied = random.chance(400_000);
+            plan.resources.has_one_log = random.chance(400_000);
             return;
         }
     };
@@ -101,15 +110,19 @@ pub(super) fn draw(plan: &mut RunPlan) {
     match shortage {
         Shortage::Memory => {}
         Shortage::SmallVolume | Shortage::FullVolume => {
-            (plan.wal.segment_bytes, plan.snapshots.log_bytes, plan.snapshots.segments) = (256 << 10, 1 << 30, 4_000);
+            plan.wal.segment_bytes = 256 << 10;
+            plan.snapshots.log_bytes = 1 << 30;
+            plan.snapshots.segments = 4_000;
             if plan.groups > 1 && random.chance(700_000) {
-                (plan.shards, plan.load.is_skewed) = (plan.groups.min(3) as u16, true);
+                plan.shards = plan.groups.min(3) as u16;
+                plan.load.is_skewed = true;
             }
             let files = random.between(9, 17) + 3 * u64::from(plan.shards);
             plan.resources.volume_bytes = Some(files * plan.wal.segment_bytes);
         }
         Shortage::FilledDisks => {
-            (plan.wal.segment_bytes, plan.load.mix) = (512 << 10, [0, 0, 200, 1, 0, 0, 0]);
+            plan.wal.segment_bytes = 512 << 10;
+            plan.load.mix = [0, 0, 200, 1, 0, 0, 0];
         }
     }
 }
@@ -134,16 +147,20 @@ fn short_of_memory(seed: u64, random: &mut Random) -> RunPlan {
         1 => budget_bytes[node] = 3 << 19,
         // It returns to a log that it cannot hold.
         2 => {
-            (budget_bytes[node], plan.snapshots.log_bytes, plan.snapshots.segments) = (3 << 19, 1 << 30, 4_000);
+            budget_bytes[node] = 3 << 19;
+            plan.snapshots.log_bytes = 1 << 30;
+            plan.snapshots.segments = 4_000;
             plan.resources.away = Some((node, SECOND_US, 7 * SECOND_US));
         }
         // It returns to a snapshot that it can hold, but not beside its state.
         3 => {
-            (plan.load.cold_tags, plan.snapshots.state_percent) = (260, 20);
+            plan.load.cold_tags = 260;
+            plan.snapshots.state_percent = 20;
             plan.resources.away = Some((node, 6 * SECOND_US, 5 * SECOND_US));
         }
         _ => {
-            (plan.groups, plan.faults_until_us) = (3, 16 * SECOND_US);
+            plan.groups = 3;
+            plan.faults_until_us = 16 * SECOND_US;
             plan = plan.with_spares(1);
             budget_bytes.push(256 << 10);
         }

@@ -36,7 +36,8 @@ pub(super) fn draw(plan: &mut RunPlan) {
     plan.groups = plan.groups.max(random.between(3, 4) as u32);
     if random.chance(700_000) {
         // As by default, the bytes of its own log bring a group's snapshot, and deletes add few of them.
-        (plan.snapshots.log_entries, plan.snapshots.segments) = (1 << 30, 4_000);
+        plan.snapshots.log_entries = 1 << 30;
+        plan.snapshots.segments = 4_000;
     }
 
     plan.faults_until_us = plan.faults_until_us.min(14 * SECOND_US);
@@ -49,7 +50,8 @@ pub(super) fn draw(plan: &mut RunPlan) {
 impl RunPlan {
     /// Scales the caches and the other clients' data down to the budget, as the configuration of a real node does.
     pub(crate) fn add_tenant(&mut self, tenancy: Tenancy) {
-        (self.load.clients, self.load.connections) = (3, 1);
+        self.load.clients = 3;
+        self.load.connections = 1;
         self.load.cold_tags = self.load.cold_tags.min(15);
         self.load.value_bytes_max = self.load.value_bytes_max.min(100);
         self.consensus.inflight_bytes_max = 256 << 10;
@@ -59,8 +61,9 @@ impl RunPlan {
         while !self.segments_suffice() {
             self.wal.segment_bytes *= 2;
         }
-        (self.resources.tenancy, self.resources.is_squeezed, self.resources.volume_bytes) =
-            (Some(tenancy), false, None);
+        self.resources.tenancy = Some(tenancy);
+        self.resources.is_squeezed = false;
+        self.resources.volume_bytes = None;
         self.resources.budget_bytes = vec![BUDGET_BYTES; self.nodes];
         let half_us = self.faults_until_us / 2;
         match tenancy {

@@ -49,8 +49,11 @@ impl World {
         let instance = self.streams.crash.number() | 1;
         self.make_media(node, self.plan.shards);
         let sim_node = &mut self.nodes[node];
-        (sim_node.instance, sim_node.newcomer, sim_node.kept) = (instance, true, topology);
-        (sim_node.has_identity, sim_node.being_made) = (false, true);
+        sim_node.instance = instance;
+        sim_node.newcomer = true;
+        sim_node.kept = topology;
+        sim_node.has_identity = false;
+        sim_node.being_made = true;
         sim_node.others.instances.clear();
         sim_node.others.let_in_by.clear();
         self.statistics.founders_wiped += 1;

@@ -98,7 +98,7 @@ impl World {
         let alarm_us = turned.as_ref().ok().copied().flatten();
         let is_new = std::mem::replace(&mut host.alarm_us, alarm_us) != alarm_us;
         self.statistics.turns += 1;
-        if let Some(alarm_us) = alarm_us.filter(|_| is_new) {
+        if is_new && let Some(alarm_us) = alarm_us {
             self.events.at(self.nodes[node].true_us(alarm_us), Event::Alarm { node, incarnation, shard, alarm_us });
         }
         self.hand_to_disk(node, shard);
@@ -239,7 +239,7 @@ impl World {
 
     /// The size of each node's volume, while it is small.
     pub(crate) fn volume_bytes(&self) -> Option<u64> {
-        self.plan.resources.volume_bytes.filter(|_| self.stage < Stage::Unlimited)
+        if self.stage < Stage::Unlimited { self.plan.resources.volume_bytes } else { None }
     }
 
     /// Decides an operation's result from the disk's current faults.

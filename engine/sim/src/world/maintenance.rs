@@ -124,7 +124,9 @@ impl World {
             self.nodes[node].media[usize::from(shard)].open(SPACE_SEGMENTS, None).expect("it is empty");
         }
         let sim_node = &mut self.nodes[node];
-        (sim_node.lacks_backup, sim_node.being_made, sim_node.has_identity) = (false, false, true);
+        sim_node.lacks_backup = false;
+        sim_node.being_made = false;
+        sim_node.has_identity = true;
         Ok(())
     }
 

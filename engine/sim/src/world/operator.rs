@@ -252,7 +252,9 @@ impl World {
         let instance = self.operator.random.number() | 1;
         self.make_media(new, topology.shards());
         let sim_node = &mut self.nodes[new];
-        (sim_node.born, sim_node.instance, sim_node.kept) = (true, instance, topology);
+        sim_node.born = true;
+        sim_node.instance = instance;
+        sim_node.kept = topology;
         if self.operator.random.chance(150_000) {
             self.start_after(new, 1_000); // start before the cluster has replied
         }

@@ -214,7 +214,8 @@ impl World {
         self.checkers.shard_starts(node, shard, host.server.shard())?;
         process.hosts[shard] = Some(host);
         if process.hosts.iter().all(Option::is_some) {
-            (sim_node.state, sim_node.being_made) = (SimNodeState::Running, false);
+            sim_node.state = SimNodeState::Running;
+            sim_node.being_made = false;
             self.checkers.losses.is_open(node);
             self.statistics.starts += 1;
             let incarnation = sim_node.incarnation;
@@ -324,7 +325,8 @@ impl World {
         let measured = measured.unzip();
         let Some((host, board)) = self.nodes[node].host_and_board(shard) else { return Ok(()) };
         let resources = board.resources_mut();
-        (resources.memory_budget_bytes, resources.resident_bytes) = (allowance.budget_bytes, resident_bytes);
+        resources.memory_budget_bytes = allowance.budget_bytes;
+        resources.resident_bytes = resident_bytes;
         resources.memory_limit_bytes = allowance.limit_bytes;
         (resources.volume_bytes, resources.files) = measured;
         let before = WorkBefore::of(host.server.shard());

@@ -227,7 +227,8 @@ impl World {
             let Some(host) = self.nodes[node].host(incarnation, shard) else { return Ok(()) };
             let Some(accepted) = host.accepted.get_mut(&link) else { continue };
             if accepted.reading == Reading::Deferred {
-                (accepted.reading, accepted.is_deferred) = (Reading::On, accepted.unread == 0);
+                accepted.reading = Reading::On;
+                accepted.is_deferred = accepted.unread == 0;
                 if accepted.unread > 0 {
                     self.read(node, shard, link)?;
                 }

@@ -48,7 +48,8 @@ impl Tenant {
     /// Deletes an old value if it has `count` of them, and else puts a new one.
     fn next(&mut self, count: u64, plan: &RunPlan) -> Operation {
         if self.puts >= count {
-            (self.tag, self.puts) = (self.tag + 1, 0);
+            self.tag += 1;
+            self.puts = 0;
         }
         self.steps += 1;
         if self.keys.len() as u64 >= count {

@@ -188,7 +188,8 @@ impl World {
     /// Sends the next document to a node, usually the leader of group 0.
     fn ask_for_users(&mut self, epoch: u64, bars_guest: bool) {
         if !bars_guest {
-            (self.users.given_on, self.users.barred_since_us) = (epoch, None);
+            self.users.given_on = epoch;
+            self.users.barred_since_us = None;
         }
         let text = document(epoch + 1, self.clients.len(), bars_guest).encode();
         let any = self.users.random.below(self.nodes.len() as u64) as usize;

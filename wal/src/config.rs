@@ -100,6 +100,8 @@ pub struct ValidConfig {
     config: WalConfig,
     identity: WalIdentity,
     salt: Option<u32>,
+    /// Whether this configuration was made by [`Self::hurried`].
+    is_hurried: bool,
 }
 
 impl std::ops::Deref for ValidConfig {
@@ -124,16 +126,18 @@ impl ValidConfig {
         Self { salt, ..self.clone() }
     }
 
-    /// The same for a log that is carried over while its groups stand still. It makes only the files that it fills, and
-    /// allocates them without writing zeros. They read as zeros too, but a flush costs more where a block is first written.
+    /// This configuration for a new log that is filled from an old one while its groups are stopped. Such a log keeps no
+    /// segments ready, and allocates its files without writing zeros. The files still read as zeros, but the first write
+    /// to each block makes a flush more expensive.
     #[doc(hidden)]
     #[must_use]
     pub fn hurried(&self) -> Self {
-        Self { config: WalConfig { segments_ready: 0, ..self.config.clone() }, ..self.clone() }
+        let config = WalConfig { segments_ready: 0, ..self.config.clone() };
+        Self { config, is_hurried: true, ..self.clone() }
     }
 
     pub(crate) fn is_hurried(&self) -> bool {
-        self.segments_ready == 0
+        self.is_hurried
     }
 
     pub(crate) fn salt(&self) -> Option<u32> {
@@ -206,7 +210,7 @@ impl WalConfig {
         check((1..=64).contains(&flushes), "flushes_in_flight_max", flushes as u64, "from 1 to 64")?;
         let backlog = self.backlog_bytes_max;
         check(backlog >= record + batch, "backlog_bytes_max", backlog as u64, "record_bytes_max + batch_bytes_max")?;
-        Ok(ValidConfig { config: self, identity, salt: Some(0) })
+        Ok(ValidConfig { config: self, identity, salt: Some(0), is_hurried: false })
     }
 }
 

@@ -12,7 +12,7 @@ use crate::disk::Disk;
 use crate::error::WalError;
 use crate::format::record::{Beginning, HardState, SnapshotMark};
 use crate::recovery::{Recovered, RecoveredGroup};
-use crate::rules;
+use crate::rules::{self, ReplicaState};
 use crate::wal::{RecordPlace, Wal};
 
 /// The beginning of a group whose old log was damaged: it may have acknowledged any entry, and voted in any term.
@@ -33,7 +33,7 @@ pub enum Carried {
 
 /// The mark at which the new log begins; `None` if it begins with the first entry.
 fn base(found: &RecoveredGroup) -> Option<&SnapshotMark> {
-    found.continued_marks().last().filter(|_| found.first_index() > 1)
+    if found.first_index() > 1 { found.continued_marks().last() } else { None }
 }
 
 impl Recovered {
@@ -41,15 +41,17 @@ impl Recovered {
     #[doc(hidden)]
     #[must_use]
     pub fn carried(&self, wanted: impl Fn(u32) -> bool) -> Vec<Carried> {
-        let (mut records, mut locations, mut newer_marks) = (Vec::new(), Vec::new(), Vec::new());
+        let mut records = Vec::new();
+        let mut locations = Vec::new();
+        let mut newer_marks = Vec::new();
         for (&group, found) in self.groups.iter().filter(|(group, _)| wanted(**group)) {
-            records.extend(
-                found.beginning.map(|beginning| Carried::Beginning(group, rules::carried_beginning(beginning))),
-            );
-            records.extend(found.hard_state.map(|state| Carried::HardState(group, rules::carried_hard_state(state))));
+            records.extend(rules::carried_state(found.beginning, found.hard_state).map(|state| match state {
+                ReplicaState::Beginning(beginning) => Carried::Beginning(group, beginning),
+                ReplicaState::HardState(hard_state) => Carried::HardState(group, hard_state),
+            }));
             records.extend(base(found).map(|mark| Carried::Mark(group, SnapshotMark { replaces_log: true, ..*mark })));
             let covered = base(found).map_or(0, |mark| mark.index);
-            let is_carried = |index| index > covered && rules::is_entry_carried(index, found.first_uncommitted_index());
+            let is_carried = |index| rules::is_entry_carried(index, covered, found.first_uncommitted_index());
             locations.extend(found.entries.iter().filter(|entry| is_carried(entry.index)).map(|entry| entry.location));
             let newer = found.marks.iter().filter(|mark| mark.index > covered);
             newer_marks.extend(newer.map(|mark| Carried::Mark(group, SnapshotMark { replaces_log: false, ..*mark })));

@@ -5,6 +5,7 @@ mod sound;
 
 use ringraft_mutants::internal::{Mutant, is_active};
 
+pub(crate) use self::sound::ReplicaState;
 use crate::disk::{DiskError, Done, OpenStep};
 use crate::format::batch::BatchHeader;
 use crate::format::record::{Beginning, HardState, RecordKind, SnapshotMark};
@@ -60,19 +61,20 @@ pub(crate) fn snapshot_is_needed(index: u64, marks: &[SnapshotMark], marks_are_d
     sound::snapshot_is_needed(index, marks, marks_are_durable)
 }
 
-pub(crate) fn carried_hard_state(state: HardState) -> HardState {
-    let voted_for = state.voted_for.filter(|_| !is_active(Mutant::ReshardingLosesVote));
-    sound::carried_hard_state(HardState { voted_for, ..state })
-}
-
-pub(crate) fn carried_beginning(beginning: Beginning) -> Beginning {
+pub(crate) fn carried_state(
+    mut beginning: Option<Beginning>,
+    mut hard_state: Option<HardState>,
+) -> impl Iterator<Item = ReplicaState> {
     if is_active(Mutant::ReshardingLosesFloor) {
-        return Beginning { term: 0, index: 0, ..beginning };
+        beginning = beginning.map(|beginning| Beginning { term: 0, index: 0, ..beginning });
     }
-    sound::carried_beginning(beginning)
+    if is_active(Mutant::ReshardingLosesVote) {
+        hard_state = hard_state.map(|state| HardState { voted_for: None, ..state });
+    }
+    sound::carried_state(beginning, hard_state)
 }
 
-pub(crate) fn is_entry_carried(index: u64, first_uncommitted: u64) -> bool {
+pub(crate) fn is_entry_carried(index: u64, covered_index: u64, first_uncommitted: u64) -> bool {
     !(is_active(Mutant::ReshardingLosesTail) && index >= first_uncommitted)
-        && sound::is_entry_carried(index, first_uncommitted)
+        && sound::is_entry_carried(index, covered_index, first_uncommitted)
 }

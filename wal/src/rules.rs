@@ -78,20 +78,27 @@ pub(crate) fn snapshot_is_needed(index: u64, marks: &[SnapshotMark], marks_are_d
     !marks_are_durable || marks.iter().any(|mark| mark.index == index)
 }
 
-/// A log that is carried into a new one keeps its vote, or the replica could vote twice in a term (Raft figure 2).
-#[inline]
-pub(crate) fn carried_hard_state(state: HardState) -> HardState {
-    state
+/// The state that a replica has in a log besides its entries and snapshot marks.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum ReplicaState {
+    Beginning(Beginning),
+    HardState(HardState),
 }
 
-/// It keeps its floor too: earlier logs of the replica may have acknowledged entries up to there (thesis 4.2.1).
+/// The state that is carried from a replica's old log into its new one, in the order of writing. The new log keeps the
+/// floor in the beginning, because earlier logs of the replica may have acknowledged entries up to there (thesis 4.2.1).
+/// The new log also keeps the vote, or the replica could vote twice in a term (Raft figure 2).
 #[inline]
-pub(crate) fn carried_beginning(beginning: Beginning) -> Beginning {
-    beginning
+pub(crate) fn carried_state(
+    beginning: Option<Beginning>,
+    hard_state: Option<HardState>,
+) -> impl Iterator<Item = ReplicaState> {
+    beginning.map(ReplicaState::Beginning).into_iter().chain(hard_state.map(ReplicaState::HardState))
 }
 
-/// And it keeps every entry. One that is not known to be committed may be, with this replica in the majority (Raft 5.4).
+/// A new log gets every entry after the snapshot that it begins with, which ends at `covered_index`. That includes the
+/// entries from `_first_uncommitted` on: they may be committed, with this replica in the majority (Raft 5.4).
 #[inline]
-pub(crate) fn is_entry_carried(_index: u64, _first_uncommitted: u64) -> bool {
-    true
+pub(crate) fn is_entry_carried(index: u64, covered_index: u64, _first_uncommitted: u64) -> bool {
+    index > covered_index
 }

@@ -167,7 +167,7 @@ pub fn is_polled(directory: &Path) -> bool {
     queue_setting(directory, "io_poll") == Some(1) && queue_setting(directory, "rotational") == Some(0)
 }
 
-/// A number that the kernel shows for the disk of a directory. A partition has the queue of its disk.
+/// A queue attribute that the kernel reports for a directory's disk. A partition has the queue of its disk.
 fn queue_setting(directory: &Path, name: &str) -> Option<u64> {
     let device = fs::metadata(directory).ok()?.dev();
     let device = format!("/sys/dev/block/{}:{}", rustix::fs::major(device), rustix::fs::minor(device));

@@ -52,14 +52,17 @@ impl Reach {
     }
 }
 
-/// The writing of the note.
+/// The state with which a log decides when to write its note; see `write/note_reach.rs`.
 #[derive(Debug, Default)]
 pub(crate) struct ReachNotes {
-    /// The newest note.
+    /// The newest note that was read at the start or given to the disk.
     pub(crate) noted: Reach,
+    /// The write of the note that is in flight, if any.
     pub(crate) writing: Option<Ticket>,
-    /// The next `committed_sequence`. It holds once this batch is durable, which has the records that replace the rest.
+    /// A `committed_sequence` that may be written once the batch `sequence` is durable. Until then a crash could bring
+    /// back entries that were replaced and never committed.
     pub(crate) next: Option<Reach>,
+    /// The number of ticks since a write of the note was last due.
     pub(crate) ticks: u32,
 }
 

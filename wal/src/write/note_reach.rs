@@ -1,25 +1,33 @@
-//! Decides when `wal.reach` is written, and what it may say. `reach.rs` has its format.
+//! Decides when the file `wal.reach` is written, and what it may say.
 //!
-//! Invariant: one write of it is in flight at most, and nothing waits for that.
+//! That file, the *note*, records how far the log is durable and committed, so that recovery can detect a log that has
+//! lost its end. `format/reach.rs` has the format.
+//!
+//! Invariant: at most one write of the note is in flight, and no append waits for it.
 
 use crate::disk::Disk;
 use crate::format::reach::Reach;
 use crate::wal::Wal;
 
-/// Ticks between two notes of a log that grows.
+/// The usual interval between two writes of the note while the log grows, in ticks.
 const NOTE_TICKS: u32 = 4;
 
 impl<D: Disk> Wal<D> {
-    /// The newest batch with records. A note that named a durability mark would make damage to that mark matter.
+    /// The sequence of the newest batch that has records. The durability marks after that batch are left out: if the note
+    /// named one, recovery would treat damage to the mark as corruption.
     fn records_end(&self) -> u64 {
         self.accepted_sequence() - u64::from(self.marks)
     }
 
-    /// Once per tick: writes the note if the log has grown, every few ticks, in a new segment, and at once if `is_urgent`.
-    /// `uncommitted` gives for each group the first entry that is not known to be committed.
+    /// Writes the note if it is out of date and a write is due. Call this once per tick.
+    ///
+    /// A write is due every `NOTE_TICKS` ticks, when the log has entered a new segment, and at once if `is_urgent`.
+    /// `uncommitted` yields each group with the index of its first entry that is not known to be committed.
     #[doc(hidden)]
     pub fn note_reach(&mut self, is_urgent: bool, uncommitted: impl Iterator<Item = (u32, u64)>, disk: &mut D) {
-        let (noted, durable, end) = (self.reach.noted, self.durable_sequence, self.records_end());
+        let noted = self.reach.noted;
+        let durable = self.durable_sequence;
+        let end = self.records_end();
         let newest = self.segments.log().back();
         let is_new_segment =
             newest.is_some_and(|newest| (noted.sequence + 1..=durable.min(end)).contains(&newest.first_sequence));
@@ -29,7 +37,8 @@ impl<D: Disk> Wal<D> {
             return;
         }
         self.reach.ticks = 0;
-        // Under load the batches of this tick are not durable yet, so their commits are in the next note.
+        // A committed sequence waits in `reach.next` until all batches that existed when it was computed are durable.
+        // Under load this tick's batches are still in flight, so their commits appear only in the next note.
         let is_durable = |next: &mut Reach| next.sequence <= durable;
         let earlier = self.reach.next.take_if(is_durable);
         if self.reach.next.is_none() {
@@ -51,7 +60,7 @@ impl<D: Disk> Wal<D> {
         }
     }
 
-    /// Whether the note names the end of the log.
+    /// Whether the note covers the log's newest batch with records, and no write of the note is in flight.
     #[doc(hidden)]
     #[must_use]
     pub fn is_reach_noted(&self) -> bool {

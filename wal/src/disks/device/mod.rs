@@ -4,7 +4,7 @@
 //!
 //! ```text
 //!   open --> opening --+
-//!                      +--> directory: segments, wal.meta --> snapshots, zeros --> files --> glommio, host, plain
+//!                      +--> log_directory: segments, wal.meta --> snapshots, zeros --> files --> glommio, host, plain
 //!   GlommioDisk -------+
 //! ```
 //!

@@ -5,12 +5,12 @@
 //!   TOKEN, its token key   written once, when the lock is taken        its version is the token
 //!   TOKEN:ringraft-lease   renewed with the lock, for twice as long    when it expires, the leader deletes TOKEN
 //!   TOKEN:waiters          a list of ids, in the order of arrival
-//!   TOKEN:waiter:ID        exists while that waiter lives
+//!   TOKEN:waiter:ID        exists while that waiter is alive
 //! ```
 //! Invariants:
-//! - The first two keys are the lock. They are written together, and only if `NAME` is absent. So the token rises with each
-//!   holder, also among clients that know only these two.
-//! - The other keys hold text, because such clients decode all that begins with `NAME`.
+//! - `NAME` and `TOKEN` are the lock itself. They are written together, and only if `NAME` is absent. So each holder gets a
+//!   higher token, even if some clients use only these two keys.
+//! - The lease and the queue hold text, because those simpler clients decode every key that begins with `NAME`.
 
 mod holder;
 mod waiter;
@@ -24,22 +24,22 @@ use crate::redis::Value;
 use crate::slots::hash_tag;
 use crate::wire::{Operation, OperationResult, Position};
 
-/// The pause after a request that has failed.
+/// The pause before a failed request is retried, in microseconds.
 const RETRY_PAUSE_US: u64 = 50_000;
 
-/// What follows the token key in the key of a lock's queue.
+/// A lock's queue has the token key plus this suffix as its key.
 const QUEUE_SUFFIX: &[u8] = b":waiters";
-/// What stands between the token key and the id in the key of a waiter.
+/// A waiter's key is the token key, this infix and the waiter's id.
 const WAITER_INFIX: &[u8] = b":waiter:";
 
-/// How a linearizable request has ended.
+/// The outcome of a linearizable request: its position in the log and its operations' results, or an error.
 pub type Reply = Result<(Position, Vec<OperationResult>), ClientError>;
 
 /// The key whose version is the token of the lock `name`: `name:token{name}`, or `name:token` if the name has a `{tag}`.
-/// It is in the lock's group, and whoever has permissions to the prefix `name` has them to both.
+/// The token key is in the lock's group, and permissions for the prefix `name` cover both keys.
 ///
 /// # Errors
-/// The name is empty, or has braces that are no tag.
+/// The name is empty, or has braces that do not form a `{tag}`.
 pub fn token_key(name: &[u8]) -> Result<Vec<u8>, ClientError> {
     let key = if hash_tag(name) == name { [name, b":token{", name, b"}"].concat() } else { [name, b":token"].concat() };
     if hash_tag(&key) == hash_tag(name) {
@@ -52,7 +52,7 @@ pub fn token_key(name: &[u8]) -> Result<Vec<u8>, ClientError> {
     Err(ClientError::BadRequest { message })
 }
 
-/// If `key` is the lease, the queue or a waiter's key of a lock, returns that lock's token key, with which it begins.
+/// If `key` is the lease, the queue or a waiter's key of a lock, returns that lock's token key, which is a prefix of `key`.
 #[must_use]
 pub fn owning_token_key(key: &[u8]) -> Option<&[u8]> {
     let without_waiter = || {
@@ -64,19 +64,22 @@ pub fn owning_token_key(key: &[u8]) -> Option<&[u8]> {
     token_key(name).is_ok_and(|expected| expected == token).then_some(token)
 }
 
-fn may_pass(error: &ClientError) -> bool {
+/// Whether a later attempt may succeed after this error, as after a timeout or an election.
+fn is_transient(error: &ClientError) -> bool {
     !error.is_fatal() && (error.is_retryable() || error.is_outcome_unknown())
 }
 
+/// An operation that lets its request take effect only if `key` has `version`. Version 0 means that the key is absent.
 fn check(key: &[u8], version: u64) -> Operation {
     Operation::Check { key: key.to_vec(), version }
 }
 
+/// Formats a duration as the argument of `PX` or `PEXPIRE`.
 fn milliseconds(time_us: u64) -> Vec<u8> {
     (time_us / 1_000).to_string().into_bytes()
 }
 
-/// The replies of the commands of a request. There are none if a check has failed.
+/// Decodes the replies to a request's Redis commands. The list is empty if one of the request's checks has failed.
 fn values(results: &[OperationResult]) -> Result<Vec<Value>, ClientError> {
     let replies = results.iter().filter_map(|result| match result {
         OperationResult::Reply(reply) => Value::parse(reply),

@@ -1,67 +1,76 @@
-//! Takes a lock, in the order of arrival.
+//! The state machine that acquires a lock. Waiters get the lock in the order of their arrival.
 //!
 //! ```text
-//!   Take ── it is taken, or others wait ──▶ Join ──▶ Look ── the one before has died ──▶ Remove ──▶ Look
-//!     ▲                                               ├── the one before waits or holds ──▶ Wait ──▶ Look
-//!     └──────────── it is first, and the lock is free ┘
+//!   Take ── lock held, or others wait ──▶ Join ──▶ Look ── predecessor has died ──▶ Remove ──▶ Look
+//!     ▲                                             ├── predecessor waits or holds ──▶ Wait ──▶ Look
+//!     └────── first in the queue, and lock is free ─┘
 //! ```
 //! Invariants:
-//! - A waiter watches one key: that of the waiter before it, or the lock if there is none. So a release wakes one.
-//! - Nobody moves back in the list, or two could wait for each other. A request to join may arrive twice or late, so an id
-//!   can stand there twice: its first place counts.
-//! - The queue only decides who tries next. Whatever happens to it, there is one holder.
+//! - A waiter watches one key: its predecessor's, or the lock's if it is first in the queue. So a release wakes one waiter.
+//! - No waiter moves back in the queue, or two could wait for each other. A request to join may arrive twice or late, so an
+//!   id can be in the queue twice: its first position counts.
+//! - The queue only decides who tries next. Whatever happens to the queue, the lock has at most one holder.
 
 use super::holder::Holder;
-use super::{QUEUE_SUFFIX, RETRY_PAUSE_US, Reply, WAITER_INFIX, check, may_pass, milliseconds, values};
+use super::{QUEUE_SUFFIX, RETRY_PAUSE_US, Reply, WAITER_INFIX, check, is_transient, milliseconds, values};
 use crate::client_library::ClientError;
 use crate::client_library::watch::WatchMessage;
 use crate::redis::Value;
 use crate::wire::items::version_at;
 use crate::wire::{Operation, OperationResult, Position};
 
-/// A waiter's key lives as long as its lock, within these bounds. A dead waiter holds up the others for so long.
+/// The shortest time to live of a waiter's key, in microseconds. Within its bounds, that time equals the lock's.
 const WAITER_TTL_MIN_US: u64 = 3_000_000;
+/// The longest time to live of a waiter's key, in microseconds. A dead waiter blocks the queue until its key expires.
 const WAITER_TTL_MAX_US: u64 = 10_000_000;
-/// The first waiter renews the list, which must outlast its death.
-const LIST_US: u64 = 3 * WAITER_TTL_MAX_US;
-/// Whoever finds the lock free at its deadline leaves it to earlier waiters for this long. They may be dead.
+/// The queue's time to live, in microseconds. The first waiter renews the queue, so the queue must outlive that waiter's key.
+const QUEUE_TTL_US: u64 = 3 * WAITER_TTL_MAX_US;
+/// How long a waiter that finds the lock free at its deadline yields to earlier waiters, in microseconds. Then it tries to
+/// take the lock itself, because the earlier waiters may be dead.
 const YIELD_US: u64 = 500_000;
 
 /// What the driver of a [`Waiter`] does next.
 #[derive(Debug)]
 pub enum WaiterStep {
-    /// Send this, and call [`Waiter::on_reply`].
+    /// Send this request, and call [`Waiter::on_reply`].
     Request(Vec<Operation>),
-    /// Wait until this time, or for a message of the watch for [`Waiter::on_message`]. The same watch as before stays open.
+    /// Wait until this time in microseconds, or until the watch has a message for [`Waiter::on_message`]. If the watch equals
+    /// the previous one, keep that one open.
     Wait(u64, Option<KeyWatch>),
-    /// It has the lock, or has given up.
+    /// The attempt is over. `None` means that the waiter did not get the lock before its deadline, or was cancelled.
     End(Result<Option<Holder>, ClientError>),
 }
 
-/// A watch in one group.
+/// The watch that a waiter needs: one key in one group.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KeyWatch {
-    /// The prefix.
+    /// The key, which is watched as a prefix.
     pub key: Vec<u8>,
-    /// The group.
+    /// The key's group.
     pub group: u32,
-    /// The first entry.
+    /// The log index at which the watch starts.
     pub index: u64,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum WaiterPhase {
+    /// Tries to take the lock.
     Take,
+    /// Appends the waiter to the queue.
     Join,
+    /// Reads the queue, and whether the awaited key exists.
     Look,
+    /// Removes a dead predecessor from the queue.
     Remove,
+    /// Waits until the awaited key is deleted.
     Wait,
     /// Renews the waiter's own key.
     Stay,
-    /// Renews a lock whose answer came late, as in an election: little of its time may be left.
+    /// Renews a lock that was granted late, for example during an election, because little of its time may be left.
     Confirm,
-    /// Releases it if that fails. Else the next attempt would wait until it expires.
+    /// Releases a lock that `Confirm` could not renew. Otherwise the next attempt would wait until the lock expires.
     GiveBack,
+    /// Removes the waiter from the queue, without the lock.
     Leave,
     End,
 }
@@ -73,27 +82,31 @@ pub struct Waiter {
     id: Vec<u8>,
     deadline_us: u64,
     phase: WaiterPhase,
-    /// It does without the further keys if they are refused, for example as too long or for want of memory.
+    /// Whether the waiter uses the queue and the lease. It falls back to a plain lock if the cluster refuses their keys,
+    /// for example because they are too long or memory is short.
     uses_queue: bool,
-    /// It may be in the list.
+    /// Whether the waiter's id may be in the queue.
     has_joined: bool,
-    /// It need not leave the lock to anybody.
+    /// Whether the waiter may take the lock although the queue is not empty.
     is_next: bool,
-    /// The id before its own in the list.
-    before: Option<Vec<u8>>,
+    /// The id of the waiter directly ahead in the queue.
+    predecessor: Option<Vec<u8>>,
     watch: Option<KeyWatch>,
+    /// When the latest request was sent.
     sent_us: u64,
+    /// No request is sent before this time.
     paused_until_us: u64,
-    stay_us: u64,
-    /// Whether it has the lock.
+    /// When the waiter's own key must be renewed.
+    renew_at_us: u64,
+    /// Whether the waiter got the lock, or the error that ended the attempt.
     outcome: Result<bool, ClientError>,
 }
 
 impl Waiter {
-    /// No other waiter may have the same `id`.
+    /// Begins an attempt to take the lock `name` before `deadline_us`. No other waiter may have the same `id`.
     ///
     /// # Errors
-    /// `name` cannot name a lock.
+    /// `name` is not a valid lock name.
     pub fn new(name: Vec<u8>, value: Vec<u8>, ttl_us: u64, deadline_us: u64, id: u64) -> Result<Self, ClientError> {
         Ok(Self {
             holder: Holder::new(name, value, ttl_us)?,
@@ -103,25 +116,25 @@ impl Waiter {
             uses_queue: true,
             has_joined: false,
             is_next: false,
-            before: None,
+            predecessor: None,
             watch: None,
             sent_us: 0,
             paused_until_us: 0,
-            stay_us: u64::MAX,
+            renew_at_us: u64::MAX,
             outcome: Ok(false),
         })
     }
 
-    /// The next step. Call it only while no request is open.
+    /// Returns the driver's next step. Call this only while no request is in flight.
     pub fn step(&mut self, now_us: u64) -> WaiterStep {
         use WaiterPhase::*;
         if now_us < self.paused_until_us {
             return WaiterStep::Wait(self.paused_until_us, None);
         }
         self.phase = match self.phase {
-            // A last attempt at the deadline tells a lock that is taken from a cluster that is down.
+            // A last attempt at the deadline shows whether the lock is held or the cluster is down.
             Join | Look | Remove | Wait | Stay if now_us >= self.deadline_us => Take,
-            Look | Wait if now_us >= self.stay_us => Stay,
+            Look | Wait if now_us >= self.renew_at_us => Stay,
             phase => phase,
         };
         self.sent_us = now_us;
@@ -129,7 +142,7 @@ impl Waiter {
         let list = &[&self.holder.token_key[..], QUEUE_SUFFIX].concat();
         let own_key = &self.key_of(&self.id);
         let unlist = |id: &[u8]| command(&[b"LREM", list, b"0", id]);
-        let keep_list = || command(&[b"PEXPIRE", list, &milliseconds(LIST_US)]);
+        let keep_list = || command(&[b"PEXPIRE", list, &milliseconds(QUEUE_TTL_US)]);
         let leave = || [unlist(&self.id), command(&[b"DEL", own_key]), keep_list()];
         let keep_own = || command(&[b"SET", own_key, b"", b"PX", &milliseconds(self.waiter_ttl_us())]);
         let position_of = |id: &[u8]| command(&[b"LPOS", list, id]);
@@ -137,7 +150,9 @@ impl Waiter {
         WaiterStep::Request(match self.phase {
             Take => {
                 let mut request = vec![check(&self.holder.name, 0)];
-                request.extend((self.uses_queue && !self.is_next).then(|| check(list, 0)));
+                if self.uses_queue && !self.is_next {
+                    request.push(check(list, 0));
+                }
                 request.extend(self.holder.claim());
                 if self.uses_queue && self.has_joined {
                     request.extend(leave());
@@ -147,11 +162,13 @@ impl Waiter {
             Join => vec![keep_own(), command(&[b"RPUSH", list, &self.id]), keep_list()],
             Look if self.uses_queue => vec![exists(), command(&[b"LRANGE", list, b"0", b"-1"])],
             Look => vec![exists()],
-            Remove => vec![check(&self.awaited(), 0), unlist(self.before.as_deref().unwrap_or_default()), keep_list()],
+            Remove => {
+                vec![check(&self.awaited(), 0), unlist(self.predecessor.as_deref().unwrap_or_default()), keep_list()]
+            }
             Stay => {
                 let request = [
                     exists(),
-                    position_of(self.before.as_ref().unwrap_or(&self.id)),
+                    position_of(self.predecessor.as_ref().unwrap_or(&self.id)),
                     position_of(&self.id),
                     keep_own(),
                 ];
@@ -160,12 +177,12 @@ impl Waiter {
             Confirm => self.holder.renewal(),
             GiveBack => self.holder.release(),
             Leave => leave().into(),
-            Wait => return WaiterStep::Wait(self.stay_us.min(self.deadline_us), self.watch.clone()),
+            Wait => return WaiterStep::Wait(self.renew_at_us.min(self.deadline_us), self.watch.clone()),
             End => return WaiterStep::End(self.outcome.clone().map(|has_it| has_it.then(|| self.holder.clone()))),
         })
     }
 
-    /// Takes the reply to its request.
+    /// Handles the reply to the request of the last step.
     pub fn on_reply(&mut self, reply: Reply, now_us: u64) {
         use WaiterPhase::*;
         self.has_joined |= self.phase == Join;
@@ -179,11 +196,11 @@ impl Waiter {
             }
             (Confirm, _) => GiveBack,
             (GiveBack, _) => self.retry(Take, ClientError::DeadlineExceeded { outcome_unknown: true }, now_us),
-            (_, Err(error)) if self.uses_queue && !may_pass(&error) => {
+            (_, Err(error)) if self.uses_queue && !is_transient(&error) => {
                 self.uses_queue = false;
                 self.holder.lease_key = None;
-                self.before = None;
-                self.stay_us = u64::MAX;
+                self.predecessor = None;
+                self.renew_at_us = u64::MAX;
                 Take
             }
             (phase, Err(error)) => self.retry(phase, error, now_us),
@@ -195,7 +212,7 @@ impl Waiter {
                 if now_us - self.sent_us > self.holder.ttl_us / 3 { Confirm } else { self.hold() }
             }
             (Join | Stay, Ok((_, values, _))) => {
-                self.stay_us = (self.sent_us + self.waiter_ttl_us() / 2).max(now_us + self.waiter_ttl_us() / 4);
+                self.renew_at_us = (self.sent_us + self.waiter_ttl_us() / 2).max(now_us + self.waiter_ttl_us() / 4);
                 let is_behind_another = matches!(values[..], [Value::Integer(1), Value::Integer(other), Value::Integer(own), _] if other + 1 == own);
                 if is_behind_another && self.watch.is_some() { Wait } else { Look }
             }
@@ -204,7 +221,7 @@ impl Waiter {
         };
     }
 
-    /// Takes a message of the watch that it waits for.
+    /// Handles a message from the watch of the last step.
     pub fn on_message(&mut self, message: Result<WatchMessage, ClientError>, now_us: u64) {
         self.phase = match message {
             Ok(WatchMessage::Started { .. }) => return,
@@ -216,13 +233,13 @@ impl Waiter {
         self.watch = None;
     }
 
-    /// Gives up. Call it only while it waits.
+    /// Stops waiting for the lock. Call this only after a [`WaiterStep::Wait`].
     pub fn cancel(&mut self) {
         self.paused_until_us = 0;
         self.phase = self.give_up();
     }
 
-    /// One of the checks of `Take` has failed.
+    /// Chooses the next phase after a check of `Take` has failed: the lock is held, or others wait for it.
     fn on_refused(&mut self, results: &[OperationResult], now_us: u64) -> WaiterPhase {
         let is_free = results.first() == Some(&OperationResult::NotApplied);
         if now_us < self.deadline_us {
@@ -236,6 +253,7 @@ impl Waiter {
         }
     }
 
+    /// Chooses the next phase from the reply to `Look`, which was read at the log position `at`.
     fn on_look(&mut self, at: Position, values: &[Value]) -> WaiterPhase {
         let watch = self.watch.take();
         if let [_, Value::List(ids)] = values {
@@ -244,14 +262,14 @@ impl Waiter {
             let position = ids.iter().position(|id| **id == self.id);
             self.is_next = position == Some(0);
             let Some(position) = position else { return WaiterPhase::Join };
-            let before = ids[..position].last().copied();
-            if before != self.before.as_ref() {
-                self.before = before.cloned();
+            let predecessor = ids[..position].last().copied();
+            if predecessor != self.predecessor.as_ref() {
+                self.predecessor = predecessor.cloned();
                 return WaiterPhase::Look;
             }
         }
         if values.first() == Some(&Value::Integer(0)) {
-            return if self.before.is_some() { WaiterPhase::Remove } else { WaiterPhase::Take };
+            return if self.predecessor.is_some() { WaiterPhase::Remove } else { WaiterPhase::Take };
         }
         let key = self.awaited();
         self.watch =
@@ -259,15 +277,16 @@ impl Waiter {
         WaiterPhase::Wait
     }
 
+    /// Ends the attempt with the lock held.
     fn hold(&mut self) -> WaiterPhase {
         self.holder.count_from(self.sent_us);
         self.outcome = Ok(true);
         WaiterPhase::End
     }
 
-    /// Goes on with `phase` after a pause, if the error may pass in time.
+    /// Returns `phase` for a retry after a pause, if the error is transient and time is left. Otherwise ends the attempt.
     fn retry(&mut self, phase: WaiterPhase, error: ClientError, now_us: u64) -> WaiterPhase {
-        let is_outage = may_pass(&error);
+        let is_outage = is_transient(&error);
         self.watch = None;
         if is_outage && now_us < self.deadline_us {
             self.paused_until_us = now_us + RETRY_PAUSE_US;
@@ -277,20 +296,23 @@ impl Waiter {
         if is_outage { WaiterPhase::End } else { self.give_up() }
     }
 
+    /// The next phase of an attempt that ends without the lock.
     fn give_up(&self) -> WaiterPhase {
         if self.has_joined { WaiterPhase::Leave } else { WaiterPhase::End }
     }
 
+    /// The time to live of the waiter's own key.
     fn waiter_ttl_us(&self) -> u64 {
         self.holder.ttl_us.clamp(WAITER_TTL_MIN_US, WAITER_TTL_MAX_US)
     }
 
+    /// The key that exists while the waiter `id` is alive.
     fn key_of(&self, id: &[u8]) -> Vec<u8> {
         [&self.holder.token_key[..], WAITER_INFIX, id].concat()
     }
 
-    /// The key that must go before this waiter moves up.
+    /// The key whose deletion this waiter awaits: its predecessor's key, or the lock's if it has no predecessor.
     fn awaited(&self) -> Vec<u8> {
-        self.before.as_ref().map_or_else(|| self.holder.name.clone(), |id| self.key_of(id))
+        self.predecessor.as_ref().map_or_else(|| self.holder.name.clone(), |id| self.key_of(id))
     }
 }

@@ -22,7 +22,7 @@ pub(crate) struct Allowed {
     pub(crate) cluster: Vec<ClusterRight>,
 }
 
-/// A user's permissions: the union of those of the user's roles.
+/// A user's permissions: everything that any of the user's roles allows.
 #[derive(Debug, Default)]
 pub(crate) struct Permissions {
     pub(crate) user: String,

@@ -18,7 +18,9 @@ pub const ADMIN: &str = "admin";
 
 /// The document format that this release writes, and the only one it reads.
 const FORMAT: u32 = 1;
+/// Maximum users per cluster.
 const USERS_MAX: usize = 1_024;
+/// Maximum roles per cluster.
 const ROLES_MAX: usize = 256;
 /// Maximum prefixes per role.
 const PREFIXES_MAX: usize = 64;
@@ -34,6 +36,7 @@ const HASH_DIGITS: usize = 64;
 const CERTIFICATE_BYTES_MAX: usize = 253;
 /// A name plus the prefix `user-` must fit in one DNS label.
 const NAME_BYTES_MAX: usize = 58;
+/// Maximum length of a role's key prefix, in bytes.
 const PREFIX_BYTES_MAX: usize = 4_096;
 /// Names with this suffix are reserved for the cluster's own certificates.
 const OWN_NAMES_END: &str = ".ringraft.internal";
@@ -54,7 +57,7 @@ impl KeyRight {
     /// All key permissions.
     pub const ALL: [Self; 3] = [Self::Read, Self::Write, Self::Watch];
 
-    /// Its name in the document.
+    /// The permission's name in the document.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -85,7 +88,7 @@ impl ClusterRight {
     /// All cluster permissions.
     pub const ALL: [Self; 5] = [Self::Status, Self::Operate, Self::Nodes, Self::Access, Self::Backup];
 
-    /// Its name in the document.
+    /// The permission's name in the document.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {

@@ -43,15 +43,15 @@ pub struct Ended {
 /// How a call ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum CallOutcome {
-    /// It took effect exactly once, between invocation and return.
+    /// The call took effect exactly once, between invocation and return.
     Done {
         /// The position in the group's log, according to the reply.
         position: Position,
         /// One for each operation.
         results: Vec<OperationResult>,
     },
-    /// It certainly had no effect.
+    /// The call certainly had no effect.
     Failed,
-    /// It may have taken effect once, at any time after its invocation, even after the return.
+    /// The call may have taken effect once, at any time after its invocation, even after the return.
     Unknown,
 }

@@ -31,7 +31,7 @@ pub(crate) fn command(position: usize, words: &[Vec<u8>]) -> Result<Operation, F
     }
 }
 
-/// Whether it is a command that may change keys.
+/// Whether `operation` is a command that may change keys.
 pub(crate) fn writes(operation: &Operation) -> bool {
     match operation {
         Operation::Command { text, .. } => commands::parse(text).is_some_and(|(command, _)| !command.reads()),

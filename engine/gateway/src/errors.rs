@@ -50,7 +50,7 @@ pub enum Code {
 }
 
 impl Code {
-    /// Its name in answers.
+    /// The code's name in responses.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {

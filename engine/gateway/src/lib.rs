@@ -1,6 +1,6 @@
 //! The gateway: serves HTTP/JSON and gRPC on its own threads, next to the shards of a node.
 //!
-//! It is an ordinary client of the cluster, through `ringraft_client`.
+//! The gateway is an ordinary client of the cluster, through `ringraft_client`.
 //!
 //! ```text
 //!   http client ──┐                                            ┌─▶ shard of the leader
@@ -15,7 +15,7 @@
 //! - A write is answered once committed, or with an error code that says whether it may have been.
 //! - [`Running::stop`] stops the gateway after the requests in flight.
 //!
-//! Its only cluster state is a briefly cached view.
+//! The gateway's only cluster state is a briefly cached view.
 
 mod auth;
 mod commands;

@@ -54,8 +54,9 @@ const PEEK_PAUSE: Duration = Duration::from_millis(10);
 const HTTP2_PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 /// Maximum size of a request head: the read buffer, or the decoded headers.
 const HEAD_BYTES_MAX: usize = 64 << 10;
-/// How long a client has to read a refusal or a TLS alert, and how much input is drained meanwhile.
+/// How long a client has to read a refusal or a TLS alert.
 const LAST_WORDS: Duration = Duration::from_millis(200);
+/// How many bytes of a refused client's input are read and dropped.
 const LAST_BYTES: u64 = 64 << 10;
 /// Maximum concurrent streams per HTTP/2 connection.
 const STREAMS_MAX: u32 = 1_024;
@@ -306,7 +307,7 @@ async fn begin(
     Ok(Begun::Secured(Box::new(stream), is_http2))
 }
 
-/// Refuses a client that has taken this port for that of a shard.
+/// Refuses a client that has mistaken this port for a shard's port.
 async fn send_to_shard(stream: &mut impl HttpSocket, opening: Opening, node: &OwnNode) -> Result<(), AnyError> {
     if !matches!(opening, Opening::Native | Opening::Redis) {
         return Ok(());

@@ -113,7 +113,7 @@ impl Operator {
     /// The nodes and the leaders as the local node knows them.
     ///
     /// # Errors
-    /// It does not answer.
+    /// The local node does not answer.
     pub async fn topology(&self) -> Result<Topology, Failure> {
         let endpoint = self.endpoint.as_deref().ok_or_else(|| unavailable("this node has no address"))?;
         let (_, welcome) = self.connector.open(endpoint).await?;

@@ -128,15 +128,15 @@ impl Drop for Running {
 pub struct Launch {
     /// Addresses and limits.
     pub settings: Settings,
-    /// What it learns from its node.
+    /// What the gateway learns from its node.
     pub sources: Sources,
     /// The connections are spread over this many threads.
     pub threads: NonZero<usize>,
     /// The most watches at a time.
     pub watches_max: usize,
-    /// Set when the node is asked to stop. It is no longer ready then.
+    /// Set when the node is asked to stop. The node then no longer reports that it is ready.
     pub stopping: Arc<AtomicBool>,
-    /// Its node.
+    /// The node that the gateway runs on.
     pub node: OwnNode,
     /// Whether the first of the endpoints listens at `http_address`, and passes connections on.
     pub shares_port: bool,
@@ -304,9 +304,9 @@ impl Bound {
     }
 }
 
-/// Number of retries, and the pause between them, if a port is in use. The kernel takes a while to release the sockets
-/// of a killed node.
+/// Number of retries if a port is in use. The kernel takes a while to release the sockets of a killed node.
 const LISTEN_RETRIES: u32 = 20;
+/// The pause between two attempts to bind a port that is in use.
 const LISTEN_PAUSE: Duration = Duration::from_millis(100);
 
 async fn bind(setting: &'static str, address: &str) -> Result<Option<Listener>, StartError> {

@@ -43,7 +43,8 @@ pub struct Settings {
     pub write_timeout: Duration,
     /// Maximum size of a request body.
     pub body_bytes_max: usize,
-    /// Maximum size of the bodies of all requests in progress; further long ones are refused with `429`.
+    /// Maximum size of the bodies of all requests in progress. Further long ones wait for half of `body_timeout`, and
+    /// are then refused with `429`.
     pub bodies_bytes_max: usize,
     /// The shards' size limit for a request. They close a connection that exceeds it.
     pub request_bytes_max: usize,

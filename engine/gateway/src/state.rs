@@ -139,7 +139,7 @@ pub enum WriteRoute {
     Elsewhere {
         /// The group.
         group: u32,
-        /// Its leader.
+        /// The group's leader.
         leader: u64,
         /// The leader's HTTP address, if it reported one.
         http: Option<String>,

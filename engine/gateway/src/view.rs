@@ -42,7 +42,7 @@ pub struct ClusterView {
     pub groups: u32,
     /// Shards of each node.
     pub shards: u16,
-    /// Its replicas, by group.
+    /// The node's replicas, by group.
     pub replicas: BTreeMap<u32, ReplicaView>,
     /// The other groups, by group.
     pub elsewhere: BTreeMap<u32, ElsewhereView>,

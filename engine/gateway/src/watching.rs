@@ -20,13 +20,14 @@ use crate::state::GatewayState;
 /// The permission of an idle watch is checked once a second. With more watches than this it is checked less often, so that
 /// idle ones cost little. Every event is checked in any case.
 const CHECKS_PER_SECOND: usize = 1_000;
+/// The longest interval between two permission checks of an idle watch, in seconds.
 const CHECK_SECONDS_MAX: usize = 10;
 
 /// How a watch begins.
 pub(crate) enum WatchStart {
     /// With changes.
     From(WatchFrom),
-    /// With the present keys.
+    /// With the current keys.
     List,
 }
 
@@ -34,9 +35,9 @@ pub(crate) enum WatchStart {
 pub(crate) enum WatchUpdate<'a> {
     /// A watch message, or an error that ends the watch.
     Message(Result<WatchMessage, Unanswered>),
-    /// The present keys follow.
+    /// The current keys follow.
     Reset,
-    /// They are complete.
+    /// All current keys have been sent.
     Complete,
     /// So many seconds have passed. Holds each group's resume index, which writes to other keys may have moved past its
     /// last change.

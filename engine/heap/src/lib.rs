@@ -31,13 +31,18 @@ pub use self::purge::start_purging;
 
 /// Mean number of allocated bytes between two samples.
 pub const SAMPLE_BYTES: u32 = 512 << 10;
-/// With 16 GiB in use the table is half full, and it drops one sample in a hundred.
+/// The table of samples has 2 to this power rows. With 16 GiB in use it is half full, and drops one sample in a
+/// hundred.
 const ROW_BITS: u32 = 13;
+/// Slots per row. An address selects a row, and its sample takes any free slot there.
 const ROW_SLOTS: usize = 8;
+/// Slots in the whole table.
 const SLOTS: usize = ROW_SLOTS << ROW_BITS;
 /// A sample keeps at most this many of its innermost frames.
 const FRAMES_MAX: usize = 47;
+/// The value in `ADDRESSES` of a slot that holds no sample.
 const FREE: usize = 0;
+/// The value in `ADDRESSES` of a slot whose sample is being written.
 const WRITING: usize = 1;
 
 /// An estimate of the memory that one stack has allocated and that is still in use.

@@ -4,9 +4,11 @@ use std::time::{Duration, Instant};
 
 use mlua::Lua;
 
-/// Time limit of a script. It blocks its shard while it runs.
+/// Time limit of a script, which blocks its shard while it runs. The limit includes compiling the script and building
+/// its reply. One slow step can take a script well past it; the slowest known ones take about 100 ms.
 pub(super) const TIME_MAX: Duration = Duration::from_millis(20);
 /// Memory limit of a script. It also bounds how long a single Lua library call can take.
+/// A script may also get up to 1 MiB that earlier scripts have left.
 pub(super) const MEMORY_BYTES_MAX: usize = 4 << 20;
 /// Maximum source size, because compiling a large script can be very slow.
 pub const SOURCE_BYTES_MAX: usize = 32 << 10;

@@ -145,7 +145,7 @@ impl Sandbox {
         Ok(script)
     }
 
-    /// Whether the next script may run here too.
+    /// Whether the next script may run here too. A new Lua state costs as much as many short scripts.
     pub(super) fn is_reusable(&self) -> bool {
         self.lua.used_memory() < KEPT_BYTES_MAX && self.witnesses.iter().all(Table::is_empty)
     }

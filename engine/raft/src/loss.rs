@@ -47,7 +47,7 @@ impl RaftCore {
         true
     }
 
-    /// `peer` has discarded its log, and keeps its promises by other means. None of its acknowledgements counts any more.
+    /// `peer` has discarded its log, and keeps its promises by other means. Its acknowledgements no longer count.
     pub fn forget_log_of(&mut self, peer: NodeId) {
         if let RoleState::Leader(leader) = &mut self.role
             && let Some(progress) = leader.peers.iter_mut().find(|progress| progress.id == peer)

@@ -1,6 +1,6 @@
 //! The members of a group: voters, the outgoing voters of a joint configuration, learners.
 //!
-//! Its quorums decide data path 7/9.
+//! The quorums here decide data path 7/9.
 //!
 //! Relations: each list is sorted and without repetition; no voter is a learner; the configuration is joint exactly
 //! while `outgoing` is not empty, and then every decision needs a majority of both sets (thesis 4.3).
@@ -141,7 +141,7 @@ impl Memberships {
     /// Adds the configuration that the entry at `index` carries.
     ///
     /// # Panics
-    /// When `index` is not after that of the previous configuration.
+    /// When `index` is not after the previous configuration's index.
     pub fn push(&mut self, index: Index, membership: Membership) {
         assert!(index > self.last_index(), "configurations come in the order of the log: {index}");
         self.changes.push((index, membership));

@@ -6,8 +6,8 @@
 //! an `AppendEntries` names; a granted `PreVoteResponse` carries the term that was asked for, every other response the
 //! current term of its sender.
 //!
-//! Deliberately absent: encoding (see `net`), and `InstallSnapshot`: a host streams a snapshot separately and notifies the
-//! core when it is complete (`RaftCore::install_snapshot`).
+//! Deliberately absent: encoding (see `net`), and `InstallSnapshot`: a host streams a snapshot separately and notifies
+//! the core when it is complete (`RaftCore::install_snapshot`).
 
 use crate::{
     ids::{EntryId, Index, NodeId, Term},

@@ -38,15 +38,15 @@ pub(crate) struct Progress {
     /// The next entry to send.
     pub(crate) next_index: Index,
     pub(crate) state: ProgressState,
-    /// Highest read round answered.
+    /// The highest read round that the member has answered.
     pub(crate) read_sequence: u64,
-    /// It is in the quorum that has answered a read round first.
+    /// The member is in the quorum that has answered a read round first.
     pub(crate) is_fast: bool,
-    /// It has a read in the open round.
+    /// The member has a read in the open round.
     pub(crate) is_reading: bool,
-    /// The commit index that its reads wait to hear of.
+    /// The commit index that the member's reads are waiting for.
     pub(crate) awaited_commit: Option<Index>,
-    /// The latest heartbeat it answered.
+    /// The latest heartbeat that the member answered.
     pub(crate) ack: HeartbeatAck,
     /// The tick of the member's last response.
     pub(crate) contact_tick: u64,
@@ -71,7 +71,7 @@ pub(crate) struct Progress {
 struct SuspectedLoss {
     /// The first heartbeat round that notifies the member.
     round: u64,
-    /// These heartbeats report at least this index as acknowledged.
+    /// That round's heartbeats report at least this index as acknowledged.
     announced: Index,
 }
 

@@ -90,20 +90,20 @@ pub(crate) struct ReadRounds {
     pub(crate) open: bool,
     /// The latest sequence handed to heartbeats.
     pub(crate) closed_sequence: u64,
-    /// Closed, and not yet both confirmed and committed.
+    /// The rounds that are closed, and not yet both confirmed and committed.
     pub(crate) waiting: VecDeque<ReadRound>,
     /// The host lets no round close.
     pub(crate) is_held: bool,
     /// A transfer or a suspected loss ends with the answer to the open round. The floor may wait for that, so the round waits
     /// neither for the floor nor for the host.
     pub(crate) is_needed: bool,
-    /// No round gets a lower index.
+    /// The lowest index that a round may get.
     pub(crate) floor: Index,
-    /// Until then the round in flight is the only one.
+    /// Until this time, no other round closes while one is in flight.
     pub(crate) deadline_us: Option<u64>,
     /// The tick in which a round to all members has shown the fastest quorum.
     pub(crate) raced_at: Option<u64>,
-    /// A heartbeat to that quorum is due.
+    /// A heartbeat to the fastest quorum is due.
     pub(crate) asks_fastest: bool,
 }
 

@@ -22,8 +22,8 @@ pub(crate) fn log_is_up_to_date(candidate_last: EntryId, own_last: EntryId) -> b
     candidate_last >= own_last
 }
 
-/// A replica that lost or discarded acknowledged entries votes only for a log that holds them. This applies to its own log
-/// too. `loss.rs` explains why it is enough to compare last entries (Alagappan 2018).
+/// A replica that lost or discarded acknowledged entries votes only for a log that holds them. This applies to its own
+/// log too. `loss.rs` explains why it is enough to compare last entries (Alagappan 2018).
 #[inline]
 pub(crate) fn keeps_promises(core: &RaftCore, candidate_last: EntryId) -> bool {
     candidate_last >= core.votes_from

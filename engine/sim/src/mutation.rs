@@ -1,6 +1,6 @@
 //! The mutation score: reintroduces historic bugs one at a time and counts the seeds until a checker catches each.
 //!
-//! It needs a build with the feature `mutants`.
+//! The search needs a build with the feature `mutants`.
 //! Invariant: one mutant is active at a time, for all threads. The unmutated code must pass the same seeds.
 
 use ringraft_mutants::internal::{Mutant as Listed, activate};

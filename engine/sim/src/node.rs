@@ -44,11 +44,11 @@ pub(crate) enum Lost {
     Damaged,
     /// All its files are gone.
     Wiped,
-    /// Its machine is gone, with all its files; the operator replaces the node.
+    /// The node's machine is gone, with all its files; the operator replaces the node.
     Burnt,
-    /// Its disk never answers again.
+    /// The node's disk never answers again.
     Stalled,
-    /// Its disk fails everything.
+    /// The node's disk fails everything.
     DeadDisk,
 }
 
@@ -59,7 +59,7 @@ pub(crate) struct DiskTrouble {
     pub(crate) stalled_until_us: u64,
     /// The maximum extra delay per operation.
     pub(crate) slow_us: u64,
-    /// The same for a handicap, which other faults neither begin nor end.
+    /// The maximum extra delay per operation from a handicap. Other faults neither begin nor end it.
     pub(crate) handicap_us: u64,
     /// How many of the next writes, reads, segment creations and snapshot writes fail.
     pub(crate) failing_writes: u32,
@@ -99,13 +99,13 @@ pub(crate) struct SimNode {
     pub(crate) repairs: BTreeMap<usize, bool>,
     /// The groups whose log was damaged since the node was last whole.
     pub(crate) damaged_groups: BTreeSet<u32>,
-    /// It is to be restored from a backup, and no attempt has copied all of that.
+    /// The node is to be restored from a backup, and no attempt has copied all of that.
     pub(crate) lacks_backup: bool,
-    /// Its last start could not write the logs for another number of shards.
+    /// The node's last start could not write the logs for another number of shards.
     pub(crate) has_kept_shards: bool,
-    /// Its file `BUDGET`.
+    /// The contents of the node's file `BUDGET`.
     pub(crate) budget_before: u64,
-    /// Its file `DRAINED`.
+    /// The contents of the node's file `DRAINED`.
     pub(crate) is_drained: bool,
     pub(crate) trouble: DiskTrouble,
     pub(crate) state: SimNodeState,
@@ -128,29 +128,29 @@ pub(crate) struct SimNode {
     pub(crate) trap: Option<SetTrap>,
     pub(crate) deferred: Vec<Deferred>,
     pub(crate) starts: u32,
-    /// It has a data directory: it founded the cluster, or was asked to join it.
+    /// The node has a data directory: it founded the cluster, or was asked to join it.
     pub(crate) born: bool,
     /// A process has made its data directory (`identity.json`).
     pub(crate) has_identity: bool,
-    /// Its logs were not all durable yet (`identity.json`).
+    /// The node's logs were not all durable yet (`identity.json`).
     pub(crate) being_made: bool,
-    /// Its process may make logs that are missing.
+    /// The node's process may make logs that are missing.
     pub(crate) makes_logs: bool,
-    /// It is one of the cluster's initial nodes.
+    /// The node is one of the cluster's initial nodes.
     pub(crate) founder: bool,
     /// Distinguishes its data directory from all others.
     pub(crate) instance: u64,
-    /// It is a founder that has not met enough of the others yet (`identity.json`).
+    /// The node is a founder that has not met enough of the others yet (`identity.json`).
     pub(crate) newcomer: bool,
-    /// Its file `instances.json`.
+    /// The contents of the node's file `instances.json`.
     pub(crate) others: Kept,
-    /// Its file `topology.json`.
+    /// The contents of the node's file `topology.json`.
     pub(crate) kept: Arc<Topology>,
-    /// Its file `access.json`: number and text of the document.
+    /// The contents of the node's file `access.json`: number and text of the document.
     pub(crate) access: Option<(u64, Vec<u8>)>,
-    /// Its process ended because the cluster has removed it.
+    /// The node's process ended because the cluster has removed it.
     pub(crate) removed: bool,
-    /// Its process was started with half its budget.
+    /// The node's process was started with half its budget.
     pub(crate) has_lowered_budget: bool,
     /// The faults are over for it, except that it may be lost.
     pub(crate) is_healed: bool,
@@ -265,12 +265,12 @@ impl SimNode {
         self.lost == Some(Lost::Damaged) && !self.removed
     }
 
-    /// Whether it may be started: it has a directory, and the cluster has not removed it.
+    /// Whether the node may be started: it has a directory, and the cluster has not removed it.
     pub(crate) fn may_start(&self) -> bool {
         self.born && !self.removed
     }
 
-    /// Whether it is running, not paused, and its disk is not stalled forever.
+    /// Whether the node is running, not paused, and its disk is not stalled forever.
     pub(crate) fn is_well(&self) -> bool {
         self.state == SimNodeState::Running && self.trouble.stalled_until_us != u64::MAX
     }
@@ -382,22 +382,22 @@ pub(crate) struct InboundLink {
     /// Bytes that came since the server last took any.
     pub(crate) unread: usize,
     pub(crate) reading: Reading,
-    /// It was asked to rest after its last read, and had sent nothing when the clients were polled.
+    /// The connection was asked to rest after its last read, and had sent nothing when the clients were polled.
     pub(crate) is_deferred: bool,
 }
 
 /// The state of a connection's reader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Reading {
-    /// It waits for the first frames.
+    /// The reader waits for the first frames.
     First,
-    /// It passes incoming bytes to the server.
+    /// The reader passes incoming bytes to the server.
     On,
-    /// It waits until the clients are polled again.
+    /// The reader waits until the clients are polled again.
     Deferred,
-    /// It waits until queued replies drain (back-pressure).
+    /// The reader waits until queued replies drain (back-pressure).
     Full,
-    /// It waits for the last replies to go out.
+    /// The reader waits for the last replies to go out.
     Over,
 }
 

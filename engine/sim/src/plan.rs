@@ -40,7 +40,7 @@ pub(crate) fn address(node: usize, shard: usize) -> String {
     format!("10.0.0.{}:{}", node + 1, 7_000 + shard)
 }
 
-/// The same for all shards of a node.
+/// The addresses of all shards of a node.
 pub(crate) fn addresses(node: usize, shards: u16) -> Vec<String> {
     (0..usize::from(shards)).map(|shard| address(node, shard)).collect()
 }
@@ -88,7 +88,7 @@ pub(crate) struct DiskPace {
 #[derive(Clone, Debug)]
 pub(crate) struct RunPlan {
     pub(crate) seed: u64,
-    /// It is written by hand, so it keeps its whole load, and all its nodes are healed at once.
+    /// The plan is a fixed scenario, so it keeps its whole load, and all its nodes are healed at once.
     pub(crate) is_scenario: bool,
     /// The total number of nodes: first the founders, then those that may join.
     pub(crate) nodes: usize,

@@ -20,7 +20,7 @@ const LEADER: FaultTarget = FaultTarget::Leader(0);
 /// One named schedule.
 #[derive(Clone, Copy)]
 pub struct Scenario {
-    /// Its name on the command line.
+    /// The scenario's name on the command line.
     pub name: &'static str,
     /// What it does.
     pub about: &'static str,

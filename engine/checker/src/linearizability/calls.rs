@@ -13,7 +13,7 @@ use crate::history::{CallOutcome, ClientCall, Ended, History};
 /// A call that was answered.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Known<'a> {
-    /// Its index in the history.
+    /// The call's index in the history.
     pub(super) number: usize,
     pub(super) call: &'a ClientCall,
     pub(super) returned: u64,

@@ -1,6 +1,6 @@
 //! A reference model of the state machine: the sequential semantics of operations, with undo.
 //!
-//! It deliberately avoids the production state machine, so that two implementations check each other.
+//! The model deliberately avoids the production state machine, so that two implementations check each other.
 //!
 //! Invariants: `undo_to(mark)` restores exactly the state at `mark()`. The fingerprint depends only on the current keys
 //! and values, not on their history.

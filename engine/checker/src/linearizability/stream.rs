@@ -22,7 +22,7 @@ use crate::history::{CallOutcome, ClientCall, Ended, History};
 pub const ABSENT: u64 = 0;
 /// The return time of a write whose outcome is unknown.
 pub const NEVER: u64 = u64::MAX;
-/// So many writes with an unknown outcome are remembered, because each may take effect at any later time.
+/// The most writes with an unknown outcome that are remembered. Each may take effect at any later time.
 const UNKNOWN_MAX: usize = 1 << 20;
 
 /// A call about one key. Keys and values are numbers, and times are above zero.
@@ -30,24 +30,24 @@ const UNKNOWN_MAX: usize = 1 << 20;
 pub struct KeyCall {
     /// The key.
     pub key: u64,
-    /// When it began.
+    /// When the call began.
     pub invoked: u64,
-    /// When it returned, or [`NEVER`].
+    /// When the call returned, or [`NEVER`].
     pub returned: u64,
-    /// The value that it wrote or saw.
+    /// The value that the call wrote or read.
     pub value: u64,
-    /// What it did.
+    /// What the call did.
     pub effect: KeyEffect,
 }
 
 /// What a call did with its value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum KeyEffect {
-    /// It wrote it.
+    /// The call wrote its value unconditionally.
     Put,
-    /// It wrote it in place of this one.
+    /// The call wrote its value by a compare-and-set that expected this one.
     Swap(u64),
-    /// It saw it.
+    /// The call read its value.
     Read,
 }
 
@@ -85,12 +85,12 @@ impl Version {
         Self { write, first: times, last: times, depth }
     }
 
-    /// It had taken effect by then.
+    /// The time by which the write had certainly taken effect.
     fn since(&self) -> u64 {
         self.first.1
     }
 
-    /// It was not yet overwritten then.
+    /// The latest time at which the value was certainly not yet overwritten.
     fn until(&self) -> u64 {
         self.last.0
     }

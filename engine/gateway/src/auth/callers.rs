@@ -6,7 +6,7 @@
 //!   Authorization: Basic base64(ANY:TOKEN)      sent by a browser when the user enters a token
 //! ```
 //! Invariants:
-//! - A request never has the gateway's own permissions, which are those of its node. Handlers get their state from here, and
+//! - A request never has the permissions of the gateway's node. Handlers get their state from here, and
 //!   the router's state has no permissions.
 //! - A certificate takes precedence over a token.
 //! - A request with two tokens is rejected.

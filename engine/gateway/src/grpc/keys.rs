@@ -29,7 +29,7 @@ use crate::state::GatewayState;
 
 /// The start of the path of each call.
 pub(crate) const PREFIX: &str = "/kv.v1.KVService/";
-/// The same as a pattern of the router.
+/// The route pattern that matches every path under `PREFIX`.
 pub(crate) const ROUTE: &str = "/kv.v1.KVService/{*method}";
 
 /// The bytes before a message: whether it is compressed, and its length.

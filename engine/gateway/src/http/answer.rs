@@ -114,6 +114,9 @@ pub(super) fn text_ok(line: String) -> Response<Body> {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Stand {
     pub(super) position: Position,
+    /// For a write, the term of the log entry at that index; for a read, the current term of the replica that replied.
+    /// A write that the gateway had to repeat has the index and term of its first attempt, or term 0 if that entry is
+    /// no longer in the log.
     pub(super) term: u64,
 }
 

@@ -40,7 +40,7 @@ use crate::state::{GatewayState, WriteRoute};
 
 /// The path prefix of all routes in this file.
 pub(super) const PREFIX: &str = "/kv/";
-/// The same as a pattern of the router.
+/// The route pattern that matches every path under `PREFIX`.
 pub(crate) const ROUTE: &str = "/kv/{*key}";
 
 /// Maximum time to live: a few thousand years.

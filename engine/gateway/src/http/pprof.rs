@@ -1,6 +1,6 @@
 //! CPU and heap profiles of this process, in the format of `go tool pprof` and speedscope.
 //!
-//! They have their own address, because a profile reveals the node's internals and costs CPU time.
+//! Profiles have their own address, because each reveals the node's internals and costs CPU time.
 //! Invariants: only one profile of each kind runs at a time; disconnecting ends the recording; a profile lasts at most
 //! [`SECONDS_MAX`].
 //! The format is profile.proto of github.com/google/pprof. [`Sources::profile`](crate::Sources::profile) does the
@@ -26,8 +26,9 @@ use super::query::Query;
 use crate::errors::{Code, Failure};
 use crate::settings::{CpuProfile, Profiler};
 
-/// The duration if `seconds` is absent or 0, as in Go's servers.
+/// The duration of a profile in seconds if `seconds` is absent or 0, as in Go's servers.
 const SECONDS: u64 = 30;
+/// The longest profile that a client may ask for, in seconds.
 const SECONDS_MAX: u64 = 60;
 
 #[derive(Clone)]

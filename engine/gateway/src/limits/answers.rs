@@ -48,7 +48,7 @@ use crate::settings::Settings;
 const SHORT_BYTES: usize = 4 << 10;
 /// Responses are written in pieces of this size. Each written piece shows that the client is still reading.
 const PIECE_BYTES: usize = 64 << 10;
-/// It takes this many connections to use up the global budget.
+/// The number of connections that it takes to use up the global budget.
 const CONNECTIONS_FULL: usize = 8;
 /// Assumed size of a connection's first read. It may be large, and others may arrive with it.
 const FIRST_BYTES: usize = 1 << 20;

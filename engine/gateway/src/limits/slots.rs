@@ -2,7 +2,7 @@
 //!
 //! Invariants:
 //! - At most `connections_max` connections are served, at most half of them from one address.
-//! - A connection that has sent no request gives its slot up to a new one. One that has sent a request keeps it.
+//! - A connection that has sent no request loses its slot to a new one. One that has sent a request keeps it.
 //! - The log names a limit that is reached, at most once in ten seconds for each cause.
 
 use std::collections::BTreeMap;
@@ -18,19 +18,22 @@ use tokio::task::yield_now;
 use tokio::time::timeout;
 use tracing::warn;
 
-/// The interval at which a waiting connection looks for one that must make space.
+/// The interval at which a waiting connection looks for an overdue one to close.
 const FULL_PAUSE: Duration = Duration::from_millis(5);
+/// The minimum time between two log lines with the same text, in microseconds.
 const LINE_PAUSE_US: u64 = 10_000_000;
 
+/// Logged when a connection is closed to free its slot.
 const DISPLACED: &str = "connections that have sent no request are closed, because new ones need their slots";
-/// The manual quotes this line, and operators search for it, so it keeps its wording.
+/// Logged when a connection waits for a slot. The manual quotes this line, so it keeps its wording.
 const FULL: &str = "new connections wait, because all places are taken: close some, or raise http_connections_max";
+/// Logged when a connection is refused because its address has used up its share of the slots.
 const OF_ONE_ADDRESS: &str = "connections are closed, because half of http_connections_max are from their address";
 
 /// The slots of all listeners of a gateway.
 pub(crate) struct ConnectionSlots {
     max: usize,
-    /// One for each free slot.
+    /// One permit for each free slot.
     pub(crate) permits: Arc<Semaphore>,
     started: Instant,
     holders: Mutex<SlotHolders>,
@@ -48,7 +51,7 @@ struct SlotHolders {
 /// Why a connection gets no slot at once.
 enum NoSlot {
     AllTaken,
-    /// Its address has half of all slots. With the connection of that address that must make space, if there is one.
+    /// The client's address has half of all slots. Holds the connection from that address that can be closed, if any.
     ShareUsed(Option<PendingConnection<mpsc::Sender<()>>>),
 }
 
@@ -144,7 +147,7 @@ impl ConnectionSlot {
         self.ticket.clone()
     }
 
-    /// Returns when the connection must give up its slot.
+    /// Returns when the connection loses its slot.
     pub(crate) async fn is_displaced(&mut self) {
         // Another thread may have chosen this connection just before its request came.
         if self.displaced.recv().await.is_none() || self.ticket.is_settled.load(Ordering::Relaxed) {

@@ -20,7 +20,7 @@ use super::{Checked, ReplicaKey, Violation};
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Archived {
     pub(crate) term: Term,
-    /// The term in which it was committed: that of the first replica to see the commit, which is the leader.
+    /// The term in which the entry was committed: the term of the first replica to see the commit, which is the leader.
     pub(crate) committed_in: Term,
     /// The record as stored in the logs, without padding.
     record: Box<[u8]>,
@@ -70,7 +70,7 @@ impl Archive {
         self.entries(group).get((index as usize).checked_sub(1)?)
     }
 
-    /// The term at an index; that of index 0 is 0.
+    /// The term at an index. Index 0 has term 0.
     pub(crate) fn term_at(&self, group: u32, index: Index) -> Option<Term> {
         if index == 0 { Some(0) } else { self.get(group, index).map(|entry| entry.term) }
     }

@@ -7,8 +7,9 @@ use ringraft_engine::shard::Shard;
 use super::{Checked, Violation};
 use crate::disk::SimDisk;
 
-/// A shard is checked once in so many ticks, and may show such a segment so often in a row.
+/// Ticks between two checks of a shard.
 const PERIOD_TICKS: u64 = 8;
+/// In how many checks in a row a shard may show a dead segment.
 const CHECKS_MAX: u32 = 2;
 
 /// By node and shard: the checks in a row that have found such a segment.

@@ -1,4 +1,37 @@
-//! How often each checker demanded less than its whole property. `tools/docs/guarantees.md` gives the reasons.
+//! Counts how often each checker demanded less than its whole property.
+//!
+//! Some faults make a guarantee impossible, and its checker is *excused* meanwhile. Checkers that are not listed here
+//! are never excused. `tools/docs/guarantees.md` has the measured shares, and the exceptions that can affect a user.
+//!
+//! - `service` is excused while faults come and go. A majority needs one number of shards. With users, a group of which
+//!   a member has restarted needs group 0 too. A node does not count for the majority if it has lost data, if its
+//!   budget was lowered below its data, if its volume is full and too small even for groups without keys, or if a group
+//!   without a majority has filled its log. Puts are not demanded while the data takes two thirds of a node's budget,
+//!   or needs seven eighths of its volume. A node that only the clients cannot reach is healed of that fault.
+//! - `wait`, the stop of a node that `ringraft wait` allows, is excused during a change of shards, and while a member's
+//!   disk is damaged or dead. Faults that `wait` has not seen because no write has met them, such as a full disk, end
+//!   before the stop.
+//! - `users` is excused while only a majority is healed, if group 0 has no healthy majority. At other times it is
+//!   excused until group 0 has had a leader for 4 s without a network fault.
+//! - `locks` is excused, within the bounds in `locks.rs`, for an election during a fault of the network or of a disk, a
+//!   shortage, or a change of shards. Absolute times are judged only where no clock is set or drifts. A pause is no
+//!   excuse there while a replica keeps running.
+//! - `holders` is excused from "one holder" if `FLUSHALL` deleted the lock, or the lock ended early within those
+//!   bounds.
+//! - `memory` is excused on a node whose budget was lowered below its data: that node may use what its machine has.
+//! - `shortage` is excused where a small volume meets other faults: the volume may fill up, and refuse deletes. A node
+//!   that is sent snapshots may also fill it.
+//! - `leaders`, `catch_up` and `zones` are excused while the faults last. They judge the time afterwards, in which
+//!   volumes are large and budgets hold the data.
+//! - `readiness` is excused once messages have travelled outside connections, which TCP does not allow. A replica need
+//!   then only reach the leader's term.
+//! - `durability`, `membership` and `committed` are excused for a node whose disk is damaged, erased or dead, or has
+//!   lied. The share is the time with such a node; the other nodes are checked as always.
+//!
+//! The simulator avoids two cases in which a replica may exceed its node's memory budget. One is a leader without
+//! memory for its log that no other voter can replace: if a run loses a node for good, its one small node gets the
+//! budget of the others. The other is a follower whose leader speaks protocol 7, and cannot be asked for a smaller
+//! snapshot.
 
 use std::collections::BTreeMap;
 

@@ -1,7 +1,7 @@
 //! A node with a handicap leads nothing that others could lead. A handicap of all nodes changes no leader.
 //!
-//! It is judged when the other faults have ended, and the handicap and the load go on. A node may still win an election,
-//! so it is allowed to lead for a moment.
+//! This is judged when the other faults have ended, and the handicap and the load go on. A node may still win an
+//! election, so it is allowed to lead for a moment.
 
 use std::collections::BTreeMap;
 

@@ -5,8 +5,9 @@ use ringraft_engine::state_machine::keys_walked;
 
 use super::{Checked, Violation};
 
-/// The most keys in a slice, and in a turn.
+/// The most keys in a slice.
 const SLICE_KEYS_MAX: u64 = 3_000;
+/// The most keys in a turn.
 const TURN_KEYS_MAX: u64 = 12_000;
 /// The cluster's own keys may go with a state at any time.
 const OWN_KEYS_MAX: u64 = 8;

@@ -149,7 +149,7 @@ pub(crate) enum OpenError {
 /// One shard's directory.
 #[derive(Debug)]
 pub(crate) struct Medium {
-    /// Its name in the [`Directory`].
+    /// The log's id in the [`Directory`].
     pub(crate) id: u64,
     config: ValidConfig,
     files: Vec<SegmentFile>,

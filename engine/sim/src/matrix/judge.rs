@@ -24,7 +24,7 @@ pub(super) enum Start {
     },
     /// The log is cut after this batch, so it has fewer entries or different votes.
     Cut { torn: bool, last_sequence: u64 },
-    /// It does not start.
+    /// The node does not start.
     Stopped,
 }
 

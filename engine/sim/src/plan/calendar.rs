@@ -7,8 +7,9 @@ use crate::random::Random;
 
 const START_MS: u64 = 1_700_000_000_000;
 const DAY_MS: u64 = 86_400_000;
-/// A restless clock jumps this often, to anywhere within this span.
+/// The interval between the jumps of a restless clock, in microseconds.
 const JUMP_US: u64 = 3 * SECOND_US;
+/// A restless clock jumps to anywhere within a span of this many milliseconds.
 const JUMP_MS: u64 = 10_000;
 
 /// From this moment on, these clocks are wrong by this much.

@@ -1,6 +1,6 @@
 //! The part of a plan in which the number of shards changes, and in which nodes have zones.
 //!
-//! It draws from a stream of its own, so it does not affect the other seeds.
+//! This part draws from a random stream of its own, so it does not affect the other seeds.
 
 use super::{RunPlan, SECOND_US};
 use crate::random::Random;

@@ -10,11 +10,11 @@ use crate::random::Random;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Handicap {
     SlowDisk,
-    /// Its messages to and from other nodes are late.
+    /// The node's messages to and from other nodes are late.
     Distant,
-    /// A fifth of its packets must be sent again.
+    /// A fifth of the node's packets must be sent again.
     Lossy,
-    /// It is cut off for two seconds of every five.
+    /// The node is cut off for two seconds of every five.
     Flapping,
     /// An operator has asked the node to lead nothing.
     Drained,

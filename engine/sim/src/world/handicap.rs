@@ -11,6 +11,7 @@ use crate::plan::{Handicap, Handicapped};
 
 /// A handicap is applied anew this often.
 const PERIOD_US: u64 = 5_000_000;
+/// How long a flapping node is cut off in each period, in microseconds.
 const AWAY_US: u64 = 2_000_000;
 /// The most that a slow disk adds to an operation.
 const SLOW_DISK_US: u64 = 200_000;

@@ -14,8 +14,9 @@ use crate::disk::{Medium, ProcessEnding};
 use crate::events::Event;
 use crate::node::{LAYOUT, SimNodeState};
 
-/// The chance of a crash at a step, and at any other tick of a repair.
+/// The chance of a crash at a step, in parts per million.
 const AT_STEP_PER_MILLION: u32 = 40_000;
+/// The chance of a crash at any other tick of a repair, in parts per million.
 const AT_TICK_PER_MILLION: u32 = 15_000;
 /// The interval at which the housekeeping thread checks for changes (as in production).
 const ROUND_US: u64 = 200_000;
@@ -197,7 +198,7 @@ impl World {
         }
     }
 
-    /// That write completes.
+    /// Completes the housekeeping thread's current write.
     pub(crate) fn kept(&mut self, node: usize) {
         let sim_node = &mut self.nodes[node];
         let Some(process) = &mut sim_node.process else { return };

@@ -1,7 +1,7 @@
 //! The operator: adds, removes and replaces nodes during load and faults, and changes the number of shards.
 //!
-//! It sends the frames of `ringraft join` and `ringraft remove` to the apparent leader of group 0. It retries until it
-//! succeeds, because replies get lost, leaders change and nodes die.
+//! The operator sends the frames of `ringraft join` and `ringraft remove` to the apparent leader of group 0. It retries
+//! until it succeeds, because replies get lost, leaders change and nodes die.
 //!
 //! ```text
 //!   add, replace:  data directory with some node's topology -> retry until granted -> the new node is started
@@ -117,7 +117,7 @@ impl Operator {
         self.job.is_none() && self.postponed.is_none() && self.tasks.is_empty()
     }
 
-    /// Whether it waits for the answer to a request about the number of shards.
+    /// Whether the operator waits for the answer to a request about the number of shards.
     pub(super) fn asks_for_shards(&self) -> bool {
         matches!(self.job, Some(Job::Reshard { .. }))
     }

@@ -14,9 +14,11 @@ use crate::network::{Delivery, LinkId, Party, Side};
 use crate::plan::RunPlan;
 use crate::random::Random;
 
+/// The interval between the client's steps at full load, in microseconds.
 const STEP_US: u64 = 30_000;
+/// Commands per pipeline.
 const COMMANDS: usize = 12;
-/// Beyond this, it closes its oldest connection.
+/// With more open connections than this, the client closes its oldest one.
 const OPEN_MAX: usize = 8;
 
 /// The pipelines of a run.

@@ -17,11 +17,13 @@ use crate::events::Event;
 use crate::history::CallOutcome;
 use crate::plan::{RunPlan, SHARDS_MAX};
 
+/// The interval between the prober's steps, in microseconds.
 pub(super) const STEP_US: u64 = 250_000;
 /// The most probes per second, of all groups together.
 const RATE_MAX: u64 = 12;
-/// A probe has this long, and the time for three elections: a leader outside the majority may fail at any time.
+/// A probe's timeout in microseconds, without the time for elections.
 const TIMEOUT_US: u64 = 5_000_000;
+/// A probe also gets the time for this many elections: a leader outside the majority may fail at any time.
 const ELECTIONS: u64 = 3;
 /// Nodes may refuse puts for this long after the data was last seen not to fit.
 const SHORT_US: u64 = 5_000_000;

@@ -1,6 +1,6 @@
 //! The life of a node's process: start, recovery, pause, graceful stop.
 //!
-//! It is the counterpart of `engine/src/host/startup/start.rs` and `open.rs`. Invariants:
+//! This file is the counterpart of `engine/src/host/startup/start.rs` and `open.rs`. Invariants:
 //! - A shard serves nothing before the production recovery has accepted its disk.
 //! - Shards open one by one, so one may serve while another recovers or fails. The shards of a new node start together.
 //! - A node that refuses its disk stays down. That is a violation unless the disk was damaged.

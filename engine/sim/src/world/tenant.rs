@@ -18,11 +18,15 @@ use crate::plan::{RunPlan, Tenancy};
 
 /// With its key, a value fills a block of 8 KiB.
 const VALUE_BYTES: u64 = 8_000;
+/// The interval between the tenant's steps during the faults, in microseconds.
 const STEP_US: u64 = 10_000;
+/// The shortest interval between the tenant's steps after the faults, in microseconds.
 const CALM_STEP_US: u64 = 30_000;
+/// The interval between checks of the memory that a restart would need, in microseconds.
 const REPLAY_CHECK_US: u64 = 50 * STEP_US;
 /// A budget that no load of the simulator fills.
 const AMPLE_BYTES: u64 = 64 << 20;
+/// The most calls that the tenant's client has in flight.
 const OPEN_MAX: usize = 3;
 
 /// What the tenant has written.

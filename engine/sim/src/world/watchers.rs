@@ -46,7 +46,7 @@ pub(crate) struct SimWatcher {
     links: BTreeMap<LinkId, SimWatchLink>,
     pub(crate) record: WatchRecord,
     pub(crate) listing: Option<SimListing>,
-    /// It serves a locker, which takes its messages.
+    /// The watcher serves a locker, which takes its messages.
     pub(crate) only: Option<KeyWatch>,
 }
 

@@ -106,7 +106,7 @@ fn archive(input: &mut Unstructured<'_>) -> Result<Vec<u8>> {
             operations.push(operation(input)?);
         }
     }
-    // A session's id is its position in the log plus one: index << 16 | position.
+    // A session's id is the log position of its opening (index << 16 | position) plus one.
     let client =
         if input.arbitrary()? { 0 } else { (input.int_in_range(0..=4_u64)? << 16) + input.int_in_range(0..=3_u64)? };
     let (sequence, acknowledged) = (input.int_in_range(0..=6)?, input.int_in_range(0..=6)?);

@@ -40,7 +40,7 @@ fn request(input: &mut Unstructured<'_>) -> Result<Request> {
             _ => Operation::Put { key, value },
         });
     }
-    // A session's id is its position in the log plus one: index << 16 | position.
+    // A session's id is the log position of its opening (index << 16 | position) plus one.
     let client = if input.arbitrary()? { 0 } else { (input.int_in_range(0..=9_u64)? << 16) + 1 };
     let (sequence, acknowledged) = (input.int_in_range(0..=6)?, input.int_in_range(0..=6)?);
     Ok(Request { client, sequence, acknowledged, operations, ..Request::default() })

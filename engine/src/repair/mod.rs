@@ -1,4 +1,4 @@
-//! Finds the damaged shards of a stopped node, and discards them. The node's next start repairs them (`shard/repair`).
+//! Finds the damaged shards of a stopped node, and marks their logs to be discarded. The node's next start repairs them (`shard/repair`).
 //!
 //! Invariant: a log counts as damaged only if a start would refuse it, and not because it belongs elsewhere or is missing.
 

@@ -64,7 +64,7 @@ fn a_repeated_sequence_gets_the_first_answer_until_it_is_acknowledged() {
     assert_eq!(request(&mut sessions, client, 1, 1, at(3)), "repeated");
     match sessions.begin(client, 1, 1, at(4)) {
         SessionLookup::Repeated(answer) => {
-            answer.with(|position, results| assert_eq!((position, results), (at(2), PUT)))
+            answer.with(|position, results| assert_eq!((position, results), (at(2), PUT)));
         }
         other => panic!("{other:?}"),
     }

@@ -369,9 +369,9 @@ impl Model {
         reply
     }
 
-    fn execute(&mut self, operations: &[Operation], position: Position) -> Vec<OperationResult> {
+    fn execute(&mut self, operations: &[Operation], request_at: Position) -> Vec<OperationResult> {
         let (before, mut results) = (self.map.clone(), Vec::new());
-        let version = position.index << 16 | u64::from(position.position);
+        let version = request_at.index << 16 | u64::from(request_at.position);
         for (at, operation) in operations.iter().enumerate() {
             results.push(match operation.clone() {
                 Operation::Put { key, value } => {

@@ -6,7 +6,7 @@
 //! in the same order, so that records never mix.
 //!
 //! ```text
-//!   parts   | copied, or newer than the snapshot |  not copied: `left` of them, in any place  |
+//!   parts   | copied, or newer than the snapshot |  not copied: `left` of them, anywhere      |
 //!                       ^ a slice walks on from `cursor`        | about to change
 //!                       |                                       v
 //!   stream  <--- slice ---------------- first ----- pending: pre-images

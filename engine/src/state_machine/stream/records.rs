@@ -16,7 +16,7 @@
 //!           | 0x40 compared, +1 swapped | 0x42 the same, u32 length, value found | 0x50, client | 0x60 not applied |
 //!           | 0x70 version compared, +1 swapped, u64 version | 0x80, u32 length, reply of a command |
 //! ```
-//! Integers are little endian, lengths u32, all others u64; positions are `index << 16 | position`; an answer's sequence
+//! Integers are little endian, lengths u32, all others u64; a position is `index << 16 | request number`; an answer's sequence
 //! is `acknowledged + ahead`; times are milliseconds since 1970. The clock comes before the keys, and only if the log
 //! has a time. There are no checksums: the chunks around the stream have them, and the state's hash is compared at the
 //! end.

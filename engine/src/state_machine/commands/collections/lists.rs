@@ -30,8 +30,8 @@ pub(super) fn read(view: KeyspaceView<'_>, verb: Verb, words: &Words<'_>, out: &
 
 /// Resolves a list index. A negative one counts from the end.
 fn resolve_index(number: i64, length: usize) -> Option<usize> {
-    let place = if number < 0 { number.saturating_add(length as i64) } else { number };
-    usize::try_from(place).ok().filter(|place| *place < length)
+    let index = if number < 0 { number.saturating_add(length as i64) } else { number };
+    usize::try_from(index).ok().filter(|index| *index < length)
 }
 
 /// `LPOS key element [RANK rank] [COUNT count] [MAXLEN length]`
@@ -74,10 +74,10 @@ fn find(members: &Members<'_>, words: &Words<'_>, out: &mut Vec<u8>) -> Result<(
     };
     match (count, found.first()) {
         (None, None) => reply::null(out, Version::Three),
-        (None, Some(place)) => reply::integer(out, *place as i64),
+        (None, Some(index)) => reply::integer(out, *index as i64),
         (Some(_), _) => {
             reply::array(out, found.len());
-            found.iter().for_each(|place| reply::integer(out, *place as i64));
+            found.iter().for_each(|index| reply::integer(out, *index as i64));
         }
     }
     Ok(())

@@ -196,7 +196,7 @@ mod tests {
             };
             match position {
                 Some(position) => {
-                    is_changed |= score(&std::mem::replace(&mut pairs[position].1, new)) != f64::from(*number)
+                    is_changed |= score(&std::mem::replace(&mut pairs[position].1, new)) != f64::from(*number);
                 }
                 None => pairs.push((vec![*name], new)),
             }

@@ -20,11 +20,11 @@ use super::Files;
 pub const IDENTITY: &str = "identity.json";
 /// The newest topology that the node knows.
 pub const TOPOLOGY: &str = "topology.json";
-/// The data directories of the nodes that it has met.
+/// The data directories of the nodes that this node has met.
 pub const INSTANCES: &str = "instances.json";
-/// The newest users and permissions that it knows.
+/// The newest users and permissions that the node knows.
 pub const ACCESS: &str = "access.json";
-/// The memory budget within which it has last held its replicas, in bytes; 0 for none.
+/// The memory budget within which the node has last held its replicas, in bytes; 0 for none.
 pub const BUDGET: &str = "BUDGET";
 /// A running node holds an advisory lock on this file.
 pub const LOCK: &str = "LOCK";
@@ -65,7 +65,7 @@ impl Layout {
         self.wal.join(format!("{SHARD}{shard}"))
     }
 
-    /// All directories of a shard. If that of the log is a link, the others lie beside its target.
+    /// All directories of a shard. If the log directory is a link, the other directories are beside the link's target.
     #[must_use]
     pub fn shard(&self, shard: u16, files: &impl Files) -> ShardDirectories {
         let log = self.log(shard);
@@ -86,7 +86,7 @@ impl Layout {
         Self { wal: self.wal.join("shards.new"), ..self.clone() }
     }
 
-    /// Where the logs from before that change are kept.
+    /// Where the old logs are kept after a change of the number of shards.
     pub(super) fn retired(&self) -> Self {
         Self { wal: self.wal.join("shards.old"), ..self.clone() }
     }
@@ -106,7 +106,7 @@ impl Layout {
 /// The paths of one shard, as in the figure above.
 #[derive(Clone, Debug)]
 pub struct ShardDirectories {
-    /// Its log.
+    /// The shard's log.
     pub log: PathBuf,
     /// The new log of a repair.
     pub new: PathBuf,

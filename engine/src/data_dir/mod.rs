@@ -35,7 +35,7 @@ pub trait Files {
     fn link(&self, path: &Path) -> Option<PathBuf>;
 }
 
-/// A piece of maintenance. A bare number is that of a shard.
+/// A maintenance task. An unnamed `u16` field is the number of the shard.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Task {
     /// Gives a node the number of shards that its cluster wants. It is repeated until it has no more steps.
@@ -53,7 +53,7 @@ pub enum Task {
     BeginRepair(u16),
     /// Ends a repair that has promised nothing.
     AbandonRepair(u16),
-    /// Sets the damaged log aside, and puts the new one in its place.
+    /// Sets the damaged log aside, and replaces it with the new one.
     ReplaceLog(u16),
     /// Removes the damaged log before the repair has ended.
     FreeSpace(u16),
@@ -63,7 +63,8 @@ pub enum Task {
     Restore,
     /// Removes what an unfinished restore has left.
     UndoRestore {
-        /// That restore has written to the directory of the logs. Else it may be another node's.
+        /// Whether the unfinished restore has written to the log directory. If not, that directory may belong to
+        /// another node.
         owns_logs: bool,
     },
 }

@@ -9,7 +9,7 @@ use ringraft_mutants::internal::{Mutant, is_active};
 use super::layout::Layout;
 use super::{Files, Step, Task};
 
-/// The steps that take a task further.
+/// The next steps of `task`, with the active bug planted in them.
 #[must_use]
 pub fn next_steps(task: Task, layout: &Layout, files: &impl Files) -> Vec<Step> {
     let mut steps = sound::next_steps(task, layout, files);

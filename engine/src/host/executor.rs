@@ -240,7 +240,7 @@ impl ShardHost {
         }
     }
 
-    /// The same for deferred clients, while the server defers none.
+    /// Wakes the readers of the clients that can be deferred, whenever the server is not deferring them.
     pub(super) async fn watch_deferred_forever(self: Rc<Self>) {
         loop {
             self.deferred.readable().await;

@@ -193,7 +193,7 @@ pub fn executor_builder(name: &str, cpu: Option<usize>, spin_before_park: Durati
 /// Builds the io_uring executors of a node as its start does, runs `trial` on the first, and ends them.
 ///
 /// # Errors
-/// The error with which the node would not start, or that of `trial`.
+/// The error with which the node would not start, or the error of `trial`.
 pub fn try_executors(
     config: &NodeConfig,
     trial: impl AsyncFnOnce() -> Result<(), String> + Clone + Send + 'static,

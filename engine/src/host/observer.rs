@@ -34,7 +34,7 @@ pub struct Observer {
     /// The access permissions that apply until the node runs.
     access: Arc<Access>,
     stopping: Arc<AtomicBool>,
-    /// Those of the gateway.
+    /// The statistics of the gateway's requests.
     requests: Arc<Mutex<RequestStats>>,
     /// Its owner starts the node again if it [asks for that](Self::is_restarting).
     #[doc(hidden)]

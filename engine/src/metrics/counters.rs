@@ -72,7 +72,8 @@ pub struct Counters {
     pub watch_bytes: u64,
 }
 
-/// Latency totals since the start. The mean of an interval is the increase of the sum divided by that of the count.
+/// Latency totals since the start. The mean of an interval is the increase of the sum divided by the increase of the
+/// count.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize)]
 pub struct LatencyStatus {
     /// The number of measurements.

@@ -56,7 +56,7 @@ pub(crate) struct NodeReadings {
     pub(crate) sample: NodeSample,
     /// One for each shard.
     pub(crate) readings: Vec<ShardReadings>,
-    /// Those of the shards and of the gateway.
+    /// The request statistics of the shards and of the gateway.
     pub(crate) requests: RequestStats,
 }
 

@@ -18,7 +18,7 @@ use super::timeline::Timeline;
 /// Why a request was rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Rejection {
-    /// It is malformed or breaks a bound.
+    /// The request is malformed or exceeds a limit.
     Malformed,
     /// Its group lives in another shard.
     Moved,

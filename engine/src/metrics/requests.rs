@@ -34,7 +34,7 @@ impl RequestStats {
         }
     }
 
-    /// The same for the reply of a shard. The node's own requests have no protocol, and do not count.
+    /// Counts a request by the shard's reply to it. The node's own requests have no protocol, and do not count.
     #[inline]
     pub(crate) fn of_client(
         &mut self,

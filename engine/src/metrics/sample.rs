@@ -12,7 +12,7 @@ use super::record::{Latencies, Rejection, ReplicaState, Tally};
 
 /// The most groups for which a shard shows per-group series.
 pub const GROUPS_MAX: usize = 64;
-/// The same for a node. Each group has about 30 series.
+/// The most groups for which a whole node shows per-group series. Each group has about 30 series.
 const NODE_GROUPS_MAX: usize = 256;
 
 /// A follower, as its leader here sees it.

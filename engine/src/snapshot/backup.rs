@@ -122,7 +122,7 @@ pub enum BackupError {
     /// The file mixes parts of several backups.
     #[error("this backup is made of parts that do not belong together")]
     Mixed,
-    /// It ends too early.
+    /// The file ends too early.
     #[error("this backup is not complete: it ends after {bytes} bytes, in group {group}")]
     Short {
         /// Bytes of the complete chunks read.

@@ -34,7 +34,7 @@ pub enum LoadFailure {
     /// The records do not form a valid state.
     #[error(transparent)]
     State(#[from] LoadError),
-    /// It ends too early.
+    /// The file ends too early.
     #[error("the file ends in the middle, after {0} bytes of whole chunks")]
     Short(u64),
 }

@@ -17,11 +17,11 @@ const FILE_BYTES: u64 = 12 << 10;
 /// What a request does to the size of a state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Growth {
-    /// It reads or removes data, or is a write of the cluster itself.
+    /// The request reads or removes data, or is a write of the cluster itself.
     Frees,
-    /// It replaces values by others that are not longer.
+    /// The request replaces values by others that are not longer.
     Replaces,
-    /// It adds no value, but may add a longer name, an entry in an index or a stored answer.
+    /// The request adds no value, but may add a longer name, an entry in an index or a stored answer.
     Shifts,
     Adds,
 }

@@ -438,7 +438,7 @@ impl StateMachine {
         Forecast::default().add_commands(request, self)
     }
 
-    /// The same for one operation. It is 0 unless that is a command.
+    /// Like [`Self::cost`] for one operation. The result is 0 unless the operation is a command.
     #[inline]
     pub(crate) fn cost_of(&self, operation: &OperationRef<'_>) -> usize {
         Forecast::default().add_command(operation, self)

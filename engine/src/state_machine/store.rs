@@ -311,7 +311,7 @@ impl Store {
         self.take_undated(key).inspect(|item| self.due.replace(key, item.expires_ms(), None))
     }
 
-    /// The same, but the caller removes the key from `due`.
+    /// Removes a key like [`Self::take`], but leaves its entry in `due` for the caller to remove.
     fn take_undated(&mut self, key: &[u8]) -> Option<Item> {
         let mut item = self.table.remove(key_hash(key), |item| item.key() == key)?;
         if let Some(copying) = &mut self.copying {

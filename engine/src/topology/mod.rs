@@ -61,11 +61,11 @@ pub const FIRST_EPOCH: u64 = 1;
 /// The lifecycle state of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum NodeState {
-    /// It is getting its first data. Groups are placed on it already.
+    /// The node is getting its first data. Groups are placed on it already.
     Joining,
-    /// It has caught up once.
+    /// The node has caught up once.
     Active,
-    /// It hands its data over and is deleted then. Nothing is placed on it any more.
+    /// The node hands its data over, and is then removed. Nothing is placed on it any more.
     Leaving,
 }
 

@@ -29,7 +29,7 @@ impl Topology {
     /// This topology as a node with this number of shards sees it. Shard `s` that is new listens at the first port plus `s`.
     ///
     /// # Errors
-    /// The ports do not suffice, or would be those of another node.
+    /// There are not enough ports, or they would overlap another node's ports.
     #[doc(hidden)]
     pub fn with_shards(mut self, shards: u16) -> Result<Self, TopologyError> {
         if shards == self.shards {

@@ -46,7 +46,7 @@ pub struct PlannedTransfer {
 struct Bundle<'a> {
     /// In the order of the groups. Empty if none of them has a report.
     reports: Vec<&'a GroupReport>,
-    /// That node, once it is chosen.
+    /// The node that should lead these groups, once it is chosen.
     home: Option<NodeId>,
     /// Whether its groups may change their leaders for the sake of balance.
     is_settled: bool,

@@ -13,7 +13,7 @@ use super::{CONTROL_GROUP, CONTROL_VOTERS_MAX, NodeRecord, Topology};
 use crate::address::Address;
 
 /// Highest id of a new node. JavaScript and others parse JSON numbers as floating point, and would round a higher id to
-/// that of another node. Existing nodes with higher ids keep them.
+/// another node's id. Existing nodes with higher ids keep them.
 pub const NODE_ID_MAX: u64 = (1 << 53) - 1;
 
 /// Maximum number of nodes, including leaving ones.

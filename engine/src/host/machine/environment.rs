@@ -25,7 +25,7 @@ const RINGS: u64 = 3;
 const ENTRY_BYTES: u64 = 128;
 
 /// The limit of locked memory that lets all shards of a node start. Linux counts the buffers on every version, the
-/// rings before 5.12 and since 6.14, and all processes of a user together. It does not count those of root.
+/// rings before 5.12 and since 6.14, and all processes of a user together. It does not count root's rings.
 #[must_use]
 pub fn locked_bytes(config: &NodeConfig) -> u64 {
     let ring = config.io_memory_bytes.next_multiple_of(4_096) + u64::from(config.io_ring_depth) * ENTRY_BYTES;

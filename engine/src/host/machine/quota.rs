@@ -1,4 +1,4 @@
-//! Reads the disk quotas of this process's user and group. `statvfs` shows only those of projects.
+//! Reads the disk quotas of this process's user and group. `statvfs` shows only project quotas.
 //!
 //! `unsafe`: `quotactl_fd` has no wrapper. It exists since Linux 5.14, and a sandbox may forbid it. No quota is seen then,
 //! until the kernel refuses a write.

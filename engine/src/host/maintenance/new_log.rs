@@ -19,7 +19,7 @@ use crate::host::waiting::{ThisThread, in_glommio, sleep};
 /// Polling interval for disk completions.
 const PAUSE: Duration = Duration::from_millis(1);
 
-/// Runs `work` on a thread like that of a shard, and waits for it.
+/// Runs `work` on a thread like a shard's thread, and waits for it.
 pub(in crate::host) fn on_executor<T: Send + 'static>(
     config: &ValidNodeConfig,
     work: impl AsyncFnOnce() -> Result<T, String> + Send + 'static,

@@ -23,7 +23,7 @@ pub(in crate::host) struct HostRepair {
     pub(in crate::host) dirs: ShardDirectories,
     /// The thread that removes the damaged log.
     discarding: RefCell<Option<JoinHandle<io::Result<()>>>>,
-    /// That has failed, and the operator was notified.
+    /// Whether removing the damaged log has failed, and the operator was notified.
     is_stuck: Cell<bool>,
 }
 

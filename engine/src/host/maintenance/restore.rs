@@ -62,7 +62,7 @@ pub enum RestoredUsers {
     Absent,
     /// The new cluster has this document.
     Kept(Vec<u8>),
-    /// They were enforced, and the new node does not require TLS. Its keys are not protected.
+    /// The backup enforced permissions, but the new node does not require TLS, so the restored keys are not protected.
     Dropped,
 }
 

@@ -59,7 +59,7 @@ impl SocketSet {
     /// Wakes the readers of the sockets that have input. Returns whether there are any.
     pub(in crate::host) fn wake_readers(&self) -> bool {
         let (readers, mut events) = (self.readers.borrow(), self.events.borrow_mut());
-        // It fails only if no socket was ever added.
+        // The wait fails only if no socket was ever added.
         let count = epoll::wait(&self.epoll, &mut events[..], Some(&Timespec::default())).unwrap_or(0);
         let slots = events[..count].iter().map(|event| event.data.u64() as usize);
         slots.filter_map(|slot| readers.get(slot)?.as_ref()).for_each(Signal::raise);
@@ -81,7 +81,7 @@ impl Member<'_> {
 
 impl Drop for Member<'_> {
     fn drop(&mut self) {
-        // It cannot fail: both descriptors are open, and the one is in the other.
+        // The removal cannot fail: both descriptors are open, and the socket is in the epoll set.
         _ = self.socket.with_descriptor(|socket| epoll::delete(&self.set.epoll, socket));
     }
 }

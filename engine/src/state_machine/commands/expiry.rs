@@ -1,7 +1,7 @@
 //! Commands that set, query and clear a key's expiry time.
 //!
-//! A TTL counts from the time of the log, which the leader advances right before a command.
-//! The absolute times of clients are those of the clocks, which the time of the log may differ from.
+//! A TTL counts from the time of the log, which the leader advances right before a command. Clients give absolute times
+//! as wall-clock times, and the time of the log may differ from the wall clock.
 
 use ringraft_net::redis::Words;
 use ringraft_net::redis::commands::{Command, Verb};

@@ -32,7 +32,7 @@ const SPARE_KEYS_MAX: usize = 1_024;
 pub(crate) struct Forecast {
     /// Bytes by the hash of the key.
     added: HashMap<u64, usize, FixedState>,
-    /// The same by write, oldest first.
+    /// The bytes that each open write may add, oldest first.
     additions: VecDeque<Addition>,
     /// The number of writes so far.
     writes: u64,

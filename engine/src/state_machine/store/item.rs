@@ -379,7 +379,7 @@ pub(super) fn prefetch_keys<'a>(items: impl Iterator<Item = &'a Item>) {
     std::hint::black_box(items.fold(0, |touched, item| touched ^ word(item.body_block(), WORD_BYTES)));
 }
 
-/// The same for all of a short item.
+/// Fetches items into the CPU caches: their first three cache lines and their last, so all of a short item.
 #[inline]
 pub(super) fn prefetch_values<'a>(items: impl Iterator<Item = &'a Item>) {
     std::hint::black_box(items.fold(0, |touched, item| {

@@ -226,7 +226,10 @@ fn take_nodes(
         let address = node.get("rpc_addr").map(plain_text).ok_or_else(|| malformed("rpc_addr is missing"))?;
         peers.push(format!("{key}={address}"));
         let http = node.get("http_addr").map(plain_text);
-        if let Some(http) = http.filter(|_| id.is_some() && node_number(key) == id) {
+        if let Some(http) = http
+            && id.is_some()
+            && node_number(key) == id
+        {
             resolved.set("http_address", &http, &format!("{name}.http_addr in {file}"))?;
         }
     }
@@ -347,7 +350,9 @@ impl ForeignFlags {
         resolved.config.init |= self.bootstrap == Some(true);
         let by_flag =
             |resolved: &Resolved, key: &str| resolved.origins.get(key).is_some_and(|origin| origin.starts_with("--"));
-        if let Some(port) = self.port.filter(|_| !by_flag(resolved, "grpc_address")) {
+        if let Some(port) = self.port
+            && !by_flag(resolved, "grpc_address")
+        {
             resolved.set("grpc_address", &format!(":{port}"), "--port")?;
         }
         let Some(port) = self.raft_port else { return Ok(()) };

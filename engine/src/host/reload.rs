@@ -171,7 +171,8 @@ impl Reloader {
         let edited = reloaded.restart.iter().filter(|key| !next.asks_the_same(&read, key));
         Arc::make_mut(&mut node.board().unapplied).settings = edited.cloned().collect();
         (self.source.take)(&next);
-        (self.current, self.budget_at) = (next, None);
+        self.current = next;
+        self.budget_at = None;
         Ok(reloaded)
     }
 }

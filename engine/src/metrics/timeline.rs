@@ -54,7 +54,8 @@ impl Timeline {
     pub(crate) fn durable(&mut self, batch: u64, submitted_us: u64, now_us: u64) {
         let first = self.entries.len() - self.open;
         for (_, times) in self.entries.range_mut(first..).take_while(|(of, _)| *of <= batch) {
-            (times.submitted_us, times.durable_us) = (submitted_us, now_us);
+            times.submitted_us = submitted_us;
+            times.durable_us = now_us;
             self.open -= 1;
         }
     }
@@ -63,7 +64,8 @@ impl Timeline {
     pub(crate) fn applied(&mut self, number: u64, now_us: u64) {
         let position = number.checked_sub(self.forgotten);
         if let Some((_, times)) = position.and_then(|position| self.entries.get_mut(position as usize)) {
-            (times.applied_us, times.decided_by) = (now_us, self.cause);
+            times.applied_us = now_us;
+            times.decided_by = self.cause;
         }
     }
 

@@ -79,7 +79,8 @@ impl Survivor {
         let nodes = known.nodes().iter();
         report.members =
             nodes.map(|node| MemberReport { node: node.id.0, addresses: addresses(&node.addresses) }).collect();
-        (report.epoch, report.removed) = (known.epoch(), known.removed().to_vec());
+        report.epoch = known.epoch();
+        report.removed = known.removed().to_vec();
         let mut states = BTreeMap::new();
         let initial = if identity.joined() { Vec::new() } else { founders.memberships() };
         let mut written_s = None;

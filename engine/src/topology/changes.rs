@@ -136,8 +136,11 @@ impl Topology {
     /// The position of the node whose seat a joining node takes over, while that node is still there. If the seat was
     /// handed on several times, it is the one with the lowest id.
     fn replaced_by(&self, new: &NodeRecord) -> Option<usize> {
+        if new.state != NodeState::Joining {
+            return None;
+        }
         let is_former = |node: &NodeRecord| node.seat == new.seat && node.state == NodeState::Leaving;
-        self.nodes.iter().position(is_former).filter(|_| new.state == NodeState::Joining)
+        self.nodes.iter().position(is_former)
     }
 
     /// Gives the placements of one node to another.
@@ -226,7 +229,9 @@ impl Topology {
         if next == *self {
             return Ok(None);
         }
-        if let Some(shards) = self.next_shards.filter(|_| next.next_shards.is_some()) {
+        if let Some(shards) = self.next_shards
+            && next.next_shards.is_some()
+        {
             return Err(ChangeError::Invalid(TopologyError::Contradiction(format!(
                 "the cluster is changing to {shards} shard(s), and allows no other change until all nodes have restarted. If \
                  one never will, or to take the change back, run `ringraft node shards --end`"

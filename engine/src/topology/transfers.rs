@@ -71,7 +71,10 @@ pub(super) fn transfers(view: &ControllerView<'_>, balance: Balance, transfers_m
     }
     let others = (0..bundles.len()).filter(|position| !moved.contains(position));
     for bundle in moved.iter().copied().chain(others).map(|position| &bundles[position]) {
-        let Some(home) = bundle.home.filter(|_| bundle.is_settled) else { continue };
+        if !bundle.is_settled {
+            continue;
+        }
+        let Some(home) = bundle.home else { continue };
         // Group 0 goes last, because its leader makes this plan.
         let away = bundle.reports.iter().rev().filter(|report| report.leader != home && !view.is_pinned(report));
         let able = away.filter(|report| !must_go(view, report) && candidates(view, report).contains(&home));

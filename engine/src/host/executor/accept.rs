@@ -132,7 +132,10 @@ async fn hand_over(
     link: &ConnectionHandle,
     connection: &mut AcceptedConnection<ConnectionHandle>,
 ) -> io::Result<bool> {
-    let Some(to_gateway) = host.node.to_gateway.as_ref().filter(|_| host.repair.shard == 0) else { return Ok(false) };
+    if host.repair.shard != 0 {
+        return Ok(false);
+    }
+    let Some(to_gateway) = host.node.to_gateway.as_ref() else { return Ok(false) };
     let mut first = [0; 128];
     let count = link.stream().peek(&mut first).await?;
     if !Opening::of(&first[..count]).is_http() {

@@ -16,7 +16,10 @@ const BLOCK_BYTES: u64 = 1_024;
 /// The bytes that the quotas leave on the file system of `dir`; `None` if there is none. Root is not held to them.
 pub(in crate::host) fn bytes_left(dir: &Path) -> Option<u64> {
     let (user, group) = (rustix::process::geteuid(), rustix::process::getegid());
-    let dir = File::open(dir).ok().filter(|_| !user.is_root())?;
+    if user.is_root() {
+        return None;
+    }
+    let dir = File::open(dir).ok()?;
     let quotas = [(OF_USER, user.as_raw()), (OF_GROUP, group.as_raw())].map(|(kind, id)| quota(&dir, kind, id));
     quotas
         .into_iter()

@@ -69,7 +69,11 @@ impl Opening<'_> {
             match self.load(&dirs.log).await {
                 Ok(mut opened) => {
                     repair.carry_out(Task::AbandonRepair)?;
-                    opened.iter_mut().filter(|_| dirs.damaged.exists()).for_each(Shard::resume_repair);
+                    if let Some(shard) = &mut opened
+                        && dirs.damaged.exists()
+                    {
+                        shard.resume_repair();
+                    }
                     return Ok(opened);
                 }
                 Err(Refusal::Damage(damage, exit_code)) => repair.allow(&damage, exit_code, self.config)?,

@@ -94,7 +94,9 @@ impl Store {
             Some(_) if self.copied_from.is_none() => self.copied_from = Some(Box::new(remains)),
             _ => self.leftovers.add(remains),
         }
-        (self.hash, self.bytes, self.items_bytes) = (0, 0, 0);
+        self.hash = 0;
+        self.bytes = 0;
+        self.items_bytes = 0;
         own.into_iter().for_each(|item| self.insert(item));
     }
 
@@ -166,7 +168,8 @@ mod tests {
                 panic!("{record:?}")
             };
             assert_eq!(value, b"old");
-            (count, rest) = (count + 1, behind);
+            count += 1;
+            rest = behind;
         }
         assert_eq!((count, store.len()), (3_000, 1));
         while store.give_back() {}

@@ -53,7 +53,8 @@ impl Store {
                 return None;
             }
             let (item, next) = self.table.at_mut(position);
-            (position, bytes) = (next, bytes + 1);
+            position = next;
+            bytes += 1;
             if let Some(item) = item {
                 *item = item.clone();
                 note_walked(1);

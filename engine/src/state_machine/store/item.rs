@@ -215,7 +215,9 @@ impl Item {
 
     /// Replaces or removes the expiry time. [`Self::update_hash`] must follow.
     pub(super) fn set_expiry(&mut self, expires_ms: Option<u64>, version: u64) {
-        if let Some(expires_ms) = expires_ms.filter(|_| self.expires()) {
+        if let Some(expires_ms) = expires_ms
+            && self.expires()
+        {
             let key_bytes = self.key_length();
             let body_bytes = self.body().len();
             set_word(self.body_mut(body_bytes), key_bytes, expires_ms);

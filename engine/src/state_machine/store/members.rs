@@ -284,7 +284,9 @@ impl Store {
     pub(in super::super) fn copy_key(&mut self, key: &[u8], other: &Self) {
         let Some(item) = other.item(key) else { return };
         self.insert(item.clone());
-        if let Some(kind) = Kind::of(item.value()).filter(|_| item.value().len() >= INDEXED_BYTES_MIN) {
+        if let Some(kind) = Kind::of(item.value())
+            && item.value().len() >= INDEXED_BYTES_MIN
+        {
             self.indexes.insert(key.into(), other.index_of(key, item.value(), kind));
         }
     }

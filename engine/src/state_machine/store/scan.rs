@@ -39,7 +39,8 @@ impl Store {
                 }
                 if !item.is_due(self.now_ms) && !item.key().starts_with(RESERVED) {
                     keys.push(item.key());
-                    (bytes, last) = (bytes + item.key().len(), Some(at));
+                    bytes += item.key().len();
+                    last = Some(at);
                 }
             }
             if end >> POSITION_BITS != 0 {

@@ -193,7 +193,9 @@ fn scan<'a>(
     for (part, value) in parts.filter(|(part, _)| cursor == 0 && is_wanted(part)) {
         reply::bulk(&mut found, part);
         count += 1;
-        if let Some(value) = value.filter(|_| has_values) {
+        if let Some(value) = value
+            && has_values
+        {
             reply::bulk(&mut found, &show(value));
             count += 1;
         }

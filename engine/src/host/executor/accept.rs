@@ -34,10 +34,11 @@ const RETRY_PAUSE: Duration = Duration::from_millis(100);
 const LAST_WORDS: Duration = Duration::from_millis(100);
 /// Time that a client which is refused at once gets to show its protocol.
 const FIRST_WORDS: Duration = Duration::from_millis(20);
-/// Timeout of a handshake with a node that does not accept TLS.
+/// Timeout of a handshake, unless [`TLS_TIMEOUT`] applies.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(3);
-/// Timeout of a handshake with a node that accepts TLS. It is long because a client that is short of CPU and opens many
-/// connections works on all of them at once. If slots are short, a slow handshake is closed earlier.
+/// Timeout of the handshake of an accepted connection, if this node accepts TLS. It is long because a client that is
+/// short of CPU and opens many connections works on all of them at once. If slots are short, a slow handshake is closed
+/// earlier.
 const TLS_TIMEOUT: Duration = Duration::from_secs(30);
 /// How long a client may read nothing, or acknowledge nothing, before the kernel ends its connection. It is far above
 /// the limit between nodes, because a program may stand still in a debugger or while its machine swaps.

@@ -206,10 +206,11 @@ impl Leadership {
         true
     }
 
-    /// Starts a transfer for an operator, and returns the successor. If `to` is 0, fit voters go first, then long logs.
+    /// Starts a transfer to another node for an operator, and returns the successor. If `to` is 0, fit voters go first,
+    /// then long logs.
     ///
     /// # Errors
-    /// No transfer was started. The operator gets this reply at once.
+    /// The refusal or redirection for the operator.
     pub(super) fn start_transfer(
         &mut self,
         to: u64,
@@ -220,9 +221,6 @@ impl Leadership {
         let (group, me) = (self.group.0, core.config().id);
         if core.role() != Role::Leader {
             return Err(AdminReply::NotLeader { group, leader: core.leader().map(|node| node.0) });
-        }
-        if to == me.0 {
-            return Err(self.set_pinned(true, core));
         }
         let targets = successors(core, peers);
         let target = if to == 0 { targets.first().copied() } else { Some(NodeId(to)) };

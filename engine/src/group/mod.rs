@@ -52,7 +52,7 @@ use crate::capacity::rules::refuses_entries;
 use crate::limits::Limits;
 use crate::ports::clients::Requester;
 use crate::ports::convert::Append;
-use crate::ports::io::Io;
+use crate::ports::io::{Handled, Io};
 use crate::ports::peers::Peers;
 use crate::ports::protocol_error::PeerError;
 
@@ -535,21 +535,19 @@ impl Group {
     }
 
     /// Transfers leadership to the node `to` for an operator, or to the best voter if `to` is 0.
-    ///
-    /// # Errors
-    /// No transfer was started. The operator gets this reply at once.
-    pub(crate) fn transfer<D: Disk>(
-        &mut self,
-        to: u64,
-        requester: Requester,
-        io: &mut Io<D>,
-    ) -> Result<(), AdminReply> {
-        let successor = self.leadership.start_transfer(to, requester, &mut self.replication.core, &io.peers)?;
+    pub(crate) fn transfer<D: Disk>(&mut self, to: u64, requester: Requester, io: &mut Io<D>) -> Handled {
+        if to == self.core().config().id.0 {
+            return Handled::Now(self.leadership.set_pinned(true, &self.replication.core));
+        }
+        let successor = match self.leadership.start_transfer(to, requester, &mut self.replication.core, &io.peers) {
+            Ok(successor) => successor,
+            Err(refusal) => return Handled::Now(refusal),
+        };
         // The pin arrives before the group does, so the cluster has no moment in which to undo the transfer.
         let pin = Pins { node: successor.0, groups: vec![self.id().0] };
         io.peers.send_since(PINS_SINCE, successor, |out| pin.append_frame(out));
         self.advance(Input::Nothing, io);
-        Ok(())
+        Handled::Later
     }
 
     /// The leader is about to hand over to this replica, because an operator has chosen it.

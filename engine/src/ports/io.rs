@@ -35,6 +35,16 @@ use crate::state_machine::Applied;
 /// How long a client should wait after `Overloaded`, in microseconds.
 pub(crate) const RETRY_AFTER_US: u64 = 2_000;
 
+/// When an operator's request gets its reply.
+#[derive(Debug)]
+#[must_use]
+pub(crate) enum Handled {
+    /// The request has succeeded or was refused already. The caller sends this reply.
+    Now(wire::AdminReply),
+    /// The part that took the request has stored its requester, and sends the reply itself.
+    Later,
+}
+
 /// The snapshot work that the groups of a shard may still do in this tick.
 #[derive(Debug, Default)]
 pub(crate) struct Budget {

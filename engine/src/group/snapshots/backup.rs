@@ -12,7 +12,7 @@ use ringraft_wal::{Disk, Done, SnapshotDone, Ticket};
 
 use super::catalog::Catalog;
 use crate::ports::clients::{Clients, Requester};
-use crate::ports::io::{Replies, SnapshotPort};
+use crate::ports::io::{Handled, Replies, SnapshotPort};
 use crate::ports::storage::{FileOwner, Storage};
 use crate::snapshot::BLOCK_BYTES;
 
@@ -69,9 +69,7 @@ impl BackupReaders {
     }
 
     /// Adds a request for the piece at `offset` of the snapshot `index`.
-    ///
-    /// # Errors
-    /// There is no such piece, the reader did not start at 0, or there are too many readers.
+    /// Refuses it if there is no such piece, the reader did not start at 0, or there are too many readers.
     pub(super) fn add<D: Disk>(
         &mut self,
         index: Index,
@@ -79,13 +77,13 @@ impl BackupReaders {
         requester: Requester,
         catalog: &Catalog,
         storage: &Storage<D>,
-    ) -> Result<(), AdminReply> {
+    ) -> Handled {
         let group = catalog.group.0;
         let continues = |reader: &BackupReader| reader.requester.connection == requester.connection && !reader.waits();
         let known = self.readers.iter().position(continues).map(|at| self.readers.remove(at));
         let known = known.filter(|known| known.index == index).map(|known| known.file_bytes);
         let mark = storage.wal.continued_marks(group).iter().find(|mark| mark.index == index);
-        let refuse = |message| Err(AdminReply::Refused { code: AdminRefusal::NotAllowed, message });
+        let refuse = |message| Handled::Now(AdminReply::Refused { code: AdminRefusal::NotAllowed, message });
         let file_bytes = match (known, mark) {
             (Some(file_bytes), _) => file_bytes,
             (None, Some(mark)) if offset == 0 => mark.file_bytes,
@@ -100,11 +98,11 @@ impl BackupReaders {
         if self.readers.len() >= READERS_MAX {
             let message =
                 format!("{READERS_MAX} clients are already reading snapshots of group {group}: try again later");
-            return Err(AdminReply::Refused { code: AdminRefusal::Pending, message });
+            return Handled::Now(AdminReply::Refused { code: AdminRefusal::Pending, message });
         }
         let (stage, ticks_left) = (PieceStage::Requested, catalog.operator_timeout_ticks());
         self.readers.push(BackupReader { requester, index, file_bytes, offset, stage, ticks_left });
-        Ok(())
+        Handled::Later
     }
 
     /// The position in `readers` of a reader whose piece the budget allows.

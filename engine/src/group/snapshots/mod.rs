@@ -45,7 +45,7 @@ use super::rules;
 use crate::background::{Pace, Task};
 use crate::limits::Limits;
 use crate::ports::clients::Requester;
-use crate::ports::io::{Budget, Replies, SnapshotPort};
+use crate::ports::io::{Budget, Handled, Replies, SnapshotPort};
 use crate::ports::settings::SnapshotSettings;
 use crate::ports::storage::Storage;
 use crate::ports::warnings::OUTGROWN;
@@ -513,38 +513,34 @@ impl Snapshots {
         Some(Installed { offer, mark: Some(SnapshotMark { replaces_log, ..loaded.mark }) })
     }
 
-    /// Takes an operator's request for a snapshot.
-    ///
-    /// # Errors
-    /// The operator need not or cannot wait, and gets this reply at once.
+    /// Takes an operator's request for a snapshot. Replies at once if a durable snapshot already covers it.
     pub(crate) fn request<D: Disk>(
         &mut self,
         purpose: Purpose,
         requester: Requester,
         applied: Index,
         storage: &Storage<D>,
-    ) -> Result<(), AdminReply> {
+    ) -> Handled {
         let index = purpose.index(applied);
         let durable = storage.durable_snapshot_index(self.catalog.group);
         if durable >= index {
-            return Err(AdminReply::SnapshotTaken { group: self.catalog.group.0, index: durable });
+            return Handled::Now(AdminReply::SnapshotTaken { group: self.catalog.group.0, index: durable });
         }
-        self.requests.add(purpose, requester, applied, &self.catalog)?;
-        self.catalog.wanted |= self.taker.index() < Some(index);
-        Ok(())
+        let handled = self.requests.add(purpose, requester, applied, &self.catalog);
+        if matches!(handled, Handled::Later) {
+            self.catalog.wanted |= self.taker.index() < Some(index);
+        }
+        handled
     }
 
     /// Takes an operator's request for the piece at `offset` of the snapshot `index`.
-    ///
-    /// # Errors
-    /// The refusal for the operator.
     pub(crate) fn read_backup<D: Disk>(
         &mut self,
         index: Index,
         offset: u64,
         requester: Requester,
         port: &mut SnapshotPort<'_, D>,
-    ) -> Result<(), AdminReply> {
+    ) -> Handled {
         self.backups.add(index, offset, requester, &self.catalog, port.storage)
     }
 

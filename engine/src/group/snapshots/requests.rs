@@ -8,7 +8,7 @@ use ringraft_raft::Index;
 use super::catalog::Catalog;
 use crate::background::Pace;
 use crate::ports::clients::Requester;
-use crate::ports::io::Replies;
+use crate::ports::io::{Handled, Replies};
 
 /// The most operators that may wait for a snapshot of one group.
 const REQUESTS_MAX: usize = 16;
@@ -84,19 +84,10 @@ impl SnapshotRequests {
         self.waiting.iter_mut().map(pace).max()
     }
 
-    /// Adds a request.
-    ///
-    /// # Errors
-    /// Its entry is not applied yet, or too many operators wait.
-    pub(super) fn add(
-        &mut self,
-        purpose: Purpose,
-        requester: Requester,
-        applied: Index,
-        catalog: &Catalog,
-    ) -> Result<(), AdminReply> {
-        let (group, refuse) =
-            (catalog.group.0, |message| Err(AdminReply::Refused { code: AdminRefusal::Pending, message }));
+    /// Adds a request, or refuses it if its entry is not applied yet or too many operators wait.
+    pub(super) fn add(&mut self, purpose: Purpose, requester: Requester, applied: Index, catalog: &Catalog) -> Handled {
+        let group = catalog.group.0;
+        let refuse = |message| Handled::Now(AdminReply::Refused { code: AdminRefusal::Pending, message });
         let index = purpose.index(applied);
         if index > applied {
             return refuse(format!("this replica of group {group} has applied entry {applied}, but needs {index}"));
@@ -111,7 +102,7 @@ impl SnapshotRequests {
             left_us: purpose.within_ms() * 1_000,
             ticks_left: catalog.operator_timeout_ticks(),
         });
-        Ok(())
+        Handled::Later
     }
 
     /// Replies to the requests that the snapshot `durable` covers, and to those that time out or meet a `failure`.

@@ -27,6 +27,7 @@ use crate::group::Group;
 use crate::group::writes::Proposal;
 use crate::ports::clients::Requester;
 use crate::ports::fatal::Fatal;
+use crate::ports::io::Handled;
 use crate::ports::warnings::Warnings;
 use crate::shard::board::{LedGroup, NodeBoard};
 use crate::shard::groups::Groups;
@@ -137,31 +138,32 @@ impl Lead {
         decoded.map_err(|error| shard.io.storage.fail(Fatal::Topology(error.to_string()))).ok()?
     }
 
-    /// Takes an operator's request to change the nodes. The error is the reply.
+    /// Takes an operator's request to change the nodes.
     pub(super) fn change_nodes(
         &mut self,
         change: TopologyChange,
         requester: Requester,
         introductions: &Introductions,
         settings: &ShardSettings,
-    ) -> Result<(), AdminReply> {
+    ) -> Handled {
         if let Some(message) = change.contradiction(introductions) {
-            return Err(AdminReply::Refused { code: AdminRefusal::NotAllowed, message });
+            return Handled::Now(AdminReply::Refused { code: AdminRefusal::NotAllowed, message });
         }
         if matches!(change, TopologyChange::BeginResharding { .. })
             && matches!(change.apply(&settings.topology), Ok(Some(_)))
-            && let Err(cause) = self.fitness.clone().unwrap_or_else(|| Err(String::from("group 0 has a new leader")))
+            && let Err(cause) =
+                self.fitness.clone().unwrap_or_else(|| Handled::Now(String::from("group 0 has a new leader")))
         {
             let message = format!("the number of shards changes only while all nodes are healthy, but {cause}");
-            return Err(AdminReply::Refused { code: AdminRefusal::Pending, message });
+            return Handled::Now(AdminReply::Refused { code: AdminRefusal::Pending, message });
         }
         if self.changes.len() >= CHANGES_MAX {
             let message = format!("{CHANGES_MAX} node changes are already in progress; try again later");
-            return Err(AdminReply::Refused { code: AdminRefusal::Pending, message });
+            return Handled::Now(AdminReply::Refused { code: AdminRefusal::Pending, message });
         }
         let ticks_left = settings.reports(CHANGE_REPORTS);
         self.changes.push_back(PendingChange { requester, change, since: None, ticks_left, is_written: false });
-        Ok(())
+        Handled::Later
     }
 
     /// Does the work of the leader of group 0. Shard 0 calls it on each tick.

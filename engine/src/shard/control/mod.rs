@@ -47,6 +47,7 @@ use super::port::ShardPort;
 use super::settings::ShardSettings;
 use crate::group::Group;
 use crate::ports::clients::Requester;
+use crate::ports::io::Handled;
 use crate::ports::peers::Peers;
 use crate::topology::{CONTROL_GROUP, Topology};
 
@@ -155,42 +156,48 @@ impl Control {
         std::iter::once(settings.node.0).chain(self.contacts.iter().map(|contact| contact.node.0)).collect()
     }
 
-    /// Takes an operator's request to change the nodes. The error is the reply.
+    /// Takes an operator's request to change the nodes.
     pub(super) fn change_nodes<D: Disk>(
         &mut self,
         change: TopologyChange,
         requester: Requester,
         introductions: &Introductions,
         shard: &ShardPort<'_, D>,
-    ) -> Result<(), AdminReply> {
-        self.check_leader(Group::is_leader, shard)?;
+    ) -> Handled {
+        if let Some(redirect) = self.redirect(Group::is_leader, shard) {
+            return Handled::Now(redirect);
+        }
         self.lead.change_nodes(change, requester, introductions, shard.settings)
     }
 
-    /// Takes an operator's request to read the users, or to replace them with `next`. The error is the reply.
+    /// Takes an operator's request to read the users, or to replace them with `next`.
     pub(super) fn ask_users<D: Disk>(
         &mut self,
         next: Option<String>,
         requester: Requester,
         shard: &mut ShardPort<'_, D>,
-    ) -> Result<(), AdminReply> {
-        self.check_leader(|replica| replica.has_taken_over() && self.users.are_read(), shard)?;
-        self.users.begin_change(next.ok_or_else(|| self.users.reply())?, requester, &mut shard.for_users())
+    ) -> Handled {
+        if let Some(redirect) = self.redirect(|replica| replica.has_taken_over() && self.users.are_read(), shard) {
+            return Handled::Now(redirect);
+        }
+        match next {
+            Some(text) => self.users.begin_change(text, requester, &mut shard.for_users()),
+            None => Handled::Now(self.users.reply()),
+        }
     }
 
-    /// Redirects an operator, unless this shard's replica of group 0 `leads`.
-    fn check_leader<D: Disk>(
-        &self,
-        leads: impl Fn(&Group) -> bool,
-        shard: &ShardPort<'_, D>,
-    ) -> Result<(), AdminReply> {
+    /// The reply that sends an operator to the leader of group 0; `None` if this shard's replica of it `leads`.
+    fn redirect<D: Disk>(&self, leads: impl Fn(&Group) -> bool, shard: &ShardPort<'_, D>) -> Option<AdminReply> {
         let group = CONTROL_GROUP.0;
         if shard.settings.shard != 0 {
-            Err(AdminReply::Moved { group, shard: 0 })
+            Some(AdminReply::Moved { group, shard: 0 })
         } else if shard.stopping || !shard.groups.get(CONTROL_GROUP).is_some_and(leads) {
-            Err(AdminReply::NotLeader { group, leader: self.leaders.hint(CONTROL_GROUP, shard.settings, shard.groups) })
+            Some(AdminReply::NotLeader {
+                group,
+                leader: self.leaders.hint(CONTROL_GROUP, shard.settings, shard.groups),
+            })
         } else {
-            Ok(())
+            None
         }
     }
 }

@@ -28,6 +28,7 @@ use ringraft_wal::Disk;
 use super::lead::write_control_key;
 use crate::group::Group;
 use crate::ports::clients::{ConnectionId, Requester};
+use crate::ports::io::Handled;
 use crate::ports::peers::Peers;
 use crate::shard::board::NodeBoard;
 use crate::shard::port::UsersPort;
@@ -194,41 +195,43 @@ impl ShardUsers {
         AdminReply::Access { text: stored.map_or_else(|| Document::default().encode(), String::from) }
     }
 
-    /// Takes an operator's request to replace the users. The error is the reply.
+    /// Takes an operator's request to replace the users.
     pub(super) fn begin_change<D: Disk>(
         &mut self,
         text: String,
         requester: Requester,
         shard: &mut UsersPort<'_, D>,
-    ) -> Result<(), AdminReply> {
+    ) -> Handled {
         let not_allowed = |message: String| AdminReply::Refused { code: AdminRefusal::NotAllowed, message };
         let control = shard.groups.get(CONTROL_GROUP);
         if self.change.is_some() || control.is_some_and(|replica| replica.writes.contains(Requester::USERS)) {
             let message = "another change of the users is in progress; try again later";
-            return Err(refused(AdminRefusal::Pending, message));
+            return Handled::Now(refused(AdminRefusal::Pending, message));
         }
         if self.stored.as_deref() == Some(text.as_bytes()) {
-            return Err(AdminReply::Access { text }); // a repeated request
+            return Handled::Now(AdminReply::Access { text }); // a repeated request
         }
-        let next = Document::decode(text.as_bytes()).map_err(|error| not_allowed(error.to_string()))?;
         let before = self.stored.clone();
         let known = before.as_deref().map_or_else(|| Ok(Document::default()), Document::decode);
-        let known = known.map_err(|error| not_allowed(error.to_string()))?;
+        let (next, known) = match (Document::decode(text.as_bytes()), known) {
+            (Ok(next), Ok(known)) => (next, known),
+            (Err(error), _) | (_, Err(error)) => return Handled::Now(not_allowed(error.to_string())),
+        };
         if next.epoch != known.epoch + 1 {
-            return Err(refused(AdminRefusal::Pending, OVERTAKEN));
+            return Handled::Now(refused(AdminRefusal::Pending, OVERTAKEN));
         }
         if next.enforced && shard.settings.security.tls != Mode::Require {
             let message = "users cannot be authenticated without certificates: set tls = require on every node first";
-            return Err(not_allowed(String::from(message)));
+            return Handled::Now(not_allowed(String::from(message)));
         }
         let author = Access::read(text.as_bytes(), shard.settings.security.cluster)
             .caller(shard.clients.names(requester.connection));
         if !author.is_ok_and(|author| author.check_cluster(ClusterRight::Access).is_ok()) {
-            return Err(refused(AdminRefusal::NotAllowed, LOCKED_OUT));
+            return Handled::Now(refused(AdminRefusal::NotAllowed, LOCKED_OUT));
         }
         if text.len() > shard.settings.limits.value_bytes_max as usize {
             let message = "the users and roles would be longer than value_bytes_max: remove some first";
-            return Err(not_allowed(String::from(message)));
+            return Handled::Now(not_allowed(String::from(message)));
         }
         shard.clients.note_done(requester.connection, changes(&known, &next));
         let write =
@@ -236,7 +239,7 @@ impl ShardUsers {
         write_control_key(write, Requester::USERS, shard.now_us, shard.groups);
         let ticks_left = shard.settings.reports(CHANGE_REPORTS);
         self.change = Some(PendingChange { requester, before, text: text.into_bytes(), ticks_left });
-        Ok(())
+        Handled::Later
     }
 
     /// Answers an operator whose change is in group 0, was overtaken by another one, or took too long.

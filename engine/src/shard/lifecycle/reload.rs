@@ -13,6 +13,7 @@ use std::sync::Arc;
 use ringraft_net::wire::{AdminRefusal, AdminReply};
 
 use crate::ports::clients::Requester;
+use crate::ports::io::Handled;
 use crate::ports::settings::LiveSettings;
 use crate::shard::board::{NodeBoard, Reloaded, Unapplied};
 use crate::shard::port::ReloadPort;
@@ -32,14 +33,14 @@ const TOPIC: &str = "configuration";
 const REQUESTERS_MAX: usize = 64;
 
 impl Reloads {
-    /// Queues an operator's reload request. The error is the reply.
-    pub(in crate::shard) fn ask(&mut self, requester: Requester) -> Result<(), AdminReply> {
+    /// Queues an operator's reload request.
+    pub(in crate::shard) fn ask(&mut self, requester: Requester) -> Handled {
         if self.requesters.len() >= REQUESTERS_MAX {
             let message = String::from("too many requests of this kind are waiting; try again later");
-            return Err(AdminReply::Refused { code: AdminRefusal::Pending, message });
+            return Handled::Now(AdminReply::Refused { code: AdminRefusal::Pending, message });
         }
         self.requesters.push((requester, None));
-        Ok(())
+        Handled::Later
     }
 
     fn warning(&self) -> Option<String> {

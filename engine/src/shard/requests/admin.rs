@@ -11,7 +11,7 @@ use ringraft_wal::Disk;
 use crate::group::Group;
 use crate::group::snapshots::Purpose;
 use crate::ports::clients::{Clients, ConnectionId, Requester};
-use crate::ports::io::Io;
+use crate::ports::io::{Handled, Io};
 use crate::shard::Shard;
 use crate::shard::control::{Control, TopologyChange, topology_reply};
 use crate::shard::port::{ShardPort, port};
@@ -25,23 +25,26 @@ pub(super) struct AdminCall {
 }
 
 impl<D: Disk> Shard<D> {
-    /// Takes a request. The error is a reply that is due at once; otherwise the part replies later.
-    pub(super) fn take_admin(
-        &mut self,
-        AdminCall { request, timeout_ms, requester }: AdminCall,
-    ) -> Result<(), AdminReply> {
+    /// Answers an operator's request, or passes it to the part that answers it later.
+    pub(super) fn take_admin(&mut self, AdminCall { request, timeout_ms, requester }: AdminCall) -> Handled {
         let (control, shard) = (&mut self.control, &mut port!(self));
-        allow(&request, requester.connection, &mut shard.io.clients, shard.io.now_us)?;
+        if let Err(message) = authorize(&request, requester.connection, &mut shard.io.clients, shard.io.now_us) {
+            return Handled::Now(AdminReply::Refused { code: AdminRefusal::NotAllowed, message });
+        }
         let own = shard.settings.node.0;
         let change = match AdminCommand::of(request, |node| shard.settings.topology.node(NodeId(node)).is_some()) {
             AdminCommand::Undrain(node) if node != own => {
                 let message = format!("this is node {own}, and only node {node} can undo its drain");
-                return Err(AdminReply::Refused { code: AdminRefusal::UnknownGroup, message });
+                return Handled::Now(AdminReply::Refused { code: AdminRefusal::UnknownGroup, message });
             }
             command @ (AdminCommand::Drain | AdminCommand::Undrain(_)) => {
-                return Err(drain_reply(own, *control.drain_request.insert(command == AdminCommand::Drain)));
+                let drained = command == AdminCommand::Drain;
+                control.drain_request = Some(drained);
+                return Handled::Now(drain_reply(own, drained));
             }
-            AdminCommand::Unpin(group) => return ask_replica(group, control, shard, |replica, _| Err(replica.unpin())),
+            AdminCommand::Unpin(group) => {
+                return ask_replica(group, control, shard, |replica, _| Handled::Now(replica.unpin()));
+            }
             AdminCommand::BeginResharding(shards) => TopologyChange::BeginResharding { shards },
             AdminCommand::EndResharding => TopologyChange::EndResharding,
             Plain(AdminRequest::Access) => return control.ask_users(None, requester, shard),
@@ -50,39 +53,30 @@ impl<D: Disk> Shard<D> {
                 if group < shard.settings.groups && to != 0 && shard.settings.topology.node(NodeId(to)).is_none() =>
             {
                 let message = format!("the cluster has no node {to}");
-                return Err(AdminReply::Refused { code: AdminRefusal::UnknownNode, message });
+                return Handled::Now(AdminReply::Refused { code: AdminRefusal::UnknownNode, message });
             }
             Plain(AdminRequest::Transfer { group, to }) => {
                 return ask_replica(group, control, shard, |replica, io| replica.transfer(to, requester, io));
             }
             Plain(AdminRequest::Snapshot { group }) => {
                 return ask_replica(group, control, shard, |replica, io| {
-                    replica.snapshots.request(
-                        Purpose::Operator { timeout_ms },
-                        requester,
-                        replica.state.last_applied(),
-                        &io.storage,
-                    )
+                    let applied = replica.state.last_applied();
+                    replica.snapshots.request(Purpose::Operator { timeout_ms }, requester, applied, &io.storage)
                 });
             }
             Plain(AdminRequest::ReadSnapshot { group, index, offset }) => {
                 return ask_replica(group, control, shard, |replica, io| match index {
-                    0 => replica.snapshots.request(
-                        Purpose::Backup { needed: offset },
-                        requester,
-                        replica.state.last_applied(),
-                        &io.storage,
-                    ),
+                    0 => {
+                        let applied = replica.state.last_applied();
+                        replica.snapshots.request(Purpose::Backup { needed: offset }, requester, applied, &io.storage)
+                    }
                     _ => replica.snapshots.read_backup(index, offset, requester, &mut io.snapshot_port()),
                 });
             }
-            Plain(AdminRequest::Topology) => return Err(topology_reply(shard.settings)),
+            Plain(AdminRequest::Topology) => return Handled::Now(topology_reply(shard.settings)),
             Plain(AdminRequest::Reload) => return self.reloads.ask(requester),
             Plain(AdminRequest::Times) => {
-                return Err(AdminReply::Times {
-                    node: shard.settings.node.0,
-                    entries: shard.io.metrics.timeline.entries(),
-                });
+                return Handled::Now(AdminReply::Times { node: own, entries: shard.io.metrics.timeline.entries() });
             }
             Plain(AdminRequest::AddNode { node, addresses, instance }) => {
                 TopologyChange::Add { node: NodeId(node), addresses, instance }
@@ -96,8 +90,8 @@ impl<D: Disk> Shard<D> {
     }
 }
 
-/// Checks that the client has the right for a request, and audits it.
-fn allow(request: &AdminRequest, client: ConnectionId, clients: &mut Clients, now_us: u64) -> Result<(), AdminReply> {
+/// Checks that the client has the permission for a request, and audits it. The error says why it is denied.
+fn authorize(request: &AdminRequest, client: ConnectionId, clients: &mut Clients, now_us: u64) -> Result<(), String> {
     let right = match request {
         AdminRequest::Topology | AdminRequest::Times => ClusterRight::Status,
         AdminRequest::Transfer { .. } | AdminRequest::Snapshot { .. } | AdminRequest::Reload => ClusterRight::Operate,
@@ -113,7 +107,7 @@ fn allow(request: &AdminRequest, client: ConnectionId, clients: &mut Clients, no
             Some(action) => clients.note_denied_as(client, "change", &action, &message, now_us),
             None => clients.note_denied(client, "see the state of the cluster", &message, now_us),
         }
-        return Err(AdminReply::Refused { code: AdminRefusal::NotAllowed, message });
+        return Err(message);
     }
     if !matches!(request, AdminRequest::SetAccess { .. }) {
         clients.note_operator(client, request); // the leader audits changes to users
@@ -126,20 +120,21 @@ fn ask_replica<D: Disk>(
     group: u32,
     control: &Control,
     shard: &mut ShardPort<'_, D>,
-    ask: impl FnOnce(&mut Group, &mut Io<D>) -> Result<(), AdminReply>,
-) -> Result<(), AdminReply> {
+    ask: impl FnOnce(&mut Group, &mut Io<D>) -> Handled,
+) -> Handled {
     let settings = shard.settings;
     if group >= settings.groups {
         let message = format!("there is no group {group}; groups are 0 to {}", settings.groups - 1);
-        return Err(AdminReply::Refused { code: AdminRefusal::UnknownGroup, message });
+        return Handled::Now(AdminReply::Refused { code: AdminRefusal::UnknownGroup, message });
     }
     if !shard.groups.lives_here(GroupId(group)) {
-        return Err(AdminReply::Moved { group, shard: slots::shard_of_group(group, settings.shards) });
+        return Handled::Now(AdminReply::Moved { group, shard: slots::shard_of_group(group, settings.shards) });
     }
     match shard.groups.get_mut(GroupId(group)) {
         Some(replica) => ask(replica, shard.io),
         None => {
-            Err(AdminReply::NotLeader { group, leader: control.leaders.hint(GroupId(group), settings, shard.groups) })
+            let leader = control.leaders.hint(GroupId(group), settings, shard.groups);
+            Handled::Now(AdminReply::NotLeader { group, leader })
         }
     }
 }

@@ -16,6 +16,7 @@ use super::admission::Admission;
 use super::waiting::WaitingRequests;
 use super::watches;
 use crate::ports::clients::{ConnectionId, Requester};
+use crate::ports::io::Handled;
 use crate::ports::protocol_error::ClientError;
 use crate::shard::Shard;
 use crate::shard::observe::status::error_json;
@@ -85,7 +86,7 @@ impl<D: Disk> Shard<D> {
             FrameKind::Admin => {
                 let request = wire::view_admin_request(parsed.head)?;
                 let call = admin::AdminCall { request, timeout_ms: admin_timeout_ms(parsed.tail), requester };
-                if let Err(reply) = self.take_admin(call) {
+                if let Handled::Now(reply) = self.take_admin(call) {
                     self.io.reply_admin(requester, &reply);
                 }
             }

@@ -3,10 +3,11 @@
 use std::collections::BTreeMap;
 
 use ringraft_net::FollowerView;
-use ringraft_net::internal::{ReplicaReport, ShardReport, StatusRefusal, TargetReport};
+use ringraft_net::internal::{CounterReport, ReplicaReport, ShardReport, StatusRefusal, TargetReport};
 use ringraft_wal::Disk;
 
 use crate::metrics::counters::{Counters, LatencyStatus, RoomStatus, WalStatus};
+use crate::metrics::readings::ShardCounters;
 use crate::ports::losses::LossStatus;
 pub use crate::ports::views::{FollowerStatus, GroupStatus};
 use crate::ports::warnings::WarningLine;
@@ -261,7 +262,7 @@ impl<D: Disk> Shard<D> {
         let staying = nodes.clone().filter(|node| node.is_placeable()).count();
         let status = ShardReport {
             groups: groups.into_iter().map(replica_report).collect(),
-            counters: recast(&self.counters()),
+            counters: self.counters().into(),
             release: env!("CARGO_PKG_VERSION").to_owned(),
             needs_restart: Some(self.reloads.unapplied.needs_restart()),
             process_cpu_us,
@@ -300,9 +301,50 @@ pub(in crate::shard) fn error_json(message: &str) -> String {
     serde_json::json!(StatusRefusal { error: message.to_owned() }).to_string()
 }
 
-/// Converts a frozen type to the report that has all its keys.
-fn recast<T: serde::de::DeserializeOwned>(frozen: &impl serde::Serialize) -> T {
-    serde_json::to_value(frozen).and_then(serde_json::from_value).expect("the fields have the same types")
+impl From<ShardCounters> for CounterReport {
+    fn from(counters: ShardCounters) -> Self {
+        macro_rules! by_name {
+            ($($field:ident),* $(,)?) => {
+                BTreeMap::from([$((stringify!($field).to_owned(), counters.$field)),*])
+            };
+        }
+        Self {
+            requests_proposed: counters.requests_proposed,
+            reads: counters.reads,
+            snapshots_installed: counters.snapshots_installed,
+            scrubs: counters.scrubs,
+            damages_found: counters.damages_found,
+            repairs: counters.repairs,
+            others: by_name![
+                turns,
+                entries_proposed,
+                lease_reads,
+                follower_reads,
+                replies,
+                overloaded,
+                out_of_memory,
+                moved,
+                appends_refused_full,
+                messages_refused_full,
+                losses_of_followers,
+                replies_put_off,
+                clients_overflowed,
+                bad_frames,
+                disk_stalls,
+                buffers_allocated,
+                digests_compared,
+                memberships_proposed,
+                replicas_created,
+                replicas_dropped,
+                frames_without_replica,
+                snapshots_taken,
+                snapshots_failed,
+                snapshots_sent,
+                watch_bytes,
+                redis_keys_refused
+            ],
+        }
+    }
 }
 
 fn replica_report(status: GroupStatus) -> ReplicaReport {
@@ -332,5 +374,17 @@ fn replica_report(status: GroupStatus) -> ReplicaReport {
         target: status.target.map(|target| TargetReport { voters: target.voters, learners: target.learners }),
         change: status.change.to_owned(),
         followers: status.followers.into_iter().map(follower).collect(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_report_has_every_counter() {
+        let counters = ShardCounters::default();
+        let report = CounterReport::from(counters);
+        assert_eq!(serde_json::to_value(report).unwrap(), serde_json::to_value(counters).unwrap());
     }
 }

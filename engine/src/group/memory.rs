@@ -30,6 +30,18 @@ pub(crate) struct BeforeStart {
     pub(crate) logged: Index,
 }
 
+/// Which entries a replica may apply even if its node then exceeds its memory budget.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Overdraft {
+    /// Every entry must fit into the budget.
+    #[default]
+    Denied,
+    /// The entries up to this index, which the replica already had before its process started.
+    Until(Index),
+    /// Any entry, because the replica leads and no other voter can take over.
+    Unlimited,
+}
+
 /// Decides whether a replica's state may grow, and remembers how large it has been.
 #[derive(Debug, Default)]
 pub(crate) struct MemoryGate {
@@ -41,14 +53,13 @@ pub(crate) struct MemoryGate {
     new_bytes: u64,
     /// The bytes of the next entry, while it waits for memory.
     waits_for: Option<u64>,
-    /// The ticks for which it has waited in vain since it was last up to date.
+    /// The ticks for which the replica has waited for memory since it was last up to date.
     starved_ticks: u64,
-    /// The latest of those ticks in which it has led without a break.
-    pub(crate) led_ticks: u64,
-    /// The latest of those in which it has heard a majority, and no voter could take over.
-    pub(crate) alone_ticks: u64,
-    /// The entries up to this one may pass the budget.
-    overdraws_until: Index,
+    /// The consecutive calls of [`Self::tick`] at which the replica was the leader.
+    led_ticks: u64,
+    /// The consecutive ticks in which this leader has heard from a majority, and no voter could take over.
+    alone_ticks: u64,
+    overdraft: Overdraft,
 }
 
 impl MemoryGate {
@@ -82,7 +93,11 @@ impl MemoryGate {
     /// The ceiling for the state as of the entry `index`.
     #[inline]
     pub(super) fn ceiling(&self, index: Index) -> Ceiling {
-        if index <= self.overdraws_until { Ceiling::Machine } else { Ceiling::Budget }
+        match self.overdraft {
+            Overdraft::Until(last) if index <= last => Ceiling::Machine,
+            Overdraft::Unlimited => Ceiling::Machine,
+            Overdraft::Denied | Overdraft::Until(_) => Ceiling::Budget,
+        }
     }
 
     /// Whether the entry `index`, which has `bytes`, may be applied now. If not, the gate closes.
@@ -130,18 +145,34 @@ impl MemoryGate {
         }
     }
 
-    pub(crate) fn count_starved_tick(&mut self) {
-        self.starved_ticks += 1;
+    /// Counts one tick of a replica that has lacked memory since it was last up to date.
+    pub(crate) fn tick(&mut self, counts_as_starved: bool, is_leader: bool) {
+        self.starved_ticks += u64::from(counts_as_starved);
+        self.led_ticks = if is_leader { self.led_ticks + 1 } else { 0 };
     }
 
-    /// Lets the entries up to `index` pass the budget.
-    pub(crate) fn overdraw_until(&mut self, index: Index) {
-        self.overdraws_until = index;
+    /// The ticks for which the replica has waited for memory as the leader. Its time as a follower does not count,
+    /// because a new leader does not know its voters yet.
+    pub(crate) fn starved_leader_ticks(&self) -> u64 {
+        self.led_ticks.min(self.starved_ticks)
+    }
+
+    /// Counts one tick of a starved leader. `is_alone` means that it hears from a majority, but no voter can take over.
+    /// Returns the number of consecutive ticks for which that has been so.
+    pub(crate) fn count_alone_tick(&mut self, is_alone: bool) -> u64 {
+        self.alone_ticks = if is_alone { self.starved_leader_ticks().min(self.alone_ticks + 1) } else { 0 };
+        self.alone_ticks
+    }
+
+    pub(crate) fn set_overdraft(&mut self, overdraft: Overdraft) {
+        self.overdraft = overdraft;
     }
 
     /// The replica has applied all that it knows to be committed.
     pub(super) fn on_caught_up(&mut self) {
-        (self.starved_ticks, self.alone_ticks, self.overdraws_until) = (0, 0, 0);
+        self.starved_ticks = 0;
+        self.alone_ticks = 0;
+        self.overdraft = Overdraft::Denied;
     }
 }
 

@@ -12,7 +12,7 @@
 //! its old one, or does not wait. So all of them get back.
 
 use ringraft_net::internal::{HealthReport, STANDING_SINCE, StateSize, StateSizes};
-use ringraft_raft::{GroupId, Index, NodeId};
+use ringraft_raft::{GroupId, NodeId};
 use ringraft_wal::Disk;
 
 use super::health::HealthMonitor;
@@ -20,6 +20,7 @@ use super::sizes::present_bytes;
 use crate::capacity::rules;
 use crate::group::Group;
 use crate::group::leadership::LeaderChange;
+use crate::group::memory::Overdraft;
 use crate::ports::io::Io;
 use crate::shard::port::ShardPort;
 
@@ -44,7 +45,7 @@ pub(super) fn tick<D: Disk>(
     budget_before: u64,
     shard: &mut ShardPort<'_, D>,
 ) {
-    let patience_ticks = shard.settings.reports(TIMEOUT_REPORTS);
+    let timeout_ticks = shard.settings.reports(TIMEOUT_REPORTS);
     let own = *shard.io.capacity.health();
     let is_reloading = rules::is_lowered(own.memory_budget_bytes, budget_before)
         && own.free_memory_bytes <= 0
@@ -52,42 +53,51 @@ pub(super) fn tick<D: Disk>(
     let tick_counts = !(health.node.is_freeing || is_defragmenting) || shard.ticks.is_multiple_of(FREEING_FACTOR);
     for id in &health.sizes.starved {
         let Some(group) = shard.groups.get_mut(*id) else { continue };
-        if group.is_starved() && tick_counts {
-            group.state.memory.count_starved_tick();
-        }
-        group.state.memory.led_ticks = if group.is_leader() { group.state.memory.led_ticks + 1 } else { 0 };
-        if group.state.memory.starved_ticks() < patience_ticks {
+        let counts_as_starved = group.is_starved() && tick_counts;
+        let is_leader = group.is_leader();
+        group.state.memory.tick(counts_as_starved, is_leader);
+        if group.state.memory.starved_ticks() < timeout_ticks {
             continue;
         }
-        let until = if group.is_leader() {
-            // The time that it has waited as a follower does not count: a new leader does not know its voters yet.
-            let led_ticks = group.state.memory.led_ticks.min(group.state.memory.starved_ticks());
-            let until = lead_on(group, led_ticks >= shard.settings.reports(HANDOVER_REPORTS), shard.io);
-            // A voter that has just restarted may be able in a moment.
-            group.state.memory.alone_ticks =
-                if until > 0 { led_ticks.min(group.state.memory.alone_ticks + 1) } else { 0 };
-            if rules::has_led_enough(group.state.memory.alone_ticks, patience_ticks) { until } else { 0 }
-        } else if group
-            .core()
-            .leader()
-            .and_then(|node| shard.io.peers.protocol(node))
-            .is_some_and(|spoken| spoken < STANDING_SINCE)
-        {
-            group.state.memory.before_start().logged
+        let leader_protocol = group.core().leader().and_then(|node| shard.io.peers.protocol(node));
+        let overdraft = if is_leader {
+            let has_waited_long = group.state.memory.starved_leader_ticks() >= shard.settings.reports(HANDOVER_REPORTS);
+            let is_alone = try_handover(group, has_waited_long, shard.io) == Handover::NoSuccessor;
+            // A voter that has just restarted may be able to take over in a moment.
+            let alone_ticks = group.state.memory.count_alone_tick(is_alone);
+            if is_alone && rules::has_led_enough(alone_ticks, timeout_ticks) {
+                Overdraft::Unlimited
+            } else {
+                Overdraft::Denied
+            }
+        } else if leader_protocol.is_some_and(|protocol| protocol < STANDING_SINCE) {
+            Overdraft::Until(group.state.memory.before_start().logged)
         } else if is_reloading {
-            group.state.memory.before_start().held
+            Overdraft::Until(group.state.memory.before_start().held)
         } else {
-            0
+            Overdraft::Denied
         };
-        group.state.memory.overdraw_until(until);
+        group.state.memory.set_overdraft(overdraft);
         if group.is_starved() && shard.settings.is_report_due(shard.ticks) {
             warn(group, health.sizes.starved.len() - 1, shard.io);
         }
     }
 }
 
-/// Hands the group to a voter that is better off, or returns the entry up to which this leader may pass the budget.
-fn lead_on<D: Disk>(group: &mut Group, has_waited_long: bool, io: &mut Io<D>) -> Index {
+/// What a starved leader finds when it looks for a successor.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Handover {
+    /// Another voter is better off, and can take over.
+    Possible,
+    /// The leader hears from a majority, but has no voter to hand over to.
+    NoSuccessor,
+    /// The leader has no successor among the voters that it hears from, but they are not a majority.
+    NoMajority,
+}
+
+/// Looks for a voter that is better off, and hands the group to that voter if this leader still waits for memory.
+/// A leader that `has_waited_long` no longer tries.
+fn try_handover<D: Disk>(group: &mut Group, has_waited_long: bool, io: &mut Io<D>) -> Handover {
     let (reports, core) = (&io.peers.table, group.core());
     let voters = core.membership().voters();
     let heard = voters.iter().filter_map(|node| Some((*node, reports.health(*node)?)));
@@ -105,12 +115,12 @@ fn lead_on<D: Disk>(group: &mut Group, has_waited_long: bool, io: &mut Io<D>) ->
     let own = fortune(true, io.capacity.health());
     let better = able.max().filter(|(best, _)| *best > own && !has_waited_long).map(|(_, node)| node);
     if rules::leader_may_overdraw(better.is_some()) {
-        return if hears_majority { Index::MAX } else { 0 };
+        return if hears_majority { Handover::NoSuccessor } else { Handover::NoMajority };
     }
     if let Some(node) = better.filter(|_| group.is_starved()) {
         group.change_leader(LeaderChange::MakeWay(node), io);
     }
-    0
+    Handover::Possible
 }
 
 /// `others` is the number of the shard's further replicas that are behind for want of memory.

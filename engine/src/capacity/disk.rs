@@ -75,8 +75,8 @@ impl VolumeShare {
             }
         };
         // Files beyond a fair part are removed soon, but no other shard can use their space before that.
-        let fair = part(|(files, needed)| rules::claimed_space(files, needed));
-        let present = part(|(files, needed)| rules::claimed_space(files, needed).max(files));
+        let fair = part(|(files, needed)| rules::claimed_space(files, needed).fair_bytes);
+        let present = part(|(files, needed)| rules::claimed_space(files, needed).present_bytes);
         Self { own_bytes: fair.own_bytes.min(present.own_bytes), ..fair }
     }
 }

@@ -18,8 +18,6 @@
 //! Example: a budget of 320 MiB has 80 MiB of working memory. With 200 MiB of data, 40 MiB are free. If that data moves to
 //! another group, the replay peak grows towards 400 MiB. At 270 MiB, half way to 340, the shrinking group takes a snapshot.
 
-use super::rules;
-
 /// The limits above the budget, in 32nds of it. Each step leaves space for what arrives before the next measurement.
 const REFUSING_32NDS: u64 = 33;
 const WAITING_32NDS: u64 = 34;
@@ -170,7 +168,7 @@ impl MemoryLimits {
         let overhead_bytes = node.cache_bytes + lasting_waste_bytes;
         let waste_bytes = node.waste_bytes(resident_bytes);
         let footprint_bytes = counted_bytes + waste_bytes;
-        let excess_bytes = rules::replay_excess(node.replay_excess_bytes);
+        let excess_bytes = node.replay_excess_bytes;
         let replay_bytes = states_bytes + excess_bytes + overhead_bytes;
 
         let free_in_budget = left(budget_bytes, node.data_bytes + working_bytes.max(node.cache_bytes));

@@ -217,9 +217,7 @@ impl Capacity {
     #[inline]
     pub(crate) fn node_growth_bytes(&self, ceiling: Ceiling) -> i64 {
         let MemoryLimits { until_starving_bytes, until_oom_bytes, .. } = self.limits.memory;
-        let bytes =
-            if ceiling == Ceiling::Machine { until_oom_bytes.max(until_starving_bytes) } else { until_starving_bytes };
-        rules::growth_bytes(bytes)
+        rules::growth_bytes(until_starving_bytes, until_oom_bytes, ceiling == Ceiling::Machine)
     }
 
     /// The largest state that a replica could hold in place of one of `own_bytes`.

@@ -4,8 +4,10 @@
 mod sound;
 
 use ringraft_mutants::internal::{Mutant, is_active};
-use ringraft_net::internal::HealthReport;
+use ringraft_net::internal::{HealthReport, StateSize};
+use ringraft_raft::NodeId;
 
+pub(crate) use self::sound::SpaceClaim;
 use crate::state_machine::Growth;
 
 pub(crate) fn needs_space(growth: Growth) -> bool {
@@ -20,36 +22,41 @@ pub(crate) fn lacks_memory(voter: &HealthReport, is_leader: bool) -> bool {
     (is_leader || !is_active(Mutant::OnlyLeaderHasBudget)) && sound::lacks_memory(voter, is_leader)
 }
 
-pub(crate) fn growth_bytes(left_bytes: i64) -> i64 {
-    if is_active(Mutant::FollowerTakesAnything) { i64::MAX } else { sound::growth_bytes(left_bytes) }
+pub(crate) fn growth_bytes(until_starving_bytes: i64, until_oom_bytes: i64, may_overdraw: bool) -> i64 {
+    if is_active(Mutant::FollowerTakesAnything) {
+        i64::MAX
+    } else {
+        sound::growth_bytes(until_starving_bytes, until_oom_bytes, may_overdraw)
+    }
 }
 
-pub(crate) fn replay_excess(bytes: u64) -> u64 {
-    if is_active(Mutant::ReplayPeakIgnored) { 0 } else { sound::replay_excess(bytes) }
+pub(crate) fn replay_excess(peak_bytes: u64, current_bytes: u64) -> u64 {
+    if is_active(Mutant::ReplayPeakIgnored) { 0 } else { sound::replay_excess(peak_bytes, current_bytes) }
 }
 
 pub(crate) fn loaded_at_start(left_bytes: u64) -> u64 {
     if is_active(Mutant::StartLoadsAnything) { u64::MAX } else { sound::loaded_at_start(left_bytes) }
 }
 
-pub(crate) fn present_bytes(own_bytes: u64, reported_bytes: u64) -> u64 {
-    if is_active(Mutant::OldSizesCount) { own_bytes } else { sound::present_bytes(own_bytes, reported_bytes) }
+pub(crate) fn present_bytes(own_applied: u64, own_bytes: u64, reported: &StateSize) -> Option<u64> {
+    let bytes = sound::present_bytes(own_applied, own_bytes, reported)?;
+    Some(if is_active(Mutant::OldSizesCount) { own_bytes } else { bytes })
 }
 
 pub(crate) fn fits_beside(spare_bytes: i64, bytes: u64) -> bool {
     is_active(Mutant::SnapshotBesideState) || sound::fits_beside(spare_bytes, bytes)
 }
 
-pub(crate) fn wants_snapshot(present_state_fits: bool) -> bool {
-    !is_active(Mutant::StarvedForEver) && sound::wants_snapshot(present_state_fits)
+pub(crate) fn wants_snapshot(present_bytes: Option<u64>, bytes_max: u64) -> bool {
+    !is_active(Mutant::StarvedForEver) && sound::wants_snapshot(present_bytes, bytes_max)
 }
 
 pub(crate) fn refuses_entries(starved_ticks: u64, election_ticks: u32) -> bool {
     !is_active(Mutant::StarvedForEver) && sound::refuses_entries(starved_ticks, election_ticks)
 }
 
-pub(crate) fn leader_may_overdraw(has_better_voter: bool) -> bool {
-    is_active(Mutant::SmallLeaderOverdraws) || sound::leader_may_overdraw(has_better_voter)
+pub(crate) fn better_voter<Rank: Ord>(best: Option<(Rank, NodeId)>, own: &Rank) -> Option<NodeId> {
+    if is_active(Mutant::SmallLeaderOverdraws) { None } else { sound::better_voter(best, own) }
 }
 
 pub(crate) fn takes_replica(memory_left_bytes: i64, disk_left_bytes: i64) -> bool {
@@ -60,8 +67,8 @@ pub(crate) fn usable_bytes(volume_bytes: Option<u64>) -> i64 {
     sound::usable_bytes(volume_bytes.filter(|_| !is_active(Mutant::LogIgnoresVolume)))
 }
 
-pub(crate) fn claimed_space(file_bytes: u64, needed_bytes: u64) -> u64 {
-    if is_active(Mutant::VolumeSplitEvenly) { file_bytes } else { sound::claimed_space(file_bytes, needed_bytes) }
+pub(crate) fn claimed_space(file_bytes: u64, needed_bytes: u64) -> SpaceClaim {
+    sound::claimed_space(file_bytes, if is_active(Mutant::VolumeSplitEvenly) { file_bytes } else { needed_bytes })
 }
 
 pub(crate) fn is_lowered(budget_bytes: u64, before_bytes: u64) -> bool {

@@ -1,6 +1,9 @@
 //! The rules of memory and disk space, one function each. `planted.rs` breaks them for the simulator.
 
-use ringraft_net::internal::HealthReport;
+use std::cmp::Ordering;
+
+use ringraft_net::internal::{HealthReport, StateSize};
+use ringraft_raft::NodeId;
 
 use crate::state_machine::Growth;
 
@@ -22,15 +25,17 @@ pub(crate) fn lacks_memory(voter: &HealthReport, _is_leader: bool) -> bool {
     voter.free_memory_bytes <= 0
 }
 
-/// A replica stays behind rather than grow beyond what its node has left.
+/// The bytes by which a node's replicas may grow. A replica stays behind rather than grow beyond that.
+/// Only one that `may_overdraw` can go on from the budget's limit to the machine's.
 #[inline]
-pub(crate) fn growth_bytes(left_bytes: i64) -> i64 {
-    left_bytes
+pub(crate) fn growth_bytes(until_starving_bytes: i64, until_oom_bytes: i64, may_overdraw: bool) -> i64 {
+    if may_overdraw { until_oom_bytes.max(until_starving_bytes) } else { until_starving_bytes }
 }
 
-/// A start passes through every size that a group has had since its newest snapshot, so those count as memory.
-pub(crate) fn replay_excess(bytes: u64) -> u64 {
-    bytes
+/// The memory that a restart would need beyond a replica's current size. A replay passes through every size that the
+/// state has had since its newest snapshot, so the peak of those sizes counts as memory.
+pub(crate) fn replay_excess(peak_bytes: u64, current_bytes: u64) -> u64 {
+    peak_bytes.saturating_sub(current_bytes)
 }
 
 /// A start loads snapshots only as far as they fit. The others are loaded when replays have freed the memory.
@@ -38,9 +43,15 @@ pub(crate) fn loaded_at_start(left_bytes: u64) -> u64 {
     left_bytes
 }
 
-/// A replica that is behind counts with the size that its group has now. Its own may be long gone.
-pub(crate) fn present_bytes(_own_bytes: u64, reported_bytes: u64) -> u64 {
-    reported_bytes
+/// The present size of a group, given the applied index and the size of this replica and of the newest reported one.
+/// A replica that is behind counts with the reported size, because its own may be long out of date.
+/// Returns `None` if the report is older than this replica.
+pub(crate) fn present_bytes(own_applied: u64, own_bytes: u64, reported: &StateSize) -> Option<u64> {
+    match reported.applied.cmp(&own_applied) {
+        Ordering::Greater => Some(reported.data_bytes),
+        Ordering::Equal => Some(own_bytes),
+        Ordering::Less => None,
+    }
 }
 
 /// A snapshot is loaded beside the old state only while that leaves as much again. Else the old state goes first.
@@ -49,9 +60,10 @@ pub(crate) fn fits_beside(spare_bytes: i64, bytes: u64) -> bool {
     spare_bytes.saturating_sub_unsigned(bytes) > 0
 }
 
-/// A replica that cannot get through its log skips it by a new snapshot, if it can hold the group's present state.
-pub(crate) fn wants_snapshot(present_state_fits: bool) -> bool {
-    present_state_fits
+/// Whether a replica that has no memory to replay its log asks for a new snapshot instead. The group's present size
+/// must be known, and at most `bytes_max`.
+pub(crate) fn wants_snapshot(present_bytes: Option<u64>, bytes_max: u64) -> bool {
+    present_bytes.is_some_and(|bytes| bytes <= bytes_max)
 }
 
 /// A replica that is starved for an election timeout takes no further entries. It gets a snapshot once its leader cuts the log.
@@ -60,9 +72,10 @@ pub(crate) fn refuses_entries(starved_ticks: u64, election_ticks: u32) -> bool {
     starved_ticks > u64::from(election_ticks)
 }
 
-/// A leader passes its budget only if no other voter is better off.
-pub(crate) fn leader_may_overdraw(has_better_voter: bool) -> bool {
-    !has_better_voter
+/// The voter to which a starved leader hands over: the `best` one, if it ranks above the leader itself.
+/// A leader exceeds its budget only if there is no such voter.
+pub(crate) fn better_voter<Rank: Ord>(best: Option<(Rank, NodeId)>, own: &Rank) -> Option<NodeId> {
+    best.filter(|(rank, _)| rank > own).map(|(_, node)| node)
 }
 
 /// It first gives them the time to answer.
@@ -83,9 +96,18 @@ pub(crate) fn usable_bytes(volume_bytes: Option<u64>) -> i64 {
     (volume_bytes - (volume_bytes / 32).min(1 << 30)).cast_signed()
 }
 
-/// A shard has a claim to the space that its data needs, whatever its files take now.
-pub(crate) fn claimed_space(_file_bytes: u64, needed_bytes: u64) -> u64 {
-    needed_bytes
+/// The space that a shard claims on its volume.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct SpaceClaim {
+    /// What the shard is entitled to.
+    pub(crate) fair_bytes: u64,
+    /// What no other shard can use yet, because this one is entitled to it or still has files there.
+    pub(crate) present_bytes: u64,
+}
+
+/// A shard is entitled to the space that its data needs, however much its files take now.
+pub(crate) fn claimed_space(file_bytes: u64, needed_bytes: u64) -> SpaceClaim {
+    SpaceClaim { fair_bytes: needed_bytes, present_bytes: needed_bytes.max(file_bytes) }
 }
 
 /// A follower passes only a budget that is smaller than before. Under the same one, all that it has held together fits.

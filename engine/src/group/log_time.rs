@@ -154,9 +154,7 @@ impl LogTime {
     pub(super) fn now_ms(&self, now: Now, machine: &StateMachine) -> u64 {
         match (now.unix_ms, self.has_run) {
             (0, _) => 0,
-            (_, true) => {
-                rules::time_for_log(now.unix_ms, self.counted_ms(now.clock_us).max(self.heard_ms(now.clock_us)))
-            }
+            (_, true) => rules::time_for_log(now.unix_ms, self.counted_ms(now.clock_us), self.heard_ms(now.clock_us)),
             (_, false) => {
                 self.counted_ms(now.clock_us).max(now.unix_ms.saturating_add_signed(machine.offsets().resume_ms))
             }
@@ -297,10 +295,12 @@ impl LogTime {
             if !(self.has_run && is_in_step) && self.asks(group, core, clocks.is_some(), peers, now.clock_us) {
                 return false;
             }
-            if let Some(clocks) = clocks.filter(|_| rules::takes_time_from_clocks(self.has_run)) {
-                now_ms = now_ms.max(resumed(clocks.earliest_ms));
-            } else if let Some(clocks) = clocks.filter(|_| !self.has_new_entries) {
-                now_ms = now_ms.max(resumed(clocks.earliest_ms).min(self.heard_ms(now.clock_us)));
+            let heard_ms = self.heard_ms(now.clock_us);
+            if let Some(clocks) = clocks
+                && let Some(clocks_ms) =
+                    rules::time_from_clocks(resumed(clocks.earliest_ms), heard_ms, self.has_run, self.has_new_entries)
+            {
+                now_ms = now_ms.max(clocks_ms);
             }
         }
         self.set(now_ms, now.clock_us);

@@ -205,7 +205,7 @@ impl Group {
     /// meanwhile, queues another time.
     fn follow_log_time<D: Disk>(&mut self, io: &mut Io<D>) {
         let (id, core) = (self.id(), &self.replication.core);
-        let may_start = core.role() == Role::Leader && rules::may_decide(self.state.has_caught_up());
+        let may_start = rules::may_decide(core.role(), self.state.has_caught_up());
         let AppliedState { log_time, machine, .. } = &mut self.state;
         log_time.follow(machine.now_ms(), core, &io.peers, io.now_us);
         if may_start && !log_time.is_counting(core) {

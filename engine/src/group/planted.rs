@@ -5,7 +5,7 @@ mod sound;
 
 use ringraft_mutants::internal::{Mutant, is_active};
 use ringraft_net::wire::ArchivedRequest;
-use ringraft_raft::{EntryId, GroupId, Index, RaftCore, Term};
+use ringraft_raft::{EntryId, GroupId, Index, NodeId, RaftCore, Role, Term};
 use ringraft_wal::{Disk, ReadTicket, SnapshotMark};
 
 pub(crate) use self::sound::{FileStage, WriteStage};
@@ -84,11 +84,15 @@ pub(crate) fn is_snapshot_needed(index: Index, marks: &[SnapshotMark]) -> bool {
     sound::is_snapshot_needed(index, &marks[forgotten..])
 }
 
-pub(crate) fn time_for_log(clock_ms: u64, counted_ms: u64) -> u64 {
+pub(crate) fn time_for_log(clock_ms: u64, counted_ms: u64, heard_ms: u64) -> u64 {
     if is_active(Mutant::LogWaitsForClocks) {
         return clock_ms;
     }
-    sound::time_for_log(clock_ms, counted_ms).max(if is_active(Mutant::ClocksDriveLog) { clock_ms } else { 0 })
+    sound::time_for_log(clock_ms, counted_ms, heard_ms).max(if is_active(Mutant::ClocksDriveLog) {
+        clock_ms
+    } else {
+        0
+    })
 }
 
 pub(crate) fn time_was_made_by(arrived_us: u64, implied_us: u64) -> u64 {
@@ -99,12 +103,12 @@ pub(crate) fn gains_nothing(recorded_ms: i64, true_ms: i64) -> bool {
     sound::gains_nothing(recorded_ms, true_ms + if is_active(Mutant::SmallCorrectionIgnored) { 250 } else { 0 })
 }
 
-pub(crate) fn takes_time_from_clocks(has_run: bool) -> bool {
-    is_active(Mutant::ClocksAtEveryElection) || sound::takes_time_from_clocks(has_run)
+pub(crate) fn time_from_clocks(clocks_ms: u64, heard_ms: u64, has_run: bool, has_new_entries: bool) -> Option<u64> {
+    sound::time_from_clocks(clocks_ms, heard_ms, has_run && !is_active(Mutant::ClocksAtEveryElection), has_new_entries)
 }
 
-pub(crate) fn may_decide(has_caught_up: bool) -> bool {
-    is_active(Mutant::TimeFromReplayingState) || sound::may_decide(has_caught_up)
+pub(crate) fn may_decide(role: Role, has_caught_up: bool) -> bool {
+    sound::may_decide(role, has_caught_up || is_active(Mutant::TimeFromReplayingState))
 }
 
 pub(crate) fn log_bytes_kept(is_any_recovering: bool, snapshot_bytes: u64) -> u64 {
@@ -115,6 +119,6 @@ pub(crate) fn chunk_window_bytes(core: &RaftCore) -> u64 {
     if is_active(Mutant::FarFollowerLeftBehind) { 0 } else { sound::chunk_window_bytes(core) }
 }
 
-pub(crate) fn drops_absent_voters_first(does_new_voter_lack_log: bool) -> bool {
-    !is_active(Mutant::RemovalWaitsForRepair) && sound::drops_absent_voters_first(does_new_voter_lack_log)
+pub(crate) fn drops_absent_voters_first(future_voters: &[NodeId], lacks_log: impl Fn(NodeId) -> bool) -> bool {
+    !is_active(Mutant::RemovalWaitsForRepair) && sound::drops_absent_voters_first(future_voters, lacks_log)
 }

@@ -2,7 +2,7 @@
 
 use ringraft_net::internal::SNAPSHOT_WINDOW_BYTES;
 use ringraft_net::wire::{ArchivedRequest, Consistency};
-use ringraft_raft::{EntryId, GroupId, Index, RaftCore, Term};
+use ringraft_raft::{EntryId, GroupId, Index, NodeId, RaftCore, Role, Term};
 use ringraft_wal::{Disk, ReadTicket, SnapshotMark};
 
 use crate::group::replication::Replication;
@@ -119,10 +119,11 @@ pub(crate) fn is_snapshot_needed(index: Index, marks: &[SnapshotMark]) -> bool {
     marks.iter().any(|mark| mark.index == index)
 }
 
-/// The time of a log is what monotonic clocks have counted, wherever the wall clocks are. So locks keep their length.
+/// The time of a log is the furthest that the monotonic clock of this replica or of another has counted, whatever the
+/// wall clock shows. So a lock keeps its length when a wall clock jumps.
 #[inline]
-pub(crate) fn time_for_log(_clock_ms: u64, counted_ms: u64) -> u64 {
-    counted_ms
+pub(crate) fn time_for_log(_clock_ms: u64, counted_ms: u64, heard_ms: u64) -> u64 {
+    counted_ms.max(heard_ms)
 }
 
 /// A time of the log was made before it arrived, and no later than the earlier times of its leader imply.
@@ -137,15 +138,21 @@ pub(crate) fn gains_nothing(recorded_ms: i64, true_ms: i64) -> bool {
     recorded_ms <= true_ms
 }
 
-/// The wall clocks only fill a gap in which no replica ran.
-pub(crate) fn takes_time_from_clocks(has_run: bool) -> bool {
-    !has_run
+/// The time to which the wall clocks may advance a new leader's log, if any. They only fill a gap in which no replica
+/// ran. If one `has_run`, but this leader has its last time only from its disk, the time advances no further than that
+/// replica's reading, `heard_ms`.
+pub(crate) fn time_from_clocks(clocks_ms: u64, heard_ms: u64, has_run: bool, has_new_entries: bool) -> Option<u64> {
+    match (has_run, has_new_entries) {
+        (false, _) => Some(clocks_ms),
+        (true, false) => Some(clocks_ms.min(heard_ms)),
+        (true, true) => None,
+    }
 }
 
-/// A leader decides from its state only when it has applied its own first entry, and with it all earlier ones.
+/// Only a leader decides from its state, and only when it has applied its own first entry, and so all earlier ones.
 #[inline]
-pub(crate) fn may_decide(has_caught_up: bool) -> bool {
-    has_caught_up
+pub(crate) fn may_decide(role: Role, has_caught_up: bool) -> bool {
+    role == Role::Leader && has_caught_up
 }
 
 /// A member that gets a snapshot needs the log behind it, however long the transfer takes.
@@ -158,7 +165,8 @@ pub(crate) fn chunk_window_bytes(core: &RaftCore) -> u64 {
     core.config().inflight_bytes_max.min(SNAPSHOT_WINDOW_BYTES)
 }
 
-/// A change does not wait for a node that waits for the change to end.
-pub(crate) fn drops_absent_voters_first(does_new_voter_lack_log: bool) -> bool {
-    does_new_voter_lack_log
+/// Whether a membership change first removes the absent voters. It must if a future voter lacks its log: the repair of
+/// that voter waits for the absent ones, and the change would wait for the repair.
+pub(crate) fn drops_absent_voters_first(future_voters: &[NodeId], lacks_log: impl Fn(NodeId) -> bool) -> bool {
+    future_voters.iter().copied().any(lacks_log)
 }

@@ -11,8 +11,13 @@ pub(crate) fn agreed_time(own_ms: u64, clocks: &MajorityClocks) -> u64 {
     if is_active(Mutant::OwnClockBelieved) { own_ms } else { sound::agreed_time(own_ms, clocks) }
 }
 
-pub(crate) fn clocks_that_count(own_ms: u64, of_majority: (u64, u64)) -> (u64, u64) {
-    if is_active(Mutant::OwnClockBelieved) { (own_ms, own_ms) } else { sound::clocks_that_count(own_ms, of_majority) }
+pub(crate) fn clocks_that_count(
+    own_ms: u64,
+    bounds: &(impl Iterator<Item = (u64, u64)> + Clone),
+    voters: usize,
+) -> Option<(u64, u64)> {
+    let of_majority = sound::clocks_that_count(own_ms, bounds, voters)?;
+    Some(if is_active(Mutant::OwnClockBelieved) { (own_ms, own_ms) } else { of_majority })
 }
 
 pub(crate) fn may_get_groups(is_fit: bool, is_on_probation: bool) -> bool {

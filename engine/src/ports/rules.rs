@@ -24,10 +24,19 @@ pub(crate) fn agreed_time(own_ms: u64, clocks: &MajorityClocks) -> u64 {
     }
 }
 
-/// The time of a log is compared only with what a majority of the clocks shows, never with this node's alone.
-#[inline]
-pub(crate) fn clocks_that_count(_own_ms: u64, of_majority: (u64, u64)) -> (u64, u64) {
-    of_majority
+/// The earliest and the latest time that a majority of `voters` clocks can show; `None` if too few are known. `bounds`
+/// has the lower and the upper bound of each known clock.
+/// The time of a log is compared only with these times, never with this node's clock alone.
+pub(crate) fn clocks_that_count(
+    _own_ms: u64,
+    bounds: &(impl Iterator<Item = (u64, u64)> + Clone),
+    voters: usize,
+) -> Option<(u64, u64)> {
+    let is_majority =
+        |holds: &dyn Fn((u64, u64)) -> bool| 2 * bounds.clone().filter(|other| holds(*other)).count() > voters;
+    let earliest_ms = bounds.clone().map(|(low, _)| low).filter(|ms| is_majority(&|(low, _)| low >= *ms)).max()?;
+    let latest_ms = bounds.clone().map(|(_, high)| high).filter(|ms| is_majority(&|(_, high)| high <= *ms)).min()?;
+    Some((earliest_ms, latest_ms))
 }
 
 /// The balance of leaders gives no group to a node that is slow, full, drained, still applying, or on probation.

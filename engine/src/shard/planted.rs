@@ -7,9 +7,11 @@ use ringraft_access::Access;
 use ringraft_mutants::internal::{Mutant, is_active};
 use ringraft_net::internal::Bulletin;
 use ringraft_net::wire::RepairQuestion;
-use ringraft_raft::{EntryId, HardState, NodeId, RaftCore};
+use ringraft_raft::{EntryId, HardState, NodeId, RaftCore, Term};
+use ringraft_wal::Beginning;
 
 pub(crate) use self::sound::WriteCost;
+use crate::capacity::Capacity;
 use crate::group::Group;
 use crate::ports::clients::{Clients, ConnectionId};
 use crate::ports::views::MembershipView;
@@ -70,20 +72,21 @@ pub(crate) fn answer_counts(answered: RepairQuestion, asked: RepairQuestion) -> 
     is_active(Mutant::RepairByOldAnswer) || sound::answer_counts(answered, asked)
 }
 
-pub(crate) fn vote_after_repair(me: NodeId) -> Option<NodeId> {
-    sound::vote_after_repair(me).filter(|_| !is_active(Mutant::RepairVotesAgain))
+pub(crate) fn hard_state_after_repair(highest_term: Term, me: NodeId) -> Option<HardState> {
+    let state = sound::hard_state_after_repair(highest_term, me)?;
+    Some(if is_active(Mutant::RepairVotesAgain) { HardState { voted_for: None, ..state } } else { state })
 }
 
-pub(crate) fn floor_after_repair(highest: EntryId) -> EntryId {
-    if is_active(Mutant::RepairWithoutFloor) { EntryId::ZERO } else { sound::floor_after_repair(highest) }
+pub(crate) fn beginning_after_repair(highest: EntryId, held: bool) -> Beginning {
+    sound::beginning_after_repair(if is_active(Mutant::RepairWithoutFloor) { EntryId::ZERO } else { highest }, held)
 }
 
-pub(crate) fn may_replace_log(bounds_are_durable: bool) -> bool {
-    is_active(Mutant::RepairEndsEarly) || sound::may_replace_log(bounds_are_durable)
+pub(crate) fn may_replace_log(is_complete: bool, durable_sequence: u64, bounds_sequence: u64) -> bool {
+    is_active(Mutant::RepairEndsEarly) || sound::may_replace_log(is_complete, durable_sequence, bounds_sequence)
 }
 
-pub(crate) fn frees_damaged_log(lacks_space: bool) -> bool {
-    !is_active(Mutant::DamagedLogKeepsSpace) && sound::frees_damaged_log(lacks_space)
+pub(crate) fn frees_damaged_log(is_disk_full: bool, capacity: &Capacity) -> bool {
+    !is_active(Mutant::DamagedLogKeepsSpace) && sound::frees_damaged_log(is_disk_full, capacity)
 }
 
 pub(crate) fn takes_users(own_version: u64, bulletin: &Bulletin) -> bool {

@@ -3,8 +3,10 @@
 use ringraft_access::Access;
 use ringraft_net::internal::Bulletin;
 use ringraft_net::wire::RepairQuestion;
-use ringraft_raft::{EntryId, HardState, NodeId, RaftCore};
+use ringraft_raft::{EntryId, HardState, NodeId, RaftCore, Term};
+use ringraft_wal::Beginning;
 
+use crate::capacity::Capacity;
 use crate::group::Group;
 use crate::ports::clients::{Clients, ConnectionId};
 use crate::ports::views::MembershipView;
@@ -88,25 +90,29 @@ pub(crate) fn answer_counts(answered: RepairQuestion, asked: RepairQuestion) -> 
     answered == asked
 }
 
-/// A repaired replica may have voted in the highest term that others know, so it grants no other vote in it.
-#[expect(clippy::unnecessary_wraps, reason = "it is the field of a hard state")]
-pub(crate) fn vote_after_repair(me: NodeId) -> Option<NodeId> {
-    Some(me)
+/// The hard state of a repaired replica; `None` if no other node knows a term. The replica may have voted in the
+/// highest term that the others know, so it records a vote for itself and grants no other in that term.
+pub(crate) fn hard_state_after_repair(highest_term: Term, me: NodeId) -> Option<HardState> {
+    (highest_term > 0).then_some(HardState { current_term: highest_term, voted_for: Some(me) })
 }
 
-/// A repaired replica may have acknowledged up to the highest entry that others have.
-pub(crate) fn floor_after_repair(highest: EntryId) -> EntryId {
-    highest
+/// The record that begins the log of a repaired replica. The replica may have acknowledged up to the `highest` entry
+/// that the others have, so that entry becomes its vote floor. `held` says whether the node keeps the replica.
+pub(crate) fn beginning_after_repair(highest: EntryId, held: bool) -> Beginning {
+    // A leader may send its log from entry 1, which does not name the founders.
+    Beginning { held, term: highest.term, index: highest.index, is_first: true }
 }
 
-/// The new log replaces the damaged one only when its bounds are durable. Else a crash would leave an empty log.
-pub(crate) fn may_replace_log(bounds_are_durable: bool) -> bool {
-    bounds_are_durable
+/// The new log replaces the damaged one only when it is complete, and durable up to the last record of its bounds.
+/// Otherwise a crash would leave an empty log.
+pub(crate) fn may_replace_log(is_complete: bool, durable_sequence: u64, bounds_sequence: u64) -> bool {
+    is_complete && durable_sequence >= bounds_sequence
 }
 
-/// Once the other nodes have answered, the damaged log is only a spare copy. It goes as soon as its space is needed.
-pub(crate) fn frees_damaged_log(lacks_space: bool) -> bool {
-    lacks_space
+/// Once the other nodes have answered, the damaged log is only a spare copy. It is removed as soon as the kernel or the
+/// shard's own limits deny the new log space.
+pub(crate) fn frees_damaged_log(is_disk_full: bool, capacity: &Capacity) -> bool {
+    is_disk_full || capacity.lacks_space()
 }
 
 /// A node takes newer users from any peer. After a start it knows none, and believes only a peer that is up to date.

@@ -194,7 +194,7 @@ fn around_repair(
     peers: &Peers,
     has_caught_up: impl Fn(NodeId) -> bool,
 ) -> Option<Membership> {
-    if !rules::drops_absent_voters_first(target.voters().iter().any(|node| peers.table.lacks_log(*node))) {
+    if !rules::drops_absent_voters_first(target.voters(), |node| peers.table.lacks_log(node)) {
         return None;
     }
     let is_current = |node| node == core.config().id || has_caught_up(node);

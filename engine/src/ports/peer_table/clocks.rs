@@ -127,13 +127,7 @@ impl PeerTable {
             }
             _ => None,
         });
-        let is_majority = |holds: &dyn Fn((u64, u64)) -> bool| {
-            2 * bounds.clone().filter(|other| holds(*other)).count() > voters.len()
-        };
-        let earliest_ms = bounds.clone().map(|(low, _)| low).filter(|ms| is_majority(&|(low, _)| low >= *ms)).max()?;
-        let latest_ms =
-            bounds.clone().map(|(_, high)| high).filter(|ms| is_majority(&|(_, high)| high <= *ms)).min()?;
-        let (earliest_ms, latest_ms) = rules::clocks_that_count(self.clocks.own_ms, (earliest_ms, latest_ms));
+        let (earliest_ms, latest_ms) = rules::clocks_that_count(self.clocks.own_ms, &bounds, voters.len())?;
         let best_ms =
             if self.clocks.own_ms.abs_diff(earliest_ms) <= CLOCKS_APART_MS { self.clocks.own_ms } else { earliest_ms };
         Some(VoterClocks { earliest_ms, latest_ms, best_ms })

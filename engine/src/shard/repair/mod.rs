@@ -20,7 +20,7 @@ mod inquiry;
 use ringraft_net::wire;
 use ringraft_raft::{GroupId, NodeId};
 use ringraft_wal::internal::LOST;
-use ringraft_wal::{Beginning, Disk, WalError};
+use ringraft_wal::{Disk, WalError};
 
 use self::answers::Answers;
 use self::inquiry::{Bound, Inquiry, NoBound};
@@ -190,15 +190,14 @@ impl Repair {
     }
 
     pub(super) fn step<D: Disk>(&self, shard: &ShardPort<'_, D>) -> Option<RepairStep> {
-        let lacks_space =
-            || rules::frees_damaged_log(shard.io.storage.wal.stats().disk_full || shard.io.capacity.lacks_space());
+        let lacks_space = || rules::frees_damaged_log(shard.io.storage.wal.stats().disk_full, &shard.io.capacity);
         match self.stage.as_ref()? {
             Stage::Asking { .. } => None,
             Stage::Writing(left) if !left.is_empty() && lacks_space() => Some(RepairStep::FreeSpace),
             Stage::Writing(left) => {
-                let is_durable = shard.io.storage.wal.durable_sequence() >= self.bounds_sequence
-                    && (!self.is_log_new || is_settled(&shard.io.storage));
-                rules::may_replace_log(left.is_empty() && is_durable).then_some(RepairStep::ReplaceLog)
+                let is_complete = left.is_empty() && (!self.is_log_new || is_settled(&shard.io.storage));
+                rules::may_replace_log(is_complete, shard.io.storage.wal.durable_sequence(), self.bounds_sequence)
+                    .then_some(RepairStep::ReplaceLog)
             }
             Stage::Filling if shard.groups.iter().all(|group| group.is_whole()) => Some(RepairStep::DiscardDamaged),
             Stage::Filling => lacks_space().then_some(RepairStep::FreeSpace),
@@ -210,7 +209,7 @@ impl Repair {
     pub(super) fn advance<D: Disk>(&mut self, shard: &mut ShardPort<'_, D>) {
         if let Some(Stage::Writing(_)) = self.stage.take() {
             debug_assert!(
-                rules::may_replace_log(shard.io.storage.wal.durable_sequence() >= self.bounds_sequence),
+                rules::may_replace_log(true, shard.io.storage.wal.durable_sequence(), self.bounds_sequence),
                 "the bounds are durable"
             );
             self.stage = Some(Stage::Filling);
@@ -295,14 +294,12 @@ fn is_settled<D: Disk>(Storage { wal, .. }: &Storage<D>) -> bool {
 }
 
 fn write<D: Disk>(bound: &Bound, shard: &mut ShardPort<'_, D>) -> Result<(), WalError> {
-    let (Bound { group, term, floor, is_member }, me) = (*bound, shard.settings.node);
+    let Bound { group, term, floor, is_member } = *bound;
+    let me = shard.settings.node;
     let Storage { wal, disk, .. } = &mut shard.io.storage;
-    if term > 0 {
-        wal.append_hard_state(group.0, term, rules::vote_after_repair(me).map(|node| node.0), disk)?;
+    if let Some(state) = rules::hard_state_after_repair(term, me) {
+        wal.append_hard_state(group.0, state.current_term, state.voted_for.map(|node| node.0), disk)?;
     }
     let held = is_member || group == CONTROL_GROUP || shard.settings.topology.replicas(group).contains(&me);
-    // A leader may send its log from entry 1, which does not name the founders.
-    let floor = rules::floor_after_repair(floor);
-    wal.append_beginning(group.0, Beginning { held, term: floor.term, index: floor.index, is_first: true }, disk)
-        .map(|_| ())
+    wal.append_beginning(group.0, rules::beginning_after_repair(floor, held), disk).map(|_| ())
 }

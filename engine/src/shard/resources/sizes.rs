@@ -42,18 +42,15 @@ pub(super) fn present_bytes(group: &Group, reports: &PeerTable) -> Option<u64> {
     if knows_best(group) {
         return Some(own_bytes);
     }
-    match reports.newest_state(group.id()) {
-        Some(newest) if newest.applied > group.state.last_applied() => {
-            Some(rules::present_bytes(own_bytes, newest.data_bytes))
-        }
-        Some(newest) if newest.applied == group.state.last_applied() => Some(own_bytes),
-        _ => group.state.is_serving().then_some(own_bytes),
-    }
+    reports
+        .newest_state(group.id())
+        .and_then(|newest| rules::present_bytes(group.state.last_applied(), own_bytes, newest))
+        .or(group.state.is_serving().then_some(own_bytes))
 }
 
 /// How far the replay peak of a replica is above its memory now.
 pub(super) fn replay_excess_bytes(group: &Group) -> u64 {
-    group.state.memory.peak_bytes().saturating_sub(group.footprint().claimed_bytes)
+    rules::replay_excess(group.state.memory.peak_bytes(), group.footprint().claimed_bytes)
 }
 
 fn memory_of(group: &Group, reports: &PeerTable) -> MemoryUse {

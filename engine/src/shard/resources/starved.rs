@@ -113,12 +113,12 @@ fn try_handover<D: Disk>(group: &mut Group, has_waited_long: bool, io: &mut Io<D
         (has_log || takes_entries).then_some((fortune(is_starved, report), node))
     });
     let own = fortune(true, io.capacity.health());
-    let better = able.max().filter(|(best, _)| *best > own && !has_waited_long).map(|(_, node)| node);
-    if rules::leader_may_overdraw(better.is_some()) {
+    let better = if has_waited_long { None } else { rules::better_voter(able.max(), &own) };
+    let Some(successor) = better else {
         return if hears_majority { Handover::NoSuccessor } else { Handover::NoMajority };
-    }
-    if let Some(node) = better.filter(|_| group.is_starved()) {
-        group.change_leader(LeaderChange::MakeWay(node), io);
+    };
+    if group.is_starved() {
+        group.change_leader(LeaderChange::MakeWay(successor), io);
     }
     Handover::Possible
 }
@@ -151,8 +151,7 @@ fn wants_snapshot<D: Disk>(group: &Group, shard: &ShardPort<'_, D>) -> bool {
     let bytes_max = shard.io.capacity.largest_state_bytes(group.footprint().claimed_bytes);
     let is_behind =
         shard.io.peers.table.newest_state(group.id()).is_some_and(|newest| newest.applied > group.state.last_applied());
-    is_behind
-        && rules::wants_snapshot(present_bytes(group, &shard.io.peers.table).is_some_and(|bytes| bytes <= bytes_max))
+    is_behind && rules::wants_snapshot(present_bytes(group, &shard.io.peers.table), bytes_max)
 }
 
 /// Once a second: tells all peers the states of this shard's replicas, unless they are as `last_sent` before.

@@ -29,10 +29,10 @@ impl Address {
         (is_host && port.parse::<u16>().is_ok()).then(|| Self::Name(text.into()))
     }
 
-    /// The socket address; asks the system's resolver for a name, which blocks.
+    /// Returns the socket address. For a host name, this blocks while the system's resolver looks it up.
     ///
     /// # Errors
-    /// The name has no address now.
+    /// The name does not resolve.
     pub fn resolve(&self) -> io::Result<SocketAddr> {
         match self {
             Self::Socket(address) => Ok(*address),

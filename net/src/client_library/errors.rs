@@ -8,7 +8,7 @@ use crate::client_library::ClientError;
 use crate::client_library::core::admin::NoCandidate;
 use crate::client_library::core::protocol::ProtocolError;
 
-/// Why a connection to one shard gave no answer. A call that was already sent may still take effect.
+/// Why a call on a connection to one shard failed. A call that was already sent may still take effect.
 #[derive(Debug, thiserror::Error)]
 pub enum ConnectionError {
     /// The address cannot be resolved.
@@ -17,7 +17,7 @@ pub enum ConnectionError {
     /// The name resolves to nothing.
     #[error("{0:?} has no address")]
     NoAddress(String),
-    /// Nobody accepts the connection.
+    /// The TCP connection cannot be established.
     #[error("cannot connect")]
     Connect(#[source] io::Error),
     /// The TLS handshake failed.
@@ -52,7 +52,7 @@ pub enum ConnectionError {
     Io(#[from] io::Error),
 }
 
-/// Why an admin call has no answer. Only after [`AdminError::AnswerLost`] may it have taken effect.
+/// Why an admin call failed. The call can have taken effect only if the error is [`AdminError::AnswerLost`].
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum AdminError {
     /// The client does not know its cluster.
@@ -83,7 +83,7 @@ pub enum AdminError {
 pub struct ExplainedError {
     /// The error.
     pub error: ClientError,
-    /// The text for people. If [`ClientError::is_out_of_room`], it is the node's whole message.
+    /// The human-readable text. If [`ClientError::is_out_of_room`], this is the node's whole message.
     pub message: String,
 }
 

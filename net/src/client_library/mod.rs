@@ -53,7 +53,7 @@ use crate::tls::Tls;
 use crate::wire::{RefusalCode, RequestError};
 use std::{net::SocketAddr, time::Duration};
 
-/// How a client behaves.
+/// The settings of a client. Start from [`Options::default`].
 #[derive(Clone, Debug)]
 pub struct Options {
     /// Seed addresses. The client learns the others from the first node that answers.
@@ -79,7 +79,7 @@ pub struct Options {
     /// 64 KiB gets twice as long after each such failure, because it may still be on its way over a slow link.
     /// A client with sessions leaves a silent node earlier if another one has taken over.
     pub stall_timeout: Duration,
-    /// How long to retry a write that is refused for want of disk space. A node with space may take over meanwhile.
+    /// How long to retry a write that is refused because the disk is full. A node with space may take over meanwhile.
     pub disk_full_patience: Duration,
     /// Initial backoff after a failure.
     pub backoff_min: Duration,
@@ -89,7 +89,7 @@ pub struct Options {
     pub near: Option<u64>,
     /// Random seed for the backoff jitter.
     pub seed: u64,
-    /// Bounds of requests and frames.
+    /// Size limits of requests and frames.
     pub limits: Limits,
     /// TLS settings. Only the driver uses them, not the core.
     pub tls: Tls,
@@ -176,7 +176,7 @@ impl Options {
     }
 }
 
-/// Why a request has no result.
+/// Why a request failed. [`Self::is_retryable`] and [`Self::is_outcome_unknown`] say what the caller can do next.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ClientError {
     /// The deadline passed.
@@ -188,7 +188,7 @@ pub enum ClientError {
     /// Not applied: the leader has no space for it on its disk.
     #[error("not applied: {}", crate::wire::DISK_FULL)]
     DiskFull,
-    /// Not sent: this client has too much in flight.
+    /// Not sent: this client has too many requests or bytes in flight.
     #[error("too much in flight in this client ({what})")]
     Overloaded {
         /// The limit that was reached.
@@ -197,17 +197,18 @@ pub enum ClientError {
     /// The request is invalid; a retry cannot succeed.
     #[error("bad request: {message}")]
     BadRequest {
-        /// What is wrong with it.
+        /// What is wrong with the request.
         message: String,
     },
-    /// Sent, and its session ended before an answer came: it may have been applied.
+    /// The request was sent, but its session expired before the answer came. The request may have been applied.
     #[error("the session expired; the request may have been applied")]
     SessionExpired,
-    /// Sent, and the connection broke or the server does not know: it may have been or may yet be applied.
+    /// The request was sent, but the connection broke or the server does not know the outcome. The request may have been
+    /// applied, or may yet be.
     #[error("the outcome is unknown: it may have been or may yet be applied")]
     OutcomeUnknown,
-    /// The cluster refused this client, or is not the expected cluster. With [`RefusalCode::Stopping`] it only cannot
-    /// serve for now: a node is out of memory, or no node serves a watch. Nothing was applied.
+    /// The cluster refused this client, or is not the expected cluster. [`RefusalCode::Stopping`] means that the
+    /// refusal is temporary: a node is out of memory, or no node serves a watch. Nothing was applied.
     #[error("{}{message}", if *.code == RefusalCode::Stopping { String::new() } else { format!("refused by the cluster ({code:?}): ") })]
     Refused {
         /// Machine-readable reason.
@@ -233,7 +234,7 @@ impl ClientError {
         Self::Refused { code: RefusalCode::Stopping, message }
     }
 
-    /// Whether a write was refused for want of disk space or memory. It was not applied.
+    /// Whether a write was refused because disk space or memory ran out. Such a write was not applied.
     #[must_use]
     pub fn is_out_of_room(&self) -> bool {
         matches!(self, Self::DiskFull) || matches!(self, Self::Refused { message, .. } if wire::is_out_of_room(message))
@@ -251,7 +252,7 @@ impl ClientError {
         )
     }
 
-    /// Whether the cluster has refused this client, or the client is closed: no request of it will succeed.
+    /// Whether the cluster has refused this client, or the client is closed: no further request will succeed.
     #[must_use]
     pub fn is_fatal(&self) -> bool {
         matches!(self, Self::Refused { .. } | Self::Closed { .. }) && !self.is_retryable()

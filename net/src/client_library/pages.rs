@@ -34,12 +34,12 @@ pub struct RangeQuery {
     pub end: Vec<u8>,
     /// Maximum keys per page; 0 means [`PAGE_KEYS`].
     pub limit: u32,
-    /// Without the values.
+    /// Whether to leave out the values.
     pub keys_only: bool,
 }
 
 impl RangeQuery {
-    /// All keys that begin with these bytes.
+    /// A query for all keys that begin with `prefix`.
     #[must_use]
     pub fn prefix(prefix: impl Into<Vec<u8>>) -> Self {
         let start = prefix.into();
@@ -64,9 +64,9 @@ impl RangeQuery {
 pub struct KeyValue {
     /// The key.
     pub key: Vec<u8>,
-    /// Its value; empty when only keys were asked for.
+    /// The key's value; empty when only keys were asked for.
     pub value: Vec<u8>,
-    /// Its version: what `compare_version_and_set` takes. Not 0, and higher with every write of the key.
+    /// The key's version, for `compare_version_and_set`. It is never 0, and grows with every write of the key.
     pub version: u64,
 }
 
@@ -80,9 +80,9 @@ impl From<ItemRef<'_>> for KeyValue {
 /// One page of a listing.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct RangePage {
-    /// The keys in their order.
+    /// The items, sorted by key.
     pub items: Vec<KeyValue>,
-    /// Where the next page begins; `None`: this was the last one.
+    /// The cursor of the next page, for [`RangeQuery::after`]. `None` if this is the last page.
     pub next: Option<Vec<u8>>,
 }
 

@@ -7,13 +7,13 @@ use std::time::Duration;
 use crate::redis::Value;
 use crate::wire::{Operation, OperationResult};
 
-/// The time to live that a write gives its key. A write without one makes the key stay for good.
+/// The time to live that a write gives its key. A write without one makes the key permanent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Ttl {
-    /// The key is absent again after this time, in whole milliseconds and at least one.
+    /// The key expires after this time, which counts in whole milliseconds and is at least 1 ms.
     After(Duration),
-    /// The key ends when it would have ended without the write.
+    /// The key keeps its current expiry time.
     Keep,
 }
 

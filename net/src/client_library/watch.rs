@@ -39,7 +39,7 @@ pub struct Change {
     pub index: u64,
     /// The key.
     pub key: Vec<u8>,
-    /// Its new value; `None`: it was removed.
+    /// The key's new value, or `None` if the key was removed.
     pub value: Option<Vec<u8>>,
     /// The key's new version. For a removal, the version that a put at that position would have had.
     pub version: u64,
@@ -67,16 +67,16 @@ pub enum WatchMessage {
     },
 }
 
-/// A message of [`list_and_watch`](crate::client_library::tokio::Client::list_and_watch). A map to which all of them are
-/// applied in order follows the keys.
+/// A message of [`list_and_watch`](crate::client_library::tokio::Client::list_and_watch). Apply all messages in order to a
+/// map, and that map mirrors the keys.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum ListWatchMessage {
-    /// Forget all keys: the present ones follow. It comes first, and again if changes were missed.
+    /// Clear the local copy, because all existing keys follow. This message comes first, and again if changes were missed.
     Reset,
-    /// A key that is present, or after [`Self::Complete`] a change.
+    /// An existing key before [`Self::Complete`], and a change of a key afterwards.
     Change(Change),
-    /// All present keys have been reported.
+    /// All existing keys have been reported.
     Complete,
 }
 

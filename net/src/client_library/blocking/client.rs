@@ -61,7 +61,7 @@ macro_rules! blocking_calls {
 type CallResult<T> = Result<Answer<T>, ClientError>;
 
 impl BlockingClient {
-    /// Waits until one of `hosts` (`host:port`) has described the cluster, for `options.request_timeout` at most.
+    /// Connects to the cluster that `hosts` (`HOST:PORT`) belong to. Waits up to `options.request_timeout` for a node to answer.
     ///
     /// # Errors
     /// [`ConnectError`].
@@ -216,7 +216,7 @@ impl Iterator for BlockingListWatch {
     }
 }
 
-/// A [`Lock`] whose calls block. The client's thread renews it, and releases it after a drop if the client still exists.
+/// A [`Lock`] whose calls block. The client's thread renews the lock, and releases a dropped one if the client still exists.
 #[derive(Debug)]
 #[must_use = "a lock that is dropped is released"]
 pub struct BlockingLock {
@@ -243,7 +243,7 @@ impl BlockingLock {
         self.lock.is_held()
     }
 
-    /// Waits until the lock is lost, for `time` at most. Returns whether it is.
+    /// Waits until the lock is lost, for `time` at most. Returns whether the lock was lost.
     #[must_use]
     pub fn is_lost_within(&self, time: Duration) -> bool {
         self.driver.runtime.block_on(async { timeout(time, self.lock.lost()).await.is_ok() })

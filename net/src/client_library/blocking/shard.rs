@@ -21,10 +21,10 @@ pub struct ShardConnection {
 }
 
 impl ShardConnection {
-    /// Connects to the shard at `address` and greets it. `timeout` limits each wait, also in later calls.
+    /// Connects to the shard at `address` and performs the handshake. `timeout` limits each wait, also in later calls.
     ///
     /// # Errors
-    /// Nobody answers there, or the shard refuses this client.
+    /// Nothing answers at `address`, or the shard refuses this client.
     pub fn open(address: &str, tls: &Tls, timeout: Duration) -> Result<(Self, Welcome), ConnectionError> {
         let stream = BlockingStream::connect(address, tls, timeout)?;
         let mut connection = Self { stream, conversation: Conversation::new(Destination::any_shard(None)), timeout };

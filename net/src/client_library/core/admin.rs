@@ -40,7 +40,7 @@ pub struct LeaderSearch {
 }
 
 impl LeaderSearch {
-    /// Begins at the leader that `topology` names.
+    /// Starts a search at the leader that `topology` names.
     #[must_use]
     pub fn new(topology: Topology, group: u32) -> Self {
         let hint = topology.leaders.get(group as usize).copied().flatten();
@@ -76,7 +76,7 @@ impl LeaderSearch {
         if self.hint.is_some() { Duration::ZERO } else { self.skip() }
     }
 
-    /// Gives up on the current candidate, and returns the pause before the next attempt.
+    /// Skips the current candidate, and returns the pause before the next attempt.
     pub fn skip(&mut self) -> Duration {
         self.hint = None;
         self.visited.clear();

@@ -25,7 +25,7 @@ pub struct Conversation {
 }
 
 impl Conversation {
-    /// Begins with the greeting. [`Self::poll_welcome`] returns the answer.
+    /// Creates a conversation and queues its greeting. [`Self::poll_welcome`] returns the answer.
     #[must_use]
     pub fn new(to: Destination) -> Self {
         let (protocol, mut outgoing) = (ClientProtocol::new(to), Vec::new());
@@ -54,7 +54,7 @@ impl Conversation {
         self.administrate_within(request, None);
     }
 
-    /// The same for a caller that knows how long it will wait.
+    /// Like [`Self::administrate`], for a caller that knows how long it will wait.
     pub(crate) fn administrate_within(&mut self, request: &AdminRequest, timeout: Option<std::time::Duration>) {
         let correlation = self.next_correlation();
         wire::admin::append_admin_request(request, timeout, &mut self.outgoing, correlation);
@@ -124,7 +124,7 @@ impl Conversation {
         Ok(self.poll_numbered_watch_event()?.map(|(_, event)| event))
     }
 
-    /// The same, with the correlation of its watch.
+    /// Like [`Self::poll_watch_event`], but also returns the correlation of the event's watch.
     pub(crate) fn poll_numbered_watch_event(&mut self) -> Polled<(u32, WatchEvent)> {
         self.poll("a watch", |message| match message {
             NodeMessage::Watch(correlation, event) => Some((correlation, *event)),

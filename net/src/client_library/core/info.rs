@@ -15,9 +15,9 @@ pub struct ClusterInfo {
     pub epoch: u64,
     /// Number of groups.
     pub groups: u32,
-    /// Number of shards per node. While the cluster changes it, the higher one; `addresses` has those of each node.
+    /// Number of shards per node. While that number changes, this is the higher one, and `addresses` has each node's shards.
     pub shards: u16,
-    /// Its nodes.
+    /// The ids of the nodes.
     pub nodes: Vec<u64>,
     /// Where each shard of each node listens, `host:port`.
     pub addresses: BTreeMap<(u64, u16), String>,

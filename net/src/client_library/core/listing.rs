@@ -51,7 +51,7 @@ pub struct Listing {
 }
 
 impl Listing {
-    /// The listing of a cluster with so many groups.
+    /// Starts a listing of `prefix` in a cluster that has `groups` groups.
     #[must_use]
     pub fn new(prefix: Vec<u8>, groups: u32) -> Self {
         let phase = ListPhase::Starting((0..groups).collect());
@@ -71,8 +71,8 @@ impl Listing {
         ListStep::Read(Operation::Range { group: *group, start, end, limit, keys_only: false })
     }
 
-    /// Takes the page that was read at `index`. Its keys go through [`Self::deliver`]: the first one, and as many more as the
-    /// driver can keep. The others are read again.
+    /// Handles the page that was read at the log index `index`, and returns its keys. The driver passes the first key to
+    /// [`Self::deliver`], and as many more as it can keep in memory. The other keys are read again.
     ///
     /// # Errors
     /// The page is malformed.
@@ -86,7 +86,9 @@ impl Listing {
             version,
         };
         let keys: VecDeque<Change> = items::all_items(bytes)?.into_iter().map(pair).collect();
-        (self.delivered, self.undelivered, self.has_more) = (0, keys.len(), has_more);
+        self.delivered = 0;
+        self.undelivered = keys.len();
+        self.has_more = has_more;
         self.pages[group as usize].push((start.clone(), index));
         if keys.is_empty() {
             self.phase = ListPhase::Listing(group + 1, self.prefix.clone());
@@ -109,7 +111,7 @@ impl Listing {
         self.undelivered == 0
     }
 
-    /// Takes a message of the watch. Returns the message for the caller, if there is one.
+    /// Handles a message of the watch. Returns the message for the caller, if there is one.
     pub fn on_message(&mut self, message: WatchMessage) -> Option<ListWatchMessage> {
         let lists = match (&mut self.phase, message) {
             (

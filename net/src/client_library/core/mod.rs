@@ -8,7 +8,7 @@
 //! | [`LeaderSearch`] | which node gets an admin call |
 //! | [`Watcher`] | which replica a watch asks, and where it resumes |
 //! | `listing` | how the present keys and their changes fit together |
-//! | `lock` | when a lock is asked for, renewed and given up |
+//! | `lock` | when a lock is requested, renewed and released |
 //!
 //! A driver resolves names and owns the sockets. After every call that may have changed a [`Core`], it must:
 //! 1. call [`Core::poll_action`] until `None`, open and close sockets, and report [`Core::connected`] and
@@ -64,7 +64,7 @@ use crate::{
 use rand::{SeedableRng, rngs::SmallRng};
 use std::{collections::VecDeque, net::SocketAddr, time::Duration};
 
-/// Names a connection between the core and its driver.
+/// Identifies a connection between the core and its driver.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct ConnectionId(u32);
 
@@ -86,7 +86,7 @@ pub enum Action {
         /// The server's address.
         address: Address,
     },
-    /// Close the socket; nothing is reported for it any more.
+    /// Close the socket, and report nothing more for it.
     Close {
         /// The connection to close.
         connection: ConnectionId,
@@ -109,7 +109,7 @@ pub struct Submission<'a> {
 }
 
 impl<'a> Submission<'a> {
-    /// Linearizable, with the client's timeout.
+    /// Creates a linearizable submission with the client's default timeout.
     #[must_use]
     pub fn new(tag: u64, operations: &'a [OperationRef<'a>]) -> Self {
         Self { tag, operations, consistency: Consistency::Linearizable, max_staleness_ms: 0, deadline_us: None }
@@ -177,7 +177,7 @@ pub struct Core {
     bootstrap: Bootstrap,
     leader_checks: LeaderChecks,
     stale_turn: usize,
-    /// The connections that were given up with a long request, since such a request was last answered quickly.
+    /// How many connections were closed with a large request in flight since such a request was last answered quickly.
     long_stalls: u32,
     random: SmallRng,
     timer_us: u64,
@@ -261,7 +261,7 @@ impl Core {
         self.routing.shards
     }
 
-    /// The nodes, none while unknown.
+    /// The ids of the nodes. Empty while the cluster is unknown.
     #[must_use]
     pub fn nodes(&self) -> &[u64] {
         &self.routing.nodes
@@ -302,8 +302,8 @@ impl Core {
         self.problem = Some((problem, now_us));
     }
 
-    /// Adds the cause to the error of a request that has just ended. It is the latest that this client has met, possibly
-    /// with another request.
+    /// Adds the cause to the error of a request that has just ended. The cause is this client's latest problem,
+    /// which may have come from another request.
     #[must_use]
     pub fn explain(&self, error: ClientError, now_us: u64) -> ExplainedError {
         let recent = self.problem.as_ref().filter(|(_, at_us)| now_us <= at_us + self.times.request_us);
@@ -322,19 +322,19 @@ impl Core {
         self.refusal.as_ref().filter(|_| !self.routing.is_known())
     }
 
-    /// Counters.
+    /// The client's counters.
     #[must_use]
     pub fn statistics(&self) -> CoreStatistics {
         self.statistics
     }
 
-    /// Submissions that are not completed, and completions nobody has taken.
+    /// The number of unfinished submissions plus the number of completions that were not taken yet.
     #[must_use]
     pub fn in_flight(&self) -> usize {
         self.submitted + self.completions.len()
     }
 
-    /// Takes a request. It completes once, under its tag, unless this returns an error.
+    /// Submits a request. Unless this call returns an error, the request completes exactly once, under its tag.
     ///
     /// # Errors
     /// [`ClientError::BadRequest`], [`ClientError::Overloaded`].
@@ -368,7 +368,7 @@ impl Core {
         Ok(())
     }
 
-    /// Asks a shard for its state, JSON text in [`super::Results::Status`].
+    /// Asks a shard for its status. The completion has the JSON text in [`super::Results::Status`].
     ///
     /// # Errors
     /// [`ClientError::BadRequest`] when no such shard is known, [`ClientError::Overloaded`].
@@ -477,7 +477,7 @@ impl Core {
         None
     }
 
-    /// Bytes to send on a connection, `None` when it is gone.
+    /// The bytes to send on a connection, or `None` if the connection is closed.
     pub fn outgoing(&mut self, connection: ConnectionId) -> Option<&mut SendBuffer> {
         let connection_index = self.connection_index_of(connection)?;
         Some(&mut self.connections[connection_index as usize].outgoing)

@@ -13,7 +13,7 @@ use crate::wire::{self, AdminReply, ArchivedReply, RefusalCode, Refused, WatchEv
 
 use crate::client_library::ClientError;
 
-/// Who must answer on a connection. The handshake fails if somebody else does.
+/// The cluster, node and shard that a connection expects to reach. The handshake fails if another one answers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Destination {
     cluster: Option<[u8; 16]>,

@@ -32,7 +32,7 @@ const REFRESH_EVERY_US: u64 = 10_000_000;
 /// After a failure, a topology younger than this is not requested again.
 const FRESH_US: u64 = 250_000;
 
-/// Names a link between a watcher and its driver. Ids are never reused.
+/// Identifies a link between a watcher and its driver. Ids are never reused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct WatchLinkId(u64);
 
@@ -50,7 +50,7 @@ pub enum WatchAction {
         /// A topology younger than this is good enough.
         fresh_us: u64,
     },
-    /// Pass this message to the application. After it, a later watch of its group can resume at this index.
+    /// Pass this message to the application. A later watch of the message's group can resume at this index.
     Deliver(WatchMessage, u64),
     /// Record that a group advanced without a change to the watched keys.
     Advance {
@@ -189,13 +189,13 @@ impl Watcher {
         }
     }
 
-    /// Lets the watch end with an error when no node has served one of its groups for this long.
+    /// Makes the watch end with an error when no node has served one of its groups for `timeout_us` microseconds.
     #[must_use]
     pub fn with_patience(self, timeout_us: u64) -> Self {
         Self { timeout_us, ..self }
     }
 
-    /// Leaves out all other groups, if one is given.
+    /// Restricts the watch to `group`. `None` keeps all groups.
     #[doc(hidden)]
     #[must_use]
     pub fn only(mut self, group: Option<u32>) -> Self {

@@ -24,12 +24,12 @@ pub struct Connector {
     pub cluster: Option<[u8; 16]>,
     /// The client's credentials.
     pub tls: Tls,
-    /// How long it may take to connect and greet.
+    /// The timeout for connecting, including the handshake.
     pub timeout: Duration,
 }
 
 impl Connector {
-    /// Connects to the shard at `address` and greets it.
+    /// Connects to the shard at `address` and performs the handshake.
     ///
     /// # Errors
     /// [`AdminError::Unreachable`].
@@ -86,7 +86,7 @@ impl Connector {
 
 impl Client {
     /// Sends an admin call to the leader of `group`. Group 0 decides about nodes and users.
-    /// It gives up after `request_timeout`, but first finishes an attempt to connect.
+    /// The call times out after `request_timeout`, but first finishes a connection attempt that is in progress.
     ///
     /// # Errors
     /// [`AdminError`]. A refusal is not an error but an [`AdminReply::Refused`].

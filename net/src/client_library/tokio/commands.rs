@@ -70,7 +70,7 @@ impl Client {
         Ok(Answer { value: (), position, term })
     }
 
-    /// Like [`Client::compare_and_set`], which drops a time to live, but it sets or keeps one.
+    /// Like [`Client::compare_and_set`], but sets or keeps the key's time to live instead of removing it.
     ///
     /// # Errors
     /// [`ClientError`].
@@ -84,7 +84,7 @@ impl Client {
         compared(self.write(&Operation::CompareAndSet { key: key.into(), expected, value: value.into() }, ttl).await?)
     }
 
-    /// Like [`Client::compare_version_and_set`], which drops a time to live, but it sets or keeps one.
+    /// Like [`Client::compare_version_and_set`], but sets or keeps the key's time to live instead of removing it.
     ///
     /// # Errors
     /// [`ClientError`].

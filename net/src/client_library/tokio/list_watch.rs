@@ -29,9 +29,42 @@ pub struct ListWatch {
 }
 
 impl Client {
-    /// Reports the present keys that begin with `prefix`, says when they are complete, and goes on with their changes.
-    /// It needs the permissions to read and to watch them. It ends with an error when no node has served it for `timeout`,
-    /// which may be [`Duration::MAX`].
+    /// Lists the existing keys that begin with `prefix`, and then reports their changes, without a gap between the two.
+    ///
+    /// The watch ends with an error when no node has served it for `timeout`, which may be [`Duration::MAX`].
+    /// The user needs permission to read and to watch the keys.
+    ///
+    /// # Examples
+    /// Keep a local copy of all keys under `config/`:
+    ///
+    /// ```no_run
+    /// # use ringraft_net::client_library as ringraft_client;
+    /// use std::collections::BTreeMap;
+    /// use std::time::Duration;
+    ///
+    /// use ringraft_client::ClientError;
+    /// use ringraft_client::tokio::Client;
+    /// use ringraft_client::watch::ListWatchMessage;
+    ///
+    /// async fn follow_config(client: &Client) -> Result<(), ClientError> {
+    ///     let mut config: BTreeMap<Vec<u8>, Vec<u8>> = BTreeMap::new();
+    ///     let mut watch = client.list_and_watch("config/", Duration::from_secs(30)).await?;
+    ///     while let Some(message) = watch.next().await {
+    ///         match message? {
+    ///             ListWatchMessage::Change(change) => {
+    ///                 match change.value {
+    ///                     Some(value) => config.insert(change.key, value),
+    ///                     None => config.remove(&change.key),
+    ///                 };
+    ///             }
+    ///             ListWatchMessage::Reset => config.clear(),
+    ///             ListWatchMessage::Complete => println!("loaded {} keys", config.len()),
+    ///             _ => {}
+    ///         }
+    ///     }
+    ///     Ok(())
+    /// }
+    /// ```
     ///
     /// # Errors
     /// [`ClientError`].
@@ -51,7 +84,7 @@ impl ListWatch {
     /// Waits for the next message. Returns `None` after an error has ended the watch. Cancelling the wait loses no message.
     ///
     /// # Errors
-    /// As [`WatchStream::next`], or the keys cannot be read.
+    /// The errors of [`WatchStream::next`], or the error of a read while the keys are listed.
     pub async fn next(&mut self) -> Option<Result<ListWatchMessage, ClientError>> {
         while !self.has_failed {
             if let Some(message) = self.step().await.transpose() {

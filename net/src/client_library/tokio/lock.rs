@@ -1,6 +1,7 @@
 //! Drives a [`Waiter`] and a [`Holder`] with tokio.
 //!
-//! Invariant: their clock goes on while the machine is suspended. Tokio's does not, so no sleep is long.
+//! Invariant: the clock of locks keeps running while the machine is suspended. Tokio's clock stops then, so every sleep is
+//! split into short ones.
 
 use std::pin::pin;
 use std::time::Duration;
@@ -17,10 +18,11 @@ use crate::client_library::core::lock::{Holder, KeyWatch, Reply, Waiter, WaiterS
 use crate::client_library::core::micros;
 use crate::client_library::watch::{WatchFrom, WatchMessage};
 
+/// The shortest time to live of a lock.
 const TTL_MIN: Duration = Duration::from_millis(100);
-/// A longer time could overflow the clock.
+/// The longest time to live or timeout of a lock. A longer one could overflow the clock.
 const TIME_MAX: Duration = Duration::from_secs(100 * 365 * 86_400);
-/// The end of a suspend is noticed within this time.
+/// The longest single sleep, in microseconds. The end of a suspend is noticed within this time.
 const SLEEP_MAX_US: u64 = 250_000;
 
 #[cfg(target_os = "linux")]
@@ -43,13 +45,13 @@ async fn sleep_until(until_us: u64) {
 
 type Released = oneshot::Sender<Result<bool, ClientError>>;
 
-/// A lock that was taken. It renews itself until it is released, dropped or lost.
+/// A lock that is held, from [`Client::lock`]. It renews itself until it is released, dropped or lost.
 #[derive(Debug)]
 #[must_use = "a lock that is dropped is released"]
 pub struct Lock {
     token_key: Vec<u8>,
     token: u64,
-    /// Once this time has passed, it never moves again.
+    /// When the lock counts as lost, by [`lock_clock_us`]. A time that has passed is never extended.
     held_until: watch::Receiver<u64>,
     release: oneshot::Sender<Released>,
 }
@@ -61,15 +63,16 @@ impl Lock {
         self.token
     }
 
-    /// The check for [`Client::commands`] that holds until the lock is released, somebody else takes it, or it was not
-    /// renewed for twice its time to live.
-    /// The other keys of that request need the lock's `{tag}`, which is its name if it has none.
+    /// A check for [`Client::commands`] that fences a write. The check fails once the lock is released, is taken by another
+    /// client, or has not been renewed for twice its time to live.
+    ///
+    /// The other keys of that request must have the lock's `{tag}`. If the lock's name has no tag, the whole name is the tag.
     #[must_use]
     pub fn check(&self) -> (&[u8], u64) {
         (&self.token_key, self.token)
     }
 
-    /// Whether the lock is not lost yet. That may change at any moment, so let [`Self::check`] guard a write.
+    /// Whether the lock is still held. That may change at any moment, so guard writes with [`Self::check`].
     #[must_use]
     pub fn is_held(&self) -> bool {
         let held_until = self.held_until.borrow();
@@ -95,10 +98,10 @@ impl Lock {
         }
     }
 
-    /// Gives the lock back. Returns whether this holder still had it.
+    /// Releases the lock. Returns whether it was still held.
     ///
     /// # Errors
-    /// [`ClientError`]. The lock then ends with its time to live.
+    /// [`ClientError`]. The lock then expires after its time to live.
     pub async fn release(self) -> Result<bool, ClientError> {
         let (released, answer) = oneshot::channel();
         _ = self.release.send(released); // if the task is gone, so is `released`
@@ -107,16 +110,50 @@ impl Lock {
 }
 
 impl Client {
-    /// Takes the lock `name`. If somebody else has it, waits for up to `timeout`, and then returns `None`: zero tries
-    /// once, and [`Duration::MAX`] waits for good. Waiters get the lock in the order of their arrival. One that dies holds up
-    /// the others for its `ttl`: at least 3 s and at most 10 s.
+    /// Takes the lock `name`, and waits up to `timeout` if another client holds it. Returns `None` if the timeout passes.
+    /// A timeout of zero tries once, and [`Duration::MAX`] waits forever.
     ///
-    /// While the lock is held, the key `name` has `value`. So an election is a lock whose value names the leader.
-    /// If the holder dies, or this call loses its answer just as it wins, the lock is free again after `ttl`.
-    /// It needs the permissions to read, write and watch the keys that begin with `name`.
+    /// Waiters get the lock in the order of their arrival. A waiter that dies delays the others for its `ttl`, but for at
+    /// least 3 s and at most 10 s.
+    ///
+    /// The returned [`Lock`] renews itself in the background. If the holder dies, or if this call wins the lock but the
+    /// answer is lost, the lock becomes free again after `ttl`.
+    ///
+    /// While the lock is held, the key `name` has `value`. So a leader election is a lock whose value names the leader.
+    /// The user needs permission to read, write and watch the keys that begin with `name`.
+    ///
+    /// # Examples
+    /// A holder can lose its lock without noticing in time, for example while its process is paused. [`Lock::check`] makes
+    /// sure that such a holder's write is refused after another client has taken the lock.
+    ///
+    /// ```no_run
+    /// # use ringraft_net::client_library as ringraft_client;
+    /// use std::time::Duration;
+    ///
+    /// use ringraft_client::ClientError;
+    /// use ringraft_client::tokio::Client;
+    ///
+    /// async fn run_job(client: &Client) -> Result<(), ClientError> {
+    ///     let ttl = Duration::from_secs(10);
+    ///     let timeout = Duration::from_secs(60);
+    ///     let Some(lock) = client.lock("job", "worker-1", ttl, timeout).await? else {
+    ///         println!("another worker holds the lock");
+    ///         return Ok(());
+    ///     };
+    ///
+    ///     // The tag {job} puts the key into the same group as the lock.
+    ///     let answer = client.commands(&[lock.check()], &[&[b"SET", b"{job}result", b"done"]]).await?;
+    ///     if answer.value.is_none() {
+    ///         println!("the lock was lost, and nothing was written");
+    ///     }
+    ///
+    ///     lock.release().await?;
+    ///     Ok(())
+    /// }
+    /// ```
     ///
     /// # Errors
-    /// [`ClientError`]; `BadRequest` if `ttl` is below 100 ms. An error that may pass is returned only after `timeout`.
+    /// [`ClientError`]; `BadRequest` if `ttl` is below 100 ms. Transient errors are retried until `timeout` has passed.
     pub async fn lock(
         &self,
         name: impl Into<Vec<u8>>,
@@ -124,7 +161,9 @@ impl Client {
         ttl: Duration,
         timeout: Duration,
     ) -> Result<Option<Lock>, ClientError> {
-        let (client, name, value) = (self.clone(), name.into(), value.into());
+        let client = self.clone();
+        let name = name.into();
+        let value = value.into();
         let (mut reply, answer) = oneshot::channel();
         // The task outlives a call that is cancelled, to leave the queue or to release what it has just won.
         ::tokio::spawn(async move {

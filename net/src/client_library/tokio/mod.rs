@@ -1,4 +1,4 @@
-//! Adapter of the client core to tokio: one task owns the core and its sockets, handles send it requests.
+//! The async client, for tokio: one task owns the core and its sockets, and each [`Client`] sends requests to that task.
 //!
 //! ```text
 //!   Client (any number, any thread) ── bounded channel ──▶ Driver task: Core, sockets, timer
@@ -47,7 +47,7 @@ use crate::client_library::{ClientError, ClusterInfo, Core, ExplainedError, Opti
 
 /// Capacity of the channel from the handles to the driver.
 const QUEUE_MAX: usize = 1_024;
-/// No valid timeout is longer. A longer one could overflow the clock before the options are checked.
+/// The longest valid timeout. A longer one could overflow the clock before the options are checked.
 const LONGEST_WAIT: Duration = Duration::from_secs(86_400);
 /// Bytes read from a socket at once.
 const READ_BYTES: usize = 64 << 10;
@@ -76,7 +76,7 @@ pub enum ConnectError {
     /// The blocking client cannot start its background thread.
     #[error("cannot start the thread of the client: {0}")]
     Thread(io::Error),
-    /// Nobody answered in time.
+    /// No node answered in time.
     #[error("no node of the cluster answered within {within:?}{}", problem.as_ref().map(|problem| format!("; last: {problem}")).unwrap_or_default())]
     NoAnswer {
         /// How long the client tried.
@@ -127,7 +127,30 @@ enum DriverCommand {
     },
 }
 
-/// A client of a cluster. Clones share one driver, its connections and its sessions.
+/// An async client of a cluster. Clones are cheap, and share one background task with its connections and sessions.
+///
+/// The client finds the leader of each key's group, and retries a request until its timeout. With the default [`Options`], a
+/// write takes effect at most once. After an error, [`ClientError::is_outcome_unknown`] says whether it may have been applied.
+///
+/// # Examples
+/// ```no_run
+/// # use ringraft_net::client_library as ringraft_client;
+/// use ringraft_client::Options;
+/// use ringraft_client::tokio::Client;
+///
+/// #[tokio::main(flavor = "current_thread")]
+/// async fn main() -> Result<(), Box<dyn std::error::Error>> {
+///     let client = Client::connect(&["127.0.0.1:7100"], Options::default()).await?;
+///
+///     client.put("greeting", "hello").await?;
+///     let answer = client.get("greeting").await?;
+///     assert_eq!(answer.value, Some(b"hello".to_vec()));
+///
+///     let visits = client.increment("visits", 1).await?.value;
+///     println!("{visits} visits");
+///     Ok(())
+/// }
+/// ```
 #[derive(Clone, Debug)]
 pub struct Client {
     commands: mpsc::Sender<DriverCommand>,
@@ -138,9 +161,11 @@ pub struct Client {
 }
 
 impl Client {
-    /// Resolves the endpoints, starts the driver on the current runtime and waits until a node has sent the topology,
-    /// for `request_timeout` at most. `options.endpoints` are tried too. A name without an address is skipped, because
-    /// some name services forget a node while it is down. A name that resolves slowly does not hold up the others.
+    /// Connects to the cluster that `hosts` (`HOST:PORT`) and `options.endpoints` belong to. One reachable node is enough.
+    ///
+    /// Starts the background task on the current runtime, and waits up to `options.request_timeout` for a node to send the
+    /// topology. A name that does not resolve is skipped, because some name services forget a node while it is down. A
+    /// name that resolves slowly does not delay the others.
     ///
     /// # Errors
     /// [`ConnectError`].
@@ -179,12 +204,13 @@ impl Client {
         Err(ConnectError::NoAnswer { within, problem: client.info().await.ok().and_then(|info| info.problem) })
     }
 
-    /// Starts the driver on the current runtime without waiting for the cluster.
+    /// Starts the background task on the current runtime without waiting for the cluster.
     ///
     /// # Errors
     /// [`OptionsError`].
     pub fn start(options: Options) -> Result<Self, OptionsError> {
-        let (request_timeout, connect_timeout) = (options.request_timeout, options.connect_timeout);
+        let request_timeout = options.request_timeout;
+        let connect_timeout = options.connect_timeout;
         let tls = options.tls.clone();
         let core = Core::new(options)?;
         let (commands, queue) = mpsc::channel(QUEUE_MAX);
@@ -218,7 +244,7 @@ impl Client {
         self.request_with(operations, consistency, 0, timeout).await
     }
 
-    /// As [`Client::request_within`], with a bound on the age of a stale read; 0 is none.
+    /// Like [`Client::request_within`]. `max_staleness_ms` bounds the age of a stale read; 0 means no limit.
     ///
     /// # Errors
     /// [`ClientError`].
@@ -256,7 +282,7 @@ impl Client {
         }
     }
 
-    /// The state of a shard of a node, JSON text.
+    /// Returns the status of one shard of a node as JSON text.
     ///
     /// # Errors
     /// [`ClientError`].
@@ -288,10 +314,10 @@ impl Client {
         answer.await.unwrap_or_else(|_| error.into())
     }
 
-    /// Returns the value of a call that has just ended.
+    /// Passes on the result of a call that has just ended, and adds the cause to an error.
     ///
     /// # Errors
-    /// Its error, with the cause.
+    /// The error in `result`, as [`Client::explain`] returns it.
     pub async fn explained<T>(&self, result: Result<T, ClientError>) -> Result<T, ExplainedError> {
         match result {
             Ok(value) => Ok(value),

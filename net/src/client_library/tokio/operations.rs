@@ -20,7 +20,7 @@ impl Client {
         }
     }
 
-    /// Reads a key, at least as new as everything acknowledged before.
+    /// Reads a key. The read is linearizable: it sees every write that was acknowledged before the call.
     ///
     /// # Errors
     /// [`ClientError`].
@@ -68,7 +68,7 @@ impl Client {
         }
     }
 
-    /// Sets a key when its value is `expected` (`None`: absent); `Err` in the answer is the value found instead.
+    /// Sets a key if its value is `expected`, where `None` means absent. Otherwise the answer is `Err` with the actual value.
     /// The key loses its time to live, as with every plain write; see [`Client::compare_and_set_with_ttl`].
     ///
     /// # Errors

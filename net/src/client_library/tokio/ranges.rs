@@ -16,9 +16,9 @@ const ASKED_MAX: usize = 64;
 /// The result of a compare-version operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct VersionCompared {
-    /// The version was as expected: the key is set or removed.
+    /// Whether the version was as expected, so that the key was set or removed.
     pub swapped: bool,
-    /// The key's version now; 0: it has no value.
+    /// The key's current version, or 0 if the key is absent.
     pub version: u64,
 }
 
@@ -33,7 +33,7 @@ impl Client {
         self.range_with(query, Consistency::Linearizable, 0).await
     }
 
-    /// Lists the keys that begin with `prefix`, at most `limit`.
+    /// Lists the first page of the keys that begin with `prefix`, with at most `limit` keys.
     ///
     /// # Errors
     /// [`ClientError`].
@@ -97,7 +97,7 @@ impl Client {
         Ok(Answer { value: first.map(KeyValue::from), position: answer.position, term: answer.term })
     }
 
-    /// Sets a key when its version is `expected` (0: it is absent). The key loses its time to live; see
+    /// Sets a key if its version is `expected`, where 0 means absent. The key loses its time to live; see
     /// [`Client::compare_version_and_set_with_ttl`].
     ///
     /// # Errors
@@ -111,7 +111,7 @@ impl Client {
         self.compare_version(key.into(), expected, Some(value.into())).await
     }
 
-    /// Removes a key when its version is `expected`.
+    /// Removes a key if its version is `expected`.
     ///
     /// # Errors
     /// [`ClientError`].

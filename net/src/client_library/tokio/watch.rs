@@ -5,7 +5,7 @@
 //! ```
 //!
 //! Invariants: the channel bounds the memory, in messages and in bytes. If nobody reads the stream, the watch task stops, and
-//! its links give it up once its inbox has no space. Dropping the stream ends the task.
+//! its links drop the watch once its inbox is full. Dropping the stream ends the task.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -57,7 +57,7 @@ impl WatchStream {
     ///
     /// # Errors
     /// The client was closed, the cluster refuses the watch or has too many, a node sent malformed changes, or the timeout of
-    /// [`Client::watch_within`] is used up.
+    /// [`Client::watch_within`] has passed.
     pub async fn next(&mut self) -> Option<Result<WatchMessage, ClientError>> {
         self.space = None;
         loop {
@@ -88,9 +88,9 @@ impl WatchStream {
 
 impl Client {
     /// Reports every change of the keys that begin with `prefix`, starting at `from`.
-    /// It returns before the nodes have started the watch; see [`WatchFrom::Now`].
-    /// While no node serves the watch, it waits, however long that takes. But if all nodes have too many watches to begin
-    /// it, it ends with an error.
+    ///
+    /// The call returns before the nodes have started the watch; see [`WatchFrom::Now`]. While no node serves the watch, the
+    /// stream waits without a timeout. If all nodes have too many watches to start another, the stream ends with an error.
     ///
     /// # Errors
     /// [`ClientError`].

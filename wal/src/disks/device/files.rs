@@ -60,7 +60,7 @@ pub(crate) fn padded(start: &[u8], length: usize) -> Rc<DmaBuffer> {
     Rc::new(buffer)
 }
 
-/// The way to the files of one directory.
+/// Opens, reads and writes the files of one directory.
 #[derive(Clone, Copy)]
 #[cfg_attr(test, derive(Default))]
 pub(crate) struct Backend {

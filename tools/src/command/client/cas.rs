@@ -12,7 +12,7 @@ use crate::command::shared::outcome::{COMPARE_FAILED, CommandOutcome, SUCCESS};
 
 const EXAMPLES: &str = "\
 Examples:
-  ringraft cas --dir ./cluster seat --absent anna --ttl-ms 60000   takes the key for a minute if it is free
+  ringraft cas --dir ./cluster seat --absent anna --ttl 1m         takes the key for a minute if it is free
   ringraft cas --dir ./cluster seat --expected anna ben --keep-ttl
   ringraft cas --dir ./cluster counter --expected 41 42
   ringraft cas --dir ./cluster --json counter --expected 41 42
@@ -23,7 +23,7 @@ Examples:
 The version of a key grows with every write and is never reused. So --expected-version also notices when a key was \
 changed and then changed back.
 
-Without --ttl-ms or --keep-ttl the key stays for good, also if it had a TTL. For a lock, use `ringraft lock`.
+Without --ttl or --keep-ttl the key never expires, even if it had a TTL. For a lock, use `ringraft lock`.
 
 Exit code 4: the key has another value or version, which is printed.";
 

@@ -16,11 +16,11 @@ use crate::command::shared::outcome::{CommandOutcome, SUCCESS};
 const EXAMPLES: &str = "\
 Examples:
   ringraft list --dir ./cluster                                up to 1,000 keys with values
-  ringraft list --dir ./cluster --prefix user: --limit 10
-  ringraft list --dir ./cluster --prefix user: --limit 10 --after user:10      the next ten
+  ringraft list --dir ./cluster user:                          the keys that begin with user:
+  ringraft list --dir ./cluster user: --limit 10 --after user:10      the next ten
   ringraft list --dir ./cluster --start a --end n --keys-only  from a up to, but not including, n
   ringraft list --dir ./cluster --limit 0 --json               everything, as one JSON object
-  ringraft list --dir ./cluster --consistency stale --prefix user:
+  ringraft list --dir ./cluster --consistency stale user:
   ringraft list --dir ./cluster --limit 0 > pairs.tsv          `put-batch` can read this file
 
 A pair that is not plain text on one line is printed as a JSON object {\"key\": \"k\", \"value\": \"v\"}, with \
@@ -35,7 +35,20 @@ appear in one group and not in another.";
 pub(crate) struct ListKeys {
     #[command(flatten)]
     target: ClusterArgs,
+    #[command(flatten)]
+    listing: Listing,
+}
+
+/// The number of keys that are listed unless `--limit` says otherwise.
+const LIMIT_DEFAULT: u32 = 1_000;
+
+/// Which keys to list, and how to read them.
+#[derive(Debug, Args)]
+pub(super) struct Listing {
     /// List only keys that begin with this.
+    #[arg(value_name = "PREFIX", conflicts_with_all = ["prefix", "start", "end"])]
+    positional_prefix: Option<String>,
+    /// The same as PREFIX.
     #[arg(long, value_name = "TEXT", conflicts_with_all = ["start", "end"])]
     prefix: Option<String>,
     /// Start at this key.
@@ -48,7 +61,7 @@ pub(crate) struct ListKeys {
     #[arg(long, value_name = "KEY", conflicts_with = "start")]
     after: Option<String>,
     /// How many keys to list at most; 0: all.
-    #[arg(long, value_name = "N", default_value_t = 1_000)]
+    #[arg(long, value_name = "N", default_value_t = LIMIT_DEFAULT)]
     limit: u32,
     /// Print keys without values.
     #[arg(long)]
@@ -75,11 +88,31 @@ impl LockKeyFilter {
     }
 }
 
-impl ListKeys {
+impl Listing {
+    /// The listing of `ringraft list PREFIX` without further flags.
+    pub(super) fn of_prefix(prefix: Option<String>) -> Self {
+        Self {
+            positional_prefix: prefix,
+            prefix: None,
+            start: None,
+            end: None,
+            after: None,
+            limit: LIMIT_DEFAULT,
+            keys_only: false,
+            consistency: Consistency::Linearizable,
+            filter: LockKeyFilter { lock_keys: false },
+        }
+    }
+
+    /// The prefix, in whichever way it was given.
+    fn chosen_prefix(&self) -> Option<&str> {
+        self.positional_prefix.as_deref().or(self.prefix.as_deref())
+    }
+
     fn query(&self) -> RangeQuery {
         let bytes = |text: &Option<String>| text.clone().unwrap_or_default().into_bytes();
-        let (start, end) = match &self.prefix {
-            Some(prefix) => (prefix.clone().into_bytes(), prefix_end(prefix.as_bytes())),
+        let (start, end) = match self.chosen_prefix() {
+            Some(prefix) => (prefix.as_bytes().to_vec(), prefix_end(prefix.as_bytes())),
             None => (bytes(&self.start), bytes(&self.end)),
         };
         let after = self.after.as_ref().map(|key| key_behind(key.as_bytes()));
@@ -88,15 +121,15 @@ impl ListKeys {
     }
 }
 
-/// Returns the keys to print, and whether there are more of them behind the limit.
-async fn fetch(client: &Client, arguments: &ListKeys) -> Result<(Vec<KeyValue>, bool)> {
-    let prefix = arguments.prefix.as_deref().unwrap_or_default();
+/// Returns the keys to print, and whether there are more of them beyond the limit.
+pub(super) async fn fetch(client: &Client, arguments: &Listing) -> Result<(Vec<KeyValue>, bool)> {
+    let prefix = arguments.chosen_prefix().unwrap_or_default();
     let mut items = Vec::new();
     let mut query = arguments.query();
     let mut hidden_count = 0_u32;
     loop {
         if arguments.limit > 0 {
-            // One further key tells whether there are more. Pages grow with the hidden keys, so a long queue needs few of them.
+            // One further key shows whether there are more. Pages grow with the hidden keys, so a long queue needs few of them.
             query.limit = (arguments.limit - items.len() as u32).saturating_add(1).max(hidden_count);
         }
         let page = client.range_with(&query, arguments.consistency, 0).await;
@@ -116,18 +149,29 @@ async fn fetch(client: &Client, arguments: &ListKeys) -> Result<(Vec<KeyValue>, 
 }
 
 pub(crate) fn run(arguments: &ListKeys) -> Result<CommandOutcome> {
-    let (items, more) = client::with_client(&arguments.target, async |client| fetch(&client, arguments).await)?;
-    if arguments.target.json {
-        let keys: Vec<Value> = items.iter().map(|item| object(item, arguments.keys_only)).collect();
-        println!("{}", json!({ "keys": keys, "more": more }));
+    let ListKeys { target, listing } = arguments;
+    let (items, more) = client::with_client(target, async |client| fetch(&client, listing).await)?;
+    if target.json {
+        println!("{}", document(&items, more, listing.keys_only));
         return Ok(SUCCESS);
     }
-    print_bytes(&items.iter().flat_map(|item| line(item, arguments.keys_only)).collect::<Vec<u8>>());
+    print_lines(&items, listing.keys_only);
     if let (true, Some(last)) = (more, items.last()) {
         let last = String::from_utf8_lossy(&last.key);
         eprintln!("ringraft: there are more keys; continue with --after {last:?}");
     }
     Ok(SUCCESS)
+}
+
+/// The result of a listing as one JSON object.
+pub(super) fn document(items: &[KeyValue], more: bool, keys_only: bool) -> Value {
+    let keys: Vec<Value> = items.iter().map(|item| object(item, keys_only)).collect();
+    json!({ "keys": keys, "more": more })
+}
+
+/// Prints a line for each key.
+pub(super) fn print_lines(items: &[KeyValue], keys_only: bool) {
+    print_bytes(&items.iter().flat_map(|item| line(item, keys_only)).collect::<Vec<u8>>());
 }
 
 fn object(item: &KeyValue, keys_only: bool) -> Value {
@@ -160,7 +204,22 @@ pub(super) fn for_people(bytes: &[u8]) -> String {
 
 #[cfg(test)]
 mod tests {
+    use clap::FromArgMatches;
+
     use super::*;
+
+    #[test]
+    fn a_prefix_is_an_argument_or_a_flag() {
+        let range = |line: &str| {
+            let command = Listing::augment_args(clap::Command::new("list")).no_binary_name(true);
+            let query = Listing::from_arg_matches(&command.try_get_matches_from(line.split(' ')).ok()?).ok()?.query();
+            Some((query.start, query.end))
+        };
+        for line in ["user:", "--prefix user:", "--limit 5 user:"] {
+            assert_eq!(range(line), Some((b"user:".to_vec(), b"user;".to_vec())), "{line}");
+        }
+        assert_eq!(["a --prefix b", "a --start b", "a --end b"].map(range), [None, None, None]);
+    }
 
     #[test]
     fn lines_are_plain_text() {

@@ -8,5 +8,6 @@ pub(super) mod list;
 pub(super) mod lock;
 pub(super) mod put;
 pub(super) mod shell;
+mod ttl;
 pub(super) mod watch;
 mod write;

@@ -15,7 +15,7 @@ Examples:
   ringraft put --dir ./cluster greeting hello
   ringraft put --endpoints 10.0.0.1:7100,10.0.0.2:7100 greeting hello
   ringraft put --dir ./cluster picture - < picture.png
-  ringraft put --dir ./cluster session anna --ttl-ms 60000
+  ringraft put --dir ./cluster session anna --ttl 30s
 
 For a key or a value that is not UTF-8 use `ringraft put-batch`, which takes them in hexadecimal, as key_hex and value_hex:
   echo '{\"key_hex\": \"ff00\", \"value_hex\": \"00ff\"}' | ringraft put-batch --dir ./cluster";

@@ -9,14 +9,18 @@ use ringraft_client::{Ttl, result_of_commands, write_as_commands};
 use ringraft_net::slots::hash_tag;
 use ringraft_net::wire::{Consistency, Operation, OperationResult};
 
+use super::ttl::{TTL_MS_MAX, parse_ms};
 use crate::command::shared::client::{self, ClusterArgs, OperationAnswer};
 use crate::command::shared::outcome::{OldToken, Usage};
 
 /// The time to live of a key that is set.
 #[derive(Debug, Args)]
 pub(super) struct TtlArgs {
-    /// The key expires after this many milliseconds [default: it stays for good, also if it had a TTL].
-    #[arg(long, value_name = "MS", value_parser = value_parser!(u64).range(1..=100_000_000_000_000))]
+    /// The key expires after this time, such as 30s, 1h30m or 7d [default: it never expires, even if it had a TTL].
+    #[arg(long = "ttl", value_name = "TIME", value_parser = parse_ms, conflicts_with_all = ["ttl_ms", "keep_ttl"])]
+    parsed_ttl_ms: Option<u64>,
+    /// The same as --ttl, in milliseconds.
+    #[arg(long, value_name = "MS", value_parser = value_parser!(u64).range(1..=TTL_MS_MAX))]
     ttl_ms: Option<u64>,
     /// The key expires when it would have without this write.
     #[arg(long, conflicts_with = "ttl_ms")]
@@ -25,7 +29,10 @@ pub(super) struct TtlArgs {
 
 impl TtlArgs {
     pub(super) fn ttl(&self) -> Option<Ttl> {
-        self.ttl_ms.map(|ms| Ttl::After(Duration::from_millis(ms))).or(self.keep_ttl.then_some(Ttl::Keep))
+        match self.parsed_ttl_ms.or(self.ttl_ms) {
+            Some(ms) => Some(Ttl::After(Duration::from_millis(ms))),
+            None => self.keep_ttl.then_some(Ttl::Keep),
+        }
     }
 }
 
@@ -83,4 +90,27 @@ pub(super) fn execute(
         None => results.first().cloned().context("the server answered without a result")?,
     };
     Ok(OperationAnswer { result, position: answer.position })
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::FromArgMatches;
+
+    use super::*;
+
+    fn ttl(line: &str) -> Result<Option<Ttl>, clap::Error> {
+        let command = TtlArgs::augment_args(clap::Command::new("put")).no_binary_name(true);
+        Ok(TtlArgs::from_arg_matches(&command.try_get_matches_from(line.split_whitespace())?)?.ttl())
+    }
+
+    #[test]
+    fn a_time_to_live_is_given_in_one_way() {
+        for line in ["--ttl 30s", "--ttl-ms 30000"] {
+            assert!(matches!(ttl(line), Ok(Some(Ttl::After(time))) if time == Duration::from_secs(30)), "{line}");
+        }
+        assert!(matches!(ttl("--keep-ttl"), Ok(Some(Ttl::Keep))) && matches!(ttl(""), Ok(None)));
+        for line in ["--ttl 30", "--ttl 30s --ttl-ms 5", "--ttl 30s --keep-ttl"] {
+            assert!(ttl(line).is_err(), "{line}");
+        }
+    }
 }

@@ -14,6 +14,7 @@ mod relay;
 mod supervisor;
 
 use std::ffi::OsString;
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant};
@@ -30,6 +31,7 @@ use self::child::Child;
 use self::job::Job;
 use self::relay::LockStage;
 use self::supervisor::{Ending, Order};
+use super::ttl::parse_ms;
 use crate::command::shared::client::{self, ClusterArgs, TIMEOUT_MS_DEFAULT};
 use crate::command::shared::outcome::{COMPARE_FAILED, CommandOutcome, LOCK_LOST, Usage};
 use crate::command::shared::signals;
@@ -51,7 +53,7 @@ The lock is given back when the command exits, so the command must wait for its 
 until those have ended too; if the command has failed, they get SIGTERM. Every signal reaches the command once; see --signals.
 
 If the lock is lost, or this process is stopped for too long, the command and the processes that it has started get SIGTERM, and \
-SIGKILL after a tenth of --ttl-ms. If this process is killed, so are they. Its child `lock-supervisor` sees to both.
+SIGKILL after a tenth of --ttl. If this process is killed, so are they. Its child `lock-supervisor` sees to both.
 
 Work can still outlast the lock, and then only the token protects you: if this user may not kill it (sudo); if another program \
 runs it (docker, ssh); if /proc does not show it; if the supervisor is killed or stopped together with this process; for a moment \
@@ -62,6 +64,14 @@ after --wait-ms, 6 if the lock was lost, 126 or 127 if the command cannot be run
 
 /// The pause between two attempts to reach the cluster.
 const CONNECT_PAUSE: Duration = Duration::from_millis(200);
+
+/// The allowed times to live of a lock, in milliseconds.
+const TTL_RANGE_MS: RangeInclusive<u64> = 500..=86_400_000;
+
+fn parse_lock_ttl_ms(text: &str) -> Result<u64, &'static str> {
+    let ms = parse_ms(text)?;
+    if TTL_RANGE_MS.contains(&ms) { Ok(ms) } else { Err("out of range: expected 500ms to 1d") }
+}
 
 /// Who gets SIGTERM, SIGINT and SIGHUP.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -90,9 +100,12 @@ pub(crate) struct RunLocked {
     target: ClusterArgs,
     /// The key of the lock.
     name: String,
-    /// The lock ends this many milliseconds after its last renewal, from 500 to a day. Keep it well above the time of an
-    /// election.
-    #[arg(long, value_name = "MS", default_value_t = 10_000, value_parser = value_parser!(u64).range(500..=86_400_000))]
+    /// The lock expires this long after its last renewal, from 500ms to 1d. Keep it well above the time of an election
+    /// [default: 10s].
+    #[arg(long = "ttl", value_name = "TIME", value_parser = parse_lock_ttl_ms, conflicts_with = "ttl_ms")]
+    parsed_ttl_ms: Option<u64>,
+    /// The same as --ttl, in milliseconds.
+    #[arg(long, value_name = "MS", default_value_t = 10_000, value_parser = value_parser!(u64).range(TTL_RANGE_MS))]
     ttl_ms: u64,
     /// Give up if somebody else has the lock, or the cluster is down, for this many milliseconds. A request that is
     /// under way then still gets its --timeout-ms [default: wait for good].
@@ -110,9 +123,14 @@ pub(crate) struct RunLocked {
 }
 
 impl RunLocked {
-    /// The time between SIGTERM and SIGKILL.
+    /// The time to live of the lock in milliseconds, from whichever flag gives it.
+    fn chosen_ttl_ms(&self) -> u64 {
+        self.parsed_ttl_ms.unwrap_or(self.ttl_ms)
+    }
+
+    /// The time between SIGTERM and SIGKILL, in microseconds: a tenth of the time to live.
     fn grace_us(&self) -> u64 {
-        self.ttl_ms * 100
+        self.chosen_ttl_ms() * 100
     }
 }
 
@@ -168,7 +186,7 @@ async fn take(arguments: &RunLocked, family: &Family) -> Result<Option<Lock>> {
     };
     let own = || format!("{}:{}", rustix::system::uname().nodename().to_string_lossy(), std::process::id());
     let value = arguments.value.clone().unwrap_or_else(own);
-    let times = (Duration::from_millis(arguments.ttl_ms), timeout());
+    let times = (Duration::from_millis(arguments.chosen_ttl_ms()), timeout());
     let lock = client.lock_unless(arguments.name.clone().into(), value.into(), times, cancelled()).await;
     // The command has not run, whatever became of the request.
     client.explained(lock).await.map_err(|error| anyhow!("cannot take the lock {:?}: {error}", arguments.name))
@@ -279,4 +297,26 @@ async fn give_back(name: &str, lock: Lock, ending: Ending) -> Ending {
         }
     }
     ending
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::FromArgMatches;
+
+    use super::*;
+
+    fn ttl_ms(flags: &str) -> Option<u64> {
+        let command = RunLocked::augment_args(clap::Command::new("lock")).no_binary_name(true);
+        let matches = command.try_get_matches_from(format!("--dir d job {flags} -- true").split_whitespace()).ok()?;
+        Some(RunLocked::from_arg_matches(&matches).unwrap().chosen_ttl_ms())
+    }
+
+    #[test]
+    fn both_flags_give_the_time_to_live_within_the_same_bounds() {
+        assert_eq!(
+            ["", "--ttl 30s", "--ttl-ms 500", "--ttl 1d"].map(ttl_ms),
+            [10_000, 30_000, 500, 86_400_000].map(Some)
+        );
+        assert_eq!(["--ttl 499ms", "--ttl-ms 499", "--ttl 25h", "--ttl 1s --ttl-ms 1000"].map(ttl_ms), [None; 4]);
+    }
 }

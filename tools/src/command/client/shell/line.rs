@@ -1,7 +1,9 @@
 //! Parses the lines typed into the shell.
 //!
 //! Invariants: a line gives either one command or an error that shows the command's usage. The value of `set` is the rest
-//! of its line as it stands, unless that is one quoted word.
+//! of its line as it stands, unless that is one quoted word. So `set` can have no flags; `put` reads words and takes `--ttl`.
+
+use crate::command::client::ttl::parse_ms;
 
 /// A parsed shell command.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -12,8 +14,16 @@ pub(crate) enum ShellCommand {
         key: String,
         value: String,
     },
+    Put {
+        key: String,
+        value: String,
+        ttl_ms: Option<u64>,
+    },
     Get {
         key: String,
+    },
+    List {
+        prefix: Option<String>,
     },
     Delete {
         key: String,
@@ -30,6 +40,7 @@ pub(crate) enum ShellCommand {
         node: u64,
     },
     Status,
+    Version,
     /// Show the help for one command or for all.
     Help {
         command: Option<String>,
@@ -41,9 +52,10 @@ impl ShellCommand {
     /// Whether the command changes anything.
     pub(crate) fn makes_a_change(&self) -> bool {
         match self {
-            Self::Set { .. } | Self::Delete { .. } | Self::Clean { .. } => true,
+            Self::Set { .. } | Self::Put { .. } | Self::Delete { .. } | Self::Clean { .. } => true,
             Self::AddServer { .. } | Self::RemoveServer { .. } => true,
-            Self::Nothing | Self::Get { .. } | Self::Status | Self::Help { .. } | Self::Exit => false,
+            Self::Get { .. } | Self::List { .. } | Self::Status => false,
+            Self::Nothing | Self::Version | Self::Help { .. } | Self::Exit => false,
         }
     }
 }
@@ -56,10 +68,16 @@ pub(crate) struct CommandHelp {
 }
 
 /// All commands, in the order of the help.
-pub(crate) const COMMANDS: [CommandHelp; 9] = [
+pub(crate) const COMMANDS: [CommandHelp; 12] = [
     CommandHelp { name: "set", usage: "set <key> <value>", text: "sets a key; everything after the key is the value" },
+    CommandHelp {
+        name: "put",
+        usage: "put <key> <value> [--ttl <time>]",
+        text: "sets a key, with a time to live such as 30s; quote a value that has spaces",
+    },
     CommandHelp { name: "get", usage: "get <key>", text: "prints the value of a key" },
-    CommandHelp { name: "delete", usage: "delete <key>", text: "deletes a key" },
+    CommandHelp { name: "delete", usage: "delete <key>", text: "deletes a key; del does too" },
+    CommandHelp { name: "list", usage: "list [<prefix>]", text: "lists the first 1,000 keys, with their values" },
     CommandHelp { name: "clean", usage: "clean [--yes]", text: "deletes all keys; asks first, unless --yes is given" },
     CommandHelp {
         name: "add-server",
@@ -72,6 +90,7 @@ pub(crate) const COMMANDS: [CommandHelp; 9] = [
         text: "moves all replicas off a node and removes it",
     },
     CommandHelp { name: "status", usage: "status", text: "shows every replica" },
+    CommandHelp { name: "version", usage: "version", text: "prints the version of this program" },
     CommandHelp { name: "help", usage: "help [<command>]", text: "shows this help" },
     CommandHelp { name: "exit", usage: "exit", text: "leaves the shell; quit and Ctrl-D do too" },
 ];
@@ -103,8 +122,15 @@ pub(crate) fn parse(line: &str) -> Result<ShellCommand, String> {
         ["set", key, value] if !key.is_empty() => {
             ShellCommand::Set { key: (*key).to_owned(), value: (*value).to_owned() }
         }
+        ["put", key, value] if !key.is_empty() && ![*key, *value].contains(&"--ttl") => put(key, value, None),
+        ["put", "--ttl", time, key, value] | ["put", key, value, "--ttl", time] if !key.is_empty() => {
+            let ttl_ms = parse_ms(time).map_err(|problem| format!("invalid time to live `{time}`: {problem}"))?;
+            put(key, value, Some(ttl_ms))
+        }
+        ["list"] => ShellCommand::List { prefix: None },
+        ["list", prefix] => ShellCommand::List { prefix: Some((*prefix).to_owned()) },
         ["get", key] if !key.is_empty() => ShellCommand::Get { key: (*key).to_owned() },
-        ["delete", key] if !key.is_empty() => ShellCommand::Delete { key: (*key).to_owned() },
+        ["delete" | "del", key] if !key.is_empty() => ShellCommand::Delete { key: (*key).to_owned() },
         ["clean"] => ShellCommand::Clean { sure: false },
         ["clean", "--yes" | "-y"] => ShellCommand::Clean { sure: true },
         ["add-server", node, address] | ["add-server", node, address, _] => {
@@ -112,12 +138,22 @@ pub(crate) fn parse(line: &str) -> Result<ShellCommand, String> {
         }
         ["remove-server", node] => ShellCommand::RemoveServer { node: number(node)? },
         ["status"] => ShellCommand::Status,
+        ["version"] => ShellCommand::Version,
         ["help"] => ShellCommand::Help { command: None },
-        ["help", command] => ShellCommand::Help { command: Some((*command).to_owned()) },
+        ["help", command] => ShellCommand::Help { command: Some(full_name(command).to_owned()) },
         ["exit" | "quit"] => ShellCommand::Exit,
-        [name, ..] => return Err(usage_of(name)),
+        [name, ..] => return Err(usage_of(full_name(name))),
     };
     Ok(parsed)
+}
+
+fn put(key: &str, value: &str, ttl_ms: Option<u64>) -> ShellCommand {
+    ShellCommand::Put { key: key.to_owned(), value: value.to_owned(), ttl_ms }
+}
+
+/// The name under which [`COMMANDS`] lists a command.
+fn full_name(name: &str) -> &str {
+    if name == "del" { "delete" } else { name }
 }
 
 /// Where the first word ends: at a blank that is neither in quotation marks nor behind a backslash.
@@ -227,6 +263,15 @@ mod tests {
             ("set k ''", ShellCommand::Set { key: key(), value: String::new() }),
             (" get k ", ShellCommand::Get { key: key() }),
             ("delete k", ShellCommand::Delete { key: key() }),
+            ("del k", ShellCommand::Delete { key: key() }),
+            ("put k 'a b'", put("k", "a b", None)),
+            ("put k v --ttl 30s", put("k", "v", Some(30_000))),
+            ("put --ttl 1m k v", put("k", "v", Some(60_000))),
+            ("set k v --ttl 30s", ShellCommand::Set { key: key(), value: "v --ttl 30s".to_owned() }),
+            ("list", ShellCommand::List { prefix: None }),
+            ("list k", ShellCommand::List { prefix: Some(key()) }),
+            ("version", ShellCommand::Version),
+            ("help del", ShellCommand::Help { command: Some("delete".to_owned()) }),
             ("clean", ShellCommand::Clean { sure: false }),
             ("clean --yes", ShellCommand::Clean { sure: true }),
             ("add-server 4 10.0.0.4:7100", ShellCommand::AddServer { node: 4, address: "10.0.0.4:7100".to_owned() }),
@@ -249,6 +294,10 @@ mod tests {
     fn mistakes_are_reported_with_the_usage() {
         for (line, says) in [
             ("set k", "set <key> <value>"),
+            ("put k two words", "put <key> <value>"),
+            ("put --ttl 30s", "put <key> <value>"),
+            ("put k v --ttl 30", "invalid time to live `30`"),
+            ("del", "delete <key>"),
             ("get", "get <key>"),
             ("get a b", "get <key>"),
             ("get ''", "get <key>"),

@@ -32,17 +32,19 @@ Examples:
   ringraft shell --addr 10.0.0.1:7100,10.0.0.2:7100,10.0.0.3:7100
   printf 'set greeting hello\\nget greeting\\n' | ringraft shell --dir ./cluster
 
-Commands: set, get, delete, clean, add-server, remove-server, status, help, exit. Tab completes a command, the arrow \
-keys recall earlier lines. A line that begins with # is a comment.
+Commands: set, put, get, delete (or del), list, clean, add-server, remove-server, status, version, help, exit. Tab \
+completes a command, and the arrow keys recall earlier lines. A line that begins with # is a comment.
 
 The value of set is the rest of the line as it stands, without the blanks around it. A key, and a value that is one \
 word in quotation marks, may be quoted as in a POSIX shell: set 'my key' ' two  blanks '. A terminal is shown control \
 characters as escapes, such as \\n.
 
+For a key that expires, use put: put session 'anna b' --ttl 30s.
+
 Exit code: when commands come from a pipe, the code of the first one that failed, as `ringraft` has it for the \
 command of that name. An interactive shell exits with 0.";
 
-/// Opens a shell with the commands set, get, delete, clean, add-server, remove-server and status.
+/// Opens a shell with commands such as set, get, delete, list and status.
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Shell {

@@ -3,9 +3,9 @@
 use std::io::{self, IsTerminal};
 use std::time::{Duration, Instant};
 
-use anyhow::{Result, bail, ensure};
-use ringraft_client::RangeQuery;
+use anyhow::{Result, anyhow, bail, ensure};
 use ringraft_client::tokio::Client;
+use ringraft_client::{RangeQuery, Ttl, result_of_commands, write_as_commands};
 use ringraft_engine::state_machine::RESERVED;
 use ringraft_net::wire::{AdminRequest, Consistency, Operation, OperationResult};
 use ringraft_tools::admin::{self, Changed, Goal, TopologyPoller};
@@ -15,6 +15,7 @@ use serde_json::{Value, json};
 use super::line::{self, ShellCommand};
 use crate::command::admin::change::{refused, shard_addresses};
 use crate::command::admin::status as status_command;
+use crate::command::client::list::{self, Listing};
 use crate::command::shared::bytes::put_bytes;
 use crate::command::shared::client::{self, ClusterArgs, OperationAnswer};
 use crate::command::shared::outcome::{
@@ -48,7 +49,7 @@ impl<'a> ShellSession<'a> {
 
     /// Reports a line that is not a valid command.
     pub(super) fn mistake(&self, problem: &str) -> CommandOutcome {
-        self.fail(&anyhow::anyhow!("{problem}"))
+        self.fail(&anyhow!("{problem}"))
     }
 
     /// Runs a command and prints the result. `sure` prompts for confirmation before all keys are deleted.
@@ -71,9 +72,19 @@ impl<'a> ShellSession<'a> {
         match parsed {
             ShellCommand::Nothing | ShellCommand::Exit => Ok(SUCCESS),
             ShellCommand::Set { key, value } => {
-                let answer = self.ask(Operation::Put { key: key.into_bytes(), value: value.into_bytes() })?;
-                let OperationResult::Put { replaced } = answer.result else { return Err(answer.unexpected()) };
-                self.print(|| answer.with_position(json!({ "replaced": replaced })), "OK");
+                if key == "--ttl" || value.split(' ').any(|word| word == "--ttl") {
+                    eprintln!(
+                        "ringraft: warning: `set` stores --ttl as data; to let a key expire, use `put` with --ttl"
+                    );
+                }
+                self.set(key, value)
+            }
+            ShellCommand::Put { key, value, ttl_ms: None } => self.set(key, value),
+            ShellCommand::Put { key, value, ttl_ms: Some(ttl_ms) } => self.set_expiring(key, value, ttl_ms),
+            ShellCommand::List { prefix } => self.list(prefix),
+            ShellCommand::Version => {
+                let version = env!("CARGO_PKG_VERSION");
+                self.print(|| json!({ "version": version }), &format!("ringraft {version}"));
                 Ok(SUCCESS)
             }
             ShellCommand::Get { key } => self.get(&key),
@@ -113,6 +124,44 @@ impl<'a> ShellSession<'a> {
             0,
             self.target.timeout(),
         ))
+    }
+
+    fn set(&self, key: String, value: String) -> Result<CommandOutcome> {
+        let answer = self.ask(Operation::Put { key: key.into_bytes(), value: value.into_bytes() })?;
+        let OperationResult::Put { replaced } = answer.result else { return Err(answer.unexpected()) };
+        self.print(|| answer.with_position(json!({ "replaced": replaced })), "OK");
+        Ok(SUCCESS)
+    }
+
+    fn set_expiring(&self, key: String, value: String, ttl_ms: u64) -> Result<CommandOutcome> {
+        let write = Operation::Put { key: key.into_bytes(), value: value.into_bytes() };
+        let ttl = Ttl::After(Duration::from_millis(ttl_ms));
+        let operations = write_as_commands(&write, Some(ttl)).map_err(|problem| anyhow!("not done: {problem}"))?;
+        let timeout = Some(self.target.timeout());
+        let reply = self.runtime.block_on(async {
+            let reply = self.client.request_within(operations, Consistency::Linearizable, timeout).await;
+            client::explained(&self.client, reply).await
+        })?;
+        let result = result_of_commands(&write, &reply.value).map_err(|problem| anyhow!("not done: {problem}"))?;
+        let answer = OperationAnswer { result, position: reply.position };
+        if !matches!(answer.result, OperationResult::Compared { swapped: true, .. }) {
+            return Err(answer.unexpected());
+        }
+        self.print(|| answer.with_position(json!({ "version": answer.version() })), "OK");
+        Ok(SUCCESS)
+    }
+
+    fn list(&self, prefix: Option<String>) -> Result<CommandOutcome> {
+        let (items, more) = self.runtime.block_on(list::fetch(&self.client, &Listing::of_prefix(prefix)))?;
+        if self.target.json {
+            self.print(|| list::document(&items, more, false), "");
+            return Ok(SUCCESS);
+        }
+        list::print_lines(&items, false);
+        if more {
+            eprintln!("ringraft: there are more keys; give a longer prefix, or use `ringraft list --limit 0`");
+        }
+        Ok(SUCCESS)
     }
 
     /// Deletes every key. `said` means that the user has already confirmed.

@@ -33,10 +33,10 @@ use ringraft_tools::{credentials, output};
 use self::admin::{access, backup, config, dashboard, members, snapshot, status, tls, transfer, wait};
 use self::client::{batch, cas, delete, get, list, lock, put, shell, watch};
 use self::experiment::{bench, chaos, matrix, profile, sim};
-use self::help::{completions, man, overview};
+use self::help::{completions, man, overview, tips};
 use self::machine::{doctor, tune};
 use self::server::{cluster, format, join, node, recover, repair, restore, wal};
-use self::shared::outcome::exit_code;
+use self::shared::outcome::{SUCCESS, exit_code};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -68,6 +68,12 @@ If standard output cannot be written, for example because the disk is full, a co
 with the code of the change, and a command that only reads exits with 1.
 
 The manual is in tools/docs of the repository. The Debian package has it in /usr/share/doc/ringraft.";
+
+const VERSION_EXAMPLES: &str = "\
+Examples:
+  ringraft version
+
+`ringraft --version` prints the same, and `ringraft -V` only the first line.";
 
 /// The text of `--version`: the release, and the protocol and format versions that matter for an upgrade.
 static VERSIONS: LazyLock<String> = LazyLock::new(|| {
@@ -101,8 +107,10 @@ enum CliCommand {
     Bench(Box<bench::Bench>),
     Profile(profile::Profile),
     Chaos(chaos::Chaos),
+    #[command(visible_alias = "set")]
     Put(put::Put),
     Get(get::Get),
+    #[command(visible_alias = "del")]
     Delete(delete::Delete),
     Cas(cas::Cas),
     Lock(lock::RunLocked),
@@ -138,12 +146,16 @@ enum CliCommand {
     Sim(sim::Sim),
     Completions(completions::ShellCompletions),
     Man(man::Man),
+    /// Prints the version, and those of the protocols and file formats.
+    #[command(after_help = VERSION_EXAMPLES)]
+    Version,
 }
 
 /// Reads the command line. Ends the process after a help text or a wrong usage.
 pub(crate) fn parse(arguments: impl IntoIterator<Item = OsString>) -> Cli {
     let arguments = ordered(arguments);
-    let mut matches = overview::for_arguments(Cli::command(), &arguments).get_matches_from(arguments);
+    let parsed = overview::for_arguments(Cli::command(), &arguments).try_get_matches_from(arguments);
+    let mut matches = parsed.unwrap_or_else(|error| tips::added_to(error).exit());
     Cli::from_arg_matches_mut(&mut matches).unwrap_or_else(|error| error.format(&mut Cli::command()).exit())
 }
 
@@ -189,7 +201,7 @@ impl CliCommand {
                 false
             }
             Self::Shell(_) | Self::Dashboard(_) | Self::Wal(_) | Self::Doctor(_) => false,
-            Self::Completions(_) | Self::Man(_) => false,
+            Self::Completions(_) | Self::Man(_) | Self::Version => false,
         }
     }
 }
@@ -258,6 +270,10 @@ fn execute(command: CliCommand) -> ExitCode {
         CliCommand::Sim(arguments) => sim::run(&arguments),
         CliCommand::Completions(arguments) => completions::run(&arguments),
         CliCommand::Man(arguments) => man::run(&arguments),
+        CliCommand::Version => {
+            println!("ringraft {}", *VERSIONS);
+            Ok(SUCCESS)
+        }
     };
     report(result.map(ExitCode::from))
 }
@@ -297,6 +313,14 @@ mod tests {
         let cli =
             Cli::try_parse_from(super::ordered(["ringraft", "--addr", "a:1", "put", "foo", "bar"].map(OsString::from)));
         assert!(matches!(cli.expect("it is understood").command, CliCommand::Put(_)));
+    }
+
+    #[test]
+    fn the_names_that_people_type_are_accepted() {
+        let command = |line: &str| Cli::try_parse_from(line.split(' ')).expect(line).command;
+        assert!(matches!(command("ringraft set --dir d key value"), CliCommand::Put(_)));
+        assert!(matches!(command("ringraft del --dir d key"), CliCommand::Delete(_)));
+        assert!(matches!(command("ringraft version"), CliCommand::Version));
     }
 
     #[test]

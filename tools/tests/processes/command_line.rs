@@ -46,6 +46,7 @@ fn a_local_cluster_from_start_to_stop() {
     assert!(expect(0, &["cluster", "status", "--dir", &dir]).contains("leader"));
     assert!(expect(0, &["cluster", "leader", "--dir", &dir]).contains("group 0"));
     client_commands(&dir);
+    names_that_people_type(&dir);
     logs_can_be_read(&path);
     restart_one_node(&dir, &path);
     restart_all_at_once(&dir, &path);
@@ -104,6 +105,21 @@ fn client_commands(dir: &str) {
     child.stdin.take().expect("a pipe").write_all(&[0, 255, 10]).expect("a value");
     assert!(child.wait().expect("it ends").success());
     assert_eq!(ringraft(&["get", "--dir", dir, "binary"]).stdout, [0, 255, 10]);
+}
+
+fn names_that_people_type(dir: &str) {
+    assert_eq!(expect(0, &["version"]), expect(0, &["--version"]));
+    assert_eq!(expect(0, &["set", "--dir", dir, "user:1", "ada", "--ttl", "1h"]), "OK\n");
+    assert_eq!(expect(0, &["list", "--dir", dir, "user:"]), "user:1\tada\n");
+    assert_eq!(expect(0, &["del", "--dir", dir, "user:1"]), "OK\n");
+    let mut shell = Command::new(binary());
+    shell.args(["shell", "--dir", dir]).stdin(Stdio::piped()).stdout(Stdio::piped());
+    let mut shell = shell.spawn().expect("the binary runs");
+    let lines = b"put user:2 'ben b' --ttl 1h\nlist user:\ndel user:2\nput brief v --ttl 1ms\n";
+    shell.stdin.take().expect("a pipe").write_all(lines).expect("the shell reads");
+    assert_eq!(text(&shell.wait_with_output().expect("it ends")), "OK\nuser:2\tben b\nOK\nOK\n");
+    let is_gone = || (ringraft(&["get", "--dir", dir, "brief"]).status.code() == Some(3)).then_some(());
+    assert!(eventually(TIMEOUT, is_gone).is_some(), "the key expires");
 }
 
 /// Expects that `lock` has the value `two`.
@@ -170,7 +186,7 @@ fn wrong_usage_is_reported() {
         (&["put", "--endpoints", "127.0.0.1:1", "key"], 2, "VALUE"),
         (&["cas", "--endpoints", "127.0.0.1:1", "k", "--expected-version", "1", "--absent", "v"], 2, "--absent"),
         (&["cas", "--endpoints", "127.0.0.1:1", "k", "--expected-version", "new", "v"], 2, "--expected-version"),
-        (&["get", "key"], 2, "--endpoints"),
+        (&["get", "key"], 2, "RINGRAFT_ENDPOINTS"),
         (&["get", "key", "--endpoints", "127.0.0.1:1, nowhere"], 2, "`nowhere` is no address"),
         (&["get", "key", "--endpoints", " , "], 2, "no address is named"),
         (&["get", "key", "--endpoints", "no-such-host.invalid:1"], 1, "no-such-host.invalid:1"),

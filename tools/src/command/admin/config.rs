@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 
 use crate::command::shared::client::ClusterArgs;
 use crate::command::shared::outcome::{CommandOutcome, FAILURE, SUCCESS};
-use crate::command::shared::table;
+use crate::command::shared::{settings, table};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -47,6 +47,9 @@ Examples:
   ringraft config show --config /etc/ringraft.toml
   APP_NODE_ID=node-1 ringraft config show --peers 1=10.0.0.1:7100
   ringraft config show --config /etc/ringraft.toml --json | jq '.settings[] | select(.origin != \"default\")'
+
+Every setting of a node works here too, as a flag, as a variable or in the file of --config. `ringraft node --help` \
+describes them all.
 
 Exit code 1: a node would refuse this configuration.";
 
@@ -109,7 +112,7 @@ pub(crate) struct Check {
 
 /// Shows the value that every setting of a node would have, and where the value comes from.
 #[derive(Debug, Args)]
-#[command(after_help = SHOW_EXAMPLES)]
+#[command(after_help = SHOW_EXAMPLES, mut_args(settings::in_brief))]
 pub(crate) struct ShowConfig {
     #[command(flatten)]
     node: NodeArgs,

@@ -27,3 +27,16 @@ pub(crate) fn run(arguments: &ShellCompletions) -> Result<CommandOutcome> {
     print_bytes(&script);
     Ok(SUCCESS)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_setting_that_the_help_hides_is_still_completed() {
+        let mut script = Vec::new();
+        clap_complete::generate(Shell::Fish, &mut Cli::command(), "ringraft", &mut script);
+        let script = String::from_utf8(script).unwrap();
+        assert!(script.lines().any(|line| line.contains("subcommand format") && line.contains("-l tick-ms")));
+    }
+}

@@ -29,3 +29,18 @@ pub(crate) fn run(arguments: &Man) -> Result<CommandOutcome> {
     written.with_context(|| format!("cannot write in {}", dir.display()))?;
     Ok(SUCCESS)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_page_of_node_describes_every_setting() {
+        let dir = tempfile::tempdir().unwrap();
+        run(&Man { dir: dir.path().to_owned() }).unwrap();
+        let page = |name: &str| fs::read_to_string(dir.path().join(name)).unwrap().replace("\\-", "-");
+        assert!(page("ringraft-node.1").contains("--tick-ms"));
+        let format = page("ringraft-format.1");
+        assert!(format.contains("--data-dir") && format.contains("node --help") && !format.contains("--tick-ms"));
+    }
+}

@@ -1,5 +1,6 @@
-//! Commands that generate shell completions and manual pages from the definition of the command line.
+//! What describes the command line itself: help texts, tips after a mistake, the version, completions and manual pages.
 
 pub(super) mod completions;
 pub(super) mod man;
 pub(super) mod overview;
+pub(super) mod tips;

@@ -8,17 +8,21 @@ use ringraft_engine::identity::NodeIdentity;
 
 use super::node::{self, exit_code, load};
 use crate::command::shared::permissions::keep_files_private;
+use crate::command::shared::settings;
 
 const EXAMPLES: &str = "\
 Examples:
   ringraft format --config /etc/ringraft/node.toml
   sudo -u ringraft ringraft format --config /etc/ringraft/node.toml     for the service of the same user
 
-Then start the node without --init. If the directory holds this node already, nothing changes.";
+Then start the node without --init. If the directory holds this node already, nothing changes.
+
+Every setting of a node works here too, as a flag, as a variable or in the file of --config. `ringraft node --help` \
+describes them all.";
 
 /// Creates the data directory of a new node of a new cluster; `ringraft node` then runs it.
 #[derive(Debug, Args)]
-#[command(after_help = EXAMPLES)]
+#[command(after_help = EXAMPLES, mut_args(settings::in_brief))]
 pub(crate) struct Format {
     #[command(flatten)]
     node: NodeArgs,

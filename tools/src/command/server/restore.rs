@@ -12,6 +12,7 @@ use ringraft_engine::internal::SinceBackup;
 
 use super::node::{exit_code, load};
 use crate::command::shared::permissions::keep_files_private;
+use crate::command::shared::settings;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -24,7 +25,10 @@ Examples:
 Then start the node, and let others join it. The new cluster needs an id of its own. It can have other groups, shards and nodes than the old one; without --groups it has as many groups, but at least one for each shard. Keys keep their versions, and \
 new versions are higher: the more so, the older the backup is. If another backup was restored since this one was made, give \
 --versions-above. Sessions are not restored. Users and roles are; if their permissions were on, that needs \
-tls = require.";
+tls = require.
+
+Every setting of a node works here too, as a flag, as a variable or in the file of --config. `ringraft node --help` \
+describes them all.";
 
 const DROPPED: &str = "\
 WARNING: THE RESTORED KEYS ARE NOT PROTECTED. In the backup, users have limited permissions. This node does not require TLS, so it \
@@ -37,7 +41,7 @@ const REPORT_EVERY: Duration = Duration::from_secs(5);
 
 /// Creates the first node of a new cluster from a backup.
 #[derive(Debug, Args)]
-#[command(after_help = EXAMPLES)]
+#[command(after_help = EXAMPLES, mut_args(settings::in_brief))]
 pub(crate) struct Restore {
     /// The backup, from `ringraft backup`; or all backups that `ringraft recover backup` has made.
     #[arg(required = true, value_name = "BACKUP")]

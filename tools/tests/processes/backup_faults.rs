@@ -101,5 +101,7 @@ fn a_backup_ends_with_the_reason_of_a_node_that_keeps_refusing() {
             format!("group 0: {address}: no space"),
         ];
         assert!(exit == 1 && lines.iter().all(|line| said.contains(line)), "{code:?}: {said}");
+        let is_wait_reported = said.contains("group 0 (1 of 1): waiting for a snapshot from node 1");
+        assert!(is_wait_reported || matches!(code, AdminRefusal::Failed), "{said}");
     }
 }

@@ -5,6 +5,8 @@
 //! The target needs only to write, read and rename a file; locks, links and flushes are used where it has them. Every
 //! wait for a node is reported, and has an end.
 
+mod progress;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File, OpenOptions, TryLockError};
 use std::io::{self, ErrorKind, IsTerminal, Read, Seek, SeekFrom, Write};
@@ -27,6 +29,7 @@ use ringraft_net::wire::{AdminRefusal, AdminReply, AdminRequest, Consistency, Op
 use ringraft_tools::{admin, output};
 use serde_json::json;
 
+use self::progress::Progress;
 use crate::command::shared::client::{ClusterArgs, with_client};
 use crate::command::shared::outcome::{CommandOutcome, SUCCESS};
 use crate::command::shared::permissions::keep_files_private;
@@ -39,7 +42,8 @@ Examples:
   ringraft backup verify today.backup
   ringraft cluster start --dir ./restored --restore today.backup
 
-The cluster serves on. The user needs the permission `backup` if permissions are on. --timeout-ms bounds single replies, not all of it.";
+The cluster keeps serving, and progress goes to standard error. If permissions are on, the user needs the permission \
+`backup`. --timeout-ms limits each reply, not the whole backup.";
 
 const VERIFY_EXAMPLES: &str = "\
 Examples:
@@ -55,11 +59,11 @@ const SILENCE: Duration = Duration::from_secs(10);
 const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(1_800);
 /// How long to wait for a lagging replica before trying another.
 const LAG_TIMEOUT: Duration = Duration::from_secs(3);
+/// The pause before a lagging replica is asked again.
 const PAUSE: Duration = Duration::from_millis(50);
-/// The interval between progress lines.
-const REPORT_EVERY: Duration = Duration::from_secs(5);
 /// The number of attempts per group when nodes fail.
 const ATTEMPTS: usize = 5;
+/// The size of the buffer for verifying a backup, in bytes.
 const READ_BYTES: usize = 1 << 20;
 /// Flush after this many bytes: one long flush at the end would stall nodes on the same disk.
 const SYNC_BYTES: u64 = 4 << 20;
@@ -172,6 +176,7 @@ fn write(target: &ClusterArgs, to: &Path) -> Result<CommandOutcome> {
     keep_files_private();
     let begun_s = SystemTime::now().duration_since(UNIX_EPOCH).context("the clock of this machine is wrong")?.as_secs();
     let mut out = BackupOutput::create(to)?;
+    let progress = Progress::start("connecting to the cluster");
     with_client(target, async |client| {
         let topology = admin::welcome(&target.endpoints()?)?;
         let cluster = client.info().await?.cluster;
@@ -180,11 +185,16 @@ fn write(target: &ClusterArgs, to: &Path) -> Result<CommandOutcome> {
         out.write(&BackupHead { cluster_id, groups: topology.groups, begun_s, release, part: None }.encode())?;
         let mut failed = BTreeSet::new();
         for group in 0..topology.groups {
-            copy_group(&client, &topology, group, &mut out, &mut failed).await?;
+            progress.begin_group(group, topology.groups);
+            copy_group(&client, &topology, group, &mut out, &mut failed, &progress).await?;
         }
         Ok(())
     })?;
-    if let Some((head, groups)) = out.finish()? {
+    progress.end_groups();
+    progress.set_activity("flushing and verifying the backup");
+    let finished = out.finish()?;
+    drop(progress);
+    if let Some((head, groups)) = finished {
         tell(&head, &groups, target.json);
     }
     Ok(SUCCESS)
@@ -197,7 +207,9 @@ async fn copy_group(
     group: u32,
     out: &mut BackupOutput,
     failed: &mut BTreeSet<u64>,
+    progress: &Progress,
 ) -> Result<()> {
+    progress.set_activity("waiting for its leader");
     // A linearizable read gives a log index that covers all writes acknowledged so far. Any key of the group will do.
     // Avoid a range read: the first one stalls the group while its keys are sorted.
     let key = (0_u32..).map(|number| number.to_string().into_bytes());
@@ -214,15 +226,17 @@ async fn copy_group(
         let addresses = admin::own_addresses(node).unwrap_or_else(|_| node.addresses.clone());
         let Ok(shards @ 1..) = u16::try_from(addresses.len()) else { continue };
         let address = &addresses[usize::from(slots::shard_of_group(group, shards))];
-        let taken = await_snapshot(address, group, needed, deadline);
-        let problem = match taken.and_then(|(connection, index)| copy_from(connection, group, index, out)) {
+        progress.set_activity(&format!("waiting for a snapshot from node {}", node.node));
+        let copied = await_snapshot(address, group, needed, deadline)
+            .and_then(|(connection, index)| copy_from(connection, group, index, out, progress));
+        let problem = match copied {
             Ok(()) => return Ok(()),
             Err(error) if error.is::<BackupTargetError>() => return Err(error),
             Err(error) if error.is::<NoReplica>() => continue,
             Err(error) => format!("{address}: {error:#}"),
         };
         if !problems.contains(&problem) {
-            eprintln!("ringraft: group {group}: trying again after a failure of {problem}");
+            progress.print(&format!("group {group}: trying again after a failure of {problem}"));
             problems.push(problem);
         }
         failed.insert(node.node);
@@ -245,7 +259,6 @@ fn await_snapshot(address: &str, group: u32, needed: u64, deadline: Instant) -> 
             Err(ConnectionError::TimedOut) => {
                 let waited = begun.elapsed().as_secs();
                 ensure!(Instant::now() < deadline, "it has taken no snapshot within {waited} s: read its log");
-                eprintln!("ringraft: group {group}: waiting for the snapshot of {address}, {waited} s so far");
                 connection = connect()?; // a handshake shows that the node is still alive
                 continue;
             }
@@ -263,21 +276,30 @@ fn await_snapshot(address: &str, group: u32, needed: u64, deadline: Instant) -> 
     }
 }
 
-fn copy_from(mut connection: ShardConnection, group: u32, index: u64, out: &mut BackupOutput) -> Result<()> {
-    let (mut offset, mut all) = (0, 1);
-    while offset < all {
+/// Copies the snapshot of `group` at the log index `index` into the backup.
+fn copy_from(
+    mut connection: ShardConnection,
+    group: u32,
+    index: u64,
+    out: &mut BackupOutput,
+    progress: &Progress,
+) -> Result<()> {
+    let mut offset = 0;
+    loop {
         match connection.administrate(&AdminRequest::ReadSnapshot { group, index, offset })? {
             AdminReply::SnapshotPiece { file_bytes, bytes } if !bytes.is_empty() => {
                 out.write(&bytes)?;
                 offset += bytes.len() as u64;
-                all = file_bytes;
-                out.tell(group);
+                progress.set_written(out.bytes);
+                if offset >= file_bytes {
+                    return Ok(());
+                }
+                progress.set_activity(&format!("copying its snapshot, {}% done", offset * 100 / file_bytes));
             }
             AdminReply::Refused { message, .. } => bail!("{message}"),
-            _ => bail!("it answered something else than was asked"),
+            _ => bail!("unexpected reply: expected a piece of the snapshot"),
         }
     }
-    Ok(())
 }
 
 /// No failure: with more nodes than replicas, most groups are missing somewhere.
@@ -317,12 +339,11 @@ pub(crate) struct BackupOutput {
     part: PathBuf,
     reader: BackupReader,
     bytes: u64,
-    reported_at: Instant,
 }
 
 impl BackupOutput {
     pub(crate) fn create(path: &Path) -> Result<Self> {
-        let (mut part, reported_at) = (path.as_os_str().to_owned(), Instant::now());
+        let mut part = path.as_os_str().to_owned();
         part.push(".part");
         let (path, part, reader) = (path.to_owned(), PathBuf::from(part), BackupReader::default());
         if path == Path::new("-") {
@@ -330,7 +351,7 @@ impl BackupOutput {
                 !io::stdout().is_terminal(),
                 "a backup is no text: give --to a file, or pass it to another program"
             );
-            return Ok(Self { file: None, path, part, reader, bytes: 0, reported_at });
+            return Ok(Self { file: None, path, part, reader, bytes: 0 });
         }
         check_absent(&path)?;
         let file = OpenOptions::new().create(true).truncate(false).read(true).write(true).mode(0o600).open(&part);
@@ -346,7 +367,7 @@ impl BackupOutput {
         if found.permissions().mode() & 0o044 != 0 {
             eprintln!("ringraft: warning: the file system lets other users read {}", path.display());
         }
-        Ok(Self { file: Some(file), path, part, reader, bytes: 0, reported_at })
+        Ok(Self { file: Some(file), path, part, reader, bytes: 0 })
     }
 
     pub(crate) fn write(&mut self, bytes: &[u8]) -> Result<()> {
@@ -375,13 +396,6 @@ impl BackupOutput {
         file.set_len(bytes).and_then(|()| file.seek(SeekFrom::Start(bytes))).map_err(of_target(&self.part))?;
         self.bytes = bytes;
         Ok(())
-    }
-
-    fn tell(&mut self, group: u32) {
-        if self.reported_at.elapsed() >= REPORT_EVERY {
-            self.reported_at = Instant::now();
-            eprintln!("ringraft: group {group}, {} MiB so far", self.bytes >> 20);
-        }
     }
 
     /// Finishes the file, verifies it, and gives it its final name.

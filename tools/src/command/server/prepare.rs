@@ -14,6 +14,7 @@ mod host;
 mod insert;
 mod plan;
 mod present;
+mod shares;
 mod steps;
 
 use std::collections::BTreeSet;
@@ -150,7 +151,7 @@ fn found(arguments: &Prepare, hosts: Vec<Host>) -> Result<String> {
         (Some(_), _) => steps::UNDER_OLD_AUTHORITY,
         (None, _) => steps::UNDER_NEW_AUTHORITY,
     };
-    let steps = format!("{preface}{}", steps(dir, &plan, &nodes));
+    let steps = format!("{preface}{}", steps(dir, &plan, &[], &nodes));
     let write = || {
         let signer = write_common(dir, &plan, old.as_ref(), &nodes)?;
         nodes.iter().try_for_each(|node| write_node(dir, signer.as_ref(), node))?;
@@ -204,7 +205,7 @@ fn add(arguments: &Prepare, hosts: Vec<Host>) -> Result<String> {
         write_node(dir, signer.as_ref(), node)?;
         insert(&dir.join(INVENTORY), &files::inventory_line(&plan, node), insert::hosts);
     }
-    let steps = steps(dir, &plan, &nodes);
+    let steps = steps(dir, &plan, &present, &nodes);
     authority::write(&dir.join(format!("operator/steps-{first_id}.txt")), &steps, true)?;
     Ok(steps)
 }
@@ -328,11 +329,29 @@ mod tests {
         );
         assert_eq!([0, 1, 2].map(|place| of(place).local().zone.0.as_str()), ["", "a", "Rack-b"]);
         assert_eq!(of(2).services().http, "db3.example:8080");
-        let steps = steps(&given.dir, &plan, &nodes);
+        let steps = steps(&given.dir, &plan, &[], &nodes);
         assert!(
             steps.contains("TCP 7100-7106") && steps.contains("8080") && steps.contains("'[fd00::2]:ringraft-node'"),
             "{steps}"
         );
+    }
+
+    #[test]
+    fn the_steps_state_each_nodes_share_of_the_keys() {
+        let printed = |line: &str| {
+            let given = arguments(line);
+            let (plan, nodes) = configure(&given).unwrap();
+            steps(&given.dir, &plan, &[], &nodes)
+        };
+        assert!(printed("--cores 1 a b c").contains("\nEvery node holds all the keys.\n"));
+        let six = printed("--cores 1 a b c d e f");
+        assert!(
+            six.contains("\nnode 6 (f) holds ") && six.contains(" holds 5 of 6 groups, 83% of the keys\n"),
+            "{six}"
+        );
+        assert!(!six.contains("estimates"), "{six}");
+        let zoned = printed("--cores 1 a@x b@x c@y d@z");
+        assert!(zoned.contains("node 4 (d) holds 6 of 6 groups, 100% of the keys") && zoned.contains("estimates"));
     }
 
     #[test]

@@ -14,7 +14,7 @@ const OWN: [&str; 5] = ["id", "peers", "zone", "tls_certificate", "tls_key"];
 /// The settings of a node, as its `node.toml` has them now.
 pub(super) struct PresentNode {
     pub(super) id: u64,
-    host: String,
+    pub(super) host: String,
     pub(super) values: BTreeMap<&'static str, String>,
 }
 

@@ -8,7 +8,8 @@ use ringraft_tools::authority::SCRAPER;
 
 use super::files::scrapes_with_tls;
 use super::plan::{Creation, Plan, PreparedNode};
-use super::{ADMIN, CONFIG_DIR, INVENTORY, SCRAPE};
+use super::present::PresentNode;
+use super::{ADMIN, CONFIG_DIR, INVENTORY, SCRAPE, shares};
 
 /// The usual limit of locked memory.
 const LOGIN_LOCKED_BYTES: u64 = 8 << 20;
@@ -33,8 +34,8 @@ fn here(dir: &Path, file: &str) -> String {
     quoted(&Path::new(".").join(dir).join(file).components().collect::<PathBuf>().to_string_lossy())
 }
 
-/// Commands are indented, and nothing else is.
-pub(super) fn steps(dir: &Path, plan: &Plan, nodes: &[PreparedNode]) -> String {
+/// The steps for the new `nodes`, which join the `present` ones. Commands are indented, and nothing else is.
+pub(super) fn steps(dir: &Path, plan: &Plan, present: &[PresentNode], nodes: &[PreparedNode]) -> String {
     let first = &nodes[0].config;
     let (count, shards, groups) = (nodes.len(), first.shards, first.groups);
     let mut text = if nodes[0].creation == Creation::Join {
@@ -49,6 +50,7 @@ pub(super) fn steps(dir: &Path, plan: &Plan, nodes: &[PreparedNode]) -> String {
     } else {
         format!("{count} node(s) with {shards} shard(s) each, and {groups} groups.\n")
     };
+    text.push_str(&shares::describe(present, nodes));
     let last = plan.port + (shards - 1);
     let native = if shards == 1 { last.to_string() } else { format!("{}-{last}", plan.port) };
     let _ = write!(text, "\n1. In the firewalls, open TCP {native} to the other nodes and to native and Redis clients");
@@ -79,7 +81,7 @@ pub(super) fn steps(dir: &Path, plan: &Plan, nodes: &[PreparedNode]) -> String {
     } else if scrapes_with_tls(plan, &nodes[0]) {
         let _ = writeln!(
             text,
-            "It is the user {SCRAPER}, who needs the right `--cluster status` while permissions are on."
+            "It is the user {SCRAPER}, who needs the permission `--cluster status` while permissions are on."
         );
     }
     if first.cpus.0.is_empty() && shards > 1 {

@@ -251,7 +251,9 @@ fn the_next_node_may_stop_when_the_one_before_is_back() {
     assert!(expect(&ringraft(&["node", "list", "--addr", &addresses]), 1).contains("active, down"));
     let refused = json_of(&wait("3", "1500"), 1);
     assert!(refused["problems"].to_string().contains("node 2 does not answer"), "{refused}");
-    json_of(&wait("2", "20000"), 0);
+    let of_dead_node = wait("2", "20000");
+    json_of(&of_dead_node, 0);
+    assert!(String::from_utf8_lossy(&of_dead_node.stderr).contains("node 2 is already down"), "{of_dead_node:?}");
     cluster.start_node(2).expect("it starts again");
     json_of(&wait("3", "20000"), 0);
     expect(&ringraft(&["wait", "--healthy", "--timeout-ms", "20000", "--addr", &addresses]), 0);

@@ -124,7 +124,10 @@ fn a_drained_node_leads_nothing_also_after_a_restart_until_that_is_undone() {
     cluster.start_node(node).expect("it starts again");
     cluster.serve();
     assert!(run(&["status"]).contains(&format!("node {node} is drained")));
+    assert_eq!(run(&["node", "list"]).matches("active, drained").count(), 1);
+    assert_eq!(run(&["node", "list", "--json"]).matches("\"drained\": true").count(), 1);
     assert!(run(&["node", "drain", &id, "--undo"]).contains("may lead again"));
+    assert!(!run(&["node", "list"]).contains("active, drained"));
     assert!(!cluster.data_directory(node).join("DRAINED").exists());
     assert!(eventually(3 * TIMEOUT, || leads(&mut cluster).then_some(())).is_some(), "it gets its share back");
 }
@@ -133,7 +136,7 @@ fn a_drained_node_leads_nothing_also_after_a_restart_until_that_is_undone() {
 fn a_drain_that_nobody_can_relieve_says_so() {
     let cluster = TestCluster::start(&shape(1));
     let address = cluster.address(1);
-    for (node, code, expected) in [("1", 1, "still leads the groups [0]"), ("2", 2, "no node 2")] {
+    for (node, code, expected) in [("1", 1, "still leads group 0."), ("2", 2, "no node 2")] {
         let (found, said) =
             ringraft_within(TIMEOUT, &["node", "drain", node, "--timeout-ms=5000", "--endpoints", &address]);
         assert!(found == Some(code) && said.contains(expected), "{found:?} {said}");

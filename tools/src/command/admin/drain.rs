@@ -14,6 +14,7 @@ use ringraft_tools::status::{self, ClusterStatus};
 use serde_json::json;
 
 use super::change::{refused, unconfirmed};
+use super::status::named;
 use crate::command::shared::client::ClusterArgs;
 use crate::command::shared::outcome::{CommandOutcome, Usage};
 
@@ -82,8 +83,9 @@ pub(super) fn run(&Drain { node, undo, ref target }: &Drain) -> Result<CommandOu
         println!("node {node} is drained: it leads no group");
     } else {
         eprintln!(
-            "ringraft: node {node} is drained, but still leads the groups {led:?}. It hands them over when another voter is up, \
-             has caught up, and is neither drained nor slow"
+            "ringraft: node {node} is drained, but still leads {}. It hands a group over when another voter is up, \
+             has caught up, and is neither drained nor slow",
+            named(&led)
         );
     }
     Ok(CommandOutcome::of(is_done))

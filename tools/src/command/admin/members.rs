@@ -26,7 +26,7 @@ use crate::command::shared::table;
 const LIST_EXAMPLES: &str = "\
 Examples:
   ringraft node list --dir ./cluster
-  ringraft node list --endpoints 10.0.0.1:7100 --json | jq '.nodes[] | {id, state, down}'
+  ringraft node list --endpoints 10.0.0.1:7100 --json | jq '.nodes[] | {id, state, down, drained}'
 
 Exit code 1: a node is down.";
 
@@ -185,6 +185,7 @@ fn list(target: &ClusterArgs) -> Result<CommandOutcome> {
         for node in object["nodes"].as_array_mut().into_iter().flatten() {
             let id = node["id"].as_u64().unwrap_or(0);
             node["down"] = json!(down.contains(&id));
+            node["drained"] = json!(is_drained(&reports, id));
             node["version"] = json!(version(&reports, id));
             node["needs_restart"] = json!(needs_restart(&reports, id));
         }
@@ -196,8 +197,13 @@ fn list(target: &ClusterArgs) -> Result<CommandOutcome> {
     let mut table =
         table::headed(head.into_iter().chain(has_zones.then_some("zone")).chain(["version", "needs a restart"]));
     for node in topology.nodes() {
-        let (id, state) = (node.id.0, state_name(node.state));
-        let state = if down.contains(&id) { format!("{state}, down") } else { state.to_owned() };
+        let id = node.id.0;
+        let mut state = state_name(node.state).to_owned();
+        if down.contains(&id) {
+            state.push_str(", down");
+        } else if is_drained(&reports, id) == Some(true) {
+            state.push_str(", drained");
+        }
         let groups = admin::groups_of(topology, id).to_string();
         let votes = if topology.replicas(CONTROL_GROUP).contains(&node.id) { "yes" } else { "no" };
         let zone = has_zones.then(|| topology.zone(node.id).unwrap_or("-").to_owned());
@@ -209,11 +215,16 @@ fn list(target: &ClusterArgs) -> Result<CommandOutcome> {
     }
     println!("{table}");
     println!("epoch {}, {} group(s)", topology.epoch(), topology.groups());
-    // One of them may be that the node would not start again.
+    // A warning may say that the node would not start again.
     for shard in &reports {
         shard.warnings.iter().for_each(|warning| eprintln!("ringraft: warning: node {}: {warning}", shard.node));
     }
     Ok(outcome)
+}
+
+/// Whether a node is drained; `None` if it has not answered.
+fn is_drained(reports: &[ShardReport], id: u64) -> Option<bool> {
+    reports.iter().find(|shard| shard.node == id).map(|shard| shard.drained)
 }
 
 /// The version of a node. Up to 0.1.1, only its peers report it.

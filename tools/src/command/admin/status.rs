@@ -162,23 +162,24 @@ fn spaces(status: &ClusterStatus) -> impl Iterator<Item = String> {
     })
 }
 
-fn named(groups: impl Iterator<Item = u32>) -> String {
-    let groups: Vec<String> = groups.map(|group| group.to_string()).collect();
+/// Names one or more groups in a sentence: `group 3`, or `groups 0, 1`.
+pub(super) fn named(groups: &[u32]) -> String {
+    let noun = if groups.len() == 1 { "group" } else { "groups" };
+    let numbers: Vec<String> = groups.iter().take(GROUPS_NAMED_MAX).map(u32::to_string).collect();
     match groups.len().saturating_sub(GROUPS_NAMED_MAX) {
-        0 => groups.join(", "),
-        more => format!("{} and {more} more", groups[..GROUPS_NAMED_MAX].join(", ")),
+        0 => format!("{noun} {}", numbers.join(", ")),
+        more => format!("{noun} {} and {more} more", numbers.join(", ")),
     }
 }
 
 /// A line for each node that an operator has chosen to lead groups.
 fn pins(status: &ClusterStatus) -> impl Iterator<Item = String> {
     status.shards.chunk_by(|one, other| one.node == other.node).filter_map(|shards| {
-        let groups = named(shards.iter().flat_map(|shard| shard.report().pinned_groups));
+        let groups: Vec<u32> = shards.iter().flat_map(|shard| shard.report().pinned_groups).collect();
         let node = shards[0].node;
         (!groups.is_empty()).then(|| {
-            format!(
-                "node {node} is pinned as the leader of group {groups}: `ringraft transfer --group N --undo` lifts that"
-            )
+            let groups = named(&groups);
+            format!("node {node} is pinned as the leader of {groups}: `ringraft transfer --group N --undo` lifts that")
         })
     })
 }
@@ -187,8 +188,8 @@ fn pins(status: &ClusterStatus) -> impl Iterator<Item = String> {
 fn zone_risks(status: &ClusterStatus) -> impl Iterator<Item = String> {
     let newest = status.reports().filter(|shard| shard.shard == 0).max_by_key(|shard| shard.topology_epoch);
     newest.into_iter().flat_map(|shard| shard.stopped_by_zones).map(|(zone, groups)| {
-        let named = named(groups.into_iter());
-        format!("if zone {zone} fails, group {named} would stop: a group is safe only with replicas in three zones")
+        let named = named(&groups);
+        format!("if zone {zone} fails, {named} would stop: a group is safe only with replicas in three zones")
     })
 }
 

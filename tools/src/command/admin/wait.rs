@@ -50,10 +50,12 @@ pub(crate) struct Wait {
 pub(crate) fn run(arguments: &Wait) -> Result<CommandOutcome> {
     let Wait { node, target, .. } = arguments;
     let deadline = Instant::now() + target.timeout();
-    let (mut before, mut reported, mut checks) = (BTreeMap::new(), Vec::new(), 0);
-    let (problems, warnings) = loop {
+    let mut before = BTreeMap::new();
+    let mut reported = Vec::new();
+    let mut checks = 0;
+    let (problems, warnings, is_node_silent) = loop {
         checks += 1;
-        let (problems, warnings) = match target.topology() {
+        let (problems, warnings, is_node_silent) = match target.topology() {
             Ok(mut topology) => {
                 if let Some(node) = node.filter(|node| topology.nodes.iter().all(|known| known.node != *node)) {
                     return Err(Usage::of(format!("the cluster has no node {node}")).into());
@@ -61,12 +63,13 @@ pub(crate) fn run(arguments: &Wait) -> Result<CommandOutcome> {
                 let report = resharding::status(&mut topology).report();
                 let problems = report.problems(&topology, &before, *node);
                 before = report.commits();
-                (problems, report.warnings())
+                let is_silent = node.is_some_and(|node| report.shards.iter().all(|shard| shard.node != node));
+                (problems, report.warnings(), is_silent)
             }
-            Err(error) => (vec![format!("{error:#}")], Vec::new()),
+            Err(error) => (vec![format!("{error:#}")], Vec::new(), false),
         };
         if problems.is_empty() || checks > 1 && Instant::now() + PAUSE >= deadline {
-            break (problems, warnings);
+            break (problems, warnings, is_node_silent);
         }
         if checks > 1 && problems != reported {
             eprintln!("ringraft: waiting: {}", problems.join("; "));
@@ -85,6 +88,9 @@ pub(crate) fn run(arguments: &Wait) -> Result<CommandOutcome> {
     } else {
         let what = node.map_or_else(|| "not healthy".to_owned(), |node| format!("node {node} must not be stopped yet"));
         eprintln!("ringraft: {what}: {}", problems.join("; "));
+    }
+    if is_node_silent && let Some(node) = node {
+        eprintln!("ringraft: node {node} is already down, or cannot be reached from here");
     }
     for warning in warnings {
         eprintln!("ringraft: warning: {warning}");

@@ -384,7 +384,8 @@ impl Connection {
 
     fn put_unsent(&self, unsent: SendBuffer, sealed: usize) {
         if let Some(tls) = &mut *self.0.tls.borrow_mut() {
-            (tls.unsent, tls.sealed) = (unsent, sealed);
+            tls.unsent = unsent;
+            tls.sealed = sealed;
         }
     }
 

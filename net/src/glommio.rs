@@ -168,7 +168,8 @@ mod io_uring_tests {
                 if count == 0 {
                     let more = sent.len().min(written + 1_500_000); // more than is already encrypted
                     connection.write_all(&sent[written..more]).await.unwrap();
-                    (written, was_full) = (more, true);
+                    written = more;
+                    was_full = true;
                 }
             }
             assert!(was_full);

@@ -110,13 +110,13 @@ pub enum RequestProtocol {
 /// The label `outcome` of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RequestEnd {
-    /// It was carried out, also if it found no key or its condition did not hold.
+    /// The request was executed, even if it found no key or its condition did not hold.
     Done,
     /// The client was sent to another shard or node.
     Redirected,
-    /// It is malformed, or not allowed.
+    /// The request is malformed, or not allowed.
     Refused,
-    /// The cluster could not serve it, or its outcome is unknown.
+    /// The cluster could not serve the request, or its outcome is unknown.
     Failed,
 }
 

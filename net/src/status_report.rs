@@ -52,7 +52,7 @@ pub struct ShardReport {
     pub needs_restart: Option<Vec<String>>,
     /// The CPU time of the node's process since its start, all shards together.
     pub process_cpu_us: Option<u64>,
-    /// Its disk and network together are far slower than those of the other nodes.
+    /// Whether the node's disk and network together are far slower than the other nodes'.
     pub slow: bool,
     /// An operator has told the node to lead no group, and a restart keeps that.
     pub drained: bool,
@@ -84,7 +84,7 @@ pub struct ShardReport {
     pub caveats: Vec<String>,
     /// For how long each kind of background work has been under way, if at all.
     pub background_us: BTreeMap<String, u64>,
-    /// Those of `peers_connected` that have not answered for seconds, or answer only after an election timeout.
+    /// The nodes in `peers_connected` that have not answered for seconds, or answer only after an election timeout.
     pub silent_peers: Vec<u64>,
     /// The shard started only seconds ago, so its links may still be coming up.
     pub just_started: bool,
@@ -181,7 +181,7 @@ pub struct CounterReport {
     pub scrubs: u64,
     pub damages_found: u64,
     pub repairs: u64,
-    /// Those that only people read.
+    /// The other counters, which only people read.
     #[serde(flatten)]
     pub others: BTreeMap<String, u64>,
 }

@@ -126,9 +126,9 @@ impl ValidConfig {
         Self { salt, ..self.clone() }
     }
 
-    /// This configuration for a new log that is filled from an old one while its groups are stopped. Such a log keeps no
-    /// segments ready, and allocates its files without writing zeros. The files still read as zeros, but the first write
-    /// to each block makes a flush more expensive.
+    /// This configuration for a new log that is filled from an old one while its groups are stopped. Such a log keeps
+    /// no segments ready, and allocates its files without writing zeros. The files still read as zeros, but the first
+    /// write to each block makes a flush more expensive.
     #[doc(hidden)]
     #[must_use]
     pub fn hurried(&self) -> Self {

@@ -105,7 +105,7 @@ pub enum WalError {
 }
 
 impl WalError {
-    /// The same call may succeed later.
+    /// Whether the same call may succeed later.
     #[must_use]
     pub fn is_retryable(&self) -> bool {
         matches!(self, Self::Full | Self::Backlog { .. } | Self::NotFlushed { .. })
@@ -183,7 +183,7 @@ pub enum SnapshotError {
 }
 
 impl SnapshotError {
-    /// The same call may succeed later.
+    /// Whether the same call may succeed later.
     #[must_use]
     pub fn is_retryable(&self) -> bool {
         matches!(self, Self::Busy { .. })

@@ -21,8 +21,8 @@ pub(crate) fn may_write_again(error: &DiskError) -> bool {
     *error == DiskError::NoSpace
 }
 
-/// Batches become durable in sequence order, each by its own flush. `flushed` says for the pending batches, oldest first,
-/// whether their flush has finished.
+/// Batches become durable in sequence order, each by its own flush. `flushed` says for the pending batches, oldest
+/// first, whether their flush has finished.
 #[inline]
 pub(crate) fn oldest_is_durable(mut flushed: impl Iterator<Item = bool>) -> bool {
     flushed.next() == Some(true)
@@ -86,8 +86,8 @@ pub(crate) enum ReplicaState {
 }
 
 /// The state that is carried from a replica's old log into its new one, in the order of writing. The new log keeps the
-/// floor in the beginning, because earlier logs of the replica may have acknowledged entries up to there (thesis 4.2.1).
-/// The new log also keeps the vote, or the replica could vote twice in a term (Raft figure 2).
+/// floor in the beginning, because earlier logs of the replica may have acknowledged entries up to there (thesis
+/// 4.2.1). The new log also keeps the vote, or the replica could vote twice in a term (Raft figure 2).
 #[inline]
 pub(crate) fn carried_state(
     beginning: Option<Beginning>,

@@ -203,8 +203,8 @@ pub enum ClientError {
     /// The request was sent, but its session expired before the answer came. The request may have been applied.
     #[error("the session expired; the request may have been applied")]
     SessionExpired,
-    /// The request was sent, but the connection broke or the server does not know the outcome. The request may have been
-    /// applied, or may yet be.
+    /// The request was sent, but the connection broke or the server does not know the outcome. The request may have
+    /// been applied, or may yet be.
     #[error("the outcome is unknown: it may have been or may yet be applied")]
     OutcomeUnknown,
     /// The cluster refused this client, or is not the expected cluster. [`RefusalCode::Stopping`] means that the

@@ -67,12 +67,13 @@ pub enum WatchMessage {
     },
 }
 
-/// A message of [`list_and_watch`](crate::client_library::tokio::Client::list_and_watch). Apply all messages in order to a
-/// map, and that map mirrors the keys.
+/// A message of [`list_and_watch`](crate::client_library::tokio::Client::list_and_watch). Apply all messages in order
+/// to a map, and that map mirrors the keys.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum ListWatchMessage {
-    /// Clear the local copy, because all existing keys follow. This message comes first, and again if changes were missed.
+    /// Clear the local copy, because all existing keys follow. This message comes first, and again if changes were
+    /// missed.
     Reset,
     /// An existing key before [`Self::Complete`], and a change of a key afterwards.
     Change(Change),
@@ -138,7 +139,9 @@ impl WatchProgress {
                 continue;
             }
             if index > self.next {
-                (self.next, self.delivered, self.again) = (index, 0, 0);
+                self.next = index;
+                self.delivered = 0;
+                self.again = 0;
             }
             self.delivered += 1;
             let (key, value) = (item.key.to_vec(), item.value.map(<[u8]>::to_vec));
@@ -157,7 +160,9 @@ impl WatchProgress {
 
     fn move_to(&mut self, next: u64) {
         if next > self.next {
-            (self.next, self.delivered, self.again) = (next, 0, 0);
+            self.next = next;
+            self.delivered = 0;
+            self.again = 0;
         }
     }
 }

@@ -63,7 +63,8 @@ fn respell_range(words: &mut Vec<&[u8]>, mut bounds: Bounds, first: usize) {
         options = rest;
         match (option.to_ascii_uppercase().as_slice(), rest) {
             (b"LIMIT", [offset, given, rest @ ..]) if integer(offset).and(integer(given)).is_some() => {
-                (count, options) = (integer(given), rest);
+                count = integer(given);
+                options = rest;
                 continue;
             }
             (b"LIMIT", _) => return, // the replica names the mistake

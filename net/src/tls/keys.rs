@@ -54,7 +54,7 @@ pub const GRACE: Duration = Duration::from_secs(7 * 86_400);
 pub struct Files {
     /// This process's certificate, followed by any intermediates.
     pub certificate: PathBuf,
-    /// Its key. Nobody else may read it.
+    /// The certificate's private key. Other users must not be able to read the file.
     pub key: PathBuf,
     /// The trusted authorities: one, or both the old and the new one during a rotation.
     pub authorities: PathBuf,

@@ -1,4 +1,4 @@
-//! The condition of a shard, which it sends to the same shard of every other node: its clock, its space and its disk's speed.
+//! A shard's condition, sent to the same shard of every other node: its clock, its space and its disk's speed.
 //!
 //! It is the head of a `Report` frame whose correlation is [`CONDITION`].
 //! It is soft state: the safety of a log never depends on it.

@@ -47,17 +47,18 @@ pub struct HealthReport {
 /// The state of one replica.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Archive, Serialize, Deserialize)]
 pub struct StateSize {
-    /// Its last applied entry.
+    /// The index of the replica's last applied entry.
     pub applied: u64,
     /// The memory of its keys and sessions as of that entry.
     pub data_bytes: u64,
     /// The group.
     pub group: u32,
-    /// It has caught up since its start, and lacks no memory. So its size was the group's a moment ago.
+    /// Whether the replica has caught up since its start, and lacks no memory. Then its size was the group's a moment
+    /// ago.
     pub is_current: bool,
-    /// It has no memory to go on from its state.
+    /// Whether the replica lacks the memory to apply further entries.
     pub is_starved: bool,
-    /// It could hold the group's present state, and asks the leader for a new snapshot.
+    /// Whether the replica could hold the group's present state, and asks the leader for a new snapshot.
     pub wants_snapshot: bool,
 }
 

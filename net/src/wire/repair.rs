@@ -27,7 +27,7 @@ pub struct RepairQuestion {
 /// What one node has on its disk of one group, with or without a replica.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Archive, Serialize, Deserialize)]
 pub struct GroupWitness {
-    /// Its term.
+    /// The node's current term in the group.
     pub term: u64,
     /// The term of its last entry.
     pub last_term: u64,
@@ -37,9 +37,9 @@ pub struct GroupWitness {
     pub floor_term: u64,
     /// The index of that entry.
     pub floor_index: u64,
-    /// It has a replica that knows the voters.
+    /// Whether the node has a replica that knows the voters.
     pub knows_voters: bool,
-    /// It is one of them.
+    /// Whether the node is one of those voters.
     pub is_voter: bool,
     /// The asking node is a member there.
     pub names_asker: bool,

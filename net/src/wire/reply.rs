@@ -116,7 +116,7 @@ pub enum OutcomeRef<'a> {
         #[rkyv(with = AsString)]
         message: &'a str,
     },
-    /// It may have been applied or may yet be.
+    /// The request may have been applied, or may yet be.
     OutcomeUnknown,
     /// Not applied: the node cannot serve now (starting, stopping, full).
     Unavailable {

@@ -28,9 +28,9 @@ pub struct Standing {
     pub is_answer: bool,
     /// The sender would serve clients far worse than others.
     pub is_slow: bool,
-    /// It has just lost a group, other than to the balance of leaders.
+    /// Whether the sender has just lost a group, other than to the balance of leaders.
     pub has_lost_group: bool,
-    /// It has discarded its log, and waits for the answers of other nodes.
+    /// Whether the sender has discarded its log, and waits for the answers of other nodes.
     pub lacks_log: bool,
 }
 
@@ -39,7 +39,7 @@ pub struct Standing {
 pub struct LogTimeReading {
     /// The time that the newest committed `Clock` has set, as far as the sender knows.
     pub log_ms: u64,
-    /// That time, plus at most the time since that entry was made.
+    /// `log_ms`, plus at most the time since that entry was made.
     pub now_ms: u64,
     /// The group.
     pub group: u32,

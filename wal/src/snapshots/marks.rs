@@ -67,7 +67,8 @@ impl<D: Disk> Wal<D> {
     pub fn append_beginning(&mut self, group: u32, beginning: Beginning, disk: &mut D) -> Result<Appended, WalError> {
         let accepted = self.push_beginning(group, beginning, false, disk)?;
         let durable = self.summary(group);
-        (durable.entry, durable.snapshot) = (None, None);
+        durable.entry = None;
+        durable.snapshot = None;
         self.void_log(group, 1);
         let known = self.groups.entry(group).or_default();
         known.marks.clear();

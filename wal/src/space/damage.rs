@@ -62,7 +62,8 @@ impl<D: Disk> Wal<D> {
     pub(crate) fn go_on_retiring(&mut self, disk: &mut D) {
         let Some(segment_id) = self.scrub.retiring.filter(|_| self.poison.is_none()) else { return };
         if segment_id < self.segments.live_id() {
-            (self.scrub.retiring, self.marks) = (None, 0); // an idle log declares it with its next mark
+            self.scrub.retiring = None;
+            self.marks = 0; // an idle log declares it with its next mark
         } else if segment_id == self.segments.newest_id() {
             self.close_open();
             _ = self.leave_segment(disk); // without a free file, a later tick tries again

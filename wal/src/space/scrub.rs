@@ -84,7 +84,8 @@ impl SegmentScrub {
 
     pub(crate) fn retire(&mut self, segment_id: u64, problem: String) {
         if self.retiring < Some(segment_id) {
-            (self.retiring, self.finding) = (Some(segment_id), Some(problem));
+            self.retiring = Some(segment_id);
+            self.finding = Some(problem);
         }
     }
 }

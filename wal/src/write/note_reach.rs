@@ -13,8 +13,8 @@ use crate::wal::Wal;
 const NOTE_TICKS: u32 = 4;
 
 impl<D: Disk> Wal<D> {
-    /// The sequence of the newest batch that has records. The durability marks after that batch are left out: if the note
-    /// named one, recovery would treat damage to the mark as corruption.
+    /// The sequence of the newest batch that has records. The durability marks after that batch are left out: if the
+    /// note named one, recovery would treat damage to the mark as corruption.
     fn records_end(&self) -> u64 {
         self.accepted_sequence() - u64::from(self.marks)
     }

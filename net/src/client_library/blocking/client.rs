@@ -61,7 +61,8 @@ macro_rules! blocking_calls {
 type CallResult<T> = Result<Answer<T>, ClientError>;
 
 impl BlockingClient {
-    /// Connects to the cluster that `hosts` (`HOST:PORT`) belong to. Waits up to `options.request_timeout` for a node to answer.
+    /// Connects to the cluster that `hosts` (`HOST:PORT`) belong to. Waits up to `options.request_timeout` for a node
+    /// to answer.
     ///
     /// # Errors
     /// [`ConnectError`].
@@ -216,7 +217,8 @@ impl Iterator for BlockingListWatch {
     }
 }
 
-/// A [`Lock`] whose calls block. The client's thread renews the lock, and releases a dropped one if the client still exists.
+/// A [`Lock`] whose calls block. The client's thread renews the lock, and releases a dropped one if the client still
+/// exists.
 #[derive(Debug)]
 #[must_use = "a lock that is dropped is released"]
 pub struct BlockingLock {

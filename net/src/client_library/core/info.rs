@@ -15,7 +15,8 @@ pub struct ClusterInfo {
     pub epoch: u64,
     /// Number of groups.
     pub groups: u32,
-    /// Number of shards per node. While that number changes, this is the higher one, and `addresses` has each node's shards.
+    /// Number of shards per node. While that number changes, this is the higher one, and `addresses` has each node's
+    /// shards.
     pub shards: u16,
     /// The ids of the nodes.
     pub nodes: Vec<u64>,

@@ -71,8 +71,8 @@ impl Listing {
         ListStep::Read(Operation::Range { group: *group, start, end, limit, keys_only: false })
     }
 
-    /// Handles the page that was read at the log index `index`, and returns its keys. The driver passes the first key to
-    /// [`Self::deliver`], and as many more as it can keep in memory. The other keys are read again.
+    /// Handles the page that was read at the log index `index`, and returns its keys. The driver passes the first key
+    /// to [`Self::deliver`], and as many more as it can keep in memory. The other keys are read again.
     ///
     /// # Errors
     /// The page is malformed.

@@ -15,11 +15,11 @@ use super::{
 use crate::keys::LEADER_CHECK;
 use crate::wire::{ArchivedReply, Consistency, OperationRef, Outcome, RequestRef};
 
-/// A connection is overdue if it owes a reply or a greeting, and has received nothing for this long.
+/// A connection is overdue if it owes a reply or a greeting, and has received nothing for this many microseconds.
 pub(super) const OVERDUE_US: u64 = 100_000;
-/// The time between two checks.
+/// The pause between two leader checks, in microseconds.
 const PAUSE_US: u64 = 25_000;
-/// The same after a check was denied, as it is by older releases.
+/// The pause after a leader check was denied, in microseconds. Nodes of older releases deny these checks.
 const DENIED_PAUSE_US: u64 = 60_000_000;
 
 /// When the next leader checks may be sent, and to which node.

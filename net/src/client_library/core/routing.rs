@@ -173,7 +173,8 @@ impl Routing {
         for (old, now) in old_endpoints.iter().zip(&moves) {
             if let Some(now) = now {
                 let state = &mut self.endpoints[*now as usize];
-                (state.attempts, state.retry_at_us) = (old.attempts, old.retry_at_us);
+                state.attempts = old.attempts;
+                state.retry_at_us = old.retry_at_us;
             }
         }
         let new_indexes: Vec<_> = old_nodes.iter().map(|node| self.node_index_of(*node)).collect();

@@ -91,7 +91,8 @@ impl WatchedGroup {
     fn search_on(&mut self) -> bool {
         let Some(search) = self.search.as_mut().filter(|search| search.unasked > 0) else { return false };
         search.unasked -= 1;
-        (self.link, self.skip) = (None, if search.unasked > 0 { self.skip + 1 } else { search.best.1 });
+        self.link = None;
+        self.skip = if search.unasked > 0 { self.skip + 1 } else { search.best.1 };
         true
     }
 
@@ -104,7 +105,8 @@ impl WatchedGroup {
         if self.search_on() {
             return false;
         }
-        (self.link, self.skip) = (None, self.skip + 1);
+        self.link = None;
+        self.skip += 1;
         self.failing_since_us.get_or_insert(now_us);
         // The first round over the nodes has no pauses.
         let round = self.attempts / nodes.max(1) as u32;
@@ -298,13 +300,17 @@ impl Watcher {
         let mut messages = Vec::new();
         match event {
             WatchEvent::Changes { next, items, .. } => {
-                (group.attempts, group.failing_since_us, group.search) = (0, None, None);
+                group.attempts = 0;
+                group.failing_since_us = None;
+                group.search = None;
                 group.left = None;
                 let taken = group.progress.changes(number, next, &items, &mut messages);
                 taken.map_err(|error| ClientError::BadRequest { message: error.to_string() })?;
             }
             WatchEvent::Ended { end: WatchEnd::Compacted, index, .. } => {
-                (group.link, group.attempts, group.failing_since_us) = (None, 0, None);
+                group.link = None;
+                group.attempts = 0;
+                group.failing_since_us = None;
                 let here = (index, group.skip);
                 let search = group.search.get_or_insert(Search { unasked: self.info.nodes.len(), best: here });
                 search.best = search.best.min(here);

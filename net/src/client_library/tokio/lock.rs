@@ -1,7 +1,7 @@
 //! Drives a [`Waiter`] and a [`Holder`] with tokio.
 //!
-//! Invariant: the clock of locks keeps running while the machine is suspended. Tokio's clock stops then, so every sleep is
-//! split into short ones.
+//! Invariant: the clock of locks keeps running while the machine is suspended. Tokio's clock stops then, so every sleep
+//! is split into short ones.
 
 use std::pin::pin;
 use std::time::Duration;
@@ -63,10 +63,11 @@ impl Lock {
         self.token
     }
 
-    /// A check for [`Client::commands`] that fences a write. The check fails once the lock is released, is taken by another
-    /// client, or has not been renewed for twice its time to live.
+    /// A check for [`Client::commands`] that fences a write. The check fails once the lock is released, is taken by
+    /// another client, or has not been renewed for twice its time to live.
     ///
-    /// The other keys of that request must have the lock's `{tag}`. If the lock's name has no tag, the whole name is the tag.
+    /// The other keys of that request must have the lock's `{tag}`. If the lock's name has no tag, the whole name is
+    /// the tag.
     #[must_use]
     pub fn check(&self) -> (&[u8], u64) {
         (&self.token_key, self.token)
@@ -110,11 +111,11 @@ impl Lock {
 }
 
 impl Client {
-    /// Takes the lock `name`, and waits up to `timeout` if another client holds it. Returns `None` if the timeout passes.
-    /// A timeout of zero tries once, and [`Duration::MAX`] waits forever.
+    /// Takes the lock `name`, and waits up to `timeout` if another client holds it. Returns `None` if the timeout
+    /// passes. A timeout of zero tries once, and [`Duration::MAX`] waits forever.
     ///
-    /// Waiters get the lock in the order of their arrival. A waiter that dies delays the others for its `ttl`, but for at
-    /// least 3 s and at most 10 s.
+    /// Waiters get the lock in the order of their arrival. A waiter that dies delays the others for its `ttl`, but for
+    /// at least 3 s and at most 10 s.
     ///
     /// The returned [`Lock`] renews itself in the background. If the holder dies, or if this call wins the lock but the
     /// answer is lost, the lock becomes free again after `ttl`.
@@ -123,8 +124,8 @@ impl Client {
     /// The user needs permission to read, write and watch the keys that begin with `name`.
     ///
     /// # Examples
-    /// A holder can lose its lock without noticing in time, for example while its process is paused. [`Lock::check`] makes
-    /// sure that such a holder's write is refused after another client has taken the lock.
+    /// A holder can lose its lock without noticing in time, for example while its process is paused. [`Lock::check`]
+    /// makes sure that such a holder's write is refused after another client has taken the lock.
     ///
     /// ```no_run
     /// # use ringraft_net::client_library as ringraft_client;

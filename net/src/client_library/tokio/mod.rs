@@ -1,4 +1,4 @@
-//! The async client, for tokio: one task owns the core and its sockets, and each [`Client`] sends requests to that task.
+//! The async client, for tokio: one task owns the core and its sockets, and each [`Client`] sends it requests.
 //!
 //! ```text
 //!   Client (any number, any thread) ── bounded channel ──▶ Driver task: Core, sockets, timer
@@ -129,8 +129,9 @@ enum DriverCommand {
 
 /// An async client of a cluster. Clones are cheap, and share one background task with its connections and sessions.
 ///
-/// The client finds the leader of each key's group, and retries a request until its timeout. With the default [`Options`], a
-/// write takes effect at most once. After an error, [`ClientError::is_outcome_unknown`] says whether it may have been applied.
+/// The client finds the leader of each key's group, and retries a request until its timeout. With the default
+/// [`Options`], a write takes effect at most once. After an error, [`ClientError::is_outcome_unknown`] says whether it
+/// may have been applied.
 ///
 /// # Examples
 /// ```no_run
@@ -161,11 +162,12 @@ pub struct Client {
 }
 
 impl Client {
-    /// Connects to the cluster that `hosts` (`HOST:PORT`) and `options.endpoints` belong to. One reachable node is enough.
+    /// Connects to the cluster that `hosts` (`HOST:PORT`) and `options.endpoints` belong to. One reachable node is
+    /// enough.
     ///
-    /// Starts the background task on the current runtime, and waits up to `options.request_timeout` for a node to send the
-    /// topology. A name that does not resolve is skipped, because some name services forget a node while it is down. A
-    /// name that resolves slowly does not delay the others.
+    /// Starts the background task on the current runtime, and waits up to `options.request_timeout` for a node to send
+    /// the topology. A name that does not resolve is skipped, because some name services forget a node while it is
+    /// down. A name that resolves slowly does not delay the others.
     ///
     /// # Errors
     /// [`ConnectError`].

@@ -68,8 +68,8 @@ impl Client {
         }
     }
 
-    /// Sets a key if its value is `expected`, where `None` means absent. Otherwise the answer is `Err` with the actual value.
-    /// The key loses its time to live, as with every plain write; see [`Client::compare_and_set_with_ttl`].
+    /// Sets a key if its value is `expected`, where `None` means absent. Otherwise the answer is `Err` with the actual
+    /// value. The key loses its time to live, as with every plain write; see [`Client::compare_and_set_with_ttl`].
     ///
     /// # Errors
     /// [`ClientError`].

@@ -13,8 +13,10 @@ use ::tokio::time::{Instant, timeout};
 use crate::client_library::watch::Change;
 use crate::limits::RANGE_BYTES_MAX;
 
-/// It is apart from the memory for events, because a watch keeps its events while it waits for a page.
+/// The memory for all pages of a client, in bytes. It is separate from the memory for events, because a watch keeps its
+/// events while it waits for a page.
 const PAGES_BYTES: usize = 32 << 20;
+/// How long an unread page keeps its memory before another listing may take that memory.
 const KEPT: Duration = Duration::from_millis(500);
 
 type Content = Mutex<Option<(VecDeque<Change>, OwnedSemaphorePermit)>>;

@@ -89,8 +89,9 @@ impl WatchStream {
 impl Client {
     /// Reports every change of the keys that begin with `prefix`, starting at `from`.
     ///
-    /// The call returns before the nodes have started the watch; see [`WatchFrom::Now`]. While no node serves the watch, the
-    /// stream waits without a timeout. If all nodes have too many watches to start another, the stream ends with an error.
+    /// The call returns before the nodes have started the watch; see [`WatchFrom::Now`]. While no node serves the
+    /// watch, the stream waits without a timeout. If all nodes have too many watches to start another, the stream ends
+    /// with an error.
     ///
     /// # Errors
     /// [`ClientError`].

@@ -146,7 +146,7 @@ pub(super) struct WatchLinks {
     space: Arc<Semaphore>,
     pub(super) page_space: PageSpace,
     subscriptions: AtomicU64,
-    /// That of the client, because a link may outlive the runtime of the watch that has opened it.
+    /// The client's runtime, because a link may outlive the runtime of the watch that has opened it.
     runtime: Handle,
     tls: Tls,
 }
@@ -203,7 +203,8 @@ struct LinkTask {
     /// The subscription of each correlation. Correlations count up, so that late events find none. 0 is the probe's.
     routes: BTreeMap<u32, u64>,
     correlation: u32,
-    /// It has the prefix of a watch, because a node audits a prefix that the user may not read.
+    /// The request with which the link probes its node. It reuses the prefix of a watch, because a node audits a prefix
+    /// that the user may not read.
     probe: WatchRequest,
     probe_at: Instant,
     /// The bytes that the connection had received when the last request or probe was sent.
@@ -211,7 +212,7 @@ struct LinkTask {
     /// Ends when a request or a probe is unanswered and another node leads.
     leader_check: Pin<Box<dyn Future<Output = ()> + Send>>,
     space: Arc<Semaphore>,
-    /// It waits for no space before this time.
+    /// Before this time, the link does not wait for space.
     patient_from: Instant,
 }
 

@@ -72,7 +72,7 @@ impl DiskCompletions {
         Self(Rc::new(Queue { ended: RefCell::default(), notify: Box::new(notify), host: None }))
     }
 
-    /// The same for a disk whose tasks and writes are run by this host.
+    /// Like [`Self::new`], for a disk whose tasks and writes are run by `host`.
     #[doc(hidden)]
     pub fn of_host(notify: impl Fn() + 'static, host: &'static dyn DiskHost) -> Self {
         Self(Rc::new(Queue { ended: RefCell::default(), notify: Box::new(notify), host: Some(host) }))

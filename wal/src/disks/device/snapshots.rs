@@ -34,10 +34,12 @@ const FREE_BYTES: u64 = 2 << 20;
 /// The pause between two steps leaves most of the time to flushes. It is this many times the step, for several files may
 /// be freed at once.
 const PAUSE_FACTOR: u32 = 20;
-/// Its bounds. The shortest applies if anything may wait for the file.
+/// The shortest pause between two steps. It always applies if anything may be waiting for the file to be freed.
 const PAUSE_MIN: Duration = Duration::from_millis(2);
+/// The longest pause between two steps.
 const PAUSE_MAX: Duration = Duration::from_millis(50);
-/// That is so if the volume has no space for this many such files, or more are freed at once: each takes up one operation.
+/// A file is freed with the shortest pauses if the volume has no space for this many files of its size, or if more than
+/// this many files are being freed at once, because each of them occupies one operation.
 const UNHURRIED_FILES: u64 = 6;
 
 /// The snapshots of one WAL's directory.

@@ -2,9 +2,9 @@
 //!
 //! Invariants:
 //! - A holder renews and releases only while the token key has its version, so it never touches a later holder's lock.
-//! - A holder counts the time to live from before it sent a request, and treats the lock as lost after four fifths of it.
-//!   So the holder learns of a loss before anybody else can take the lock, unless its process is paused. Only the fencing
-//!   token protects against such a pause.
+//! - A holder counts the time to live from before it sent a request, and treats the lock as lost after four fifths of
+//!   it. So the holder learns of a loss before anybody else can take the lock, unless its process is paused. Only the
+//!   fencing token protects against such a pause.
 
 use super::{RETRY_PAUSE_US, Reply, check, is_transient, milliseconds, token_key, values};
 use crate::client_library::ClientError;

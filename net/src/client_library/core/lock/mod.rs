@@ -8,8 +8,8 @@
 //!   TOKEN:waiter:ID        exists while that waiter is alive
 //! ```
 //! Invariants:
-//! - `NAME` and `TOKEN` are the lock itself. They are written together, and only if `NAME` is absent. So each holder gets a
-//!   higher token, even if some clients use only these two keys.
+//! - `NAME` and `TOKEN` are the lock itself. They are written together, and only if `NAME` is absent. So each holder
+//!   gets a higher token, even if some clients use only these two keys.
 //! - The lease and the queue hold text, because those simpler clients decode every key that begins with `NAME`.
 
 mod holder;
@@ -52,7 +52,8 @@ pub fn token_key(name: &[u8]) -> Result<Vec<u8>, ClientError> {
     Err(ClientError::BadRequest { message })
 }
 
-/// If `key` is the lease, the queue or a waiter's key of a lock, returns that lock's token key, which is a prefix of `key`.
+/// If `key` is the lease, the queue or a waiter's key of a lock, returns that lock's token key, which is a prefix of
+/// `key`.
 #[must_use]
 pub fn owning_token_key(key: &[u8]) -> Option<&[u8]> {
     let without_waiter = || {

@@ -6,9 +6,10 @@
 //!     └────── first in the queue, and lock is free ─┘
 //! ```
 //! Invariants:
-//! - A waiter watches one key: its predecessor's, or the lock's if it is first in the queue. So a release wakes one waiter.
-//! - No waiter moves back in the queue, or two could wait for each other. A request to join may arrive twice or late, so an
-//!   id can be in the queue twice: its first position counts.
+//! - A waiter watches one key: its predecessor's, or the lock's if it is first in the queue. So a release wakes one
+//!   waiter.
+//! - No waiter moves back in the queue, or two could wait for each other. A request to join may arrive twice or late,
+//!   so an id can be in the queue twice: its first position counts.
 //! - The queue only decides who tries next. Whatever happens to the queue, the lock has at most one holder.
 
 use super::holder::Holder;
@@ -23,10 +24,11 @@ use crate::wire::{Operation, OperationResult, Position};
 const WAITER_TTL_MIN_US: u64 = 3_000_000;
 /// The longest time to live of a waiter's key, in microseconds. A dead waiter blocks the queue until its key expires.
 const WAITER_TTL_MAX_US: u64 = 10_000_000;
-/// The queue's time to live, in microseconds. The first waiter renews the queue, so the queue must outlive that waiter's key.
+/// The queue's time to live, in microseconds. The first waiter renews the queue, so the queue must outlive that
+/// waiter's key.
 const QUEUE_TTL_US: u64 = 3 * WAITER_TTL_MAX_US;
-/// How long a waiter that finds the lock free at its deadline yields to earlier waiters, in microseconds. Then it tries to
-/// take the lock itself, because the earlier waiters may be dead.
+/// How long a waiter that finds the lock free at its deadline yields to earlier waiters, in microseconds. Then it tries
+/// to take the lock itself, because the earlier waiters may be dead.
 const YIELD_US: u64 = 500_000;
 
 /// What the driver of a [`Waiter`] does next.
@@ -34,8 +36,8 @@ const YIELD_US: u64 = 500_000;
 pub enum WaiterStep {
     /// Send this request, and call [`Waiter::on_reply`].
     Request(Vec<Operation>),
-    /// Wait until this time in microseconds, or until the watch has a message for [`Waiter::on_message`]. If the watch equals
-    /// the previous one, keep that one open.
+    /// Wait until this time in microseconds, or until the watch has a message for [`Waiter::on_message`]. If the watch
+    /// equals the previous one, keep that one open.
     Wait(u64, Option<KeyWatch>),
     /// The attempt is over. `None` means that the waiter did not get the lock before its deadline, or was cancelled.
     End(Result<Option<Holder>, ClientError>),
@@ -82,8 +84,8 @@ pub struct Waiter {
     id: Vec<u8>,
     deadline_us: u64,
     phase: WaiterPhase,
-    /// Whether the waiter uses the queue and the lease. It falls back to a plain lock if the cluster refuses their keys,
-    /// for example because they are too long or memory is short.
+    /// Whether the waiter uses the queue and the lease. It falls back to a plain lock if the cluster refuses their
+    /// keys, for example because they are too long or memory is short.
     uses_queue: bool,
     /// Whether the waiter's id may be in the queue.
     has_joined: bool,
@@ -284,7 +286,8 @@ impl Waiter {
         WaiterPhase::End
     }
 
-    /// Returns `phase` for a retry after a pause, if the error is transient and time is left. Otherwise ends the attempt.
+    /// Returns `phase` for a retry after a pause, if the error is transient and time is left. Otherwise ends the
+    /// attempt.
     fn retry(&mut self, phase: WaiterPhase, error: ClientError, now_us: u64) -> WaiterPhase {
         let is_outage = is_transient(&error);
         self.watch = None;

@@ -1,30 +1,40 @@
 //! Asks the nodes for their status while they may have different numbers of shards.
 
+use ringraft_engine::internal::ClusterReport;
 pub use ringraft_engine::internal::Resharding;
+use ringraft_net::internal::ShardReport;
 use ringraft_net::wire::Topology;
 
 use crate::status::{self, ClusterStatus};
 
-/// Gives each node of `topology` the shards that it says it has: the node that showed it knew only its own number.
-/// Returns whether anything has changed.
-pub fn correct(topology: &mut Topology, status: &ClusterStatus) -> bool {
+/// Gives each node of `topology` the shard addresses that the node itself reports, because the node that sent the topology
+/// knew only its own number of shards. Returns whether anything has changed.
+pub fn correct(topology: &mut Topology, reports: &[ShardReport]) -> bool {
     let mut has_changed = false;
     for node in &mut topology.nodes {
-        let told =
-            status.shards.iter().find(|shard| shard.node == node.node).map(|shard| shard.report().shard_addresses);
-        if let Some(own) = told.filter(|own| own.len() != node.addresses.len() && own.first() == node.addresses.first())
-        {
-            (node.addresses, has_changed) = (own, true);
+        let Some(report) = reports.iter().find(|report| report.node == node.node) else { continue };
+        let own = &report.shard_addresses;
+        if own.len() != node.addresses.len() && own.first() == node.addresses.first() {
+            node.addresses.clone_from(own);
+            has_changed = true;
         }
     }
     has_changed
 }
 
 /// Asks every shard of every node, and [`correct`]s the topology.
+pub fn report(topology: &mut Topology) -> ClusterReport {
+    let first = status::cluster_report(&addresses(topology));
+    if correct(topology, &first.shards) { status::cluster_report(&addresses(topology)) } else { first }
+}
+
+/// Like [`report`], for a caller that needs a [`ClusterStatus`].
 pub fn status(topology: &mut Topology) -> ClusterStatus {
-    let ask = |topology: &Topology| {
-        status::cluster(&topology.nodes.iter().flat_map(|node| node.addresses.clone()).collect::<Vec<_>>())
-    };
-    let first = ask(topology);
-    if correct(topology, &first) { ask(topology) } else { first }
+    let first = status::cluster(&addresses(topology));
+    let reports: Vec<ShardReport> = first.reports().collect();
+    if correct(topology, &reports) { status::cluster(&addresses(topology)) } else { first }
+}
+
+fn addresses(topology: &Topology) -> Vec<String> {
+    topology.nodes.iter().flat_map(|node| node.addresses.clone()).collect()
 }

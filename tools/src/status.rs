@@ -1,6 +1,9 @@
 //! Collects the status of the nodes, and derives the state of the whole cluster.
 //!
 //! Invariant: every request has a deadline. A node that does not answer is listed and does not delay the others.
+//!
+//! The public structs here are frozen, so they cannot hold the typed `ShardReport`, and their `report` methods parse `rest`
+//! again. Code that only reads a status gets the report as it was first parsed, from `shard_report` or `cluster_report`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::thread;
@@ -56,22 +59,41 @@ pub struct GroupStatus {
 }
 
 impl ShardStatus {
-    /// All fields but `groups`, with their types.
+    /// All fields but `groups`, with their types. If a caller has put a value of the wrong type into `rest`, the report
+    /// says so in its `warnings`. The function [`shard`] never returns such a status.
     #[doc(hidden)]
     #[must_use]
     pub fn report(&self) -> ShardReport {
-        // `shard` has checked the types of these fields.
-        let rest = serde_json::to_string(&self.rest).and_then(|text| ShardReport::parse(&text)).unwrap_or_default();
+        let rest = serde_json::to_string(&self.rest).and_then(|text| ShardReport::parse(&text));
+        let rest = rest.unwrap_or_else(|error| ShardReport {
+            warnings: vec![format!("invalid status: {error}")],
+            ..ShardReport::default()
+        });
         ShardReport { node: self.node, shard: self.shard, ..rest }
     }
 }
 
 impl GroupStatus {
-    /// All fields, with their types.
+    /// All fields, with their types. Only those in `rest` are parsed, and the function [`shard`] has checked them.
     #[doc(hidden)]
     #[must_use]
     pub fn report(&self) -> ReplicaReport {
-        serde_json::to_value(self).and_then(serde_json::from_value).unwrap_or_default()
+        let Self { group, role, term, leader, serving, commit_index, last_applied, last_index, state_hash, keys, rest } =
+            self.clone();
+        let rest: ReplicaReport = serde_json::from_value(Value::Object(rest.into_iter().collect())).unwrap_or_default();
+        ReplicaReport {
+            group,
+            role,
+            term,
+            leader,
+            serving,
+            commit_index,
+            last_applied,
+            last_index,
+            state_hash,
+            keys,
+            ..rest
+        }
     }
 
     /// A leader that has applied an entry of its own term: it takes writes and reads.
@@ -268,33 +290,68 @@ impl ClusterStatus {
 /// # Errors
 /// When it does not answer in time or answers something else.
 pub fn shard(address: &str) -> Result<ShardStatus> {
-    let (mut connection, _) = admin::connect(address)?;
-    let text = connection.status()?;
-    if let Ok(refusal) = serde_json::from_str::<StatusRefusal>(&text) {
-        bail!(refusal);
-    }
+    let text = status_text(address)?;
+    // The first parse checks the types of the fields in `rest`.
     let status = ShardReport::parse(&text).and_then(|_| serde_json::from_str(&text));
-    status.with_context(|| format!("{address} answered with a status this version does not know"))
+    status.with_context(|| unknown_status(address))
+}
+
+/// Asks one shard, and returns the status with all its types.
+///
+/// # Errors
+/// As for [`shard`].
+#[doc(hidden)]
+pub fn shard_report(address: &str) -> Result<ShardReport> {
+    ShardReport::parse(&status_text(address)?).with_context(|| unknown_status(address))
 }
 
 /// Asks all shards at once.
 #[must_use]
 pub fn cluster(addresses: &[String]) -> ClusterStatus {
-    let answers: Vec<Result<ShardStatus>> = thread::scope(|scope| {
-        let asked: Vec<_> = addresses.iter().map(|address| scope.spawn(move || shard(address))).collect();
+    let (mut shards, unreachable) = ask_all(addresses, shard);
+    shards.sort_by_key(|shard| (shard.node, shard.shard));
+    ClusterStatus { shards, unreachable }
+}
+
+/// Asks all shards at once, and returns each status with all its types. Prefer this to [`cluster`], unless you pass on the
+/// keys of later releases or need a method of [`ClusterStatus`].
+#[doc(hidden)]
+#[must_use]
+pub fn cluster_report(addresses: &[String]) -> ClusterReport {
+    let (mut shards, unreachable) = ask_all(addresses, shard_report);
+    shards.sort_by_key(|shard| (shard.node, shard.shard));
+    ClusterReport { shards, silent: unreachable.into_iter().map(|silent| (silent.address, silent.error)).collect() }
+}
+
+/// The status of one shard as JSON text.
+fn status_text(address: &str) -> Result<String> {
+    let (mut connection, _) = admin::connect(address)?;
+    let text = connection.status()?;
+    if let Ok(refusal) = serde_json::from_str::<StatusRefusal>(&text) {
+        bail!(refusal);
+    }
+    Ok(text)
+}
+
+fn unknown_status(address: &str) -> String {
+    format!("{address} answered with a status this version does not know")
+}
+
+/// Calls `ask` for every address, each in a thread of its own. Returns the answers and the failures.
+fn ask_all<T: Send>(addresses: &[String], ask: fn(&str) -> Result<T>) -> (Vec<T>, Vec<Unreachable>) {
+    let results: Vec<Result<T>> = thread::scope(|scope| {
+        let asked: Vec<_> = addresses.iter().map(|address| scope.spawn(move || ask(address))).collect();
         asked.into_iter().map(|thread| thread.join().unwrap_or_else(|_| Err(anyhow::anyhow!("panicked")))).collect()
     });
-    let mut status = ClusterStatus { shards: Vec::new(), unreachable: Vec::new() };
-    for (address, answer) in addresses.iter().zip(answers) {
-        match answer {
-            Ok(shard) => status.shards.push(shard),
-            Err(error) => {
-                status.unreachable.push(Unreachable { address: address.clone(), error: format!("{error:#}") });
-            }
+    let mut answers = Vec::new();
+    let mut unreachable = Vec::new();
+    for (address, result) in addresses.iter().zip(results) {
+        match result {
+            Ok(answer) => answers.push(answer),
+            Err(error) => unreachable.push(Unreachable { address: address.clone(), error: format!("{error:#}") }),
         }
     }
-    status.shards.sort_by_key(|shard| (shard.node, shard.shard));
-    status
+    (answers, unreachable)
 }
 
 #[cfg(test)]
@@ -328,6 +385,16 @@ mod tests {
         let shards = vec![of(1, "new"), of(2, "old"), of(3, "old"), replica(4, "follower", 4)];
         let status = ClusterStatus { shards, unreachable: Vec::new() };
         assert_eq!(status.clusters(), BTreeMap::from([("new", BTreeSet::from([1])), ("old", BTreeSet::from([2, 3]))]));
+    }
+
+    #[test]
+    fn a_report_has_every_field_and_names_a_wrong_type() {
+        let mut status = replica(1, "leader", 4);
+        let group = status.groups[0].report();
+        assert_eq!((group.role.as_str(), group.term, group.elections), ("leader", 4, 7));
+        assert_eq!((status.report().node, status.report().clients), (1, 3));
+        status.rest.insert(String::from("clients"), Value::from("three"));
+        assert!(status.report().warnings[0].starts_with("invalid status: "));
     }
 
     #[test]

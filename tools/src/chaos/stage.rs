@@ -10,6 +10,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
+use ringraft_net::internal::ShardReport;
 use rustix::process::Signal;
 
 use super::cgroup::Cgroup;
@@ -171,9 +172,17 @@ impl<'a> ChaosStage<'a> {
     /// Fetches the status of these nodes.
     #[must_use]
     pub fn ask(&self, ids: &[u64]) -> ClusterStatus {
+        status::cluster(&self.shard_addresses(ids))
+    }
+
+    /// Fetches the reports of those shards of a node that answer.
+    pub(super) fn reports(&self, id: u64) -> Vec<ShardReport> {
+        status::cluster_report(&self.shard_addresses(&[id])).shards
+    }
+
+    fn shard_addresses(&self, ids: &[u64]) -> Vec<String> {
         let nodes = self.cluster.file().nodes.iter().filter(|node| ids.contains(&node.id));
-        let addresses: Vec<String> = nodes.flat_map(|node| node.addresses.clone()).collect();
-        status::cluster(&addresses)
+        nodes.flat_map(|node| node.addresses.clone()).collect()
     }
 
     /// The leader, and its term.

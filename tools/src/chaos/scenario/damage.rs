@@ -112,9 +112,8 @@ enum Healing {
 fn wait_for(stage: &mut ChaosStage<'_>, node: u64, healing: Healing) -> Result<()> {
     let mut healed_at = None;
     stage.wait(&format!("node {node} to heal"), 2 * PATIENCE, |stage| {
-        let status = stage.ask(&[node]);
-        let Some(shard) = status.shards.iter().find(|shard| shard.shard == 0) else { return Ok(None) };
-        let ShardReport { counters, damaged_files, .. } = shard.report();
+        let Some(report) = stage.reports(node).into_iter().find(|report| report.shard == 0) else { return Ok(None) };
+        let ShardReport { counters, damaged_files, .. } = report;
         let count = if healing == Healing::Repair { counters.repairs } else { counters.damages_found };
         healed_at = (count > 0 && damaged_files.is_empty()).then(|| healed_at.unwrap_or(counters.scrubs));
         Ok(healed_at.filter(|scrubs| healing == Healing::Repair || counters.scrubs > scrubs + 1))

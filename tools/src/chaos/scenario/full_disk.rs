@@ -64,5 +64,5 @@ fn write_until_full(stage: &mut ChaosStage<'_>, node: u64) -> Result<u64> {
 }
 
 fn is_full(stage: &ChaosStage<'_>, node: u64) -> bool {
-    stage.ask(&[node]).reports().any(|shard| shard.wal.full)
+    stage.reports(node).iter().any(|shard| shard.wal.full)
 }

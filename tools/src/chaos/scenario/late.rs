@@ -23,7 +23,7 @@ const LATE: Duration = Duration::from_secs(4);
 pub(super) fn writes(stage: &mut ChaosStage<'_>) -> Result<()> {
     for round in 1..=3 {
         let old = stage.leader()?;
-        let is_on_epoll = stage.ask(&[old]).reports().any(|shard| shard.io_backend == "epoll");
+        let is_on_epoll = stage.reports(old).iter().any(|shard| shard.io_backend == "epoll");
         let met = stage.disk(old)?.faults_met();
         stage.fault(old, Settings { late_writes: true, ..Settings::default() })?;
         stage.sleep(ON_THEIR_WAY)?;

@@ -130,7 +130,7 @@ pub(super) fn overwrite(stage: &mut ChaosStage<'_>) -> Result<()> {
 
 /// A figure of a node's space; 0 if it does not answer.
 fn figure(stage: &ChaosStage<'_>, node: u64, of: fn(RoomReport) -> Option<u64>) -> u64 {
-    stage.ask(&[node]).reports().next().and_then(|shard| of(shard.room?)).unwrap_or(0)
+    stage.reports(node).first().and_then(|shard| of(shard.room?)).unwrap_or(0)
 }
 
 /// Asks until the node is not too busy.

@@ -179,7 +179,7 @@ fn list(target: &ClusterArgs) -> Result<CommandOutcome> {
     let outcome = CommandOutcome::of(down.is_empty());
     let up = topology.nodes().iter().filter(|node| !down.contains(&node.id.0));
     let firsts: Vec<String> = up.filter_map(|node| node.addresses.first().cloned()).collect();
-    let reports: Vec<ShardReport> = status::cluster(&firsts).reports().collect();
+    let reports = status::cluster_report(&firsts).shards;
     if target.json {
         let mut object = document(topology);
         for node in object["nodes"].as_array_mut().into_iter().flatten() {

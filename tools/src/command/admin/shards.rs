@@ -7,11 +7,11 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Result, bail, ensure};
 use clap::Args;
+use ringraft_engine::internal::ClusterReport;
 use ringraft_net::internal::AdminCommand;
 use ringraft_net::wire::{AdminRefusal, AdminReply};
 use ringraft_tools::admin::{self, Changed};
 use ringraft_tools::resharding::{self, Resharding};
-use ringraft_tools::status::ClusterStatus;
 use serde_json::json;
 
 use super::change::{refused, unconfirmed};
@@ -50,18 +50,18 @@ pub(super) fn run(&Shards { shards, ref target, .. }: &Shards) -> Result<Command
         let remedy = "start another one with `ringraft cluster start --shards`";
         return Err(Usage::of(format_args!("the ports of a local cluster are fixed: {remedy}")).into());
     }
-    let observe = || anyhow::Ok(resharding::status(&mut target.topology()?));
+    let observe = || anyhow::Ok(resharding::report(&mut target.topology()?));
     let before = observe()?;
     // The leader of group 0 refuses this, unless it runs 0.1.1.
-    let may_be_unguarded = shards.is_none() && before.reports().any(|shard| shard.release.is_empty());
-    if let Some(change) = Resharding::of(&before.report()).filter(|_| may_be_unguarded) {
+    let may_be_unguarded = shards.is_none() && before.shards.iter().any(|shard| shard.release.is_empty());
+    if let Some(change) = Resharding::of(&before).filter(|_| may_be_unguarded) {
         let is_split = !change.changed.is_empty() && !change.unchanged.is_empty();
         ensure!(!is_split, "not done: the running nodes must have the same number first. {change}");
     }
     let request = shards.map_or(AdminCommand::EndResharding, AdminCommand::BeginResharding).request();
     let deadline = Instant::now() + target.timeout();
     // Halfway, group 0 may have no leader to ask.
-    let is_recorded = Resharding::of(&before.report()).is_some_and(|change| Some(change.shards) == shards);
+    let is_recorded = Resharding::of(&before).is_some_and(|change| Some(change.shards) == shards);
     match if is_recorded { Changed::Accepted } else { admin::change_nodes(&target.endpoints()?, &request, deadline)? } {
         Changed::Accepted => {}
         Changed::Refused(AdminReply::Refused { code: AdminRefusal::NotAllowed, .. }) if has_old_node(&before) => {
@@ -74,10 +74,10 @@ pub(super) fn run(&Shards { shards, ref target, .. }: &Shards) -> Result<Command
     }
     let deadline = Instant::now() + target.timeout();
     let change = loop {
-        let status = observe()?;
-        let change = Resharding::of(&status.report());
+        let report = observe()?;
+        let change = Resharding::of(&report);
         let is_known = match (&change, shards) {
-            (Some(change), Some(_)) => change.unaware.is_empty() && status.unreachable.is_empty(),
+            (Some(change), Some(_)) => change.unaware.is_empty() && report.silent.is_empty(),
             (None, Some(shards)) => target.topology()?.shards == shards,
             (change, None) => change.is_none(),
         };
@@ -106,12 +106,12 @@ pub(super) fn run(&Shards { shards, ref target, .. }: &Shards) -> Result<Command
     Ok(SUCCESS)
 }
 
-fn has_old_node(status: &ClusterStatus) -> bool {
-    status.reports().any(|shard| shard.old_clients.is_none())
+fn has_old_node(report: &ClusterReport) -> bool {
+    report.shards.iter().any(|shard| shard.old_clients.is_none())
 }
 
-fn warnings(status: &ClusterStatus, groups: u32, shards: u16) -> Vec<String> {
-    let old_clients: u64 = status.reports().filter_map(|shard| shard.old_clients).sum();
+fn warnings(report: &ClusterReport, groups: u32, shards: u16) -> Vec<String> {
+    let old_clients: u64 = report.shards.iter().filter_map(|shard| shard.old_clients).sum();
     let of_clients = (old_clients > 0).then(|| {
         format!(
             "native clients of an older release have connected {old_clients} time(s) since the nodes started. They do not \

@@ -57,7 +57,7 @@ fn observe(target: &ClusterArgs) -> Result<ClusterStatus> {
         status::cluster(&[known, others].concat())
     };
     let mut status = ask(&topology);
-    if resharding::correct(&mut topology, &status) {
+    if resharding::correct(&mut topology, &status.reports().collect::<Vec<_>>()) {
         status = ask(&topology);
     }
     let nodes = topology.nodes;

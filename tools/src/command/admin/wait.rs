@@ -60,7 +60,7 @@ pub(crate) fn run(arguments: &Wait) -> Result<CommandOutcome> {
                 if let Some(node) = node.filter(|node| topology.nodes.iter().all(|known| known.node != *node)) {
                     return Err(Usage::of(format!("the cluster has no node {node}")).into());
                 }
-                let report = resharding::status(&mut topology).report();
+                let report = resharding::report(&mut topology);
                 let problems = report.problems(&topology, &before, *node);
                 before = report.commits();
                 let is_silent = node.is_some_and(|node| report.shards.iter().all(|shard| shard.node != node));

@@ -121,9 +121,9 @@ impl ClusterArgs {
             return Ok(ClusterFile::read(directory)?.addresses());
         }
         let mut topology = self.topology()?;
-        let first = self.endpoints()?.first().and_then(|address| ringraft_tools::status::shard(address).ok());
-        if first.is_some_and(|shard| shard.report().next_shards.is_some()) {
-            ringraft_tools::resharding::status(&mut topology);
+        let first = self.endpoints()?.first().and_then(|address| ringraft_tools::status::shard_report(address).ok());
+        if first.is_some_and(|shard| shard.next_shards.is_some()) {
+            ringraft_tools::resharding::report(&mut topology);
         }
         Ok(topology.nodes.into_iter().flat_map(|node| node.addresses).collect())
     }

@@ -71,10 +71,10 @@ pub(crate) fn claimed_space(file_bytes: u64, needed_bytes: u64) -> SpaceClaim {
     sound::claimed_space(file_bytes, if is_active(Mutant::VolumeSplitEvenly) { file_bytes } else { needed_bytes })
 }
 
-pub(crate) fn is_lowered(budget_bytes: u64, before_bytes: u64) -> bool {
-    is_active(Mutant::HeldPassesBudget) || sound::is_lowered(budget_bytes, before_bytes)
+pub(crate) fn budget_was_lowered(budget_bytes: u64, previous_bytes: u64) -> bool {
+    is_active(Mutant::HeldPassesBudget) || sound::budget_was_lowered(budget_bytes, previous_bytes)
 }
 
-pub(crate) fn has_led_enough(led_ticks: u64, patience_ticks: u64) -> bool {
-    is_active(Mutant::NewLeaderOverdraws) || sound::has_led_enough(led_ticks, patience_ticks)
+pub(crate) fn has_led_enough(alone_ticks: u64, timeout_ticks: u64) -> bool {
+    is_active(Mutant::NewLeaderOverdraws) || sound::has_led_enough(alone_ticks, timeout_ticks)
 }

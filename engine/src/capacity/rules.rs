@@ -79,8 +79,8 @@ pub(crate) fn better_voter<Rank: Ord>(best: Option<(Rank, NodeId)>, own: &Rank) 
 }
 
 /// It first gives them the time to answer.
-pub(crate) fn has_led_enough(led_ticks: u64, patience_ticks: u64) -> bool {
-    led_ticks >= patience_ticks
+pub(crate) fn has_led_enough(alone_ticks: u64, timeout_ticks: u64) -> bool {
+    alone_ticks >= timeout_ticks
 }
 
 /// A node gets a replica only if memory and disk have something left after it.
@@ -112,6 +112,6 @@ pub(crate) fn claimed_space(file_bytes: u64, needed_bytes: u64) -> SpaceClaim {
 
 /// A follower passes only a budget that is smaller than before. Under the same one, all that it has held together fits.
 /// The default follows the machine's memory, which varies a little from boot to boot.
-pub(crate) fn is_lowered(budget_bytes: u64, before_bytes: u64) -> bool {
-    before_bytes == 0 || budget_bytes < before_bytes - before_bytes / 32
+pub(crate) fn budget_was_lowered(budget_bytes: u64, previous_bytes: u64) -> bool {
+    previous_bytes == 0 || budget_bytes < previous_bytes - previous_bytes / 32
 }

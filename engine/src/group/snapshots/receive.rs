@@ -192,10 +192,10 @@ impl SnapshotReceiver {
 
     /// Counts one tick, and discards a transfer that its leader has abandoned, because it holds memory and blocks
     /// this replica's own snapshots.
-    pub(super) fn tick<D: Disk>(&mut self, patience_ticks: u32, port: &mut SnapshotPort<'_, D>) {
+    pub(super) fn tick<D: Disk>(&mut self, timeout_ticks: u32, port: &mut SnapshotPort<'_, D>) {
         self.silent_ticks = self.silent_ticks.saturating_add(1);
         let waits = matches!(self.receiving, Some(Receiving { stage: ReceiveStage::Waiting, .. }));
-        if waits && self.silent_ticks > patience_ticks.saturating_mul(3) {
+        if waits && self.silent_ticks > timeout_ticks.saturating_mul(3) {
             self.discard(port);
         }
     }

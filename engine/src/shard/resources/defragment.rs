@@ -41,7 +41,7 @@ pub(super) struct Defragmenter {
     began_at: u64,
     paused_until: u64,
     /// The memory of the node when that pass began, if writes were waiting then, and little was deleted since.
-    still: Option<MemoryUse>,
+    baseline: Option<MemoryUse>,
     /// The least waste since such a pass; `None` before the first measurement.
     lasting_bytes: Option<u64>,
 }
@@ -53,7 +53,7 @@ impl Defragmenter {
 
     /// Whether a pass is under way for which writes or replicas wait.
     pub(super) fn is_urgent(&self) -> bool {
-        self.still.is_some() && !matches!(self.stage, Stage::Idle)
+        self.baseline.is_some() && !matches!(self.stage, Stage::Idle)
     }
 
     /// Takes the measurement of a tick. Returns the waste that a pass would not free.
@@ -66,14 +66,14 @@ impl Defragmenter {
         let waste_bytes = node.waste_bytes(resources.resident_bytes + resources.kernel_bytes);
         let deleted_bytes_max = working_bytes(resources.memory_budget_bytes) / 16;
         // Data that moves from one group to another keeps its size, and leaves as much waste as data that is deleted.
-        self.still.take_if(|then| {
+        self.baseline.take_if(|then| {
             then.held_bytes + node.new_bytes.saturating_sub(then.new_bytes) > node.held_bytes + deleted_bytes_max
         });
         match self.stage {
             Stage::Settling(_) if node.is_defragmenting => self.stage = Stage::Settling(shard.ticks),
             Stage::Settling(since) if shard.ticks >= since + shard.settings.reports(SETTLE_REPORTS) => {
                 self.stage = Stage::Idle;
-                self.lasting_bytes = self.still.map(|_| waste_bytes).or(self.lasting_bytes);
+                self.lasting_bytes = self.baseline.map(|_| waste_bytes).or(self.lasting_bytes);
             }
             _ => {}
         }
@@ -89,11 +89,11 @@ impl Defragmenter {
         let may_begin = match self.stage {
             Stage::Idle => is_urgent || shard.ticks >= self.paused_until,
             Stage::Moving(..) => false,
-            Stage::Settling(_) => is_urgent && self.still.is_none(),
+            Stage::Settling(_) => is_urgent && self.baseline.is_none(),
         };
         if memory.wants_defragmenting && may_begin {
             self.stage = Stage::Moving(GroupId(u32::from(shard.settings.shard)), DefragmentCursor::START);
-            (self.began_at, self.still) = (shard.ticks, is_urgent.then_some(*node));
+            (self.began_at, self.baseline) = (shard.ticks, is_urgent.then_some(*node));
         }
     }
 

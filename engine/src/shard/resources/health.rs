@@ -74,14 +74,14 @@ impl Default for HealthMonitor {
 }
 
 /// Whether a report has changed so much that the peers should not wait for the next one.
-fn is_news(last_sent: &HealthReport, now: &HealthReport) -> bool {
-    let has_turned = |bytes: fn(&HealthReport) -> i64| (bytes(last_sent) > 0) != (bytes(now) > 0);
-    has_turned(|report| report.free_memory_bytes)
-        || has_turned(|report| report.free_space_bytes)
+fn has_changed_much(last_sent: &HealthReport, now: &HealthReport) -> bool {
+    let has_crossed_zero = |bytes: fn(&HealthReport) -> i64| (bytes(last_sent) > 0) != (bytes(now) > 0);
+    has_crossed_zero(|report| report.free_memory_bytes)
+        || has_crossed_zero(|report| report.free_space_bytes)
         || last_sent.credit_bytes.abs_diff(now.credit_bytes) > now.credit_bytes / 8
 }
 
-fn is_late(fitted_at: u64, ticks: u64, settings: &ShardSettings) -> bool {
+fn has_timed_out(fitted_at: u64, ticks: u64, settings: &ShardSettings) -> bool {
     ticks > fitted_at + settings.reports(TIMEOUT_REPORTS)
 }
 
@@ -123,7 +123,7 @@ impl HealthMonitor {
         if memory.until_wait_bytes > 0 || memory.until_refusal_bytes <= 0 {
             self.memory_fitted_at = shard.ticks;
         }
-        let has_waited_long = is_late(self.memory_fitted_at, shard.ticks, shard.settings);
+        let has_waited_long = has_timed_out(self.memory_fitted_at, shard.ticks, shard.settings);
         Pressure { limits, has_waited_long }
     }
 
@@ -153,7 +153,7 @@ impl HealthMonitor {
         let credits = shard.peers.table.health_of_all().chain([&limits.health]).map(|report| report.credit_bytes);
         limits.credit_bytes = credits.fold(limits.log_bytes.max(0).unsigned_abs(), u64::min);
         *shard.capacity = Capacity::new(limits);
-        if is_news(&self.last_sent, &self.report) {
+        if has_changed_much(&self.last_sent, &self.report) {
             self.broadcast_report(fitness, shard);
         }
     }
@@ -216,7 +216,8 @@ impl HealthMonitor {
         }
         let is_held_by_backup = shard.io.snapshots.is_crowded
             && shard.groups.iter().any(|group| group.snapshots.are_held_by_backup(storage));
-        let is_log_stuck = is_log_full && (log.disk_full || is_late(self.log_fitted_at, shard.ticks, shard.settings));
+        let is_log_stuck =
+            is_log_full && (log.disk_full || has_timed_out(self.log_fitted_at, shard.ticks, shard.settings));
         let free_space_bytes = if is_log_stuck { disk.free_bytes.min(log_bytes).min(0) } else { disk.free_bytes };
         let health = HealthReport {
             memory_bytes: memory.used_bytes,
@@ -273,7 +274,7 @@ impl HealthMonitor {
         }
         if limits.health.free_memory_bytes <= 0 && shard.settings.shard == 0 {
             shard.warnings.state("memory", capacity::out_of_memory(shard.settings.node, &limits.health));
-        } else if is_late(self.memory_fitted_at, shard.ticks, shard.settings) {
+        } else if has_timed_out(self.memory_fitted_at, shard.ticks, shard.settings) {
             let cause = match limits.memory {
                 _ if self.sizes.is_behind => "replicas that are catching up",
                 MemoryLimits { wants_snapshots: true, .. } => "snapshots of the groups that have shrunk",

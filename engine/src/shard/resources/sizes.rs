@@ -32,14 +32,14 @@ pub(super) struct GroupSizes {
 }
 
 /// Whether no other replica can tell this one its size: it leads, or was created for a move and has not been added yet.
-fn knows_best(group: &Group) -> bool {
+fn knows_own_size(group: &Group) -> bool {
     group.has_taken_over() || (group.core().last().index == 0 && group.core().leader().is_none())
 }
 
 /// The newest size of a replica's group that this node knows; `None` if the replica is behind and no peer has told.
 pub(super) fn present_bytes(group: &Group, reports: &PeerTable) -> Option<u64> {
     let own_bytes = group.state.machine().data_bytes();
-    if knows_best(group) {
+    if knows_own_size(group) {
         return Some(own_bytes);
     }
     reports
@@ -55,10 +55,11 @@ pub(super) fn replay_excess_bytes(group: &Group) -> u64 {
 
 fn memory_of(group: &Group, reports: &PeerTable) -> MemoryUse {
     // Data moves between groups, so sizes of different times add up to more than there ever was. An old one refuses nothing.
-    let knows_it = |leader: &NodeId| reports.state_on(*leader, group.id()).is_none_or(|state| state.is_current);
-    let leader = group.core().leader().filter(knows_it);
-    let is_of_now = knows_best(group) || reports.in_touch().any(|node| Some(node) == leader);
-    let (footprint, present_bytes) = (group.footprint(), present_bytes(group, reports).filter(|_| is_of_now));
+    let is_leader_current =
+        |leader: &NodeId| reports.state_on(*leader, group.id()).is_none_or(|state| state.is_current);
+    let leader = group.core().leader().filter(is_leader_current);
+    let is_up_to_date = knows_own_size(group) || reports.in_touch().any(|node| Some(node) == leader);
+    let (footprint, present_bytes) = (group.footprint(), present_bytes(group, reports).filter(|_| is_up_to_date));
     let proposed_bytes = if group.has_taken_over() { group.core().uncommitted_bytes() } else { 0 };
     let replays = !group.state.is_serving() && group.state.last_applied() < group.core().commit_index();
     MemoryUse {

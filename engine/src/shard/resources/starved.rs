@@ -38,16 +38,16 @@ const NEW_PARTS: u64 = 32;
 const TOPIC: &str = "catching up";
 
 /// After a tick. `is_defragmenting`: a pass has begun, and its result is not known yet.
-/// `budget_before` is the budget within which the node has last held its replicas.
+/// `previous_budget_bytes` is the budget within which the node has last held its replicas.
 pub(super) fn tick<D: Disk>(
     health: &HealthMonitor,
     is_defragmenting: bool,
-    budget_before: u64,
+    previous_budget_bytes: u64,
     shard: &mut ShardPort<'_, D>,
 ) {
     let timeout_ticks = shard.settings.reports(TIMEOUT_REPORTS);
     let own = *shard.io.capacity.health();
-    let is_reloading = rules::is_lowered(own.memory_budget_bytes, budget_before)
+    let is_reloading = rules::budget_was_lowered(own.memory_budget_bytes, previous_budget_bytes)
         && own.free_memory_bytes <= 0
         && health.node.new_bytes <= own.memory_budget_bytes / NEW_PARTS;
     let tick_counts = !(health.node.is_freeing || is_defragmenting) || shard.ticks.is_multiple_of(FREEING_FACTOR);
@@ -103,16 +103,16 @@ fn try_handover<D: Disk>(group: &mut Group, has_waited_long: bool, io: &mut Io<D
     let heard = voters.iter().filter_map(|node| Some((*node, reports.health(*node)?)));
     let hears_majority = 2 * (heard.clone().count() + 1) > voters.len();
     // A voter is better off if it is not starved, or else if it has the larger budget.
-    let fortune = |is_starved: bool, report: &HealthReport| {
+    let rank = |is_starved: bool, report: &HealthReport| {
         (!is_starved, if report.memory_budget_bytes == 0 { u64::MAX } else { report.memory_budget_bytes })
     };
     let able = heard.filter_map(|(node, report)| {
         let is_starved = reports.state_on(node, group.id()).is_some_and(|state| state.is_starved);
         let has_log = core.progress().any(|(member, index, ..)| member == node && index >= core.commit_index());
         let takes_entries = !is_starved && report.free_space_bytes > 0 && !io.peers.table.lacks_log(node);
-        (has_log || takes_entries).then_some((fortune(is_starved, report), node))
+        (has_log || takes_entries).then_some((rank(is_starved, report), node))
     });
-    let own = fortune(true, io.capacity.health());
+    let own = rank(true, io.capacity.health());
     let better = if has_waited_long { None } else { rules::better_voter(able.max(), &own) };
     let Some(successor) = better else {
         return if hears_majority { Handover::NoSuccessor } else { Handover::NoMajority };

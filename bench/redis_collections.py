@@ -2,7 +2,7 @@
 """A node's CPU time for one command on a collection, for each binary in turns: bench/redis_collections.py BINARY...
 
 One node each. A client sends pipelines of 50 commands, in which the collection keeps its size.
-The last binary must have `ringraft bench turns`, which calls this script for each turn, with `--turn FOLDER KIND SIZE`.
+The last binary must have `ringraft bench turns`, which calls this script for each turn, with `--turn DIRECTORY KIND SIZE`.
 """
 
 import contextlib
@@ -30,8 +30,8 @@ KINDS = {
 
 
 class Node:
-    def __init__(self, folder: str) -> None:
-        node = json.loads(Path(folder, "cluster.json").read_text())["nodes"][0]
+    def __init__(self, directory: str) -> None:
+        node = json.loads(Path(directory, "cluster.json").read_text())["nodes"][0]
         host, port = node["addresses"][0].rsplit(":", 1)
         self.pid = int(node["pid"])
         self.stream = socket.create_connection((host, int(port)), 30).makefile("rwb")
@@ -66,22 +66,22 @@ class Node:
 
 @contextlib.contextmanager
 def started(binary: str) -> Iterator[str]:
-    with tempfile.TemporaryDirectory(dir=".", prefix=".collections-") as folder:
-        subprocess.run([binary, "cluster", "start", "--dir", folder, "--nodes", "1"], check=True, stdout=subprocess.DEVNULL)
+    with tempfile.TemporaryDirectory(dir=".", prefix=".collections-") as directory:
+        subprocess.run([binary, "cluster", "start", "--dir", directory, "--nodes", "1"], check=True, stdout=subprocess.DEVNULL)
         try:
-            yield folder
+            yield directory
         finally:
-            subprocess.run([binary, "cluster", "stop", "--dir", folder], check=True, stdout=subprocess.DEVNULL)
+            subprocess.run([binary, "cluster", "stop", "--dir", directory], check=True, stdout=subprocess.DEVNULL)
 
 
 def measure(binaries: list[str]) -> None:
     with contextlib.ExitStack() as stack:
-        folders = [stack.enter_context(started(binary)) for binary in binaries]
+        directories = [stack.enter_context(started(binary)) for binary in binaries]
         for name, (add, *_) in KINDS.items():
             for size in SIZES:
-                for folder in folders:
-                    Node(folder).fill(add, size)
-                turns = (shlex.join([__file__, "--turn", folder, name, str(size)]) for folder in folders)
+                for directory in directories:
+                    Node(directory).fill(add, size)
+                turns = (shlex.join([__file__, "--turn", directory, name, str(size)]) for directory in directories)
                 command = [binaries[-1], "bench", "turns", "--json", "--rounds", str(ROUNDS), "--figure", "cpu_us", *turns]
                 told = json.loads(subprocess.run(command, check=True, stdout=subprocess.PIPE).stdout)
                 costs = (f"{cost['median']:6.0f} us ({cost['over'][0]['ratio']:.2f})" for cost in told["figures"]["cpu_us"])

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Times how long a local cluster needs to get healthy: after one node was down under load, and after a stop of all.
 #   bench/restart.sh RINGRAFT GROUPS [PUTS]
-# RINGRAFT is a binary. PUTS (1,000,000) are written while the node is down. The data is in a temporary folder.
+# RINGRAFT is a binary. PUTS (1,000,000) are written while the node is down. The data is in a temporary directory.
 set -euo pipefail
 export LC_ALL=C
 if [ $# -lt 2 ]; then

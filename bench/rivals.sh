@@ -22,7 +22,7 @@ etcd_port=${ETCD_PORT:-23790}
 redis_port=${REDIS_PORT:-26379}
 valkey_port=${VALKEY_PORT:-26380}
 valkey_server=${VALKEY_SERVER:-valkey-server}
-patience=${PATIENCE:-10}
+timeout_s=${PATIENCE:-10}
 
 # Each line of DIR/pids holds process id, start time and port. Id and start time together identify a process: the id alone
 # may have been reused.
@@ -60,8 +60,8 @@ wait_for() {
         tries=$((tries + 1))
         if ! lives "$2" "$start"; then
             echo "rivals.sh: $1 ended before it listened at 127.0.0.1:$3; see its log in $dir" >&2
-        elif [ "$tries" -gt $((patience * 10)) ]; then
-            echo "rivals.sh: $1 does not listen at 127.0.0.1:$3 after $patience s; see its log in $dir" >&2
+        elif [ "$tries" -gt $((timeout_s * 10)) ]; then
+            echo "rivals.sh: $1 does not listen at 127.0.0.1:$3 after $timeout_s s; see its log in $dir" >&2
         else
             sleep 0.1
             continue
@@ -121,7 +121,7 @@ end() {
         tries=0
         lives "$1" "$2" || return 0
         kill -s "$signal" "$1" 2>/dev/null || true
-        while lives "$1" "$2" && [ "$tries" -lt $((patience * 10)) ]; do
+        while lives "$1" "$2" && [ "$tries" -lt $((timeout_s * 10)) ]; do
             tries=$((tries + 1))
             sleep 0.1
         done

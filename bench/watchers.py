@@ -14,7 +14,7 @@ import tempfile
 import time
 from pathlib import Path
 
-# `ringraft bench turns` calls this script for each turn, with `--turn BINARY WATCHERS FOLDER`.
+# `ringraft bench turns` calls this script for each turn, with `--turn BINARY WATCHERS DIRECTORY`.
 IS_TURN = sys.argv[1] == "--turn"
 BINARY, *REST = sys.argv[2:] if IS_TURN else sys.argv[1:]
 WATCHERS = int(REST[0]) if REST else 10_000
@@ -41,8 +41,8 @@ def watch(port: int, number: int) -> socket.socket:
     return watcher
 
 
-def turn(folder: str) -> None:
-    node = json.loads(Path(folder, "cluster.json").read_text())["nodes"][0]
+def turn(directory: str) -> None:
+    node = json.loads(Path(directory, "cluster.json").read_text())["nodes"][0]
     endpoint, port = node["addresses"][0], int(node["http"].rsplit(":", 1)[1])
     watchers = [watch(port, number) for number in range(WATCHERS)]
     print(ringraft("bench", "--endpoints", endpoint, "--closed", "--clients", "256", "--duration", "3s", "--json"))
@@ -55,13 +55,13 @@ def turn(folder: str) -> None:
 
 
 def measure(rounds: str = "5") -> None:
-    with tempfile.TemporaryDirectory(dir=".", prefix=".watchers-") as folder:
-        ringraft("cluster", "start", "--dir", folder, "--nodes", "1", "--groups", "6", "--http-port", "28081")
+    with tempfile.TemporaryDirectory(dir=".", prefix=".watchers-") as directory:
+        ringraft("cluster", "start", "--dir", directory, "--nodes", "1", "--groups", "6", "--http-port", "28081")
         try:
-            turns = (shlex.join([__file__, "--turn", BINARY, str(count), folder]) for count in (0, WATCHERS))
+            turns = (shlex.join([__file__, "--turn", BINARY, str(count), directory]) for count in (0, WATCHERS))
             subprocess.run([BINARY, "bench", "turns", "--rounds", rounds, *turns], check=True)
         finally:
-            ringraft("cluster", "stop", "--dir", folder)
+            ringraft("cluster", "stop", "--dir", directory)
 
 
 resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)

@@ -6,12 +6,12 @@ set -euo pipefail
 # shellcheck source=tools/scripts/common.sh
 source "$(dirname "${BASH_SOURCE[0]}")/common.sh"
 
-# On the disk of the working folder: the temporary folder may be in memory.
-folder=$(mktemp -d "$PWD/.demo-XXXXXX")
-cluster=$folder/cluster
+# On the disk of the working directory: the temporary directory may be in memory.
+directory=$(mktemp -d "$PWD/.demo-XXXXXX")
+cluster=$directory/cluster
 finish() {
     "$RINGRAFT" cluster stop --dir "$cluster" >/dev/null 2>&1 || true
-    rm -rf "$folder"
+    rm -rf "$directory"
 }
 trap finish EXIT
 

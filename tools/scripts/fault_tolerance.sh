@@ -12,7 +12,7 @@ if [ $# -gt 0 ] && [[ $1 != -* ]]; then
     scenarios=$1
     shift
 fi
-# A folder for each run of this script: nothing is overwritten.
+# A directory for each run of this script: nothing is overwritten.
 results=${RESULTS:-.results/fault}/$(date -u +%Y%m%dT%H%M%SZ)
 mkdir -p "$results"
 "$RINGRAFT" chaos --scenario "$scenarios" --out "$results" "$@" | tee "$results/summary.txt"

@@ -6,7 +6,7 @@
 # network is the guest's loopback. Both of its output streams go to standard output, and its exit code is the script's, except
 # 124: out of time, and 125: the guest could not run it.
 #
-# KERNEL is a Debian kernel package of the flavour cloud-amd64, which needs no modules for NVMe and ext4, or a folder into which
+# KERNEL is a Debian kernel package of the flavour cloud-amd64, which needs no modules for NVMe and ext4, or a directory into which
 # `dpkg-deb -x` has unpacked one. This finds a package and gets it without installing it (Debian's backports have newer ones):
 #   apt-cache search --names-only '^linux-(image|binary)-[0-9].*-cloud-amd64$'
 #   apt-get download NAME
@@ -18,7 +18,7 @@
 #   AS_ROOT=0          1: run as root, whom that limit does not bind
 #   SECTOR_BYTES=512   or 4096
 #   KERNEL_ARGS=       for example 'nvme.poll_queues=2 isolcpus=1'
-#   FILES=             a folder that is copied over the guest's root, for modules or scripts; its bin/ gets its libraries
+#   FILES=             a directory that is copied over the guest's root, for modules or scripts; its bin/ gets its libraries
 #   TIMEOUT_S=120      for the boot and the command together
 #   ACCEL=             kvm or tcg (software emulation); by default KVM if it is there
 # It needs the packages qemu-system-x86, busybox-static (or busybox) and e2fsprogs, and no root.

@@ -64,16 +64,16 @@ boot() { # boot NUMBER
     ) >"machine-$1/log" 2>&1 &
 }
 
-play() { # play FOLDER PLAYBOOK ARGUMENT...
+play() { # play DIRECTORY PLAYBOOK ARGUMENT...
     echo "$SECONDS s: ansible-playbook $*"
     "$playbook" -u root -i "$1/inventory.yml" "unpacked/usr/share/ringraft/ansible/$2" "${@:3}" >play.log 2>&1 </dev/null
 }
 
-refused() { # refused REASON FOLDER PLAYBOOK ARGUMENT...
+refused() { # refused REASON DIRECTORY PLAYBOOK ARGUMENT...
     if play "${@:2}" || ! grep -q "$1" play.log; then fail "the playbook was not refused with: $1"; fi
 }
 
-changes_nothing() { # changes_nothing FOLDER PLAYBOOK ARGUMENT...
+changes_nothing() { # changes_nothing DIRECTORY PLAYBOOK ARGUMENT...
     play "$@"
     ! grep 'changed=[1-9]' play.log || fail 'the playbook has changed something'
 }
@@ -81,7 +81,7 @@ changes_nothing() { # changes_nothing FOLDER PLAYBOOK ARGUMENT...
 listed() { [ "$(on 1 'ringraft node list' | grep -c "$2")" = "$1" ] || fail "node list has not $1 times $2: $(ringraft node list)"; }
 
 are_scraped() { [[ $(curl -s --noproxy '*' '127.0.0.1:9090/api/v1/query?query=sum(up)') == *"\"$1\"]"* ]]; }
-scrapes() { # scrapes FOLDER NODES
+scrapes() { # scrapes DIRECTORY NODES
     prometheus --config.file="$1/prometheus/prometheus.yml" --web.listen-address=127.0.0.1:9090 --storage.tsdb.path="samples-$1" 2>prometheus.log &
     eventually "Prometheus scrapes $2 nodes" are_scraped "$2"
     kill $!

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Sends traces to a third-party collector in a separate process: bash tools/tests/collector.sh [BINARY]
-# Makes a Python environment in the build folder for the collector (rotel), starts a cluster that sends to it, and stops
+# Makes a Python environment in the build directory for the collector (rotel), starts a cluster that sends to it, and stops
 # both at the end, even on failure.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."

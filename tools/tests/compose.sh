@@ -51,7 +51,7 @@ make_rust() {
     mkdir -p "$to/usr/local/bin"
     if [ -n "$binary" ]; then
         cp "$binary" "$to/usr/local/bin/built"
-        # The build context must not have brought a build folder along.
+        # The build context must not have brought a build directory along.
         # shellcheck disable=SC2016 # the stand-in expands it
         printf '#!/bin/sh -e\n[ "$(ls target)" = dist ]\ninstall /usr/local/bin/built target/dist/ringraft\n' >"$to/usr/local/bin/cargo"
         printf '#!/bin/sh\n' >"$to/usr/local/bin/rustc"

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Prints the folder of a small Debian with systemd, SSH and Python. The first call makes it, which needs root.
+# Prints the directory of a small Debian with systemd, SSH and Python. The first call makes it, which needs root.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 root=$(realpath -m "${CARGO_TARGET_DIR:-target}/debian-root")

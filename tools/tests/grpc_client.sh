@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Tests gRPC with a client in another language, generated from the .proto files: bash tools/tests/grpc_client.sh [BINARY]
-# Makes a Python environment in the build folder, starts a cluster beside it, and stops it at the end, even on failure.
+# Makes a Python environment in the build directory, starts a cluster beside it, and stops it at the end, even on failure.
 set -euo pipefail
 name=grpc-client
 # shellcheck source=tools/tests/with_python.sh

@@ -22,7 +22,7 @@ fail() {
 }
 
 # An empty system, as dpkg needs it.
-make_system() { # make_system FOLDER
+make_system() { # make_system DIRECTORY
     mkdir -p "$1"/{dev,etc,mnt,proc,sys,run/systemd/system,tmp,usr/{bin,sbin,lib,lib64},var/{lib/dpkg/{info,updates},log}}
     ln -s usr/bin usr/sbin usr/lib usr/lib64 "$1"
     : >"$1/var/lib/dpkg/status"
@@ -90,7 +90,7 @@ test_cargo() {
     command=$(sed -n '/<!-- ci-install-begin -->/,/<!-- ci-install-end -->/p' README.md | sed '/^<!--/d; /^```/d')
     [[ $command == *' URL '* ]] || fail 'README.md has no command with URL between <!-- ci-install-begin --> and <!-- ci-install-end -->'
     make_system "$root"
-    # Outside the checkout and its build folder, so that only the command says how to build.
+    # Outside the checkout and its build directory, so that only the command says how to build.
     (cd "$work" && env -u RUSTFLAGS -u CARGO_TARGET_DIR CARGO_INSTALL_ROOT="$root/usr" bash -exc "${command/ URL / ${url@Q} }")
     run_main_job
     echo 'cargo install: good'

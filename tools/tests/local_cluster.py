@@ -15,14 +15,14 @@ from pathlib import Path
 HOST = "127.0.0.1"
 NODES = (1, 2, 3)
 # Only a test that fails waits this long.
-PATIENCE_S = 120
+TIMEOUT_S = 120
 
 
 def wait_until(what, condition):
     """Returns the first true result of `condition`."""
-    deadline = time.monotonic() + PATIENCE_S
+    deadline = time.monotonic() + TIMEOUT_S
     while not (result := condition()):
-        assert time.monotonic() < deadline, f"waited {PATIENCE_S} s in vain until {what}"
+        assert time.monotonic() < deadline, f"waited {TIMEOUT_S} s in vain until {what}"
         time.sleep(0.05)
     return result
 
@@ -68,18 +68,18 @@ class Cluster:
 
     def start(self, *options):
         """Starts the nodes that do not run."""
-        self.run("cluster start", "--patience-seconds", PATIENCE_S, *options)
+        self.run("cluster start", "--patience-seconds", TIMEOUT_S, *options)
 
     def stop(self, node, signal_number):
         """Returns when the node's process has ended."""
         process = os.pidfd_open(self.describe(node)["pid"])
         signal.pidfd_send_signal(process, signal_number)
-        ended, _, _ = select.select([process], [], [], PATIENCE_S)
+        ended, _, _ = select.select([process], [], [], TIMEOUT_S)
         os.close(process)
         assert ended, f"node {node} does not stop"
 
     def wait_healthy(self, *options):
-        self.run("wait --healthy", "--timeout-ms", PATIENCE_S * 1000, *options)
+        self.run("wait --healthy", "--timeout-ms", TIMEOUT_S * 1000, *options)
 
     def leader(self):
         """Waits until one node leads all groups, and returns it."""

@@ -28,8 +28,8 @@ NODES = (1, 2, 3)
 class Node:
     """A node in a cgroup of its own."""
 
-    def __init__(self, number, binary, folder):
-        self.number, self.binary, self.folder = number, binary, folder
+    def __init__(self, number, binary, directory):
+        self.number, self.binary, self.directory = number, binary, directory
         self.peak_bytes = 0
         version_1 = pathlib.Path("/sys/fs/cgroup/memory")
         self.cgroup = (version_1 if version_1.is_dir() else version_1.parent) / f"ringraft-soak-{os.getpid()}-{number}"
@@ -40,8 +40,8 @@ class Node:
     def start(self, *flags):
         peers = ",".join(f"{n}=127.0.0.1:{FIRST_PORT + n}" for n in NODES)
         words = [self.binary, "node", f"--id={self.number}", f"--cluster-id={'5' * 32}", f"--peers={peers}", "--groups=6"]
-        words += [f"--data-dir={self.folder}/{self.number}", "--stop-on-stdin-end", *flags]
-        with open(f"{self.folder}/{self.number}.log", "ab") as log:
+        words += [f"--data-dir={self.directory}/{self.number}", "--stop-on-stdin-end", *flags]
+        with open(f"{self.directory}/{self.number}.log", "ab") as log:
             self.process = subprocess.Popen(words, stdin=subprocess.PIPE, stdout=log, stderr=log, preexec_fn=self.enter)
 
     def enter(self):
@@ -50,7 +50,7 @@ class Node:
     def measure(self):
         """Notes the most memory that the process has had, without the pages of files."""
         if self.process.poll() is not None:
-            sys.exit(f"node {self.number} has ended with {self.process.returncode}: see {self.folder}")
+            sys.exit(f"node {self.number} has ended with {self.process.returncode}: see {self.directory}")
         lines = pathlib.Path(f"/proc/{self.process.pid}/status").read_text().splitlines()
         kib = {line.split(":")[0]: int(line.split()[1]) for line in lines if line.endswith(" kB")}
         self.peak_bytes = max(self.peak_bytes, (kib["VmHWM"] - kib["RssFile"]) << 10)
@@ -145,16 +145,16 @@ def soak(nodes, seconds):
 
 def main():
     binary, minutes = sys.argv[1], float(sys.argv[2])
-    folder, nodes = tempfile.mkdtemp(prefix="soak-", dir="target"), []
+    directory, nodes = tempfile.mkdtemp(prefix="soak-", dir="target"), []
     try:
         for number in NODES:
-            nodes.append(Node(number, binary, folder))
+            nodes.append(Node(number, binary, directory))
         soak(nodes, minutes * 60)
     finally:
         for node in nodes:
             node.kill()
             node.cgroup.rmdir()
-    subprocess.run(["rm", "-r", folder], check=True)
+    subprocess.run(["rm", "-r", directory], check=True)
 
 
 main()

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Tests the Redis protocol with redis-py, a third-party client: bash tools/tests/redis_client.sh [BINARY]
-# Makes a Python environment in the build folder, starts a cluster beside it, and stops it at the end, even on failure.
+# Makes a Python environment in the build directory, starts a cluster beside it, and stops it at the end, even on failure.
 set -euo pipefail
 name=redis-client
 # shellcheck source=tools/tests/with_python.sh

@@ -25,7 +25,7 @@ from dataclasses import dataclass
 from local_cluster import (
     HOST,
     NODES,
-    PATIENCE_S,
+    TIMEOUT_S,
     free_port,
     local_cluster,
     server,
@@ -102,7 +102,7 @@ class Connection:
     """A client of RESP2 that keeps all types apart: a status is `str`, and a bulk string is `bytes`."""
 
     def __init__(self, port):
-        self.socket = socket.create_connection((HOST, port), PATIENCE_S)
+        self.socket = socket.create_connection((HOST, port), TIMEOUT_S)
         self.file = self.socket.makefile("rb")
         # A node closes a connection that stays silent at first.
         self.call("PING")
@@ -459,7 +459,7 @@ def main():
     # A change of leader would rightly cause TRYAGAIN. So node 1 has to stay the leader, also on a busy machine.
     with local_cluster(arguments.binary, GROUPS, "--election-ticks-min=100", "--election-ticks-max=150") as cluster:
         for node in NODES[1:]:
-            cluster.run("node drain", node, "--timeout-ms", PATIENCE_S * 1000)
+            cluster.run("node drain", node, "--timeout-ms", TIMEOUT_S * 1000)
         port = free_port()
         with server(port, arguments.server, "--bind", HOST, "--port", port, "--save", "", "--dir", cluster.directory):
             failures = run_checks(Comparison(cluster, Reference(port)), arguments.seeds)

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Tests third-party Redis clients while leaders change: bash tools/tests/redis_failover.sh [BINARY [--only idle|busy|haproxy]]
-# Makes a Python environment in the build folder. Needs haproxy.
+# Makes a Python environment in the build directory. Needs haproxy.
 set -euo pipefail
 name=redis-failover
 # shellcheck source=tools/tests/with_python.sh

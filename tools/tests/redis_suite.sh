@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # redis-py's own tests of Redis Cluster, from its source package: bash tools/tests/redis_suite.sh [BINARY]
-# The results must match tools/tests/redis_suite.txt. Nothing of the package is kept outside of the build folder.
+# The results must match tools/tests/redis_suite.txt. Nothing of the package is kept outside of the build directory.
 set -euo pipefail
 name=redis-suite
 # shellcheck source=tools/tests/with_python.sh

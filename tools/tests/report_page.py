@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
-"""Opens the pages of real runs in Chromium, and uses them: tools/tests/report_page.sh BINARY [FOLDER]
+"""Opens the pages of real runs in Chromium, and uses them: tools/tests/report_page.sh BINARY [DIRECTORY]
 
 The runs are a calm one, one with a killed leader, one beside a Redis that is paused, a sweep and a comparison.
-FOLDER keeps their pages, and a screenshot of each.
+DIRECTORY keeps their pages, and a screenshot of each.
 """
 
 import json

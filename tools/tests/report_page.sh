@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Tests the pages of `ringraft bench` in Chromium: bash tools/tests/report_page.sh [BINARY [FOLDER]]
-# FOLDER keeps the pages, and a screenshot of each. Needs chromium and redis-server.
+# Tests the pages of `ringraft bench` in Chromium: bash tools/tests/report_page.sh [BINARY [DIRECTORY]]
+# DIRECTORY keeps the pages, and a screenshot of each. Needs chromium and redis-server.
 set -euo pipefail
 name=report-page
 # shellcheck source=tools/tests/with_python.sh

@@ -8,13 +8,13 @@ before=$(realpath "$1")
 after=$(realpath "${2:-$(dirname "${BASH_SOURCE[0]}")/../../target/release/ringraft}")
 export RUST_MIN_STACK=8388608 # without optimisation, a shard of 0.1.1 needs more than the usual 2 MiB
 
-folder=$(mktemp -d "$PWD/.upgrade-XXXXXX")
-cluster=$folder/cluster
+directory=$(mktemp -d "$PWD/.upgrade-XXXXXX")
+cluster=$directory/cluster
 finish() {
-    touch "$folder/rolled"
+    touch "$directory/rolled"
     wait
     "$after" cluster stop --dir "$cluster" >/dev/null 2>&1 || true
-    rm -rf "$folder"
+    rm -rf "$directory"
 }
 trap finish EXIT
 
@@ -39,7 +39,7 @@ roll() { # roll ID BINARY
 load() { # load BINARY REPORT
     for _ in {1..60}; do
         "$1" bench --endpoints "$endpoints" --rate 300 --duration 10s --json >"$2"
-        [ ! -e "$folder/rolled" ] || return 0
+        [ ! -e "$directory/rolled" ] || return 0
     done
     return 1
 }
@@ -50,16 +50,16 @@ endpoints=$(python3 -c 'import json, sys
 print(",".join(node["addresses"][0] for node in json.load(open(sys.argv[1]))["nodes"]))' "$cluster/cluster.json")
 
 # Some of the locks end during the upgrade, and some outlast it.
-locks() { python3 "$(dirname "${BASH_SOURCE[0]}")/upgrade_locks.py" "$endpoints" "$folder/locks.json" "$1"; }
+locks() { python3 "$(dirname "${BASH_SOURCE[0]}")/upgrade_locks.py" "$endpoints" "$directory/locks.json" "$1"; }
 locks take
 
 # A client of each release holds a lock during all steps, and one of the other release waits for it.
 holders=()
 hold() { # hold NAME HOLDER WAITER
-    local file=$folder/$1
+    local file=$directory/$1
     # shellcheck disable=SC2016 # the inner shell expands them
     "$2" lock "$1" --endpoints "$endpoints" -- \
-        sh -c 'touch "$0.held"; until [ -e "$1" ]; do sleep 0.1; done; touch "$0.done"' "$file" "$folder/rolled" &
+        sh -c 'touch "$0.held"; until [ -e "$1" ]; do sleep 0.1; done; touch "$0.done"' "$file" "$directory/rolled" &
     holders+=($!)
     until [ -e "$file.held" ]; do kill -0 $!; sleep 0.1; done
     "$3" lock "$1" --endpoints "$endpoints" --wait-ms 600000 -- test -e "$file.done" &
@@ -73,7 +73,7 @@ fi
 # Clients of both releases run during all steps.
 loads=()
 for binary in "$before" "$after"; do
-    load "$binary" "$folder/load-${#loads[@]}.json" &
+    load "$binary" "$directory/load-${#loads[@]}.json" &
     loads+=($!)
 done
 for id in 1 2 3; do
@@ -93,9 +93,9 @@ else
     echo 'BEFORE refuses the newer log of node 2'
     "$after" cluster start --dir "$cluster" >/dev/null
 fi
-touch "$folder/rolled"
+touch "$directory/rolled"
 for number in "${!loads[@]}"; do
-    wait "${loads[$number]}" || { cat "$folder/load-$number.json"; echo "operations failed during the upgrade" >&2; exit 1; }
+    wait "${loads[$number]}" || { cat "$directory/load-$number.json"; echo "operations failed during the upgrade" >&2; exit 1; }
 done
 for pid in "${holders[@]}"; do
     wait "$pid" || { echo 'a lock was lost during the upgrade, or had two holders' >&2; exit 1; }

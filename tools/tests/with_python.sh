@@ -1,5 +1,5 @@
 # For tests by clients in Python: source it after `name=...`, which names the environment.
-# Provides a Python environment in the build folder and a folder for a cluster. The cluster stops on exit, even on failure.
+# Provides a Python environment in the build directory and a directory for a cluster. The cluster stops on exit, even on failure.
 # shellcheck shell=bash
 
 set -euo pipefail

@@ -1,4 +1,4 @@
-# Restarts one node at a time, with the present files of its folder. With a package, that is an upgrade.
+# Restarts one node at a time, with the present files of its directory. With a package, that is an upgrade.
 #   ansible-playbook -i prod/inventory.yml restart.yml [-e ringraft_package=FILE.deb]
 - name: Restart the nodes
   hosts: ringraft

@@ -30,7 +30,7 @@ from signal import (
 )
 
 BINARY, os.environ["RINGRAFT_ENDPOINTS"], CASE = sys.argv[1:]
-PATIENCE_S = 60
+TIMEOUT_S = 60
 NUMBERS = itertools.count()
 LAST = signal.SIGRTMAX
 SHORT = ("--ttl-ms", "4000")
@@ -65,7 +65,7 @@ int clock_gettime(clockid_t id, struct timespec *time) {
 
 
 def until(condition):
-    end = time.monotonic() + PATIENCE_S
+    end = time.monotonic() + TIMEOUT_S
     while not (found := condition()):
         assert time.monotonic() < end, "it has not happened"
         time.sleep(0.01)
@@ -146,7 +146,7 @@ def who_gets(name, words, how, number, is_piped):
             until(lambda: numbers(notes[0])[1:])
         # Signals are passed on in order, so a second copy would come before this one.
         os.kill(numbers(notes[0])[0] if is_flock else process.pid, LAST)
-        assert process.wait(PATIENCE_S) == 0
+        assert process.wait(TIMEOUT_S) == 0
     got = [numbers(path)[1:] for path in notes]
     assert set(got[0] + got[1]) <= {number}, got
     return tuple(map(len, got))
@@ -157,7 +157,7 @@ def end_of(name, words, how, number):
     with started([*words, "sh", "-c", f"ulimit -c 0; echo $$ > {name}; exec sleep 600"]) as process:
         command = until(lambda: numbers(name))[0]
         os.kill(command, number) if how == "command" else send(process, how, number)
-        return process.wait(PATIENCE_S)
+        return process.wait(TIMEOUT_S)
 
 
 def inheritance(words, prepare, is_piped):
@@ -170,7 +170,7 @@ def inheritance(words, prepare, is_piped):
         for command in show, ["sh", "-c", files]:
             with started([*words, *command], is_piped, prepare, **options) as process:
                 found += process.stdout.read().replace(f"\t{process.pid}\n", " the caller's child\n").splitlines()
-                found.append(process.wait(PATIENCE_S))
+                found.append(process.wait(TIMEOUT_S))
         return found
 
 
@@ -222,7 +222,7 @@ def holder(before="", **options):
 
         def passes_on(is_work_over=True):
             states = " ".join(f"/proc/{pid}/stat" for pid in work)
-            seen = subprocess.check_output([*lock(name), "sh", "-c", f"cat {states} 2>&-; true"], text=True, timeout=PATIENCE_S)
+            seen = subprocess.check_output([*lock(name), "sh", "-c", f"cat {states} 2>&-; true"], text=True, timeout=TIMEOUT_S)
             assert all(") Z" in line for line in seen.splitlines()) == is_work_over, seen
 
         process.name, process.work = name, work
@@ -250,7 +250,7 @@ def endings():
     with holder() as (process, supervisor, _):
         os.kill(supervisor, SIGSTOP)
         subprocess.check_output([BINARY, "delete", process.name])
-        assert process.wait(PATIENCE_S) == 6 and not any(map(runs, process.work))
+        assert process.wait(TIMEOUT_S) == 6 and not any(map(runs, process.work))
 
 
 def suspend():
@@ -260,12 +260,12 @@ def suspend():
         os.kill(supervisor, SIGSTOP)
         send(process, "group", SIGSTOP)
         passes_on(is_work_over=False)
-        Path("asleep").write_bytes(bytes(2 * PATIENCE_S))
+        Path("asleep").write_bytes(bytes(2 * TIMEOUT_S))
         os.kill(supervisor, SIGCONT)
         until(lambda: not any(map(runs, process.work)))
         Path("asleep").unlink()
         send(process, "group", SIGCONT)
-        assert process.wait(PATIENCE_S) == 6
+        assert process.wait(TIMEOUT_S) == 6
 
 
 def other_commands():
@@ -273,11 +273,11 @@ def other_commands():
     with started([BINARY, "dashboard"]) as process:
         until(lambda: not termios.tcgetattr(process.terminal)[3] & termios.ECHO)
         process.terminate()
-        assert process.wait(PATIENCE_S) == -SIGTERM and termios.tcgetattr(process.terminal)[3] & termios.ECHO
+        assert process.wait(TIMEOUT_S) == -SIGTERM and termios.tcgetattr(process.terminal)[3] & termios.ECHO
     environment = {name: value for name, value in os.environ.items() if name != "RINGRAFT_ENDPOINTS"}
     bench = [BINARY, "bench", "--nodes", "1", "--rate", "50", "--duration", "1s", "--json", "--", "--segment-bytes=32MiB"]
     with started(bench, prepare=lambda: signal.signal(SIGCHLD, signal.SIG_IGN), env=environment, stdout=subprocess.PIPE) as process:
-        assert json.load(process.stdout) and process.wait(PATIENCE_S) == 0
+        assert json.load(process.stdout) and process.wait(TIMEOUT_S) == 0
 
 
 def other_users():
@@ -290,7 +290,7 @@ def other_users():
     with open("said", "w") as said, started([*words, "sh", "-c", "echo $$ > pid; exec sleep 100"], stderr=said) as process:
         pid = until(lambda: numbers("pid"))[0]
         subprocess.check_output([BINARY, "delete", "denied"])
-        assert process.wait(PATIENCE_S) == 6
+        assert process.wait(TIMEOUT_S) == 6
     text = Path("said").read_text()
     assert f"may not kill them: [{pid}]" in text and "was ended" not in text, text
 
@@ -305,7 +305,7 @@ def first_process():
     def terminated(words, is_ready=is_connected):
         with started(["unshare", "--pid", "--fork", "--kill-child", "--mount-proc", *words], is_piped=True) as process:
             os.kill(until(lambda: [*filter(is_ready, children(process.pid))])[0], SIGTERM)
-            return process.wait(PATIENCE_S)
+            return process.wait(TIMEOUT_S)
 
     with holder() as (process, _, _):
         for words in [*lock(process.name), "true"], [BINARY, "watch", "a"], [BINARY, "shell"], [BINARY, "dashboard"]:

@@ -17,7 +17,7 @@ END
 chmod +x "$work/rustdoc"
 tools/tests/releases/profile.sh >"$work/profile.toml"
 
-describe() { # describe SOURCE_FOLDER NAME
+describe() { # describe SOURCE_DIRECTORY NAME
     rm -f "$build"/doc/*.json
     RUSTDOC=$work/rustdoc \
         RUSTDOCFLAGS='-Z unstable-options --output-format json --document-private-items --document-hidden-items --cap-lints allow' \

@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
 """Lets a released binary write the data that tools/tests/processes/released_data.rs opens.
 
-    tools/tests/releases/make_data.py BINARY FOLDER
+    tools/tests/releases/make_data.py BINARY DIRECTORY
 
-It writes these archives into FOLDER, unless they are there. Each is the folder of a local cluster, with `reported.json`:
+It writes these archives into DIRECTORY, unless they are there. Each is the directory of a local cluster, with `reported.json`:
 what the release itself said about its data.
 
     stopped.tar.gz     stopped in order; it has a backup
@@ -11,7 +11,7 @@ what the release itself said about its data.
     corrected.tar.gz   its clocks were 50 years ahead, and were corrected. This needs Debian's package libfaketime
     repaired.tar.gz    one node has repaired a damaged log, and another one is about to
     full.tar.gz        it refuses writes, because its memory budget is used up
-    operated.tar.gz    it has zones, a drained node, a held lock, a backup, and a folder of `cluster prepare`
+    operated.tar.gz    it has zones, a drained node, a held lock, a backup, and a directory of `cluster prepare`
     halfway.tar.gz     one of its nodes has changed from two shards to one
     moved.tar.gz       one node ran without a leader, and has moved entries to the end of its log
     queued.tar.gz      it has a held lock with two waiters, and a backup
@@ -514,22 +514,22 @@ def limited(cluster: Cluster) -> None:
 
 
 def main() -> None:
-    binary, folder = (Path(argument).resolve() for argument in sys.argv[1:3])
+    binary, directory = (Path(argument).resolve() for argument in sys.argv[1:3])
     protocol = re.search(r"between nodes: (\d+)", Cluster(binary).run("--version"))
     since = {stopped: 0, killed: 0, corrected: 7, repaired: 7, full: 7, operated: 8, halfway: 8, moved: 9, queued: 9, limited: 9}
     for make in [make for make, first in since.items() if first <= (int(protocol[1]) if protocol else 0)]:
-        if (folder / f"{make.__name__}.tar.gz").exists():
+        if (directory / f"{make.__name__}.tar.gz").exists():
             continue
-        # The system's temporary folder may be in memory, which has no direct I/O.
-        with tempfile.TemporaryDirectory(dir=folder) as work:
+        # The system's temporary directory may be in memory, which has no direct I/O.
+        with tempfile.TemporaryDirectory(dir=directory) as work:
             os.chdir(work)
             cluster = Cluster(binary)
             try:
                 make(cluster)
             finally:
                 cluster.ask("cluster stop")
-            cluster.pack(folder / f"{make.__name__}.tar.gz")
-            os.chdir(folder)
+            cluster.pack(directory / f"{make.__name__}.tar.gz")
+            os.chdir(directory)
 
 
 if __name__ == "__main__":

@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
 """Writes Rust code that compiles only while the functions, fields and constants of a release keep their types.
 
-    tools/tests/releases/make_signatures.py JSON_FOLDER EARLIER_SIGNATURES... > signatures.rs
+    tools/tests/releases/make_signatures.py JSON_DIRECTORY EARLIER_SIGNATURES... > signatures.rs
 
-JSON_FOLDER has rustdoc's JSON of the release, as `interface.sh` leaves it. That script sees that an item is gone,
+JSON_DIRECTORY has rustdoc's JSON of the release, as `interface.sh` leaves it. That script sees that an item is gone,
 but not that a type has changed. So the code calls each function with values of its parameters' types, and names the type
 of each result, field and constant. It is never run. An item is left out if no concrete type is known for a generic one,
 or if the file of an earlier release has the same statement.

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Splits rustdoc's JSON of a release as its items are split among today's crates: moved.py JSON_FOLDER
+"""Splits rustdoc's JSON of a release as its items are split among today's crates: moved.py JSON_DIRECTORY
 
 cargo-semver-checks does not follow a re-export into another crate. So what has moved is compared with its new crate, and
 `signatures.rs` of the release checks that the old paths still lead there.
@@ -26,8 +26,8 @@ def keep(text, names, are_kept, path):
     path.write_text(json.dumps(crate))
 
 
-folder = Path(sys.argv[1])
+directory = Path(sys.argv[1])
 for old, new, names in MOVED:
-    text = (folder / f"{old}.json").read_text()
-    keep(text, names, False, folder / f"{old}.json")
-    keep(text.replace(old, new), names, True, folder / f"{new}.from-{old}.json")
+    text = (directory / f"{old}.json").read_text()
+    keep(text, names, False, directory / f"{old}.json")
+    keep(text.replace(old, new), names, True, directory / f"{new}.from-{old}.json")

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Compares the public items of the tree with those of a release.
 
-    tools/tests/releases/new_items.py RELEASE_JSON_FOLDER TREE_JSON_FOLDER
+    tools/tests/releases/new_items.py RELEASE_JSON_DIRECTORY TREE_JSON_DIRECTORY
 
 It fails if an item is gone, a type has lost a trait, or an exhaustive type has changed its fields or variants.
 It also fails for a new item, unless `new_items.txt` names it: the next release would freeze it. Only the client is meant to grow.
@@ -69,9 +69,9 @@ def exhaustive(crate: Crate, item: Json) -> set[str] | None:
     return {field["name"] for field in fields} if all(map(is_public, fields)) else None
 
 
-def exported(folder: str) -> dict[str, Export]:
+def exported(directory: str) -> dict[str, Export]:
     """Every public path of the crates in a directory, also those through re-exports from one crate to another."""
-    crates = [Crate(path) for path in Path(folder).glob("*.json")]
+    crates = [Crate(path) for path in Path(directory).glob("*.json")]
     definitions = {crate.defined[id]: (crate, item) for crate in crates for id, item in crate.items.items() if id in crate.defined}
 
     def below(crate: Crate, item: Json, prefix: str) -> Iterator[tuple[str, Export]]:

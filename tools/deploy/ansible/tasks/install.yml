@@ -40,7 +40,7 @@
     src: needrestart-ringraft.conf
     mode: "644"
 
-- name: Look for the folders
+- name: Look for the directories
   ansible.builtin.stat:
     path: "{{ item }}"
   loop: "{{ [ringraft_config_dir] + ringraft_folders }}"
@@ -105,7 +105,7 @@
     mode: "600"
   diff: false
 
-- name: Create the folder for settings of the service
+- name: Create the directory for settings of the service
   ansible.builtin.file:
     path: /etc/systemd/system/ringraft.service.d
     state: directory

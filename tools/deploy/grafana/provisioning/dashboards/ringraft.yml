@@ -1,4 +1,4 @@
-# The dashboards of this folder: /d/raft-cluster, /d/raft-node, /d/raft-performance.
+# The dashboards of this directory: /d/raft-cluster, /d/raft-node, /d/raft-performance.
 apiVersion: 1
 providers:
   - name: ringraft

@@ -6,7 +6,6 @@
     bench/probe.py wrk PID,... ARGUMENT...                its rate, and the CPU of those servers per request
     bench/probe.py h2load PID,... ARGUMENT...             the same, for gRPC calls
     bench/probe.py entries BINARY ENDPOINTS ARGUMENT...   `ringraft bench`, and the log entries per put
-    bench/probe.py interrupts BINARY ARGUMENT...          `ringraft bench`, and the interrupts between cores per put
 """
 
 import csv
@@ -16,7 +15,6 @@ import re
 import resource
 import subprocess
 import sys
-import time
 from collections.abc import Callable
 from functools import partial
 from pathlib import Path
@@ -78,23 +76,7 @@ def entries(binary: str, endpoints: str, *arguments: str) -> Report:
     return report | {"entries_per_put": (count() - before) / report["operations"]}
 
 
-def interrupts(binary: str, *arguments: str) -> Report:
-    """Leaves out the interrupts that the machine has without the load."""
-
-    def count() -> int:
-        lines = Path("/proc/interrupts").read_text().splitlines()
-        between_cores = (line for line in lines if re.search("Rescheduling|Function call", line))
-        return sum(int(word) for line in between_cores for word in line.split() if word.isdigit())
-
-    first, began = count(), time.monotonic()
-    report = bench(binary, *arguments)
-    loaded = count()
-    time.sleep((time.monotonic() - began) / 2)
-    idle = 2 * (count() - loaded)
-    return report | {"interrupts": (loaded - first - idle) / report["operations"]}
-
-
-PROBES: dict[str, Callable[..., Report]] = {"entries": entries, "interrupts": interrupts}
+PROBES: dict[str, Callable[..., Report]] = {"entries": entries}
 PROBES |= {program: partial(benchmark, program) for program in ("redis-benchmark", "valkey-benchmark")}
 PROBES |= {program: partial(http_load, program) for program in ("wrk", "h2load")}
 

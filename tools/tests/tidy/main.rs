@@ -1,7 +1,7 @@
 //! The tidy test: reads the source code to check the design's rules for it.
 //!
 //! Invariant: an exception that is no longer needed fails the test, so the lists below only shrink.
-//! It does not check prose, formatting (rustfmt does) or anything that clippy covers.
+//! It does not check comments, formatting (rustfmt does) or anything that clippy covers.
 
 mod client;
 mod imports;
@@ -11,6 +11,7 @@ mod planted_bugs;
 mod releases;
 mod rules;
 mod source;
+mod words;
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -242,6 +243,16 @@ fn json_keys_stay() {
 }
 
 #[test]
+fn names_use_the_usual_words() {
+    check(words::names_use_the_usual_words);
+}
+
+#[test]
+fn messages_use_usual_english() {
+    check(words::messages_use_usual_english);
+}
+
+#[test]
 fn files_are_short() {
     check(rules::files_are_short);
 }
@@ -252,7 +263,7 @@ fn the_product_does_not_use_compat() {
 }
 
 #[test]
-fn commits_name_releases_only_in_the_upgrade_guide() {
+fn only_the_fixtures_name_a_release_by_its_commit() {
     check(|files| releases::hashes_stay_in_their_place(files, include_str!("../releases/list.txt")));
 }
 

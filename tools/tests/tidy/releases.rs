@@ -14,10 +14,10 @@ pub(crate) fn compat_is_only_exported(files: &[SourceFile]) -> Vec<String> {
     product.filter(|file| file.text.lines().any(uses)).map(|file| format!("{}: uses compat", file.path)).collect()
 }
 
-/// `list` has the commit of one release per line. Only `upgrade.md` and the fixtures name the commits.
+/// `list` has the commit of one release per line. Only the fixtures name the commits.
 pub(crate) fn hashes_stay_in_their_place(files: &[SourceFile], list: &str) -> Vec<String> {
     let names_one = |file: &&SourceFile| list.lines().any(|release| file.text.contains(release));
-    let others = files.iter().filter(|file| file.path != "tools/docs/upgrade.md").filter(names_one);
+    let others = files.iter().filter(names_one);
     others.map(|file| format!("{}: name a release by its number or its protocol", file.path)).collect()
 }
 
@@ -31,6 +31,6 @@ fn a_use_of_compat_and_a_stray_hash_are_found() {
         assert_eq!(compat_is_only_exported(&[SourceFile::new(path, text)]).len(), count, "{path}: {text}");
     }
     let files = ["README.md", "tools/docs/upgrade.md"].map(|path| SourceFile::new(path, "abc1234 and 0.1.1"));
-    assert_eq!(hashes_stay_in_their_place(&files, "abc1234\n").len(), 1);
+    assert_eq!(hashes_stay_in_their_place(&files, "abc1234\n").len(), 2);
     assert_eq!(hashes_stay_in_their_place(&files, "def5678\n").len(), 0);
 }

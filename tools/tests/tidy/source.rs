@@ -1,4 +1,4 @@
-//! Parses a source file, and keeps what the rules ask about: its words, its paths and its serialized fields.
+//! Parses a source file, and keeps what the rules ask about: its words, strings, paths and its serialized fields.
 //!
 //! Invariant: comments and literals are neither words nor paths, so they cannot trigger a rule.
 //! Macros are not expanded, but the words and paths in their arguments count.
@@ -17,6 +17,8 @@ pub(crate) struct SourceFile {
     pub(crate) text: String,
     /// All identifiers and keywords.
     pub(crate) words: BTreeSet<String>,
+    /// The string literals, as they are written. Doc comments are none.
+    pub(crate) strings: Vec<String>,
     pub(crate) paths: BTreeSet<ItemPath>,
     /// `Struct.field` for each struct that derives `Serialize`, outside of tests.
     pub(crate) serialized: Vec<String>,
@@ -50,6 +52,7 @@ impl SourceFile {
         if file.is_rust() {
             let tokens: TokenStream = text.parse().unwrap_or_else(|error| panic!("{path}: {error}"));
             file.words = paths_in(tokens.clone()).into_iter().flatten().collect();
+            file.strings = strings_in(tokens.clone());
             let syntax = syn::parse2(tokens).unwrap_or_else(|error| panic!("{path}: {error}"));
             Collector { file: &mut file, is_in_test: false }.visit_file(&syntax);
         }
@@ -101,6 +104,21 @@ fn paths_in(tokens: TokenStream) -> Vec<Vec<String>> {
         };
     }
     paths
+}
+
+/// The string literals among the tokens, without those of doc comments.
+fn strings_in(tokens: TokenStream) -> Vec<String> {
+    let is_doc =
+        |tokens: TokenStream| matches!(tokens.into_iter().next(), Some(TokenTree::Ident(word)) if word == "doc");
+    let mut strings = Vec::new();
+    for token in tokens {
+        match token {
+            TokenTree::Literal(literal) if literal.to_string().contains('"') => strings.push(literal.to_string()),
+            TokenTree::Group(group) if !is_doc(group.stream()) => strings.extend(strings_in(group.stream())),
+            _ => {}
+        }
+    }
+    strings
 }
 
 /// The paths in the parentheses of the attributes called `name`.

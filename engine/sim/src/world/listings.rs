@@ -34,7 +34,7 @@ impl SimListing {
             let page = self.listing.on_page(at.index, items, *more);
             let page = page.map_err(|error| Violation::new("a watch goes on", error.to_string()))?;
             let kept = PAGE_KEYS as usize - at.index as usize % 2;
-            self.messages.extend(page.into_iter().take(kept).map(|pair| self.listing.tell(pair)));
+            self.messages.extend(page.into_iter().take(kept).map(|pair| self.listing.deliver(pair)));
         }
         Ok(())
     }

@@ -131,7 +131,7 @@ impl World {
         let dirs = LAYOUT.shard(shard as u16, &self.nodes[node].directory);
         if !self.carry_out(node, Task::Open(shard as u16))? {
             return Ok(());
-        } else if dirs.is_given_up(&self.nodes[node].directory) {
+        } else if dirs.is_discarded(&self.nodes[node].directory) {
             return self.begin_repair(node, shard);
         }
         self.use_log(node, shard, &dirs.log);
@@ -145,7 +145,7 @@ impl World {
                 self.note(format_args!("n{} shard {shard} discards its log: {error:?}", node + 1));
                 // As after `ringraft repair`, or with the setting `repair = auto`.
                 let has_crashed =
-                    self.streams.crash.chance(300_000) && !self.carry_out(node, Task::GiveUp(shard as u16))?;
+                    self.streams.crash.chance(300_000) && !self.carry_out(node, Task::Discard(shard as u16))?;
                 if has_crashed { Ok(()) } else { self.begin_repair(node, shard) }
             }
             Ok(_) if !self.carry_out(node, Task::AbandonRepair(shard as u16))? => Ok(()),

@@ -3,12 +3,14 @@
 //! ```text
 //!   a turn ──> the clients' work ──> groups offer slices, each at the pace that it needs ──> the slices that are due
 //! ```
-//! Work is counted in the bytes that a snapshot would copy in the same time, so no decision depends on the processor.
-//! Under load a slice of `b` bytes at a pace of `p` bytes per second puts off the next one of its kind by `b / p`. The
-//! slices thus spread evenly, and prefer the gaps between commit rounds. An idle shard does not wait, nor does work that frees what a shard lacks.
+//! Work is measured in the bytes that a snapshot would copy in the same time, so no decision depends on the processor's
+//! speed. Under load, a slice of `b` bytes at a pace of `p` bytes per second delays the next slice of its kind by `b /
+//! p`. So slices are spread evenly, and they prefer the gaps between commit rounds. An idle shard does not pace its
+//! tasks. Nor is work paced that frees memory or space which the shard lacks.
 //!
-//! The shards of a node share its disk and its network. So those that run the same task on them divide its pace, and one
-//! shard with clients holds back the others. Only the pace that a deadline or a growing log needs is a shard's own.
+//! The shards of a node share its disk and its network. So shards that run the same disk or network task divide its
+//! pace among them, and one shard with clients slows that task on all shards. A pace that a deadline or a growing log
+//! requires is not divided.
 //!
 //! Invariants:
 //! - A turn begins no slice after [`TURN_BYTES`], however many groups and keys there are.
@@ -25,17 +27,19 @@ use ringraft_raft::GroupId;
 
 use crate::state_machine::{Leftovers, SLICE_BYTES};
 
-/// About a millisecond.
+/// The bytes of work after which a turn begins no further slice. They take about a millisecond.
 const TURN_BYTES: u64 = 4 * SLICE_BYTES;
-/// A slice may be this late without slowing its task. So most run in turns that clients cause anyway, and after their round.
+/// The microseconds by which a slice may be late without slowing its task. This lets most slices run in turns that
+/// clients cause anyway, and after those clients' commit round.
 const SLACK_US: u64 = 2_000;
-/// The load is measured over so many ticks. Less than a request for each of them is none.
+/// The ticks over which load is measured. A shard with less than one request per tick counts as idle.
 const LOAD_TICKS: u64 = 8;
-/// Two thirds of the clients' default timeout. A sort that a read has awaited for so long goes on at full speed.
+/// The microseconds for which a read may wait for a sort before the sort runs at full speed. This is two thirds of the
+/// clients' default timeout.
 const READ_WAIT_US: u64 = 3_300_000;
-/// Snapshots move this many times as fast as the log grows, so that three replicas can take theirs one after the other.
+/// The pace of snapshots as a multiple of the log's growth, so that three replicas can take theirs one after the other.
 const LOG_FACTOR: u64 = 3;
-/// A pace is divided among at most so many shards. With a smaller share, the receiver of a snapshot would give up waiting.
+/// The most shards among which a pace is divided. With a smaller share, the receiver of a snapshot would time out.
 const SHARERS_MAX: u64 = 64;
 
 /// The kinds of long tasks.
@@ -50,12 +54,13 @@ pub(crate) enum Task {
     Free,
     Defragment,
     Scrub,
-    /// The log sets this pace itself (`wal/src/space/zeros.rs`), because it also makes files while no shard runs.
+    /// Zeroing new log files. The log sets this pace itself (`wal/src/space/zeros.rs`), because it also creates files
+    /// while no shard runs.
     Zero,
 }
 
 impl Task {
-    /// With their names in the status and the metrics.
+    /// All tasks, with their names in the status and the metrics.
     pub(crate) const ALL: [(Self, &str); 10] = [
         (Self::Snapshot, "writing_snapshots"),
         (Self::Send, "sending_snapshots"),
@@ -69,13 +74,13 @@ impl Task {
         (Self::Zero, "zeroing_log_files"),
     ];
 
-    /// Whether it loads the disk or the network, and not just the core of its shard.
+    /// Whether the task uses the node's disk or network, and not just the core of its shard.
     fn is_shared(self) -> bool {
         matches!(self, Self::Snapshot | Self::Send | Self::Backup | Self::Scrub)
     }
 }
 
-/// What some shards of a node have been doing lately.
+/// The recent background work and load of a set of shards.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Activity {
     /// By kind of task: the number of shards that run it.
@@ -91,7 +96,7 @@ impl Activity {
     }
 }
 
-/// For how long each kind has been under way, in microseconds.
+/// For how long each kind of task has been under way, in microseconds.
 pub(crate) type TaskTimes = [u64; Task::ALL.len()];
 
 /// Bytes of work per second. A core does about 300 MiB.
@@ -99,22 +104,24 @@ pub(crate) type TaskTimes = [u64; Task::ALL.len()];
 pub(crate) struct Pace(u64);
 
 impl Pace {
-    /// Nobody waits for it.
+    /// 16 MiB/s, for work that nobody waits for.
     pub(crate) const RELAXED: Self = Self(16 << 20);
-    /// An operator waits, and has the time.
+    /// 32 MiB/s, for work that an operator waits for without a close deadline.
     pub(crate) const STEADY: Self = Self(32 << 20);
-    /// A copy of the data is missing, or memory is held.
+    /// 64 MiB/s, for work that restores a missing copy of the data, or frees memory.
     pub(crate) const BRISK: Self = Self(64 << 20);
-    /// A client's read waits for it.
+    /// 96 MiB/s, for work that a client's read waits for.
     pub(crate) const AWAITED: Self = Self(96 << 20);
+    /// No limit.
     pub(crate) const FULL: Self = Self(u64::MAX);
 
-    /// The pace of work that is overdue: relaxed at first, and that much more every ten seconds.
+    /// The pace of work that is overdue by `late_ms`. It starts at [`Self::RELAXED`], and rises by as much again every
+    /// ten seconds, up to [`Self::AWAITED`].
     pub(crate) fn rising(late_ms: u64) -> Self {
         Self((Self::RELAXED.0 / 10_000).saturating_mul(late_ms.saturating_add(10_000))).min(Self::AWAITED)
     }
 
-    /// The pace that gets through `bytes` in time.
+    /// The pace that completes `bytes` of work within `time_ms`.
     pub(crate) fn within(bytes: u64, time_ms: u64) -> Self {
         Self((bytes.saturating_mul(1_000) / time_ms.max(1)).max(1))
     }
@@ -123,14 +130,15 @@ impl Pace {
 /// The state of one kind of task.
 #[derive(Clone, Copy, Debug, Default)]
 struct Lane {
-    /// Of this turn's offers: the group that is next, and the highest pace.
+    /// Among the groups that offer a slice in this turn: the one to serve next, and the highest pace that any needs.
     offer: Option<(GroupId, Pace)>,
     /// The group after the one that was served last.
     next_group: u32,
+    /// The earliest time for the next slice.
     due_us: u64,
-    /// It has been under way since the last tick.
+    /// The task has been under way at some time since the last tick.
     is_active: bool,
-    /// For so many more ticks it counts as running, although it may wait for the disk or a peer.
+    /// The number of further ticks for which the task counts as running, although it may wait for the disk or a peer.
     running_ticks: u64,
 }
 
@@ -157,27 +165,32 @@ pub(crate) struct Background {
     /// The work of this turn so far.
     spent_bytes: u64,
     has_offers: bool,
-    /// A commit round is under way in this turn, and was in the last one. The replies to that one have yet to leave.
+    /// A commit round is under way in this turn.
     is_in_round: bool,
+    /// A commit round was under way in the previous turn, so its replies may not have left yet.
     was_in_round: bool,
     alarm_us: Option<u64>,
-    /// One for each of the latest ticks.
+    /// The totals at each of the latest ticks, oldest first.
     served: [Served; LOAD_TICKS as usize],
-    /// The requests that came in the entries of other leaders, and those that only removed expired keys.
+    /// The requests that arrived in the entries of other leaders. They count as load.
     pub(crate) followed_requests: u64,
+    /// The requests that this shard made itself to remove expired keys. They do not count as load.
     own_requests: u64,
+    /// The shard has had at least one request per tick, on average over the last [`LOAD_TICKS`] ticks.
     is_loaded: bool,
-    /// The other shards of the node.
+    /// The activity of the node's other shards.
     pub(crate) others: Activity,
-    /// A read has waited for a sort since the last tick, and for how long reads have done so without a break.
+    /// A read has waited for a sort since the last tick.
     is_read_waiting: bool,
+    /// For how long reads have waited for sorts without a break.
     read_waited_us: u64,
-    /// Memory or space is short, so the tasks that give some back do not wait.
+    /// Memory or disk space is short, so the tasks that free some run at full speed.
     pub(crate) is_pressed: bool,
-    /// The log is far longer than it should be, so snapshots do not wait.
+    /// The log is far longer than it should be, so snapshots run at full speed.
     pub(crate) is_log_overdue: bool,
-    /// What snapshots need to keep ahead of the log.
+    /// The pace that snapshots need to keep ahead of the log's growth.
     log_pace: Pace,
+    /// The keys that wait to be freed.
     pub(crate) leftovers: Leftovers,
     pub(crate) times_us: TaskTimes,
     pub(crate) slices: u64,
@@ -205,41 +218,42 @@ impl Background {
         }
     }
 
-    /// What the other shards must know of this one.
+    /// This shard's activity, for the node's other shards.
     pub(crate) fn activity(&self) -> Activity {
         Activity { running: self.lanes.map(|lane| u16::from(lane.running_ticks > 0)), is_loaded: self.is_loaded }
     }
 
+    /// The number of shards, this one included, among which the pace of a task is divided.
     fn sharers(&self, task: Task) -> u64 {
         if task.is_shared() { SHARERS_MAX.min(1 + u64::from(self.others.running[task as usize])) } else { 1 }
     }
 
-    /// This shard's part of a pace of the whole node.
+    /// This shard's share of a pace that applies to the whole node.
     pub(crate) fn share(&self, task: Task, pace: Pace) -> Pace {
         Pace(pace.0 / self.sharers(task))
     }
 
-    /// The times of the tasks that have been under way.
+    /// The name and the total time of each task that has ever been under way.
     pub(crate) fn named_times_us(&self) -> impl Iterator<Item = (&'static str, u64)> {
         Task::ALL.into_iter().map(|(_, name)| name).zip(self.times_us).filter(|(_, time_us)| *time_us > 0)
     }
 
-    /// Whether work that can wait should.
+    /// Whether work that can wait should be put off: the shard has clients, and no shortage forces the work.
     pub(crate) fn spares_clients(&self) -> bool {
         self.is_loaded && !self.is_pressed && !self.is_log_overdue
     }
 
-    /// Takes keys that are no longer needed.
+    /// Queues keys that are no longer needed, to be freed in slices.
     pub(crate) fn free(&mut self, leftovers: Leftovers) {
         rules::free_later(leftovers, &mut self.leftovers);
     }
 
-    /// Notes that a task is under way, for its time alone.
+    /// Records that a task is under way, so that its time is counted. Schedules no slice.
     pub(crate) fn note(&mut self, task: Task) {
         self.lanes[task as usize].is_active = true;
     }
 
-    /// A group could do a slice of a task now. The offer holds for this turn.
+    /// Records that a group could run a slice of a task now, and needs `pace`. The offer is valid for this turn.
     pub(crate) fn offer(&mut self, task: Task, group: GroupId, pace: Pace) {
         let lane = &mut self.lanes[task as usize];
         let (other, other_pace) = lane.offer.unwrap_or((group, pace));
@@ -254,13 +268,13 @@ impl Background {
         self.is_read_waiting |= task == Task::Sort && pace >= Pace::AWAITED;
     }
 
-    /// Says whether clients wait for a commit round of this shard. Call it once per turn, before [`Self::next`].
+    /// Records whether clients wait for a commit round of this shard. Call this once per turn, before [`Self::next`].
     #[inline]
     pub(crate) fn set_in_round(&mut self, is_in_round: bool) {
         self.was_in_round = std::mem::replace(&mut self.is_in_round, is_in_round);
     }
 
-    /// Takes out the next offer that is due, unless the turn has done enough.
+    /// Removes and returns the next offer that is due, unless this turn has done enough work.
     #[inline]
     pub(crate) fn next(&mut self, now_us: u64) -> Option<Slice> {
         if !self.has_offers || self.spent_bytes >= TURN_BYTES {
@@ -287,7 +301,7 @@ impl Background {
         })
     }
 
-    /// Takes the work that a slice has done.
+    /// Accounts for the work that a slice has done, which delays the next slice of its kind.
     pub(crate) fn charge(&mut self, slice: Slice, work_bytes: u64, now_us: u64) {
         let lane = &mut self.lanes[slice.task as usize];
         lane.due_us =

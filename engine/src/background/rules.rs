@@ -2,7 +2,7 @@
 
 use crate::state_machine::Leftovers;
 
-/// Keys that are no longer needed are freed in slices (Redis: `lazyfree`).
+/// Queues keys that are no longer needed. They are freed in slices, so that no turn takes long (Redis: `lazyfree`).
 pub(crate) fn free_later(leftovers: Leftovers, queue: &mut Leftovers) {
     queue.append(leftovers);
 }

@@ -3,8 +3,9 @@
 //! ```text
 //!   the volume  | log files | the newest snapshot of each group | the next one | free space, twice | margin |
 //! ```
-//! The data needs its size once for its snapshots, and the largest group once more while it takes the next. So the data may
-//! grow by half of what is left. Until it does, the log may use that space, and older snapshots too (`shard/resources/shrinking.rs`).
+//! The snapshots need the size of the data, and the largest group needs its size once more while it writes its next
+//! snapshot. So the data may grow by half of the space that is left. Until the data needs that space, the log and older
+//! snapshots may use it (`shard/resources/shrinking.rs`).
 //!
 //! Example: a volume of 1,024 MiB keeps 32 as a margin. Snapshots of 200 MiB, of which the largest has 100, leave 692. A log
 //! needs two files of 64 MiB, so the data may grow by (692 - 128) / 2 = 282 MiB. Meanwhile the log may have 10 - 2 files.
@@ -16,29 +17,33 @@
 
 use super::rules;
 
-/// The log stays this many files short, so that it can give one back before the data has grown into it.
+/// The number of files by which the log stays below what would fit, so that it can remove a file before the data needs
+/// that space.
 pub(crate) const FILES_SHORT: u32 = 2;
-/// While the volume allows it, a log keeps this many files beside its spare ones, so that it need not make them again.
+/// The fewest files that a log keeps beside its spare ones if the volume allows it, so that it need not create them
+/// again.
 const FILES_KEPT_MIN: u32 = 4;
-/// The last part of a file that a log keeps for deletes, and for the entries with which a leader begins.
+/// A log reserves 1/`RESERVE_PARTS` of one file for deletes and for the first entries of a new leader.
 const RESERVE_PARTS: u64 = 4;
 
-/// Everything that the limits follow from.
+/// The measurements from which [`DiskLimits`] are computed.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct DiskMeasurement {
     /// The bytes of the volume that the shard has or may take; `None` if the host has not said.
     pub(crate) volume_bytes: Option<u64>,
-    /// The newest snapshot of each group, or that of its present state or one that arrives, whichever is largest.
+    /// The sum over all groups of the largest of three sizes: the newest snapshot, a snapshot of the present state, and
+    /// a snapshot that is being received.
     pub(crate) snapshot_bytes: u64,
     pub(crate) largest_snapshot_bytes: u64,
     pub(crate) segment_bytes: u64,
     /// The spare files that the log keeps ready.
     pub(crate) files_ready: u32,
+    /// The number of files that the log has now.
     pub(crate) files: u32,
 }
 
 impl DiskMeasurement {
-    /// The least volume on which the data fits.
+    /// The size of the smallest volume on which the data fits.
     pub(crate) fn needed_bytes(&self) -> u64 {
         let bytes =
             self.snapshot_bytes + self.largest_snapshot_bytes + u64::from(self.files_ready + 1) * self.segment_bytes;
@@ -51,20 +56,22 @@ impl DiskMeasurement {
 pub struct ShardFiles {
     /// Shards with the same number share a volume.
     pub volume: u64,
-    /// Their size.
+    /// The total size of the shard's files.
     pub bytes: u64,
 }
 
 /// The part of a volume that a shard has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct VolumeShare {
+    /// The bytes that this shard may use now.
     pub(crate) own_bytes: u64,
-    /// What the other shards have beyond their needs. This one gets it as its data grows.
+    /// The spare bytes that are assigned to the other shards. This shard gets them as its data grows.
     pub(crate) lent_bytes: u64,
 }
 
 impl VolumeShare {
-    /// `own` and each of `all` shards on the volume are the bytes of its files, and the bytes that it needs.
+    /// Computes the share of the shard `own` among `all` shards on a volume. Each pair is the bytes of a shard's files,
+    /// and the bytes that the shard needs.
     pub(crate) fn of(volume_bytes: u64, own: (u64, u64), all: &(impl Iterator<Item = (u64, u64)> + Clone)) -> Self {
         let shards = all.clone().count() as i64;
         let part = |claim: fn((u64, u64)) -> u64| {
@@ -81,18 +88,20 @@ impl VolumeShare {
     }
 }
 
-/// The limits of a shard.
+/// The disk limits of a shard.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct DiskLimits {
-    /// The log removes free files beyond this number, and makes none beyond the next.
+    /// The log removes unused files beyond this number.
     pub(crate) files_kept: u32,
+    /// The log makes no files beyond this number.
     pub(crate) files_max: u32,
     /// The space for finished snapshots, beside the log and the next snapshot.
     pub(crate) snapshot_bytes_max: u64,
     /// How much the data may grow. Negative if it is too large.
     pub(crate) free_bytes: i64,
-    /// The log holds that space, and must give back a file first.
+    /// The log occupies the space of `free_bytes`, and must remove a file before the data can grow.
     pub(crate) log_must_shrink: bool,
+    /// The last bytes of the log, which are kept for deletes and for the first entries of a new leader.
     pub(crate) log_reserve_bytes: i64,
 }
 

@@ -3,56 +3,62 @@
 //! ```text
 //!   0                       data limit          budget   33/32      34/32       35/32        36/32     40/32
 //!   | data | free memory ... | working memory ... |        |          |           |            |         |
-//!                            writes that add      the same, if the   they wait   replicas     never     the limit of the
-//!                            bytes are refused    allocator wastes               stay behind  passed    machine, by default
+//!                            writes that add      refused too, if    writes      replicas     never     the limit of the
+//!                            bytes are refused    waste fills it     wait        stay behind  exceeded  machine, by default
 //! ```
-//! Only a replica without any other way forward passes 35/32 (`shard/resources/starved.rs`).
+//! Only a replica without any other way forward exceeds 35/32 (`shard/resources/starved.rs`).
 //!
 //! Three sizes of the data count, each against its own limit:
 //! - The *present data* decides what is refused. A replica that is behind counts with the size that others report.
-//!   One that is out of touch with its leader can only make writes wait.
-//! - The *footprint* is what the process holds or has promised. It decides what waits.
-//! - The *replay peak* is what a start would pass through: for each group the largest size since its newest snapshot. It
-//!   has the limits of the footprint, and a snapshot lowers it.
+//!   A replica that is out of touch with its leader can only make writes wait.
+//! - The *footprint* is what the process holds or has promised. The footprint decides which writes wait.
+//! - The *replay peak* is what a start would pass through: for each group the largest size since its newest snapshot.
+//!   The peak has the same limits as the footprint, and a snapshot lowers it.
 //!
 //! Example: a budget of 320 MiB has 80 MiB of working memory. With 200 MiB of data, 40 MiB are free. If that data moves to
 //! another group, the replay peak grows towards 400 MiB. At 270 MiB, half way to 340, the shrinking group takes a snapshot.
 
-/// The limits above the budget, in 32nds of it. Each step leaves space for what arrives before the next measurement.
+/// The size of the data, caches and lasting waste at which writes that add bytes are refused, in 32nds of the budget.
 const REFUSING_32NDS: u64 = 33;
+/// The footprint at which writes that add bytes wait, in 32nds of the budget.
 const WAITING_32NDS: u64 = 34;
+/// The footprint at which replicas stop growing and stay behind, in 32nds of the budget.
 const CEILING_32NDS: u64 = 35;
+// Each step leaves space for what arrives before the next measurement.
 const _: () = assert!(REFUSING_32NDS < WAITING_32NDS && WAITING_32NDS < CEILING_32NDS && CEILING_32NDS * 8 < 9 * 32);
 
-/// A node that may pass its budget still stays this far below the limit of its machine, in 32nds of that.
+/// The footprint that even a node with an overdraft never exceeds, in 32nds of the machine's memory limit.
 const OOM_32NDS: u64 = 30;
 
-/// The working memory of a large node is this much, and a 32nd of its budget.
+/// The fixed bytes of a large node's working memory, to which 1/32 of its budget is added.
 const WORKING_BYTES_BASE: u64 = 256 << 20;
 
-/// The memory of a shard or a node, as the sizes of its parts add up.
+/// The memory of a shard or a node, by what it is used for.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct MemoryUse {
-    /// The present data, as far as it is known.
+    /// The size of the present data, for the groups in which that size is known.
     pub(crate) data_bytes: u64,
-    /// What may belong to it too: proposed entries, and states of groups whose present size is not known.
+    /// The bytes that may also be present data: proposed entries, and the states of groups whose present size is
+    /// unknown.
     pub(crate) uncertain_bytes: u64,
-    /// What the states hold now, with the old values that snapshots keep.
+    /// The bytes that the states hold now, including the overwritten values that snapshots keep.
     pub(crate) held_bytes: u64,
-    /// What they will hold in addition, once proposed entries are applied and snapshots are loaded.
+    /// The further bytes that the states will hold once proposed entries are applied and snapshots are loaded.
     pub(crate) promised_bytes: u64,
-    /// How far the replay peak is above those two.
+    /// The bytes by which the replay peak exceeds `held_bytes` and `promised_bytes` together.
     pub(crate) replay_excess_bytes: u64,
-    /// The index and the cache of the log, and the connections.
+    /// The memory of the log's index, the log's cache and the connections.
     pub(crate) cache_bytes: u64,
-    /// Requests, replies, messages and batches of the log that wait. They pass, so they never make the node refuse a write.
+    /// The memory of waiting requests, replies, messages and log batches. This use is temporary, so it never makes the
+    /// node refuse a write.
     pub(crate) queued_bytes: u64,
-    /// What replicas have grown by beyond the entries that they had applied before this start.
+    /// The bytes by which replicas have grown through entries that they had not applied before this start.
     pub(crate) new_bytes: u64,
     /// A snapshot or a replay is under way, which may free memory.
     pub(crate) is_freeing: bool,
+    /// A shard is moving its states to new memory.
     pub(crate) is_defragmenting: bool,
-    /// A replica has not got back to the state that it held before this start.
+    /// A replica has not yet rebuilt the state that it held before this start.
     pub(crate) is_reloading: bool,
 }
 
@@ -83,35 +89,36 @@ impl MemoryUse {
     }
 }
 
-/// Everything that the limits follow from.
+/// The measurements from which [`MemoryLimits`] are computed.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct MemoryMeasurement {
     /// The budget; 0 if there is none.
     pub(crate) budget_bytes: u64,
-    /// The kernel kills the process here; 0 if that is not known.
+    /// The memory use at which the kernel kills the process; 0 if that is not known.
     pub(crate) limit_bytes: u64,
+    /// The resident memory of the process, with the kernel's memory for it.
     pub(crate) resident_bytes: u64,
     /// The part of the waste that defragmenting has not freed.
     pub(crate) lasting_waste_bytes: u64,
     pub(crate) node: MemoryUse,
 }
 
-/// The limits of a node. Those with a sign are negative when they are passed.
+/// The memory limits of a node. A signed field is negative when its limit is exceeded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct MemoryLimits {
-    /// The use that operators are shown.
+    /// The memory use that operators see.
     pub(crate) used_bytes: u64,
     /// How much the data may grow until writes that add bytes are refused.
     pub(crate) until_refusal_bytes: i64,
-    /// How much it may grow until they wait.
+    /// How much the data may grow until writes that add bytes wait.
     pub(crate) until_wait_bytes: i64,
     /// How much a replica may grow by entries that others have committed.
     pub(crate) until_starving_bytes: i64,
-    /// How much the footprint may grow, which a start would not repeat.
+    /// How much the footprint may grow by memory that a restart would not need again. The replay peak does not count.
     pub(crate) until_ceiling_bytes: i64,
-    /// How much a replica may grow that has no other way forward.
+    /// How much a replica may grow if it has no other way forward.
     pub(crate) until_oom_bytes: i64,
-    /// The memory for requests that wait, and the same again for replies.
+    /// The most bytes of waiting requests. Waiting replies have a separate limit of the same size.
     pub(crate) buffer_bytes_max: u64,
     /// Groups that have shrunk must take snapshots, to lower the replay peak.
     pub(crate) wants_snapshots: bool,
@@ -131,11 +138,12 @@ pub(crate) fn loadable_bytes(budget_bytes: u64) -> u64 {
     budget_bytes - working_bytes(budget_bytes)
 }
 
-/// The data may pass its limit by this much, because the news of it takes a few ticks.
+/// The bytes by which the data may exceed its limit, because leaders learn of a full node only after a few ticks.
 pub(super) fn slack_bytes(budget_bytes: u64) -> i64 {
     (working_bytes(budget_bytes) / 4).cast_signed()
 }
 
+/// The bytes that are left below a limit; negative if it is exceeded.
 fn left(limit_bytes: u64, used_bytes: u64) -> i64 {
     limit_bytes.cast_signed().saturating_sub_unsigned(used_bytes)
 }
@@ -177,7 +185,7 @@ impl MemoryLimits {
             (until_refusal_bytes + slack_bytes(budget_bytes)).saturating_sub_unsigned(node.uncertain_bytes);
         let until_ceiling_bytes = left(ceiling, footprint_bytes);
         let buffer_bytes = (working_bytes + free_in_budget.max(0).unsigned_abs()) / 4;
-        // Work that gives memory back begins when it would gain as much as is left, and enough to be worth its cost.
+        // Work that frees memory begins when it would free more than is left, and enough to be worth its cost.
         let is_worth_it = |gain_bytes: u64, used_bytes: u64| {
             gain_bytes > (working_bytes / 16).max(waiting.saturating_sub(used_bytes))
         };
@@ -223,7 +231,8 @@ mod tests {
 
     #[test]
     fn each_size_counts_against_its_own_limit() {
-        // Data, held, replay excess, resident, lasting waste; and free, spare, catch-up, headroom, overdraft.
+        // The input is data, held, replay excess, resident and lasting waste. The result is the MiB until refusal,
+        // waiting, starving, the ceiling and the machine's limit.
         for (case, measured, expected) in [
             ("an empty node", [0, 0, 0, 0, 0], [240, 260, 350, 350, 375]),
             ("the example", [200, 200, 0, 200, 0], [40, 60, 150, 150, 175]),

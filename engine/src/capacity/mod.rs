@@ -4,7 +4,8 @@
 //!   shard/resources/health.rs measures, once per tick ──> memory.rs, disk.rs: limits ──> Capacity ──> admission, replicas, snapshots
 //! ```
 //! Invariants:
-//! - Only `shard/resources/health.rs` sets the limits. Between two ticks the others read them, and note what they have spent.
+//! - Only `shard/resources/health.rs` sets the limits. Between two ticks, other code reads them and records what it
+//!   spends.
 //! - Capacity decides whether a request gets into a log, and when a replica applies an entry. It never decides what an
 //!   entry does, so replicas with different limits reach the same state.
 
@@ -21,15 +22,16 @@ use self::disk::DiskLimits;
 use self::memory::{MemoryLimits, slack_bytes};
 use crate::state_machine::Growth;
 
-/// A replica that moves here may take a shard this far beyond its limit on the disk.
+/// The bytes by which a shard may exceed its disk limit to take a replica that moves here.
 const DISK_SLACK_BYTES: i64 = 16 << 20;
 
-/// The data of a shard may pass its limit on the disk by this much, through writes that add no value.
+/// The bytes by which writes that add no value, such as renames, may take a shard beyond its disk limit.
 const DISK_OVERDRAFT_BYTES: i64 = 1 << 20;
 
-/// In one tick a leader may use this part of the memory that is left, and this part of the space. Several leaders use them
-/// at once, and reports are late.
+/// In one tick a leader may use 1/`MEMORY_PARTS` of the free memory. It gets only a part because several leaders use
+/// that memory at once, and health reports arrive late.
 const MEMORY_PARTS: i64 = 2;
+/// In one tick a leader may use 1/`SPACE_PARTS` of the free disk space, for the same reasons as [`MEMORY_PARTS`].
 const SPACE_PARTS: i64 = 4;
 
 /// The report of a shard that knows of no limit.
@@ -51,7 +53,7 @@ pub(crate) const UNBOUNDED: HealthReport = HealthReport {
 /// Why a write is not admitted.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Shortage {
-    /// The message for the client.
+    /// A voter is out of memory. Holds the message for the client.
     Memory(String),
     /// The disk of this node is full.
     OwnDisk,
@@ -61,19 +63,21 @@ pub(crate) enum Shortage {
     Brief,
 }
 
-/// How far a replica may take its node.
+/// The limit up to which a replica may raise the memory use of its node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Ceiling {
+    /// The limit that follows from the memory budget.
     Budget,
-    /// It has no other way forward, and may take what the machine has.
+    /// The memory of the machine. Only for a replica that has no other way forward.
     Machine,
 }
 
 /// The limits of a shard for one tick.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct TickLimits {
-    /// Those of the whole node, which has this many shards.
+    /// The memory limits of the whole node.
     pub(crate) memory: MemoryLimits,
+    /// The number of shards that share `memory`.
     pub(crate) shards: u16,
     /// The part of this shard's share of the memory that the other shards may spend instead.
     pub(crate) lent_bytes: u64,
@@ -86,7 +90,8 @@ pub(crate) struct TickLimits {
     pub(crate) is_held_by_backup: bool,
     /// The shard's own health. Peers may be given more credit than this.
     pub(crate) health: HealthReport,
-    /// Up to this many bytes of writes need no closer look: the least credit of this shard, its log and its peers.
+    /// The bytes of writes that may be admitted without [`Capacity::check`]: the smallest credit among this shard, its
+    /// log and its peers.
     pub(crate) credit_bytes: u64,
 }
 
@@ -94,7 +99,9 @@ pub(crate) struct TickLimits {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Capacity {
     limits: TickLimits,
+    /// The bytes of the writes that were admitted in this tick.
     admitted_bytes: u64,
+    /// The memory that replicas have taken or reserved in this tick.
     claimed_bytes: u64,
 }
 
@@ -114,7 +121,7 @@ impl Default for Capacity {
     }
 }
 
-/// Whether the data may grow at all.
+/// Whether a shard has both free memory and free disk space.
 fn is_open(health: &HealthReport) -> bool {
     health.free_memory_bytes > 0 && health.free_space_bytes > 0
 }
@@ -146,13 +153,13 @@ impl Capacity {
         &self.limits.health
     }
 
-    /// This shard's memory for requests that wait, and the same again for replies.
+    /// The most bytes of waiting requests in this shard. Waiting replies have a separate limit of the same size.
     #[inline]
     pub(crate) fn buffer_bytes_max(&self) -> u64 {
         self.limits.memory.buffer_bytes_max / u64::from(self.limits.shards)
     }
 
-    /// Whether the disk is full, or the data waits for the space of the log.
+    /// Whether the disk is full, or the log must shrink before the data can grow.
     pub(crate) fn lacks_space(&self) -> bool {
         self.health().free_space_bytes <= 0 || self.limits.disk.log_must_shrink
     }
@@ -163,7 +170,7 @@ impl Capacity {
         self.admitted_bytes + backlog_bytes < self.limits.credit_bytes
     }
 
-    /// A peer has reported that it takes only `bytes` in a tick.
+    /// Lowers the credit of this tick, because a peer has reported that it accepts only `bytes` per tick.
     pub(crate) fn lower_credit(&mut self, bytes: u64) {
         self.limits.credit_bytes = self.limits.credit_bytes.min(bytes);
     }
@@ -173,11 +180,11 @@ impl Capacity {
         self.admitted_bytes += bytes;
     }
 
-    /// Decides about a write that is beyond the credit. This node is `me`. Its group has `voters` voters, and `others` are
-    /// those of them that have reported.
+    /// Decides whether to admit a write that exceeds the credit. `me` is this node, `voters` is the number of voters of
+    /// the write's group, and `others` are the other voters that have sent a health report.
     ///
     /// # Errors
-    /// It does not fit.
+    /// The shortage that keeps the write out.
     pub(crate) fn check<'a>(
         &'a self,
         growth: Growth,
@@ -213,7 +220,7 @@ impl Capacity {
         if credit_bytes.is_some_and(|bytes| self.admitted_bytes >= bytes) { Err(Shortage::Brief) } else { Ok(()) }
     }
 
-    /// How much the node's replicas may grow by what others have committed.
+    /// The bytes by which all replicas of the node together may grow when they apply committed entries.
     #[inline]
     pub(crate) fn node_growth_bytes(&self, ceiling: Ceiling) -> i64 {
         let MemoryLimits { until_starving_bytes, until_oom_bytes, .. } = self.limits.memory;
@@ -225,7 +232,7 @@ impl Capacity {
         own_bytes.saturating_add(self.node_growth_bytes(Ceiling::Budget).max(0).unsigned_abs())
     }
 
-    /// What is left in this tick of this shard's part of the node's growth.
+    /// The bytes by which this shard's replicas may still grow in this tick.
     #[inline]
     pub(crate) fn growth_bytes(&self, ceiling: Ceiling) -> u64 {
         let share_bytes = self.node_growth_bytes(ceiling).max(0).unsigned_abs() / u64::from(self.limits.shards);
@@ -242,15 +249,17 @@ impl Capacity {
         self.claimed_bytes
     }
 
-    /// Whether a new state that has `bytes` so far may go on growing beside the one that it replaces.
+    /// Whether a state that is being loaded, and has `bytes` so far, may keep growing beside the state that it
+    /// replaces.
     pub(crate) fn fits_beside(&self, bytes: u64) -> bool {
         let share_bytes = self.limits.memory.until_wait_bytes / i64::from(self.limits.shards);
         rules::fits_beside(share_bytes.saturating_sub_unsigned(self.claimed_bytes + self.limits.lent_bytes), bytes)
     }
 
-    /// The most bytes of old values that a snapshot may keep. Their queue needs three times that while it grows.
+    /// The most bytes of overwritten values that a snapshot in progress may keep. The queue that holds them needs three
+    /// times as much memory while it grows.
     pub(crate) fn old_value_bytes_max(&self) -> usize {
-        /// However short memory is, a snapshot may keep this much, or a 64th of a smaller budget.
+        /// The bytes that a snapshot may keep however short memory is, unless 1/64 of the budget is less.
         const BYTES_MIN: u64 = 1 << 20;
         let share_bytes = self.limits.memory.until_ceiling_bytes.max(0).unsigned_abs() / u64::from(self.limits.shards);
         let bytes = (share_bytes / 3).max(BYTES_MIN.min(self.health().memory_budget_bytes / 64));
@@ -258,7 +267,8 @@ impl Capacity {
     }
 }
 
-/// Whether a node can take a replica of this size. A node like those that hold it can, also when they are full.
+/// Whether a node can take a replica with this size in memory and on disk. The limits have some slack, so that a node
+/// as large as the current holders can take the replica even when those are full.
 pub(crate) fn takes_replica(node: &HealthReport, memory_bytes: u64, file_bytes: u64) -> bool {
     let free_memory_bytes = node.free_memory_bytes.saturating_add(2 * slack_bytes(node.memory_budget_bytes));
     let space_bytes = node.free_space_bytes.saturating_add(DISK_SLACK_BYTES).saturating_mul(2);
@@ -270,12 +280,12 @@ pub(crate) fn takes_replica(node: &HealthReport, memory_bytes: u64, file_bytes: 
     )
 }
 
-/// The sentence for clients of a group without a leader, from a node that could not even write its vote.
+/// The error for clients of a group without a leader, from a node whose disk is too full to record a vote.
 pub(crate) fn too_full_to_lead(NodeId(node): NodeId) -> String {
     format!("the group has no leader, and the disk of node {node} is full: free some space there")
 }
 
-/// The sentence for clients and operators of a node whose memory is full.
+/// The message for clients and operators of a node whose memory is full.
 pub(crate) fn out_of_memory(NodeId(node): NodeId, health: &HealthReport) -> String {
     let [used, budget] = [health.memory_bytes, health.memory_budget_bytes].map(|bytes| bytes >> 20);
     format!(

@@ -7,19 +7,22 @@ use ringraft_raft::NodeId;
 
 use crate::state_machine::Growth;
 
-/// Only a write that adds bytes is refused for want of memory or space. The others are the way out (Redis: `denyoom`).
+/// Whether a write may be refused for lack of memory or disk space. Only a write that adds bytes is, because the others
+/// are how a user frees space (Redis: `denyoom`).
 #[inline]
 pub(crate) fn needs_space(growth: Growth) -> bool {
     growth == Growth::Adds
 }
 
-/// The last bytes of a log are for deletes, and the very last for the entries of a new leader.
+/// Whether the log accepts a write. `free_bytes` excludes the log's reserve. Deletes may use three quarters of that
+/// reserve, and the last quarter is kept for the entries of a new leader.
 #[inline]
 pub(crate) fn log_takes(growth: Growth, free_bytes: i64, reserve_bytes: i64) -> bool {
     free_bytes > 0 || (growth == Growth::Frees && free_bytes + reserve_bytes * 3 / 4 > 0)
 }
 
-/// Every voter applies what is committed, so a group holds no more than its smallest voter, leader or not.
+/// Whether a voter's lack of memory stops the writes that add bytes. Every voter applies what is committed, so a group
+/// can hold no more than its smallest voter, whether or not that voter leads.
 #[inline]
 pub(crate) fn lacks_memory(voter: &HealthReport, _is_leader: bool) -> bool {
     voter.free_memory_bytes <= 0
@@ -38,7 +41,8 @@ pub(crate) fn replay_excess(peak_bytes: u64, current_bytes: u64) -> u64 {
     peak_bytes.saturating_sub(current_bytes)
 }
 
-/// A start loads snapshots only as far as they fit. The others are loaded when replays have freed the memory.
+/// The most bytes that the next snapshot may take when a node starts. A snapshot that does not fit is loaded later,
+/// when replays have freed the memory.
 pub(crate) fn loaded_at_start(left_bytes: u64) -> u64 {
     left_bytes
 }
@@ -54,7 +58,8 @@ pub(crate) fn present_bytes(own_applied: u64, own_bytes: u64, reported: &StateSi
     }
 }
 
-/// A snapshot is loaded beside the old state only while that leaves as much again. Else the old state goes first.
+/// Whether a snapshot that has taken `bytes` so far may keep loading beside the old state. At least as much memory
+/// again must be spare. Otherwise the old state is freed first.
 #[inline]
 pub(crate) fn fits_beside(spare_bytes: i64, bytes: u64) -> bool {
     spare_bytes.saturating_sub_unsigned(bytes) > 0
@@ -66,7 +71,8 @@ pub(crate) fn wants_snapshot(present_bytes: Option<u64>, bytes_max: u64) -> bool
     present_bytes.is_some_and(|bytes| bytes <= bytes_max)
 }
 
-/// A replica that is starved for an election timeout takes no further entries. It gets a snapshot once its leader cuts the log.
+/// Whether a replica has waited for memory for more than an election timeout, and so accepts no further entries. The
+/// replica gets a snapshot once its leader compacts the log.
 #[inline]
 pub(crate) fn refuses_entries(starved_ticks: u64, election_ticks: u32) -> bool {
     starved_ticks > u64::from(election_ticks)
@@ -78,18 +84,20 @@ pub(crate) fn better_voter<Rank: Ord>(best: Option<(Rank, NodeId)>, own: &Rank) 
     best.filter(|(rank, _)| rank > own).map(|(_, node)| node)
 }
 
-/// It first gives them the time to answer.
+/// Whether a starved leader has been without a successor for long enough to exceed its budget. The other voters first
+/// get `timeout_ticks` to answer.
 pub(crate) fn has_led_enough(alone_ticks: u64, timeout_ticks: u64) -> bool {
     alone_ticks >= timeout_ticks
 }
 
-/// A node gets a replica only if memory and disk have something left after it.
+/// Whether a node can take a replica, given the memory and the disk space that would be left afterwards.
 #[inline]
 pub(crate) fn takes_replica(memory_left_bytes: i64, disk_left_bytes: i64) -> bool {
     memory_left_bytes >= 0 && disk_left_bytes >= 0
 }
 
-/// The limits of a log follow its volume, whatever the settings allow. A 32nd of it is left to other files, at most 1 GiB.
+/// The bytes of a volume that a shard may use, whatever its settings allow. 1/32 of the volume, but at most 1 GiB, is
+/// left for other files. A volume of unknown size counts as unlimited.
 #[inline]
 pub(crate) fn usable_bytes(volume_bytes: Option<u64>) -> i64 {
     let volume_bytes = volume_bytes.unwrap_or(u64::MAX / 4);
@@ -110,8 +118,9 @@ pub(crate) fn claimed_space(file_bytes: u64, needed_bytes: u64) -> SpaceClaim {
     SpaceClaim { fair_bytes: needed_bytes, present_bytes: needed_bytes.max(file_bytes) }
 }
 
-/// A follower passes only a budget that is smaller than before. Under the same one, all that it has held together fits.
-/// The default follows the machine's memory, which varies a little from boot to boot.
+/// Whether the memory budget has shrunk by more than 1/32, or the previous one is unknown (0). Only then may a follower
+/// exceed its budget to reload its data: under an unchanged budget, whatever it held at one time still fits.
+/// The tolerance is needed because the default budget follows the machine's memory, which varies from boot to boot.
 pub(crate) fn budget_was_lowered(budget_bytes: u64, previous_bytes: u64) -> bool {
     previous_bytes == 0 || budget_bytes < previous_bytes - previous_bytes / 32
 }

@@ -4,7 +4,7 @@
 //!   an entry adds bytes, and the node has none left ──> starved: it applies nothing
 //!     ├─ other groups shrink or take snapshots ───────> it goes on
 //!     ├─ the group's present state would fit ─────────> it asks the leader for a new snapshot       shard/resources/starved.rs
-//!     └─ there is no other way ───────────────────────> it may pass the budget, within the machine  shard/resources/starved.rs
+//!     └─ there is no other way ───────────────────────> it may exceed the budget (`Overdraft`)      shard/resources/starved.rs
 //! ```
 //! Invariant: `peak_bytes` is at least every size of the state since the newest durable snapshot.
 
@@ -15,9 +15,9 @@ use crate::capacity::{Capacity, Ceiling};
 /// What a replica adds to the memory of its node.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Footprint {
-    /// What it holds at this moment.
+    /// The bytes that the replica holds now.
     pub(crate) held_bytes: u64,
-    /// The same, with what it has set aside for a snapshot that it loads.
+    /// `held_bytes`, plus the memory that the replica has reserved for a snapshot that it is loading.
     pub(crate) claimed_bytes: u64,
 }
 
@@ -49,7 +49,7 @@ pub(crate) struct MemoryGate {
     /// The index of the snapshot that is not durable yet, and the peak since then.
     next_peak: (Index, u64),
     before: BeforeStart,
-    /// What the state has grown by beyond what was held before.
+    /// The bytes by which the state has grown through entries that it had not applied before this start.
     new_bytes: u64,
     /// The bytes of the next entry, while it waits for memory.
     waits_for: Option<u64>,
@@ -138,7 +138,7 @@ impl MemoryGate {
         self.waits_for = None;
     }
 
-    /// A start would begin at the snapshot `index` now.
+    /// Records that the snapshot `index` is durable, so that a restart would replay only the entries after it.
     pub(super) fn on_snapshot_durable(&mut self, index: Index) {
         if index == self.next_peak.0 {
             self.peak_bytes = self.next_peak.1;
@@ -168,7 +168,7 @@ impl MemoryGate {
         self.overdraft = overdraft;
     }
 
-    /// The replica has applied all that it knows to be committed.
+    /// Ends the starvation, because the replica has applied all entries that it knows to be committed.
     pub(super) fn on_caught_up(&mut self) {
         self.starved_ticks = 0;
         self.alone_ticks = 0;

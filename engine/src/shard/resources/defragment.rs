@@ -4,8 +4,8 @@
 //!   the waste has grown ──> Moving: group after group ──> Settling: the allocator returns empty pages
 //! ```
 //! `state_machine/store/defragment.rs` says why that works.
-//! Invariant: writes are refused only for waste that has outlasted a pass in which the data stood still. Any other pass may
-//! have left new waste behind it, so writes wait for the next.
+//! Invariant: writes are refused only for waste that has survived a pass during which the data hardly changed. Any
+//! other pass may have left new waste behind, so writes wait for the next pass.
 
 use ringraft_raft::GroupId;
 use ringraft_wal::Disk;
@@ -18,31 +18,35 @@ use crate::shard::port::ShardPort;
 use crate::shard::settings::ShardSettings;
 use crate::state_machine::{DefragmentCursor, SLICE_BYTES};
 
-/// Spare buffers are freed within a second, and the allocator returns an empty page within two.
+/// The report intervals (seconds) between the end of a pass and the measurement of its result. Spare buffers are freed
+/// within one second, and the allocator returns an empty page within two.
 const SETTLE_REPORTS: u64 = 3;
 
-/// Unless writes wait, a pass is followed by a pause of this many times its length.
+/// The pause after a pass, as a multiple of the pass's duration. There is no pause while writes wait.
 const PAUSE_FACTOR: u64 = 4;
 
 #[derive(Debug, Default)]
 enum Stage {
     #[default]
     Idle,
+    /// The pass has reached this position in this group.
     Moving(GroupId, DefragmentCursor),
     /// The last shard of the node has ended its pass at this tick.
     Settling(u64),
 }
 
-/// The passes of one shard.
+/// Schedules and runs the defragmentation passes of one shard.
 #[derive(Debug, Default)]
 pub(super) struct Defragmenter {
     stage: Stage,
-    /// When the latest pass began, and the tick until which the next one waits.
+    /// The tick at which the latest pass began.
     began_at: u64,
+    /// The tick before which no pass begins, unless writes wait.
     paused_until: u64,
-    /// The memory of the node when that pass began, if writes were waiting then, and little was deleted since.
+    /// The node's memory use when the latest pass began. `None` unless writes were waiting then and little was deleted
+    /// since, because only such a pass shows how much waste cannot be freed.
     baseline: Option<MemoryUse>,
-    /// The least waste since such a pass; `None` before the first measurement.
+    /// The least waste since the last pass that had a `baseline`; `None` before the first measurement.
     lasting_bytes: Option<u64>,
 }
 
@@ -56,7 +60,7 @@ impl Defragmenter {
         self.baseline.is_some() && !matches!(self.stage, Stage::Idle)
     }
 
-    /// Takes the measurement of a tick. Returns the waste that a pass would not free.
+    /// Processes the measurement of a tick. Returns the bytes of waste that a pass would not free.
     pub(super) fn lasting_waste_bytes<D: Disk>(
         &mut self,
         node: &MemoryUse,
@@ -77,7 +81,7 @@ impl Defragmenter {
             }
             _ => {}
         }
-        // A start leaves waste too, but no more of it lasts than the working memory is meant for.
+        // A start leaves waste too. Before the first pass, at most the size of the working memory counts as lasting.
         let before_bytes = self.lasting_bytes.unwrap_or(working_bytes(resources.memory_budget_bytes));
         *self.lasting_bytes.insert(before_bytes.min(waste_bytes))
     }
@@ -93,7 +97,8 @@ impl Defragmenter {
         };
         if memory.wants_defragmenting && may_begin {
             self.stage = Stage::Moving(GroupId(u32::from(shard.settings.shard)), DefragmentCursor::START);
-            (self.began_at, self.baseline) = (shard.ticks, is_urgent.then_some(*node));
+            self.began_at = shard.ticks;
+            self.baseline = is_urgent.then_some(*node);
         }
     }
 
@@ -103,7 +108,7 @@ impl Defragmenter {
         self.is_moving().then_some(if memory.until_wait_bytes <= 0 { Pace::FULL } else { Pace::BRISK })
     }
 
-    /// Moves one slice, and returns its work.
+    /// Moves one slice of a state to new memory, and returns the bytes of work.
     pub(super) fn slice(&mut self, ticks: u64, settings: &ShardSettings, groups: &mut Groups) -> u64 {
         let Stage::Moving(group, cursor) = std::mem::take(&mut self.stage) else { return 0 };
         let next_group = GroupId(group.0 + u32::from(settings.shards));

@@ -1,7 +1,8 @@
 //! Measures the memory and the disk of a shard once per tick, sets its capacity, and reports to its peers and its operator.
 //!
-//! `capacity/memory.rs` and `capacity/disk.rs` do the arithmetic. This part adds what depends on time: a write waits for
-//! memory or space that is being freed, but not for ever. A log that has had no space for that long is *stuck*, whatever the cause.
+//! `capacity/memory.rs` and `capacity/disk.rs` do the arithmetic. This file adds what depends on time: a write waits
+//! for memory or space that is being freed, but only until a timeout. A log that has had no space for that long is
+//! *stuck*, whatever the cause.
 //! Invariant: nothing else sets `Io::capacity`.
 
 use ringraft_net::internal::HealthReport;
@@ -18,23 +19,25 @@ use crate::shard::fitness::Fitness;
 use crate::shard::port::{HealthPort, ShardPort};
 use crate::shard::settings::ShardSettings;
 
-/// Report intervals for which writes wait for a shard. Then its disk counts as full, or its peers go on without its memory.
+/// The report intervals (seconds) for which writes wait for a shard to free space or memory. After that its disk counts
+/// as full, or its peers stop waiting for its memory.
 const TIMEOUT_REPORTS: u64 = 2;
 
-/// The limits that a measurement has found, without their credits.
+/// The limits that a measurement has found. Their credits are not computed yet.
 pub(in crate::shard) struct Pressure {
     limits: TickLimits,
-    /// Writes have waited long for memory.
+    /// Writes have waited for memory for more than [`TIMEOUT_REPORTS`].
     has_waited_long: bool,
 }
 
 impl Pressure {
+    /// Whether the disk is full, or writes have waited too long for memory.
     pub(in crate::shard) fn is_full(&self) -> bool {
         self.limits.health.free_space_bytes <= 0 || self.has_waited_long
     }
 }
 
-/// The measurements of a shard, and what it has told.
+/// The measurements of a shard, and the health report that it sends to its peers.
 #[derive(Debug)]
 pub(super) struct HealthMonitor {
     pub(super) sizes: GroupSizes,
@@ -43,16 +46,20 @@ pub(super) struct HealthMonitor {
     /// The memory of the client connections, and the part of it in which requests and replies wait.
     pub(super) connection_bytes: (u64, u64),
 
-    /// The part of the volume that this shard has or may take, and whether a quota bounds it.
+    /// The part of the volume that this shard has or may take; `None` until it is known.
     volume: Option<VolumeShare>,
+    /// Whether a disk quota limits `volume`.
     is_under_quota: bool,
-    /// The numbers of applied entries and of peers in touch when the groups were measured; `None` if that is due again.
+    /// The number of applied entries and the number of responsive peers when the groups were last measured. `None`
+    /// forces a new measurement.
     measured_at: Option<(u64, usize)>,
-    /// The last ticks at which writes did not wait for the log to shrink, and for memory.
+    /// The last tick at which writes did not wait for the log to shrink.
     log_fitted_at: u64,
+    /// The last tick at which writes did not wait for memory.
     memory_fitted_at: u64,
-    /// The report for the peers, and the last that they were sent.
+    /// The current report for the peers.
     report: HealthReport,
+    /// The report that was last sent to all peers.
     last_sent: HealthReport,
 }
 
@@ -73,7 +80,7 @@ impl Default for HealthMonitor {
     }
 }
 
-/// Whether a report has changed so much that the peers should not wait for the next one.
+/// Whether the health report has changed so much that the peers should get it at once.
 fn has_changed_much(last_sent: &HealthReport, now: &HealthReport) -> bool {
     let has_crossed_zero = |bytes: fn(&HealthReport) -> i64| (bytes(last_sent) > 0) != (bytes(now) > 0);
     has_crossed_zero(|report| report.free_memory_bytes)
@@ -81,6 +88,7 @@ fn has_changed_much(last_sent: &HealthReport, now: &HealthReport) -> bool {
         || last_sent.credit_bytes.abs_diff(now.credit_bytes) > now.credit_bytes / 8
 }
 
+/// Whether writes have waited for more than [`TIMEOUT_REPORTS`] since the tick `fitted_at`.
 fn has_timed_out(fitted_at: u64, ticks: u64, settings: &ShardSettings) -> bool {
     ticks > fitted_at + settings.reports(TIMEOUT_REPORTS)
 }
@@ -91,7 +99,7 @@ impl HealthMonitor {
         self.measured_at = None;
     }
 
-    /// Measures this shard's memory, and learns that of the node.
+    /// Measures this shard's memory, posts it on the board, and reads the total of the node.
     pub(super) fn share_memory<D: Disk>(
         &mut self,
         board: &mut NodeBoard,
@@ -104,6 +112,7 @@ impl HealthMonitor {
         self.node = board.share_memory(shard.settings.shard, own);
     }
 
+    /// Computes the memory and disk limits for the next tick.
     pub(super) fn find_limits<D: Disk>(
         &mut self,
         board: &mut NodeBoard,
@@ -127,7 +136,7 @@ impl HealthMonitor {
         Pressure { limits, has_waited_long }
     }
 
-    /// Sets the capacity for the next tick, and reports it if the peers should not wait for that.
+    /// Sets the capacity for the next tick. Sends the health report at once if it has changed much.
     pub(super) fn set_capacity<D: Disk>(
         &mut self,
         pressure: &Pressure,
@@ -146,7 +155,9 @@ impl HealthMonitor {
         let for_peers_bytes = if self.sizes.is_behind || has_waited_long { i64::MAX } else { memory.until_wait_bytes };
         self.report = HealthReport { credit_bytes: credit_with(for_peers_bytes), ..limits.health };
         // A replica that moves here can also have what the other shards do not need.
-        if let Some(part) = self.volume.filter(|_| self.report.free_space_bytes > 0) {
+        if let Some(part) = self.volume
+            && self.report.free_space_bytes > 0
+        {
             self.report.free_space_bytes += (part.lent_bytes / 2).cast_signed();
         }
         limits.health.credit_bytes = credit_with(memory.until_wait_bytes);
@@ -158,6 +169,7 @@ impl HealthMonitor {
         }
     }
 
+    /// Adds up the sizes of the replicas again, if they may have changed.
     fn measure_groups<D: Disk>(&mut self, shard: &ShardPort<'_, D>) {
         let now = (shard.io.metrics.tally.applied, shard.io.peers.table.in_touch().count());
         let may_have_changed = self.measured_at.replace(now) != Some(now)
@@ -171,11 +183,11 @@ impl HealthMonitor {
         }
     }
 
-    /// Adds the log and the connections to the memory of the groups.
+    /// The shard's whole memory use: its groups, its log and its connections.
     fn measure_memory<D: Disk>(&self, request_bytes: usize, shard: &ShardPort<'_, D>) -> MemoryUse {
         let wal = &shard.io.storage.wal;
         let batch_bytes = wal.stats().cache_bytes as u64;
-        // The cache passes its bound only by batches that wait for the disk.
+        // The cache exceeds its limit only by batches that wait for the disk.
         let unwritten_bytes = batch_bytes.saturating_sub(wal.config().cache_bytes_max as u64);
         let (connection_bytes, unsent_bytes) = self.connection_bytes;
         let waiting_bytes = unwritten_bytes + unsent_bytes.min(connection_bytes);
@@ -186,7 +198,7 @@ impl HealthMonitor {
         }
     }
 
-    /// Measures the disk, and returns the limits without their credits.
+    /// Measures the disk, and returns the limits of the next tick. Their credits are not computed yet.
     fn limit_disk<D: Disk>(
         &mut self,
         memory: MemoryLimits,
@@ -250,13 +262,14 @@ impl HealthMonitor {
         }
     }
 
+    /// Sends this shard's health report to one peer.
     pub(super) fn send_report<D: Disk>(&self, node: NodeId, shard: &mut HealthPort<'_, D>) {
         let unix_ms = shard.peers.table.own_ms();
         shard.peers.send_health(node, HealthReport { sent_us: shard.now_us, unix_ms, ..self.report });
     }
 
-    /// Takes a peer's report. If that report or this shard's last one had no echo, answers at once, so that the peer can
-    /// trust this clock.
+    /// Handles a peer's health report. If that report or this shard's last one had no echo, answers at once, so that
+    /// the peer can measure the round trip and trust this node's clock.
     pub(super) fn on_report<D: Disk>(&self, from: NodeId, report: HealthReport, shard: &mut HealthPort<'_, D>) {
         let lacks_echo = report.echo_us == 0 || shard.peers.table.echo_us(from) == 0;
         shard.peers.table.record_health(from, report);
@@ -266,7 +279,7 @@ impl HealthMonitor {
         shard.capacity.lower_credit(report.credit_bytes);
     }
 
-    /// Once a second: tells the operator what is short.
+    /// Once a second: warns the operator if memory or disk space is short.
     pub(super) fn warn<D: Disk>(&self, shard: &mut HealthPort<'_, D>) {
         let limits = *shard.capacity.limits();
         if limits.health.free_memory_bytes > 0 {
@@ -290,7 +303,8 @@ impl HealthMonitor {
         }
     }
 
-    /// The sentence for the operator of a shard without free space. `was_refused`: the kernel has refused the log.
+    /// The warning for a shard without free disk space. `was_refused` means that the kernel has denied the log more
+    /// space.
     fn why_full(&self, limits: &TickLimits, was_refused: bool) -> String {
         const RESULT: &str = "As a leader it takes no writes that add data, until";
         let (data, volume) = (self.sizes.state_bytes >> 20, self.volume.map_or(0, |part| part.own_bytes) >> 20);

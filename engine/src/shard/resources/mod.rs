@@ -1,4 +1,4 @@
-//! The owner of a shard's memory and disk: it measures both, sets the limits of the next tick, and gives back what it can.
+//! Manages a shard's memory and disk space: measures both, sets the limits of the next tick, and frees what it can.
 //!
 //! ```text
 //!   after a tick   measure ──> is it full? ──> enforce: the capacity, the log's files, starved replicas
@@ -35,7 +35,7 @@ pub(super) struct ShardResources {
 }
 
 impl ShardResources {
-    /// After a tick: measures together with the node's other shards.
+    /// After a tick: measures memory and disk use together with the node's other shards, and computes the limits.
     pub(super) fn measure<D: Disk>(
         &mut self,
         board: &mut NodeBoard,
@@ -47,7 +47,7 @@ impl ShardResources {
         self.health.find_limits(board, waste_bytes, shard)
     }
 
-    /// Puts that measurement in force.
+    /// Applies the limits that [`Self::measure`] has computed.
     pub(super) fn enforce<D: Disk>(
         &mut self,
         pressure: &Pressure,
@@ -60,19 +60,19 @@ impl ShardResources {
         starved::tick(&self.health, self.defragmenter.is_urgent(), board.saved.budget_bytes, shard);
     }
 
-    /// Before the groups' tick: begins the work that gives memory and space back.
+    /// Before the groups' tick: begins the work that frees memory and disk space.
     pub(super) fn reclaim<D: Disk>(&mut self, shard: &mut ShardPort<'_, D>) {
         shrinking::drop_indexes(shard);
         self.defragmenter.tick(&self.health.node, shard);
         self.shrinking.tick(&self.health, shard);
     }
 
-    /// After the groups' tick, in which a snapshot may have begun.
+    /// After the groups' tick: checks again whether the next snapshot has space, because a snapshot may have begun.
     pub(super) fn end_tick<D: Disk>(&self, shard: &mut ShardPort<'_, D>) {
         shrinking::note_crowding(&self.health.sizes, shard);
     }
 
-    /// Once a second.
+    /// Once a second: warns the operator of shortages, and sends the health report and the state sizes to the peers.
     pub(super) fn report<D: Disk>(&mut self, fitness: &Fitness, shard: &mut ShardPort<'_, D>) {
         self.health.warn(&mut shard.for_health());
         self.health.broadcast_report(fitness, &mut shard.for_health());
@@ -85,11 +85,12 @@ impl ShardResources {
         self.defragmenter.pace(memory)
     }
 
-    /// Runs one slice of that, and returns its work.
+    /// Runs one slice of defragmenting, and returns its bytes of work.
     pub(super) fn slice<D: Disk>(&mut self, shard: &mut ShardPort<'_, D>) -> u64 {
         self.defragmenter.slice(shard.ticks, shard.settings, shard.groups)
     }
 
+    /// Sends the health report and the sizes of the states to a peer that has just connected.
     pub(super) fn on_link<D: Disk>(&self, node: NodeId, shard: &mut ShardPort<'_, D>) {
         self.health.send_report(node, &mut shard.for_health());
         starved::send_sizes(node, shard);
@@ -104,11 +105,12 @@ impl ShardResources {
         self.health.forget_sizes();
     }
 
+    /// Records the memory of the client connections, and the part of it that holds waiting requests and replies.
     pub(super) fn set_connection_bytes(&mut self, held_bytes: u64, waiting_bytes: u64) {
         self.health.connection_bytes = (held_bytes, waiting_bytes);
     }
 
-    /// What the states hold, or soon will.
+    /// The bytes that the shard's states hold or will soon hold.
     pub(super) fn data_bytes(&self) -> u64 {
         self.health.sizes.memory.held_bytes + self.health.sizes.memory.promised_bytes
     }

@@ -1,12 +1,12 @@
-//! Gives space and memory back: makes groups take snapshots, so that segments and older snapshots can be freed.
+//! Frees disk space and memory by making groups take snapshots, so that segments and older snapshots can be removed.
 //!
 //! | when | what |
 //! |---|---|
 //! | the log is longer than the settings allow, or has half of the files that it should keep | the groups in its oldest segment take snapshots, or move the entries that they cannot commit |
-//! | the log has too many files or a damaged one, or the disk is full | they also cut their logs up to their newest snapshots |
-//! | the next snapshot has no space | all groups do that, which removes their older snapshots; it waits for that |
+//! | the log has too many files or a damaged one, or the disk is full | those groups also compact their logs up to their newest snapshots |
+//! | the next snapshot has no space | all groups compact their logs, which removes their older snapshots; the next one waits until then |
 //! | the data has shrunk by half, or at all while space is short | all groups take a snapshot, and files of the log are removed |
-//! | the index of the log takes the memory of the data | all groups take a snapshot, and cut their logs up to it |
+//! | the index of the log takes the memory of the data | all groups take a snapshot, and compact their logs up to it |
 //! | a replay of the log would need too much memory | the groups that have shrunk most take snapshots |
 //!
 //! Invariants: no group writes its state more often than `snapshot_state_percent` implies, unless disk space requires
@@ -25,20 +25,22 @@ use crate::group::Group;
 use crate::ports::settings::SnapshotSettings;
 use crate::shard::port::ShardPort;
 
-/// Snapshots of a group that are kept: the log goes back to the older one.
+/// The number of snapshots that a group keeps. Its log goes back to the older one.
 const SNAPSHOTS_KEPT: u64 = 2;
 
-/// A snapshot costs a file and several flushes, however small it is. So by default a log may have one file for this many groups.
+/// By default a log may have one file per this many groups, because even a small snapshot costs a file and several
+/// flushes.
 const GROUPS_PER_FILE: usize = 16;
-/// The fewest files that a log may have by default.
+/// The lowest default for the number of files that a log may have before its groups must take snapshots.
 const DEFAULT_FILES_MIN: usize = 2;
-/// The most files that a log may have by default, beside those for its data.
+/// The highest default for the number of files that a log may have, not counting those that the size of its data
+/// allows.
 const DEFAULT_FILES_MAX: usize = 32;
 
-/// Report intervals between two rounds of snapshots for data that shrinks.
+/// The report intervals (seconds) between two rounds of snapshots while the data shrinks.
 const SHRINK_REPORTS: u64 = 2;
 
-/// Report intervals for which the log removes files after the data has shrunk.
+/// The report intervals (seconds) for which the log removes spare files after the data has shrunk.
 const TRIM_REPORTS: u64 = 10;
 
 /// Watches whether the data of a shard shrinks.
@@ -51,7 +53,7 @@ pub(super) struct Shrinking {
 }
 
 impl SnapshotSettings {
-    /// The settings for a shard with so many replicas.
+    /// These settings, with the default of `segments` filled in for a shard that has `groups` replicas.
     fn for_groups(self, groups: usize) -> Self {
         match self.segments {
             0 => Self { segments: (groups / GROUPS_PER_FILE).clamp(DEFAULT_FILES_MIN, DEFAULT_FILES_MAX), ..self },
@@ -76,7 +78,8 @@ impl SnapshotSettings {
 impl Shrinking {
     /// The number of files that the log keeps.
     fn files_kept<D: Disk>(&self, sizes: &GroupSizes, shard: &ShardPort<'_, D>) -> u32 {
-        let (config, files_kept) = (shard.io.storage.wal.config(), shard.io.capacity.limits().disk.files_kept);
+        let config = shard.io.storage.wal.config();
+        let files_kept = shard.io.capacity.limits().disk.files_kept;
         if shard.ticks >= self.trims_until {
             return files_kept;
         }
@@ -84,41 +87,44 @@ impl Shrinking {
         files_kept.min(for_data.saturating_add(config.segments_ready + 1))
     }
 
-    /// After a measurement: lets the log follow its volume and its data.
+    /// After a measurement: limits the number of log files to what the volume and the data allow. A full log may borrow
+    /// files beyond that limit if it must write in order to shrink.
     pub(super) fn limit_log<D: Disk>(&self, sizes: &GroupSizes, shard: &mut ShardPort<'_, D>) {
-        let (files_kept, files_max) = (self.files_kept(sizes, shard), shard.io.capacity.limits().disk.files_max);
+        let files_kept = self.files_kept(sizes, shard);
+        let files_max = shard.io.capacity.limits().disk.files_max;
         let log = shard.io.storage.wal.stats();
         let last_file = files_max.saturating_add(FILES_SHORT);
         let is_borrowing = log.pool_free == 0 && needs_space_to_shrink(shard);
         let files = log.files + u32::from(is_borrowing);
-        shard
-            .io
-            .storage
-            .wal
-            .limit_files(files_kept, if is_borrowing { files.clamp(files_max, last_file) } else { files_max });
-        // If other groups filled the last file that the log may borrow, nothing could ever free it. Their growth may also
-        // lower the limit, so they get no borrowed file at all during the long wait for an election.
+        let files_allowed = if is_borrowing { files.clamp(files_max, last_file) } else { files_max };
+        shard.io.storage.wal.limit_files(files_kept, files_allowed);
+        // Borrowed files are reserved for the groups that hold the oldest segment. If other groups filled the last file
+        // that the log may borrow, nothing could ever free it. The growth of other groups may also lower the limit, so
+        // they get no borrowed file at all during the long wait for an election.
         let has_borrowed = files > files_max && log.pool_free <= 1 && log.segments > 1;
         let holders = if has_borrowed { holders(shard) } else { Vec::new() };
         let reserves = files >= last_file || holders.iter().any(|group| group.core().leader().is_none());
-        shard.io.storage.reserved_for = holders.into_iter().filter(|_| reserves).map(Group::id).collect();
+        shard.io.storage.reserved_for =
+            if reserves { holders.into_iter().map(Group::id).collect() } else { Vec::new() };
     }
 
-    /// On each tick: tells the groups what they must release.
+    /// On each tick: asks the groups to release the log segments and the memory that the shard needs.
     pub(super) fn tick<D: Disk>(&mut self, health: &HealthMonitor, shard: &mut ShardPort<'_, D>) {
         self.shrink_log(&health.sizes, shard);
         free_memory(health, shard);
     }
 
+    /// Makes the groups take snapshots and compact their logs when the log is too long or the disk too full.
     fn shrink_log<D: Disk>(&mut self, sizes: &GroupSizes, shard: &mut ShardPort<'_, D>) {
-        let (log, files_kept) = (shard.io.storage.wal.stats(), self.files_kept(sizes, shard));
+        let log = shard.io.storage.wal.stats();
+        let files_kept = self.files_kept(sizes, shard);
         let is_urgent = log.disk_full
             || log.files > files_kept
             || shard.io.capacity.limits().log_bytes <= 0
             || shard.io.storage.wal.retiring().is_some();
         let is_long = log.segments as u32 > files_kept.saturating_sub(shard.io.storage.wal.config().segments_ready) / 2;
         let memory = &shard.io.capacity.limits().memory;
-        // Snapshots may take their time until the log is half as long again as it should be, and two files longer.
+        // Snapshots are paced until the log is both 50% and two files longer than it should be.
         let shorter = Stats { segments: log.segments.saturating_sub((log.segments / 3).max(2)), ..log };
         let config = shard.io.storage.wal.config();
         let settings = shard.settings.live.snapshots.for_groups(shard.groups.iter().count());
@@ -160,7 +166,8 @@ impl Shrinking {
         }
     }
 
-    /// Whether new snapshots are worth their cost. A member without space catches up only from a smaller snapshot.
+    /// Whether the data, now `bytes`, has shrunk enough that new snapshots are worth their cost. That takes less if a
+    /// member lags: one that is short of space can catch up only from a smaller snapshot.
     fn has_shrunk<D: Disk>(&mut self, bytes: u64, shard: &ShardPort<'_, D>) -> bool {
         let segment_bytes = shard.io.storage.wal.config().segment_bytes;
         self.peak_bytes = self.peak_bytes.max(bytes);
@@ -188,7 +195,7 @@ impl Shrinking {
     }
 }
 
-/// The groups that have uncommitted entries in the oldest segment.
+/// The *holders*: the groups that have uncommitted entries in the oldest segment, and so keep it from being freed.
 fn holders<'a, D: Disk>(shard: &'a ShardPort<'_, D>) -> Vec<&'a Group> {
     let holder = |(id, end)| shard.groups.get(GroupId(id)).filter(|group| group.core().commit_index() + 1 < end);
     shard.io.storage.wal.oldest_segment_groups().into_iter().filter_map(holder).collect()
@@ -196,8 +203,9 @@ fn holders<'a, D: Disk>(shard: &'a ShardPort<'_, D>) -> Vec<&'a Group> {
 
 /// The groups whose entries this log must take so that the `holders` can commit.
 ///
-/// A holder with a leader may wait for space on a full peer. The entries that fill that peer's log may in turn wait for space
-/// here. They get only the first borrowed file: a replica that lags could also fill the last one, which the holders may need.
+/// A holder with a leader may wait for space on a full peer. The entries that fill that peer's log may in turn wait for
+/// space here. The groups of those entries get only the first borrowed file, because a lagging replica could also fill
+/// the last one, which the holders may need.
 fn led_by_full_peers<'a, D: Disk>(holders: &[&Group], shard: &'a ShardPort<'_, D>) -> Vec<&'a Group> {
     if holders.iter().all(|group| group.core().leader().is_none()) {
         return Vec::new();
@@ -206,8 +214,8 @@ fn led_by_full_peers<'a, D: Disk>(holders: &[&Group], shard: &'a ShardPort<'_, D
     shard.groups.iter().filter(|group| group.core().leader().is_some_and(is_full)).collect()
 }
 
-/// Whether the log is full, and would free its oldest segment if it could write a little more. It may then pass its limit.
-/// Any earlier, other writes would fill that file too.
+/// Whether the log is full, and could free its oldest segment if it could write a little more. The log may then borrow
+/// a file beyond its limit. If it borrowed any earlier, other writes would fill that file too.
 fn needs_space_to_shrink<D: Disk>(shard: &ShardPort<'_, D>) -> bool {
     let storage = &shard.io.storage;
     let holders = holders(shard);
@@ -225,7 +233,8 @@ fn needs_space_to_shrink<D: Disk>(shard: &ShardPort<'_, D>) -> bool {
 
 /// Takes the snapshots that lower the replay peak, or free the index of the log.
 fn free_memory<D: Disk>(health: &HealthMonitor, shard: &mut ShardPort<'_, D>) {
-    let (limits, shards) = (*shard.io.capacity.limits(), u64::from(shard.settings.shards));
+    let limits = *shard.io.capacity.limits();
+    let shards = u64::from(shard.settings.shards);
     let excess_bytes = health.sizes.memory.replay_excess_bytes;
     if limits.memory.wants_snapshots && excess_bytes * shards >= health.node.replay_excess_bytes {
         let mean_bytes = excess_bytes / shard.groups.iter().count().max(1) as u64;
@@ -247,7 +256,7 @@ fn free_memory<D: Disk>(health: &HealthMonitor, shard: &mut ShardPort<'_, D>) {
     }
 }
 
-/// Notes whether older snapshots take the space of the next one.
+/// Records whether older snapshots occupy the space that the next one needs.
 pub(super) fn note_crowding<D: Disk>(sizes: &GroupSizes, shard: &mut ShardPort<'_, D>) {
     let bytes_max = shard.io.capacity.limits().disk.snapshot_bytes_max;
     let files = || {
@@ -262,7 +271,7 @@ pub(super) fn note_crowding<D: Disk>(sizes: &GroupSizes, shard: &mut ShardPort<'
     shard.io.snapshots.is_crowded = is_crowded;
 }
 
-/// The size of the states whose groups retain their log for members.
+/// The total state size of the groups that retain their log for lagging members.
 fn kept_bytes<D: Disk>(shard: &ShardPort<'_, D>) -> u64 {
     shard.groups.iter().filter(|group| group.snapshots.keep_log()).map(|group| group.state.machine().bytes()).sum()
 }

@@ -9,34 +9,39 @@ use crate::group::Group;
 use crate::ports::peer_table::PeerTable;
 use crate::shard::port::ShardPort;
 
-/// The memory of an entry in the indexes of the log and of the core.
+/// The bytes of memory that one entry takes in the indexes of the WAL and of the Raft core.
 pub(super) const ENTRY_BYTES: u64 = 32;
 
 /// The sizes of a shard's replicas.
 #[derive(Clone, Debug, Default)]
 pub(super) struct GroupSizes {
-    /// Their memory, without caches and queues.
+    /// The memory of the replicas, without caches and queues.
     pub(super) memory: MemoryUse,
-    /// The entries that the logs hold, and those of them that a snapshot could replace.
+    /// The number of entries in the replicas' logs.
     pub(super) entries: u64,
+    /// The number of those entries that are applied, so that a snapshot could replace them.
     pub(super) applied_entries: u64,
-    /// The snapshots of the present states.
+    /// The total size that snapshots of the present states would have.
     pub(super) state_bytes: u64,
-    /// The same, but each is at least as large as its newest file, or as one that arrives.
+    /// Like `state_bytes`, but each replica counts with at least the size of its newest snapshot file, and of a
+    /// snapshot that it is receiving.
     pub(super) newest_bytes: u64,
+    /// The size of the largest snapshot that a replica would write or is receiving.
     pub(super) largest_bytes: u64,
-    /// The replicas that wait for memory, or have done so since they were last up to date.
+    /// The replicas that wait for memory, or have waited since they were last up to date.
     pub(super) starved: Vec<GroupId>,
     /// Some replica does not serve, or is starved.
     pub(super) is_behind: bool,
 }
 
-/// Whether no other replica can tell this one its size: it leads, or was created for a move and has not been added yet.
+/// Whether no peer knows the group's size better than this replica. That is so if the replica leads, or if it was
+/// created for a move and has not been added to the group yet.
 fn knows_own_size(group: &Group) -> bool {
     group.has_taken_over() || (group.core().last().index == 0 && group.core().leader().is_none())
 }
 
-/// The newest size of a replica's group that this node knows; `None` if the replica is behind and no peer has told.
+/// The newest size of a replica's group that this node knows; `None` if the replica is behind and no peer has reported
+/// the size.
 pub(super) fn present_bytes(group: &Group, reports: &PeerTable) -> Option<u64> {
     let own_bytes = group.state.machine().data_bytes();
     if knows_own_size(group) {
@@ -48,18 +53,21 @@ pub(super) fn present_bytes(group: &Group, reports: &PeerTable) -> Option<u64> {
         .or(group.state.is_serving().then_some(own_bytes))
 }
 
-/// How far the replay peak of a replica is above its memory now.
+/// The bytes by which a replica's replay peak exceeds its current memory.
 pub(super) fn replay_excess_bytes(group: &Group) -> u64 {
     rules::replay_excess(group.state.memory.peak_bytes(), group.footprint().claimed_bytes)
 }
 
+/// One replica's contribution to the memory of its node.
 fn memory_of(group: &Group, reports: &PeerTable) -> MemoryUse {
-    // Data moves between groups, so sizes of different times add up to more than there ever was. An old one refuses nothing.
+    // Data moves between groups, so sizes from different times can add up to more than ever existed. An outdated size
+    // must therefore not cause writes to be refused.
     let is_leader_current =
         |leader: &NodeId| reports.state_on(*leader, group.id()).is_none_or(|state| state.is_current);
     let leader = group.core().leader().filter(is_leader_current);
     let is_up_to_date = knows_own_size(group) || reports.in_touch().any(|node| Some(node) == leader);
-    let (footprint, present_bytes) = (group.footprint(), present_bytes(group, reports).filter(|_| is_up_to_date));
+    let footprint = group.footprint();
+    let present_bytes = if is_up_to_date { present_bytes(group, reports) } else { None };
     let proposed_bytes = if group.has_taken_over() { group.core().uncommitted_bytes() } else { 0 };
     let replays = !group.state.is_serving() && group.state.last_applied() < group.core().commit_index();
     MemoryUse {

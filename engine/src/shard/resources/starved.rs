@@ -1,15 +1,16 @@
-//! Finds a way forward for replicas that wait for memory (`group/memory.rs`), and exchanges the sizes of states for that.
+//! Finds a way forward for *starved* replicas, which wait for memory (`group/memory.rs`). Shards exchange the sizes of
+//! their states for this.
 //!
-//! | the replica | what happens after it has waited in vain |
+//! | the replica | what happens when its wait times out |
 //! |---|---|
 //! | follows, and the group's present state would fit | it asks the leader for a new snapshot, and skips the log before it |
-//! | follows, and the data does not fit | it stays behind. If its budget was lowered, what it had held before may pass that |
-//! | follows a leader of protocol 7, which takes no such request | the log that it had at this start may pass the budget |
+//! | follows, and the data does not fit | it stays behind. If its budget was lowered, the data that it held before may exceed the new budget |
+//! | follows a leader of protocol 7, which takes no such request | the log that it had at this start may exceed the budget |
 //! | leads, and another voter is better off | it hands the group over |
-//! | leads, and no other voter can take over | it may pass the budget, so that keys can be read and deleted |
+//! | leads, and no other voter can take over | it may exceed the budget, so that keys can be read and deleted |
 //!
-//! Invariant: if the present states of all groups fit together, one of the starved replicas can take its own in place of
-//! its old one, or does not wait. So all of them get back.
+//! Invariant: if the present states of all groups fit together, then at least one starved replica can replace its old
+//! state with the present one, or can go on without that. So all starved replicas eventually catch up.
 
 use ringraft_net::internal::{HealthReport, STANDING_SINCE, StateSize, StateSizes};
 use ringraft_raft::{GroupId, NodeId};
@@ -24,21 +25,24 @@ use crate::group::memory::Overdraft;
 use crate::ports::io::Io;
 use crate::shard::port::ShardPort;
 
-/// Report intervals for which a replica waits before it looks for another way.
+/// The report intervals (seconds) for which a starved replica waits before it looks for another way forward.
 const TIMEOUT_REPORTS: u64 = 1;
-/// It waits this many times as long while other work may free memory. A busy node may never end such work.
+/// The factor by which [`TIMEOUT_REPORTS`] grows while other work may free memory. The wait stays finite, because a
+/// busy node may never finish such work.
 const FREEING_FACTOR: u64 = 8;
-/// Report intervals for which a leader tries to hand over.
+/// The report intervals (seconds) for which a starved leader tries to hand its group over.
 const HANDOVER_REPORTS: u64 = 30;
-/// Sizes that have not changed are told again after this many report intervals, because a full link drops frames.
+/// The report intervals (seconds) after which unchanged sizes are sent again, because a full link drops frames.
 const REPEAT_REPORTS: u64 = 10;
-/// A node whose replicas have grown by more than this part of its budget is no longer reloading what it had.
+/// A node no longer counts as reloading its old data once its replicas have grown by more than 1/`NEW_PARTS` of its
+/// budget through new entries.
 const NEW_PARTS: u64 = 32;
 
 const TOPIC: &str = "catching up";
 
-/// After a tick. `is_defragmenting`: a pass has begun, and its result is not known yet.
-/// `previous_budget_bytes` is the budget within which the node has last held its replicas.
+/// After a tick: counts how long each starved replica has waited, and sets its overdraft or hands its group over.
+/// `is_defragmenting` means that a pass has begun and its result is not known yet. `previous_budget_bytes` is the
+/// budget within which the node last held all its replicas.
 pub(super) fn tick<D: Disk>(
     health: &HealthMonitor,
     is_defragmenting: bool,
@@ -98,7 +102,8 @@ enum Handover {
 /// Looks for a voter that is better off, and hands the group to that voter if this leader still waits for memory.
 /// A leader that `has_waited_long` no longer tries.
 fn try_handover<D: Disk>(group: &mut Group, has_waited_long: bool, io: &mut Io<D>) -> Handover {
-    let (reports, core) = (&io.peers.table, group.core());
+    let reports = &io.peers.table;
+    let core = group.core();
     let voters = core.membership().voters();
     let heard = voters.iter().filter_map(|node| Some((*node, reports.health(*node)?)));
     let hears_majority = 2 * (heard.clone().count() + 1) > voters.len();
@@ -123,7 +128,7 @@ fn try_handover<D: Disk>(group: &mut Group, has_waited_long: bool, io: &mut Io<D
     Handover::Possible
 }
 
-/// `others` is the number of the shard's further replicas that are behind for want of memory.
+/// Warns the operator of a starved replica. `others` is the number of further starved replicas in the shard.
 fn warn<D: Disk>(group: &Group, others: usize, io: &mut Io<D>) {
     let GroupId(id) = group.id();
     let id = if others == 0 { id.to_string() } else { format!("{id} and {others} more") };
@@ -142,7 +147,8 @@ fn warn<D: Disk>(group: &Group, others: usize, io: &mut Io<D>) {
     }
 }
 
-/// Whether a follower has waited in vain, and could hold the present state of its group in place of its own.
+/// Whether a starved follower should ask for a new snapshot: its wait has timed out, and its group's present state
+/// would fit in place of its own.
 fn wants_snapshot<D: Disk>(group: &Group, shard: &ShardPort<'_, D>) -> bool {
     let has_waited = group.state.memory.starved_ticks() >= shard.settings.reports(TIMEOUT_REPORTS);
     if !has_waited || !group.is_starved() || group.snapshots.incoming_bytes() > 0 {
@@ -154,7 +160,8 @@ fn wants_snapshot<D: Disk>(group: &Group, shard: &ShardPort<'_, D>) -> bool {
     is_behind && rules::wants_snapshot(present_bytes(group, &shard.io.peers.table), bytes_max)
 }
 
-/// Once a second: tells all peers the states of this shard's replicas, unless they are as `last_sent` before.
+/// Once a second: sends the sizes of this shard's replicas to all peers, if they differ from `last_sent`, a repeat is
+/// due, or a replica wants a snapshot.
 pub(super) fn broadcast_sizes<D: Disk>(last_sent: &mut StateSizes, shard: &mut ShardPort<'_, D>) {
     let sizes = sizes(shard);
     let is_due = shard.ticks.is_multiple_of(shard.settings.reports(REPEAT_REPORTS));
@@ -166,12 +173,13 @@ pub(super) fn broadcast_sizes<D: Disk>(last_sent: &mut StateSizes, shard: &mut S
     *last_sent = sizes;
 }
 
-/// Tells them to a peer that has a new link.
+/// Sends the sizes of this shard's replicas to a peer that has just connected.
 pub(super) fn send_sizes<D: Disk>(node: NodeId, shard: &mut ShardPort<'_, D>) {
     let sizes = sizes(shard);
     shard.io.peers.send_since(STANDING_SINCE, node, |out| sizes.append_frame(out));
 }
 
+/// The sizes and the condition of this shard's replicas, as its peers get them.
 fn sizes<D: Disk>(shard: &ShardPort<'_, D>) -> StateSizes {
     let sizes = shard.groups.iter().map(|group| {
         let is_starved = group.is_starved() || group.state.memory.starved_ticks() > 0;
@@ -187,7 +195,7 @@ fn sizes<D: Disk>(shard: &ShardPort<'_, D>) -> StateSizes {
     StateSizes(sizes.collect())
 }
 
-/// Takes the states of a peer's replicas.
+/// Records the sizes of a peer's replicas, and passes its requests for snapshots to the leaders here.
 pub(super) fn on_sizes<D: Disk>(from: NodeId, sizes: StateSizes, shard: &mut ShardPort<'_, D>) {
     for size in sizes.0.iter().filter(|size| size.wants_snapshot) {
         if let Some(group) = shard.groups.get_mut(GroupId(size.group)).filter(|group| group.is_leader()) {

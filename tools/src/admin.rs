@@ -104,7 +104,7 @@ pub fn ask_node(address: &str, request: &AdminRequest, timeout: Duration) -> Res
     let reply = connection.administrate(request)?;
     let AdminReply::Moved { shard, .. } = reply else { return Ok(reply) };
     let node = welcome.topology.nodes.iter().find(|node| node.node == welcome.node);
-    let address = address_of(node.context("it is not part of the topology it shows")?, shard)?;
+    let address = address_of(node.context("the node is missing from its own topology")?, shard)?;
     let (mut connection, _) = connect(address)?;
     connection.set_timeout(timeout)?;
     Ok(connection.administrate(request)?)
@@ -240,7 +240,7 @@ impl Goal {
         let (Self::Active(id) | Self::Removed(id)) = self;
         let Some(node) = topology.nodes().iter().find(|node| node.id.0 == id) else {
             let gone = matches!(self, Self::Removed(_)) || topology.removed().contains(&id);
-            return if gone { format!("node {id} is removed") } else { format!("node {id} is not there yet") };
+            return if gone { format!("node {id} is removed") } else { format!("node {id} is not in the cluster yet") };
         };
         let groups = groups_of(topology, id);
         match node.state {
@@ -384,7 +384,7 @@ mod tests {
         let add = AdminRequest::AddNode { node: 4, addresses: addresses.to_vec(), instance: 0 };
         let (active, removed) = (Goal::of(&add)[0], Goal::of(&AdminRequest::RemoveNode { node: 3 })[0]);
         let before = three();
-        assert!(!active.is_reached(&before) && active.progress(&before).contains("not there yet"));
+        assert!(!active.is_reached(&before) && active.progress(&before).contains("not in the cluster yet"));
         let joining = before.add(NodeId(4), &addresses, 0).unwrap().unwrap();
         assert!(!active.is_reached(&joining) && active.progress(&joining).contains("node 4 is joining"));
         let leaving = joining.remove(NodeId(3)).unwrap().unwrap();

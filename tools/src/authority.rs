@@ -170,10 +170,10 @@ impl Authority {
     /// # Errors
     /// When the user has a certificate and renewal is off, the name is invalid, or the files cannot be written.
     pub fn user(&self, name: &str, days: u32) -> Result<PathBuf> {
-        ensure!(is_name(name), "{name:?} cannot name a user: {NAME_RULE}");
+        ensure!(is_name(name), "invalid user name {name:?}: {NAME_RULE}");
         ensure!(
             !name.starts_with("node-") && name != "authority",
-            "{name:?} is kept for the cluster: choose another name"
+            "{name:?} is reserved for the cluster: choose another name"
         );
         let cluster = cluster(&self.cluster_id)?;
         self.sign(name, vec![format!("user-{name}.{}", tls::name(cluster, None))], days)?;
@@ -285,7 +285,7 @@ fn valid_for(parameters: &mut CertificateParams, days: u32) {
 
 fn cluster(id: &str) -> Result<[u8; 16]> {
     let number = u128::from_str_radix(id, 16).ok().filter(|_| id.len() == 32);
-    Ok(number.with_context(|| format!("{id:?} is no cluster id: it has 32 hexadecimal digits"))?.to_be_bytes())
+    Ok(number.with_context(|| format!("invalid cluster id {id:?}: expected 32 hexadecimal digits"))?.to_be_bytes())
 }
 
 /// Atomically writes a file that only its owner can read. Overwrites an existing file only if `replaces` is set.

@@ -33,7 +33,7 @@ pub struct Credentials {
 }
 
 const TOKEN_RULE: &str =
-    "`token` is not whole: it is `ringraft-`, a number, `-` and 64 hexadecimal digits, without `Bearer`; copy it again";
+    "invalid `token`: expected `ringraft-`, a number, `-` and 64 hexadecimal digits, without `Bearer`; copy it again";
 
 /// The credentials for local clusters, by address.
 static LOCAL: RwLock<BTreeMap<String, Used>> = RwLock::new(BTreeMap::new());
@@ -64,7 +64,7 @@ impl Credentials {
             path.extension().is_some_and(|extension| ["pem", "crt", "key"].iter().any(|pem| extension == *pem));
         ensure!(
             !is_pem,
-            "{} is no credentials file: give the .json that names a certificate and a key",
+            "{} is not a credentials file: give the .json that names a certificate and a key",
             path.display()
         );
         if path.extension().is_some_and(|extension| !extension.eq_ignore_ascii_case("json")) {
@@ -75,7 +75,7 @@ impl Credentials {
         let mut read: Self = match serde_json::from_str(&text) {
             Ok(read) => read,
             Err(_) if text.contains("\"tls_authorities\"") => return Self::of_node(path),
-            Err(error) => bail!("{} is no credentials file: {}", path.display(), text::explained(error, &text)),
+            Err(error) => bail!("{} is not a credentials file: {}", path.display(), text::explained(error, &text)),
         };
         read.token.iter_mut().chain([&mut read.cluster_id]).for_each(|text| *text = text.trim().to_owned());
         let dir = path.parent().unwrap_or(Path::new("."));
@@ -94,7 +94,7 @@ impl Credentials {
         let (certificate, key) = (config.tls_certificate, config.tls_key);
         let Some(authorities) = config.tls_authorities.filter(|_| certificate.is_some() && key.is_some()) else {
             bail!(
-                "{} is no credentials file: it is neither JSON, nor the configuration of a node with tls_certificate, tls_key \
+                "{} is not a credentials file: it is neither JSON, nor the configuration of a node with tls_certificate, tls_key \
                  and tls_authorities",
                 path.display()
             );
@@ -108,7 +108,8 @@ impl Credentials {
     /// # Errors
     /// When they are missing or invalid.
     pub fn dialing(&self) -> Result<Dialing> {
-        let cluster = u128::from_str_radix(&self.cluster_id, 16).context("cluster_id is no cluster id")?;
+        let cluster =
+            u128::from_str_radix(&self.cluster_id, 16).context("invalid cluster_id: expected 32 hexadecimal digits")?;
         let (cluster, authorities) = (cluster.to_be_bytes(), self.authorities.clone());
         let dialing: Dialing = match (self.certificate.clone(), self.key.clone(), &self.token) {
             (Some(certificate), Some(key), None) => {

@@ -73,7 +73,7 @@ pub fn check() -> Result<()> {
         ),
         _ => anyhow::Error::new(error).context("cannot run `perf`"),
     })?;
-    ensure!(tried.status.success(), "`perf` may not look into the kernel: {PERMISSIONS}");
+    ensure!(tried.status.success(), "`perf` may not profile the kernel: {PERMISSIONS}");
     Ok(())
 }
 
@@ -133,7 +133,7 @@ pub fn record(
     data: &Path,
     stop: &AtomicBool,
 ) -> Result<Recording> {
-    ensure!(!processes.is_empty(), "there is no process to look at");
+    ensure!(!processes.is_empty(), "there is no process to profile");
     let pids: Vec<String> = processes.iter().map(|process| process.pid.to_string()).collect();
     let threads = processes.iter().flat_map(|process| threads(process.pid)).collect();
     let mut command = Command::new("perf");

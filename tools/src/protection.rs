@@ -66,7 +66,7 @@ pub fn next_step(nodes: &[NodeProtection], all_answered: bool, now: Duration) ->
     };
     if let Some(NodeProtection { node, certificate_ends_s, .. }) = nodes.iter().find(ends_soon) {
         return pressing(format!(
-            "renew the certificate of node {node}, which ends on {}: `ringraft tls renew --dir DIR` renews all where \
+            "renew the certificate of node {node}, which expires on {}: `ringraft tls renew --dir DIR` renews all where \
              the authority is. Then run deploy.yml, or copy the files and run `ringraft config reload --endpoints NODE`. If an \
              intermediate certificate or the authority ends then, `ringraft doctor --config` on the node says so",
             date(*certificate_ends_s)
@@ -171,6 +171,6 @@ mod tests {
     fn a_certificate_that_ends_comes_first() {
         let ending = NodeProtection { certificate_ends_s: NOW.as_secs() + 86_400, ..node(2, "accept", 0) };
         let (text, is_pressing) = step(&[node(1, "off", 0), ending]);
-        assert!(text.contains("node 2, which ends on 2027-01-16") && is_pressing, "{text}");
+        assert!(text.contains("node 2, which expires on 2027-01-16") && is_pressing, "{text}");
     }
 }

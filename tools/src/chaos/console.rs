@@ -62,7 +62,7 @@ impl Console {
     pub fn verify(&self, first: u64, count: u64, bytes: usize) -> Result<()> {
         self.all(first, count, |client, number| async move {
             let read = client.get(key(number)).await.with_context(|| format!("key {number} cannot be read"))?;
-            ensure!(read.value == Some(value(number, bytes)), "key {number} has not the value that was acknowledged");
+            ensure!(read.value == Some(value(number, bytes)), "key {number} does not have the acknowledged value");
             Ok(())
         })
     }

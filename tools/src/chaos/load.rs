@@ -140,7 +140,7 @@ impl BackgroundLoad {
     /// When a client failed.
     pub fn stop(mut self) -> Result<History> {
         self.shared.stop.store(true, Ordering::Relaxed);
-        let thread = self.thread.take().context("the clients have ended before")?;
+        let thread = self.thread.take().context("the clients have already ended")?;
         let calls = thread.join().map_err(|_| anyhow!("a client panicked"))??;
         Ok(History { calls })
     }
@@ -220,7 +220,9 @@ async fn call(
         Err(ClientError::DeadlineExceeded { .. } | ClientError::Overloaded { .. }) => CallOutcome::Failed,
         Err(error) if error.is_out_of_room() => CallOutcome::Failed,
         // No fault may cause any other error.
-        Err(error) => return Err(error).with_context(|| format!("client {number} was told about {operations:?}")),
+        Err(error) => {
+            return Err(error).with_context(|| format!("client {number} got an unexpected error for {operations:?}"));
+        }
     };
     Ok(ClientCall { client: number, invoked, operations, consistency, ended: Some(Ended { returned, outcome }) })
 }

@@ -52,7 +52,7 @@ pub fn judge(stage: &mut ChaosStage<'_>, dir: &Path) -> Result<RunSummary> {
     let disk_faults = stage.disks.values().map(super::disk::FaultyDisk::faults_met).sum();
     let memory_bytes = check_memory(stage)?;
     let end = stage.load()?.now();
-    let (history, read_back) = stage.load.take().context("the load was stopped before")?.finish()?;
+    let (history, read_back) = stage.load.take().context("the load was already stopped")?.finish()?;
     history::save(&history, dir)?;
     read_back?;
     let counts = HistoryCounts::of(&history);

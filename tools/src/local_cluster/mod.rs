@@ -325,7 +325,7 @@ impl LocalCluster {
         ensure!(self.running_pid(id).is_none(), "node {id} runs already");
         ensure!(
             self.wait_gone(id, FREE_TIMEOUT),
-            "node {id} cannot start: its last process was killed and is still there"
+            "node {id} cannot start: its last process was killed but has not ended yet"
         );
         self.wait_until_free(id, FREE_TIMEOUT).with_context(|| format!("node {id} cannot start"))?;
         fs::create_dir_all(self.node_directory(id))?;

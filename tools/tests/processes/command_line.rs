@@ -187,8 +187,8 @@ fn wrong_usage_is_reported() {
         (&["cas", "--endpoints", "127.0.0.1:1", "k", "--expected-version", "1", "--absent", "v"], 2, "--absent"),
         (&["cas", "--endpoints", "127.0.0.1:1", "k", "--expected-version", "new", "v"], 2, "--expected-version"),
         (&["get", "key"], 2, "RINGRAFT_ENDPOINTS"),
-        (&["get", "key", "--endpoints", "127.0.0.1:1, nowhere"], 2, "`nowhere` is no address"),
-        (&["get", "key", "--endpoints", " , "], 2, "no address is named"),
+        (&["get", "key", "--endpoints", "127.0.0.1:1, nowhere"], 2, "invalid address `nowhere`"),
+        (&["get", "key", "--endpoints", " , "], 2, "no address given"),
         (&["get", "key", "--endpoints", "no-such-host.invalid:1"], 1, "no-such-host.invalid:1"),
         (&["cas", "--endpoints", "127.0.0.1:1", "key", "value"], 2, "--expected"),
         (&["cluster", "start", "--dir", "x", "--nodes", "10"], 2, "10 is not in 1..=9"),
@@ -237,8 +237,8 @@ fn node_flags_out_of_range_are_reported_with_their_bounds() {
         ("--block-bytes=5000", "power of two"),
         ("--election-ticks-min=3", "twice heartbeat_ticks"),
         ("--election-ticks-max=20", "1.5 times election_ticks_min"),
-        ("--flush-method=maybe", "no such method"),
-        ("--log-level=loud", "no such level"),
+        ("--flush-method=maybe", "unknown flush method"),
+        ("--log-level=loud", "unknown log level"),
         ("--config=/nonexistent.toml", "cannot read the configuration file /nonexistent.toml"),
     ];
     for (flag, expected) in table {
@@ -346,7 +346,7 @@ fn a_bench_that_is_interrupted_cleans_up() {
     if ended.is_none() {
         child.kill().expect("a child");
     }
-    assert!(ended.is_some_and(|status| !status.success()), "an interrupted run is no success: {ended:?}");
+    assert!(ended.is_some_and(|status| !status.success()), "an interrupted run must not succeed: {ended:?}");
     assert_eq!(fs::read_dir(directory.path()).expect("the directory").count(), 0, "its cluster is gone");
     for pid in nodes.expect("three nodes ran") {
         assert!(!Path::new(&format!("/proc/{pid}")).exists(), "node process {pid} is still there");

@@ -52,7 +52,7 @@ fn a_node_moves_to_another_address() {
         ringraft_within(START_TIMEOUT, &[&arguments, more].concat())
     };
     let (code, said) = fails(&["node", "add", "3", "--address", &new, "--endpoints", &others[0]]);
-    assert!(code == 1 && said.contains("`ringraft node move`"), "it is no new node: {said}");
+    assert!(code == 1 && said.contains("`ringraft node move`"), "it is not a new node: {said}");
     let (code, said) = to(&others[0], &[]);
     assert!(code == Some(1) && said.contains("answers at"), "somebody else is there: {said}");
     cluster.kill(3).expect("it ends");

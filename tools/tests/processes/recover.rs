@@ -74,7 +74,9 @@ fn survivors_of_a_lost_majority_give_a_new_cluster() {
         assert!(reported.contains(&format!("node {node} holds")), "{reported}");
     }
     let report = disaster.path("1.report");
-    for (lost, said_of_it) in [("2,4", "nothing is said of nodes 3, 5"), ("2,3,4,5,6", "node 6 is no member")] {
+    for (lost, said_of_it) in
+        [("2,4", "there is no report of nodes 3, 5"), ("2,3,4,5,6", "node 6 is not a cluster member")]
+    {
         let (code, said) = fails(&["recover", "plan", &report, "--lost", lost, "--to", &disaster.path("none")]);
         assert!(code == 1 && said.contains(said_of_it), "{code} {said}");
     }
@@ -94,7 +96,7 @@ fn survivors_of_a_lost_majority_give_a_new_cluster() {
             does(&["recover", "backup", &disaster.data(*node), "--plan", &disaster.path("plan"), "--to", &to]);
         }
         let head = |path: &str| fs::read(path).expect("a backup")[..4_096].to_vec();
-        assert!(head(backup) == head(&format!("{backup}.again")), "a second export is no younger");
+        assert!(head(backup) == head(&format!("{backup}.again")), "a second export is not newer");
         assert!(does(&["backup", "verify", backup]).contains(" of 6 groups"), "each gives a part");
     }
     let started = disaster.cluster.start_node(1).is_ok() && disaster.cluster.wait_gone(1, START_TIMEOUT);
@@ -109,7 +111,7 @@ fn survivors_of_a_lost_majority_give_a_new_cluster() {
     };
     for (backups, said_of_it) in [
         (vec![&*backups[0]], "the backup of node 3 is missing"),
-        (vec![&*backups[0], &*backups[1], &*backups[0]], "in a backup before"),
+        (vec![&*backups[0], &*backups[1], &*backups[0]], "in an earlier backup"),
     ] {
         let (code, said) = start(&backups);
         assert!(code == 1 && said.contains(said_of_it), "{code} {said}");

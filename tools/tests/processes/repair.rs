@@ -38,7 +38,7 @@ fn a_lone_node_that_was_given_up_stops_once_and_has_lost_nothing() {
     assert!(!marker.exists());
 
     fs::write(&marker, "").unwrap();
-    expect(0, &[&path], "given up before");
+    expect(0, &[&path], "already marked for repair");
     cluster.start_node(1).unwrap();
     let ended = eventually(START_TIMEOUT, || cluster.exit_status(1)).expect("it stops");
     assert_eq!(ended.code(), Some(65));

@@ -73,7 +73,7 @@ fn one_port_serves_and_counts_every_protocol_and_a_changed_file_is_reported() {
 
     for (line, command, part) in [
         ("stop_delay_ms = 1", "status", "until the node restarts: stop_delay_ms"),
-        ("no_such = 1", &format!("status --endpoints {at}"), "is not in force. Correct it"),
+        ("no_such = 1", &format!("status --endpoints {at}"), "is not in effect. Correct it"),
         ("no_such = 1", &format!("node list --endpoints {at}"), "stop_delay_ms"),
         ("memory_bytes_max = '256MiB'", "node list --json", "\"needs_restart\": []"),
         ("", "node list", env!("CARGO_PKG_VERSION")),

@@ -82,7 +82,7 @@ pub(crate) fn a_secured_cluster_serves_its_users_and_nobody_else() {
         let protocol = PROTOCOL_VERSION_BEFORE;
         let hello =
             Hello { cluster: cluster_id, protocol, role: Role::Peer, node, to_node: to, to_shard: 0, ..client_hello() };
-        let refused = connection.greet(&hello).expect_err("it is no node").to_string();
+        let refused = connection.greet(&hello).expect_err("it is not a node").to_string();
         assert!(refused.contains("needs a certificate of its own"), "{refused}");
     }
     // A follower's redirect to the leader also uses TLS.
@@ -275,7 +275,7 @@ fn renew(own: &mut Prepared) {
     let authority = Authority::open(own.certificates.path()).expect("an authority").renewing(true);
     authority.node(1, &[], 0).expect("a certificate that ends at once");
     thread::sleep(Duration::from_secs(2));
-    own.reload("this certificate has ended");
+    own.reload("this certificate has expired");
     assert_eq!((get(&own.endpoints[0], Some(&own.ada)).0, ends()), (Some(0), before));
     authority.node(1, &[], 180).expect("a new certificate");
     own.cluster.signal(1, Signal::HUP).expect("it runs");

@@ -93,7 +93,7 @@ fn a_token_is_its_user_in_every_protocol() {
     let protocol = PROTOCOL_VERSION_BEFORE;
     let hello = Hello { cluster, protocol, role: Role::Peer, node: 2, to_node: 1, to_shard: 0, ..client_hello() };
     let mut connection = RawConnection::connect(&secured.cluster.address(1)).expect("a user may connect");
-    let refused = connection.greet(&hello).expect_err("it is no node").to_string();
+    let refused = connection.greet(&hello).expect_err("it is not a node").to_string();
     assert!(refused.contains("needs a certificate of its own"), "{refused}");
 }
 

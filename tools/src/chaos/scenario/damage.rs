@@ -39,7 +39,7 @@ pub(super) fn by_command(stage: &mut ChaosStage<'_>) -> Result<()> {
             |stage: &mut ChaosStage<'_>| stage.ask(&[damaged]).warnings().iter().any(|(_, text)| text.contains(&waits));
         stage.wait("the repair to name the node that is down", PATIENCE, |stage| Ok(says_so(stage).then_some(())))?;
         stage.kill(damaged)?;
-        ensure!(dir(stage, damaged, "shard-0/REPAIRING").exists(), "the damaged log is not in its place");
+        ensure!(dir(stage, damaged, "shard-0/REPAIRING").exists(), "shard-0/REPAIRING is missing after the kill");
     }
     stage.note(format!("node {damaged} waits for node {away}, also after a kill"));
     stage.start_each(&[damaged, away])?;

@@ -19,7 +19,7 @@ pub(super) fn leader(stage: &mut ChaosStage<'_>) -> Result<()> {
     stage.image(leader)?.fill(LEFT_BYTES)?;
     stage.note(format!("the disk of node {leader}, the leader, is filled up"));
     let values = write_until_full(stage, leader)?;
-    stage.note(format!("its log has no place after {values} values of {} KiB", VALUE_BYTES >> 10));
+    stage.note(format!("its log has no space after {values} values of {} KiB", VALUE_BYTES >> 10));
     stage.sleep(Duration::from_secs(3))?;
     let mark = stage.load()?.mark();
     stage.image(leader)?.empty()?;
@@ -35,7 +35,7 @@ pub(super) fn follower(stage: &mut ChaosStage<'_>) -> Result<()> {
     stage.image(follower)?.fill(LEFT_BYTES)?;
     stage.note(format!("the disk of node {follower}, a follower, is filled up"));
     let values = write_until_full(stage, follower)?;
-    stage.note(format!("its log has no place after {values} values of {} KiB", VALUE_BYTES >> 10));
+    stage.note(format!("its log has no space after {values} values of {} KiB", VALUE_BYTES >> 10));
     stage.progress(WRITES).context("while a follower's disk is full")?;
     let during = stage.leader_and_term()?;
     ensure!(during == (leader, term), "a full follower changed (leader, term) from ({leader}, {term}) to {during:?}");

@@ -119,7 +119,7 @@ fn compete(endpoints: &[String], seed: u64, stop: &AtomicBool) -> Result<Holding
                 thread::sleep(TTL + TTL / 2);
                 ensure!(
                     !lock.is_held(),
-                    "the holder of token {} slept through its time, and was not told",
+                    "the holder of token {} slept past its expiry, and was not notified",
                     lock.token()
                 );
             }
@@ -152,7 +152,7 @@ fn written_tokens(endpoints: &[String]) -> Result<Vec<u64>> {
     };
     let token =
         |value: &Value| if let Value::Bytes(text) = value { str::from_utf8(text).ok()?.parse().ok() } else { None };
-    list.iter().map(|value| token(value).with_context(|| format!("{value:?} is no token"))).collect()
+    list.iter().map(|value| token(value).with_context(|| format!("invalid token {value:?}"))).collect()
 }
 
 fn judge(all: &mut Holdings, written: &[u64]) -> Result<()> {

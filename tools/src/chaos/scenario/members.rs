@@ -34,7 +34,7 @@ pub(super) fn grow_and_shrink(stage: &mut ChaosStage<'_>) -> Result<()> {
 
 fn add(stage: &mut ChaosStage<'_>, replaced: Option<u64>) -> Result<()> {
     let id = stage.cluster.add_node(replaced, CHANGE_TIMEOUT, |_| {})?;
-    let old = replaced.map(|old| format!(" in the place of node {old}")).unwrap_or_default();
+    let old = replaced.map(|old| format!(" in place of node {old}")).unwrap_or_default();
     stage.note(format!("node {id} has joined{old}: {} nodes", stage.ids().len()));
     stage.progress(WRITES)
 }

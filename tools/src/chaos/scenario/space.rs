@@ -154,8 +154,14 @@ fn each_key(
     work: impl Fn(&mut ProtocolClient, &str) -> Result<bool> + Sync,
 ) -> Result<Vec<u64>> {
     let leader = stage.leader()?;
-    let node =
-        stage.cluster.file().nodes.iter().find(|node| node.id == leader).context("the leader is no node")?.clone();
+    let node = stage
+        .cluster
+        .file()
+        .nodes
+        .iter()
+        .find(|node| node.id == leader)
+        .context("the leader is not a node of the cluster")?
+        .clone();
     let next = AtomicU64::new(0);
     let client = || -> Result<Vec<u64>> {
         let (mut client, mut chosen) = (ProtocolClient::connect(protocol, &node)?, Vec::new());

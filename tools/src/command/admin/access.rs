@@ -219,7 +219,7 @@ pub(crate) fn run(arguments: &Access) -> Result<CommandOutcome> {
 fn check_certificates(target: &ClusterArgs) -> Result<()> {
     let status = status::cluster(&target.all_addresses()?);
     if let Some(silent) = status.unreachable.first() {
-        bail!("{} does not tell whether it asks for certificates: {}", silent.address, silent.error);
+        bail!("{} does not report whether it requires certificates: {}", silent.address, silent.error);
     }
     let open = status.nodes_where(|shard| shard.tls != "require");
     ensure!(
@@ -324,7 +324,7 @@ fn change(target: &ClusterArgs, edit: impl Fn(&mut Document, bool) -> Result<()>
     } else if behind.is_empty() {
         println!("done");
     } else {
-        println!("done; not known whether it is in force at {}", behind.join(", "));
+        println!("done; not known whether it is in effect at {}", behind.join(", "));
     }
     Ok(SUCCESS)
 }

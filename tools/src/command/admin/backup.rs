@@ -243,7 +243,7 @@ async fn copy_group(
         out.go_back(bytes_before, &reader_before).with_context(|| problems.join("; "))?;
     }
     ensure!(!problems.is_empty(), "no node has a replica of group {group} just now: try again");
-    bail!("no node gives all of group {group}: {}", problems.join("; "))
+    bail!("no node could send all of group {group}: {}", problems.join("; "))
 }
 
 /// Waits until a node has a snapshot that covers the entry `needed`. Returns the connection and the snapshot's index.
@@ -271,7 +271,7 @@ fn await_snapshot(address: &str, group: u32, needed: u64, deadline: Instant) -> 
             }
             AdminReply::Refused { message, .. } => bail!("{message}"),
             AdminReply::NotLeader { .. } => bail!(NoReplica),
-            other => bail!("it answered with {other:?}"),
+            other => bail!("unexpected reply {other:?}"),
         }
     }
 }
@@ -349,7 +349,7 @@ impl BackupOutput {
         if path == Path::new("-") {
             ensure!(
                 !io::stdout().is_terminal(),
-                "a backup is no text: give --to a file, or pass it to another program"
+                "cannot write a backup to a terminal: give --to FILE, or pipe it to another program"
             );
             return Ok(Self { file: None, path, part, reader, bytes: 0 });
         }

@@ -72,7 +72,7 @@ pub(super) fn run(&Drain { node, undo, ref target }: &Drain) -> Result<CommandOu
         thread::sleep(PAUSE);
     };
     if !is_stored {
-        bail!("node {node} has not stored the order, and may forget it at a restart: see its log, and try again");
+        bail!("node {node} has not stored the change, and may forget it at a restart: see its log, and try again");
     }
     let is_done = undo || led.is_empty();
     if target.json {

@@ -74,7 +74,7 @@ fn observe(target: &ClusterArgs) -> Result<ClusterStatus> {
         match moved {
             Some((node, _, at)) if reaches_any => eprintln!(
                 "ringraft: node {node} answers, but the cluster expects it at {at}: if it has moved, `ringraft node move` \
-                 tells the cluster its new address"
+                 gives the cluster its new address"
             ),
             Some((node, _, at)) => eprintln!(
                 "ringraft: node {node} answers at the address that you gave, but this machine reaches no node at its own, \

@@ -26,7 +26,7 @@ pub(crate) struct Man {
 pub(crate) fn run(arguments: &Man) -> Result<CommandOutcome> {
     let dir = &arguments.dir;
     let written = fs::create_dir_all(dir).and_then(|()| clap_mangen::generate_to(Cli::command(), dir));
-    written.with_context(|| format!("cannot write in {}", dir.display()))?;
+    written.with_context(|| format!("cannot write to {}", dir.display()))?;
     Ok(SUCCESS)
 }
 

@@ -356,7 +356,7 @@ fn wait_for_replicas(cluster: &LocalCluster) -> Result<()> {
         }
         ensure!(
             Instant::now() < deadline,
-            "{whole} of {} groups have {wanted} replicas; the others get them yet",
+            "{whole} of {} groups have {wanted} replicas; the others are still getting them",
             file.groups
         );
         let silent = status.unreachable.iter().map(|shard| format!("; {}: {}", shard.address, shard.error));
@@ -440,7 +440,7 @@ fn leader(arguments: &ShowLeaders) -> Result<CommandOutcome> {
 }
 
 fn own_binary() -> Result<PathBuf> {
-    std::env::current_exe().context("cannot find the own binary")
+    std::env::current_exe().context("cannot find the path of this program")
 }
 
 fn open(directory: &Path) -> Result<LocalCluster> {

@@ -137,9 +137,10 @@ fn found(arguments: &Prepare, hosts: Vec<Host>) -> Result<String> {
         let (head, _) = verify(path)?;
         if old.as_ref().is_some_and(|old| old.cluster_ids().all(|id| id != head.cluster_id)) {
             let (path, id) = (path.display(), &head.cluster_id);
-            return Err(
-                Usage::of(format_args!("{path} is of cluster {id}, for which --authority has never signed")).into()
-            );
+            return Err(Usage::of(format_args!(
+                "{path} belongs to cluster {id}, for which --authority has never signed"
+            ))
+            .into());
         }
         old_groups = Some(head.groups);
     }
@@ -157,7 +158,7 @@ fn found(arguments: &Prepare, hosts: Vec<Host>) -> Result<String> {
         nodes.iter().try_for_each(|node| write_node(dir, signer.as_ref(), node))?;
         authority::write(&dir.join("operator/steps.txt"), &steps, false)
     };
-    write().with_context(|| format!("the files in {} are not whole", dir.display()))?;
+    write().with_context(|| format!("the files in {} are incomplete", dir.display()))?;
     Ok(steps)
 }
 
@@ -407,12 +408,12 @@ mod tests {
         for (line, cause) in [
             ("a b c", "nproc"),
             ("a=0", "nproc"),
-            ("a=4@", "names no zone"),
-            ("a@rack=4", "names no zone"),
+            ("a=4@", "invalid zone"),
+            ("a@rack=4", "invalid zone"),
             ("a:7100=4", "--port"),
-            ("0.0.0.0=4", "names no machine"),
-            ("a;reboot=4", "names no machine"),
-            (",", "no machine is named"),
+            ("0.0.0.0=4", "invalid machine"),
+            ("a;reboot=4", "invalid machine"),
+            (",", "no machine given"),
             ("a=4 b=4 A=4", "named twice"),
             ("--cores 4 ada@10.0.0.1 ada@10.0.0.2", "-u ada"),
             ("--shards 5 a=8 b=4", "b has only 4 core(s)"),

@@ -31,9 +31,9 @@ impl NewFile {
         }
         match fs::symlink_metadata(path) {
             Err(error) if error.kind() == ErrorKind::NotFound => {}
-            Err(error) => return Err(error).with_context(|| format!("--prepare: cannot look at {shown}")),
+            Err(error) => return Err(error).with_context(|| format!("--prepare: cannot access {shown}")),
             Ok(_) => {
-                let problem = "is there already and is never overwritten: move it away, or name another file";
+                let problem = "already exists and is never overwritten: move it away, or name another file";
                 return Err(Usage::of(format_args!("--prepare: {shown} {problem}")).into());
             }
         }

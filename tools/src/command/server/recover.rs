@@ -137,7 +137,7 @@ fn open(dirs: &Directories) -> Result<Survivor> {
     eprintln!("ringraft: reading {}", dirs.data_dir.display());
     let survivor = Survivor::open(&dirs.data_dir, dirs.wal_dir.as_deref())?;
     for problem in &survivor.report.damage {
-        eprintln!("ringraft: damaged, and taken for lost: {problem}");
+        eprintln!("ringraft: damaged, and treated as lost: {problem}");
     }
     Ok(survivor)
 }
@@ -200,7 +200,7 @@ fn print(plan: &RecoveryPlan, reports: &[FolderReport], file: &Path) {
     );
     for report in reports.iter().filter(|report| !report.damage.is_empty()) {
         println!(
-            "node {}: some replicas are damaged, and are taken for lost: {}",
+            "node {}: some replicas are damaged, and are treated as lost: {}",
             report.node,
             report.damage.join("; ")
         );
@@ -214,7 +214,7 @@ fn print(plan: &RecoveryPlan, reports: &[FolderReport], file: &Path) {
 
 fn backup(arguments: &Give) -> Result<CommandOutcome> {
     let plan = read(&arguments.plan, RecoveryPlan::decode)?;
-    ensure!(arguments.to != Path::new("-"), "--to needs a file: its content is checked when all of it is there");
+    ensure!(arguments.to != Path::new("-"), "--to needs a file: its content is checked once it is complete");
     let mut out = BackupOutput::create(&arguments.to)?;
     let survivor = open(&arguments.dirs)?;
     let begun = SystemTime::now().duration_since(UNIX_EPOCH).context("the clock of this machine is wrong")?;

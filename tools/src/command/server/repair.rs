@@ -44,10 +44,12 @@ pub(crate) fn run(arguments: &Repair) -> Result<CommandOutcome> {
     }
     for shard in &given_up {
         node.give_up(*shard)?;
-        println!("shard {shard} is given up: start the node, and it gets this shard's data from the other nodes");
+        println!(
+            "shard {shard} is marked for repair: start the node, and it gets this shard's data from the other nodes"
+        );
     }
     if given_up.is_empty() && (0..node.shards()).any(|shard| node.is_repairing(shard)) {
-        println!("an earlier repair goes on when the node starts, and nothing was changed");
+        println!("an earlier repair continues when the node starts, and nothing was changed");
     } else if given_up.is_empty() {
         println!("nothing needs a repair, and nothing was changed");
     }

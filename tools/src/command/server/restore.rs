@@ -32,7 +32,7 @@ describes them all.";
 
 const DROPPED: &str = "\
 WARNING: THE RESTORED KEYS ARE NOT PROTECTED. In the backup, users have limited permissions. This node does not require TLS, so it \
-cannot tell who a user is: the users and roles were left out, and whoever can connect may read, change and delete everything. \
+cannot identify users: the users and roles were left out, and whoever can connect may read, change and delete everything. \
 To keep the protection, delete the restored data, and restore the backup again with tls = require, or with `ringraft cluster \
 start --secure`.";
 

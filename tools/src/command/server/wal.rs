@@ -162,7 +162,7 @@ fn print_report(report: &VerifyReport) {
             let what = match beginning {
                 beginning if beginning.is_first => "lost its end",
                 beginning if beginning.held => "began anew",
-                _ => "was given up",
+                _ => "was discarded",
             };
             println!(
                 "    the log {what}; the one before was up to entry {} (term {})",

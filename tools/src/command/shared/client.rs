@@ -59,7 +59,7 @@ pub(crate) struct ClusterArgs {
 fn cluster_id(text: &str) -> Result<[u8; 16], &'static str> {
     let is_whole = text.len() == 32 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
     let id = u128::from_str_radix(text, 16).ok().filter(|_| is_whole);
-    id.map(u128::to_be_bytes).ok_or("a cluster id has 32 hexadecimal digits")
+    id.map(u128::to_be_bytes).ok_or("expected 32 hexadecimal digits")
 }
 
 /// Makes `--endpoints` optional, for a command that only looks.
@@ -204,7 +204,7 @@ pub(crate) struct ClientRuntime(Option<Runtime>);
 impl ClientRuntime {
     /// Runs a future to completion.
     pub(crate) fn block_on<F: Future>(&self, work: F) -> F::Output {
-        self.0.as_ref().expect("it is there until the drop").block_on(work)
+        self.0.as_ref().expect("the runtime exists until it is dropped").block_on(work)
     }
 }
 

@@ -59,10 +59,10 @@ impl SetToken {
     pub(super) fn run(&self) -> Result<CommandOutcome> {
         let Some(dir) = &self.to else { return self.remove() };
         if !is_name(&self.user) {
-            return Err(Usage::of(format!("{:?} cannot name a user: {NAME_RULE}", self.user)).into());
+            return Err(Usage::of(format!("invalid user name {:?}: {NAME_RULE}", self.user)).into());
         }
         if !is_name(&self.name) {
-            return Err(Usage::of(format!("{:?} cannot name a token: {NAME_RULE}", self.name)).into());
+            return Err(Usage::of(format!("invalid token name {:?}: {NAME_RULE}", self.name)).into());
         }
         let own = credentials::of(&self.target.endpoints()?).context(
             "tokens are for secured clusters only: give --credentials, or --dir of a cluster that is secured",

@@ -275,7 +275,7 @@ fn behind_quoted_cells(mut row: &[u8]) -> Option<&[u8]> {
     Some(behind)
 }
 
-const NO_JSON: &str = "it is no JSON object (if it is a key that begins so, say --format pairs or --format tsv)";
+const NO_JSON: &str = "not a JSON object (if it is a key that begins like one, say --format pairs or --format tsv)";
 
 fn no_separator(line: &[u8], is_table: bool) -> anyhow::Error {
     let shown: String = String::from_utf8_lossy(line).chars().take(SHOWN_MAX).collect();
@@ -340,7 +340,7 @@ fn member(object: &Value, name: &str) -> Result<Option<Vec<u8>>> {
             bytes.map(Some).with_context(|| format!("`{name}_hex` is not hexadecimal"))
         }
         (Value::Null, Value::Null) => Ok(None),
-        _ => bail!("`{name}` is to be a text, or `{name}_hex` one of hexadecimal digits"),
+        _ => bail!("expected a string in `{name}`, or hexadecimal digits in `{name}_hex`"),
     }
 }
 

@@ -115,7 +115,7 @@ pub(crate) fn parse(line: &str) -> Result<ShellCommand, String> {
     }
     let words: Vec<&str> = words.iter().map(String::as_str).collect();
     let number = |word: &str| {
-        word.parse::<u64>().ok().filter(|number| *number > 0).ok_or("a node id must be a number from 1 on")
+        word.parse::<u64>().ok().filter(|number| *number > 0).ok_or("invalid node id: expected a number from 1 up")
     };
     let parsed = match words.as_slice() {
         [] => ShellCommand::Nothing,

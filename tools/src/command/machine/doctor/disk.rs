@@ -95,7 +95,9 @@ fn direct_io(dir: &Path, backend: IoBackend, block_bytes: usize) -> (Finding, bo
             let text = format!("works; offsets in multiples of {offset} bytes, memory of {memory}");
             (Finding::ok(CHECK, text).with("offset_align_bytes", offset).with("memory_align_bytes", memory), true)
         }
-        (Ok(_), None) => (Finding::ok(CHECK, "works; the kernel does not tell its alignment, 4096 bytes do"), true),
+        (Ok(_), None) => {
+            (Finding::ok(CHECK, "works; the kernel does not report its alignment, and 4096 bytes work"), true)
+        }
     }
 }
 

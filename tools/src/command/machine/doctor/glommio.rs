@@ -58,6 +58,9 @@ async fn write_and_read(path: &Path) -> Result<()> {
     file.close().await.map_err(|error| anyhow!("cannot close: {error}"))?;
     let file = DmaFile::open(path).await.map_err(|error| anyhow!("cannot open: {error}"))?;
     let read = file.read_at_aligned(0, BLOCK_BYTES).await.map_err(|error| anyhow!("cannot read: {error}"))?;
-    ensure!(read.len() == BLOCK_BYTES && read.iter().all(|byte| *byte == 7), "read other bytes than were written");
+    ensure!(
+        read.len() == BLOCK_BYTES && read.iter().all(|byte| *byte == 7),
+        "the bytes read differ from those written"
+    );
     file.close().await.map_err(|error| anyhow!("{error}")).context("cannot close")
 }

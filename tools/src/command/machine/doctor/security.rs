@@ -45,7 +45,7 @@ fn certificate(config: &ValidNodeConfig) -> Option<Finding> {
     const CHECK: &str = "certificate";
     let keys = match config.tls_keys() {
         Ok(keys) => keys?,
-        Err(problem) => return Some(Finding::bad(CHECK, problem, "a node does not start before this is right")),
+        Err(problem) => return Some(Finding::bad(CHECK, problem, "a node does not start until this is corrected")),
     };
     let warnings = config.tls_warnings(&keys);
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();

@@ -102,7 +102,7 @@ pub(crate) fn run(arguments: &Tune) -> Result<CommandOutcome> {
         advice = observe(&tree, &node);
     }
     if let Some(path) = &arguments.boot_unit {
-        let program = std::env::current_exe().context("cannot find the own binary")?;
+        let program = std::env::current_exe().context("cannot find the path of this program")?;
         unit::write(path, &program, &arguments.place)?;
     }
     let outcome = CommandOutcome::of(!applied.iter().any(apply::Applied::is_failure));

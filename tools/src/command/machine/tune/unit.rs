@@ -19,7 +19,7 @@ const MARK: &str = "# Written by `ringraft tune --boot-unit`, which also replace
 pub(super) fn write(path: &Path, program: &Path, place: &NodeLocation) -> Result<()> {
     let shown = path.display();
     let is_unit = path.extension().is_some_and(|extension| extension == "service");
-    ensure!(is_unit, "{shown} is no name of a unit: it must end with .service");
+    ensure!(is_unit, "invalid unit name {shown}: it must end with .service");
     let mut begin = Vec::new();
     match fs::File::open(path).and_then(|file| file.take(MARK.len() as u64).read_to_end(&mut begin)) {
         Ok(_) if begin == MARK.as_bytes() => {}
@@ -74,7 +74,7 @@ WantedBy=multi-user.target
 /// Quotes a path as one word of a unit file.
 fn word(path: &Path) -> Result<String> {
     let text = path.to_str().filter(|text| !text.contains(char::is_control));
-    let text = text.with_context(|| format!("{} cannot stand in a unit of systemd: rename it", path.display()))?;
+    let text = text.with_context(|| format!("{} cannot be used in a systemd unit: rename it", path.display()))?;
     Ok(format!("\"{}\"", text.replace('\\', "\\\\").replace('"', "\\\"").replace('%', "%%")))
 }
 

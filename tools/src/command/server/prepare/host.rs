@@ -37,14 +37,14 @@ impl Host {
                 local.name
             ));
         }
-        if hosts.is_empty() { Err(String::from("no machine is named")) } else { Ok(hosts) }
+        if hosts.is_empty() { Err(String::from("no machine given")) } else { Ok(hosts) }
     }
 
     fn read(text: &str, cores: Option<u16>) -> Result<Self, String> {
         let (machine, zone) = text.split_once('@').map_or((text, None), |(machine, zone)| (machine, Some(zone.trim())));
         if zone.is_some_and(|zone| !is_zone(zone)) {
             let rule = "write HOST@ZONE or HOST=CORES@ZONE, with up to 63 letters, digits, and the signs - _ .";
-            return Err(format!("{text:?} names no zone: {rule}"));
+            return Err(format!("invalid zone in {text:?}: {rule}"));
         }
         let (name, cores) = match machine.split_once('=') {
             Some((name, cores)) => (name, cores.trim().parse().ok().filter(|cores| (1..=1_024).contains(cores))),
@@ -53,10 +53,12 @@ impl Host {
         let name = name.trim().trim_start_matches('[').trim_end_matches([']', '.']).to_ascii_lowercase();
         let address = name.parse::<IpAddr>().ok();
         if !tls::is_host(&name) || address.is_some_and(|address| address.is_unspecified()) {
-            return Err(format!("{text:?} names no machine: write HOST or HOST=CORES, and a port as --port"));
+            return Err(format!("invalid machine {text:?}: expected HOST or HOST=CORES; give a port with --port"));
         }
         let cores = cores.ok_or_else(|| {
-            format!("{text:?}: how many cores has it (1 to 1024)? Run `nproc` there, and give --cores or HOST=CORES")
+            format!(
+                "{text:?}: expected a number of cores from 1 to 1024. Run `nproc` there, and give --cores or HOST=CORES"
+            )
         })?;
         Ok(Self { name: address.map_or(name, |address| address.to_string()), cores, zone: zone.map(str::to_owned) })
     }

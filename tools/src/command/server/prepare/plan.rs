@@ -122,7 +122,7 @@ impl Plan {
         let (config, text, resolved) = settings(&[&chosen[..], &self.node_arguments, more, &fixed].concat())?;
         let name = |flag: &str| flag.split('=').next().map(str::to_owned);
         match self.node_arguments.iter().chain(more).find(|given| fixed.iter().any(|flag| name(flag) == name(given))) {
-            Some(given) => Err(format!("{given} cannot stand behind `--`: this command chooses it; see --help")),
+            Some(given) => Err(format!("{given} is not allowed after `--`: this command chooses it; see --help")),
             None => host.check(&config).map(|()| PreparedNode {
                 host,
                 creation,

@@ -115,14 +115,14 @@ fn what_is_malformed_names_its_line() {
         ("a\t1\n\nb\n", Form::Auto, "line 3: there is no tab"),
         ("=1\n", Form::Pairs, "line 1: the key is empty"),
         ("{\"key\":\"a\"}\n", Form::Auto, "line 1: there is no `value`"),
-        ("{\"key\":7,\"value\":\"\"}\n", Form::Auto, "`key` is to be a text"),
+        ("{\"key\":7,\"value\":\"\"}\n", Form::Auto, "expected a string in `key`"),
         ("{\"key_hex\":\"6\",\"value\":\"\"}\n", Form::Auto, "`key_hex` is not hexadecimal"),
         ("{\"key_hex\":\"+6\",\"value\":\"\"}\n", Form::Auto, "`key_hex` is not hexadecimal"),
         ("{\"keys\":[],\"more\":false}\n", Form::Auto, "without --json"),
         ("{\"value\":\"a\"}\n", Form::Auto, "there is no `key`"),
         ("{\"key\":\"a\",\"value\":\"1\",\"key\":\"b\"}\n", Form::Auto, "line 1: duplicate field `key`"),
         ("[{\"key\":\"a\",\"value\":\"1\",\"value\":\"2\"}]\n", Form::Auto, "duplicate field `value`"),
-        ("a=1\n", Form::Json, "line 1: it is no JSON object"),
+        ("a=1\n", Form::Json, "line 1: not a JSON object"),
     ] {
         let error = items(text.as_bytes(), form, true).find_map(Result::err).unwrap();
         assert!(format!("{error:#}").contains(says), "{text:?}: {error:#}");

@@ -16,7 +16,7 @@ fn of_each(disks: &Disks, say: impl Fn(&Disk) -> Option<String>) -> Option<Strin
 fn unknown(check: &'static str, disks: &Disks) -> Advice {
     match disks.hidden.first() {
         Some(dir) => Advice::not_measured(check, &format!("the machine shows no disk below {}", dir.display())),
-        None => Advice::not_measured(check, "the disk does not say it"),
+        None => Advice::not_measured(check, "the disk does not report it"),
     }
 }
 

@@ -9,7 +9,8 @@ pub fn creation_steps(being_made: bool, shards: u16) -> u16 {
     if being_made { shards + 1 } else { 0 }
 }
 
-/// Of the groups of a new shard, only those of a damaged log are lost. The others may be the last copies of their entries.
+/// The lost groups of a new shard: only the groups that were in a damaged log. The others may hold the last copies of
+/// their entries.
 pub(crate) fn lost_groups(groups: &[u32], is_damaged: impl Fn(u32) -> bool) -> Vec<u32> {
     groups.iter().copied().filter(|group| is_damaged(*group)).collect()
 }

@@ -16,7 +16,7 @@ pub struct Resharding {
     pub changed: BTreeSet<u64>,
     /// The nodes that have yet to restart.
     pub unchanged: BTreeSet<u64>,
-    /// Those of them that do not know of the change, so that a restart would not change them.
+    /// The nodes with the old number of shards that do not know of the change, so that a restart would not change them.
     pub unaware: BTreeSet<u64>,
     /// The cluster has ended the change without the unchanged nodes, so they are cut off.
     pub has_ended: bool,

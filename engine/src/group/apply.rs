@@ -79,7 +79,7 @@ impl AppliedState {
         }
     }
 
-    /// Replaces the state with that of a leader's snapshot, and returns the old keys.
+    /// Replaces the state with the state in a leader's snapshot, and returns the old keys.
     pub(super) fn replace(&mut self, machine: StateMachine) -> Leftovers {
         self.memory.open();
         self.memory.on_snapshot(machine.last_applied(), machine.held_bytes());

@@ -2,7 +2,8 @@
 //!
 //! Nodes up to peer protocol 9 know only their own rules. So a leader writes its term to [`RULES_KEY`] before its first command,
 //! once all nodes speak protocol 10. An old leader never does, so its term has the old rules on every replica.
-//! The key also shows later leaders that all nodes were upgraded, even if one is down and they have never had a link to it.
+//! The key also shows later leaders that all nodes were upgraded, even if one is down and they have never had a link to
+//! it.
 
 use ringraft_net::wire::OperationRef;
 use ringraft_raft::Term;

@@ -87,7 +87,9 @@ impl Leadership {
     }
 
     pub(super) fn on_elected(&mut self) {
-        (self.asked, self.unfit_pause_ticks, self.prefer_pause_ticks) = (Vec::new(), 0, 0);
+        self.asked = Vec::new();
+        self.unfit_pause_ticks = 0;
+        self.prefer_pause_ticks = 0;
         self.leads = true;
         self.is_pinned = std::mem::take(&mut self.chosen_ticks) > 0;
     }

@@ -106,7 +106,7 @@ struct HeldBefore {
 pub(super) struct LogTime {
     /// The newest committed time that is known here.
     log_ms: u64,
-    /// It had run on to `anchor_ms` when the monotonic clock showed `anchor_us`.
+    /// The log's time had advanced to `anchor_ms` when the monotonic clock showed `anchor_us`.
     anchor_ms: u64,
     anchor_us: u64,
     /// Every entry with a time that this replica holds was made before this reading of the monotonic clock.
@@ -118,7 +118,7 @@ pub(super) struct LogTime {
     timely: Timely,
     /// The anchor is that by which this replica made the latest entries, so it holds for them after its leadership too.
     is_own: bool,
-    /// It has made or got entries since its start, so the last time need not be from its disk.
+    /// This replica has made or received entries since its start, so the last time need not be from its disk.
     has_new_entries: bool,
     /// See [`LogTimeReading::has_run`].
     has_run: bool,
@@ -167,7 +167,7 @@ impl LogTime {
         self.is_own = true;
     }
 
-    /// It gets entries that may do so from the leader of `term`, behind the entry `last_index`.
+    /// The replica gets entries that may set the time. They come from the leader of `term`, and follow `last_index`.
     pub(super) fn on_append(&mut self, term: Term, last_index: Index, clock_us: u64) {
         let first = Some(HeldBefore { term, last_index, made_us: self.made_us }).filter(|held| held.made_us > 0);
         let held_before = self.held_before.filter(|held| held.term == term).or(first);
@@ -175,7 +175,7 @@ impl LogTime {
         self.held_before = held_before;
     }
 
-    /// It has installed a snapshot. The snapshot's time may be that of a later leader, so earlier times cannot date it.
+    /// Records an installed snapshot. Its time may come from a later leader, so earlier times cannot date it.
     pub(super) fn on_snapshot(&mut self, clock_us: u64) {
         self.on_entries(clock_us);
         self.timely.known = None;
@@ -305,7 +305,9 @@ impl LogTime {
         }
         self.set(now_ms, now.clock_us);
         self.heard = None;
-        (self.has_run, self.counts_in, self.question) = (true, Some(core.term()), None);
+        self.has_run = true;
+        self.counts_in = Some(core.term());
+        self.question = None;
         self.broadcast(group, core, peers, now.clock_us);
         true
     }

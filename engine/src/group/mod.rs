@@ -488,8 +488,8 @@ impl Group {
         }
     }
 
-    /// Its entries before `end` keep a segment in use. Those that were committed before this start are applied without
-    /// waiting for a leader, so that a snapshot can free them. The others move.
+    /// Frees the segment that this replica's entries before `end` keep in use. Entries that were committed before this
+    /// start are applied without waiting for a leader, so that a snapshot can free them. The other entries move.
     pub(crate) fn move_tail<D: Disk>(&mut self, end: Index, io: &mut Io<D>) {
         self.replication.core.recall_commit(self.replication.committed_before);
         self.tail.begin(self.id(), end, &self.replication.core, &mut io.storage);

@@ -16,9 +16,9 @@ const FETCH_BYTES: usize = 256 << 10;
 /// How far an unanswered write has come.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum WriteStage {
-    /// It is in no log.
+    /// The write is not in any log.
     Queued,
-    /// It is in this replica's log, and perhaps in others.
+    /// The write is in this replica's log, and perhaps in others.
     Proposed,
 }
 

@@ -46,7 +46,7 @@ impl ReplicaStats {
         }
     }
 
-    /// Whether the leader has changed since this time of the host's clock. The first election of a group is no change.
+    /// Whether the leader has changed since this time of the host's clock. A group's first election does not count.
     pub(crate) fn leader_changed_since(&self, since_us: u64) -> bool {
         self.leader_term > 1 && self.leader_since_us >= since_us
     }

@@ -21,7 +21,7 @@ pub(crate) struct Inspector<'a> {
 }
 
 impl Inspector<'_> {
-    /// The report for operators. `snapshot_index` is that of the newest snapshot.
+    /// The report for operators. `snapshot_index` is the newest snapshot's index.
     pub(crate) fn status(&self, snapshot_index: Index) -> GroupStatus {
         let leader = self.core.role() == Role::Leader;
         let progress = self.core.progress().filter(|_| leader);

@@ -238,7 +238,8 @@ impl Writes {
             if self.clock.is_queued {
                 self.proposals.drain(1).for_each(drop); // a time to live must count from now, not from the older time
             }
-            (self.clock.is_wanted, self.clock.is_queued) = (false, true);
+            self.clock.is_wanted = false;
+            self.clock.is_queued = true;
             let operation = OperationRef::Clock { unix_ms: clock_ms };
             self.proposals.push_first(Proposal::own(operation, Requester::TIME, now_us));
         }
@@ -405,7 +406,7 @@ impl Proposal {
 #[derive(Debug, Default)]
 struct Proposals {
     queue: VecDeque<Proposal>,
-    /// Their total size as the payload of entries.
+    /// The total size of the proposals as the payload of entries.
     payload_bytes: usize,
     /// The sum of their `cost_bytes`.
     cost_bytes: u64,
@@ -462,9 +463,9 @@ struct EntryWaiters {
 pub(super) enum Waited {
     /// Nobody here waits for this index.
     Nobody,
-    /// They waited for this entry.
+    /// Requesters waited for this entry.
     ForThis(Proposed),
-    /// They waited for an entry that another leader replaced. Their writes did not happen.
+    /// Requesters waited for an entry that another leader replaced. Their writes did not happen.
     ForAnother,
 }
 

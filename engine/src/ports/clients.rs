@@ -128,7 +128,7 @@ struct ClientState {
     late: Vec<u8>,
     /// Present if the client speaks the Redis protocol.
     redis: Option<Box<ReplyQueue>>,
-    /// The same as a flag, which outlasts the connection.
+    /// Whether the connection speaks the Redis protocol. Unlike `redis`, this flag outlasts the connection.
     is_redis: bool,
 }
 
@@ -214,8 +214,11 @@ impl Clients {
         client.generation = client.generation.wrapping_add(1);
         client.open = true;
         client.overflowed = false;
-        (client.redis, client.is_redis) = (None, false);
-        (client.names, client.caller, client.from) = (names, caller, None);
+        client.redis = None;
+        client.is_redis = false;
+        client.names = names;
+        client.caller = caller;
+        client.from = None;
         Some(ConnectionId { slot, generation: client.generation })
     }
 
@@ -239,7 +242,8 @@ impl Clients {
 
     /// Changes the bounds. Connections beyond the new limit stay open.
     pub(crate) fn set_bounds(&mut self, connections_max: usize, outgoing_bytes_max: usize) {
-        (self.connections_max, self.outgoing_bytes_max) = (connections_max, outgoing_bytes_max);
+        self.connections_max = connections_max;
+        self.outgoing_bytes_max = outgoing_bytes_max;
     }
 
     /// Forgets a connection. Later replies to it are discarded.
@@ -293,7 +297,7 @@ impl Clients {
         self.is_full_with(id, self.slots.get(id.slot as usize).and_then(|client| client.redis.as_deref()))
     }
 
-    /// The same with this queue of Redis replies, which may be lent.
+    /// Like [`Self::is_full`], for a caller that may have borrowed the connection's queue of Redis replies.
     pub(crate) fn is_full_with(&self, id: ConnectionId, queue: Option<&ReplyQueue>) -> bool {
         let client = self.slots.get(id.slot as usize).filter(|client| client.generation == id.generation);
         client.is_some_and(|client| {
@@ -378,7 +382,8 @@ impl Clients {
     /// Drops the replies of a connection that is about to be closed, and all that follow.
     pub(crate) fn overflow(&mut self, id: ConnectionId) {
         if let Some(client) = self.find(id).filter(|client| !client.overflowed) {
-            (client.overflowed, client.outgoing) = (true, Vec::new());
+            client.overflowed = true;
+            client.outgoing = Vec::new();
             self.overflowed += 1;
         }
     }

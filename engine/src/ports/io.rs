@@ -85,7 +85,7 @@ pub struct Now {
 pub(crate) struct Proposed {
     /// When the entry was proposed.
     pub(crate) at_us: u64,
-    /// Its number in the shard's timeline.
+    /// The entry's number in the shard's timeline.
     pub(crate) number: u64,
 }
 

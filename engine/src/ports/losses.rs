@@ -26,9 +26,9 @@ impl fmt::Display for LossStatus {
         let Self { group, node, first_index, last_index } = self;
         write!(
             formatter,
-            "node {node} lost entries {first_index} to {last_index} of group {group}, which its disk had reported as flushed; \
-             its leader sends them again, and until then the node does not vote. Its disk, or what lies below it, does not \
-             keep flushed writes when the power fails: repair that, or replace the node"
+            "node {node} lost entries {first_index} to {last_index} of group {group}, which its disk had reported as \
+             flushed; its leader sends them again, and until then the node does not vote. Its disk, or what lies below \
+             it, does not keep flushed writes when the power fails: repair that, or replace the node"
         )
     }
 }

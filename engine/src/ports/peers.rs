@@ -129,7 +129,8 @@ impl Peers {
     /// The handshake with `node` is done.
     pub fn connected(&mut self, node: NodeId, protocol: u16) {
         if let Some(peer) = self.find(node) {
-            (peer.connected, peer.protocol) = (true, protocol);
+            peer.connected = true;
+            peer.protocol = protocol;
         }
     }
 

@@ -27,15 +27,15 @@ pub(crate) enum ReadOwner {
 /// The part of a replica that works on a snapshot file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum FileOwner {
-    /// It writes a snapshot of the local state.
+    /// Writes a snapshot of the local state.
     Taker,
-    /// It reads a snapshot for a follower.
+    /// Reads a snapshot for a follower.
     Sender,
-    /// It writes a snapshot that the leader sends.
+    /// Writes a snapshot that the leader sends.
     Receiver,
-    /// It reads the snapshot of a hollow state.
+    /// Reads the snapshot of a hollow state.
     Loader,
-    /// It reads a snapshot for an operator.
+    /// Reads a snapshot for an operator.
     Backup,
     /// The shard reads a snapshot to check it.
     Scrub,

@@ -9,7 +9,7 @@ use ringraft_raft::{EntryId, HardState, Index, Membership, NodeId, Role, Term};
 pub struct GroupView {
     /// The group.
     pub group: u32,
-    /// Its role.
+    /// The replica's role.
     pub role: Role,
     /// The leader as far as it knows.
     pub leader: Option<NodeId>,

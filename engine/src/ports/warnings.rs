@@ -32,7 +32,7 @@ struct OpenWarning {
     text: String,
     until_us: u64,
     logged_us: Option<u64>,
-    /// It does not end by itself.
+    /// The problem does not end by itself.
     needs_operator: bool,
 }
 

@@ -76,7 +76,7 @@ impl Open {
 /// The thresholds for a large commit round. Only the simulator, whose loads are small, overrides the defaults.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LargeRound {
-    /// It has no effect.
+    /// This field has no effect.
     pub requests: usize,
     /// From this many bytes of entries on (at least 1), a follower starts their flush before it applies earlier
     /// entries. Applying fewer bytes takes no longer than the extra turn would.
@@ -297,7 +297,8 @@ impl Rounds {
             return false;
         }
         if rules::stream_has_ended(now_us, self.began_us, FORGET_US) {
-            (self.past, self.most_since) = (Default::default(), open.queued + open.proposed);
+            self.past = Default::default();
+            self.most_since = open.queued + open.proposed;
         }
         let is_full = open.queued >= FULL_REQUESTS || open.queued_bytes >= FULL_BYTES;
         let expects_more = !is_full && self.expects_more_than(open.queued);

@@ -50,11 +50,11 @@ const DISPLACED_MAX: usize = HANDSHAKES_MAX / 2;
 pub struct AcceptedConnection<L> {
     link: L,
     from: IpAddr,
-    /// It comes from this machine.
+    /// The connection comes from this machine.
     is_here: bool,
     role: RemoteRole,
     opening: Opening,
-    /// Its address had too many connections. It stays refused while the host waits for its first bytes.
+    /// The client's address had too many connections. This one stays refused while the host waits for its first bytes.
     is_surplus: bool,
     /// The client speaks HTTP, and the gateway that shares this port takes no more connections.
     pub(crate) finds_gateway_full: bool,
@@ -62,7 +62,7 @@ pub struct AcceptedConnection<L> {
     pub(crate) has_deferred: bool,
     proof: Proof,
     partial_frame: PartialFrameId,
-    /// Its number among the connections in their handshake, from the first call of `greet` on.
+    /// The connection's number among the unfinished handshakes, from the first call of `greet` on.
     pending: Option<u64>,
     /// When its receive buffer was last freed, if it is a peer's.
     freed_us: u64,
@@ -343,7 +343,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         Ok(())
     }
 
-    /// Whether a connection comes from this machine, or from that of a node which this one dials.
+    /// Whether a connection comes from this machine, or from the machine of a node that this one dials.
     fn is_of_cluster(&self, connection: &AcceptedConnection<L>) -> bool {
         connection.is_here || self.senders.iter().any(|sender| sender.is_at(connection.from))
     }

@@ -313,7 +313,8 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
                 sender.backoff.reset();
                 sender.last_reason.clear();
                 if sender.is_astray(&name) {
-                    (sender.stage, sender.pauses) = (DialStage::Away, true);
+                    sender.stage = DialStage::Away;
+                    sender.pauses = true;
                     return AfterGreeting::Over;
                 }
                 sender.stage = DialStage::Up(link, name.clone());
@@ -379,7 +380,8 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
     /// Ends a failed attempt and backs off.
     fn on_attempt_failed(&mut self, id: SenderId, name: &str, why: NotLinked, board: &mut NodeBoard) {
         let Some(sender) = self.sender(id) else { return };
-        (sender.stage, sender.pauses) = (DialStage::Away, true);
+        sender.stage = DialStage::Away;
+        sender.pauses = true;
         let is_known = name == sender.address;
         let is_news = why.reason != sender.last_reason;
         if is_news {
@@ -405,7 +407,8 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         if sender.link().is_none() {
             return;
         }
-        (sender.stage, sender.pauses) = (DialStage::Away, true);
+        sender.stage = DialStage::Away;
+        sender.pauses = true;
         let rest = std::mem::take(&mut sender.unsent).rest;
         if let Some(rest) = rest {
             self.shard.peers().give_back(id.node, rest.bytes);

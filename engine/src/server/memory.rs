@@ -41,7 +41,7 @@ impl<L> Default for SocketProbe<L> {
 /// The memory of a shard's client connections.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct ConnectionMemory {
-    /// They had more than their share when they were measured.
+    /// The connections had more than their share when they were measured.
     is_short: bool,
     /// The bytes that they have received or were given to send since.
     moved_bytes: u64,

@@ -222,7 +222,8 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
             To::Client(id) => {
                 bytes.clear();
                 if let Some(client) = self.client(id) {
-                    (client.spare, client.lent_bytes) = (bytes, 0);
+                    client.spare = bytes;
+                    client.lent_bytes = 0;
                 }
             }
         }

@@ -50,7 +50,7 @@ pub struct LedGroup {
     pub leader: NodeId,
     /// Epoch of the newest topology that any leader of the group has acted on; 0 if this leader does not know it yet.
     pub epoch: u64,
-    /// Its members, as the leader knows them.
+    /// The group's members, as the leader knows them.
     pub view: MembershipView,
     /// Members that have not caught up.
     pub behind: Vec<NodeId>,
@@ -423,7 +423,7 @@ impl NodeBoard {
         }
     }
 
-    /// Posts the background work of a shard, and returns that of the others.
+    /// Posts the background work of a shard, and returns the work of the other shards.
     pub(super) fn exchange_activity(&mut self, shard: u16, own: Activity) -> Activity {
         let mut others = Activity::default();
         for (number, post) in (0..).zip(&mut self.posts) {
@@ -452,7 +452,7 @@ impl NodeBoard {
         self.posts.iter().flat_map(|post| &post.led)
     }
 
-    /// Those of them that an operator has pinned to it.
+    /// The groups that this node leads because an operator has pinned them to it.
     pub(super) fn pinned(&self) -> impl Iterator<Item = u32> {
         self.posts.iter().flat_map(|post| &post.pinned).copied()
     }

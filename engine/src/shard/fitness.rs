@@ -69,7 +69,8 @@ impl Fitness {
     /// The disk is full, or writes have waited long for memory. The shard stays unfit for a while, or nodes that are all
     /// nearly full would pass the groups around.
     pub(super) fn on_full(&mut self) {
-        (self.full_reports, self.is_fit) = (FULL_REPORTS, false);
+        self.full_reports = FULL_REPORTS;
+        self.is_fit = false;
     }
 
     /// Fills in the speed and the fitness.

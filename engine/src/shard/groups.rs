@@ -271,7 +271,8 @@ impl Groups {
     pub(crate) fn insert(&mut self, group: Group) {
         let position = self.position_of(group.id()).expect("a group of this shard");
         let found = &mut self.cells[position];
-        (found.replica, found.ticked) = (Some(Box::new(group)), self.now);
+        found.replica = Some(Box::new(group));
+        found.ticked = self.now;
         let _: Option<&mut Group> = self.wake(position);
     }
 

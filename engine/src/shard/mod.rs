@@ -103,7 +103,7 @@ pub struct Shard<D: Disk> {
     read_progress_tick: u64,
     stalled: bool,
     stopping: bool,
-    /// It is about to end, and takes no more entries.
+    /// The shard is about to stop, and takes no more entries.
     is_closed: bool,
     founding: Founding,
     changes: Changes,

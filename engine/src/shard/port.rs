@@ -32,7 +32,7 @@ pub(super) struct ObserverPort<'a> {
     pub(super) peers: &'a Peers,
 }
 
-/// It has no clients, and cannot write to the log.
+/// What the check of a shard's fitness may use. It has no clients, and cannot write to the log.
 pub(super) struct FitnessPort<'a, D: Disk> {
     pub(super) settings: &'a ShardSettings,
     pub(super) groups: &'a mut Groups,
@@ -43,7 +43,7 @@ pub(super) struct FitnessPort<'a, D: Disk> {
     pub(super) storage: &'a Storage<D>,
 }
 
-/// It has neither clients nor peers.
+/// What the scrub may use. It has neither clients nor peers.
 pub(super) struct ScrubPort<'a, D: Disk> {
     pub(super) settings: &'a ShardSettings,
     pub(super) groups: &'a mut Groups,
@@ -54,7 +54,7 @@ pub(super) struct ScrubPort<'a, D: Disk> {
     pub(super) storage: &'a mut Storage<D>,
 }
 
-/// It has no log, and cannot send to peers.
+/// What the requests of watches may use. It has no log, and cannot send to peers.
 pub(super) struct WatchPort<'a> {
     pub(super) settings: &'a ShardSettings,
     pub(super) groups: &'a mut Groups,
@@ -64,7 +64,7 @@ pub(super) struct WatchPort<'a> {
     pub(super) clients: &'a mut Clients,
 }
 
-/// It has neither log nor peers.
+/// What a reload of the settings may use. It has neither log nor peers.
 pub(super) struct ReloadPort<'a> {
     pub(super) settings: &'a ShardSettings,
     pub(super) groups: &'a mut Groups,
@@ -74,7 +74,7 @@ pub(super) struct ReloadPort<'a> {
     pub(super) rounds: &'a mut Rounds,
 }
 
-/// It can change neither the log nor the limits.
+/// What the management of users may use. It can change neither the log nor the limits.
 pub(super) struct UsersPort<'a, D: Disk> {
     pub(super) settings: &'a ShardSettings,
     pub(super) groups: &'a mut Groups,
@@ -88,7 +88,7 @@ pub(super) struct UsersPort<'a, D: Disk> {
     pub(super) storage: &'a Storage<D>,
 }
 
-/// It has neither replicas nor clients, and cannot write to the log.
+/// What the health monitor may use. It has neither replicas nor clients, and cannot write to the log.
 pub(super) struct HealthPort<'a, D: Disk> {
     pub(super) settings: &'a ShardSettings,
     pub(super) ticks: u64,

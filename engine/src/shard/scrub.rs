@@ -83,7 +83,8 @@ impl Scrub {
                 let is_kept = |mark: &&SnapshotMark| marks.last() == Some(mark) || group.snapshots.has_file(mark.index);
                 left.extend(marks.iter().filter(is_kept).map(|mark| (id, *mark)));
             }
-            (self.left, self.failures) = (Some(left), failures);
+            self.left = Some(left);
+            self.failures = failures;
             wal.begin_scrub();
         }
         self.may_read = self.left.is_some() && self.began_us.is_none() && shard.now_us >= self.pause_until_us;
@@ -117,7 +118,8 @@ impl Scrub {
         };
         self.began_us = has_begun.then_some(shard.now_us);
         if !has_begun && self.check.is_none() {
-            (self.left, self.ended_tick) = (None, shard.ticks);
+            self.left = None;
+            self.ended_tick = shard.ticks;
             shard.counters.scrubs += 1;
         }
         READ_BYTES as u64

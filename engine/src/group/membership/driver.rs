@@ -119,7 +119,8 @@ impl MembershipDriver {
     }
 
     pub(in crate::group) fn on_elected(&mut self) {
-        (self.stage, self.handovers) = (ChangeStage::Idle, 0);
+        self.stage = ChangeStage::Idle;
+        self.handovers = 0;
     }
 
     /// Decides on the next step toward the target.

@@ -72,7 +72,8 @@ struct CheckedRecords {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct RefusedAppend {
     pub(super) from: NodeId,
-    /// The same message without entries. Its rejection makes the leader go back to the first entry that is missing.
+    /// The refused append without its entries. Its rejection makes the leader go back to the first entry that is
+    /// missing.
     pub(super) probe: Message,
     pub(super) bytes: usize,
 }

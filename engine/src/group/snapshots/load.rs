@@ -118,7 +118,8 @@ impl SnapshotLoader {
             Err(error) => return Err(Fatal::Wal(error.to_string())),
         };
         loader.file.push(bytes).map_err(damaged)?;
-        (loader.offset, loader.reading) = (loader.offset + bytes.len() as u64, None);
+        loader.offset += bytes.len() as u64;
+        loader.reading = None;
         let Some(loader) = loading.take_if(|loader| loader.offset >= loader.file_bytes) else { return Ok(None) };
         loader.file.finish().map(|loaded| Some(loaded.machine)).map_err(damaged)
     }

@@ -21,7 +21,7 @@ const SPREAD_MS_MAX: u64 = 60_000;
 pub(crate) enum Purpose {
     /// The snapshot must cover all applied entries. `timeout_ms` is the client's timeout, or 0 if it sent none.
     Operator { timeout_ms: u64 },
-    /// It covers this entry. The client asks again until it is there.
+    /// The snapshot must cover the entry `needed`. The client asks again until such a snapshot exists.
     Backup { needed: Index },
 }
 

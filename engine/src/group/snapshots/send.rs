@@ -51,10 +51,12 @@ impl Sending {
     fn on_answer(&mut self, next_offset: u64) {
         let goes_back = next_offset < self.answered || next_offset == 0;
         if goes_back || next_offset > self.offset {
-            (self.offset, self.reading) = (next_offset, None);
+            self.offset = next_offset;
+            self.reading = None;
         }
         if goes_back || next_offset > self.answered {
-            (self.answered, self.silent_ticks) = (next_offset, 0);
+            self.answered = next_offset;
+            self.silent_ticks = 0;
         }
     }
 
@@ -211,7 +213,8 @@ impl SnapshotSender {
         let bytes: Option<&[u8]> = if let Ok(Done::Read(buffer)) = &done.result { Some(buffer.as_ref()) } else { None };
         match bytes.map(|bytes| (bytes, chunk_length(bytes))) {
             Some((bytes, Ok(length))) if length <= bytes.len() => {
-                (stream.offset, stream.reading) = (offset + length as u64, None);
+                stream.offset = offset + length as u64;
+                stream.reading = None;
                 let (group, term, file_bytes) = (catalog.group.0, core.term(), mark.file_bytes);
                 let piece =
                     SnapshotPiece { group, term, last_term: mark.term, last_index: mark.index, offset, file_bytes };

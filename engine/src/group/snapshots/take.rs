@@ -33,7 +33,7 @@ const PENDING_BYTES_MAX: usize = 64 << 20;
 struct Taking {
     name: SnapshotName,
     head: SnapshotHead,
-    /// It is `None` once the whole state is in chunks.
+    /// `None` once the whole state is in chunks.
     writer: Option<ChunkWriter>,
     slice: Vec<u8>,
     /// Complete chunks that are not written yet.

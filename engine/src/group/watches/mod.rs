@@ -43,8 +43,8 @@ const FEED_GENERATIONS: u64 = 8;
 /// A watch that lags by no more than this is never too slow.
 const LAG_BYTES_FREE: u64 = 1 << 10;
 
-/// A watch whose keys do not change is sent its position from time to time, so that it can go on at a replica with a short
-/// history. That takes at most one frame for this many bytes of changes.
+/// A watch whose keys do not change is sent its position from time to time, so that it can go on at a replica with a
+/// short history. That takes at most one frame for this many bytes of changes.
 const BYTES_PER_POSITION: usize = 8 << 10;
 
 #[derive(Debug)]
@@ -126,7 +126,8 @@ impl Watches {
         self.watchers.contains_key(&id_of(requester))
     }
 
-    /// Starts a watch, or sends the client the reason why not. `is_current` says that the replica follows a leader or is one.
+    /// Starts a watch, or sends the client the reason why not. `is_current` says that the replica follows a leader or
+    /// is one.
     pub(crate) fn add(
         &mut self,
         request: &WatchRequest,
@@ -320,7 +321,8 @@ impl Watches {
         for id in self.ids_where(|_, _| true) {
             let caller = clients.caller(requester_of(id).connection);
             if let Err(denied) = caller.check_watch(&self.watchers[&id].reader.prefix) {
-                // A node that does not know the users says nothing of them. If they are gone, the next greeting shows it.
+                // A node that does not know the users says nothing of them. If they are gone, the next greeting shows
+                // it.
                 let is_final = !denied.is_temporary() && !caller.is_nobody();
                 let end = if is_final { WatchEnd::BadRequest } else { WatchEnd::Unavailable };
                 self.end(id, end, 0, &denied.to_string(), clients);

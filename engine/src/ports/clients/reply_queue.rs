@@ -75,7 +75,8 @@ pub(crate) struct ReplySize {
 }
 
 impl ReplySize {
-    /// Its part of the budget, unless it may be long. At worst, all short replies together have half of `outgoing_bytes_max`.
+    /// The reply's share of the budget, unless it may be long. At worst, all short replies together have half of
+    /// `outgoing_bytes_max`.
     pub(crate) fn share(self, outgoing_bytes_max: usize) -> Option<usize> {
         let at_worst = self.bytes_max.saturating_mul(2 * SHARES).div_ceil(outgoing_bytes_max.max(1));
         Some(at_worst.max(self.bytes / SHARE_BYTES)).filter(|share| *share <= SHARE_MAX)
@@ -147,7 +148,7 @@ pub(crate) struct OpenRequest {
     pub(crate) path: Path,
     /// The size of the encoded request.
     pub(crate) bytes: usize,
-    /// Its part of the budget for replies.
+    /// The request's share of the budget for replies.
     pub(crate) share: usize,
     /// The slot that a redirection would name; `None` if the request names no key.
     pub(crate) slot: Option<u16>,

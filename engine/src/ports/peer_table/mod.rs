@@ -27,7 +27,7 @@ const DELAY_US: u64 = 1_000_000;
 struct PeerHealth {
     report: HealthReport,
     at_us: u64,
-    /// Its link has not broken since.
+    /// The peer's link has not broken since this report.
     is_linked: bool,
     /// See [`PeerTable::slower_ppm`].
     slower_ppm: u64,
@@ -58,7 +58,7 @@ struct PeerRow {
 pub(crate) struct MayLead {
     /// The peer may take over from a leader that must step down: it is not slow, full, drained or still applying.
     pub(crate) if_needed: bool,
-    /// It is not on probation either, so the balance of leaders may give it groups.
+    /// The peer is not on probation either, so the balance of leaders may give it groups.
     pub(crate) for_balance: bool,
 }
 

@@ -5,7 +5,8 @@
 //!   probation      ─ 4 s ─    ───── 8 s ─────    ────────── 16 s ──    the balance of leaders gives it no group
 //! ```
 //! The other nodes keep the probation, so it outlasts a restart of the node that has had the trouble.
-//! Invariant: a probation never keeps a node from being elected, nor from taking over from a leader that must step down.
+//! Invariant: a probation never keeps a node from being elected, nor from taking over from a leader that must step
+//! down.
 
 use ringraft_net::internal::Standing;
 use ringraft_raft::NodeId;

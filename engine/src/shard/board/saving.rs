@@ -18,7 +18,7 @@ use crate::topology::Topology;
 pub enum Save {
     /// The data directories of the nodes that this one has met.
     Instances(Kept),
-    /// Enough other founders know this one, so it is no newcomer any more.
+    /// Enough other founders know this one, so it is no longer a newcomer.
     Admission,
     /// Whether the node is drained.
     Drain(bool),

@@ -79,15 +79,15 @@ pub struct NodeStatus {
     pub alive: bool,
     /// Epoch of the topology it knows.
     pub epoch: u64,
-    /// Its release.
+    /// The node's release.
     pub release: String,
     /// Requests per second.
     pub requests_per_second: u64,
     /// Among the nodes that could lead a group, those with the highest priority are preferred.
     pub leader_priority: u32,
-    /// Its HTTP address; empty if it has none.
+    /// The node's HTTP address; empty if it has none.
     pub http_address: String,
-    /// Its gRPC address; empty if it has none.
+    /// The node's gRPC address; empty if it has none.
     pub grpc_address: String,
 }
 

@@ -176,7 +176,8 @@ impl Lead {
     ) {
         let leads = shard.groups.get(CONTROL_GROUP).is_some_and(Group::has_taken_over);
         if !leads || shard.stopping {
-            (self.write, self.fitness) = (None, None);
+            self.write = None;
+            self.fitness = None;
             let is_leader = shard.groups.get(CONTROL_GROUP).is_some_and(|replica| replica.is_leader());
             if !is_leader || shard.stopping {
                 self.abandon_changes(leaders.hint(CONTROL_GROUP, shard.settings, shard.groups), shard);

@@ -20,7 +20,7 @@ const FIRST_REPORTS: u64 = 4;
 pub struct ElsewhereStatus {
     /// The group.
     pub group: u32,
-    /// Its leader.
+    /// The group's leader.
     pub leader: u64,
     /// The leader's term.
     pub term: u64,
@@ -32,7 +32,7 @@ pub(in crate::shard) struct Leaders {
     pub(super) known: Arc<KnownGroups>,
     /// The tick at which the latest link came up.
     linked_at: u64,
-    /// The same for the latest link to a node that this shard has no report of.
+    /// The tick at which the latest link came up to a node from which this shard has no report.
     awaits_since: u64,
 }
 

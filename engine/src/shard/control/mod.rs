@@ -9,9 +9,11 @@
 //! Invariants:
 //! - A shard adopts only the node's initial topology or one from group 0's log, and never an older one. A newer
 //!   topology reported by a peer only adds contacts (`contacts.rs`).
-//! - The exception is a shard 0 that has discarded its log, and takes everything from its peers. Its repair may wait for a
-//!   removal, and that for the groups which the node's other shards lead: they must not stay with an old topology.
-//! - So is a node with another number of shards than the peer that informs it: no log reaches it (`Shard::on_bulletin`).
+//! - One exception is a shard 0 that has discarded its log, and takes everything from its peers. Its repair may wait
+//!   for a removal. That removal in turn waits for the groups that the node's other shards lead, so they must not keep
+//!   an old topology.
+//! - The other exception is a node whose number of shards differs from a peer's. No log reaches that node, so it takes
+//!   the topology from the peer's bulletin (`Shard::on_bulletin`).
 //! - A replica is dropped only if its group's leader has proved that it is no longer needed.
 //! - Between exchanges, a shard keeps acting on its previous information.
 //!

@@ -51,7 +51,7 @@ pub enum ReplicaError {
     Needed {
         /// The group.
         group: u32,
-        /// Its last entry.
+        /// The replica's last entry.
         last: EntryId,
         /// The last entry that the proof covers.
         proof: EntryId,
@@ -59,7 +59,7 @@ pub enum ReplicaError {
 }
 
 impl ReplicaError {
-    /// The same call may succeed later.
+    /// Whether the call may succeed if it is repeated later.
     #[must_use]
     pub fn is_retryable(&self) -> bool {
         matches!(self, Self::Busy(_) | Self::Full(_) | Self::InUse(_))

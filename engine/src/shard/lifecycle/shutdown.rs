@@ -9,7 +9,7 @@ pub enum End {
     Asked,
     /// The cluster removed it.
     Removed,
-    /// Its data directory is new, and other nodes know it with a different one.
+    /// The node's data directory is new, and other nodes know it with a different one.
     Wiped,
     /// One of its shards could not continue safely.
     Failed,

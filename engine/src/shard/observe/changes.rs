@@ -59,7 +59,7 @@ pub enum GroupChange {
         /// The member.
         node: u64,
     },
-    /// Its replica here has a newer snapshot.
+    /// The group's replica on this node has a newer snapshot.
     Snapshot {
         /// The group.
         group: u32,

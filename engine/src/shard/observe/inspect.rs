@@ -23,7 +23,7 @@ pub struct LogCursors {
 /// An entry's complete record in the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum EntryRecord<'a> {
-    /// Its bytes.
+    /// The record's bytes.
     Cached(&'a [u8]),
     /// The record's location on disk, because it is no longer cached.
     OnDisk(RecordPlace),

@@ -72,13 +72,13 @@ pub struct ShardStatus {
     pub clients: usize,
     /// Whether this shard's own flushes have stopped.
     pub disk_stalled: bool,
-    /// Whether its flushes are far slower than those of the other nodes.
+    /// Whether this shard's flushes are far slower than those of the other nodes.
     pub disk_slow: bool,
     /// The space of this shard and its node.
     pub room: RoomStatus,
     /// The files that were found damaged while the shard ran, and are not replaced yet.
     pub damaged_files: Vec<String>,
-    /// The repair of its log, if one is in progress.
+    /// The repair of this shard's log, if one is in progress.
     pub repair: Option<RepairStatus>,
     /// What is wrong now, with the remedies.
     pub warnings: Vec<String>,
@@ -161,20 +161,20 @@ impl<D: Disk> Shard<D> {
         known.into_iter().map(|(node, instance)| (node, instance.to_string())).collect()
     }
 
-    /// Whether its flushes are far slower than those of the other nodes.
+    /// Whether this shard's flushes are far slower than those of the other nodes.
     #[must_use]
     pub fn is_disk_slow(&self) -> bool {
         self.fitness.is_disk_slow()
     }
 
-    /// Whether its disk and network together are far slower than those of the other nodes.
+    /// Whether this shard's disk and network together are far slower than those of the other nodes.
     #[doc(hidden)]
     #[must_use]
     pub fn is_slow(&self) -> bool {
         self.fitness.is_slow()
     }
 
-    /// Whether one of its warnings keeps a replica from getting back until an operator acts.
+    /// Whether one of this shard's warnings keeps a replica from getting back until an operator acts.
     #[doc(hidden)]
     #[must_use]
     pub fn needs_operator(&self) -> bool {
@@ -197,7 +197,7 @@ impl<D: Disk> Shard<D> {
         }
     }
 
-    /// The repair of its log, if one is in progress.
+    /// The repair of this shard's log, if one is in progress.
     #[must_use]
     pub fn repair_status(&self) -> Option<RepairStatus> {
         self.repair.status(&self.groups)

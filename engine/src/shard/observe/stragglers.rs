@@ -11,8 +11,9 @@ use crate::shard::port::ObserverPort;
 const TOPIC: &str = "members that lag";
 /// A member is reported after this many seconds.
 const REPORTED_S: u64 = 10;
-/// It needs an operator if it gains nothing by the log in this many seconds, or when it has got this many snapshots.
+/// The seconds after which a lagging member needs an operator, if the log has not brought it closer to its leader.
 const GAIN_S: u64 = 60;
+/// The number of snapshots after which a member that still lags needs an operator.
 const SNAPSHOTS_MAX: u32 = 3;
 
 /// A member that is behind.

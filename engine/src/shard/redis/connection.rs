@@ -20,24 +20,24 @@ pub(super) const BEHIND_FAILURE: &str = "TRYAGAIN not done: an earlier command o
 /// What has become of a command.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Next {
-    /// It is answered, or will be.
+    /// The command is answered, or will be.
     Taken,
-    /// It is retried after some replies have been sent.
+    /// The command is retried after some replies have been sent.
     Waits,
-    /// It is retried at the next tick.
+    /// The command is retried at the next tick.
     WaitsForTick,
-    /// It is answered, and the connection ends.
+    /// The command is answered, and the connection ends.
     Ends,
 }
 
 /// How a request keeps its position in the order of its pipeline.
 #[derive(Clone, Copy)]
 enum Order {
-    /// Its group keeps it in order.
+    /// The request's group keeps it in order.
     Direct,
-    /// Its reply is made at once, and has about this many bytes.
+    /// The reply is made at once, and has about this many bytes.
     Early(usize),
-    /// It goes into the log, with this part of the budget for replies.
+    /// The request goes into the log, with this share of the budget for replies.
     Logged { share: usize, is_fenced: bool },
 }
 
@@ -212,7 +212,7 @@ impl Connection<'_> {
         }
     }
 
-    /// The way of a request that is no early read; `None` if it must wait for earlier replies.
+    /// How a request other than an early read is ordered; `None` if it must wait for earlier replies.
     fn order(&self, group: GroupId, asked: &DataRequest<'_>, cost_bytes: u64) -> Option<Order> {
         if asked.class != Class::Read && self.queue.has_script(group.0) {
             return None; // the write would reach the log before the script

@@ -29,10 +29,10 @@ pub(super) struct Destination {
     pub(super) group: GroupId,
     /// The slot that a redirection would name; `None` for a command about all keys.
     pub(super) slot: Option<u16>,
-    /// It is a follower read.
+    /// The request is a follower read.
     pub(super) reads_here: bool,
     pub(super) path: Path,
-    /// Its part of the connection's budget for replies.
+    /// The request's share of the connection's budget for replies.
     pub(super) share: usize,
 }
 

@@ -6,9 +6,9 @@
 //!     └── the group pauses until its entries are applied, and then takes this request first ◀──┘
 //! ```
 //! Only the leader runs a script, so Lua need not be deterministic, and a failed script has no effect.
-//! Invariants: a script takes effect atomically, and only if the keys that it read are unchanged. Even its error is sent
-//! only then, because this node may no longer lead. It has the permissions of its client. Other writes outrun it at most once,
-//! unless a key expires or the leader changes.
+//! Invariants: a script takes effect atomically, and only if the keys that it read are unchanged. Even its error is
+//! sent only then, because this node may no longer lead. It has the permissions of its client. Other writes outrun it
+//! at most once, unless a key expires or the leader changes.
 
 use ringraft_net::internal::{RequestEnd, RequestTime};
 use ringraft_net::redis::{Value, commands, error_of, reply, respell};

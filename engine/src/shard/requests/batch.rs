@@ -15,11 +15,11 @@ use crate::state_machine::StateMachine;
 
 /// One encoded request of a batch.
 pub(super) struct Encoded {
-    /// Its bytes in the batch.
+    /// The request's bytes in the batch.
     pub(super) range: Range<usize>,
     pub(super) correlation: u32,
     pub(super) path: Path,
-    /// It goes into the log, and its reply may be long.
+    /// The request goes into the log, and its reply may be long.
     pub(super) has_share: bool,
 }
 

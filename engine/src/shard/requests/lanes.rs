@@ -32,10 +32,10 @@ pub(in crate::shard) struct ScriptCall {
     pub(in crate::shard) lane: LaneId,
     /// Later commands of its connection do not wait for its reply, so it guards its slot.
     pub(in crate::shard) is_pipelined: bool,
-    /// Its number among all scripts of the shard, from 1. [`Lanes::push`] sets it.
+    /// The script's number among all scripts of the shard, from 1. [`Lanes::push`] sets it.
     pub(in crate::shard) number: u64,
     pub(in crate::shard) source: Rc<[u8]>,
-    /// Its keys, then its arguments.
+    /// The script's keys, then its arguments.
     pub(in crate::shard) words: Vec<Vec<u8>>,
     /// How many of them are keys.
     pub(in crate::shard) keys: usize,
@@ -47,11 +47,11 @@ pub(in crate::shard) struct ScriptCall {
     pub(in crate::shard) reply: Vec<u8>,
     /// How often a write of another client has changed one of the keys after a run.
     pub(in crate::shard) losses: u32,
-    /// It gets a request of its own, because one that it shared was refused.
+    /// The script gets a request of its own, because one that it shared was refused.
     pub(in crate::shard) is_alone: bool,
-    /// It is logged as values, because a full node has refused its commands.
+    /// The script is logged as values, because a full node has refused its commands.
     pub(in crate::shard) logs_values: bool,
-    /// It has waited for its user's rate limit, and was charged then.
+    /// The script has waited for its user's rate limit, and was charged then.
     pub(in crate::shard) is_charged: bool,
 }
 

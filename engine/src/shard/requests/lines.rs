@@ -24,15 +24,15 @@ pub(super) enum Lack {
 /// Why a request is not admitted yet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Wait {
-    /// Its group is overloaded.
+    /// The request's group is overloaded.
     Load(GroupId, Lack),
-    /// It must follow a script on its slot, or a waiting request of its native connection.
+    /// The request must follow a script on its slot, or a waiting request of its native connection.
     Order(GroupId),
     /// The new leader has not committed an entry yet.
     Leader,
     /// The lanes of scripts are full.
     Lanes,
-    /// Its user has reached a rate limit.
+    /// The request's user has reached a rate limit.
     RateLimit,
     /// Earlier replies of its connection must leave first.
     Replies,

@@ -9,13 +9,13 @@ pub(crate) enum Then {
     Reply,
     /// Send it as the reply, or keep the client blocked if it is null.
     Block,
-    /// It holds the versions of watched keys.
+    /// The result holds the versions of watched keys.
     Watch,
-    /// It is a page of a scan of the group at `cursor`. The following group starts at `next`.
+    /// The result is a page of a scan of the group at `cursor`. The following group starts at `next`.
     Scan { cursor: ScanCursor, next: Option<ScanCursor> },
-    /// It is one part of a merged reply, and more parts follow.
+    /// The result is one part of a merged reply, and more parts follow.
     Part(Merge),
-    /// It is the last part of a merged reply.
+    /// The result is the last part of a merged reply.
     Last(Merge),
 }
 

@@ -78,9 +78,9 @@ mod tests {
 
     #[test]
     fn the_voters_that_remain_must_reach_each_other() {
-        for (place, key, peers) in [(1, "peers_connected", json!([1, 4])), (2, "silent_peers", json!([2]))] {
+        for (index, key, peers) in [(1, "peers_connected", json!([1, 4])), (2, "silent_peers", json!([2]))] {
             let (topology, mut status) = look(&[1, 2, 3], &[(1, 5), (2, 5), (3, 5), (4, 5)]);
-            status.shards[place].rest.insert(key.into(), peers);
+            status.shards[index].rest.insert(key.into(), peers);
             let against = |node| problems(&topology, &commits(&status), &status, node);
             assert_eq!(against(Some(1)), ["group 0: node 2 does not reach node 3"]);
             assert!([None, Some(2), Some(3), Some(4)].into_iter().all(|node| against(node).is_empty()));

@@ -53,8 +53,8 @@ pub(crate) fn listed(endpoints: &str) -> BTreeMap<String, (String, u64)> {
 #[test]
 fn a_backup_under_load_is_restored_to_another_cluster() {
     const GROUPS: u32 = 3;
-    let (place, old) = (temp_dir(), TestCluster::start(&Shape { groups: GROUPS, ..shape(3) }));
-    let (endpoints, file) = (old.file().endpoints(), place.path().join("all.backup").display().to_string());
+    let (scratch, old) = (temp_dir(), TestCluster::start(&Shape { groups: GROUPS, ..shape(3) }));
+    let (endpoints, file) = (old.file().endpoints(), scratch.path().join("all.backup").display().to_string());
     let (stop, acknowledged) = (AtomicBool::new(false), AtomicU64::new(0));
     let (before, after) = thread::scope(|scope| {
         scope.spawn(|| {
@@ -77,14 +77,14 @@ fn a_backup_under_load_is_restored_to_another_cluster() {
     assert!(does(&["backup", "verify", &file]).contains("keys in 3 groups"));
     let versions = listed(&endpoints.join(","));
 
-    let dir = place.path().join("new").display().to_string();
+    let dir = scratch.path().join("new").display().to_string();
     let small = ["--segment-bytes=32MiB", "--segment-pool=1"];
     let (alone, id) = (format!("--data-dir={dir}-alone"), format!("--cluster-id={}", "7".repeat(32)));
     let said = does(&[&["restore", &file, "--id=1", "--peers=1=127.0.0.1:7100", &alone, &id][..], &small].concat());
     assert!(said.contains("keys in 3 groups"), "as many as the old cluster had: {said}");
     let start = ["cluster", "start", "--dir", &dir, "--nodes", "2", "--groups", "5", "--restore", &file, "--"];
     // The credentials in an operator's environment are for another cluster, and must not reach the new nodes.
-    let tls = place.path().join("tls").display().to_string();
+    let tls = scratch.path().join("tls").display().to_string();
     does(&["tls", "authority", "--dir", &tls, &id]);
     does(&["tls", "user", "--dir", &tls, "ada"]);
     let stopped = Stopped(&dir);
@@ -116,12 +116,12 @@ fn a_backup_under_load_is_restored_to_another_cluster() {
 
 #[test]
 fn each_restore_of_one_backup_gives_higher_tokens() {
-    let (place, old) = (temp_dir(), TestCluster::start(&shape(1)));
-    let file = place.path().join("night.backup").display().to_string();
+    let (scratch, old) = (temp_dir(), TestCluster::start(&shape(1)));
+    let file = scratch.path().join("night.backup").display().to_string();
     does(&["backup", "--to", &file, "--endpoints", &old.address(1)]);
     let mut highest = 1_u64 << 16;
     for (name, floor) in [("first", 0), ("second", 0), ("third", 1_u64 << 52)] {
-        let dir = place.path().join(name).display().to_string();
+        let dir = scratch.path().join(name).display().to_string();
         let _stopped = Stopped(&dir);
         let start = ["cluster", "start", "--dir", &dir, "--nodes=1", "--restore", &file];
         does(&[&start[..], &["--versions-above", &floor.to_string(), "--"], &SMALL_LOG].concat());
@@ -148,8 +148,8 @@ impl Drop for Stopped<'_> {
 
 #[test]
 fn what_is_wrong_with_a_backup_leaves_no_node_and_who_may_not_gets_none() {
-    let (secured, place) = (Secured::start(), temp_dir());
-    let path = |name: &str| place.path().join(name).display().to_string();
+    let (secured, scratch) = (Secured::start(), temp_dir());
+    let path = |name: &str| scratch.path().join(name).display().to_string();
     ["saver", "shop"].into_iter().for_each(|name| secured.certificate(name));
     for change in [
         "put key value",
@@ -205,8 +205,8 @@ fn what_is_wrong_with_a_backup_leaves_no_node_and_who_may_not_gets_none() {
 
 #[test]
 fn only_what_an_attempt_has_made_goes_with_it() {
-    let place = temp_dir();
-    let [data, wal, other] = ["data", "wal", "other"].map(|name| place.path().join(name).display().to_string());
+    let scratch = temp_dir();
+    let [data, wal, other] = ["data", "wal", "other"].map(|name| scratch.path().join(name).display().to_string());
     let node = ["--id=1", "--cluster-id=000102030405060708090a0b0c0d0e0f", "--peers=1=127.0.0.1:7100", "--data-dir"];
     let with = |command: &'static [&'static str], wal: &str| {
         let wal_dir = format!("--wal-dir={wal}");
@@ -271,13 +271,13 @@ fn users_and_their_permissions_are_restored() {
 #[test]
 fn the_clusters_own_keys_are_counted_in_no_group() {
     const GROUPS: u32 = 3;
-    let (place, cluster) = (temp_dir(), TestCluster::start(&Shape { groups: GROUPS, http: Http::Free, ..shape(1) }));
+    let (scratch, cluster) = (temp_dir(), TestCluster::start(&Shape { groups: GROUPS, http: Http::Free, ..shape(1) }));
     let key = (0..).map(key).find(|key| group_of_key(key.as_bytes(), GROUPS) == 2).expect("there is one");
     for name in ["a", "b", "c"] {
         let headers = [("Content-Type", "text/plain"), ("Idempotency-Key", name)];
         http::call(&http::http(&cluster, 1), &format!("PUT /kv/{key}"), &headers, b"v").ok();
     }
-    let file = place.path().join("backup").display().to_string();
+    let file = scratch.path().join("backup").display().to_string();
     does(&["backup", "--to", &file, "--addr", &cluster.address(1)]);
     let found: serde_json::Value = serde_json::from_str(&does(&["backup", "verify", "--json", &file])).expect("JSON");
     assert_eq!([0, 1, 2].map(|group| found["groups"][group]["keys"].as_u64()), [Some(0), Some(0), Some(1)]);

@@ -96,19 +96,20 @@ fn what_a_command_started_ends_with_it() {
     let _one = place();
     let dir = temp_dir();
     let cluster = dir.path().join("cluster");
-    let place = cluster.to_string_lossy();
+    let dir_text = cluster.to_string_lossy();
     let start =
-        ["cluster", "start", "--nodes", "1", "--dir", &place, "--", "--segment-bytes=32MiB", "--segment-pool=1"];
+        ["cluster", "start", "--nodes", "1", "--dir", &dir_text, "--", "--segment-bytes=32MiB", "--segment-pool=1"];
     let started = command(&start).output().expect("the binary runs");
-    let stop = Command::new(binary()).args(["cluster", "stop", "--dir", &place]).output().expect("the binary runs");
+    let stop = Command::new(binary()).args(["cluster", "stop", "--dir", &dir_text]).output().expect("the binary runs");
     quiet(&start, &started);
     assert!(String::from_utf8_lossy(&stop.stdout).contains("stopped 1 node"), "what was started stays: {stop:?}");
-    on_a_full_disk(0, &["cluster", "start", "--dir", &place], "");
-    on_a_full_disk(0, &["cluster", "stop", "--dir", &place], "");
+    on_a_full_disk(0, &["cluster", "start", "--dir", &dir_text], "");
+    on_a_full_disk(0, &["cluster", "stop", "--dir", &dir_text], "");
     let inner = dir.path().join("bench");
     fs::create_dir(&inner).expect("a directory");
-    let place = inner.to_string_lossy();
-    let bench = ["bench", "--nodes", "1", "--rate", "100", "--warmup", "100ms", "--duration", "300ms", "--dir", &place];
+    let dir_text = inner.to_string_lossy();
+    let bench =
+        ["bench", "--nodes", "1", "--rate", "100", "--warmup", "100ms", "--duration", "300ms", "--dir", &dir_text];
     let small = ["--json", "--", "--segment-bytes=32MiB", "--segment-pool=1"];
     let output = command(&[&bench[..], &small].concat()).output().expect("the binary runs");
     assert_eq!(output.status.code(), Some(READER_GONE), "{output:?}");

@@ -288,8 +288,8 @@ fn completions_name_the_commands() {
 fn a_short_bench_succeeds_and_leaves_nothing() {
     let _one = place();
     let directory = directory();
-    let place = directory.path().to_string_lossy();
-    let load = ["bench", "--json", "--rate", "300", "--warmup", "200ms", "--duration", "1s", "--dir", &place];
+    let dir_text = directory.path().to_string_lossy();
+    let load = ["bench", "--json", "--rate", "300", "--warmup", "200ms", "--duration", "1s", "--dir", &dir_text];
     let report: Value = serde_json::from_str(&expect(0, &[&load[..], &SMALL].concat())).expect("JSON");
     assert_eq!(report["errors"], 0, "{report}");
     for field in
@@ -314,8 +314,8 @@ fn a_short_bench_succeeds_and_leaves_nothing() {
 fn steal_takes_the_cores_away_and_the_report_names_it() {
     let _one = place();
     let directory = directory();
-    let place = directory.path().to_string_lossy();
-    let load = ["bench", "--json", "--rate", "300", "--warmup", "200ms", "--duration", "2s", "--dir", &place];
+    let dir_text = directory.path().to_string_lossy();
+    let load = ["bench", "--json", "--rate", "300", "--warmup", "200ms", "--duration", "2s", "--dir", &dir_text];
     let report: Value = serde_json::from_str(&expect(0, &[&load[..], &["--steal=60"], &SMALL].concat())).expect("JSON");
     assert_eq!((&report["run"]["steal_ordered_percent"], &report["run"]["steal_seed"]), (&60.into(), &1.into()));
     assert!(report["generator_cpu_us_per_op"].is_null(), "it would hold what was taken");

@@ -342,9 +342,9 @@ fn errors_say_whether_to_try_again() {
 fn loads_of_every_protocol_are_answered_and_verified() {
     let _one = place();
     let dir = temp_dir();
-    let place = dir.path().to_string_lossy();
+    let dir_text = dir.path().to_string_lossy();
     for protocol in ["http", "grpc", "redis"] {
-        let load = ["bench", "--json", "--protocol", protocol, "--dir", &place, "--closed", "--clients", "12"];
+        let load = ["bench", "--json", "--protocol", protocol, "--dir", &dir_text, "--closed", "--clients", "12"];
         let size = ["--keys", "50", "--read-percent", "50", "--warmup", "200ms", "--duration", "1s"];
         let nodes = ["--", "--segment-bytes=32MiB", "--segment-pool=1"];
         let output = ringraft(&[&load[..], &size, &nodes].concat());

@@ -57,26 +57,26 @@ fn wait_for_active(seed: &str, ids: &[u64]) {
 #[test]
 fn a_prepared_node_is_started_by_its_file_alone() {
     let cluster = TestCluster::start(&shape(1));
-    let (place, seed) = (temp_dir(), cluster.address(1));
-    let file = place.path().join("node.toml");
+    let (scratch, seed) = (temp_dir(), cluster.address(1));
+    let file = scratch.path().join("node.toml");
     fs::write(&file, "precious").expect("a file");
-    expect(&preparing(place.path(), &seed, &[]).output().expect("it runs"), 2, "never overwritten");
-    assert!(!place.path().join("data").exists(), "nothing is made before");
+    expect(&preparing(scratch.path(), &seed, &[]).output().expect("it runs"), 2, "never overwritten");
+    assert!(!scratch.path().join("data").exists(), "nothing is made before");
     wait_for_active(&seed, &[1]);
     fs::remove_file(&file).expect("a file");
 
-    expect(&preparing(place.path(), &seed, &["--replace=77"]).output().expect("it runs"), 1, "no node 77");
-    assert!(!file.exists() && place.path().join("data").exists(), "it was interrupted halfway");
-    let mut first = preparing(place.path(), &seed, &[]);
+    expect(&preparing(scratch.path(), &seed, &["--replace=77"]).output().expect("it runs"), 1, "no node 77");
+    assert!(!file.exists() && scratch.path().join("data").exists(), "it was interrupted halfway");
+    let mut first = preparing(scratch.path(), &seed, &[]);
     expect(&first.output().expect("it runs"), 0, "ringraft node --config");
-    let (id, before) = (id_in(place.path()), fs::read_to_string(&file).expect("a file"));
+    let (id, before) = (id_in(scratch.path()), fs::read_to_string(&file).expect("a file"));
     assert_eq!(id, 2);
     assert!(before.contains("\nrepair = \"auto\"\n"), "as the founders of `cluster prepare` have it: {before}");
     fs::remove_file(&file).expect("a file");
     expect(&first.output().expect("it runs"), 0, "node 2 has joined");
     assert_eq!(fs::read_to_string(&file).expect("a file"), before, "the same node again");
 
-    let mut node = start(place.path());
+    let mut node = start(scratch.path());
     wait_for_active(&seed, &[1, 2]);
     drop(node.stdin.take());
     assert!(node.wait().expect("it ends").success());
@@ -105,8 +105,8 @@ fn nodes_that_join_at_the_same_moment_get_ids_of_their_own() {
 #[test]
 fn a_node_joins_a_cluster_that_is_just_starting() {
     let mut cluster = TestCluster::prepare(&shape(3));
-    let (place, seed) = (temp_dir(), cluster.address(1));
-    let joining = preparing(place.path(), &seed, &[]).spawn().expect("it runs");
+    let (scratch, seed) = (temp_dir(), cluster.address(1));
+    let joining = preparing(scratch.path(), &seed, &[]).spawn().expect("it runs");
     // The cluster has no leader until all three founders have met.
     cluster.start_node(1).expect("it starts");
     let waits = eventually(TIMEOUT, || cluster.log_tail(1).contains("missing=[2, 3]").then_some(()));
@@ -120,8 +120,8 @@ fn a_node_joins_a_cluster_that_is_just_starting() {
 #[test]
 fn a_replacement_that_is_taken_back_leaves_the_old_node_in_the_cluster() {
     let mut cluster = TestCluster::start(&shape(3));
-    let (place, seed) = (temp_dir(), cluster.address(1));
-    expect(&preparing(place.path(), &seed, &["--replace=3"]).output().expect("it runs"), 0, "node 4 has joined");
+    let (scratch, seed) = (temp_dir(), cluster.address(1));
+    expect(&preparing(scratch.path(), &seed, &["--replace=3"]).output().expect("it runs"), 0, "node 4 has joined");
     expect(&ringraft(&["node", "remove", "4", "--wait=60", "--addr", &seed]), 0, "node 3 stays in place of node 4");
     wait_for_active(&seed, &[1, 2, 3]);
     cluster.wait_for_equal_replicas(TIMEOUT);
@@ -130,15 +130,15 @@ fn a_replacement_that_is_taken_back_leaves_the_old_node_in_the_cluster() {
 #[test]
 fn a_node_whose_port_is_in_use_is_not_admitted() {
     let cluster = TestCluster::start(&shape(1));
-    let (place, seed) = (temp_dir(), cluster.address(1));
+    let (scratch, seed) = (temp_dir(), cluster.address(1));
     let taken = std::net::TcpListener::bind("127.0.0.1:0").expect("a port");
     let taken = taken.local_addr().expect("its address").to_string();
-    let (data, free) = (place.path().join("data"), format!("127.0.0.1:{}", ports::free_run(1).expect("a port")));
+    let (data, free) = (scratch.path().join("data"), format!("127.0.0.1:{}", ports::free_run(1).expect("a port")));
     let join = ["join", "--data-dir", data.to_str().expect("text"), "--seed", &seed, "--address"];
     for rest in [&[&taken[..]][..], &[&free, "--", "--http-address", &taken]] {
         expect(&ringraft(&[&join[..], rest].concat()), 73, &format!("cannot listen on {taken}"));
         let nodes = text(&ringraft(&["node", "list", "--json", "--addr", &seed]));
         assert_eq!(serde_json::from_str::<Value>(&nodes).expect("JSON")["nodes"].as_array().map(Vec::len), Some(1));
     }
-    expect(&preparing(place.path(), &seed, &[]).output().expect("it runs"), 0, "node 2 has joined");
+    expect(&preparing(scratch.path(), &seed, &[]).output().expect("it runs"), 0, "node 2 has joined");
 }

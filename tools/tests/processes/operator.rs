@@ -246,7 +246,7 @@ fn the_next_node_may_stop_when_the_one_before_is_back() {
     expect(&wait("4", "20000"), 2);
     cluster.kill(2).expect("a node is killed");
     let nodes = json_of_all(&ringraft(&["node", "list", "--json", "--addr", &addresses]), 1);
-    let down = |place: usize| &nodes["nodes"][place]["down"];
+    let down = |index: usize| &nodes["nodes"][index]["down"];
     assert_eq!([down(0), down(1), down(2)], [false, true, false], "{nodes}");
     assert!(expect(&ringraft(&["node", "list", "--addr", &addresses]), 1).contains("active, down"));
     let refused = json_of(&wait("3", "1500"), 1);

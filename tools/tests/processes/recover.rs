@@ -16,13 +16,13 @@ const SURVIVORS: [u64; 2] = [1, 3];
 
 /// The cluster that loses its majority, and a directory for the recovery files.
 struct Disaster {
-    place: tempfile::TempDir,
+    scratch: tempfile::TempDir,
     cluster: TestCluster,
 }
 
 impl Disaster {
     fn path(&self, name: &str) -> String {
-        self.place.path().join(name).display().to_string()
+        self.scratch.path().join(name).display().to_string()
     }
 
     fn data(&self, node: u64) -> String {
@@ -58,7 +58,7 @@ impl Disaster {
 #[test]
 fn survivors_of_a_lost_majority_give_a_new_cluster() {
     let cluster = TestCluster::start(&Shape { groups: GROUPS, ..shape(5) });
-    let mut disaster = Disaster { place: temp_dir(), cluster };
+    let mut disaster = Disaster { scratch: temp_dir(), cluster };
     let endpoints = disaster.cluster.file().endpoints();
     let mut session = Session::without(&endpoints);
     (0..300).for_each(|number| session.put(&format!("k{number}"), &format!("value {number}")).expect("it serves"));

@@ -94,8 +94,8 @@ fn so_many_writes_and_reads_are_reported() {
 fn faults_leave_their_results() {
     let _one = place();
     let dir = temp_dir();
-    let place = dir.path().to_string_lossy();
-    let said = expect(0, dir.path(), "fault_tolerance.sh", &["leader-kill", "--dir", &place]);
+    let dir_text = dir.path().to_string_lossy();
+    let said = expect(0, dir.path(), "fault_tolerance.sh", &["leader-kill", "--dir", &dir_text]);
     assert!(said.contains("leader-kill: ok"), "{said}");
     let results = fs::read_dir(dir.path().join(".results/fault")).expect("results").next().expect("a run");
     let results = results.expect("a run").path();

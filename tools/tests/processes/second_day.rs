@@ -87,13 +87,13 @@ fn one_port_serves_and_counts_every_protocol_and_a_changed_file_is_reported() {
 
 #[test]
 fn surplus_clients_of_a_shared_port_get_a_reply() {
-    // With one place the gateway's queue overflows. With two, the clients' address has used up its half.
-    for places in ["1", "2"] {
+    // With one slot the gateway's queue overflows. With two, the clients' address has used up its half.
+    for slots in ["1", "2"] {
         let (_place, dir) = (place(), temp_dir());
         let at = format!("127.0.0.1:{}", ports::free_run(1).unwrap());
         let line = format!("node --init --stop-on-stdin-end --id=1 --cluster-id={:032} --peers=1={at} --data-dir=d", 1);
         let mut node = Command::new(binary());
-        node.args(line_of(&line)).args(["--http-address", &at, "--http-connections-max", places]).current_dir(&dir);
+        node.args(line_of(&line)).args(["--http-address", &at, "--http-connections-max", slots]).current_dir(&dir);
         let _node = LoneNode(node.args(SMALL_LOG).stdin(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap());
         does(&["wait", "--healthy", "--endpoints", &at, "--timeout-ms=60000"]);
         let ask = |from: u8| {
@@ -111,11 +111,11 @@ fn surplus_clients_of_a_shared_port_get_a_reply() {
         };
         let mut holder = ask(2);
         assert_eq!(status(&mut holder), 200);
-        let mut surplus: Vec<_> = (3..40).map(|from| ask(if places == "1" { from } else { 2 })).collect();
+        let mut surplus: Vec<_> = (3..40).map(|from| ask(if slots == "1" { from } else { 2 })).collect();
         assert_eq!(status(&mut surplus.pop().unwrap()), 503);
         assert_eq!(redis(&at, "PING"), "+PONG\r\n");
         drop(holder);
-        // Each waiting client gets its place when the one before it leaves.
+        // Each waiting client gets its slot when the one before it leaves.
         let clients: Vec<_> =
             surplus.into_iter().map(|mut stream| std::thread::spawn(move || status(&mut stream))).collect();
         assert!(clients.into_iter().all(|client| matches!(client.join().unwrap(), 200 | 503)));

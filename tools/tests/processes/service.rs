@@ -14,8 +14,8 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 
 #[test]
 fn a_formatted_node_tells_its_service_manager_how_it_is() {
-    let place = temp_dir();
-    let (data, address) = (place.path().join("data").display().to_string(), place.path().join("notify"));
+    let scratch = temp_dir();
+    let (data, address) = (scratch.path().join("data").display().to_string(), scratch.path().join("notify"));
     let settings =
         ["--id=1", "--cluster-id=000102030405060708090a0b0c0d0e0f", "--peers=1=127.0.0.1:0", "--data-dir", &data];
     let port = ringraft_tools::ports::free_run(1).expect("a free port");
@@ -54,14 +54,14 @@ fn a_formatted_node_tells_its_service_manager_how_it_is() {
 #[test]
 #[ignore = "needs systemd-analyze"]
 fn systemd_takes_the_units_and_calls_them_safe() {
-    let place = temp_dir();
+    let scratch = temp_dir();
     for name in ["ringraft.service", "ringraft-backup.service", "ringraft-backup.timer"] {
         let unit = Path::new(env!("CARGO_MANIFEST_DIR")).join("deploy").join(name);
         let unit = fs::read_to_string(unit).expect("the unit");
         let unit = ["/usr/bin/ringraft", "/usr/lib/ringraft/backup.sh"]
             .into_iter()
             .fold(unit, |unit, program| unit.replace(program, &binary().display().to_string()));
-        fs::write(place.path().join(name), unit).expect("a copy");
+        fs::write(scratch.path().join(name), unit).expect("a copy");
     }
     for (name, arguments, expected) in [
         ("ringraft.service", &["verify", "--man=no"][..], ""),
@@ -69,7 +69,7 @@ fn systemd_takes_the_units_and_calls_them_safe() {
         ("ringraft-backup.timer", &["verify", "--man=no"], ""),
         ("ringraft-backup.service", &["security", "--offline=true", "--threshold=50"], "exposure level"),
     ] {
-        let path = place.path().join(name);
+        let path = scratch.path().join(name);
         let said = Command::new("systemd-analyze").args(arguments).arg(&path).output().expect("it runs");
         let text = format!("{}{}", text(&said), String::from_utf8_lossy(&said.stderr));
         let is_fine = if expected.is_empty() { text.is_empty() } else { text.contains(expected) };

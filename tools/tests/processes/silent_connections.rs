@@ -11,7 +11,7 @@ use crate::backup::does;
 use crate::harness::{START_TIMEOUT, TestCluster, eventually, shape};
 use crate::http;
 
-/// Many times the places of a listener, but within its backlog and the usual limit of open files.
+/// Many times the connection slots of a listener, but within its backlog and the usual limit of open files.
 const SILENT: usize = 900;
 
 fn start(shards: u16) -> TestCluster {

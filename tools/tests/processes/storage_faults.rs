@@ -123,8 +123,8 @@ fn meta(data: &Path) -> PathBuf {
 fn block_cases(content: &[usize], marks: &[usize]) -> Vec<Case> {
     let mut cases = Vec::new();
     let last = content.len() - 1;
-    for (name, place) in [("first", 0), ("middle", last / 2), ("last but one", last - 1), ("last", last)] {
-        let block = content[place];
+    for (name, position) in [("first", 0), ("middle", last / 2), ("last but one", last - 1), ("last", last)] {
+        let block = content[position];
         let stops = || Expected::Stops(65, "0000.segment at byte");
         let at = block * BLOCK;
         cases.push(case(format!("{name} batch: bit flip in the head"), stops(), move |data| {

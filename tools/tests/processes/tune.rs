@@ -16,8 +16,8 @@ fn json(arguments: &[&str]) -> Value {
 
 #[test]
 fn this_machine_is_looked_at_and_not_changed() {
-    let place = temp_dir();
-    let report = json(&["--data-dir", &place.path().to_string_lossy()]);
+    let scratch = temp_dir();
+    let report = json(&["--data-dir", &scratch.path().to_string_lossy()]);
     let advice = report["advice"].as_array().expect("advice");
     assert!(advice.iter().any(|one| one["check"] == "clock source"), "{report}");
     assert!(advice.iter().all(|one| one["now"].is_string() && one["verdict"].is_string()), "{report}");
@@ -26,11 +26,11 @@ fn this_machine_is_looked_at_and_not_changed() {
 
 #[test]
 fn settings_are_changed_once() {
-    let place = temp_dir();
-    let root = place.path().to_string_lossy().into_owned();
-    let swappiness = place.path().join("proc/sys/vm/swappiness");
-    fs::create_dir_all(place.path().join("proc/sys/vm")).expect("a directory");
-    fs::write(place.path().join("proc/swaps"), "Filename Type\n/dev/sda2 partition\n").expect("a file");
+    let scratch = temp_dir();
+    let root = scratch.path().to_string_lossy().into_owned();
+    let swappiness = scratch.path().join("proc/sys/vm/swappiness");
+    fs::create_dir_all(scratch.path().join("proc/sys/vm")).expect("a directory");
+    fs::write(scratch.path().join("proc/swaps"), "Filename Type\n/dev/sda2 partition\n").expect("a file");
     fs::write(&swappiness, "60\n").expect("a file");
 
     let shown = ringraft(&["tune", "--root", &root]);
@@ -49,9 +49,9 @@ fn settings_are_changed_once() {
 #[test]
 #[ignore = "needs systemd-analyze"]
 fn the_unit_for_the_boot_is_one_that_systemd_takes() {
-    let place = temp_dir();
-    let unit = place.path().join("ringraft-tune.service").to_string_lossy().into_owned();
-    let data = place.path().join("50% of it").to_string_lossy().into_owned();
+    let scratch = temp_dir();
+    let unit = scratch.path().join("ringraft-tune.service").to_string_lossy().into_owned();
+    let data = scratch.path().join("50% of it").to_string_lossy().into_owned();
     for _ in 0..2 {
         let written = ringraft(&["tune", "--data-dir", &data, "--shards", "2", "--boot-unit", &unit]);
         assert!(written.status.success() && text(&written).contains("systemctl enable"), "{written:?}");

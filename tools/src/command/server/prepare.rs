@@ -320,15 +320,15 @@ mod tests {
     fn the_smallest_machine_decides_the_shards() {
         let given = arguments("--cores 32 10.0.0.1,FD00:0::2@a DB3.example.=8@Rack-b -- --log-level debug --groups 9");
         let (plan, nodes) = configure(&given).unwrap();
-        let of = |place: usize| &nodes[place].config;
+        let of = |index: usize| &nodes[index].config;
         assert!(nodes.iter().all(|node| node.config.cluster_digest() == of(0).cluster_digest()));
         assert_eq!((of(0).shards, of(0).groups, of(0).tls), (7, 9, Mode::Require));
         assert_eq!(of(0).cpu(0), None, "which numbers share a physical core is not known");
         assert_eq!(
-            [0, 1, 2].map(|place| of(place).listen_address(6)),
+            [0, 1, 2].map(|index| of(index).listen_address(6)),
             ["10.0.0.1:7106", "[fd00::2]:7106", "0.0.0.0:7106"]
         );
-        assert_eq!([0, 1, 2].map(|place| of(place).local().zone.0.as_str()), ["", "a", "Rack-b"]);
+        assert_eq!([0, 1, 2].map(|index| of(index).local().zone.0.as_str()), ["", "a", "Rack-b"]);
         assert_eq!(of(2).services().http, "db3.example:8080");
         let steps = steps(&given.dir, &plan, &[], &nodes);
         assert!(

@@ -64,8 +64,8 @@ fn a_node_that_joins_serves_http_too() {
     }
     let written = eventually(TIMEOUT, || {
         let reply = send(&address, "PUT /kv/k", &json!({ "value": "v" }));
-        let place = reply.header("location").trim_start_matches("http://").split('/').next().unwrap_or_default();
-        let reply = if reply.status == 307 { send(place, "PUT /kv/k", &json!({ "value": "v" })) } else { reply };
+        let location = reply.header("location").trim_start_matches("http://").split('/').next().unwrap_or_default();
+        let reply = if reply.status == 307 { send(location, "PUT /kv/k", &json!({ "value": "v" })) } else { reply };
         (reply.status == 200).then_some(())
     });
     written.expect("a leader");

@@ -120,7 +120,7 @@ fn slow_clients_are_given_up_and_hold_nobody_up() {
 #[test]
 fn too_many_requests_are_refused_at_once_and_probes_are_not() {
     let (_cluster, address) = with(&["--http-requests-max=2"]);
-    let slow = [(); 2].map(|()| begin_put(&address).expect("a place"));
+    let slow = [(); 2].map(|()| begin_put(&address).expect("a slot"));
     let refused = get(&address, "/kv/k");
     assert_eq!(refused.status, 429);
     assert_eq!((refused.code().as_str(), refused.header("retry-after")), ("overloaded", "1"));
@@ -134,21 +134,21 @@ fn too_many_requests_are_refused_at_once_and_probes_are_not() {
 #[test]
 fn clients_that_disconnect_leave_nothing_behind() {
     let (_cluster, address) = with(&["--http-requests-max=8"]);
-    // Less than the time after which the node gives a body up, which frees a place too.
-    let with_place = || eventually(Duration::from_secs(8), || begin_put(&address)).expect("a free place");
+    // Less than the time after which the node gives a body up, which frees a slot too.
+    let with_slot = || eventually(Duration::from_secs(8), || begin_put(&address)).expect("a free slot");
     for _ in 0..30 {
         // Disconnect in the head, in the body, and before the reply.
         connect(&address).write_all(b"PUT /kv/k HTTP/1.1\r\n").unwrap();
-        with_place().write_all(&BODY[..5]).unwrap();
-        with_place().write_all(BODY).unwrap();
+        with_slot().write_all(&BODY[..5]).unwrap();
+        with_slot().write_all(BODY).unwrap();
     }
-    let slow = [(); 8].map(|()| with_place());
+    let slow = [(); 8].map(|()| with_slot());
     slow.into_iter().for_each(finish_put);
 }
 
 const BODY: &[u8; 13] = b"{\"value\":\"v\"}";
 
-/// Sends the head of a put, and returns its connection if the node asks for the body: only then does it hold a place.
+/// Sends the head of a put, and returns its connection if the node asks for the body: only then does it hold a slot.
 /// Without that wait, a later request on another connection can overtake it.
 fn begin_put(address: &str) -> Option<TcpStream> {
     const ASKED: &[u8] = b"HTTP/1.1 100 Continue\r\n\r\n";

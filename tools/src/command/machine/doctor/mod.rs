@@ -54,7 +54,7 @@ const FLOOR_TIMEOUT: Duration = Duration::from_millis(500);
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Doctor {
     #[command(flatten)]
-    place: NodeLocation,
+    location: NodeLocation,
     /// Time limit of each flush measurement, in seconds.
     #[arg(long, default_value_t = 2, value_parser = clap::value_parser!(u64).range(1..=60))]
     seconds: u64,
@@ -130,9 +130,9 @@ impl Finding {
 }
 
 pub(crate) fn run(arguments: &Doctor) -> Result<CommandOutcome> {
-    let place = &arguments.place;
-    let config = place.read()?;
-    let node = place.settings(config.as_ref());
+    let location = &arguments.location;
+    let config = location.read()?;
+    let node = location.settings(config.as_ref());
     let (logs, of_dirs) = directories::examine(&node);
     if arguments.probe_executor {
         self::glommio::probe(&node, &logs)?;
@@ -149,7 +149,7 @@ pub(crate) fn run(arguments: &Doctor) -> Result<CommandOutcome> {
     findings.push(network::loopback());
     findings.extend(config.iter().flat_map(network::missing_addresses));
     findings.push(election_timeout(&findings));
-    findings.extend(tune::advise(&TunedNode::of(place, config.as_ref())).into_iter().map(tuning::finding));
+    findings.extend(tune::advise(&TunedNode::of(location, config.as_ref())).into_iter().map(tuning::finding));
     findings.extend(config.iter().flat_map(security::examine));
     let worst = findings.iter().map(|finding| finding.level).max().unwrap_or(Level::Ok);
     if arguments.json {

@@ -55,7 +55,7 @@ Exit code 1: something could not be changed.";
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Tune {
     #[command(flatten)]
-    place: NodeLocation,
+    location: NodeLocation,
     /// Change the settings of the machine; needs root. Never changes what needs a restart.
     #[arg(long)]
     apply: bool,
@@ -87,11 +87,11 @@ fn observe(tree: &Tree, node: &TunedNode) -> Vec<Advice> {
 }
 
 pub(crate) fn run(arguments: &Tune) -> Result<CommandOutcome> {
-    let is_named = arguments.place.config.is_some() || arguments.place.data_dir != Path::new(".");
+    let is_named = arguments.location.config.is_some() || arguments.location.data_dir != Path::new(".");
     if arguments.boot_unit.is_some() && !is_named {
         return Err(Usage::of("--boot-unit needs --config or --data-dir: at boot there is no current directory").into());
     }
-    let node = TunedNode::of(&arguments.place, arguments.place.read()?.as_ref());
+    let node = TunedNode::of(&arguments.location, arguments.location.read()?.as_ref());
     let tree = Tree::new(&arguments.root);
     let mut advice = observe(&tree, &node);
     let mut applied = Vec::new();
@@ -103,7 +103,7 @@ pub(crate) fn run(arguments: &Tune) -> Result<CommandOutcome> {
     }
     if let Some(path) = &arguments.boot_unit {
         let program = std::env::current_exe().context("cannot find the path of this program")?;
-        unit::write(path, &program, &arguments.place)?;
+        unit::write(path, &program, &arguments.location)?;
     }
     let outcome = CommandOutcome::of(!applied.iter().any(apply::Applied::is_failure));
     if arguments.json {

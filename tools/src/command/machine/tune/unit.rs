@@ -16,7 +16,7 @@ use crate::command::machine::place::NodeLocation;
 const MARK: &str = "# Written by `ringraft tune --boot-unit`, which also replaces it.";
 
 /// Writes the unit, or replaces an older one of ours.
-pub(super) fn write(path: &Path, program: &Path, place: &NodeLocation) -> Result<()> {
+pub(super) fn write(path: &Path, program: &Path, location: &NodeLocation) -> Result<()> {
     let shown = path.display();
     let is_unit = path.extension().is_some_and(|extension| extension == "service");
     ensure!(is_unit, "invalid unit name {shown}: it must end with .service");
@@ -27,7 +27,7 @@ pub(super) fn write(path: &Path, program: &Path, place: &NodeLocation) -> Result
         Err(error) if error.kind() == ErrorKind::NotFound => {}
         Err(error) => return Err(error).with_context(|| format!("cannot read {shown}")),
     }
-    let unit = unit(program, place)?;
+    let unit = unit(program, location)?;
     let absolute = std::path::absolute(path)?;
     let dir = absolute.parent().unwrap_or(Path::new("/"));
     let replace = || {
@@ -40,16 +40,16 @@ pub(super) fn write(path: &Path, program: &Path, place: &NodeLocation) -> Result
 }
 
 /// The unit runs after the network is up, when the card's interrupts exist, and before the node starts.
-fn unit(program: &Path, place: &NodeLocation) -> Result<String> {
+fn unit(program: &Path, location: &NodeLocation) -> Result<String> {
     let program = word(program)?;
-    let (arguments, dir) = match &place.config {
+    let (arguments, dir) = match &location.config {
         Some(config) => {
             let config = word(&std::path::absolute(config)?)?;
             (format!("--config {}", argument(&config)), config)
         }
         None => {
-            let dir = word(&std::path::absolute(&place.data_dir)?)?;
-            (format!("--data-dir {} --shards {}", argument(&dir), place.shards), dir)
+            let dir = word(&std::path::absolute(&location.data_dir)?)?;
+            (format!("--data-dir {} --shards {}", argument(&dir), location.shards), dir)
         }
     };
     Ok(format!(
@@ -89,17 +89,17 @@ mod tests {
 
     use super::*;
 
-    fn place(data_dir: &str) -> NodeLocation {
+    fn location(data_dir: &str) -> NodeLocation {
         NodeLocation { data_dir: PathBuf::from(data_dir), shards: 3, config: None }
     }
 
     #[test]
     fn odd_names_are_quoted() {
-        let unit = unit(Path::new("/opt/a b/ringraft"), &place("/data/50% \"$x\"")).expect("a unit");
+        let unit = unit(Path::new("/opt/a b/ringraft"), &location("/data/50% \"$x\"")).expect("a unit");
         let expected = r#"ExecStart="/opt/a b/ringraft" tune --apply --data-dir "/data/50%% \"$$x\"" --shards 3"#;
         assert!(unit.lines().any(|line| line == expected), "{unit}");
         assert!(unit.contains("RequiresMountsFor=\"/data/50%% \\\"$x\\\"\"\n"), "{unit}");
-        assert!(super::unit(Path::new("/ringraft"), &place("/a\nExecStart=/bin/sh")).is_err());
+        assert!(super::unit(Path::new("/ringraft"), &location("/a\nExecStart=/bin/sh")).is_err());
     }
 
     #[test]
@@ -107,14 +107,14 @@ mod tests {
         let dir = tempfile::tempdir().expect("a directory");
         let path = dir.path().join("tune.service");
         for data_dir in ["/first", "/second"] {
-            write(&path, Path::new("/ringraft"), &place(data_dir)).expect("it is written");
+            write(&path, Path::new("/ringraft"), &location(data_dir)).expect("it is written");
             assert!(fs::read_to_string(&path).expect("a unit").contains(data_dir));
         }
         assert_eq!(fs::read_dir(dir.path()).expect("the directory").count(), 1);
         fs::write(&path, "[Unit]\n").expect("a foreign one");
-        let refused = write(&path, Path::new("/ringraft"), &place("/")).expect_err("it is not ours").to_string();
+        let refused = write(&path, Path::new("/ringraft"), &location("/")).expect_err("it is not ours").to_string();
         assert!(refused.contains("remove it, or choose another name"), "{refused}");
         assert_eq!(fs::read_to_string(&path).expect("a unit"), "[Unit]\n");
-        assert!(write(&dir.path().join("tune.txt"), Path::new("/ringraft"), &place("/")).is_err());
+        assert!(write(&dir.path().join("tune.txt"), Path::new("/ringraft"), &location("/")).is_err());
     }
 }

@@ -30,7 +30,8 @@ pub(super) fn parse(text: &str) -> Option<Value> {
 pub(super) fn insert(path: &Path, line: &str, nodes_of: NodesOf) {
     let write = || -> Result<()> {
         let path = fs::canonicalize(path)?;
-        let text = with_line(&fs::read_to_string(&path)?, line.trim(), nodes_of).context("no safe place was found")?;
+        let text = with_line(&fs::read_to_string(&path)?, line.trim(), nodes_of)
+            .context("found no position where the line can be inserted safely")?;
         let permissions = fs::metadata(&path)?.permissions();
         authority::write(&path, &text, true)?;
         Ok(fs::set_permissions(&path, permissions)?)
@@ -44,7 +45,7 @@ pub(super) fn insert(path: &Path, line: &str, nodes_of: NodesOf) {
     }
 }
 
-/// Tries the line behind each place that names the last node.
+/// Tries the line after each position that names the last node.
 fn with_line(text: &str, line: &str, nodes_of: NodesOf) -> Option<String> {
     let mut wanted = parse(text)?;
     let sibling = match (nodes_of(&mut wanted)?, parse(line)?) {

@@ -162,11 +162,11 @@ pub(super) fn numa(machine: &Machine, node: &TunedNode) -> Advice {
     let at = machine.nodes_of(if shards.is_empty() { &machine.usable } else { &shards });
     let devices = [("disk", machine.node_of_disk()), ("network card", machine.node_of_card())];
     let nodes: Vec<String> = at.iter().map(u32::to_string).collect();
-    let places = devices.iter().map(|(name, node)| match node {
+    let locations = devices.iter().map(|(name, node)| match node {
         Some(node) => format!("{name}: {node}"),
         None => format!("{name}: not measured here"),
     });
-    let now = format!("shards: {}, {}", nodes.join(" and "), places.collect::<Vec<_>>().join(", "));
+    let now = format!("shards: {}, {}", nodes.join(" and "), locations.collect::<Vec<_>>().join(", "));
     let known: Vec<u32> = devices.iter().filter_map(|(_, node)| *node).collect();
     if let [one] = at.as_slice()
         && (known.is_empty() || known.contains(one))

@@ -32,10 +32,10 @@ pub(crate) struct TunedNode {
 
 impl TunedNode {
     /// Takes the settings from a configuration or, without one, from the flags and defaults.
-    pub(crate) fn of(place: &NodeLocation, config: Option<&ValidNodeConfig>) -> Self {
+    pub(crate) fn of(location: &NodeLocation, config: Option<&ValidNodeConfig>) -> Self {
         let absolute = |dir: &Path| std::path::absolute(dir).unwrap_or_else(|_| dir.to_owned());
         let Some(config) = config else {
-            return Self { dirs: vec![absolute(&place.data_dir)], shards: place.shards, ..Self::default() };
+            return Self { dirs: vec![absolute(&location.data_dir)], shards: location.shards, ..Self::default() };
         };
         Self {
             dirs: vec![absolute(&config.wal_directory()), absolute(&config.data_dir)],

@@ -80,9 +80,9 @@ impl MadeUp {
     }
 
     /// A disk with its scheduler, its write cache, and whether it rotates.
-    pub(super) fn disk(&self, number: &str, place: &str, scheduler: &str, cache: &str, rotates: &str) {
-        let dir = format!("/sys/devices/pci/{place}");
-        let name = place.rsplit('/').next().expect("its name");
+    pub(super) fn disk(&self, number: &str, device_path: &str, scheduler: &str, cache: &str, rotates: &str) {
+        let dir = format!("/sys/devices/pci/{device_path}");
+        let name = device_path.rsplit('/').next().expect("its name");
         self.file(&format!("{dir}/queue/scheduler"), scheduler);
         self.file(&format!("{dir}/queue/write_cache"), cache);
         self.file(&format!("{dir}/queue/rotational"), rotates);

@@ -332,7 +332,7 @@ pub fn given_up(error: anyhow::Error, refusal: Option<&str>, may_be_made: bool) 
     if may_be_made { MayBeMade(format!("{error:#}")).into() } else { error }
 }
 
-/// Polls the topology until a change is complete; returns `false` at the deadline. `tell` gets a line for each step.
+/// Polls the topology until a change is complete; returns `false` at the deadline. `log` gets a line for each step.
 ///
 /// # Errors
 /// When no node returns the topology by the deadline.
@@ -340,7 +340,7 @@ pub fn wait_for(
     watch: &mut TopologyPoller,
     goals: &[Goal],
     deadline: Instant,
-    mut tell: impl FnMut(&str),
+    mut log: impl FnMut(&str),
 ) -> Result<bool> {
     let mut reported = String::new();
     loop {
@@ -354,7 +354,7 @@ pub fn wait_for(
             Err(error) => (format!("trying again: {error:#}"), false),
         };
         if line != reported {
-            tell(&line);
+            log(&line);
             reported = line;
         }
         if is_complete {

@@ -234,12 +234,12 @@ impl Authority {
         symlink(there, &here).with_context(|| format!("cannot make the link {}", here.display()))
     }
 
-    /// Renews every certificate in its directory, and passes the path of each to `tell`. Without `days`, each gets the usual time.
+    /// Renews every certificate in its directory, and passes the path of each to `on_renewed`. Without `days`, each gets the usual time.
     ///
     /// # Errors
     /// When a file cannot be read or written. The certificates before it are renewed.
     #[doc(hidden)]
-    pub fn renew_all(self, days: Option<u32>, tell: impl Fn(&Path)) -> Result<()> {
+    pub fn renew_all(self, days: Option<u32>, on_renewed: impl Fn(&Path)) -> Result<()> {
         let mut paths = fs::read_dir(&self.dir)?.map(|entry| Ok(entry?.path())).collect::<Result<Vec<_>>>()?;
         paths.retain(|path| path.extension().is_some_and(|end| end == "pem") && path.with_extension("json").exists());
         paths.sort();
@@ -254,7 +254,7 @@ impl Authority {
                 None if owner != "authority" && is_name(&owner) => this.user(&owner, days.unwrap_or(USER_DAYS))?,
                 _ => continue,
             };
-            tell(&path);
+            on_renewed(&path);
         }
         Ok(())
     }

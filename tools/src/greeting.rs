@@ -27,7 +27,7 @@ static CLUSTER: OnceLock<[u8; 16]> = OnceLock::new();
 )]
 pub struct SeveralClusters(String);
 
-/// The cluster that an earlier greeting has found or was told.
+/// The cluster that an earlier greeting has found, or that the user has named.
 #[must_use]
 pub fn cluster() -> Option<[u8; 16]> {
     CLUSTER.get().copied()

@@ -27,7 +27,7 @@ const UNWRITABLE: u8 = 1;
 
 thread_local! {
     /// Whether the current output reports a change; see [`of_a_change`].
-    static TELLS_OF_A_CHANGE: Cell<bool> = const { Cell::new(false) };
+    static REPORTS_A_CHANGE: Cell<bool> = const { Cell::new(false) };
 }
 
 /// Whether the failure to print a change's result was already reported. It is reported only once.
@@ -83,9 +83,9 @@ impl Write for StandardOutput {
 /// Runs a command that changes something and prints the result. If printing fails, that is reported on standard error,
 /// and the exit code still reflects the change.
 pub fn of_a_change<T>(command: impl FnOnce() -> T) -> T {
-    let before = TELLS_OF_A_CHANGE.replace(true);
+    let before = REPORTS_A_CHANGE.replace(true);
     let ended = catch_unwind(AssertUnwindSafe(command));
-    TELLS_OF_A_CHANGE.set(before);
+    REPORTS_A_CHANGE.set(before);
     ended.unwrap_or_else(|end| resume_unwind(end))
 }
 
@@ -101,7 +101,7 @@ pub fn checked(written: io::Result<()>) {
     if error.kind() == ErrorKind::BrokenPipe {
         resume_unwind(Box::new(OutputFailed(READER_GONE)));
     }
-    if TELLS_OF_A_CHANGE.get() {
+    if REPORTS_A_CHANGE.get() {
         if !IS_REPORTED.swap(true, Ordering::Relaxed) {
             eprintln!(
                 "ringraft: cannot write to standard output: {error}; the exit code says whether the change was made"

@@ -116,13 +116,13 @@ impl LocalCluster {
     }
 
     /// Starts a new node, which joins or replaces `replaced`. Returns its id once it is active and any replaced node is
-    /// removed. `tell` gets a line for each step.
+    /// removed. `log_step` gets a line for each step.
     ///
     /// # Errors
     /// When the cluster refuses the node, or the change is not complete in time.
-    pub fn add_node(&mut self, replaced: Option<u64>, timeout: Duration, tell: impl FnMut(&str)) -> Result<u64> {
+    pub fn add_node(&mut self, replaced: Option<u64>, timeout: Duration, log_step: impl FnMut(&str)) -> Result<u64> {
         let has_http = self.file().nodes.iter().any(|node| node.http.is_some());
-        self.add_node_at(None, if has_http { Http::Free } else { Http::Off }, replaced, timeout, tell)
+        self.add_node_at(None, if has_http { Http::Free } else { Http::Off }, replaced, timeout, log_step)
     }
 
     /// Like [`LocalCluster::add_node`], with ports as in a [`Shape`].
@@ -135,7 +135,7 @@ impl LocalCluster {
         http: Http,
         replaced: Option<u64>,
         timeout: Duration,
-        tell: impl FnMut(&str),
+        log_step: impl FnMut(&str),
     ) -> Result<u64> {
         let mut watch = TopologyPoller::new(&self.file().endpoints());
         let view = watch.look()?;
@@ -154,7 +154,7 @@ impl LocalCluster {
         }
         let goals: Vec<Goal> = [Goal::Active(id)].into_iter().chain(replaced.map(Goal::Removed)).collect();
         let deadline = Instant::now() + timeout;
-        if let Err(error) = self.complete(&mut watch, &goals, Some(id), deadline, tell) {
+        if let Err(error) = self.complete(&mut watch, &goals, Some(id), deadline, log_step) {
             // If no node returns the topology, keep the entry: the node may have been admitted.
             if self.running_pid(id).is_none()
                 && let Ok(view) = watch.look()
@@ -188,7 +188,7 @@ impl LocalCluster {
     ///
     /// # Errors
     /// When the cluster refuses, or it is not complete in time.
-    pub fn remove_node(&mut self, id: u64, timeout: Duration, tell: impl FnMut(&str)) -> Result<()> {
+    pub fn remove_node(&mut self, id: u64, timeout: Duration, log_step: impl FnMut(&str)) -> Result<()> {
         ensure!(self.file().nodes.iter().any(|node| node.id == id), "there is no node {id}");
         let endpoints = self.file().endpoints();
         let request = AdminRequest::RemoveNode { node: id };
@@ -197,7 +197,7 @@ impl LocalCluster {
             Changed::Refused(reply) => bail!("node {id} cannot be removed: {reply:?}"),
         }
         let deadline = Instant::now() + timeout;
-        self.complete(&mut TopologyPoller::new(&endpoints), &[Goal::Removed(id)], None, deadline, tell)?;
+        self.complete(&mut TopologyPoller::new(&endpoints), &[Goal::Removed(id)], None, deadline, log_step)?;
         self.end(id)
     }
 
@@ -207,18 +207,18 @@ impl LocalCluster {
         goals: &[Goal],
         started: Option<u64>,
         deadline: Instant,
-        mut tell: impl FnMut(&str),
+        mut log_step: impl FnMut(&str),
     ) -> Result<()> {
         let mut reported = String::new();
-        let mut tell_once = |line: &str| {
+        let mut log_once = |line: &str| {
             if line != reported {
-                tell(line);
+                log_step(line);
                 reported = line.to_owned();
             }
         };
         loop {
             let slice = deadline.min(Instant::now() + Duration::from_secs(1));
-            if admin::wait_for(watch, goals, slice, &mut tell_once)? {
+            if admin::wait_for(watch, goals, slice, &mut log_once)? {
                 return Ok(());
             }
             if let Some(id) = started

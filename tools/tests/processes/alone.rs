@@ -16,10 +16,10 @@ macro_rules! tests {
     };
 }
 
-tests!(failover: the_log_of_a_node_tells_who_leads_and_who_is_missing);
+tests!(failover: the_log_of_a_node_says_who_leads_and_who_is_missing);
 tests!(load_report: an_early_pause_is_an_event_and_explains_the_tail);
 tests!(measure: the_steps_of_a_put_add_up_to_its_latency);
-tests!(node_news: a_pause_a_dead_leader_and_every_entry_are_told);
+tests!(node_news: a_pause_a_dead_leader_and_every_entry_are_reported);
 tests!(secured: a_secured_cluster_serves_its_users_and_nobody_else);
 tests!(space: long_bodies_that_do_not_fit_together_wait_their_turn_over_http_and_grpc);
 tests!(transfer:

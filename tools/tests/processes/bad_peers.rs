@@ -159,7 +159,7 @@ fn a_node_of_another_cluster_is_kept_out_and_says_so() {
     let term = cluster.serve().leaders()[&0].1;
     let stray = Stray::start(&endpoints);
     let reported = eventually(TIMEOUT, || stray.log().contains("belongs to cluster").then_some(()));
-    assert!(reported.is_some(), "the stray's log does not tell: {}", stray.log());
+    assert!(reported.is_some(), "the stray's log lacks the line: {}", stray.log());
     Session::without(&endpoints).put("key", "value").expect("the cluster serves on");
     assert_eq!(cluster.serve().leaders()[&0].1, term, "the stray must not move the term");
 }

@@ -165,7 +165,7 @@ fn restart_one_node(dir: &str, path: &Path) {
     kill_process(pid, Signal::KILL).expect("node 2 is killed");
     let gone =
         eventually(TIMEOUT, || (ringraft(&["cluster", "status", "--dir", dir]).status.code() == Some(1)).then_some(()));
-    assert!(gone.is_some(), "status must tell of a node that does not answer");
+    assert!(gone.is_some(), "status must report a node that does not answer");
     let started: Value = serde_json::from_str(&expect(0, &["cluster", "start", "--dir", dir, "--json"])).expect("JSON");
     assert_eq!(started["started"], serde_json::json!([2]), "{started}");
 }

@@ -36,20 +36,20 @@ fn a_killed_leader_under_load_costs_no_acknowledged_write() {
     load::check(&endpoints, &promises);
 }
 
-pub(crate) fn the_log_of_a_node_tells_who_leads_and_who_is_missing() {
+pub(crate) fn the_log_of_a_node_says_who_leads_and_who_is_missing() {
     let mut cluster = TestCluster::start_alone(&shape(3));
     let old = cluster.leader(0);
     cluster.kill(old).expect("the leader is killed");
     let (new, _) = cluster.wait_for_new_leader(old);
-    let tells = |cluster: &TestCluster, line: &str| {
+    let expect_logged = |cluster: &TestCluster, line: &str| {
         let log = || std::fs::read_to_string(cluster.log_path(new)).expect("a log");
         let reported = eventually(TIMEOUT, || log().lines().any(|reported| reported.contains(line)).then_some(()));
         assert!(reported.is_some(), "{line}: {}", log());
     };
-    tells(&cluster, &format!("leader={new}"));
-    tells(&cluster, &format!("a member does not answer, or lags behind group=0 member={old}"));
+    expect_logged(&cluster, &format!("leader={new}"));
+    expect_logged(&cluster, &format!("a member does not answer, or lags behind group=0 member={old}"));
     cluster.start_node(old).expect("the old leader starts again");
-    tells(&cluster, &format!("a member has caught up group=0 member={old}"));
+    expect_logged(&cluster, &format!("a member has caught up group=0 member={old}"));
 }
 
 #[test]

@@ -70,7 +70,7 @@ async fn a_lock_renews_itself_with_one_token_and_passes_on_with_a_higher_one() {
 }
 
 #[tokio::test]
-async fn a_holder_is_told_of_a_loss_and_never_touches_the_next_holder() {
+async fn a_holder_is_notified_of_a_loss_and_never_touches_the_next_holder() {
     let mut cluster = start();
     let (client, ttl) = (connect(&cluster).await, Duration::from_secs(3));
     let first = take(&client, ttl).await;

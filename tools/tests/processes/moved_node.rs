@@ -71,7 +71,7 @@ fn a_node_moves_to_another_address() {
         text.lines().any(|line| line.contains("WARN") && line.contains(&old) && line.contains(&new)).then_some(())
     });
     drop(moved);
-    assert!(warned.is_some(), "node 1 tells both addresses: {}", cluster.log_tail(1));
+    assert!(warned.is_some(), "node 1 logs both addresses: {}", cluster.log_tail(1));
 }
 
 #[test]

@@ -18,11 +18,11 @@ use crate::load::Load;
 
 const TIMEOUT: Duration = Duration::from_secs(60);
 
-/// A running watch, and what it has told.
+/// A running watch, and what it has reported.
 struct Watch {
     clock: MonotonicClock,
     stop: AtomicBool,
-    told: Mutex<Vec<NodeNews>>,
+    reported: Mutex<Vec<NodeNews>>,
 }
 
 /// Ends the watch also if the test fails.
@@ -37,20 +37,20 @@ impl Drop for Stopper<'_> {
 impl Watch {
     /// Watches the cluster that has this address while `act` runs.
     fn during(address: String, act: impl FnOnce(&Self)) -> Self {
-        let watch = Self { clock: MonotonicClock::start(), stop: AtomicBool::new(false), told: Mutex::default() };
+        let watch = Self { clock: MonotonicClock::start(), stop: AtomicBool::new(false), reported: Mutex::default() };
         let addresses = [address];
         let tls = ringraft_tools::credentials::tls_of(&addresses);
-        let tell = |news| watch.told.lock().expect("the lock").push(news);
+        let record = |news| watch.reported.lock().expect("the lock").push(news);
         thread::scope(|scope| {
-            scope.spawn(|| ringraft_bench::internal::watch(&addresses, &tls, watch.clock, &watch.stop, &tell));
+            scope.spawn(|| ringraft_bench::internal::watch(&addresses, &tls, watch.clock, &watch.stop, &record));
             let _stopper = Stopper(&watch.stop);
             act(&watch);
         });
         watch
     }
 
-    fn told(&self) -> Vec<NodeNews> {
-        self.told.lock().expect("the lock").clone()
+    fn reported(&self) -> Vec<NodeNews> {
+        self.reported.lock().expect("the lock").clone()
     }
 
     /// The times of the events whose text begins like this.
@@ -61,22 +61,22 @@ impl Watch {
             }
             _ => None,
         };
-        self.told().into_iter().filter_map(time).collect()
+        self.reported().into_iter().filter_map(time).collect()
     }
 
     fn wait_for(&self, begin: &str) {
-        assert!(eventually(TIMEOUT, || self.events(begin).pop()).is_some(), "no \"{begin}\": {:?}", self.told());
+        assert!(eventually(TIMEOUT, || self.events(begin).pop()).is_some(), "no \"{begin}\": {:?}", self.reported());
     }
 
-    /// Waits until a node tells anew what it has used.
+    /// Waits until a node reports anew what it has used.
     fn wait_for_use(&self, id: u64) {
         let now_ns = self.clock.now();
         let is_use = |news: &NodeNews| matches!(*news, NodeNews::Used { at_ns, node, cpu_us: Some(1..), log_flushes: Some(_) } if node == id && at_ns > now_ns);
-        eventually(TIMEOUT, || self.told().iter().any(is_use).then_some(())).expect("it tells what it has used");
+        eventually(TIMEOUT, || self.reported().iter().any(is_use).then_some(())).expect("it reports what it has used");
     }
 }
 
-pub(crate) fn a_pause_a_dead_leader_and_every_entry_are_told() {
+pub(crate) fn a_pause_a_dead_leader_and_every_entry_are_reported() {
     let mut cluster = TestCluster::start_alone(&shape(3));
     let leader = cluster.leader(0);
     let paused = leader % 3 + 1;
@@ -93,11 +93,11 @@ pub(crate) fn a_pause_a_dead_leader_and_every_entry_are_told() {
         watch.wait_for(&format!("node {next} leads "));
         load.stop();
     });
-    assert!(!watch.events(&format!("node {leader} did not answer for ")).is_empty(), "{:?}", watch.told());
+    assert!(!watch.events(&format!("node {leader} did not answer for ")).is_empty(), "{:?}", watch.reported());
     let mut entries = BTreeSet::new();
-    for news in watch.told() {
-        if let NodeNews::Times { entries: told, .. } = news {
-            entries.extend(told.iter().map(|entry| entry.index));
+    for news in watch.reported() {
+        if let NodeNews::Times { entries: timed, .. } = news {
+            entries.extend(timed.iter().map(|entry| entry.index));
         }
     }
     let ends = entries.first().zip(entries.last()).expect("there are entries");

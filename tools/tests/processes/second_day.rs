@@ -127,7 +127,7 @@ fn line_of(line: &str) -> Vec<&str> {
 }
 
 #[test]
-fn a_client_at_the_wrong_port_is_told_the_right_one() {
+fn a_client_at_the_wrong_port_learns_the_right_one() {
     let cluster = http::cluster(&shape(1));
     let (shard, gateway) = (cluster.address(1), http::http(&cluster, 1));
     let long = http::call(&shard, "PUT /kv/a", &[], &[b'x'; 50_000]);
@@ -146,7 +146,7 @@ fn a_client_at_the_wrong_port_is_told_the_right_one() {
 }
 
 #[test]
-fn with_tls_too_and_a_user_who_may_not_see_the_status_is_told_the_truth() {
+fn with_tls_too_and_a_user_who_may_not_see_the_status_gets_a_true_answer() {
     let cluster = http::cluster(&Shape { secure: true, ..shape(1) });
     let (shard, gateway) = (cluster.address(1), http::http(&cluster, 1));
     let tls = cluster.data_directory(1).join("../../tls").display().to_string();

@@ -13,7 +13,7 @@ use crate::harness::{binary, ringraft, temp_dir, text};
 const TIMEOUT: Duration = Duration::from_secs(30);
 
 #[test]
-fn a_formatted_node_tells_its_service_manager_how_it_is() {
+fn a_formatted_node_reports_its_state_to_its_service_manager() {
     let scratch = temp_dir();
     let (data, address) = (scratch.path().join("data").display().to_string(), scratch.path().join("notify"));
     let settings =

@@ -1,4 +1,4 @@
-//! What a node tells those who look after it: a load balancer, the journal, Prometheus, and an operator at a shell.
+//! What a node reports to those who look after it: a load balancer, the journal, Prometheus, and an operator at a shell.
 
 use std::fs::{self, File};
 use std::os::unix::fs::MetadataExt;

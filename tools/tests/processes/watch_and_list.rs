@@ -202,7 +202,7 @@ async fn a_list_begins_again_when_changes_were_missed_and_other_watches_miss_non
 }
 
 #[tokio::test]
-async fn a_watch_counts_once_however_many_groups_it_covers_and_a_refusal_is_told() {
+async fn a_watch_counts_once_however_many_groups_it_covers_and_a_refusal_is_reported() {
     let mut shape = Shape { groups: 6, ..shape(1) };
     shape.node_arguments.push(String::from("--watches-max=20"));
     let cluster = TestCluster::start(&shape);

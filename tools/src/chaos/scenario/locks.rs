@@ -140,7 +140,7 @@ async fn write(client: &Client, token: u64, seen: &mut Holdings) -> Result<()> {
             seen.accepted.push((token, version_at(answer.position.index, answer.position.position)));
         }
         Ok(_) => seen.refused += 1,
-        Err(_) => {} // the list tells whether it was accepted
+        Err(_) => {} // the list shows whether it was accepted
     }
     Ok(())
 }
@@ -161,7 +161,7 @@ fn judge(all: &mut Holdings, written: &[u64]) -> Result<()> {
     if let Some(pair) = written.windows(2).find(|pair| pair[0] > pair[1]) {
         bail!("a write with token {} was accepted after one with {}", pair[1], pair[0]);
     }
-    // A token is the version of the write that took the lock, so it also tells when that was.
+    // A token is the version of the write that took the lock, so it also shows when that was.
     for (token, version) in &all.accepted {
         let newer = all.tokens.iter().find(|newer| *newer > token).filter(|newer| *newer < version);
         ensure!(newer.is_none(), "a write with token {token} was accepted at {version}, after {newer:?} was given out");

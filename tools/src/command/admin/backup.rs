@@ -101,7 +101,7 @@ pub(crate) fn run(arguments: &Backup) -> Result<CommandOutcome> {
     match (&arguments.verify, &arguments.to) {
         (Some(Verify::Verify(BackupFile { file, json })), _) => {
             let (head, groups) = verify(file)?;
-            tell(&head, &groups, *json);
+            print_summary(&head, &groups, *json);
             Ok(SUCCESS)
         }
         (None, Some(to)) => write(&arguments.target, to),
@@ -136,7 +136,7 @@ fn verify_from(mut file: impl Read, path: &Path) -> Result<(BackupHead, Vec<Back
     }
 }
 
-pub(crate) fn tell(head: &BackupHead, groups: &[BackupGroup], as_json: bool) {
+pub(crate) fn print_summary(head: &BackupHead, groups: &[BackupGroup], as_json: bool) {
     let ends = 2 * BLOCK_BYTES as u64; // the first and the last block: the sum is the length of the file
     let (keys, bytes) = groups.iter().fold((0, ends), |sum, group| (sum.0 + group.keys, sum.1 + group.bytes));
     let begun = rfc3339(UNIX_EPOCH + Duration::from_secs(head.begun_s));
@@ -195,7 +195,7 @@ fn write(target: &ClusterArgs, to: &Path) -> Result<CommandOutcome> {
     let finished = out.finish()?;
     drop(progress);
     if let Some((head, groups)) = finished {
-        tell(&head, &groups, target.json);
+        print_summary(&head, &groups, target.json);
     }
     Ok(SUCCESS)
 }

@@ -121,7 +121,7 @@ pub(crate) struct ShowConfig {
     json: bool,
 }
 
-/// Tells running nodes to read their configuration again; names the settings that need a restart.
+/// Makes running nodes read their configuration again; names the settings that need a restart.
 #[derive(Debug, Args)]
 #[command(after_help = RELOAD_EXAMPLES)]
 pub(crate) struct Reload {

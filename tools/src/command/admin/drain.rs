@@ -1,4 +1,4 @@
-//! `ringraft node drain`: tells a running node to lead no group, or lets it lead again.
+//! `ringraft node drain`: makes a running node lead no group, or lets it lead again.
 //!
 //! Invariants: exit code 0 means that the node has stored the order and, if drained, leads nothing. A retry is safe.
 

@@ -275,7 +275,7 @@ fn document(topology: &Topology) -> Value {
 }
 
 /// Says so if the removal of a node has taken a replacement back. It may not end while the old node is down.
-fn tell_of_former(topology: &Topology, removed: u64) {
+fn report_undone_replacement(topology: &Topology, removed: u64) {
     let seat = topology.nodes().iter().find(|node| node.id.0 == removed).map(|node| node.seat);
     let is_former = |node: &&NodeRecord| Some(node.seat) == seat && node.state == NodeState::Active;
     if let Some(former) = topology.nodes().iter().filter(is_former).map(|node| node.id.0).find(|id| *id != removed) {
@@ -298,7 +298,7 @@ fn change(target: &ClusterArgs, waiting: &WaitArgs, request: &AdminRequest) -> R
     if let AdminRequest::RemoveNode { node } = *request
         && let Ok(view) = watch.look()
     {
-        tell_of_former(&view.topology, node);
+        report_undone_replacement(&view.topology, node);
     }
     let deadline = Instant::now() + Duration::from_secs(waiting.timeout);
     let complete =

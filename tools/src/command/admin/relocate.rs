@@ -1,4 +1,4 @@
-//! `ringraft node move`: tells the cluster the new address of a node.
+//! `ringraft node move`: gives the cluster the new address of a node.
 //!
 //! Invariants: a node is identified by the instance of its data directory, so no other node can take its place. A retry
 //! is safe.

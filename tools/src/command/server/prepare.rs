@@ -222,7 +222,7 @@ fn present_nodes(dir: &Path, mut new: impl Iterator<Item = String>) -> Result<Ve
         let remedy = "to replace that node, delete its line there first";
         return Err(Usage::of(format_args!("{INVENTORY} has a node at {at} already: {remedy}")).into());
     }
-    // An inventory that keeps ids elsewhere, or as text, does not tell which nodes are deleted.
+    // An inventory that keeps ids elsewhere, or as text, does not show which nodes are deleted.
     let has_ids = hosts.iter().flatten().all(|(_, host)| host["ringraft_id"].is_u64());
     let ids = ids_in(dir)?.filter(|id| !has_ids || has("ringraft_id", json!(id)) != Some(false));
     Ok(ids.collect::<BTreeSet<_>>().into_iter().filter_map(|id| PresentNode::read(dir, id)).collect())

@@ -15,7 +15,7 @@ use clap::{Args, Subcommand};
 use ringraft_engine::recover::{FolderReport, RecoveryPlan, Survivor};
 use ringraft_net::text;
 
-use crate::command::admin::backup::{BackupOutput, tell};
+use crate::command::admin::backup::{BackupOutput, print_summary};
 use crate::command::shared::outcome::{CommandOutcome, SUCCESS, Usage};
 use crate::command::shared::permissions::keep_files_private;
 
@@ -232,7 +232,7 @@ fn backup(arguments: &Give) -> Result<CommandOutcome> {
     }
     given?;
     if let Some((head, groups)) = out.finish()? {
-        tell(&head, &groups, false);
+        print_summary(&head, &groups, false);
     }
     Ok(SUCCESS)
 }

@@ -86,8 +86,8 @@ pub(crate) fn run(arguments: &Restore) -> ExitCode {
     });
     match restored {
         Ok((restored, users, version)) => {
-            tell_of(&users);
-            tell_of_versions(version, since.now_ms / 1_000 < restored.backup.begun_s);
+            report_users(&users);
+            report_versions(version, since.now_ms / 1_000 < restored.backup.begun_s);
             let keys = restored.keys;
             println!("{keys} keys in {groups} groups are in {}: start the node without --init", dir.display());
             ExitCode::SUCCESS
@@ -100,7 +100,7 @@ pub(crate) fn run(arguments: &Restore) -> ExitCode {
 }
 
 /// Says above which version the new ones begin, and what may be wrong with it.
-fn tell_of_versions(version: u64, is_clock_behind: bool) {
+fn report_versions(version: u64, is_clock_behind: bool) {
     eprintln!("ringraft: new versions and fencing tokens are above {version}");
     if is_clock_behind {
         eprintln!(
@@ -116,7 +116,7 @@ fn tell_of_versions(version: u64, is_clock_behind: bool) {
 }
 
 /// Says what became of the users and roles.
-fn tell_of(users: &RestoredUsers) {
+fn report_users(users: &RestoredUsers) {
     match users {
         RestoredUsers::Absent => {}
         RestoredUsers::Dropped => eprintln!("ringraft: {DROPPED}"),

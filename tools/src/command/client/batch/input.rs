@@ -63,7 +63,7 @@ pub(crate) struct Items<R, W> {
 }
 
 impl<R: Read, W: FnMut(String)> Items<R, W> {
-    /// Reads pairs, or keys alone. `warn` is told what may be meant otherwise than it is read.
+    /// Reads pairs, or keys alone. `warn` gets a message for input that may not mean what it is read as.
     pub(super) fn new(source: R, reading: Reading, with_values: bool, warn: W) -> Self {
         Self {
             lines: reading.lines(source),

@@ -84,7 +84,7 @@ pub(super) fn run(batch: &BatchArgs, work: BatchAction) -> Result<CommandOutcome
     });
     progress.bar.finish_and_clear();
     let summary = progress.summary;
-    tell(summary, work, started, batch.target.json);
+    print_summary(summary, work, started, batch.target.json);
     if let Err(error) = ended {
         eprintln!("ringraft: {error:#}");
         return Ok(if summary.unknown > 0 { OUTCOME_UNKNOWN } else { FAILURE });
@@ -235,7 +235,7 @@ impl BatchProgress {
     }
 }
 
-fn tell(summary: BatchSummary, work: BatchAction, started: Instant, as_json: bool) {
+fn print_summary(summary: BatchSummary, work: BatchAction, started: Instant, as_json: bool) {
     let BatchSummary { done, missing, failed, unknown } = summary;
     let seconds = started.elapsed().as_secs_f64();
     let rate = (done as f64 / seconds.max(1e-9)).round();
@@ -262,7 +262,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_exit_code_tells_the_worst() {
+    fn the_exit_code_is_that_of_the_worst_line() {
         let done = BatchSummary { done: 5, ..BatchSummary::default() };
         assert_eq!(done.outcome(), SUCCESS);
         assert_eq!(BatchSummary { missing: 1, ..done }.outcome(), NOT_FOUND);

@@ -1,7 +1,7 @@
 //! The command of `ringraft lock`, with all processes that it starts.
 //!
 //! They stay in the process group of the shell, so that they can use its terminal. This process adopts those whose parents
-//! end, so all of them remain its descendants, and `/proc` tells which they are.
+//! end, so all of them remain its descendants, and `/proc` shows which they are.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;

@@ -222,7 +222,7 @@ async fn connect(
     Ok(client)
 }
 
-/// Lets the supervisor run the command, and tells it of each renewal.
+/// Lets the supervisor run the command, and reports each renewal to it.
 async fn hold(arguments: &RunLocked, lock: &Lock, family: &Arc<Family>, orphans: &mut Job) -> Ending {
     if arguments.target.json {
         println!("{}", json!({ "lock": arguments.name, "token": lock.token() }));

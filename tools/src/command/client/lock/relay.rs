@@ -1,7 +1,7 @@
 //! The thread that takes the signals of `ringraft lock`.
 //!
 //! A signal for the whole process group, such as Ctrl-C, reaches the command by itself, and must not be passed on too. The
-//! kernel does not say which kind a signal is. So a *witness* stays in the group: a process that only tells what it has got.
+//! kernel does not say which kind a signal is. So a *witness* stays in the group: a process that only reports the signals that it gets.
 
 use std::thread;
 use std::time::Duration;

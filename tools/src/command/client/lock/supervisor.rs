@@ -1,4 +1,4 @@
-//! The process between `ringraft lock` and its command. It ends the work unless it is told in time that the lock is still held.
+//! The process between `ringraft lock` and its command. It ends the work unless it hears in time that the lock is still held.
 //!
 //! Invariant: it never blocks on its parent, and has left the process group. So it outlasts whatever kills or stops
 //! the parent, alone or with its group.
@@ -20,7 +20,7 @@ use super::{RunLocked, SignalScope};
 use crate::command::shared::signals::{self, Inherited, SignalSet};
 use crate::command::shared::variables::{LOCK_NAME, LOCK_TOKEN};
 
-/// What the supervisor is told.
+/// A message from `ringraft lock` to the supervisor.
 #[derive(Serialize, Deserialize)]
 pub(super) enum Order {
     Start {
@@ -62,7 +62,7 @@ struct Supervisor<'a> {
     /// A signal has come that may have cut the command short, before it has waited for its processes.
     is_interrupted: bool,
     /// The latest signal, if it has asked all processes to end.
-    told_to_all: Option<i32>,
+    sent_to_all: Option<i32>,
     /// The latest signal of which the parent dies if the command does.
     shared_signal: Option<i32>,
 }
@@ -98,7 +98,7 @@ impl<'a> Supervisor<'a> {
             ended_us: None,
             reported_us: 0,
             is_interrupted: false,
-            told_to_all: None,
+            sent_to_all: None,
             shared_signal: None,
         })
     }
@@ -111,7 +111,7 @@ impl<'a> Supervisor<'a> {
                 self.on_own_signal(signal, sender);
             }
         }
-        let mut is_rest_told = false;
+        let mut is_rest_signalled = false;
         loop {
             let is_parent_gone = self.obey(parent, Duration::ZERO).is_err();
             if is_parent_gone || lock_clock_us() >= self.until_us {
@@ -126,8 +126,8 @@ impl<'a> Supervisor<'a> {
                 if !(is_any_left && (self.is_interrupted || status.signal().is_some())) {
                     return self.ending(status);
                 }
-                if !std::mem::replace(&mut is_rest_told, true) {
-                    self.tell_rest(status);
+                if !std::mem::replace(&mut is_rest_signalled, true) {
+                    self.signal_rest(status);
                 }
             }
             if let Some((signal, sender)) = all.take(CHECK_INTERVAL) {
@@ -136,7 +136,7 @@ impl<'a> Supervisor<'a> {
         }
     }
 
-    /// A signal for this process is meant for the command, as with `kill $PPID` or `pidof`. But systemd tells each process itself.
+    /// A signal for this process is meant for the command, as with `kill $PPID` or `pidof`. But systemd signals each process itself.
     fn on_own_signal(&mut self, signal: i32, sender: i32) {
         let is_of_systemd = || fs::read(format!("/proc/{sender}/comm")).is_ok_and(|name| name == b"systemd\n");
         if signal != SIGCHLD && sender.cast_unsigned() != std::process::id() && !is_of_systemd() {
@@ -145,17 +145,17 @@ impl<'a> Supervisor<'a> {
     }
 
     /// Asks the processes that a failed command has left to end, unless they are ending already.
-    fn tell_rest(&self, status: ExitStatus) {
+    fn signal_rest(&self, status: ExitStatus) {
         // A SIGHUP that the command has survived was a reload.
-        let told = self.told_to_all.filter(|signal| *signal != SIGHUP || status.signal() == Some(SIGHUP));
+        let sent = self.sent_to_all.filter(|signal| *signal != SIGHUP || status.signal() == Some(SIGHUP));
         let rest = self.job.processes();
-        if status.success() && told.is_none() {
+        if status.success() && sent.is_none() {
             eprintln!(
                 "ringraft: the command has exited after a signal; the lock is held until its processes end: {rest:?}"
             );
             return;
         }
-        for pid in rest.into_iter().filter(|pid| told.is_none_or(|signal| ignores(*pid, signal))) {
+        for pid in rest.into_iter().filter(|pid| sent.is_none_or(|signal| ignores(*pid, signal))) {
             signals::send(pid, SIGTERM);
         }
     }
@@ -199,7 +199,7 @@ impl<'a> Supervisor<'a> {
         }
         if is_fatal {
             self.is_interrupted = true;
-            self.told_to_all = (is_for_all || (asks_to_end && is_for_group)).then_some(signal);
+            self.sent_to_all = (is_for_all || (asks_to_end && is_for_group)).then_some(signal);
             self.shared_signal = (!is_for_all).then_some(signal);
         }
     }

@@ -101,7 +101,7 @@ fn what_is_exported_is_imported_whatever_the_bytes_are() {
 }
 
 #[test]
-fn what_a_batch_tells_with_json_is_read_without_its_summary() {
+fn what_a_batch_prints_with_json_is_read_without_its_summary() {
     let reported = "{\"found\":true,\"key\":\"a\",\"value\":\"1\"}\n{\"found\":false,\"key\":\"b\",\"value\":null}\n\
                 {\"done\":2,\"failed\":0,\"missing\":1,\"per_second\":9.0,\"seconds\":0.1,\"unknown\":0}\n";
     assert_eq!(pairs(reported, Form::Auto), strings(&[("a", "1")]));

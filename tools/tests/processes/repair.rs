@@ -19,7 +19,7 @@ fn expect(code: i32, arguments: &[&str], said: &str) {
 }
 
 #[test]
-fn a_lone_node_that_was_given_up_stops_once_and_has_lost_nothing() {
+fn a_lone_node_whose_log_was_discarded_stops_once_and_has_lost_nothing() {
     let mut cluster = TestCluster::start(&shape(1));
     let (address, data) = (cluster.address(1), cluster.data_directory(1));
     let (path, marker) = (data.to_string_lossy(), data.join("wal/shard-0/REPAIRING"));

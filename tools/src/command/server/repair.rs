@@ -1,4 +1,4 @@
-//! `ringraft repair`: makes a stopped node give up its damaged shards, and get their data from the other nodes.
+//! `ringraft repair`: makes a stopped node discard its damaged shards, and get their data from the other nodes.
 
 use std::path::PathBuf;
 
@@ -36,21 +36,23 @@ pub(crate) fn run(arguments: &Repair) -> Result<CommandOutcome> {
     if let Some(shard) = arguments.shard.iter().find(|shard| **shard >= node.shards()) {
         return Err(Usage::of(format!("--shard {shard}: this node has the shards 0 to {}", node.shards() - 1)).into());
     }
-    let mut given_up = Vec::new();
+    let mut discarded = Vec::new();
     for shard in (0..node.shards()).filter(|shard| arguments.shard.is_empty() || arguments.shard.contains(shard)) {
         let damage = node.damage(shard)?;
         println!("shard {shard}: {}", damage.as_deref().unwrap_or("whole"));
-        given_up.extend((damage.is_some() || !arguments.shard.is_empty()).then_some(shard));
+        if damage.is_some() || !arguments.shard.is_empty() {
+            discarded.push(shard);
+        }
     }
-    for shard in &given_up {
+    for shard in &discarded {
         node.give_up(*shard)?;
         println!(
             "shard {shard} is marked for repair: start the node, and it gets this shard's data from the other nodes"
         );
     }
-    if given_up.is_empty() && (0..node.shards()).any(|shard| node.is_repairing(shard)) {
+    if discarded.is_empty() && (0..node.shards()).any(|shard| node.is_repairing(shard)) {
         println!("an earlier repair continues when the node starts, and nothing was changed");
-    } else if given_up.is_empty() {
+    } else if discarded.is_empty() {
         println!("nothing needs a repair, and nothing was changed");
     }
     Ok(SUCCESS)

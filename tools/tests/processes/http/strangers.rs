@@ -95,7 +95,7 @@ fn has_answer(stream: &TcpStream) -> bool {
 }
 
 #[test]
-fn slow_clients_are_given_up_and_hold_nobody_up() {
+fn slow_clients_are_dropped_and_hold_nobody_up() {
     let (_cluster, address) = with(&["--http-head-timeout-ms=5000"]);
     let silent = connect(&address);
     let mut half_a_head = connect(&address);

@@ -195,7 +195,7 @@ settings! {
         /// Number of files that a shard's log may have before snapshots are forced. Beyond it, every group with entries
         /// in the oldest file takes a snapshot, so that the file can be freed. A shard with much data may keep extra
         /// files: enough to hold twice snapshot_state_percent of its data. 0: one file for every 16 groups of the
-        /// shard, but at least 2 and at most 32.
+        /// shard, but at least 2 and at most 32. Snapshots are always forced at half of segments_max files.
         snapshot_segments: u32 = 0, 0..=65_536, "files", "RINGRAFT_SNAPSHOT_SEGMENTS", own + reload;
         /// Speed limit for writing snapshots, in bytes per second and shard.
         snapshot_write_bytes_per_second: u64 = 268_435_456, 1_048_576..=1_099_511_627_776, "bytes", "RINGRAFT_SNAPSHOT_WRITE_BYTES_PER_SECOND", own + reload;

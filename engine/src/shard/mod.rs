@@ -499,6 +499,8 @@ impl<D: Disk> Shard<D> {
 
     /// The time until which the host may leave client input in the sockets. It must then read that input and run a
     /// turn. `None` if it must read at once.
+    ///
+    /// The host does this only for clients whose last input was short, complete and had a write.
     #[must_use]
     pub fn next_poll_us(&self) -> Option<u64> {
         self.io.rounds.next_poll_us()

@@ -375,7 +375,7 @@ impl StateMachine {
         self.store.next_due_ms()
     }
 
-    /// A key that has outlived its lease, and its version.
+    /// A key that has outlived its lease, and its version. The leader deletes one such key in each tick, by an ordinary write.
     pub(crate) fn next_unleased(&mut self) -> Option<(&[u8], u64)> {
         self.store.next_unleased()
     }

@@ -7,7 +7,7 @@
 //!   if none has changed     move replicas from nodes far above the mean load, or to nodes far below it
 //! ```
 //! Invariants:
-//! - A node without a zone is a zone of its own.
+//! - A node without a zone is a zone of its own. If no node has a zone, the ring places the groups.
 //! - Every group gets the lowest [`Risk::excess`] that the nodes allow.
 //! - Unless nodes leave or the size of the group changes, no move makes a group depend on a zone that it could do without.
 //!   That holds during the move too, in which it needs the majorities of both placements.

@@ -75,7 +75,8 @@ impl Catalog {
             || growth.entries / snapshots >= settings.log_entries
     }
 
-    /// At each tick at which a snapshot is due: whether it waits for those of other replicas. It does so only while it can.
+    /// Whether a snapshot that is due waits for the snapshots of other replicas. Called on each tick.
+    /// It waits at most for the operator's timeout, and not at all if the log has grown far beyond its limit.
     pub(super) fn postpones<D: Disk>(
         &mut self,
         core: &RaftCore,

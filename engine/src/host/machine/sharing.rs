@@ -4,6 +4,7 @@
 //! elsewhere, so `background` sees no load. The kernel reports whether others want the core: the thread then waits in its run queue.
 //!
 //! Invariants: a shard that has its core to itself never pauses. The pauses are never longer than the work between them.
+//! So a shard that shares its core reads its files at least half as fast.
 
 use std::cell::Cell;
 use std::time::Duration;

@@ -17,6 +17,7 @@ use crate::shard::requests::lanes::ScriptCall;
 const NAME_BYTES: usize = 40;
 const NO_SCRIPT: &str = "NOSCRIPT No matching script. Please use EVAL.";
 /// Limit on the number of cached scripts of each kind.
+/// Scripts of `SCRIPT LOAD` have a cache of their own, which `EVAL` does not fill. Each drops its least recently used first.
 const KNOWN_MAX: usize = 1_024;
 /// Limit on their total bytes.
 const KNOWN_BYTES_MAX: usize = 4 << 20;

@@ -216,6 +216,9 @@ fn led_by_full_peers<'a, D: Disk>(holders: &[&Group], shard: &'a ShardPort<'_, D
 
 /// Whether the log is full, and could free its oldest segment if it could write a little more. The log may then borrow
 /// a file beyond its limit. If it borrowed any earlier, other writes would fill that file too.
+///
+/// Such writes are a snapshot mark, a vote, the entries that a commit needs, the entries of a full peer that the log waits
+/// for, and uncommitted entries that move to the log's end.
 fn needs_space_to_shrink<D: Disk>(shard: &ShardPort<'_, D>) -> bool {
     let storage = &shard.io.storage;
     let holders = holders(shard);

@@ -17,6 +17,7 @@ use crate::state_machine::AHEAD_KEY;
 use crate::state_machine::offsets::Offsets;
 
 /// Maximum number of items that one time update removes.
+/// Each batch of Redis commands that write also removes up to this many, which delays it by about a millisecond.
 pub(in super::super) const REMOVED_MAX: usize = 1_024;
 /// The work of removing so many.
 pub(crate) const REMOVAL_BYTES: u64 = REMOVED_MAX as u64 * MOVE_BYTES;

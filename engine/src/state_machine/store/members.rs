@@ -6,6 +6,7 @@
 //!   tags            | 16 bits of the hash of each member            |      2 bytes per member
 //! ```
 //! A store builds the index of a collection at its first use, and keeps it up to date when the value is spliced.
+//! A value that is changed in place is hashed once per log entry, not once per command.
 //! Invariant: an index is a function of its value, and no part of the state. So it may be dropped at any time.
 
 use std::cell::{Cell, RefCell};

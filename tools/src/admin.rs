@@ -22,7 +22,7 @@ pub const PATIENCE: Duration = Duration::from_secs(2);
 /// The pause between attempts to find a leader, and between polls of the topology.
 const PAUSE: Duration = Duration::from_millis(50);
 
-/// It is not known whether a change was made.
+/// The error for a change whose outcome is unknown: the cluster may still make it.
 #[derive(Debug, thiserror::Error)]
 #[error("the change may still be made, now or later: {0}")]
 pub struct MayBeMade(pub String);
@@ -128,7 +128,7 @@ impl TopologyView {
         }
     }
 
-    /// One address of each node: that of its first shard.
+    /// One address of each node: the address of its first shard.
     #[must_use]
     pub fn endpoints(&self) -> Vec<String> {
         self.topology.nodes().iter().filter_map(|node| node.addresses.first().cloned()).collect()
@@ -251,7 +251,7 @@ impl Goal {
     }
 }
 
-/// The number of groups that place a voting replica on a node.
+/// The number of groups in which a node votes. Group 0 does not count on a node that is only its learner.
 #[must_use]
 pub fn groups_of(topology: &Topology, id: u64) -> usize {
     let groups = (0..topology.groups()).map(ringraft_raft::GroupId);
@@ -263,7 +263,7 @@ pub fn groups_of(topology: &Topology, id: u64) -> usize {
 pub enum Changed {
     /// The change is decided and proceeds automatically.
     Accepted,
-    /// It was not done.
+    /// The change was not made, and the reply says why.
     Refused(AdminReply),
 }
 

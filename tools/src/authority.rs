@@ -265,7 +265,9 @@ fn new_key() -> Result<KeyPair> {
     Ok(KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256)?)
 }
 
-/// These must stay the same for a cluster and its successors: signing rebuilds them instead of reading the authority's certificate.
+/// The fields of the authority's certificate.
+///
+/// They must stay the same for a cluster and its successors: signing rebuilds them instead of reading the authority's certificate.
 fn parameters_of_authority(cluster_id: &str) -> CertificateParams {
     let mut parameters = CertificateParams::default();
     parameters.distinguished_name = DistinguishedName::new();

@@ -29,7 +29,7 @@ pub fn enter(name: &str) -> Result<()> {
 /// Runs `work` in a namespace, or on the calling thread if `name` is `None`.
 ///
 /// # Errors
-/// Those of [`enter`] and of `work`.
+/// When [`enter`] or `work` fails.
 pub fn inside<T: Send>(name: Option<&str>, work: impl FnOnce() -> Result<T> + Send) -> Result<T> {
     let Some(name) = name else { return work() };
     thread::scope(|scope| {

@@ -19,7 +19,9 @@ use std::time::Duration;
 
 use anyhow::{Result, ensure};
 
+/// The lowest port that is handed out.
 const LOWEST: u32 = 10_000;
+/// The first port of the kernel's ephemeral range, if `/proc` does not show it.
 const EPHEMERAL_DEFAULT: u32 = 32_768;
 /// Ports of a block: as many as a node can have.
 const BLOCK: u32 = 256;
@@ -69,7 +71,8 @@ fn take_block(taken: &mut ReservedPorts, count: u32) -> io::Result<()> {
         // Skip a block with any port in use: its other ports may belong to stopped nodes of the same cluster.
         if (first..first + BLOCK).all(|port| is_free(port as u16)) {
             taken.names.push(held);
-            (taken.next, taken.end) = (first, first + BLOCK);
+            taken.next = first;
+            taken.end = first + BLOCK;
             return Ok(());
         }
     }

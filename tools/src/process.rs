@@ -17,6 +17,7 @@ use crate::ports;
 
 /// The lock file in a node's data directory.
 const LOCK: &str = "LOCK";
+/// The pause between two checks while waiting.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Whether the process is the node of this data directory, and not another process that reuses its id. A process that

@@ -20,7 +20,7 @@ const MODES: [&str; 4] = ["off", "accept", "prefer", "require"];
 pub struct NodeProtection {
     /// Node id.
     pub node: u64,
-    /// Its setting `tls`.
+    /// The node's setting `tls`.
     pub tls: String,
     /// When its certificate expires, in seconds since 1970; 0 if it has none.
     pub certificate_ends_s: u64,

@@ -37,7 +37,7 @@ pub struct GroupStatus {
     pub group: u32,
     /// `follower`, `pre_candidate`, `candidate` or `leader`.
     pub role: String,
-    /// Its term.
+    /// The replica's current term.
     pub term: u64,
     /// The leader it knows.
     pub leader: Option<u64>,
@@ -106,7 +106,7 @@ impl GroupStatus {
 /// A shard that did not answer.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Unreachable {
-    /// Its address.
+    /// The address of the shard.
     pub address: String,
     /// The error message.
     pub error: String,
@@ -115,9 +115,9 @@ pub struct Unreachable {
 /// All shards of a cluster that were asked.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct ClusterStatus {
-    /// Those that answered, by node and shard.
+    /// The shards that answered, sorted by node and shard.
     pub shards: Vec<ShardStatus>,
-    /// Those that did not.
+    /// The shards that did not answer.
     pub unreachable: Vec<Unreachable>,
 }
 

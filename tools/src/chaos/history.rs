@@ -49,7 +49,7 @@ impl HistoryCounts {
 pub struct Checked {
     /// Key components that the check could neither prove nor refute within its work limit.
     pub undecided: u64,
-    /// The same figure for the second check, which ignores the positions in the replies.
+    /// The undecided count of the second check, which ignores the positions in the replies.
     pub undecided_without_positions: u64,
 }
 

@@ -38,7 +38,7 @@ impl Image {
         Ok(mounted)
     }
 
-    /// Its size.
+    /// The size of the image.
     #[must_use]
     pub fn bytes(&self) -> u64 {
         self.bytes

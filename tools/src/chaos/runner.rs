@@ -30,7 +30,7 @@ pub enum RunVerdict {
     Ok,
     /// A step or a check failed.
     Failed,
-    /// It could not be run here.
+    /// The scenario cannot run on this machine.
     Skipped,
 }
 

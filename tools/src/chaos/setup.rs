@@ -22,7 +22,7 @@ pub struct Environment<'a> {
 pub struct Setup {
     /// Nodes of the cluster.
     pub nodes: u64,
-    /// Its Raft groups.
+    /// The number of Raft groups.
     pub groups: u32,
     /// Executors of each node.
     pub shards: u16,

@@ -151,7 +151,7 @@ impl<'a> ChaosStage<'a> {
         self.down.iter().copied().collect()
     }
 
-    /// Those of `ids` that are running or paused.
+    /// The nodes among `ids` that are running or paused.
     #[must_use]
     pub fn running(&self, ids: &[u64]) -> Vec<u64> {
         ids.iter().copied().filter(|id| !self.down.contains(id)).collect()

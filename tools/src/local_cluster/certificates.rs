@@ -69,7 +69,8 @@ pub(super) fn follow_users(cluster: &Path, document: &Document) -> Result<Option
     let owner = admins().find(|name| authority.user(name, DAYS).is_ok()).map_or("node-1", String::as_str);
     let path = credentials(cluster);
     let mut own: Credentials = serde_json::from_str(&text::read(&path, text::FILE_BYTES_MAX)?)?;
-    (own.certificate, own.key) = (Some(format!("{owner}.pem").into()), Some(format!("{owner}.key").into()));
+    own.certificate = Some(format!("{owner}.pem").into());
+    own.key = Some(format!("{owner}.key").into());
     authority::write(&path, &serde_json::to_string_pretty(&own)?, true)?;
     Ok(Some(owner.to_owned()))
 }

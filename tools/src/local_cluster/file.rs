@@ -35,9 +35,9 @@ pub struct Shape {
 /// A network namespace that stands for a machine.
 #[derive(Clone, Debug)]
 pub struct NamespaceHost {
-    /// Its name, as `ip netns` lists it.
+    /// The name of the network namespace, as `ip netns` lists it.
     pub namespace: String,
-    /// Its IP address.
+    /// The IP address in that namespace.
     pub address: String,
 }
 
@@ -79,13 +79,13 @@ pub struct NodeEntry {
     pub pid: Option<u32>,
     /// Listen address of each shard.
     pub addresses: Vec<String>,
-    /// Its address for HTTP and gRPC.
+    /// The node's address for HTTP and gRPC.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub http: Option<String>,
-    /// The network namespace it runs in; none: that of this process.
+    /// The network namespace that the node runs in; `None` for this process's namespace.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub namespace: Option<String>,
-    /// It joined a running cluster.
+    /// Whether the node joined a running cluster.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub joined: bool,
     /// Further arguments of this node alone.
@@ -138,7 +138,7 @@ impl ClusterFile {
         self.nodes.iter().flat_map(|node| node.addresses.iter().cloned()).collect()
     }
 
-    /// One address of each node: that of its first shard.
+    /// One address of each node: the address of its first shard.
     #[must_use]
     pub fn endpoints(&self) -> Vec<String> {
         self.nodes.iter().filter_map(|node| node.addresses.first().cloned()).collect()

@@ -38,7 +38,7 @@ fn check_replaced(topology: &Topology, replaced: Option<u64>) -> Result<()> {
 
 impl LocalCluster {
     /// Creates a cluster to restore a backup into. It is marked incomplete until [`LocalCluster::finish_restore`].
-    /// It has only the first node of `shape`, but the ports of all must be free.
+    /// The new cluster has only the first node of `shape`, but the ports of all must be free.
     ///
     /// # Errors
     /// As [`LocalCluster::create`].

@@ -40,8 +40,10 @@ use crate::{namespace, process};
 const FREE_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long a stop waits for the ports of a node whose process is gone.
 const RELEASE_TIMEOUT: Duration = Duration::from_secs(5);
+/// The pause between two checks while waiting for nodes.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 const BUDGET: &str = "RINGRAFT_MEMORY_BYTES_MAX";
+/// The smallest memory budget that a node gets when the machine's budget is divided among the nodes, in bytes.
 const SHARE_BYTES_MIN: u64 = 64 << 20;
 /// The working directory of the process that uses this path.
 const WORKING_DIRECTORY: &str = "/proc/self/cwd";
@@ -49,9 +51,9 @@ const WORKING_DIRECTORY: &str = "/proc/self/cwd";
 /// The lifetime of the node processes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Lifetime {
-    /// They keep running when this process ends.
+    /// The nodes keep running when this process ends.
     Detached,
-    /// They stop when this process ends, however it ends: their standard input is a pipe from it.
+    /// The nodes stop when this process ends, however it ends: their standard input is a pipe from it.
     Tied,
 }
 
@@ -479,7 +481,7 @@ impl LocalCluster {
 pub struct Stopped {
     /// The nodes that were running.
     pub stopped: Vec<u64>,
-    /// Those among them that had to be killed.
+    /// The stopped nodes that had to be killed.
     pub killed: Vec<u64>,
 }
 

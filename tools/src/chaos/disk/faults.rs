@@ -16,11 +16,11 @@ pub(super) enum IoKind {
 /// The fault that hits a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Fault {
-    /// It ends with `EIO` and has no effect.
+    /// The request ends with `EIO` and has no effect.
     Error,
     /// The power failed while it was in flight: a write may be torn.
     PowerLoss,
-    /// It reports success, but nothing that it wrote or flushed is durable.
+    /// The request reports success, but nothing that it wrote or flushed is durable.
     Lie,
 }
 

@@ -24,11 +24,11 @@ use super::stage::ChaosStage;
 /// A scenario.
 #[derive(Clone, Copy, Debug)]
 pub struct ChaosScenario {
-    /// Its name on the command line.
+    /// The scenario's name on the command line.
     pub name: &'static str,
     /// What happens.
     pub about: &'static str,
-    /// Its cluster.
+    /// The cluster that the scenario runs on.
     pub setup: Setup,
     /// Whether it is part of the short set.
     pub in_short_set: bool,

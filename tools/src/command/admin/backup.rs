@@ -302,7 +302,7 @@ fn copy_from(
     }
 }
 
-/// No failure: with more nodes than replicas, most groups are missing somewhere.
+/// The node has no replica of the group. That is normal in a cluster with more nodes than replicas.
 #[derive(Debug, thiserror::Error)]
 #[error("it has no replica of the group")]
 struct NoReplica;

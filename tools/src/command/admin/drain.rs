@@ -27,6 +27,7 @@ The node keeps its replicas and its votes, and stays drained over restarts. It s
 
 Exit code 1: the node has refused or does not reply, or it is drained but still leads a group after --timeout-ms. Exit code 2: there is no such node.";
 
+/// The pause between two polls of the node's status.
 const PAUSE: Duration = Duration::from_millis(100);
 
 /// Makes a node hand over the groups that it leads, and get no others; no request is lost.

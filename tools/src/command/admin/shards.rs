@@ -29,6 +29,7 @@ go back to an older release until the change has ended.
 
 Exit code 1: the cluster refused the change, or not every node knows of it yet.";
 
+/// The pause between two polls of the cluster's status.
 const PAUSE: Duration = Duration::from_millis(100);
 
 /// Changes the number of shards (CPU cores) of every node. Each node follows at its next start.
@@ -54,7 +55,7 @@ pub(super) fn run(&Shards { shards, ref target, .. }: &Shards) -> Result<Command
     let before = observe()?;
     // The leader of group 0 refuses this, unless it runs 0.1.1.
     let may_be_unguarded = shards.is_none() && before.shards.iter().any(|shard| shard.release.is_empty());
-    if let Some(change) = Resharding::of(&before).filter(|_| may_be_unguarded) {
+    if may_be_unguarded && let Some(change) = Resharding::of(&before) {
         let is_split = !change.changed.is_empty() && !change.unchanged.is_empty();
         ensure!(!is_split, "not done: the running nodes must have the same number first. {change}");
     }

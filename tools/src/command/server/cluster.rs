@@ -229,6 +229,7 @@ pub(crate) fn run(arguments: ClusterCommand) -> Result<CommandOutcome> {
     }
 }
 
+/// The pause between two polls of the cluster's status.
 const PAUSE: Duration = Duration::from_millis(100);
 /// Long, because a node that joins a restored cluster must receive all the data.
 const JOIN_TIMEOUT: Duration = Duration::from_secs(3_600);

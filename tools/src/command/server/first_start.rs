@@ -18,7 +18,9 @@ pub(super) fn completed(arguments: &NodeArgs, code: ExitCode) -> Option<String> 
     let is_one_of = |codes: &[i32]| codes.iter().any(|known| ExitCode::from(*known as u8) == code);
     let (mut config, mut more) = (arguments.resolve().ok()?.config, Vec::new());
     let unread = FILES.into_iter().find(|file| arguments.config.is_none() && Path::new(file).exists());
-    if let Some(file) = unread.filter(|_| config.peers.0.is_empty()) {
+    if config.peers.0.is_empty()
+        && let Some(file) = unread
+    {
         config = NodeArgs { config: Some(file.into()), ..arguments.clone() }.resolve().ok()?.config;
         more.push(format!("--config={file}"));
     }

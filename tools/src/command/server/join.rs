@@ -59,7 +59,7 @@ again. Other exit codes are those of `ringraft node`.";
 
 /// The pause between attempts.
 const PAUSE: Duration = Duration::from_millis(200);
-/// How long a port may be in use: the kernel takes a while to release those of a killed node.
+/// How long a port may be in use: the kernel takes a while to release a killed node's ports.
 const PORT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Joins a running cluster as a new node, and runs that node.
@@ -302,7 +302,9 @@ fn check_addresses(config: &ValidNodeConfig, is_prepared: bool) -> Result<()> {
 
 /// Checks that the node's TLS settings let it connect to the others, before the cluster relies on it.
 fn check_tls(config: &ValidNodeConfig, seeds: &[String]) -> Result<()> {
-    if let Some(keys) = config.tls_keys().map_err(Usage::of)?.filter(|_| config.tls != Mode::Accept) {
+    if let Some(keys) = config.tls_keys().map_err(Usage::of)?
+        && config.tls != Mode::Accept
+    {
         keys.check_dialing().map_err(|problem| Usage::of(format_args!("tls_certificate: {problem}")))?;
     }
     let is_secured = credentials::tls_of(seeds).mode() == Mode::Require;

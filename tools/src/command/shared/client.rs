@@ -79,7 +79,9 @@ fn own_node() -> Result<Vec<String>> {
     node.config = node.config.or(Path::new(NODE_FILE).try_exists().unwrap_or(true).then(|| NODE_FILE.into()));
     let config = node.resolve().context("cannot use the configuration of the node on this machine")?.config;
     let own = config.peers.0.get(&config.id).context("no node is configured on this machine")?;
-    if let Some(file) = node.config.filter(|_| config.tls == Mode::Require) {
+    if config.tls == Mode::Require
+        && let Some(file) = node.config
+    {
         credentials::take(&file)?; // unless the user has given others
     }
     Ok(vec![own.of_shard(0)])
@@ -147,9 +149,9 @@ impl ClusterArgs {
 /// The reply to one operation.
 #[derive(Debug)]
 pub(crate) struct OperationAnswer {
-    /// Its result.
+    /// The operation's result.
     pub(crate) result: OperationResult,
-    /// Its position in the log.
+    /// The operation's position in the log.
     pub(crate) position: Position,
 }
 

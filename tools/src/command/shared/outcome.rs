@@ -40,7 +40,7 @@ impl CommandOutcome {
 pub(crate) struct Usage(String);
 
 impl Usage {
-    /// The same exit code as for arguments that cannot be parsed.
+    /// The exit code of a usage error, which clap also uses for arguments that cannot be parsed.
     const EXIT_CODE: u8 = 2;
 
     /// `problem` should say what is wrong and how to fix it.

@@ -11,6 +11,7 @@ use std::time::{Duration, Instant};
 use ringraft_engine::config::ValidNodeConfig;
 use tracing::{info, warn};
 
+/// The pause between two checks for a missing address.
 const PAUSE: Duration = Duration::from_millis(200);
 /// The interval between warnings about a missing address.
 const LINE_PAUSE: Duration = Duration::from_secs(30);

@@ -28,7 +28,7 @@ impl SignalSet {
         Self::of((1..=libc::SIGRTMAX()).filter(|signal| !others.contains(signal)))
     }
 
-    /// Those that have arrived, and are blocked.
+    /// The signals that have arrived while they were blocked.
     pub(crate) fn pending() -> Self {
         let mut set = Self::of([]);
         unsafe { libc::sigpending(&mut set.0) };

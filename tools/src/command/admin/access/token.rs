@@ -31,6 +31,7 @@ Examples:
 
 In a browser, open https://db1.example:8080/cluster/status, and enter the token as the password. The user name does not matter.";
 
+/// The length of a day, in seconds.
 const DAY_S: u64 = 86_400;
 
 /// Creates a token, by which a user can connect without a certificate, or removes one.

@@ -32,11 +32,11 @@ const SHOWN_MAX: usize = 60;
 /// One line.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Item {
-    /// Its number, from 1.
+    /// The number of the input line, from 1.
     pub(crate) line: u64,
     /// The key.
     pub(crate) key: Vec<u8>,
-    /// Its value; empty where only keys are read.
+    /// The value; empty where only keys are read.
     pub(crate) value: Vec<u8>,
     /// Bytes of the source that were read for it.
     pub(crate) bytes: u64,
@@ -221,7 +221,9 @@ impl<R: Read, W: FnMut(String)> Items<R, W> {
 
     /// The pair of an object; `None` if it is to be skipped.
     fn json(&self, object: &Value) -> Result<Option<Pair>> {
-        if let Some(key) = object.as_str().filter(|_| !self.with_values) {
+        if !self.with_values
+            && let Some(key) = object.as_str()
+        {
             return Ok(Some((key.into(), Vec::new())));
         }
         let Some(key) = member(object, "key")? else {

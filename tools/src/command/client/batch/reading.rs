@@ -102,7 +102,8 @@ impl<W: FnMut(String)> Doubts<W> {
     fn warn(&mut self, cause: &'static str, outcome: &str) {
         let (count, last) = self.named.entry(cause).or_default();
         if !self.reading.exact && *count < WARNINGS_MAX && *last != self.line {
-            (*count, *last) = (*count + 1, self.line);
+            *count += 1;
+            *last = self.line;
             let further = if *count == WARNINGS_MAX { " (further such lines are not named)" } else { "" };
             (self.warn)(format!("line {}: {cause}: {outcome}{further}", self.line));
         }

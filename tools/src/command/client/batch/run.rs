@@ -55,7 +55,7 @@ impl BatchSummary {
 struct AnsweredLine {
     item: Item,
     result: Result<OperationResult, ExplainedError>,
-    /// Its share of the window.
+    /// The bytes that the request has taken from the window.
     bytes: usize,
     time: Duration,
 }

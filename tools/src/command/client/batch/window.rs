@@ -5,6 +5,7 @@
 
 use std::time::Duration;
 
+/// The size of the window at the start of a batch, in bytes.
 const START_BYTES: usize = 256 << 10;
 /// Half of what the client takes.
 const BYTES_MAX: usize = 32 << 20;
@@ -24,7 +25,7 @@ pub(super) struct ByteWindow {
 }
 
 impl ByteWindow {
-    /// `timeout` is that of each request. `reads` says that the replies have values.
+    /// `timeout` applies to each request. `reads` says that the replies have values.
     pub(super) fn new(timeout: Duration, reads: bool) -> Self {
         Self { limit: START_BYTES, used: 0, value_bytes: if reads { FIRST_VALUE_BYTES } else { 0 }, timeout }
     }

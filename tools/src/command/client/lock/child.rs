@@ -26,7 +26,7 @@ pub(super) struct Gone;
 pub(super) struct Channel(OwnedFd);
 
 impl Channel {
-    /// It never waits. The message is lost if the other process has ended, or has long stood still.
+    /// Sends a message without waiting. The message is lost if the other process has ended, or has been stalled for long.
     pub(super) fn send(&self, message: &impl Serialize) {
         let bytes = serde_json::to_vec(message).expect("only numbers");
         _ = net::send(&self.0, &bytes, SendFlags::DONTWAIT | SendFlags::NOSIGNAL);

@@ -27,7 +27,7 @@ pub(super) struct Job {
     /// The command, while it runs.
     pub(super) command: Option<i32>,
     pub(super) status: Option<ExitStatus>,
-    /// Those that were there before, as after `exec` in a shell.
+    /// The descendants that existed before the command started, as after `exec` in a shell.
     strangers: BTreeSet<i32>,
 }
 

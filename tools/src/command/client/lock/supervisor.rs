@@ -34,7 +34,7 @@ pub(super) enum Order {
         is_for_group: bool,
         at_us: u64,
     },
-    /// It has reported all signals that it got before this time.
+    /// The parent has reported all signals that it got before this time.
     ReportedUntil(u64),
 }
 
@@ -122,7 +122,9 @@ impl<'a> Supervisor<'a> {
                 return if self.job.kill() { Ending::Lost } else { Ending::StillRunning };
             }
             let is_any_left = self.job.reap();
-            if let Some(status) = self.job.status.filter(|_| self.is_up_to_date(parent)) {
+            if let Some(status) = self.job.status
+                && self.is_up_to_date(parent)
+            {
                 if !(is_any_left && (self.is_interrupted || status.signal().is_some())) {
                     return self.ending(status);
                 }

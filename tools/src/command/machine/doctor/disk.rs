@@ -15,9 +15,13 @@ use rustix::fs::{AtFlags, CWD, OFlags, StatxFlags, statvfs, statx};
 
 use super::{Finding, Level};
 
+/// The size of each file that is written for a measurement, in blocks.
 const FILE_BLOCKS: u64 = 4096;
+/// The most writes in one measurement.
 const WRITES_MAX: u32 = 5_000;
+/// With fewer free bytes than this, the check of the disk space fails.
 const SPACE_BYTES_MIN: u64 = 256 << 20;
+/// With fewer free bytes than this, the check of the disk space warns.
 const SPACE_BYTES_GOOD: u64 = 2 << 30;
 const FLUSH_P99_WARN_US: u64 = 20_000;
 

@@ -16,7 +16,9 @@ use rustix::process::Resource;
 
 use crate::command::shared::own_addresses;
 
+/// The size of the block that the probe writes and reads back, in bytes.
 const BLOCK_BYTES: usize = 4096;
+/// The longest wait for the probe of an executor.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
 pub(super) fn probe(node: &NodeConfig, dirs: &[PathBuf]) -> Result<()> {

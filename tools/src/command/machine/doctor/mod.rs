@@ -46,6 +46,7 @@ pub(crate) fn floor(dir: &Path, nodes: u64) -> Result<Floor> {
     Ok(Floor { flush_us, round_trip_us, majority_flush_us })
 }
 
+/// The time allowed for each flush measurement of the latency floor.
 const FLOOR_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// Checks whether this machine can run a node: kernel, io_uring, limits, direct I/O, flush latency, loopback, settings
@@ -102,7 +103,7 @@ pub(crate) struct Finding {
 
 impl Finding {
     fn new(check: &'static str, level: Level, finding: impl Into<String>, remedy: impl Into<String>) -> Self {
-        let remedy = Some(remedy.into()).filter(|_| level != Level::Ok);
+        let remedy = if level == Level::Ok { None } else { Some(remedy.into()) };
         Self { check, level, finding: finding.into(), remedy, values: Map::new() }
     }
 

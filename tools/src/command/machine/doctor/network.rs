@@ -12,8 +12,11 @@ use rustix::thread::{CpuSet, sched_getaffinity, sched_setaffinity};
 use super::{Finding, Level};
 use crate::command::shared::own_addresses;
 
+/// The size of each message that is echoed, in bytes.
 const MESSAGE_BYTES: usize = 64;
+/// The most round trips that are measured.
 const ROUND_TRIPS: u32 = 2_000;
+/// The longest time for all round trips, and for a single read.
 const TIMEOUT: Duration = Duration::from_secs(5);
 const WARN_P50_US: u64 = 1_000;
 

@@ -15,6 +15,7 @@ use crate::command::machine::cores::unused;
 
 /// The executor needs the io_uring of Linux 5.8.
 const KERNEL_MIN: (u32, u32) = (5, 8);
+/// A lower limit of open files than this gets a warning.
 const OPEN_FILES_MIN: u64 = 4096;
 
 pub(super) fn kernel() -> Finding {

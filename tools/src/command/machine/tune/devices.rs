@@ -9,7 +9,7 @@ use super::tree::Tree;
 #[derive(Debug)]
 pub(super) struct Card {
     pub(super) name: String,
-    /// Its NUMA node.
+    /// The NUMA node of the device.
     pub(super) node: Option<u32>,
     pub(super) interrupts: Vec<Interrupt>,
 }

@@ -33,7 +33,7 @@ pub(super) struct Disk {
     pub(super) write_cache: Option<String>,
     /// A single write can bypass the cache (FUA).
     pub(super) can_force_writes: bool,
-    /// Its NUMA node.
+    /// The NUMA node of the disk.
     pub(super) node: Option<u32>,
     pub(super) interrupts: Vec<Interrupt>,
 }

@@ -29,8 +29,8 @@ impl Host {
                 .unwrap_or_else(|| "`ringraft cluster start` runs several nodes on one machine".into());
             return Err(format!("{} is named twice, but a machine gets one node; {remedy}", twice.name));
         }
-        if let Some(local) =
-            hosts.iter().find(|host| host.is_loopback()).filter(|_| !hosts.iter().all(Host::is_loopback))
+        if let Some(local) = hosts.iter().find(|host| host.is_loopback())
+            && !hosts.iter().all(Host::is_loopback)
         {
             return Err(format!(
                 "the other machines cannot reach {}: name that machine by its address in the network",

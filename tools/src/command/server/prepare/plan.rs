@@ -49,7 +49,7 @@ pub(super) struct PreparedNode {
 }
 
 impl Plan {
-    /// Plans a new cluster. `old_groups` are those of the backup that it is restored from.
+    /// Plans a new cluster. `old_groups` is the number of groups in the backup that it is restored from.
     pub(super) fn new(arguments: &Prepare, hosts: &[Host], old_groups: Option<u32>) -> Result<Self, String> {
         let cores = hosts.iter().map(|host| host.cores).min().unwrap_or(1);
         let shards = arguments.shards.unwrap_or_else(|| shards_for(cores.into()));

@@ -28,7 +28,8 @@ impl PresentNode {
         Some(Self { id, host, values: resolved.values().into_iter().collect() })
     }
 
-    /// Its value of a setting, as a new node would have it in place of `planned`.
+    /// This node's value of the setting `key`, with its own host replaced by that of the `new` node. `planned` is the value
+    /// that the new node has so far.
     fn value_for(&self, new: &PreparedNode, key: &str, planned: &str) -> String {
         let value = &self.values[key];
         // A machine that is given by name listens on all its addresses.

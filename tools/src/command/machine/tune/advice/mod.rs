@@ -59,7 +59,7 @@ pub(crate) enum SettingVerdict {
     Good,
     /// Another value may be better, which depends on what else the machine is for.
     Optional,
-    /// It makes a node slower than it need be.
+    /// The setting makes a node slower than it need be.
     Costly,
     /// The machine does not show it.
     NotMeasured,
@@ -68,11 +68,11 @@ pub(crate) enum SettingVerdict {
 /// The advice on one setting: its current value and, if there is a better one, how to set it.
 #[derive(Debug, Serialize)]
 pub(crate) struct Advice {
-    /// Its name.
+    /// The name of the setting.
     pub(crate) check: &'static str,
-    /// Its rating.
+    /// How the setting affects a node.
     pub(crate) verdict: SettingVerdict,
-    /// Its current value.
+    /// The current value of the setting.
     pub(crate) now: String,
     /// Present if and only if the verdict is `Optional` or `Costly`.
     #[serde(flatten)]

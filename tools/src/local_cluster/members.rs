@@ -75,7 +75,7 @@ impl LocalCluster {
         self.restore_above(backups, None)
     }
 
-    /// The same with `--versions-above`.
+    /// Like [`Self::restore`], and passes `version` as `--versions-above`.
     #[doc(hidden)]
     pub fn restore_above(&mut self, backups: &[PathBuf], version: Option<u64>) -> Result<()> {
         let was_there = self.node_directory(1).exists();

@@ -17,7 +17,7 @@ const EXAMPLES: &str = "\
 Examples:
   ringraft list --dir ./cluster                                up to 1,000 keys with values
   ringraft list --dir ./cluster user:                          the keys that begin with user:
-  ringraft list --dir ./cluster user: --limit 10 --after user:10      the next ten
+  ringraft list --dir ./cluster user: --limit 10 --after user:10      ten keys after that one
   ringraft list --dir ./cluster --start a --end n --keys-only  from a up to, but not including, n
   ringraft list --dir ./cluster --limit 0 --json               everything, as one JSON object
   ringraft list --dir ./cluster --consistency stale user:

@@ -1,8 +1,8 @@
-"""Runs the examples of the manual as they stand, but on six groups and on free ports: manual.py BINARY FOLDER
+"""Runs the examples of the manual as they stand, but on six groups and on free ports: manual.py BINARY DIRECTORY
 
 Every command of a shell block must succeed, and so must every request of curl and redis-cli.
 In a console block, every command must also print what follows it, apart from numbers, roles and lines left out as `...`.
-A Python block must print what the comments behind its calls of `print` say.
+A Python block, and each program in tools/recipes, must print what the comments behind its calls of `print` say.
 The pages for operators are the job of life.py.
 """
 
@@ -17,9 +17,10 @@ import sys
 from pathlib import Path
 
 CHECKOUT = Path(__file__).resolve().parents[2]
-BINARY, FOLDER = (Path(argument).resolve() for argument in sys.argv[1:])
+BINARY, DIRECTORY = (Path(argument).resolve() for argument in sys.argv[1:])
 PAGES = ["README.md", *(f"tools/docs/{page}.md" for page in ("tutorial", "guide", "http", "redis", "recipes"))]
-PATIENCE_S = 300
+RECIPES = CHECKOUT / "tools/recipes"
+TIMEOUT_S = 300
 
 # These replace the programs of the examples, also in the commands that `ringraft lock` runs.
 PROGRAMS = {
@@ -29,6 +30,7 @@ PROGRAMS = {
         *) exec {BINARY} "$@" ;;
     esac""",
     "curl": f'exec {shutil.which("curl")} --silent --show-error --fail-with-body --noproxy localhost "$@"',
+    "python3": f'exec {sys.executable} "$@"',
     "redis-cli": f'exec {shutil.which("redis-cli")} -e "$@"',
 }
 
@@ -93,26 +95,32 @@ def free_ports():
     sys.exit("no ports are free")
 
 
+def with_ports(text, first):
+    """Replaces the ports of the examples by those from `first` on."""
+    text = re.sub(r"\b700([0-2])\b", lambda port: str(first + int(port[1])), text)
+    return re.sub(r"\b808(\d)\b", lambda port: str(first + 190 + int(port[1])), text)
+
+
 def blocks(page):
     """(language, text) of each example. Those that build the project have steps of their own."""
     first = free_ports()
-    text = (CHECKOUT / page).read_text().replace(" --groups 6", "")
-    text = re.sub(r"\b700([0-2])\b", lambda port: str(first + int(port[1])), text)
-    text = re.sub(r"\b808(\d)\b", lambda port: str(first + 190 + int(port[1])), text)
+    text = with_ports((CHECKOUT / page).read_text().replace(" --groups 6", ""), first)
     found = re.findall(r"^```(sh|python|console)\n(.*?)^```$", text, re.MULTILINE | re.DOTALL)
     return [(language, text) for language, text in found if "cargo " not in text], first
 
 
-def run(folder, *command):
-    environment = {**os.environ, "PATH": f"{FOLDER / 'bin'}:{os.environ['PATH']}", "no_proxy": "localhost"}
-    ended = subprocess.run(command, cwd=folder, env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True,
-                           timeout=PATIENCE_S)
+def run(directory, *command):
+    # Python must cache no bytecode: it would miss a change of cluster.py that keeps the size and the second.
+    environment = {**os.environ, "PATH": f"{DIRECTORY / 'bin'}:{os.environ['PATH']}", "no_proxy": "localhost",
+                   "PYTHONDONTWRITEBYTECODE": "1"}
+    ended = subprocess.run(command, cwd=directory, env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True,
+                           timeout=TIMEOUT_S)
     assert ended.returncode == 0, f"{command[-1]}\nexit code {ended.returncode}\n{ended.stdout}\n{ended.stderr}"
     return ended.stdout
 
 
-def run_python(folder, text):
-    printed = run(folder, sys.executable, "-c", text).splitlines()
+def run_python(directory, text):
+    printed = run(directory, sys.executable, "-c", text).splitlines()
     assert printed == re.findall(r"print\(.*\) +# (.*)", text), f"{text}\nprinted {printed}"
 
 
@@ -125,70 +133,74 @@ def check_output(command, shown, printed):
     assert re.fullmatch(pattern, plain(printed)), f"{command}\nprinted:\n{printed}\nbut the page shows:\n{shown}"
 
 
-def run_session(folder, text):
+def run_session(directory, text):
     """A watch runs beside the later commands, as in a second terminal. `kill` gets the pid of the leader."""
     watches = []
     for command, shown in re.findall(r"^\$ (.*)\n((?:[^$].*\n)*)", text, re.MULTILINE):
         if command.startswith("ringraft watch"):
-            watch = subprocess.Popen([BINARY, *command.split()[1:]], cwd=folder, stdout=subprocess.PIPE, text=True)
+            watch = subprocess.Popen([BINARY, *command.split()[1:]], cwd=directory, stdout=subprocess.PIPE, text=True)
             listed = "".join(watch.stdout.readline() for _ in range(shown.splitlines().index("complete") + 1))
             watches.append((command, shown, watch, listed))
             continue
         if command.startswith("kill"):
-            leader = json.loads(run(folder, BINARY, "cluster", "leader", "--dir", "cluster", "--json"))[0]["node"]
-            nodes = json.loads((folder / "cluster/cluster.json").read_text())["nodes"]
+            leader = json.loads(run(directory, BINARY, "cluster", "leader", "--dir", "cluster", "--json"))[0]["node"]
+            nodes = json.loads((directory / "cluster/cluster.json").read_text())["nodes"]
             command = f"kill -9 {nodes[leader - 1]['pid']}"
-        check_output(command, shown, run(folder, "bash", "-c", command.replace("ringraft", str(BINARY), 1)))
+        check_output(command, shown, run(directory, "bash", "-c", command.replace("ringraft", str(BINARY), 1)))
     for command, shown, watch, listed in watches:
-        check_output(command, shown, listed + watch.communicate(timeout=PATIENCE_S)[0])
+        check_output(command, shown, listed + watch.communicate(timeout=TIMEOUT_S)[0])
 
 
-def run_recipes(folder, programs):
-    files = {text.splitlines()[0].removeprefix("# "): text for text in programs}
+def run_recipes(directory, port):
+    """Runs a copy of each recipe over each protocol. The copies stay, for the examples of the page."""
+    files = {path.name: with_ports(path.read_text(), port) for path in sorted(RECIPES.glob("*.py"))}
+    for name, text in files.items():
+        (directory / name).write_text(text)
     proto = CHECKOUT / "engine/gateway/proto"
-    run(folder, sys.executable, "-m", "grpc_tools.protoc", f"-I{proto}", "--python_out=.", "--grpc_python_out=.", "kv/v1/kv.proto")
-    for name in ("configuration.py", "lock.py", "with_redis.py"):
-        (folder / name).write_text(files[name])
-    run_python(folder, files.pop("with_redis.py"))
-    run_python(folder, REDIS_LOCK + LOCK_TEST)
-    for cluster in (files.pop("cluster.py for HTTP"), files.pop("cluster.py for gRPC")):
-        (folder / "cluster.py").write_text(cluster)
-        for text in [*files.values(), CLUSTER_LOCK + LOCK_TEST]:
-            run_python(folder, text)
+    run(directory, sys.executable, "-m", "grpc_tools.protoc", f"-I{proto}", "--python_out=.", "--grpc_python_out=.", "kv/v1/kv.proto")
+    run_python(directory, files.pop("with_redis.py"))
+    run_python(directory, REDIS_LOCK + LOCK_TEST)
+    over_http = files.pop("cluster.py")
+    over_grpc = over_http.replace("from over_http import", "from over_grpc import")
+    assert over_grpc != over_http, "cluster.py does not import from over_http"
+    programs = [text for name, text in files.items() if not name.startswith("over_")]
+    for cluster in (over_grpc, over_http):
+        (directory / "cluster.py").write_text(cluster)
+        for text in [*programs, CLUSTER_LOCK + LOCK_TEST]:
+            run_python(directory, text)
 
 
-def run_page(page, folder):
+def run_page(page, directory):
     examples, port = blocks(page)
-    recipes = [text for language, text in examples if language == "python" and text.startswith("# ")]
-    for language, text in examples:
+    for number, (language, text) in enumerate(examples):
+        if page.endswith("/recipes.md") and number == 1:  # the first example has started the cluster
+            run_recipes(directory, port)
         if language == "sh" and "--tls" not in text:
-            run(folder, "bash", "-euo", "pipefail", "-c", text)
-        elif recipes and text == recipes[0]:
-            run_recipes(folder, recipes)
-        elif language == "python" and text not in recipes and "ssl=True" not in text:
+            run(directory, "bash", "-euo", "pipefail", "-c", text)
+        elif language == "python" and "ssl=True" not in text:
             # The fragments of a page share its client. The cluster stands in for the one whose data is moved.
             client = f'from redis.cluster import RedisCluster\nclient = RedisCluster("127.0.0.1", {port})\n'
-            run_python(folder, client + text.replace('"old-redis", 6379', f'"127.0.0.1", {port}'))
-    run_session(folder, "".join(text for language, text in examples if language == "console"))
+            run_python(directory, client + text.replace('"old-redis", 6379', f'"127.0.0.1", {port}'))
+    run_session(directory, "".join(text for language, text in examples if language == "console"))
     assert examples, f"{page} has no examples"
     print(f"{page}: {len(examples)} examples")
 
 
 def main():
-    (FOLDER / "bin").mkdir()
+    (DIRECTORY / "bin").mkdir()
     for name, text in PROGRAMS.items():
-        assert name == "ringraft" or shutil.which(name), f"{name} is missing: `.ci/run packages` installs it"
-        (FOLDER / "bin" / name).write_text(f"#!/bin/sh\n{text}\n")
-        (FOLDER / "bin" / name).chmod(0o755)
+        assert name in ("ringraft", "python3") or shutil.which(name), f"{name} is missing: `.ci/run packages` installs it"
+        (DIRECTORY / "bin" / name).write_text(f"#!/bin/sh\n{text}\n")
+        (DIRECTORY / "bin" / name).chmod(0o755)
     for page in PAGES:
-        folder = FOLDER / Path(page).stem
-        folder.mkdir()
+        directory = DIRECTORY / Path(page).stem
+        directory.mkdir()
         try:
-            run_page(page, folder)
+            run_page(page, directory)
         finally:
-            for cluster in folder.glob("*/cluster.json"):
+            for cluster in directory.glob("*/cluster.json"):
                 subprocess.run([BINARY, "cluster", "stop", "--dir", cluster.parent], stdout=subprocess.DEVNULL, check=True)
-            shutil.rmtree(folder)
+            shutil.rmtree(directory)
 
 
 main()

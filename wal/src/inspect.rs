@@ -11,7 +11,7 @@ use std::thread;
 use std::time::Duration;
 
 use crate::config::{ValidConfig, WalConfig, WalIdentity};
-use crate::directory::dir;
+use crate::directory::checks;
 use crate::directory::lock::try_lock;
 use crate::disk::FileNumber;
 use crate::format::meta::{self, Meta};

@@ -10,7 +10,7 @@ use ringraft_tools::local_cluster::ClusterFile;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 
-use crate::harness::{binary, directory, eventually, place, ringraft, ringraft_within, text};
+use crate::harness::{binary, eventually, place, ringraft, ringraft_within, temp_dir, text};
 
 const TIMEOUT: Duration = Duration::from_secs(60);
 const SMALL: [&str; 3] = ["--", "--segment-bytes=32MiB", "--segment-pool=1"];
@@ -35,7 +35,7 @@ fn expect(code: i32, arguments: &[&str]) -> String {
 #[test]
 fn a_local_cluster_from_start_to_stop() {
     let _one = place();
-    let directory = directory();
+    let directory = temp_dir();
     let path = directory.path().join("cluster");
     let dir = path.to_string_lossy().into_owned();
     let _stopped = Stopped(path.clone());
@@ -220,7 +220,7 @@ fn an_unreachable_cluster_is_an_error_and_nothing_was_done() {
 
 #[test]
 fn node_flags_out_of_range_are_reported_with_their_bounds() {
-    let directory = directory();
+    let directory = temp_dir();
     let data = directory.path().join("data");
     let data = data.to_string_lossy();
     let id = "000102030405060708090a0b0c0d0e0f";
@@ -256,7 +256,7 @@ fn node_flags_out_of_range_are_reported_with_their_bounds() {
 #[test]
 fn the_doctor_finds_this_machine_fit() {
     let _one = place();
-    let directory = directory();
+    let directory = temp_dir();
     let arguments = ["doctor", "--seconds", "1", "--json", "--data-dir", &directory.path().to_string_lossy()];
     let report: Value = serde_json::from_str(&expect(0, &arguments)).expect("JSON");
     let findings = report["findings"].as_array().expect("findings");
@@ -287,7 +287,7 @@ fn completions_name_the_commands() {
 #[test]
 fn a_short_bench_succeeds_and_leaves_nothing() {
     let _one = place();
-    let directory = directory();
+    let directory = temp_dir();
     let dir_text = directory.path().to_string_lossy();
     let load = ["bench", "--json", "--rate", "300", "--warmup", "200ms", "--duration", "1s", "--dir", &dir_text];
     let report: Value = serde_json::from_str(&expect(0, &[&load[..], &SMALL].concat())).expect("JSON");
@@ -313,7 +313,7 @@ fn a_short_bench_succeeds_and_leaves_nothing() {
 #[ignore = "needs the right to run real-time threads"]
 fn steal_takes_the_cores_away_and_the_report_names_it() {
     let _one = place();
-    let directory = directory();
+    let directory = temp_dir();
     let dir_text = directory.path().to_string_lossy();
     let load = ["bench", "--json", "--rate", "300", "--warmup", "200ms", "--duration", "2s", "--dir", &dir_text];
     let report: Value = serde_json::from_str(&expect(0, &[&load[..], &["--steal=60"], &SMALL].concat())).expect("JSON");
@@ -329,7 +329,7 @@ fn steal_takes_the_cores_away_and_the_report_names_it() {
 #[test]
 fn a_bench_that_is_interrupted_cleans_up() {
     let _one = place();
-    let directory = directory();
+    let directory = temp_dir();
     let mut command = Command::new(binary());
     command.args(["bench", "--rate", "200", "--duration", "60s", "--dir"]).arg(directory.path()).args(SMALL);
     let mut child =

@@ -12,7 +12,7 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 use crate::client::Session;
-use crate::harness::{START_TIMEOUT, TestCluster, binary, directory, eventually, place, ringraft, shape, text};
+use crate::harness::{START_TIMEOUT, TestCluster, binary, eventually, place, ringraft, shape, temp_dir, text};
 
 /// Writes the configuration of a lone node with further settings. Returns its path and the node's address.
 pub(crate) fn configure(directory: &Path, data: &Path, further: &str) -> (String, String) {
@@ -78,7 +78,7 @@ fn run(program: &str, arguments: &[&str]) -> Result<String, String> {
 
 impl Partition {
     fn create() -> Self {
-        let directory = directory();
+        let directory = temp_dir();
         let (image, node, mounted) =
             (directory.path().join("image"), directory.path().join("node"), directory.path().join("disk"));
         fs::File::create(&image).and_then(|file| file.set_len(600 << 20)).expect("a sparse file");
@@ -131,7 +131,7 @@ fn a_node_serves_from_a_partition_once_its_blocks_fit_the_sectors() {
 #[test]
 #[ignore = "needs io_uring"]
 fn too_little_locked_memory_for_io_uring_ends_the_start_and_names_the_need() {
-    let (_place, directory) = (place(), directory());
+    let (_place, directory) = (place(), temp_dir());
     let data = directory.path().join("data");
     let (config, _) = configure(directory.path(), &data, "shards = 2\nio_backend = 'io_uring'");
     does_not_start(&["prlimit", "--memlock=65536"], &config, "need 800 KiB");
@@ -140,7 +140,7 @@ fn too_little_locked_memory_for_io_uring_ends_the_start_and_names_the_need() {
 
 #[test]
 fn doctor_looks_where_the_log_would_be() {
-    let (_place, directory) = (place(), directory());
+    let (_place, directory) = (place(), temp_dir());
     let memory = TempDir::new_in("/dev/shm").expect("Linux has a tmpfs there");
     let link = directory.path().join("link");
     std::os::unix::fs::symlink(memory.path(), &link).expect("a link");
@@ -156,7 +156,7 @@ fn doctor_looks_where_the_log_would_be() {
 #[test]
 #[ignore = "needs two cores"]
 fn a_mask_of_cores_is_no_limit_for_pinned_shards() {
-    let (_place, directory) = (place(), directory());
+    let (_place, directory) = (place(), temp_dir());
     let allowed = rustix::thread::sched_getaffinity(None).expect("a mask");
     let cores: Vec<usize> = (0..rustix::thread::CpuSet::MAX_CPU).filter(|core| allowed.is_set(*core)).collect();
     let ([first, second, ..], 2..) = (&cores[..], ringraft_engine::host::usable_cores()) else {
@@ -197,7 +197,7 @@ fn a_client_that_pauses_its_reading_keeps_its_connection() {
 
 #[test]
 fn a_prepared_directory_starts_a_secured_node_and_is_never_overwritten() {
-    let (_place, directory) = (place(), directory());
+    let (_place, directory) = (place(), temp_dir());
     let path = |name: &str| directory.path().join(name).to_string_lossy().into_owned();
     let port = ports::free_run(3).expect("ports");
     let (native, http) = (format!("--port={port}"), format!("--http-port={}", port + 2));

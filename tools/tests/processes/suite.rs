@@ -12,7 +12,7 @@ const NAMES: [&str; 6] =
 #[test]
 fn every_benchmark_of_the_suite_gives_its_figures() {
     let _one = place();
-    let (work, results) = (temp_dir(), directory());
+    let (work, results) = (temp_dir(), temp_dir());
     let (dir, out) = (work.path().to_string_lossy(), results.path().to_string_lossy());
     let short = ["bench", "suite", "--json", "--rate", "200", "--duration", "1s", "--warmup", "300ms", "--keys", "200"];
     let rest = ["--rounds", "1", "--absence", "1s", "--dir", &dir, "--out", &out];

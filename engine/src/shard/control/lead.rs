@@ -152,7 +152,7 @@ impl Lead {
         if matches!(change, TopologyChange::BeginResharding { .. })
             && matches!(change.apply(&settings.topology), Ok(Some(_)))
             && let Err(cause) =
-                self.fitness.clone().unwrap_or_else(|| Handled::Now(String::from("group 0 has a new leader")))
+                self.fitness.clone().unwrap_or_else(|| Err(String::from("group 0 has a new leader")))
         {
             let message = format!("the number of shards changes only while all nodes are healthy, but {cause}");
             return Handled::Now(AdminReply::Refused { code: AdminRefusal::Pending, message });

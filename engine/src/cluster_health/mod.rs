@@ -152,7 +152,8 @@ fn named(groups: &[u32]) -> String {
     let named: Vec<String> = groups.iter().take(NAMED_MAX).map(u32::to_string).collect();
     let more = groups.len().saturating_sub(NAMED_MAX);
     let more = if more == 0 { String::new() } else { format!(" and {more} more") };
-    format!("group {}{more}", named.join(", "))
+    let noun = if groups.len() == 1 { "group" } else { "groups" };
+    format!("{noun} {}{more}", named.join(", "))
 }
 
 /// The sentence for a shard that has no link to the node `peer`, or hears nothing from it.

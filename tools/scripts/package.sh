@@ -22,6 +22,7 @@ install -D -m 644 -t etc/ringraft "$tools/deploy/node.toml"
 install -D -m 644 -t usr/lib/systemd/system "$tools"/deploy/*.{service,timer}
 install -D -m 644 -t usr/share/doc/ringraft "$tools"/docs/*.{md,png,svg} "$tools/deploy/notices/THIRD-PARTY.txt"
 install -D -m 644 -t usr/share/doc/ringraft/examples "$tools/deploy/profiling.conf"
+install -D -m 644 -t usr/share/doc/ringraft/examples/recipes "$tools"/recipes/*.py
 install -D -m 644 -t usr/share/ringraft "$tools"/deploy/{alerts.yml,seccomp.json}
 install -D -m 644 -t usr/share/ringraft/dashboards "$tools"/deploy/grafana/dashboards/*
 cp -r --no-preserve=mode "$tools/deploy/ansible" usr/share/ringraft

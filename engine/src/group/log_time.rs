@@ -2,6 +2,7 @@
 //!
 //! Only monotonic clocks advance it. Each replica knows "the log says L, and at least D has passed since that entry was
 //! made", and replicas exchange these readings. A new leader continues from the best one, and then counts alone.
+//! While no key has a time to live, the time also moves up to the wall clocks.
 //!
 //! ```text
 //!   leader 1   counts ── L ─────────── L + D ──x                 the wall clocks may do anything meanwhile:

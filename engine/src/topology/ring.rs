@@ -10,10 +10,8 @@
 //! average, rounded up. The hash is XXH3 with fixed seeds, so all nodes and releases compute the same placement. The
 //! order of the given seats does not matter.
 //!
-//! Group 0 is on every node and does not count as load. So a node holds up to `capacity + 1` groups: five of six groups
-//! on six nodes, although the average is 3.5.
-//!
-//! Group 0 does not count as load, because every node holds it. The ring ignores the current placement.
+//! Group 0 does not count as load, because every node holds it. So a node holds up to `capacity + 1` groups: five of
+//! six groups on six nodes, although the average is 3.5. The ring ignores the current placement.
 
 use ringraft_raft::GroupId;
 use xxhash_rust::xxh3::xxh3_64_with_seed;

@@ -137,6 +137,7 @@ impl SnapshotSender {
     }
 
     /// Starts a transfer to `to`. If that is not possible now, the core asks again after the next heartbeats.
+    /// A shard sends only a few files at a time, so a transfer begins only when its follower has just answered.
     pub(super) fn start<D: Disk>(
         &mut self,
         to: NodeId,

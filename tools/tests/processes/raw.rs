@@ -59,7 +59,7 @@ impl RawConnection {
 
     /// Like `connect`, with other credentials than those of the cluster's directory.
     pub(crate) fn connect_with(address: &str, tls: &Tls) -> Result<Self> {
-        let stream = BlockingStream::connect(address, tls, TIMEOUT)?;
+        let stream = BlockingStream::connect(address, tls, PATIENCE)?;
         Ok(Self { stream, received: ReceiveBuffer::new(), correlation: 0 })
     }
 

@@ -11,7 +11,7 @@ const FROZEN_NAMES: [(&str, &[&str]); 11] = [
     ("FOLDER", &["tools/src/namespace.rs", "tools/src/chaos/network.rs"]),
     ("Folder", &["engine/src/repair/mod.rs"]),
     ("FolderReport", &[""]),
-    ("PATIENCE", &["tools/src/"]),
+    ("PATIENCE", &["tools/src/", "tools/tests/processes/raw.rs"]),
     ("disk_full_patience", &[""]),
     (
         "folder",

@@ -51,7 +51,7 @@ impl Directory {
     pub(crate) fn perform(&mut self, step: &Step) {
         match step {
             Step::CreateDirectory(path) => {
-                self.entries.extend(path.ancestors().map(|path| (path.into(), Entry::Directory)))
+                self.entries.extend(path.ancestors().map(|path| (path.into(), Entry::Directory)));
             }
             Step::Write(path, text) => _ = self.entries.insert(path.clone(), Entry::Text(text.clone())),
             Step::Rename(from, to) => {

@@ -151,8 +151,7 @@ impl Lead {
         }
         if matches!(change, TopologyChange::BeginResharding { .. })
             && matches!(change.apply(&settings.topology), Ok(Some(_)))
-            && let Err(cause) =
-                self.fitness.clone().unwrap_or_else(|| Err(String::from("group 0 has a new leader")))
+            && let Err(cause) = self.fitness.clone().unwrap_or_else(|| Err(String::from("group 0 has a new leader")))
         {
             let message = format!("the number of shards changes only while all nodes are healthy, but {cause}");
             return Handled::Now(AdminReply::Refused { code: AdminRefusal::Pending, message });

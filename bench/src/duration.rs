@@ -25,7 +25,7 @@ pub enum DurationError {
 }
 
 /// The longest duration a flag takes, seconds.
-const SECONDS_MAX: f64 = 86_400.0;
+pub(crate) const SECONDS_MAX: f64 = 86_400.0;
 
 /// Parses a sum of numbers with units.
 pub fn parse(text: &str) -> Result<Duration, DurationError> {

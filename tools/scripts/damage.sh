@@ -36,7 +36,7 @@ done
 
 status=0
 wait $bench || status=$?
-tail -n 12 "$results/bench.txt"
+cat "$results/bench.txt"
 "$RINGRAFT" wait --dir "$cluster" --healthy --timeout-ms 60000 || status=$?
 echo "repairs: $(cat "$cluster"/node-*/log | grep -c 'the repair is complete')," \
     "files replaced from memory: $(cat "$cluster"/node-*/log | grep -c 'is damaged (')"

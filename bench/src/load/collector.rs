@@ -49,6 +49,8 @@ pub(crate) struct Collector {
     pub(crate) verifier: Option<Verifier>,
     /// The name in the line of progress; `None`: no such line.
     pub(crate) label: Option<&'static str>,
+    /// Whether the round will last for its whole window, so that a bar can show its progress.
+    pub(crate) has_known_end: bool,
 }
 
 /// What it keeps while it runs.
@@ -116,7 +118,7 @@ impl Collector {
             tally.second.1 = now_ns;
         } else if let Some(label) = self.label.filter(|_| now_ns >= tally.second.1 + SECOND_NS) {
             let done = now_ns.saturating_sub(self.window_start_ns) as f64 / self.timeline.window_ns.max(1) as f64;
-            progress::show_line_with_bar(&self.line(label, now_ns, tally), done);
+            progress::show_line_with_bar(&self.line(label, now_ns, tally), self.has_known_end.then_some(done));
         }
     }
 

@@ -85,9 +85,11 @@ pub(crate) fn show_line(line: &str) {
     let _ = stderr.flush();
 }
 
-/// Shows a line of progress. On a terminal it begins with a bar, of which the share `done` is filled.
-pub(crate) fn show_line_with_bar(line: &str, done: f64) {
-    if std::io::stderr().is_terminal() {
+/// Shows a line of progress. On a terminal it begins with a bar, if the share that is `done` is known.
+pub(crate) fn show_line_with_bar(line: &str, done: Option<f64>) {
+    if let Some(done) = done
+        && std::io::stderr().is_terminal()
+    {
         show_line(&format!("{} {line}", bar(done)));
     } else {
         show_line(line);

@@ -31,12 +31,18 @@ pub(crate) fn format_judged(report: &JudgedReport<'_>) -> String {
     lines.extend(comparisons(report));
     lines.extend(report.systems().flat_map(warnings));
     lines.extend(report.systems().flat_map(|system| named(system.report, system.findings.verdict.clone())));
-    if report.first.is_behind() {
+    if is_overloaded(report.first) {
         lines.extend(named(report.first.report, [BEHIND_ADVICE.to_owned()]));
     }
     lines.push(report.first.goal().1);
     lines.extend(verification(report));
     printable(&lines.join("\n"))
+}
+
+/// Whether the system fell behind an open loop, and neither the generator nor a failure explains that.
+fn is_overloaded(system: JudgedSystem<'_>) -> bool {
+    let has_failure = system.findings.events.listed.iter().any(|event| event.kind == EventKind::Election);
+    system.is_behind() && system.findings.generator.limit.is_none() && !has_failure
 }
 
 /// The violations, and then each system's verdict.

@@ -46,8 +46,16 @@ impl MadeUpDay {
         let (sender, messages) = mpsc::channel();
         self.messages.into_iter().for_each(move |message| sender.send(message).unwrap());
         let (clock, timeline, intervals_max) = (MonotonicClock::start(), Timeline::new(0, DAY_S * S), INTERVALS_MAX);
-        let collector =
-            Collector { clock, window_start_ns: 0, timeline, intervals_max, tracer: None, verifier: None, label: None };
+        let collector = Collector {
+            clock,
+            window_start_ns: 0,
+            timeline,
+            intervals_max,
+            tracer: None,
+            verifier: None,
+            label: None,
+            has_known_end: true,
+        };
         let (collected, args) = (collector.run(messages), BenchArgs::defaults());
         let system =
             of_system(TargetName::Ringraft, &args, TargetFacts::default(), Deployment::default(), &[], &self.total);

@@ -13,6 +13,7 @@ use ringraft_client::listed;
 
 use super::command_line::Arguments;
 use crate::clock::{Clock, MonotonicClock};
+use crate::duration::SECONDS_MAX;
 use crate::figures::rounded;
 use crate::load::arguments::{BenchArgs, Protocol, TargetName};
 use crate::load::collector::{Collected, Collector, NodeUse};
@@ -269,6 +270,8 @@ impl<'a> SystemRounds<'a> {
                 .verify
                 .then(|| Verifier::new(self.args.workload(), threads, window_start_ns, self.failed_writes.clone())),
             label: self.shows_progress().then_some(self.name.name()),
+            // A load that its caller ends has the longest possible duration.
+            has_known_end: self.args.operations == u64::MAX && self.args.duration.as_secs_f64() < SECONDS_MAX,
         }
     }
 

@@ -62,8 +62,13 @@ impl Work {
     /// What must happen before the step's load begins.
     pub(super) fn prepare(self, load: &Arguments, testbed: &mut Testbed<'_>) -> Result<()> {
         let mut full = load.clone();
-        (full.bench.closed, full.bench.clients, full.bench.warmup) = (true, 1_024, Duration::ZERO);
-        (full.bench.read_percent, full.bench.timeout, full.run.verify) = (0, TIMEOUT, false);
+        full.bench.closed = true;
+        full.bench.clients = 1_024;
+        full.bench.pipeline = 1;
+        full.bench.warmup = Duration::ZERO;
+        full.bench.read_percent = 0;
+        full.bench.timeout = TIMEOUT;
+        full.run.verify = false;
         match self {
             Self::Nothing => {
                 eprintln!("writing {} keys", count(load.keys as f64));

@@ -144,7 +144,9 @@ pub(super) fn run(scenario: Scenario, load: &Arguments, testbed: &mut Testbed<'_
     let (steps, mut load) = (scenario.steps(), load.clone());
     load.bench.warmup = BEFORE;
     let (mut phases, mut is_good, mut has_violation, mut outage) = (Vec::new(), true, false, None);
-    let mut warnings = testbed.caveats.clone();
+    // These warnings hold for all steps, so they are listed once.
+    let common = [testbed.caveats.clone(), load.warnings.clone()].concat();
+    let mut warnings = common.clone();
     for (&step, output) in steps.iter().zip(outputs(scenario, &load)) {
         let (phase, ended) = match measured(&load, testbed, &mut outage, step) {
             // The steps that are done are still reported.
@@ -163,7 +165,7 @@ pub(super) fn run(scenario: Scenario, load: &Arguments, testbed: &mut Testbed<'_
             .into_iter()
             .chain(judged.err().into_iter().flatten())
             .for_each(|line| eprintln!("  {line}"));
-        let own = super::reports::caveats(&ended.figures()).into_iter().filter(|text| !testbed.caveats.contains(text));
+        let own = super::reports::caveats(&ended.figures()).into_iter().filter(|text| !common.contains(text));
         warnings.extend(own.map(|text| format!("{}: {text}", phase.step)));
         phases.push(phase);
     }

@@ -24,6 +24,11 @@ use crate::command::shared::outcome::Usage;
 
 /// The flags of `ringraft bench` that name another system. Each takes one value.
 const RIVAL_FLAGS: [&str; 3] = ["--etcd", "--redis", "--valkey"];
+/// The flags of `ringraft bench` that apply only to ringraft and take one value.
+const RINGRAFT_FLAGS: [&str; 7] =
+    ["--endpoints", "--protocol", "--read-consistency", "--nodes", "--groups", "--shards", "--dir"];
+/// The flags that apply only to ringraft and take no value.
+const RINGRAFT_SWITCHES: [&str; 2] = ["--keep-keys", "--secure"];
 /// The window of a run of a search, unless it is given. The runs that confirm are so many times as long.
 const PROBE: Duration = Duration::from_secs(10);
 const LONGER: u32 = 3;
@@ -207,9 +212,16 @@ fn each_system(words: &[String]) -> Vec<Vec<String>> {
     }
     let alone = |name: &str| {
         let own = addresses.iter().filter(|it| it.0[2..] == *name).map(|(flag, address)| format!("{flag}={address}"));
-        own.chain([format!("--target={name}")]).chain(rest.clone()).collect()
+        let load = if name == "ringraft" { rest.clone() } else { without_ringraft_flags(&rest) };
+        own.chain([format!("--target={name}")]).chain(load).collect()
     };
     names.into_iter().map(alone).collect()
+}
+
+/// The arguments for a rival's run. The others would have no effect there, and the run would warn of them.
+fn without_ringraft_flags(words: &[String]) -> Vec<String> {
+    let before_node_arguments = split_flags(words, &RINGRAFT_FLAGS).0.into_iter().take_while(|word| word != "--");
+    before_node_arguments.filter(|word| !RINGRAFT_SWITCHES.contains(&word.as_str())).collect()
 }
 
 /// The arguments of `ringraft bench` without some flags, and those flags with their values.
@@ -242,7 +254,11 @@ mod tests {
             |line: &str| Vec::from_iter(each_system(&shlex::split(line).unwrap()).iter().map(|words| words.join(" ")));
         assert_eq!(
             each("--duration 1s --etcd a --etcd=b -- --redis"),
-            ["--target=ringraft -- --redis", "--etcd=a --etcd=b --target=etcd -- --redis"]
+            ["--target=ringraft -- --redis", "--etcd=a --etcd=b --target=etcd"]
+        );
+        assert_eq!(
+            each("--endpoints e --keep-keys --keys 5 --valkey v"),
+            ["--target=ringraft --endpoints e --keep-keys --keys 5", "--valkey=v --target=valkey --keys 5"]
         );
         assert_eq!(
             each("--redis r --target valkey --valkey v"),

@@ -49,7 +49,11 @@ pub(super) fn warnings(load: &Arguments, kind: RunKind) -> Vec<String> {
     let has_gets = load.read_percent > 0 || load.run.workload.is_some() || load.run.verify;
     let rules: [(bool, &[&str], &str); 10] = [
         (kind == RunKind::Idle, &LOAD_FLAGS, "with --idle, which sends no load"),
-        (kind == RunKind::Steps, &["duration", "warmup"], "here: each step lasts as long as its work"),
+        (
+            kind == RunKind::Steps,
+            &["duration", "warmup", "repeat"],
+            "here: each step runs once, and lasts as long as its work",
+        ),
         (!load.closed, &["clients", "pipeline"], "without --closed; an open loop sends at --rate"),
         (load.closed, &["outstanding", "wake"], "with --closed"),
         (load.deletes, &["distribution"], "with --deletes, which deletes each key once"),

@@ -198,14 +198,17 @@ impl LogTime {
         if log_ms > self.log_ms && clock_us > 0 {
             self.log_ms = log_ms;
             if !self.is_counting(core) && !self.is_own {
-                if core.leader().is_some_and(|leader| goes_by_wall_clock(leader, peers)) {
-                    self.timely.known = None;
-                }
                 let held = self.held_before.filter(|held| self.moved_at.index <= held.last_index);
                 let made_us = held.map_or(self.made_us, |held| held.made_us);
                 let stalled_us = peers.table.stalled_until(made_us);
                 let arrival = Arrival { time_ms: log_ms, at_us: made_us, stalled_us };
-                (self.anchor_ms, self.anchor_us) = self.timely.anchor(self.moved_at.term, arrival);
+                if core.leader().is_some_and(|leader| goes_by_wall_clock(leader, peers)) {
+                    // A wall clock may be set back, so its times neither are dated nor date later ones.
+                    self.timely.known = None;
+                    self.set(log_ms, made_us);
+                } else {
+                    (self.anchor_ms, self.anchor_us) = self.timely.anchor(self.moved_at.term, arrival);
+                }
             }
         }
     }

@@ -103,7 +103,7 @@ pub(crate) fn check_unused(address: SocketAddr) -> io::Result<()> {
     // Without a listener, a socket connects to itself if its ephemeral port happens to be the target port.
     let is_other = |stream: TcpStream| stream.local_addr().ok() != stream.peer_addr().ok();
     if address.port() != 0 && TcpStream::connect_timeout(&address, PROBE_TIMEOUT).is_ok_and(is_other) {
-        let message = format!("{address} is in use by another process: stop that process or choose another port");
+        let message = format!("{address} is already in use: stop its listener or choose another port");
         return Err(io::Error::new(io::ErrorKind::AddrInUse, message));
     }
     Ok(())

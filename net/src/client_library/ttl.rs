@@ -77,7 +77,7 @@ pub fn result_of_commands(write: &Operation, results: &[OperationResult]) -> Res
         Some(Value::Text(_) | Value::Null) => None,
         Some(Value::Bytes(value)) => Some(value),
         Some(Value::Error(text)) => return Err(text),
-        other => return Err(format!("answered another operation: {other:?}")),
+        other => return Err(format!("unexpected result from the node: {other:?}")),
     };
     let swapped = match write {
         Operation::CompareAndSet { expected, .. } => found == *expected,

@@ -15,7 +15,13 @@ const FROZEN_NAMES: [(&str, &[&str]); 11] = [
     ("disk_full_patience", &[""]),
     (
         "folder",
-        &["bench/src/compat.rs", "tools/src/lib.rs", "tools/src/chaos/runner.rs", "tools/src/command/experiment/"],
+        &[
+            "bench/src/compat.rs",
+            "engine/src/host/maintenance/repair.rs",
+            "tools/src/lib.rs",
+            "tools/src/chaos/runner.rs",
+            "tools/src/command/experiment/",
+        ],
     ),
     ("patience_seconds", &["tools/src/command/server/cluster.rs"]),
     ("patience_ticks", &["engine/"]),

@@ -147,7 +147,7 @@ impl HostRepair {
         let mut discarding = self.discarding.borrow_mut();
         if let Some(Ok(Err(error))) = discarding.take_if(|thread| thread.is_finished()).map(JoinHandle::join) {
             let dir = self.dirs.damaged.display();
-            warn!(shard = self.shard, %error, %dir, "cannot remove the damaged log: remove it yourself");
+            warn!(shard = self.shard, %error, folder = %dir, "cannot remove the damaged log: remove it yourself");
             self.is_stuck.set(true);
         }
         discarding.is_some()

@@ -97,7 +97,7 @@ pub(super) fn only(answer: Answer<Vec<OperationResult>>) -> Result<Answer<Operat
 }
 
 pub(super) fn unexpected(result: &OperationResult) -> ClientError {
-    ClientError::BadRequest { message: format!("answered another operation: {result:?}") }
+    ClientError::BadRequest { message: format!("unexpected result from the node: {result:?}") }
 }
 
 /// The answer to a compare-and-set: it was done, or the value that was found instead.

@@ -168,7 +168,7 @@ impl OperationAnswer {
 
     /// The error for a result that does not match the operation.
     pub(crate) fn unexpected(&self) -> anyhow::Error {
-        anyhow!("the server answered another operation: {:?}", self.result)
+        anyhow!("unexpected result from the node: {:?}", self.result)
     }
 }
 

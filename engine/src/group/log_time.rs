@@ -405,7 +405,7 @@ pub(super) fn new_offsets(
 
 #[cfg(test)]
 mod tests {
-    use ringraft_raft::{Config, HardState, LogTerms, Membership, Memberships};
+    use ringraft_raft::{Config, HardState, LogTerms, Membership, Memberships, Message};
 
     use super::*;
 
@@ -481,6 +481,23 @@ mod tests {
         time.on_snapshot(5_000_000);
         let of_snapshot = Arrival { time_ms: 7_199, at_us: 5_000_000, stalled_us: 3_900_000 };
         assert_eq!(time.timely.anchor(1, of_snapshot), (7_199, 5_000_000));
+    }
+
+    #[test]
+    fn the_times_of_a_leader_that_goes_by_its_wall_clock_are_not_dated_back() {
+        for (protocol, made_us) in [(STANDING_SINCE, 1_250_000), (STANDING_SINCE - 1, 5_000_000)] {
+            let (mut time, mut core, _) = started();
+            let mut peers = Peers::new([NodeId(2)], 0);
+            peers.connected(NodeId(2), protocol);
+            core.step(NodeId(2), Message::Heartbeat { term: 1, leader_commit: 0, read_sequence: 0, sent_us: 0 });
+            for (index, log_ms, clock_us) in [(1, 7_000, 1_000_000), (2, 7_199, 5_000_000)] {
+                peers.table.observe_time(clock_us, 0); // the shard has stood still until now
+                time.on_append(1, index - 1, clock_us);
+                time.moved_at = EntryId { term: 1, index };
+                time.follow(log_ms, &core, &peers, clock_us);
+            }
+            assert_eq!((time.anchor_ms, time.anchor_us), (7_199, made_us), "protocol {protocol}");
+        }
     }
 
     #[test]

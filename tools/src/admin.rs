@@ -134,7 +134,7 @@ impl TopologyView {
         self.topology.nodes().iter().filter_map(|node| node.addresses.first().cloned()).collect()
     }
 
-    /// An id that no node ever had: ids are never reused. Old ids above the limit for new ones are ignored.
+    /// An id that no node ever had, because ids are never reused. Existing ids of `NODE_ID_MAX` and above are ignored.
     #[must_use]
     pub fn unused_id(&self) -> u64 {
         let nodes = self.topology.nodes().iter().map(|node| node.id.0);
@@ -322,7 +322,8 @@ fn change(deadline: Instant, ask: impl Fn() -> Result<Option<AdminReply>>) -> Re
     }
 }
 
-/// The error that ends the attempts to make a change. `refusal` is the last answer that was retried.
+/// Builds the error to report when the attempts to make a change end. `refusal` is the last refusal that was retried.
+/// `may_be_made` means that the outcome of an earlier attempt is unknown.
 #[must_use]
 pub fn given_up(error: anyhow::Error, refusal: Option<&str>, may_be_made: bool) -> anyhow::Error {
     let error = match refusal {

@@ -43,7 +43,7 @@ pub const SCRAPER: &str = "prometheus";
 #[derive(Debug, Serialize, Deserialize)]
 struct AuthorityFile {
     cluster_id: String,
-    /// The clusters that it signed for before a restore, the oldest first.
+    /// The ids of the clusters that this authority signed for before a restore, oldest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     former_cluster_ids: Vec<String>,
 }
@@ -92,7 +92,7 @@ impl Authority {
         Self::store(dir, &self.issuer.key().serialize_pem(), &certificate, &file)
     }
 
-    /// The clusters that it has signed for, the present one last.
+    /// The ids of all clusters that this authority has signed for, the present cluster last.
     #[doc(hidden)]
     pub fn cluster_ids(&self) -> impl Iterator<Item = &str> {
         self.former_cluster_ids.iter().chain([&self.cluster_id]).map(String::as_str)
@@ -260,7 +260,8 @@ impl Authority {
     }
 }
 
-/// A shard serves nobody while it signs and verifies for a handshake, and P-256 does that several times as fast as P-384.
+/// Generates a P-256 key. A shard serves no requests while it signs and verifies for a TLS handshake, and P-256 does
+/// that several times as fast as P-384.
 fn new_key() -> Result<KeyPair> {
     Ok(KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256)?)
 }

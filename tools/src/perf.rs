@@ -29,16 +29,17 @@ use anyhow::{Context, Result, bail, ensure};
 pub const FREQUENCY: u32 = 997;
 /// The suffix of kernel functions; flame graphs give them their own colour.
 pub const KERNEL: &str = "_[k]";
-/// The names that `perf` gives to samples of running threads...
+/// The name of the `perf` event that samples running threads.
 const RUNS: &str = "cpu-clock";
-/// ... and to the stacks of threads that stop running.
+/// The name of the `perf` event that records a thread's stack at every context switch.
 const STOPS: &str = "cs/period=1/";
 /// The name of samples with a copy of the top of the stack. They show who calls whom, and have no weight.
 const CALLS: &str = "calls";
-/// How these are taken. 1 KiB reaches well beyond the C library.
+/// The `perf` options of the `CALLS` event. A copy of 1 KiB of the stack reaches well beyond the frames of the C
+/// library.
 const CALLS_TERMS: &str = "freq=251,call-graph=dwarf,stack-size=1024";
-/// Thread entry points: a stack that reaches one of them is complete.
-/// Most of those in the C library have names only with its debug symbols, so Rust's own count too.
+/// Thread entry points: a stack that reaches one of them is complete ("whole"). Most entry points in the C library have
+/// names only with its debug symbols, so Rust's own entry points are listed too.
 const BEGINNINGS: [&str; 9] = [
     "_start",
     "__clone3",
@@ -94,9 +95,9 @@ pub struct Stacks {
     pub on_cpu: BTreeMap<String, u64>,
     /// Microseconds in which threads did not run.
     pub off_cpu: BTreeMap<String, u64>,
-    /// Samples of `on_cpu` that reach the beginning of their thread.
+    /// The number of samples in `on_cpu` whose stack reaches the entry point of its thread.
     pub whole: u64,
-    /// From the first event to the last one.
+    /// The time from the first event to the last.
     pub duration: Duration,
 }
 
@@ -289,7 +290,7 @@ struct PerfScriptReader {
     /// The sample whose frames are being read, innermost first.
     event: Option<Event>,
     frames: Vec<String>,
-    /// By thread: its stack when it stopped running, and the time of that.
+    /// By thread id: the thread's stack when it stopped running, and the time in microseconds when it was switched out.
     stopped: HashMap<u32, (String, Option<u64>)>,
     /// By thread and function: its latest known caller.
     callers: HashMap<u32, HashMap<String, String>>,
@@ -407,7 +408,7 @@ fn add_callers(callers: &HashMap<String, String>, frames: &mut Vec<String>) {
     }
 }
 
-/// `ADDRESS FUNCTION`
+/// The function name in a stack line of the form `ADDRESS FUNCTION`, with a suffix if the function is in the kernel.
 fn frame(line: &str) -> Option<String> {
     let (address, function) = line.trim().split_once(' ')?;
     // The kernel has the upper half of all addresses.

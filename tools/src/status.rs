@@ -142,7 +142,7 @@ impl ClusterStatus {
         self.shards.iter().map(ShardStatus::report)
     }
 
-    /// The nodes with a shard of which this holds.
+    /// The nodes that have a shard for which `holds` returns true.
     #[doc(hidden)]
     pub fn nodes_where(&self, holds: impl Fn(&ShardReport) -> bool) -> BTreeSet<u64> {
         self.reports().filter(holds).map(|shard| shard.node).collect()
@@ -181,7 +181,7 @@ impl ClusterStatus {
         self.reports().flat_map(|shard| shard.doubled_nodes).collect()
     }
 
-    /// New nodes that take no part yet, each with the nodes that it has not met.
+    /// New nodes that take no part yet, each with the founding nodes that it has not met.
     #[must_use]
     pub fn newcomers(&self) -> BTreeMap<u64, Vec<u64>> {
         self.reports()
@@ -202,7 +202,7 @@ impl ClusterStatus {
         self.reports().flat_map(|shard| shard.joining_nodes).collect()
     }
 
-    /// The groups that have fewer voters than they should, each with both numbers.
+    /// The groups that have too few voters, each with the actual and the wanted number.
     #[must_use]
     pub fn groups_short_of_voters(&self) -> BTreeMap<u32, (u64, u64)> {
         let counted = self.shards.iter().flat_map(|shard| {
@@ -213,7 +213,7 @@ impl ClusterStatus {
         counted.filter(|(_, (voters, wanted))| voters < wanted).collect()
     }
 
-    /// What the machines withhold from the nodes, one line each.
+    /// What the machines withhold from their nodes: one line for each such caveat, with the nodes that report it.
     #[doc(hidden)]
     #[must_use]
     pub fn caveats(&self) -> Vec<String> {
@@ -241,7 +241,7 @@ impl ClusterStatus {
         reported.collect()
     }
 
-    /// One sentence for an error message.
+    /// Lists the groups without a leader and the shards that do not answer, for an error message.
     #[must_use]
     pub fn why_not_serving(&self, unserved: &[u32]) -> String {
         let mut parts = Vec::new();
@@ -256,7 +256,8 @@ impl ClusterStatus {
     }
 }
 
-// The signatures of these are frozen, and take a key or borrow from `rest`. No other code reads a status by name.
+// These methods look up fields of `rest` by name, because their frozen signatures take a key or return borrowed text.
+// All other code uses the typed reports.
 impl ClusterStatus {
     /// The clusters that these nodes belong to, by id; more than one if an old cluster runs beside a recovered one.
     #[must_use]

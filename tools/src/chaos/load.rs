@@ -27,7 +27,8 @@ use super::history::is_write;
 use crate::credentials;
 
 const HOT_KEYS: u32 = 6;
-/// Keys of one tag live in one group, so that a request can name two of them.
+/// The number of hash tags among the hot keys. Keys with the same tag live in one group, so a request can name two of
+/// them.
 const TAGS: u32 = 3;
 /// Deadlines of calls.
 const TIMEOUTS: [Duration; 3] = [Duration::from_millis(300), Duration::from_secs(1), Duration::from_secs(5)];
@@ -236,7 +237,7 @@ struct Worker {
     seed: u64,
     values: u64,
     fresh: u64,
-    /// The last value that it saw for each hot key.
+    /// The last value that this client saw for each key.
     seen: BTreeMap<Vec<u8>, Option<Vec<u8>>>,
 }
 

@@ -54,7 +54,7 @@ impl NetworkMember {
 pub struct Network {
     name: String,
     nodes: u64,
-    /// (from, to): packets of the first never reach the second.
+    /// The cut links as (sender, receiver): packets in that direction are dropped.
     cuts: BTreeSet<(NetworkMember, NetworkMember)>,
     dropped: u64,
 }
@@ -136,7 +136,7 @@ impl Network {
         })
     }
 
-    /// Removes the cuts among these.
+    /// Removes the cuts between any two of these members.
     ///
     /// # Errors
     /// When the rules cannot be set.

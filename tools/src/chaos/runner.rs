@@ -98,7 +98,7 @@ impl RunResult {
 #[derive(Debug)]
 pub struct Runner<'a> {
     environment: Environment<'a>,
-    /// Where temporary directories are made: a real disk.
+    /// The directory in which temporary directories are made. It must be on a real disk.
     parent: PathBuf,
     /// Where results are kept.
     out: Option<PathBuf>,
@@ -107,7 +107,7 @@ pub struct Runner<'a> {
 }
 
 impl<'a> Runner<'a> {
-    /// A runner. `quiet`: standard output is for JSON, lines go to standard error.
+    /// Creates a runner. With `quiet`, progress lines go to standard error, so that standard output is free for JSON.
     #[must_use]
     pub fn new(environment: Environment<'a>, parent: &Path, out: Option<&Path>, quiet: bool) -> Self {
         let (parent, out) = (parent.to_owned(), out.map(Path::to_owned));
@@ -226,7 +226,7 @@ fn remove_data(directory: &Path) -> Result<()> {
                 _ => {}
             }
         }
-        // Only some scenarios have one.
+        // Only some scenarios have a disk image.
         let _ = fs::remove_file(node.join("image"));
     }
     Ok(())

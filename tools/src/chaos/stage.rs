@@ -1,5 +1,9 @@
 //! The stage of one run: a cluster, its network and disks, a load, and methods to inject and heal faults.
 //!
+//! The "history" is the load's record of client calls. Its clock counts nanoseconds since the load started. The "mark"
+//! is a time on that clock from which the next acknowledged write is awaited. Methods that inject a fault set the mark
+//! and return the time of the fault.
+//!
 //! Invariants: a node that exits unexpectedly fails the run at the next wait. Every wait has a deadline and ends at ^C.
 //! Dropping the stage cleans up everything that it mounted, created or started.
 
@@ -25,7 +29,7 @@ use super::setup::{Environment, Setup};
 use crate::local_cluster::{Http, Lifetime, LocalCluster, Shape};
 use crate::status::{self, ClusterStatus};
 
-/// Generous, because nodes, clients and other programs may share two cores.
+/// The default limit for a wait. It is generous, because nodes, clients and other programs may share two cores.
 pub const PATIENCE: Duration = Duration::from_secs(60);
 /// The time allowed for an election with the default timers on a busy machine.
 pub const ELECTION_PATIENCE: Duration = Duration::from_secs(20);
@@ -34,7 +38,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// For this long before a power loss, disk requests are delayed by a tenth of it, so that some are in flight.
 const BEFORE_POWER_LOSS: Duration = Duration::from_millis(200);
 
-/// The stage.
+/// The cluster, load and fault injectors that a scenario works with.
 #[derive(Debug)]
 pub struct ChaosStage<'a> {
     environment: Environment<'a>,
@@ -302,10 +306,9 @@ impl<'a> ChaosStage<'a> {
         Ok(Duration::from_nanos(time.saturating_sub(since)))
     }
 
-    /// Waits until one of `ids` leads, then times a new write from `since`. Earlier ones may be the old leader's.
-    ///
-    /// # Errors
-    /// As [`Self::wait`].
+    /// Waits until one of `ids` leads and a new write is acknowledged. Records and returns the time from `since` until
+    /// then. Writes invoked before the new leader was seen do not count, because the old leader may have acknowledged
+    /// them.
     pub fn fail_over(&mut self, since: u64, ids: &[u64]) -> Result<Duration> {
         let new = self.wait_for_leader_among(ids)?;
         let elected = Duration::from_nanos(self.load()?.mark().saturating_sub(since));
@@ -315,7 +318,7 @@ impl<'a> ChaosStage<'a> {
         Ok(took)
     }
 
-    /// Notes a failover.
+    /// Records the duration of a failover for the report.
     pub fn failed_over(&mut self, took: Duration) {
         self.failovers_ms.push(milliseconds(took));
     }
@@ -493,26 +496,17 @@ impl<'a> ChaosStage<'a> {
         Ok(mark)
     }
 
-    /// The image below a node's data.
-    ///
-    /// # Errors
-    /// When the scenario has none.
+    /// The file system image that holds a node's data directory.
     pub fn image(&self, id: u64) -> Result<&Image> {
         self.images.get(&id).with_context(|| format!("node {id} has no disk that can be filled"))
     }
 
-    /// A client for steps.
-    ///
-    /// # Errors
-    /// When nobody answers.
+    /// A client for the scenario's own requests.
     pub fn console(&self) -> Result<Console> {
         Console::connect(&self.cluster.file().endpoints(), PATIENCE)
     }
 
-    /// A client for steps that may be refused: it gives up soon.
-    ///
-    /// # Errors
-    /// When nobody answers.
+    /// A client with a short timeout, for requests of the scenario that the cluster may refuse.
     pub fn short_console(&self) -> Result<Console> {
         Console::connect(&self.cluster.file().endpoints(), SHORT_TIMEOUT)
     }
@@ -559,7 +553,7 @@ impl<'a> ChaosStage<'a> {
 
 impl Drop for ChaosStage<'_> {
     fn drop(&mut self) {
-        // A process that waits for a stalled disk cannot be killed.
+        // Switch the disks off first: a process that waits for a stalled disk cannot be killed.
         self.disks.values().for_each(FaultyDisk::switch_off);
     }
 }

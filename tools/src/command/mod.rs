@@ -206,7 +206,8 @@ impl CliCommand {
     }
 }
 
-/// Warns of misspelt environment variables. It comes before the parser, which may miss what one of them was to give.
+/// Warns of misspelt environment variables. Runs before the parser, which may fail for lack of the value that a
+/// misspelt variable was meant to supply.
 pub(crate) fn check_variables() {
     for warning in shared::variables::unknown(env::vars_os(), Cli::command) {
         eprintln!("ringraft: warning: {warning}");

@@ -98,7 +98,8 @@ impl LocalCluster {
         bail!("there is no new cluster")
     }
 
-    /// Makes the credentials in the directory fit the users that were restored. Returns their new owner, if it changes.
+    /// Adapts the credentials in the cluster's directory to the restored users. Returns the user to whom the
+    /// credentials now belong, if that has changed.
     ///
     /// # Errors
     /// When the users cannot be read, or the credentials cannot be written.

@@ -65,7 +65,7 @@ pub struct LocalCluster {
     lifetime: Lifetime,
     file: ClusterFile,
     children: BTreeMap<u64, Child>,
-    /// The nodes that start in a cgroup of their own, and its list of processes.
+    /// By node id: the process list file of the cgroup in which that node starts, if it has its own cgroup.
     pub(crate) cgroups: BTreeMap<u64, PathBuf>,
     /// Further environment variables of nodes, by id.
     pub(crate) variables: BTreeMap<u64, Vec<(&'static str, std::ffi::OsString)>>,
@@ -131,20 +131,24 @@ impl LocalCluster {
         self.node_directory(id).join("data")
     }
 
-    /// The cluster's directory, as it is named to nodes. Their settings are text, so they get a directory whose name is not
-    /// UTF-8 as their working directory. If the nodes' data is under the name with replacement characters, it stays there.
+    /// The path by which the nodes' arguments refer to the cluster's directory.
+    ///
+    /// Settings are text, so a directory whose name is not UTF-8 becomes the nodes' working directory and is reached
+    /// through `WORKING_DIRECTORY`. Exception: if node data already exists under the lossy UTF-8 form of the name, that
+    /// form is used.
     fn dir_for_nodes(&self) -> PathBuf {
         let text = PathBuf::from(&*self.directory.to_string_lossy());
         let has_data = || self.ids().iter().any(|id| text.join(format!("node-{id}/data")).exists());
         if text == self.directory || has_data() { text } else { PathBuf::from(WORKING_DIRECTORY) }
     }
 
-    /// The data directory of one node, as it is named to that node.
+    /// The data directory of one node, as that node's `--data-dir` argument.
     fn data_argument(&self, id: u64) -> String {
         format!("{}/node-{id}/data", self.dir_for_nodes().display())
     }
 
-    /// The variables that its nodes do not inherit. A lasting cluster gets all, as its operator has set them.
+    /// The environment variables that the nodes do not inherit. A detached cluster inherits all, as its operator has
+    /// set them.
     fn withheld(&self) -> Vec<&'static str> {
         if self.lifetime == Lifetime::Tied { inherited::of_another_node(self.file.nodes.len()) } else { Vec::new() }
     }
@@ -462,7 +466,8 @@ impl LocalCluster {
             }
             let status = status::cluster(&self.file.addresses());
             let unserved = status.groups_without_leader(self.file.groups);
-            // Two founders of three elect a leader. The third could never take part if one of them went down now.
+            // Wait for every node, not only for leaders. Two of three founding nodes can elect a leader, but the third
+            // could never take part if one of the two went down before meeting it.
             if unserved.is_empty() && status.unreachable.is_empty() && status.newcomers().is_empty() {
                 self.file.initialised = true;
                 self.file.write(&self.directory)?;

@@ -23,7 +23,7 @@ use super::faults::{Fault, Faults, IoKind};
 use super::files::{Files, ROOT};
 use super::queue::Queue;
 
-/// Nothing is cached.
+/// The time for which the kernel may cache names and attributes: none.
 const NO_TIME: Duration = Duration::ZERO;
 const WRITE_BYTES_MAX: u32 = 1 << 20;
 const BACKGROUND_MAX: u16 = 256;
@@ -289,7 +289,7 @@ impl Filesystem for FileSystem {
     }
 
     fn flush(&self, _request: &Request, _inode: INodeNo, _handle: FileHandle, _owner: LockOwner, reply: ReplyEmpty) {
-        // A close is not a flush.
+        // FUSE sends `flush` when a file is closed. Unlike `fsync`, it makes nothing durable.
         reply.ok();
     }
 

@@ -31,7 +31,7 @@ struct FilesState {
     handles: BTreeMap<u64, (u64, Arc<File>)>,
     handle_last: u64,
     unsynced: BTreeMap<u64, Unsynced>,
-    /// Decides which sectors survive the last power loss; with `None`, none do.
+    /// The random source that decides which unsynced sectors survive the latest power loss. With `None`, none survive.
     chance: Option<SmallRng>,
     /// The damage done by that power loss.
     lost: Lost,
@@ -113,7 +113,7 @@ impl Files {
         self.lock().unsynced.get(&inode).map_or(0, Unsynced::end).max(durable)
     }
 
-    /// Opens a file of the directory; everything else is decided by the kernel.
+    /// Opens the backing file of an inode and returns a new handle. The open flags are left to the kernel.
     pub(super) fn open(&self, inode: u64) -> io::Result<u64> {
         let file = File::options().read(true).write(true).open(self.path(inode)?)?;
         let mut state = self.lock();
@@ -160,7 +160,7 @@ impl Files {
         apply(&file, &flushed)
     }
 
-    /// A successful flush.
+    /// Performs a successful flush: moves the file's unsynced writes to the backing file.
     pub(super) fn flush(&self, inode: u64, handle: u64) -> io::Result<()> {
         let file = self.file(handle)?;
         let mut state = self.lock();
@@ -220,7 +220,7 @@ impl Files {
         Ok(())
     }
 
-    /// A flush of a directory.
+    /// Flushes a directory, which makes its changes of names durable.
     pub(super) fn flush_names(&self, inode: u64) -> io::Result<()> {
         let dir = self.path(inode)?;
         // Strip the trailing separator that comes from joining the root's empty path.
@@ -231,7 +231,7 @@ impl Files {
         path.strip_prefix(&self.dir).map_err(io::Error::other)
     }
 
-    /// Power is lost.
+    /// Simulates a power loss: discards all unsynced writes and changes of names, or a random part of them.
     pub(super) fn lose(&self, loss: Loss) -> Result<()> {
         let mut state = self.lock();
         state.chance = match loss {

@@ -46,7 +46,8 @@ pub(super) fn crawling_leader(stage: &mut ChaosStage<'_>) -> Result<()> {
     Ok(())
 }
 
-/// Flushes so slow that heartbeats, if they waited for them, would come too late.
+/// Slows the flushes of all disks so much that a heartbeat that waited for one would come too late. The leader must
+/// stay.
 pub(super) fn slow_all(stage: &mut ChaosStage<'_>) -> Result<()> {
     let (leader, term) = stage.leader_and_term()?;
     let before = stage.load()?.acknowledged();
@@ -181,7 +182,7 @@ pub(super) fn lying(stage: &mut ChaosStage<'_>) -> Result<()> {
 }
 
 const GROWING_BYTES: usize = 64 << 10;
-/// More values than fit into the rest of one log file.
+/// The most values to write in one round. They are more than fit into the rest of one log file.
 const GROWING_MAX: u64 = 2_000;
 
 /// Cuts the power while log files are being created, so that zero-fill, lengths and names are in flight too.
@@ -217,7 +218,7 @@ fn lose_all_at(stage: &mut ChaosStage<'_>, time: Duration, round: u64) -> Result
     Ok(lost)
 }
 
-/// The first round loses everything, the others tear what was being written.
+/// The kind of power loss for a round: the first round loses all unflushed data, and later rounds lose random sectors.
 fn loss_of(stage: &ChaosStage<'_>, round: u64, id: u64) -> Loss {
     if round == 1 { Loss::All } else { Loss::SomeSectors(stage.seed() ^ (round << 8) ^ id) }
 }

@@ -26,7 +26,7 @@ const WRITTEN: &[u8] = b"{fenced}tokens";
 const TTL: Duration = Duration::from_secs(1);
 const HOLDERS: u64 = 4;
 const ROUNDS: u32 = 18;
-/// How wrong a clock may be, in seconds.
+/// The offsets by which a node's clock may be set wrong, in seconds.
 const OFFSETS: [i64; 6] = [0, 3, -3, 3_600, -3_600, 30 * 86_400];
 
 /// What holders have seen.
@@ -70,7 +70,7 @@ pub(super) fn fenced(stage: &mut ChaosStage<'_>) -> Result<()> {
     Ok(())
 }
 
-/// Each round sets a clock, and then hits one node or all.
+/// Each round gives one node's clock a random offset, injects a fault into one node or all, and heals that fault.
 fn faults(stage: &mut ChaosStage<'_>, random: &mut SmallRng) -> Result<()> {
     for round in 0..ROUNDS {
         let ids = stage.ids();
@@ -98,7 +98,8 @@ fn faults(stage: &mut ChaosStage<'_>, random: &mut SmallRng) -> Result<()> {
     Ok(())
 }
 
-/// Takes the lock again and again. Its runtime has one thread, so a sleep pauses the renewals too.
+/// Runs one holder, which takes the lock again and again. Its runtime has one thread, so a blocking sleep also pauses
+/// the renewals of the lock.
 fn compete(endpoints: &[String], seed: u64, stop: &AtomicBool) -> Result<Holdings> {
     let (mut random, mut seen) = (SmallRng::seed_from_u64(seed), Holdings::default());
     tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(async {

@@ -146,7 +146,7 @@ pub(super) fn zones(stage: &mut ChaosStage<'_>) -> Result<()> {
         let others = stage.others(zone);
         stage.split(zone, &others)?;
         stage.sleep(STEP_DOWN)?;
-        // A leader that is left has heard a majority since the cut.
+        // After that wait, any remaining leader has heard from a majority since the cut.
         stage.wait("a leader of every group", ELECTION_PATIENCE, |stage| {
             Ok(stage.ask(&others).groups_without_leader(groups).is_empty().then_some(()))
         })?;

@@ -12,7 +12,8 @@ use crate::chaos::protocols::{KeyAction, KeyAnswer, Protocol, ProtocolClient};
 use crate::chaos::stage::{ChaosStage, PATIENCE};
 
 const VALUE_BYTES: usize = 64 << 10;
-/// The gateway tries for a second before it reports a full disk. So it takes more clients and larger values there.
+/// The load that fills the disks. It needs more clients and larger values than the load that fills the memory, because
+/// the gateway retries for a second before it reports a full disk.
 const AT_DISKS: Flood = Flood { clients: 96, value_bytes: 256 << 10, cause: DISK_FULL };
 const AT_MEMORY: Flood = Flood { clients: 16, value_bytes: VALUE_BYTES, cause: OUT_OF_MEMORY };
 const RESUME_TIMEOUT: Duration = Duration::from_secs(10);
@@ -33,7 +34,7 @@ pub(super) fn disks(stage: &mut ChaosStage<'_>) -> Result<()> {
     flood(stage, AT_DISKS, |room| room.disk_room_bytes)
 }
 
-/// Node 3 has the least memory, and follows.
+/// Fills the memory while node 3, which has the least, is a follower.
 pub(super) fn smaller_follower(stage: &mut ChaosStage<'_>) -> Result<()> {
     stage.stop_in_order(3)?;
     stage.wait_for_leader_among(&[1, 2])?;
@@ -128,12 +129,12 @@ pub(super) fn overwrite(stage: &mut ChaosStage<'_>) -> Result<()> {
     Ok(())
 }
 
-/// A figure of a node's space; 0 if it does not answer.
+/// The value that `of` selects from a node's report of its memory and disk space; 0 if the node does not answer.
 fn figure(stage: &ChaosStage<'_>, node: u64, of: fn(RoomReport) -> Option<u64>) -> u64 {
     stage.reports(node).first().and_then(|shard| of(shard.room?)).unwrap_or(0)
 }
 
-/// Asks until the node is not too busy.
+/// Sends a request, and retries while the node answers that it is busy.
 fn ask(client: &mut ProtocolClient, key: &str, action: KeyAction<'_>) -> Result<KeyAnswer> {
     let deadline = Instant::now() + PATIENCE;
     loop {

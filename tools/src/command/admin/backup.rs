@@ -52,8 +52,8 @@ Examples:
 
 Exit code 1: the backup is damaged or not complete.";
 
-/// Give up on a node that answers nothing for this long. A replica that takes a large snapshot replies late, but its
-/// node still answers other requests.
+/// How long a node may answer nothing before another node is tried. A replica that takes a large snapshot replies late,
+/// but its node still answers other requests.
 const SILENCE: Duration = Duration::from_secs(10);
 /// How long the nodes together may take for the snapshot of one group.
 const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(1_800);
@@ -418,7 +418,7 @@ impl BackupOutput {
         }
         self.file = None;
         let dir = self.path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
-        // A directory that takes files may be closed to readers.
+        // Skip the flush if the directory cannot be opened: it may be writable but not readable.
         if let Ok(opened) = File::open(dir) {
             if_supported(opened.sync_all()).map_err(of_target(dir))?;
         }

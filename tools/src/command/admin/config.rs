@@ -161,7 +161,7 @@ fn check(arguments: &Check) -> Result<CommandOutcome> {
     let checked = resolved.as_ref().map_err(Clone::clone).and_then(|resolved| resolved.check());
     let (missing, mut warnings) =
         resolved.as_ref().map(|resolved| (resolved.config.missing(), resolved.warnings.clone())).unwrap_or_default();
-    // The file may be meant for another machine, so this is no error.
+    // The file may be meant for another machine, so problems with its certificates or data directory are only warnings.
     let valid = resolved.ok().and_then(|resolved| resolved.validate().ok());
     let mut obstacles = Vec::new();
     match valid.as_ref().map(|config| (config, config.tls_keys())) {

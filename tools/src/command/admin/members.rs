@@ -215,7 +215,7 @@ fn list(target: &ClusterArgs) -> Result<CommandOutcome> {
     }
     println!("{table}");
     println!("epoch {}, {} group(s)", topology.epoch(), topology.groups());
-    // A warning may say that the node would not start again.
+    // Print the nodes' warnings, because a warning may say that a node would not start again.
     for shard in &reports {
         shard.warnings.iter().for_each(|warning| eprintln!("ringraft: warning: node {}: {warning}", shard.node));
     }
@@ -234,7 +234,7 @@ fn version(reports: &[ShardReport], id: u64) -> Option<String> {
     own.chain(of_peers).find(|(node, release)| *node == id && !release.is_empty()).map(|(_, release)| release.clone())
 }
 
-/// What a restart of a node would put in force, if that is known.
+/// The changed settings of a node that take effect only at a restart; `None` if that is unknown.
 fn needs_restart(reports: &[ShardReport], id: u64) -> Option<Vec<String>> {
     let own = reports.iter().find(|shard| shard.node == id)?;
     let shards = own.next_shards.filter(|shards| usize::from(*shards) != own.shard_addresses.len());
@@ -244,7 +244,7 @@ fn needs_restart(reports: &[ShardReport], id: u64) -> Option<Vec<String>> {
 /// The nodes with at least one shard that does not answer.
 fn down(topology: &Topology) -> Vec<u64> {
     let answers = |node: &NodeRecord| {
-        // Only the first port is known of a node that may have another number of shards.
+        // While the number of shards changes, only the address of a node's first shard is certain.
         let known = if topology.next_shards().is_some() { 1 } else { node.addresses.len() };
         node.addresses[..known].iter().all(|address| admin::connect(address).is_ok())
     };
@@ -274,7 +274,8 @@ fn document(topology: &Topology) -> Value {
     json!({ "epoch": topology.epoch(), "groups": topology.groups(), "nodes": nodes, "removed": removed })
 }
 
-/// Says so if the removal of a node has taken a replacement back. It may not end while the old node is down.
+/// Reports if removing a joining node has cancelled a replacement, so that the old node stays. The removal may not
+/// complete while the old node is down.
 fn report_undone_replacement(topology: &Topology, removed: u64) {
     let seat = topology.nodes().iter().find(|node| node.id.0 == removed).map(|node| node.seat);
     let is_former = |node: &&NodeRecord| Some(node.seat) == seat && node.state == NodeState::Active;

@@ -172,7 +172,7 @@ pub(super) fn named(groups: &[u32]) -> String {
     }
 }
 
-/// A line for each node that an operator has chosen to lead groups.
+/// A line for each node that an operator has pinned as the leader of some groups.
 fn pins(status: &ClusterStatus) -> impl Iterator<Item = String> {
     status.shards.chunk_by(|one, other| one.node == other.node).filter_map(|shards| {
         let groups: Vec<u32> = shards.iter().flat_map(|shard| shard.report().pinned_groups).collect();

@@ -73,7 +73,7 @@ pub(super) struct Listing {
     filter: LockKeyFilter,
 }
 
-/// Leaves out the keys that only serve a lock, unless the user asks for them.
+/// Hides the lease and queue keys of locks, unless the user asks for them.
 #[derive(Debug, Args)]
 pub(super) struct LockKeyFilter {
     /// Also show the lease and queue keys of locks. A prefix such as `job:token{job}:` shows those of one lock too.
@@ -129,7 +129,8 @@ pub(super) async fn fetch(client: &Client, arguments: &Listing) -> Result<(Vec<K
     let mut hidden_count = 0_u32;
     loop {
         if arguments.limit > 0 {
-            // One further key shows whether there are more. Pages grow with the hidden keys, so a long queue needs few of them.
+            // Ask for one extra key to learn whether there are more. The page size grows with the number of hidden
+            // keys, so that a long lock queue takes few requests.
             query.limit = (arguments.limit - items.len() as u32).saturating_add(1).max(hidden_count);
         }
         let page = client.range_with(&query, arguments.consistency, 0).await;

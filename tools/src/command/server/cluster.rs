@@ -231,7 +231,7 @@ pub(crate) fn run(arguments: ClusterCommand) -> Result<CommandOutcome> {
 
 /// The pause between two polls of the cluster's status.
 const PAUSE: Duration = Duration::from_millis(100);
-/// Long, because a node that joins a restored cluster must receive all the data.
+/// How long a node may take to join a restored cluster. The limit is long, because the node must receive all the data.
 const JOIN_TIMEOUT: Duration = Duration::from_secs(3_600);
 
 /// The number of groups of a new cluster.
@@ -322,8 +322,8 @@ fn start(arguments: &Start) -> Result<CommandOutcome> {
     Ok(SUCCESS)
 }
 
-/// Waits until the cluster serves, and each node has a link to another one. A majority serves without the others, and a
-/// node that all its peers refuse still answers.
+/// Waits until the cluster serves and each node has a link to another node. The link needs its own check: a majority
+/// serves without the other nodes, and a node that all its peers refuse still answers status requests.
 fn wait_until_linked(cluster: &mut LocalCluster, timeout: Duration) -> Result<ClusterStatus> {
     let (deadline, has_peers) = (Instant::now() + timeout, cluster.file().nodes.len() > 1);
     let is_alone = |shard: &&ShardStatus| has_peers && shard.shard == 0 && shard.report().peers_connected.is_empty();
@@ -369,7 +369,7 @@ fn wait_for_replicas(cluster: &LocalCluster) -> Result<()> {
     }
 }
 
-/// Nodes on one machine cannot listen on the same address.
+/// Refuses node arguments that would make several nodes on this machine listen on the same address.
 fn check_addresses(nodes: u64, node_arguments: &[String]) -> Result<()> {
     const ADDRESSES: [&str; 5] =
         ["--listen", "--http-address", "--grpc-address", "--metrics-address", "--pprof-address"];
@@ -384,7 +384,7 @@ fn check_addresses(nodes: u64, node_arguments: &[String]) -> Result<()> {
     }
 }
 
-/// A cluster keeps the shape it was made with.
+/// Refuses flags that differ from those with which the existing cluster was created.
 fn check_same(arguments: &Start, file: &ClusterFile) -> Result<()> {
     let same = |name: &str, asked: Option<u64>, has: u64| {
         ensure!(

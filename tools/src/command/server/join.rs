@@ -110,7 +110,7 @@ impl Join {
         self.prepare.is_some() || self.config.is_some()
     }
 
-    /// Where the new node is, by its file or by the flags.
+    /// The new node's data directory, address and id, from `--config` or else from the flags.
     fn newcomer(&self) -> Result<Newcomer> {
         let Some(file) = &self.config else {
             let (data_dir, address) =
@@ -187,7 +187,7 @@ pub(crate) fn run(arguments: &Join) -> Result<ExitCode> {
     Ok(node::serve(node, |config, tls, reload, observer| host::run_as(config, identity, tls, reload, observer)))
 }
 
-/// The file of `--prepare`. Like those of `cluster prepare`, it lets the node repair itself unless told otherwise.
+/// The text of the configuration file that `--prepare` writes. As in `cluster prepare`, `repair` defaults to `auto`.
 fn prepared_text(node: &Configured) -> Result<String> {
     let mut resolved = node.resolve()?;
     if resolved.origins.insert("repair", String::from("--prepare")).is_none() {
@@ -242,7 +242,7 @@ fn join(arguments: &Join, newcomer: &Newcomer, seeds: &[String]) -> Result<Resul
     }
 }
 
-/// The addresses of the nodes, if this is the gRPC address of one without TLS.
+/// Asks `seed` for the addresses of the nodes over gRPC without TLS. Returns `None` if it does not answer that way.
 fn nodes_by_grpc(seed: &str) -> Option<Vec<String>> {
     let ask = async {
         let channel = Endpoint::from_shared(format!("http://{seed}")).ok()?.connect().await.ok()?;
@@ -282,8 +282,9 @@ fn until<T>(deadline: Instant, mut attempt: impl FnMut() -> Result<T>) -> Result
     }
 }
 
-/// Checks that the node can listen on all its addresses, before the cluster relies on it. A prepared node may get its
-/// address, or the right to a low port, only when it starts.
+/// Checks that the node can listen on all its addresses, before the cluster relies on it. For a node that is only
+/// prepared, errors other than a port in use are warnings: the node may get its address, or permission to bind a low
+/// port, only when it starts.
 fn check_addresses(config: &ValidNodeConfig, is_prepared: bool) -> Result<()> {
     let shards = (0..config.shards).map(|shard| (config.listen_address(shard), true));
     let services = own_addresses::of(config).into_iter().skip(1).map(|(_, address)| (address, false));

@@ -74,7 +74,7 @@ pub(crate) struct Configured {
 }
 
 impl Configured {
-    /// Where each value comes from.
+    /// Reads the configuration again, with the origin of each value.
     pub(crate) fn resolve(&self) -> Result<Resolved, NodeConfigError> {
         self.arguments.resolve()
     }
@@ -95,9 +95,10 @@ fn start(arguments: &NodeCommand) -> ExitCode {
         eprintln!("ringraft: cannot start a thread: {error}");
         return exit_code(exit::CANNOT_START);
     }
-    // Until the node can reload its configuration, that request must not end it.
+    // Catch SIGHUP now, so that a reload request does not end the node before it can reload.
     signal_hook::flag::register(signal_hook::consts::SIGHUP, std::sync::Arc::default()).ok();
-    // A configuration that is refused is reported below, where it is read again with the new number.
+    // Apply a pending change of the number of shards. An invalid configuration is reported below, where it is read
+    // again with the new number of shards.
     if let Ok((config, _)) = arguments.node.load_within(open_files())
         && let Err(error) = change_shards(&config, |line| eprintln!("ringraft: {line}"))
     {
@@ -132,7 +133,7 @@ pub(super) fn is_new(config: &ValidNodeConfig) -> bool {
     !config.data_dir.join(layout::IDENTITY).exists()
 }
 
-/// Says so if a cluster that is being created will not use this machine.
+/// Warns if a new cluster has too few shards to use the cores of this machine.
 pub(super) fn warn_of_unused_cores(config: &ValidNodeConfig) {
     if let Some(warning) = cores::unused(config.shards, host::usable_cores()) {
         eprintln!("ringraft: warning: {warning}");
@@ -220,7 +221,7 @@ pub(crate) fn serve(
 fn restart(words: &[OsString]) -> ExitCode {
     eprintln!("ringraft: note: the cluster has another number of shards than this node: it starts again, to follow");
     standard_error::finish();
-    // After an upgrade, the path of the running program no longer exists.
+    // After an upgrade, the path of the running program may no longer exist. Then run the same binary through `/proc`.
     let program = std::env::current_exe().ok().filter(|path| path.exists()).unwrap_or_else(|| "/proc/self/exe".into());
     let error =
         std::process::Command::new(program).arg0(std::env::args_os().next().unwrap_or_default()).args(words).exec();

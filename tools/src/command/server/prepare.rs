@@ -59,7 +59,8 @@ const ADMIN: &str = "admin";
 const INVENTORY: &str = "inventory.yml";
 const SCRAPE: &str = "prometheus/prometheus.yml";
 const PLAN: &str = "operator/plan.json";
-/// An added node does not take these from the others: the plan decides them, or they depend on the machine.
+/// The settings that an added node does not copy from the existing nodes: the plan decides them, or they depend on the
+/// machine.
 const CHOSEN: [&str; 6] = ["cluster_id", "shards", "tls", "tls_authorities", "open_network", "cpus"];
 
 /// Writes the files of a new cluster on several machines: a directory for each machine, and one for the operator.
@@ -211,7 +212,8 @@ fn add(arguments: &Prepare, hosts: Vec<Host>) -> Result<String> {
     Ok(steps)
 }
 
-/// The nodes that have a directory and are not deleted from the inventory. None may be at one of the `new` addresses.
+/// The existing nodes: each has a directory in `dir` and has not been deleted from the inventory. Fails if the
+/// inventory already has a node at one of the `new` addresses.
 fn present_nodes(dir: &Path, mut new: impl Iterator<Item = String>) -> Result<Vec<PresentNode>> {
     let text = text::read(&dir.join(INVENTORY), text::FILE_BYTES_MAX).unwrap_or_default();
     let hosts = insert::parse(&text).and_then(|mut inventory| insert::hosts(&mut inventory)?.as_object().cloned());
@@ -240,13 +242,13 @@ fn warn(present: &[PresentNode], nodes: &[PreparedNode]) {
     }
 }
 
-/// The ids of which there is a directory, a certificate or a note of the playbook.
+/// The ids in the names `node-N` and `node-N.*` in `dir`: node directories, certificates and the playbook's notes.
 fn ids_in(dir: &Path) -> io::Result<impl Iterator<Item = u64> + use<>> {
     let id = |entry: fs::DirEntry| entry.path().file_stem()?.to_str()?.strip_prefix("node-")?.parse::<u32>().ok();
     Ok(fs::read_dir(dir)?.flatten().filter_map(id).map(u64::from))
 }
 
-/// Writes what belongs to no node. Returns the authority, unless the cluster is open.
+/// Writes the files that belong to no single node. Returns the certificate authority, or `None` with `--open`.
 fn write_common(dir: &Path, plan: &Plan, old: Option<&Authority>, nodes: &[PreparedNode]) -> Result<Option<Authority>> {
     let [operator, prometheus, variables] = ["operator", "prometheus", "group_vars"].map(|name| dir.join(name));
     for directory in [&operator, &prometheus, &variables] {
@@ -291,7 +293,7 @@ fn write_node(dir: &Path, signer: Option<&Authority>, node: &PreparedNode) -> Re
     Ok(())
 }
 
-/// Copies the authority's certificate into the directory of one who must trust it.
+/// Copies the authority's certificate into the directory of `owner`: a node or Prometheus.
 fn copy_authority(dir: &Path, owner: &str) -> Result<()> {
     let text = text::read(&dir.join("operator/authority.pem"), text::FILE_BYTES_MAX)?;
     authority::write(&dir.join(owner).join("authority.pem"), &text, false)

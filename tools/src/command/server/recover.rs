@@ -51,9 +51,9 @@ The node in this directory never starts again.";
 
 /// How long a lost node may take to answer.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(1);
-/// With more groups, only the sums are printed.
+/// The most groups for which the plan prints a line each. With more groups, only the totals are printed.
 const LINES_MAX: usize = 32;
-/// The largest report or plan: several times that of a cluster with the most groups.
+/// The size limit for a report or a plan, in bytes. It is several times what a cluster with the most groups needs.
 const FILE_BYTES_MAX: usize = 64 << 20;
 
 /// Recovers what is left when a majority of the nodes is lost for good.

@@ -23,15 +23,17 @@ use ringraft_net::tls::Tls;
 use ringraft_tools::perf::{self, Process, RecordMode};
 use rustix::thread::{CpuSet, sched_getaffinity};
 
-/// Bodies are longer than the requests in them: values in base64, texts with escapes.
+/// The size limit of a body, as a multiple of the limit of a request. Base64 and escapes make a body longer than the
+/// request in it.
 const BODY_FACTOR: usize = 2;
-/// The maximum time to receive a body. A shorter timeout for the head lowers it too.
+/// The maximum time to receive a request body. A shorter `http_head_timeout_ms` lowers this limit too.
 const BODY_TIMEOUT_MAX: Duration = Duration::from_secs(10);
-/// How long the start waits for the names of other nodes. The gateway learns all nodes from its own one anyway.
+/// How long the start waits for the names of other nodes to resolve. The gateway learns all nodes from the local node
+/// anyway.
 const LOOKUP_TIMEOUT: Duration = Duration::from_millis(250);
-/// All threads of the gateway share one client of the cluster, whose single task cannot keep more of them busy.
+/// The most gateway threads. They share one client of the cluster, whose single task cannot keep more threads busy.
 const THREADS_MAX: usize = 8;
-/// Few connections do not lower the limit of watches below this.
+/// The lowest value to which a small `http_connections_max` lowers the limit of watches.
 const GATEWAY_WATCHES_MIN: u32 = 256;
 
 /// Starts the configured services. Returns `None` if there are none.
@@ -41,7 +43,8 @@ pub(crate) fn serve(config: &ValidNodeConfig, tls: &Tls, observer: &mut Observer
         return Ok(None);
     }
     let threads = threads(config.shards, &config.cpus.0, &sched_getaffinity(None).unwrap_or_default());
-    // HTTP/2 carries many watches on one connection, and each takes about the memory of a connection.
+    // Limit watches like connections: HTTP/2 carries many watches on one connection, and each takes about as much
+    // memory as a connection.
     let watches_max = config.watches_max.min(config.http_connections_max.max(GATEWAY_WATCHES_MIN)) as usize;
     let (sources, stopping) = (sources(observer), observer.stopping());
     let metrics = observer.clone();
@@ -134,7 +137,7 @@ fn settings(config: &ValidNodeConfig, tls: &Tls) -> Result<Settings> {
         answers_bytes_max: config.http_answers_bytes_max as usize,
         write_timeout: Duration::from_millis(config.http_write_timeout_ms),
         body_bytes_max: config.request_bytes_max as usize * BODY_FACTOR,
-        // A body is copied a few times on its way to a leader.
+        // Bodies get only 1/32 of the memory budget, because each is copied a few times on its way to a leader.
         bodies_bytes_max: NonZero::new(config.memory_budget_bytes() as usize / 32).map_or(usize::MAX, NonZero::get),
         request_bytes_max: config.request_bytes_max as usize,
         head_timeout,

@@ -22,7 +22,7 @@ use tokio::time::timeout_at;
 
 use crate::command::shared::outcome::Usage;
 
-/// How long after its deadline a client may still say why it has not connected.
+/// How long to wait past the deadline for the client's own connection error, which names the cause.
 const LAST_WORDS: Duration = Duration::from_millis(500);
 
 /// The value of `--timeout-ms` if it is not given.
@@ -62,7 +62,7 @@ fn cluster_id(text: &str) -> Result<[u8; 16], &'static str> {
     id.map(u128::to_be_bytes).ok_or("expected 32 hexadecimal digits")
 }
 
-/// Makes `--endpoints` optional, for a command that only looks.
+/// Makes `--endpoints` optional, for a read-only command. The default is the node on this machine.
 pub(crate) fn or_own_node(endpoints: Arg) -> Arg {
     let help = format!(
         "{} [default: the node in RINGRAFT_CONFIG or {NODE_FILE}]",
@@ -71,7 +71,8 @@ pub(crate) fn or_own_node(endpoints: Arg) -> Arg {
     endpoints.required_unless_present(Resettable::Reset).help(help)
 }
 
-/// The address that the node of this machine or container is configured with. It also takes that node's certificate.
+/// The address of the node that is configured on this machine or container. If that node requires TLS, its certificate
+/// becomes the credentials of this process.
 fn own_node() -> Result<Vec<String>> {
     let mut node = NodeArgs::from_arg_matches(
         &NodeArgs::augment_args(clap::Command::new("node")).try_get_matches_from(["node"])?,
@@ -88,7 +89,7 @@ fn own_node() -> Result<Vec<String>> {
 }
 
 impl ClusterArgs {
-    /// The initial addresses to connect to, those that answer first. They belong to one cluster.
+    /// The initial addresses to connect to. They belong to one cluster, and those that have answered come first.
     pub(crate) fn endpoints(&self) -> Result<Vec<String>> {
         if let Some(greeted) = self.greeted.get() {
             return Ok(greeted.clone());
@@ -235,7 +236,8 @@ pub(crate) async fn connect(target: &ClusterArgs) -> Result<Client> {
         tls: credentials::tls_of(&endpoints),
         ..Options::default()
     };
-    // The greeting has used some of the time. Otherwise the client gives up first, and knows the cause.
+    // The client has its own timeout, but finding the endpoints has already used some of the time. If that was quick,
+    // the client times out before this outer limit and reports the cause.
     let connected = timeout_at((deadline + LAST_WORDS).into(), Client::connect(&endpoints, options)).await;
     let silence = || Some(format!("no answer from {}", endpoints.join(", ")));
     connected
@@ -257,7 +259,7 @@ pub(crate) async fn request(
     Ok(OperationAnswer { result, position: answer.position })
 }
 
-/// Adds the cause to the error of a call, and says if the call was not done.
+/// Adds the cause to the error of a call, and adds "not done" if the call certainly had no effect.
 pub(crate) async fn explained<T>(client: &Client, result: Result<T, ClientError>) -> Result<T> {
     client.explained(result).await.map_err(|error| match error.error.is_outcome_unknown() {
         true => anyhow::Error::new(error),

@@ -20,7 +20,7 @@ pub(super) struct StatusSample {
     pub(super) members: Vec<u64>,
 }
 
-/// How long something takes.
+/// The mean and the maximum of a latency.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub(super) struct LatencyFigures {
     /// The mean between the two samples, in microseconds.
@@ -35,7 +35,7 @@ pub(super) struct NodeRow {
     pub(super) node: u64,
     /// The shards that answer.
     pub(super) shards: usize,
-    /// Replicas, and groups it leads.
+    /// The number of replicas on the node.
     pub(super) replicas: usize,
     pub(super) leads: usize,
     pub(super) clients: u64,
@@ -47,7 +47,7 @@ pub(super) struct NodeRow {
     pub(super) commit: LatencyFigures,
     /// Requests that wait for an answer.
     pub(super) waiting: u64,
-    /// The memory that it uses, and its budget.
+    /// The node's memory use and its memory budget.
     pub(super) memory_mib: Option<(u64, u64)>,
     pub(super) disk: &'static str,
 }
@@ -80,7 +80,7 @@ pub(super) struct Model {
 }
 
 impl Model {
-    /// The newest sample, with rates since the one before.
+    /// Computes the model from the sample `now`, with rates since the sample `before`.
     pub(super) fn new(before: Option<&StatusSample>, now: &StatusSample) -> Self {
         let status = &now.status;
         let mut shards: BTreeMap<u64, Vec<&ShardStatus>> = now.members.iter().map(|node| (*node, Vec::new())).collect();

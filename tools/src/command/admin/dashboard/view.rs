@@ -148,12 +148,12 @@ fn table<R>(all: &[R], columns: &[&Column<R>], is_good: fn(&R) -> bool, title: &
         .block(Block::new().borders(Borders::ALL).title(title))
 }
 
-/// A count of a node that answers.
+/// Formats a count, or `-` if the node does not answer.
 fn known(node: &NodeRow, count: &dyn ToString) -> String {
     if node.shards == 0 { "-".to_owned() } else { count.to_string() }
 }
 
-/// `1:L 2:F`.
+/// Formats one value for each node, such as `1:L 2:F`.
 fn pairs<T>(pairs: &[(u64, T)], text: fn(&T) -> String) -> String {
     pairs.iter().map(|(node, what)| format!("{node}:{}", text(what))).collect::<Vec<_>>().join(" ")
 }

@@ -12,7 +12,8 @@
 //!
 //! Invariants: the length limit is enforced while a line is read. Blank lines are skipped. Malformed input is never
 //! guessed at: the error names its line. The output of [`line_of`] and [`object_of`] reads back as the same bytes,
-//! because a line that an export can have written is changed only with `--tidy`. `reading.rs` has what may change others.
+//! because a line that an export can have written is changed only with `--tidy`. `reading.rs` decides how other lines
+//! are cleaned up.
 
 use std::collections::VecDeque;
 use std::io::{ErrorKind, Read};
@@ -38,7 +39,7 @@ pub(crate) struct Item {
     pub(crate) key: Vec<u8>,
     /// The value; empty where only keys are read.
     pub(crate) value: Vec<u8>,
-    /// Bytes of the source that were read for it.
+    /// The number of input bytes that were read for this item.
     pub(crate) bytes: u64,
 }
 
@@ -51,9 +52,11 @@ pub(crate) struct Items<R, W> {
     doubts: Doubts<W>,
     form: Form,
     with_values: bool,
-    /// Whether the file is not as exports are: UTF-8 without a byte order mark, and a first line that ends with LF.
+    /// Whether the file shows signs of editing. An export is UTF-8 without a byte order mark, and its first line ends
+    /// with LF.
     is_edited: bool,
-    /// Whether a CR without an LF is a part of its line. It ends lines only in a file that begins without any LF.
+    /// Whether a CR without an LF is data instead of a line end. By default, such a CR ends lines only in a file that
+    /// has no LF at its start.
     keeps_cr: bool,
     /// Whether no pair was found yet.
     is_first: bool,
@@ -63,7 +66,7 @@ pub(crate) struct Items<R, W> {
 }
 
 impl<R: Read, W: FnMut(String)> Items<R, W> {
-    /// Reads pairs, or keys alone. `warn` gets a message for input that may not mean what it is read as.
+    /// Reads pairs, or only keys. `warn` gets a message for input that may be read differently than its author meant.
     pub(super) fn new(source: R, reading: Reading, with_values: bool, warn: W) -> Self {
         Self {
             lines: reading.lines(source),
@@ -129,7 +132,7 @@ impl<R: Read, W: FnMut(String)> Items<R, W> {
         if is_array || self.is_first && matches!(self.form, Form::Auto | Form::Json) && begins_document(text) {
             return self.document(text.to_vec());
         }
-        // `#fff=white` may be a pair.
+        // A leading `#` alone does not prove a comment: `#fff=white` may be a pair.
         let is_surely_comment = text.starts_with(b"# ") || self.with_values && !has_tab && !text.contains(&b'=');
         if text.starts_with(b"#") && self.doubts.drop_if(COMMENT, !is_exported && is_surely_comment) {
             return Ok(());
@@ -192,7 +195,8 @@ impl<R: Read, W: FnMut(String)> Items<R, W> {
             row.extend(&next);
             is_open = !is_odd(&next);
         }
-        // Otherwise a stray mark would swallow the rows up to the next one.
+        // Require a clean end of the cell. Otherwise a stray quotation mark would swallow all rows up to the next
+        // quotation mark.
         ensure!(behind_quoted_cells(row).is_some_and(<[u8]>::is_empty), NOT_CLOSED);
         Ok(())
     }
@@ -243,7 +247,8 @@ impl<R: Read, W: FnMut(String)> Items<R, W> {
     }
 }
 
-/// The members of which an object may have only one. [`Value`] would keep the last in silence.
+/// The members that a JSON object may have only once. Parsing into this type detects a duplicate, whereas [`Value`]
+/// would silently keep the last.
 #[derive(Deserialize)]
 #[allow(dead_code, reason = "only their number matters")]
 struct Members {
@@ -262,8 +267,8 @@ fn check_members<T: DeserializeOwned>(text: &[u8]) -> Result<()> {
 const BROKEN_CELL: &str = "quotation marks that make one cell of this line and the next ones";
 const NOT_CLOSED: &str = "a quotation mark is not closed at the end of a cell: close it, or say --exact if it is meant";
 
-/// What follows the closing mark within a quoted cell of a row, which a spreadsheet never writes. `None` if the last
-/// cell is still open.
+/// The first stray text between the closing quotation mark of a cell and the next tab. A spreadsheet never writes any,
+/// so the result is normally empty. `None` if the last cell of the row is still open.
 fn behind_quoted_cells(mut row: &[u8]) -> Option<&[u8]> {
     let mut behind: &[u8] = &[];
     while !row.is_empty() {

@@ -82,14 +82,15 @@ impl Reading {
     }
 }
 
-/// Decides about what is ambiguous in the current line, and warns of it.
+/// Decides how to read the ambiguous parts of the current line, and warns of them. To "tidy" a line is to drop what
+/// looks like formatting: surrounding blanks and quotation marks, comments and a header.
 pub(super) struct Doubts<W> {
     pub(super) reading: Reading,
     /// The number of the current line.
     pub(super) line: u64,
     /// Whether the current line is tidied without a flag, because no export can have written it.
     pub(super) drops: bool,
-    /// For each cause: how many lines were named, and the last of them.
+    /// For each cause of a warning: the number of lines reported so far, and the line number of the last.
     named: BTreeMap<&'static str, (u32, u64)>,
     warn: W,
 }
@@ -114,7 +115,8 @@ impl<W: FnMut(String)> Doubts<W> {
         self.reading.tidy || self.drops && !self.reading.exact
     }
 
-    /// Whether to drop what was found. If no flag says so, `by_default` does, with a warning.
+    /// Whether to drop the formatting that `found` describes. `--tidy` and `--exact` decide that. Without them,
+    /// `by_default` decides and a warning is given.
     pub(super) fn drop_if(&mut self, found: &'static str, by_default: bool) -> bool {
         if self.reading.exact || self.reading.tidy {
             return self.reading.tidy;
@@ -127,7 +129,8 @@ impl<W: FnMut(String)> Doubts<W> {
         by_default
     }
 
-    /// A line in UTF-8, or as it is if its bytes may be meant. `is_unicode`: the file itself has shown its encoding.
+    /// Converts a line to UTF-8, or leaves it unchanged if its raw bytes may be intended. `is_unicode` means that the
+    /// file's own encoding is already known to be Unicode.
     pub(super) fn decoded(&mut self, line: Vec<u8>, is_unicode: bool) -> Result<Vec<u8>> {
         const NOT_UTF8: &str = "bytes that are not UTF-8";
         if line.contains(&b'\r') {
@@ -158,7 +161,8 @@ impl<W: FnMut(String)> Doubts<W> {
         Ok(line)
     }
 
-    /// A key or a value. In a table, quotation marks come from a spreadsheet. Behind `=` they may as well be JSON.
+    /// Tidies a key or a value. By default, quotation marks are dropped only in a table, where a spreadsheet adds them.
+    /// After `=` they may be part of a JSON value.
     pub(super) fn field(&mut self, mut text: &[u8], is_table: bool) -> Vec<u8> {
         if trimmed(text) != text && self.drop_if(BLANKS, self.drops) {
             text = trimmed(text);
@@ -169,7 +173,7 @@ impl<W: FnMut(String)> Doubts<W> {
         }
     }
 
-    /// Warns if the line that has decided the form also fits another.
+    /// Warns if the line from which the format was detected also fits another format.
     pub(super) fn check_form(&mut self, line: &[u8], form: Form) {
         let separator = if form == Form::Tsv { b'\t' } else { b'=' };
         let Some(at) = line.iter().position(|byte| *byte == separator) else { return };
@@ -210,7 +214,8 @@ pub(super) fn trimmed(bytes: &[u8]) -> &[u8] {
     str::from_utf8(bytes).map_or(bytes.trim_ascii(), |text| text.trim_matches(is_blank).as_bytes())
 }
 
-/// The content of a quoted text at the start, in which a doubled mark is one, and what follows it.
+/// Splits off the quoted text at the start of `text`. Returns its content, in which a doubled `mark` stands for one,
+/// and the bytes after the closing mark.
 pub(super) fn quoted(text: &[u8], mark: u8) -> Option<(Vec<u8>, &[u8])> {
     let (mut inner, mut rest) = (Vec::new(), text.strip_prefix(&[mark])?);
     loop {

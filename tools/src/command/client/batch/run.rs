@@ -32,7 +32,7 @@ const REPORTED_MAX: u64 = 10;
 struct BatchSummary {
     /// Requests that succeeded, whether or not the key existed.
     done: u64,
-    /// Of these, keys without a value.
+    /// The number of successful requests whose key did not exist.
     missing: u64,
     /// Requests that certainly had no effect.
     failed: u64,
@@ -55,7 +55,7 @@ impl BatchSummary {
 struct AnsweredLine {
     item: Item,
     result: Result<OperationResult, ExplainedError>,
-    /// The bytes that the request has taken from the window.
+    /// The bytes that the request has reserved in the `ByteWindow`, which limits the bytes in flight.
     bytes: usize,
     time: Duration,
 }

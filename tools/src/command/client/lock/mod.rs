@@ -4,9 +4,9 @@
 //!   ringraft lock ── "held until ...", signals ──▶ lock-supervisor ──▶ the command ──▶ its processes
 //!         └── "have you got this signal too?" ──▶ lock-witness
 //! ```
-//! Invariant: the work has ended before anybody else can have the lock. The lock is lost a fifth of its time before it
-//! expires, and the command gets half of that to stop. If this process or the supervisor dies or stands still, the other one
-//! ends the work.
+//! Invariant: the command and its processes have ended before anybody else can have the lock. The lock counts as lost a
+//! fifth of its time to live before it expires, and the command gets half of that margin to stop. If either this
+//! process or the supervisor dies or hangs, the other ends the command.
 
 mod child;
 mod job;
@@ -134,7 +134,8 @@ impl RunLocked {
     }
 }
 
-/// The processes of one run.
+/// The helper processes of one run, and how far the run has got. The supervisor runs the command. The witness shows
+/// whether a signal was sent to the whole process group.
 struct Family {
     witness: Child,
     supervisor: Child,
@@ -188,7 +189,7 @@ async fn take(arguments: &RunLocked, family: &Family) -> Result<Option<Lock>> {
     let value = arguments.value.clone().unwrap_or_else(own);
     let times = (Duration::from_millis(arguments.chosen_ttl_ms()), timeout());
     let lock = client.lock_unless(arguments.name.clone().into(), value.into(), times, cancelled()).await;
-    // The command has not run, whatever became of the request.
+    // Report a plain failure even if the request's outcome is unknown: the command has not run in any case.
     client.explained(lock).await.map_err(|error| anyhow!("cannot take the lock {:?}: {error}", arguments.name))
 }
 
@@ -261,7 +262,8 @@ async fn hold(arguments: &RunLocked, lock: &Lock, family: &Arc<Family>, orphans:
         },
         () = overdue => Ending::Lost,
     };
-    // What this user may not kill keeps the lock.
+    // The supervisor is dead or overdue, so this process ends the command's processes. If this user may not signal some
+    // of them, keep the lock until they have ended.
     family.witness.end();
     if !orphans.signal(0) {
         orphans.signal(libc::SIGTERM);

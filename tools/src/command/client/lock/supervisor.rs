@@ -1,7 +1,9 @@
 //! The process between `ringraft lock` and its command. It ends the work unless it hears in time that the lock is still held.
 //!
-//! Invariant: it never blocks on its parent, and has left the process group. So it outlasts whatever kills or stops
-//! the parent, alone or with its group.
+//! "The work" is the command with all processes that it starts, and "the parent" is `ringraft lock`.
+//!
+//! Invariant: the supervisor never blocks on the parent, and has left the parent's process group. So it keeps running
+//! when the parent is killed or stopped, alone or with its group.
 
 use std::fs;
 use std::io::{self, ErrorKind};
@@ -28,7 +30,7 @@ pub(super) enum Order {
         until_us: u64,
     },
     HeldUntil(u64),
-    /// The parent got a signal, alone or with its process group.
+    /// The parent has received a signal. `is_for_group` means that it was sent to the parent's whole process group.
     Signal {
         signal: i32,
         is_for_group: bool,
@@ -38,11 +40,11 @@ pub(super) enum Order {
     ReportedUntil(u64),
 }
 
-/// How the work has ended.
+/// How the command and its processes have ended.
 #[derive(Clone, Copy, Serialize, Deserialize)]
 pub(super) enum Ending {
     Code(u8),
-    /// The caller must see this signal, not an exit code.
+    /// This signal ended the command. `ringraft lock` dies of the same signal, so that its caller sees no exit code.
     Signal(i32),
     /// The lock was lost, and all processes have ended.
     Lost,
@@ -59,11 +61,12 @@ struct Supervisor<'a> {
     until_us: u64,
     ended_us: Option<u64>,
     reported_us: u64,
-    /// A signal has come that may have cut the command short, before it has waited for its processes.
+    /// Whether a signal may have ended the command before it had waited for its own processes.
     is_interrupted: bool,
-    /// The latest signal, if it has asked all processes to end.
+    /// The latest fatal signal, if it asked all processes of the command to end.
     sent_to_all: Option<i32>,
-    /// The latest signal of which the parent dies if the command does.
+    /// The latest fatal signal, unless it was passed on to all processes. If the command dies of it, so does the
+    /// parent.
     shared_signal: Option<i32>,
 }
 
@@ -87,7 +90,8 @@ impl<'a> Supervisor<'a> {
         if started_us < until_us {
             job.start(&arguments.command, [(LOCK_NAME, arguments.name.clone()), (LOCK_TOKEN, token.to_string())])?;
         }
-        // A parent in another group of the same session would change how the kernel treats Ctrl-Z and a hangup.
+        // Leave the parent's process group by starting a new session. If this process, the command's parent, were in
+        // another group of the same session, the kernel would treat Ctrl-Z and a hangup differently.
         _ = setsid();
         Ok(Self {
             arguments,
@@ -105,7 +109,8 @@ impl<'a> Supervisor<'a> {
 
     fn supervise(mut self, parent: &Channel) -> Ending {
         let all = SignalSet::all_but(&[]);
-        // Signals from outside that are pending were for the group, which this process has just left.
+        // Discard pending signals unless the command sent them. They were meant for the process group that this process
+        // has just left.
         while let Some((signal, sender)) = all.take(Duration::ZERO) {
             if self.job.command == Some(sender) {
                 self.on_own_signal(signal, sender);
@@ -115,7 +120,9 @@ impl<'a> Supervisor<'a> {
         loop {
             let is_parent_gone = self.obey(parent, Duration::ZERO).is_err();
             if is_parent_gone || lock_clock_us() >= self.until_us {
-                // The work dies with a killed parent. But `sudo` can end its command only if it is asked to.
+                // If the parent was killed, kill the command's processes at once. Send SIGTERM first if the lock has
+                // run out, or if this user may not signal all of them: `sudo` can end its command only if it is asked
+                // to.
                 if !is_parent_gone || !self.job.signal(0) {
                     self.job.terminate(lock_clock_us().min(self.until_us) + self.arguments.grace_us());
                 }
@@ -138,7 +145,8 @@ impl<'a> Supervisor<'a> {
         }
     }
 
-    /// A signal for this process is meant for the command, as with `kill $PPID` or `pidof`. But systemd signals each process itself.
+    /// Passes a signal that was sent to the supervisor on to the command, for which `kill $PPID` or `pidof` meant it.
+    /// Signals from systemd are not passed on, because systemd signals each process itself.
     fn on_own_signal(&mut self, signal: i32, sender: i32) {
         let is_of_systemd = || fs::read(format!("/proc/{sender}/comm")).is_ok_and(|name| name == b"systemd\n");
         if signal != SIGCHLD && sender.cast_unsigned() != std::process::id() && !is_of_systemd() {
@@ -146,9 +154,9 @@ impl<'a> Supervisor<'a> {
         }
     }
 
-    /// Asks the processes that a failed command has left to end, unless they are ending already.
+    /// Sends SIGTERM to the processes that a failed command has left behind, unless they are already ending.
     fn signal_rest(&self, status: ExitStatus) {
-        // A SIGHUP that the command has survived was a reload.
+        // A SIGHUP that the command has survived was a request to reload, not to end.
         let sent = self.sent_to_all.filter(|signal| *signal != SIGHUP || status.signal() == Some(SIGHUP));
         let rest = self.job.processes();
         if status.success() && sent.is_none() {
@@ -162,8 +170,8 @@ impl<'a> Supervisor<'a> {
         }
     }
 
-    /// Whether the parent has reported all signals that came before the command ended. One for the whole group can end the
-    /// command before the parent has seen it.
+    /// Whether the parent has reported all signals that came before the command ended. A signal to the whole process
+    /// group can end the command before the parent has seen that signal.
     fn is_up_to_date(&mut self, parent: &Channel) -> bool {
         let ended_us = *self.ended_us.get_or_insert_with(lock_clock_us);
         if self.reported_us < ended_us {
@@ -173,7 +181,7 @@ impl<'a> Supervisor<'a> {
         self.reported_us >= ended_us
     }
 
-    /// Carries out the orders that have come. It waits for the first one for so long.
+    /// Carries out the orders that have arrived. Waits up to `within` for the first order.
     fn obey(&mut self, parent: &Channel, mut within: Duration) -> Result<(), Gone> {
         while let Some(order) = parent.receive(std::mem::take(&mut within))? {
             match order {
@@ -187,11 +195,13 @@ impl<'a> Supervisor<'a> {
         Ok(())
     }
 
-    /// Sends a signal to those whom it is meant for, unless they have got it with their group.
+    /// Sends a signal to the command, or to all its processes. Skips processes that have already received it as members
+    /// of the parent's process group.
     fn pass_on(&mut self, signal: i32, is_for_group: bool) {
         let is_fatal = Inherited::get().is_fatal(signal);
         let asks_to_end = is_fatal && [SIGTERM, SIGINT, SIGHUP].contains(&signal);
-        // A shell ends its script only if the program that it waits for dies of Ctrl-C.
+        // Ctrl-C is not passed on to all processes: a shell ends its script only if the program that it waits for dies
+        // of Ctrl-C.
         let is_typed = signal == SIGINT && is_for_group;
         let is_for_all = asks_to_end && !is_typed && self.arguments.signals == SignalScope::All;
         let receivers =

@@ -173,7 +173,8 @@ fn word_end(text: &str) -> usize {
     text.bytes().position(is_end).unwrap_or(text.len())
 }
 
-/// A word means what it does in a POSIX shell if it has quotation marks, or escapes a blank or a sign. So `C:\Users` stays whole.
+/// Unquotes one word. The rules of a POSIX shell apply only if the word has quotation marks, or a backslash before a
+/// blank or punctuation. So `C:\Users` stays unchanged.
 fn word(text: &str) -> Result<String, &'static str> {
     let escapes = text.as_bytes().windows(2).any(|pair| pair[0] == b'\\' && pair[1].is_ascii_punctuation());
     if escapes || text.contains(['"', '\'', ' ', '\t']) {

@@ -77,7 +77,8 @@ fn free_space(dir: &Path) -> Finding {
     }
 }
 
-/// Checks direct I/O in the directory, as the start of a node does and by a test write.
+/// Checks direct I/O in the directory, first as a starting node does and then by a test write. The returned flag says
+/// whether flushes can be measured there.
 fn direct_io(dir: &Path, backend: IoBackend, block_bytes: usize) -> (Finding, bool) {
     const CHECK: &str = "direct I/O";
     let remedy = "use a directory on ext4 or XFS that this user may write to";

@@ -115,7 +115,7 @@ impl Finding {
         Self::new(check, Level::Bad, finding, remedy)
     }
 
-    /// What only io_uring needs stops no node that may run without it.
+    /// Lowers a failed check of an io_uring requirement to a warning, if the node may fall back to epoll.
     fn with_fallback(mut self, backend: IoBackend) -> Self {
         if self.level == Level::Bad && backend != IoBackend::IoUring {
             self.level = Level::Warn;
@@ -163,14 +163,15 @@ pub(crate) fn run(arguments: &Doctor) -> Result<CommandOutcome> {
     Ok(CommandOutcome::of(worst != Level::Bad))
 }
 
-/// A vote costs a flush and a round trip, a heartbeat a round trip. The election timeout must be well above the worst
-/// case of both, or a slow flush is mistaken for a dead leader.
+/// The election timeout should be at least this many times a slow flush plus a slow round trip, which is what a vote
+/// costs. Otherwise a slow flush is mistaken for a dead leader.
 const FLUSHES_PER_ELECTION_TIMEOUT: u64 = 10;
 
 fn election_timeout(findings: &[Finding]) -> Finding {
     let p999 =
         |name: &str| -> Vec<u64> { findings.iter().filter_map(|finding| finding.values.get(name)?.as_u64()).collect() };
-    // Each disk has two findings, and a node takes the better method. The slowest disk counts.
+    // Each disk has one finding for each of the two flush methods, and a node uses the faster method. The slowest disk
+    // decides.
     let Some(flush_us) = p999("p999_us").chunks(2).filter_map(|disk| disk.iter().min().copied()).max() else {
         return Finding::new(
             "election timeout",

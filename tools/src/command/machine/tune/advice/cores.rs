@@ -5,9 +5,9 @@ use super::super::machine::Machine;
 use super::{Advice, Remedy, Requires, TunedNode};
 use crate::command::machine::cores::PINNED_CORES_MIN;
 
-/// Long enough for a flush of a good disk and a round trip to another machine.
+/// The advised spin time in microseconds: long enough for a flush of a good disk and a round trip to another machine.
 const SPIN_US: u64 = 100;
-/// More steal than this means that the hypervisor shares the CPU with other work.
+/// The highest acceptable steal time, in thousandths. More means that the hypervisor shares the CPU with other work.
 const STEAL_PERMILLE_MAX: u64 = 10;
 
 /// Proposes one physical core per shard, assuming one node per machine. The error says why not to pin.
@@ -131,7 +131,8 @@ pub(super) fn spin(machine: &Machine, node: &TunedNode) -> Advice {
     }
 }
 
-/// `isolcpus` affects the whole machine and needs a reboot.
+/// Checks whether the shards' cores are isolated. This is optional: `isolcpus` affects the whole machine and needs a
+/// reboot.
 pub(super) fn isolation(machine: &Machine, node: &TunedNode) -> Advice {
     const CHECK: &str = "isolated cores";
     if !machine.shows_isolated {

@@ -20,11 +20,11 @@ use crate::command::machine::place::NodeLocation;
 /// The node settings that affect the advice.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct TunedNode {
-    /// Where its log and its data are: the log first, because it is flushed for each write.
+    /// The directories of the node's log and data. The log comes first, because it is flushed for each write.
     pub(crate) dirs: Vec<PathBuf>,
     /// Shards, one thread each.
     pub(crate) shards: u16,
-    /// The setting `cpus`; empty: none.
+    /// The setting `cpus`; empty if the shards are not pinned.
     pub(crate) cpus: Vec<u16>,
     /// The setting `spin_before_park_us`.
     pub(crate) spin_us: u64,

@@ -14,7 +14,8 @@ use ringraft_engine::config::ClusterId;
 
 use crate::credentials;
 
-/// After the first answer, the other endpoints have this long, or as long as that answer took.
+/// After the first answer, how long to wait for the other endpoints. If that answer took longer, its time applies
+/// instead.
 const GRACE: Duration = Duration::from_millis(200);
 
 /// The cluster that this process talks to.

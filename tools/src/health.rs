@@ -1,6 +1,6 @@
 //! Checks whether a cluster is healthy, or would stay healthy without one of its nodes.
 //!
-//! The judgement itself is in the engine's `cluster_health`, where the simulator holds it to its word.
+//! The judgement itself is in the engine's `cluster_health`, where the simulator tests it.
 
 use std::collections::BTreeMap;
 

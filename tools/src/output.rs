@@ -131,7 +131,7 @@ pub fn to_standard_output(text: std::fmt::Arguments<'_>) {
 /// The most characters of one line on standard error.
 const LINE_CHARS_MAX: usize = 8_000;
 
-/// Messages quote files and flags, so each line is cut, and has nothing that a terminal would obey.
+/// Truncates each line and makes its control characters harmless to a terminal, because messages quote files and flags.
 fn harmless(text: &str) -> String {
     text.split('\n').map(|line| excerpt(line, LINE_CHARS_MAX) + "\n").collect()
 }

@@ -23,7 +23,7 @@ use anyhow::{Result, ensure};
 const LOWEST: u32 = 10_000;
 /// The first port of the kernel's ephemeral range, if `/proc` does not show it.
 const EPHEMERAL_DEFAULT: u32 = 32_768;
-/// Ports of a block: as many as a node can have.
+/// The number of ports in a block: as many as the shards of one node can need.
 const BLOCK: u32 = 256;
 
 /// The blocks of this process.

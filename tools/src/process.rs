@@ -44,7 +44,8 @@ pub(crate) fn is_exiting(pid: u32) -> bool {
     fs::read_to_string(format!("/proc/{pid}/stat")).is_ok_and(|stat| shows_exit(&stat))
 }
 
-/// See proc_pid_stat(5). The first thread can be a zombie while another one still frees the memory.
+/// Whether the text of `/proc/PID/stat` shows a process that is still exiting; see proc_pid_stat(5). A zombie counts
+/// only while it has other threads, which may still be freeing its memory.
 fn shows_exit(stat: &str) -> bool {
     const PF_EXITING: u64 = 4;
     let fields: Vec<&str> = stat.rsplit(')').next().unwrap_or_default().split_whitespace().collect();

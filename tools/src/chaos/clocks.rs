@@ -9,7 +9,7 @@ use anyhow::{Context, Result};
 /// The scenarios whose nodes have such clocks.
 pub(super) const SCENARIOS: [&str; 1] = ["locks"];
 
-/// Where distributions put the library.
+/// Finds libfaketime in the directories where distributions install it.
 pub(super) fn library() -> Result<PathBuf> {
     let within = fs::read_dir("/usr/lib").into_iter().flatten().flatten().map(|entry| entry.path());
     let dirs = ["/usr/lib", "/usr/lib64", "/usr/local/lib"].map(PathBuf::from).into_iter().chain(within);
@@ -17,7 +17,7 @@ pub(super) fn library() -> Result<PathBuf> {
     libraries.find(|library| library.exists()).context("needs libfaketime (Debian package libfaketime)")
 }
 
-/// The environment of a process whose clock is as wrong as [`set`] says in `file`.
+/// The environment variables that shift a process's wall clock by the offset that [`set`] writes to `file`.
 pub(super) fn variables(file: &Path) -> Result<Vec<(&'static str, OsString)>> {
     set(file, 0)?;
     Ok(vec![
@@ -29,7 +29,7 @@ pub(super) fn variables(file: &Path) -> Result<Vec<(&'static str, OsString)>> {
     ])
 }
 
-/// Makes a clock wrong by so many seconds. It jumps within two seconds.
+/// Sets the offset of a clock to `seconds`. The clock jumps to the new time within two seconds.
 pub(super) fn set(file: &Path, seconds: i64) -> Result<()> {
     let new = file.with_extension("new");
     fs::write(&new, format!("{seconds:+}\n"))?;

@@ -243,6 +243,7 @@ struct Worker {
 
 impl Worker {
     fn new(shared: Arc<LoadState>, client: u32, options: LoadOptions) -> Self {
+        // The multiplier (2^64 divided by the golden ratio) spreads the client number over all bits of the seed.
         let seed = options.seed ^ u64::from(client + 1).wrapping_mul(0x9E37_79B9_7F4A_7C15);
         let random = SmallRng::seed_from_u64(seed);
         Self { shared, client, options, random, seed, values: 0, fresh: 0, seen: BTreeMap::new() }
@@ -282,6 +283,7 @@ impl Worker {
     fn choose(&mut self) -> (Vec<Operation>, Consistency) {
         let tag = self.random.random_range(0..TAGS);
         let key = self.hot_key(tag);
+        // The ranges are percentages of all calls.
         let operations = match self.random.random_range(0..100) {
             0..30 => vec![Operation::Get { key }],
             30..35 => return (vec![Operation::Get { key }], Consistency::Stale),

@@ -21,6 +21,7 @@ use crate::local_cluster::NamespaceHost;
 use crate::namespace;
 
 const PREFIX: &str = "ringraft-chaos-";
+/// The last byte of the clients' IP address. Nodes use their ids, which are lower.
 const CLIENTS_HOST: u64 = 100;
 const TABLE: &str = "ringraft_chaos";
 

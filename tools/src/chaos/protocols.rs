@@ -38,7 +38,7 @@ pub(super) enum KeyAction<'a> {
 #[derive(Debug)]
 pub(super) enum KeyAnswer {
     Done,
-    /// The node's message.
+    /// The node refused for lack of memory or disk space, with this message.
     NoSpace(String),
     /// The node is busy, and has done nothing.
     Later,

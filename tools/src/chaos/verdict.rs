@@ -16,7 +16,8 @@ use crate::status::{ClusterStatus, GroupStatus};
 /// Writes that must be acknowledged after all faults are healed.
 const WRITES_AFTER: u64 = 100;
 
-/// Exceeds the sum of a node's queue and cache limits plus the small data set of a scenario.
+/// The most resident memory that a node may use. It exceeds the sum of a node's queue and cache limits plus the small
+/// data set of a scenario.
 const MEMORY_BYTES_MAX: u64 = 1 << 30;
 
 /// The statistics of a run.

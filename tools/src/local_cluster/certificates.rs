@@ -58,8 +58,9 @@ fn sign(authority: &Authority, node: &CertificateSubject<'_>) -> Result<()> {
     authority.node(node.id, &hosts, DAYS).map(drop)
 }
 
-/// Lets the commands on this machine operate a cluster whose users come from a backup. If the user `admin` lacks the role
-/// admin there, they act as a user who has it, or else as the first node. Returns that name.
+/// Lets the commands on this machine operate a cluster whose users come from a backup. If the restored user `admin`
+/// lacks the role admin, `admin.json` is pointed at the certificate of a user who has that role, or else of the first
+/// node. Returns the name of that user or node.
 pub(super) fn follow_users(cluster: &Path, document: &Document) -> Result<Option<String>> {
     let admins = || document.users.iter().filter(|(_, user)| user.roles.contains(ADMIN)).map(|(name, _)| name);
     if !document.enforced || admins().any(|name| name == "admin") {

@@ -57,7 +57,8 @@ pub struct ClusterFile {
     pub initialised: bool,
     /// Further arguments of every node.
     pub node_arguments: Vec<String>,
-    /// The founders' `--peers` value, saved when the nodes first change. Until then it follows from `nodes`.
+    /// The `--peers` value of the nodes that founded the cluster, saved at the first membership change. Until then it
+    /// follows from `nodes`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub founders: Option<String>,
     /// Whether all connections are TLS: see [`Shape::secure`].

@@ -8,7 +8,8 @@ use ringraft_engine::config::{NodeArgs, NodeConfig};
 
 pub(super) const CONFIG: &str = "RINGRAFT_CONFIG";
 
-/// Flags take the place of the others, such as `RINGRAFT_ID` and `RINGRAFT_DATA_DIR`.
+/// The variables that describe one particular node. Others of that kind, such as `RINGRAFT_ID` and `RINGRAFT_DATA_DIR`,
+/// are not listed because the node's flags override them.
 const OF_ONE_NODE: [&str; 17] = [
     "APP_GRPC_ADDR",
     "APP_METRICS_ADDR",
@@ -29,7 +30,8 @@ const OF_ONE_NODE: [&str; 17] = [
     "RINGRAFT_WAL_DIR",
 ];
 
-/// A cluster of one node can use them, unless they come with the id or the file of a node.
+/// The variables to withhold from a local cluster with this many nodes. A cluster of one node inherits all, unless the
+/// environment also has a node's id or configuration file.
 pub(super) fn of_another_node(nodes: usize) -> Vec<&'static str> {
     if nodes == 1 && ["RINGRAFT_ID", "APP_NODE_ID", CONFIG].iter().all(|name| env::var_os(name).is_none()) {
         return Vec::new();

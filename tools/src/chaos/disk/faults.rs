@@ -48,9 +48,9 @@ struct FaultState {
     settings: Settings,
     /// The power is off.
     off: bool,
-    /// Requests refused, held at a stall or set aside.
+    /// The number of requests that have met a fault: failed, delayed, stalled or set aside.
     hit: u64,
-    /// Writes that were set aside may be done.
+    /// Whether the writes that were set aside are released and may now run ("land").
     landing: bool,
 }
 

@@ -25,8 +25,11 @@ use super::queue::Queue;
 
 /// The time for which the kernel may cache names and attributes: none.
 const NO_TIME: Duration = Duration::ZERO;
+/// The largest write request that the kernel may send, in bytes.
 const WRITE_BYTES_MAX: u32 = 1 << 20;
+/// The most asynchronous requests that the kernel may have pending.
 const BACKGROUND_MAX: u16 = 256;
+/// The flags of every open file: no page cache, and writes to one file may run in parallel.
 const OPENED: FopenFlags = FopenFlags::FOPEN_DIRECT_IO.union(FopenFlags::FOPEN_PARALLEL_DIRECT_WRITES);
 
 /// The file system of one disk.

@@ -261,6 +261,7 @@ impl Files {
         self.spare(&mut self.lock(), inode, unsynced)
     }
 
+    /// Applies a power loss to one file's unsynced writes: stores the surviving sectors, and counts the lost ones.
     fn spare(&self, state: &mut FilesState, inode: u64, mut unsynced: Unsynced) -> Result<()> {
         let chance = &mut state.chance;
         let (survivors, lost, kept) = unsynced.lose(|| chance.as_mut().is_some_and(|chance| chance.random()));

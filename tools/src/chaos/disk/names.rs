@@ -36,9 +36,9 @@ impl NameChange {
 /// What a loss of power did to a name.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Undone {
-    /// It is gone.
+    /// The name no longer exists.
     Gone(PathBuf),
-    /// The file has its old name again.
+    /// The file at the first path is back at the second path, its old name.
     Renamed(PathBuf, PathBuf),
 }
 
@@ -91,7 +91,7 @@ impl NameChanges {
         asides.collect::<Vec<_>>().iter().try_for_each(fs::remove_file)
     }
 
-    /// Changes that no flush covered.
+    /// The number of changes that no flush has made durable.
     pub(super) fn pending(&self) -> usize {
         self.pending.len()
     }

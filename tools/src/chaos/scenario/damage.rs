@@ -15,10 +15,12 @@ const WRITES: u64 = 100;
 const KEYS: u64 = 400;
 const VALUE_BYTES: usize = 4 << 10;
 
-/// Snapshots are frequent, and the scrub hardly pauses.
+/// Node flags for automatic repair, with frequent snapshots and short pauses between scrubs (background checks of the
+/// files).
 pub(super) const AUTO: &[&str] = &["--repair=auto", "--scrub-interval-ms=200", "--snapshot-log-entries=200"];
 
-/// Without `repair = auto` a node stops until an operator allows the repair. That needs all other nodes.
+/// Repairs a damaged log with `ringraft repair`. Without `repair = auto`, the node stops until an operator allows the
+/// repair. The repair then needs all other nodes to be up.
 pub(super) fn by_command(stage: &mut ChaosStage<'_>) -> Result<()> {
     stage.console()?.write(0, KEYS, VALUE_BYTES)?;
     let damaged = stage.leader()?;
@@ -47,7 +49,8 @@ pub(super) fn by_command(stage: &mut ChaosStage<'_>) -> Result<()> {
     prove_whole(stage, damaged)
 }
 
-/// A running node replaces damaged files from its memory, and a start repairs them from the others, but not twice a day.
+/// Lets a node heal by itself. While it runs, it replaces damaged files from its memory. At a start, it repairs them
+/// from the other nodes, but refuses a second repair within `repair_pause_ms`.
 pub(super) fn by_itself(stage: &mut ChaosStage<'_>) -> Result<()> {
     stage.console()?.write(0, KEYS, VALUE_BYTES)?;
     let node = stage.leader()?;
@@ -123,7 +126,8 @@ fn wait_for(stage: &mut ChaosStage<'_>, node: u64, healing: Healing) -> Result<(
     Ok(())
 }
 
-/// The healed node starts again, and the cluster serves all keys with it in place of another node.
+/// Proves that the healed node has its data: it restarts while another node is down, and the cluster must serve all
+/// keys.
 fn prove_whole(stage: &mut ChaosStage<'_>, node: u64) -> Result<()> {
     stage.sleep(Duration::from_millis(200))?;
     let other = stage.others(&[node])[0];

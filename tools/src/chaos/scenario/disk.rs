@@ -241,6 +241,7 @@ pub(super) fn power_loss_leader(stage: &mut ChaosStage<'_>) -> Result<()> {
     Ok(())
 }
 
+/// The number of values that the follower misses while it is down.
 const MISSED: u64 = 6_000;
 const MISSED_BYTES: usize = 4 << 10;
 

@@ -7,7 +7,7 @@ use anyhow::{Context, Result, ensure};
 use crate::chaos::stage::{ChaosStage, PATIENCE};
 
 const WRITES: u64 = 100;
-/// Too little for one more file of the log.
+/// The free space that remains on a filled disk: too little for one more log file.
 const LEFT_BYTES: u64 = 2 << 20;
 const VALUE_BYTES: usize = 64 << 10;
 /// Enough values to fill a node's preallocated files.

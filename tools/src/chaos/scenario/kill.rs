@@ -7,7 +7,7 @@ use anyhow::{Result, ensure};
 use crate::chaos::stage::{ChaosStage, PATIENCE};
 
 const KEYS: u64 = 100;
-/// Less than a node's timeout for a graceful stop.
+/// How long a graceful stop may take. This is less than the node's own timeout for one.
 const STOP_WITHIN: Duration = Duration::from_millis(2_500);
 const VALUE_BYTES: usize = 64;
 

@@ -9,7 +9,8 @@ use super::super::stage::ChaosStage;
 
 /// Longest a change may take.
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(120);
-/// This founder stays, because the clients of the final read-back know only the founders.
+/// The id of the founding node that is never removed, because the clients of the final read-back know only the
+/// founders.
 const STAYS: u64 = 3;
 /// Writes acknowledged between two changes.
 const WRITES: u64 = 200;

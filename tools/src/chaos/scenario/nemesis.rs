@@ -17,6 +17,7 @@ const ROUNDS: u32 = 40;
 const WRITES: u64 = 100;
 
 pub(super) fn random(stage: &mut ChaosStage<'_>) -> Result<()> {
+    // The multiplier (2^64 divided by the golden ratio) turns consecutive seeds into very different ones.
     let mut random = SmallRng::seed_from_u64(stage.seed().wrapping_mul(0x9E37_79B9_7F4A_7C15));
     for round in 1..=ROUNDS {
         let what = fault(stage, &mut random)?;
@@ -40,6 +41,7 @@ fn fault(stage: &mut ChaosStage<'_>, random: &mut SmallRng) -> Result<String> {
     }
     let node = running[0];
     let some = running[..random.random_range(1..=running.len())].to_vec();
+    // The ranges are percentages of all rounds that get here.
     match random.random_range(0..100) {
         0..12 => kill(stage, &[node]),
         12..16 => kill(stage, &some),

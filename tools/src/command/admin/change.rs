@@ -28,7 +28,8 @@ pub(crate) fn shard_addresses(given: &[String], shards: u16) -> Result<Vec<Strin
     wildcard_problem(&given).map_or_else(|| internal::shard_addresses(&given, shards), Err).map_err(anyhow::Error::msg)
 }
 
-/// Ends a command whose change was accepted, if its user may not see what becomes of that.
+/// Handles a user who may change the cluster but not read its status: reports that the accepted change cannot be
+/// confirmed, and returns the exit code. Returns `None` if the status is not refused.
 pub(super) fn unconfirmed(target: &ClusterArgs) -> Option<CommandOutcome> {
     let refusal: StatusRefusal = status::shard(target.endpoints().ok()?.first()?).err()?.downcast().ok()?;
     let message = format!("the change is accepted, but not known to be complete: {refusal}");

@@ -234,7 +234,7 @@ fn version(reports: &[ShardReport], id: u64) -> Option<String> {
     own.chain(of_peers).find(|(node, release)| *node == id && !release.is_empty()).map(|(_, release)| release.clone())
 }
 
-/// The changed settings of a node that take effect only at a restart; `None` if that is unknown.
+/// What waits for a restart of a node: changed settings, or a replaced binary. `None` if that is unknown.
 fn needs_restart(reports: &[ShardReport], id: u64) -> Option<Vec<String>> {
     let own = reports.iter().find(|shard| shard.node == id)?;
     let shards = own.next_shards.filter(|shards| usize::from(*shards) != own.shard_addresses.len());

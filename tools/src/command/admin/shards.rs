@@ -53,7 +53,8 @@ pub(super) fn run(&Shards { shards, ref target, .. }: &Shards) -> Result<Command
     }
     let observe = || anyhow::Ok(resharding::report(&mut target.topology()?));
     let before = observe()?;
-    // The leader of group 0 refuses this, unless it runs 0.1.1.
+    // The leader of group 0 refuses `--end` while the running nodes have different numbers of shards. A leader of
+    // release 0.1.1 does not, so check it here.
     let may_be_unguarded = shards.is_none() && before.shards.iter().any(|shard| shard.release.is_empty());
     if may_be_unguarded && let Some(change) = Resharding::of(&before) {
         let is_split = !change.changed.is_empty() && !change.unchanged.is_empty();
@@ -61,7 +62,7 @@ pub(super) fn run(&Shards { shards, ref target, .. }: &Shards) -> Result<Command
     }
     let request = shards.map_or(AdminCommand::EndResharding, AdminCommand::BeginResharding).request();
     let deadline = Instant::now() + target.timeout();
-    // Halfway, group 0 may have no leader to ask.
+    // Do not ask again for a change that is already recorded: halfway through it, group 0 may have no leader.
     let is_recorded = Resharding::of(&before).is_some_and(|change| Some(change.shards) == shards);
     match if is_recorded { Changed::Accepted } else { admin::change_nodes(&target.endpoints()?, &request, deadline)? } {
         Changed::Accepted => {}
@@ -107,6 +108,7 @@ pub(super) fn run(&Shards { shards, ref target, .. }: &Shards) -> Result<Command
     Ok(SUCCESS)
 }
 
+/// Whether a node runs a release that cannot change its number of shards. Such a node does not report `old_clients`.
 fn has_old_node(report: &ClusterReport) -> bool {
     report.shards.iter().any(|shard| shard.old_clients.is_none())
 }

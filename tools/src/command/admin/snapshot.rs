@@ -30,7 +30,7 @@ Exit code 1: some replicas took no snapshot; the others did.";
 /// The interval between lines about a node that has not answered yet.
 const REPORT_EVERY: Duration = Duration::from_secs(10);
 
-/// While no snapshot of a group takes longer, the replicas of the next group are asked together.
+/// If every snapshot of a group takes less than this, the replicas of the next group are asked at the same time.
 const QUICK: Duration = Duration::from_millis(250);
 
 /// Takes a snapshot of one or all groups on every replica; prints the last log entry that each covers.

@@ -95,7 +95,8 @@ pub(crate) fn run(arguments: &TransferLeader) -> Result<CommandOutcome> {
     Ok(ending.outcome)
 }
 
-/// Without `to`, it lifts the pin of the group.
+/// Asks the group's leader to hand over to node `to`, or to any voter if that is 0. `None` lifts the group's pin
+/// instead.
 fn ask(topology: Topology, group: u32, to: Option<u64>, deadline: Instant) -> TransferReport {
     if group >= topology.groups {
         let message = format!("there is no group {group}; groups are 0 to {}", topology.groups.saturating_sub(1));

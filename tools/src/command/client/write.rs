@@ -54,7 +54,8 @@ impl FenceArgs {
         let Some((lock, version)) = self.lock.as_ref().zip(self.token) else { return Ok(None) };
         let tag = hash_tag(lock.as_bytes());
         let token_key = token_key(lock.as_bytes()).map_err(Usage::of)?;
-        // Other keys may be in the lock's group by chance, but not in every cluster.
+        // Require the lock's hash tag. A key with another tag may be in the lock's group by chance, but not in every
+        // cluster.
         if hash_tag(key) != tag {
             bail!(Usage::of(format!(
                 "the lock {lock:?} guards only keys with the tag {{{}}}",
@@ -65,7 +66,7 @@ impl FenceArgs {
     }
 }
 
-/// Carries out a write. With a time to live, a write that has set its key gives `Compared`.
+/// Carries out a write. With a time to live, a successful write has the result `Compared`, even if it is a plain put.
 pub(super) fn execute(
     target: &ClusterArgs,
     write: &Operation,

@@ -6,7 +6,8 @@ use std::ffi::OsString;
 
 use clap::Command;
 
-/// Every command that is not hidden is in one group.
+/// The groups of `ringraft --help`, each with its title and its commands. Every command that is not hidden is in one
+/// group.
 const GROUPS: [(&str, &str); 6] = [
     ("Keys", "put get delete cas list watch lock put-batch get-batch delete-batch shell"),
     ("Cluster", "cluster status dashboard wait node join format config tls access transfer snapshot"),

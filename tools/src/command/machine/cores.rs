@@ -1,18 +1,18 @@
 //! How many shards suit a machine.
 
-/// With fewer cores, other work is too likely to need the core that a shard is pinned to.
+/// The fewest cores on which shards should be pinned. With fewer, other work is too likely to need a shard's core.
 pub(super) const PINNED_CORES_MIN: usize = 4;
 /// The bound of the setting `shards`.
 const SHARDS_MAX: usize = 256;
 
-/// The number of shards that uses a machine. On a large one, one core in eight stays free for interrupts, the kernel
-/// and the thread of HTTP and gRPC.
+/// The number of shards that makes full use of `cores`. On a large machine, one core in eight stays free for
+/// interrupts, the kernel, and HTTP and gRPC.
 pub(crate) fn shards_for(cores: usize) -> u16 {
     let free = if cores < PINNED_CORES_MIN { 0 } else { cores.div_ceil(8) };
     (cores - free).clamp(1, SHARDS_MAX) as u16
 }
 
-/// What an operator should know if a node with these shards leaves cores unused.
+/// A warning if a node with this number of shards leaves cores unused.
 pub(crate) fn unused(shards: u16, cores: usize) -> Option<String> {
     let better = shards_for(cores);
     (shards < better).then(|| {

@@ -9,11 +9,11 @@ use ringraft_engine::exit;
 use ringraft_engine::identity::NodeIdentity;
 use ringraft_net::internal::shell_word;
 
-/// Other stores read these from the working directory without being told.
+/// Configuration files that other stores read from the working directory by default.
 const FILES: [&str; 2] = ["cluster.json", "raft.yaml"];
 
-/// The command line of this process with the flags that it lacks, if it has tried to create a node of a cluster on this
-/// machine, and has ended with `code`.
+/// Suggests a command after a failed first start: this process's command line plus the flags that it lacks. `code` is
+/// the exit code of the start. Returns `None` unless the start tried to create a node of a cluster on this machine.
 pub(super) fn completed(arguments: &NodeArgs, code: ExitCode) -> Option<String> {
     let is_one_of = |codes: &[i32]| codes.iter().any(|known| ExitCode::from(*known as u8) == code);
     let (mut config, mut more) = (arguments.resolve().ok()?.config, Vec::new());
@@ -37,7 +37,7 @@ pub(super) fn completed(arguments: &NodeArgs, code: ExitCode) -> Option<String> 
     let file = arguments.config.clone().or(unread.map(Into::into));
     let of_file = NodeArgs { config: file, ..NodeArgs::default() }.resolve_file().ok()?.config;
     let is_dir_of_file = of_file.id == 0 && of_file.data_dir == config.data_dir;
-    // One file for all nodes gives them the same directories and ports.
+    // Nodes that share one configuration file would share its directories and ports, so suggest separate ones.
     let is_taken = NodeIdentity::node_in(&config.data_dir).ok().flatten().is_some_and(|other| other != id);
     if is_taken && is_dir_of_file {
         more.extend([format!("--data-dir=data-{id}"), format!("--wal-dir=wal-{id}")]);

@@ -99,7 +99,8 @@ pub(crate) fn run(arguments: &Restore) -> ExitCode {
     }
 }
 
-/// Says above which version the new ones begin, and what may be wrong with it.
+/// Reports the version above which new versions begin. Warns if the clock is behind the backup or the version is near
+/// 2^53.
 fn report_versions(version: u64, is_clock_behind: bool) {
     eprintln!("ringraft: new versions and fencing tokens are above {version}");
     if is_clock_behind {
@@ -108,6 +109,7 @@ fn report_versions(version: u64, is_clock_behind: bool) {
              repeat: set the clock or give --versions-above, and restore it again"
         );
     }
+    // The threshold is seven eighths of 2^53.
     if version > 7 << 50 {
         eprintln!(
             "ringraft: warning: versions are near or above 2^53, from where JavaScript and jq round the numbers of JSON"

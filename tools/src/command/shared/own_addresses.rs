@@ -49,7 +49,8 @@ pub(crate) fn wait(config: &ValidNodeConfig) {
     }
 }
 
-/// Binds as a shard does. Any other way fails for a minute after a node has stopped there.
+/// Binds with the socket options of a shard. With other options, binding fails for a minute after a node has stopped
+/// there.
 pub(crate) fn listen_as_shard(address: &str) -> io::Result<TcpListener> {
     ringraft_net::internal::listener(address.to_socket_addrs()?.next().ok_or(io::ErrorKind::AddrNotAvailable)?)
 }

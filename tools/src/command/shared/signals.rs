@@ -39,19 +39,20 @@ impl SignalSet {
         unsafe { libc::sigismember(&self.0, signal) == 1 }
     }
 
-    /// Blocks exactly these, in this thread and in those that it starts.
+    /// Blocks exactly the signals of this set, in this thread and in the threads that it starts.
     pub(crate) fn block(&self) {
         self.mask(libc::SIG_SETMASK);
     }
 
-    /// Returns the earlier mask.
+    /// Changes this thread's signal mask with this set, as `how` says, and returns the previous mask.
     fn mask(&self, how: i32) -> Self {
         let mut before = Self::of([]);
         unsafe { libc::pthread_sigmask(how, &self.0, &mut before.0) };
         before
     }
 
-    /// Takes one of these blocked signals. Returns it with the id of its sender.
+    /// Waits up to `within` for a blocked signal of this set, and removes it. Returns the signal and its sender's
+    /// process id.
     pub(crate) fn take(&self, within: Duration) -> Option<(i32, i32)> {
         let mut time: libc::timespec = unsafe { zeroed() };
         (time.tv_sec, time.tv_nsec) = (within.as_secs() as _, within.subsec_nanos().into());
@@ -61,7 +62,8 @@ impl SignalSet {
     }
 }
 
-/// What the caller has set, and this program changes for itself.
+/// The signal and huge page settings that this process has inherited from its parent, before it changed them for
+/// itself.
 pub(crate) struct Inherited {
     ignored: SignalSet,
     blocked: SignalSet,
@@ -93,14 +95,14 @@ impl Inherited {
         })
     }
 
-    /// Whether the signal ends a program of this caller that does not handle it.
+    /// Whether this signal would end a program that inherits these settings and has no handler for it.
     pub(crate) fn is_fatal(&self, signal: i32) -> bool {
         use libc::{SIGCONT, SIGTSTP, SIGURG, SIGWINCH};
         let is_harmless = [SIGCHLD, SIGCONT, SIGTSTP, SIGURG, SIGWINCH].contains(&signal);
         !(is_harmless || self.ignored.contains(signal) || self.blocked.contains(signal))
     }
 
-    /// Sets all of it again. It allocates nothing and takes no lock.
+    /// Restores the inherited settings. Safe between fork and exec: it allocates nothing and takes no lock.
     pub(crate) fn restore(&self) {
         for signal in [SIGPIPE, SIGCHLD] {
             set_ignored(signal, self.ignored.contains(signal));
@@ -131,14 +133,15 @@ pub(crate) fn group_of(pid: i32) -> i32 {
     unsafe { libc::getpgid(pid) }
 }
 
-/// Lets a blocked signal do to this process what it usually does.
+/// Unblocks and raises a signal, so that it has its usual effect on this process. Then restores the signal mask.
 pub(crate) fn suffer(signal: i32) {
     let before = SignalSet::of([signal]).mask(libc::SIG_UNBLOCK);
     _ = signal_hook::low_level::raise(signal);
     before.block();
 }
 
-/// Ends this process by a signal, without a core file. Process 1 cannot end so, and exits as a shell would report it.
+/// Ends this process by a signal, without a core file. Process 1 cannot die that way, and exits with 128 plus the
+/// signal.
 pub(crate) fn die_of(signal: i32) -> ! {
     _ = set_dumpable_behavior(DumpableBehavior::NotDumpable);
     set_ignored(signal, false);
@@ -148,8 +151,11 @@ pub(crate) fn die_of(signal: i32) -> ! {
 
 static ARE_UNHANDLED: LazyLock<Arc<AtomicBool>> = LazyLock::new(|| Arc::new(AtomicBool::new(true)));
 
-/// Makes a command independent of where it runs. With SIGCHLD ignored it could not wait for its children, and process 1 of a
-/// container gets no signal that it has no handler for. There it exits with `code`, or with 128 plus the signal.
+/// Makes signal handling independent of where the command runs.
+///
+/// SIGCHLD is reset, because a process that ignores it cannot wait for its children. Process 1 of a container gets
+/// handlers for SIGTERM and SIGINT, because it receives no signal without one. These exit with `code`, or else with 128
+/// plus the signal.
 pub(crate) fn set_defaults(code: Option<i32>) {
     set_ignored(SIGCHLD, false);
     for signal in [SIGTERM, SIGINT] {
@@ -160,7 +166,7 @@ pub(crate) fn set_defaults(code: Option<i32>) {
     }
 }
 
-/// Says that the command now has its own handlers for SIGTERM and SIGINT.
+/// Turns off the exit handlers of `set_defaults`. Call it once the command has its own handlers for SIGTERM and SIGINT.
 pub(crate) fn are_handled() {
     ARE_UNHANDLED.store(false, Ordering::Relaxed);
 }

@@ -6,7 +6,8 @@ use std::ffi::{OsStr, OsString};
 use ringraft_net::internal::{VALUE_CHARS_MAX, excerpt};
 
 const PREFIX: &str = "RINGRAFT_";
-/// The file for `--credentials`. clap does not know it, because an empty one counts as absent.
+/// The variable that names the file for `--credentials`. It is not read through clap, because an empty value counts as
+/// absent.
 pub(crate) const CREDENTIALS: &str = "RINGRAFT_CREDENTIALS";
 /// `ringraft lock` sets these for its command.
 pub(crate) const LOCK_NAME: &str = "RINGRAFT_LOCK_NAME";
@@ -14,7 +15,7 @@ pub(crate) const LOCK_TOKEN: &str = "RINGRAFT_LOCK_TOKEN";
 /// A name that differs from a known one by at most this many edits is taken for a typing mistake.
 const EDITS_MAX: usize = 2;
 
-/// A warning for each of `variables`, a name and a value, that begins like the variables of `program` but is none of them.
+/// A warning for each of `variables` whose name begins with `RINGRAFT_`, but which no command of `program` reads.
 pub(crate) fn unknown(
     variables: impl Iterator<Item = (OsString, OsString)>,
     program: impl FnOnce() -> clap::Command,

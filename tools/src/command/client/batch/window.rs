@@ -7,11 +7,11 @@ use std::time::Duration;
 
 /// The size of the window at the start of a batch, in bytes.
 const START_BYTES: usize = 256 << 10;
-/// Half of what the client takes.
+/// The largest window, in bytes: half of what the client library accepts in flight.
 const BYTES_MAX: usize = 32 << 20;
-/// What a request or a reply takes beside its key and value.
+/// The estimated bytes of a request or a reply in addition to its key and value.
 const OVERHEAD_BYTES: usize = 128;
-/// Before any value was read, it is taken to be this long.
+/// The assumed length of a value before any has been read, in bytes.
 const FIRST_VALUE_BYTES: usize = 1 << 20;
 
 /// The bytes in flight, and their limit.
@@ -19,7 +19,7 @@ const FIRST_VALUE_BYTES: usize = 1 << 20;
 pub(super) struct ByteWindow {
     limit: usize,
     used: usize,
-    /// About the longest of the latest values that were read.
+    /// The expected length of a value in a reply: a decaying maximum of the latest values that were read.
     value_bytes: usize,
     timeout: Duration,
 }
@@ -30,7 +30,8 @@ impl ByteWindow {
         Self { limit: START_BYTES, used: 0, value_bytes: if reads { FIRST_VALUE_BYTES } else { 0 }, timeout }
     }
 
-    /// Counts a request with so many bytes of key and value, if it fits. Returns what it has counted.
+    /// Reserves room for a request with `bytes` of key and value, and for its reply. Returns the reserved bytes, or
+    /// `None` if the request does not fit.
     pub(super) fn take(&mut self, bytes: usize) -> Option<usize> {
         let bytes = bytes + self.value_bytes + OVERHEAD_BYTES;
         (self.used == 0 || self.used + bytes <= self.limit).then(|| {
@@ -39,8 +40,9 @@ impl ByteWindow {
         })
     }
 
-    /// A request has ended after `time`, and brought a value of `value_bytes`. While the window is in use and answers are
-    /// quick, it doubles with each round. While they are slow, it halves.
+    /// Releases the `bytes` of a request that took `time` and returned a value of `value_bytes`, and adapts the limit.
+    /// The limit doubles with each round trip while replies are quick and at least half of it is used. It halves with
+    /// each round trip while replies are slow.
     pub(super) fn give_back(&mut self, bytes: usize, time: Duration, value_bytes: usize) {
         if time > self.timeout / 4 {
             self.limit = self.limit.saturating_sub(bytes / 2);

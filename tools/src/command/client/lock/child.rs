@@ -1,7 +1,7 @@
 //! A copy of this process that does one job, and the socket between the two.
 //!
-//! Invariant: the socket closes when either side ends, whatever the cause. But a later copy inherits the parent's end, so an
-//! earlier one notices the end of the parent only after that copy has ended too.
+//! Invariant: the socket closes when either side ends, whatever the cause. But a child that is forked later
+//! inherits the parent's end. So an earlier child notices that the parent has ended only after the later child has too.
 
 use std::fs::{self, File};
 use std::io;
@@ -37,7 +37,8 @@ impl Channel {
         let mut bytes = [0; 256];
         match net::recv(&self.0, &mut bytes, RecvFlags::DONTWAIT) {
             Ok((length, _)) => serde_json::from_slice(&bytes[..length]).map(Some).map_err(|_| Gone),
-            // If the other process has left messages unread, the reset comes before those that it has sent.
+            // A reset does not prove that no message is left: if the other process ended with unread messages, the
+            // reset is reported before the messages that it had sent.
             Err(Errno::AGAIN | Errno::CONNRESET) => Ok(None),
             Err(_) => Err(Gone),
         }
@@ -52,7 +53,7 @@ impl Channel {
     }
 }
 
-/// The copy.
+/// The forked process, and the parent's end of the socket to it.
 pub(super) struct Child {
     pid: Pid,
     pub(super) channel: Channel,
@@ -78,7 +79,7 @@ impl Child {
         signal_hook::low_level::exit(0)
     }
 
-    /// Kills and collects it, unless it was collected before.
+    /// Kills and reaps the child, unless it has already been reaped.
     pub(super) fn end(&self) {
         if let Ok(None) = process::waitpid(Some(self.pid), WaitOptions::NOHANG) {
             _ = process::kill_process(self.pid, Signal::KILL);
@@ -91,6 +92,7 @@ impl Child {
 fn rename(name: &str) -> Option<()> {
     fs::write("/proc/self/comm", name).ok()?;
     let stat = fs::read("/proc/self/stat").ok()?;
+    // Fields 48 and 49 are the start and end addresses of the command line in memory.
     let (start, end): (u64, u64) = (field_of(&stat, 48)?, field_of(&stat, 49)?);
     let mut line = name.as_bytes().to_vec();
     line.resize(end.checked_sub(start + 1)? as usize, 0);

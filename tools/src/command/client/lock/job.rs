@@ -1,7 +1,7 @@
 //! The command of `ringraft lock`, with all processes that it starts.
 //!
-//! They stay in the process group of the shell, so that they can use its terminal. This process adopts those whose parents
-//! end, so all of them remain its descendants, and `/proc` shows which they are.
+//! These processes stay in the process group of the shell, so that they can use its terminal. This process adopts any
+//! whose parent ends, so all remain its descendants and can be found in `/proc`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
@@ -19,7 +19,7 @@ use crate::command::shared::signals::{self, Inherited};
 
 /// How often the processes and the clock are looked at.
 pub(super) const CHECK_INTERVAL: Duration = Duration::from_millis(10);
-/// A process that outlives SIGKILL for this long is reported.
+/// How long processes may outlive SIGKILL before they are reported, in microseconds.
 const KILL_US: u64 = 3_000_000;
 
 /// The processes that descend from this one.
@@ -42,7 +42,8 @@ impl Job {
         Ok(job)
     }
 
-    /// `words` are the program and its arguments. Unless it changes its user, the command is killed when this thread ends.
+    /// Starts the command. `words` are the program and its arguments. Unless the command changes its user, the kernel
+    /// kills it when this thread ends.
     #[allow(unsafe_code, reason = "std has no safe way to set the signals of a child")]
     pub(super) fn start(&mut self, words: &[OsString], variables: [(&str, String); 2]) -> io::Result<()> {
         let mut command = Command::new(&words[0]);
@@ -90,7 +91,8 @@ impl Job {
         }
     }
 
-    /// Kills all processes, also those that they start meanwhile. Returns whether they have ended, and else names them.
+    /// Kills all processes, including those that start meanwhile. Returns whether all have ended, and prints the ids of
+    /// any that have not.
     pub(super) fn kill(&mut self) -> bool {
         let until_us = lock_clock_us() + KILL_US;
         while self.reap() {
@@ -107,7 +109,7 @@ impl Job {
 
     pub(super) fn processes(&self) -> BTreeSet<i32> {
         let own = process::getpid().as_raw_pid();
-        // The `/proc` of another namespace has other ids.
+        // Ignore a `/proc` that belongs to another PID namespace, because it shows other process ids.
         let is_ours = fs::read_link("/proc/self").is_ok_and(|pid| pid.as_os_str() == own.to_string().as_str());
         let mut children = BTreeMap::<i32, Vec<i32>>::new();
         for entry in fs::read_dir("/proc").into_iter().filter(|_| is_ours).flatten().flatten() {
@@ -117,7 +119,7 @@ impl Job {
                 children.entry(parent).or_default().push(pid);
             }
         }
-        // The command is among them even where `/proc` is hidden.
+        // Always include the command, even if `/proc` does not show it.
         let mut found = BTreeSet::from_iter(self.command);
         let mut parents = vec![own];
         while let Some(parent) = parents.pop() {
@@ -131,6 +133,7 @@ impl Job {
 
 /// Whether a process ignores one of the signals up to 31.
 pub(super) fn ignores(pid: i32, signal: i32) -> bool {
+    // Field 33 is the bit mask of ignored signals.
     let mask = fs::read(format!("/proc/{pid}/stat")).ok().and_then(|stat| field_of::<u64>(&stat, 33));
     mask.is_some_and(|mask| mask >> (signal - 1) & 1 == 1)
 }

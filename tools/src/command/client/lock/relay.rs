@@ -15,9 +15,9 @@ use super::child::Channel;
 use super::supervisor::Order;
 use crate::command::shared::signals::{self, Inherited, SignalSet};
 
-/// systemd sends a signal to one process after the other. The witness waits so long for its own.
+/// How long the witness waits for its own copy of a signal. systemd signals the processes one after the other.
 const SPREAD: Duration = Duration::from_millis(20);
-/// The longest wait for the witness, or for a waiter to leave its queue.
+/// The longest wait for the witness's answer, or for a cancelled run to leave the lock's queue.
 const TIMEOUT: Duration = Duration::from_secs(1);
 
 /// How far `ringraft lock` has come.
@@ -29,12 +29,13 @@ pub(super) enum LockStage {
     Running,
 }
 
-/// The signals that the thread takes. A terminal stops the whole group with the other two.
+/// The signals that the relay thread handles: all but SIGTTIN and SIGTTOU, with which a terminal stops the whole group.
 pub(super) fn taken() -> SignalSet {
     SignalSet::all_but(&[SIGTTIN, SIGTTOU])
 }
 
-/// The job of the witness: it says for each signal that it is asked about whether it has got it from that sender.
+/// Runs the witness. For each signal and sender that the parent names, it answers whether it has received that signal
+/// too.
 pub(super) fn witness(parent: &Channel) {
     _ = process::set_parent_process_death_signal(Some(Signal::KILL)); // it may be stopped then
     while let Ok((signal, sender)) = parent.next() {
@@ -42,14 +43,14 @@ pub(super) fn witness(parent: &Channel) {
     }
 }
 
-/// Passes signals on while the command runs. Before that, they do what they do to any program.
+/// Passes signals on while the command runs. Before the command starts, a signal has its usual effect on this process.
 pub(super) fn run(family @ Family { supervisor, stage, .. }: &Family) {
     loop {
         let Some((signal, sender)) = taken().take(Duration::from_secs(3_600)) else { continue };
         match signal {
             SIGCHLD => {
                 while std::process::id() == 1 && matches!(process::wait(WaitOptions::NOHANG), Ok(Some(_))) {}
-                // The supervisor asks so whether any signal is unreported.
+                // The supervisor sends SIGCHLD to ask for all signals that have not been reported to it yet.
                 let asked_us = lock_clock_us();
                 while let Some((signal, sender)) = SignalSet::all_but(&[SIGCHLD]).take(Duration::ZERO) {
                     handle(signal, sender, family);

@@ -57,7 +57,7 @@ pub(crate) struct Shell {
 
 /// The length of the command history.
 const HISTORY_LINES: usize = 1_000;
-/// The largest history file. The editor would read one of any size.
+/// The size limit of the history file, in bytes. The line editor has no limit of its own.
 const HISTORY_BYTES_MAX: usize = 64 << 20;
 
 pub(crate) fn run(arguments: &Shell) -> Result<CommandOutcome> {

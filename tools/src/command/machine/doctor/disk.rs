@@ -23,6 +23,7 @@ const WRITES_MAX: u32 = 5_000;
 const SPACE_BYTES_MIN: u64 = 256 << 20;
 /// With fewer free bytes than this, the check of the disk space warns.
 const SPACE_BYTES_GOOD: u64 = 2 << 30;
+/// A 99th percentile of the flush time above this many microseconds gets a warning.
 const FLUSH_P99_WARN_US: u64 = 20_000;
 
 pub(super) fn examine(dir: &Path, backend: IoBackend, block_bytes: usize, seconds: u64) -> Vec<Finding> {

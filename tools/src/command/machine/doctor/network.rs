@@ -18,9 +18,10 @@ const MESSAGE_BYTES: usize = 64;
 const ROUND_TRIPS: u32 = 2_000;
 /// The longest time for all round trips, and for a single read.
 const TIMEOUT: Duration = Duration::from_secs(5);
+/// A median round trip above this many microseconds gets a warning.
 const WARN_P50_US: u64 = 1_000;
 
-/// Warns of each address that the node would wait for.
+/// Warns of each listen address that this machine does not have. A node would wait for such an address at its start.
 pub(super) fn missing_addresses(config: &ValidNodeConfig) -> Vec<Finding> {
     let missing = |(setting, address): (&str, String)| {
         let text = format!("{setting} names {address}, but {}", own_addresses::check(&address).err()?);

@@ -83,7 +83,8 @@ pub(super) fn executor(node: &NodeConfig, backend: IoBackend, logs: &[PathBuf]) 
     }
 }
 
-/// Whether the limit is too low in fact depends on the kernel and the user, and [`executor`] finds that out.
+/// Checks the limit of locked memory. A low limit is only a warning: whether it matters depends on the kernel and the
+/// user, which [`executor`] tests.
 pub(super) fn memlock(node: &NodeConfig) -> Finding {
     let (limit, needed) = (raise_limit(Resource::Memlock), locked_bytes(node));
     let (kib, shards) = (needed.div_ceil(1 << 10), node.shards);
@@ -104,7 +105,8 @@ pub(super) fn open_files() -> Finding {
     Finding::new("open files", level, text, remedy).with("limit", limit)
 }
 
-/// `is_configured`: `cpus` is known, because there is a configuration file.
+/// Checks that the number of shards suits the cores. `is_configured` means that `cpus` is known from a configuration
+/// file.
 pub(super) fn cores(node: &NodeConfig, is_configured: bool) -> Finding {
     let (cores, shards) = (usable_cores(), node.shards);
     let unpinned = thread::available_parallelism().map_or(1, std::num::NonZero::get);

@@ -3,7 +3,7 @@
 use super::{Finding, Level};
 use crate::command::machine::tune::{Advice, Remedy, SettingVerdict};
 
-/// Optional advice is not a warning; `ringraft tune` shows it.
+/// Converts one piece of advice. Only a costly setting is a warning; `ringraft tune` shows the optional advice.
 pub(super) fn finding(advice: Advice) -> Finding {
     let level = if advice.verdict == SettingVerdict::Costly { Level::Warn } else { Level::Ok };
     Finding::new(advice.check, level, advice.now, advice.remedy.map(sentence).unwrap_or_default())

@@ -19,7 +19,8 @@ pub(super) struct Applied {
     error: Option<String>,
 }
 
-/// Older kernels show an interrupt that its driver placed like any other, and refuse to move it.
+/// The message for an interrupt whose affinity its driver manages. Older kernels show such an interrupt like any other,
+/// but refuse to move it.
 const KEPT: &str = "its driver placed it, and the kernel lets nobody move it";
 
 /// Makes the changes that need neither a restart nor a decision.

@@ -114,7 +114,8 @@ fn by_core<T>(cores: &Cores, read: impl Fn(u16) -> Option<T>) -> BTreeMap<u16, T
     cores.iter().filter_map(|core| Some((*core, read(*core)?))).collect()
 }
 
-/// A container may have fewer cores than the machine. The mask shows them only while it is as wide as it can be.
+/// The online cores that this process may use; in a container these can be fewer than the machine has. The affinity
+/// mask is widened while it is read, because it may have been narrowed to fewer cores.
 fn usable(tree: &Tree, online: &Cores) -> Cores {
     let status = on_all_cores(|| tree.text("/proc/self/status")).unwrap_or_default();
     let allowed = status.lines().find_map(|line| line.strip_prefix("Cpus_allowed_list:")).and_then(cores::parse);

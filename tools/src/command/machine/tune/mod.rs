@@ -127,7 +127,7 @@ pub(crate) fn run(arguments: &Tune) -> Result<CommandOutcome> {
     Ok(outcome)
 }
 
-/// Commands are never wrapped, so that they can be copied.
+/// Lays out the advice as a table. Lines are never wrapped, so that commands can be copied.
 fn table(advice: &[Advice]) -> Table {
     let mut table = table::plain();
     for one in advice {

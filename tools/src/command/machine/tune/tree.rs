@@ -8,7 +8,7 @@ use std::io::{self, Read, Write};
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
-/// Far above `/proc/interrupts` of the largest machines.
+/// The most bytes that are read from one file: far more than `/proc/interrupts` has on the largest machines.
 const BYTES_MAX: u64 = 64 << 20;
 
 /// The root: `/`, or a made-up tree.

@@ -39,7 +39,8 @@ pub(super) fn write(path: &Path, program: &Path, location: &NodeLocation) -> Res
     replace().map(drop).with_context(|| format!("cannot write {shown}"))
 }
 
-/// The unit runs after the network is up, when the card's interrupts exist, and before the node starts.
+/// The text of the unit. It runs after the network is up, when the network card's interrupts exist, and before the node
+/// starts.
 fn unit(program: &Path, location: &NodeLocation) -> Result<String> {
     let program = word(program)?;
     let (arguments, dir) = match &location.config {

@@ -9,18 +9,18 @@ use serde_json::Value;
 
 use super::plan::{Creation, Plan, PreparedNode};
 
-/// The pattern of the files that each have the address of one node.
+/// The name pattern of Prometheus's target files. Each such file has the address of one node.
 pub(super) const TARGETS: &str = "node-*.json";
 pub(super) const VARIABLES: &str =
     "# Your own variables for the playbooks. ringraft never changes this file.\n# ansible_user: deploy\n";
 pub(super) const ALERTS: &str = include_str!("../../../../deploy/alerts.yml");
 
-/// A string in YAML, of which JSON is a part.
+/// Quotes a string for YAML. A JSON string is valid YAML.
 fn quoted(text: &str) -> Value {
     text.into()
 }
 
-/// Paths that Ansible does not take for templates.
+/// Lists paths for YAML, each tagged `!unsafe` so that Ansible does not expand it as a template.
 fn literal<'a>(paths: impl Iterator<Item = &'a Path>) -> String {
     paths.map(|path| format!("!unsafe {}", quoted(&path.to_string_lossy()))).collect::<Vec<_>>().join(", ")
 }

@@ -63,7 +63,7 @@ impl Host {
         Ok(Self { name: address.map_or(name, |address| address.to_string()), cores, zone: zone.map(str::to_owned) })
     }
 
-    /// Says so if this looks like the USER@HOST of SSH.
+    /// A warning if `HOST@ZONE` looks like the `USER@HOST` of SSH.
     pub(super) fn login_doubt(&self) -> Option<String> {
         let (name, zone) = (&self.name, self.zone.as_ref()?);
         let is_user = ["root", "ubuntu", "debian", "admin", "ec2-user", "deploy"].contains(&name.as_str());
@@ -81,7 +81,8 @@ impl Host {
         self.name == "localhost" || self.name.parse().is_ok_and(|address: IpAddr| address.is_loopback())
     }
 
-    /// Settings behind `--` go to every machine, so they must not name what only one of them has.
+    /// Checks that this machine has the cores and addresses in `config`. Settings after `--` go to every machine, so
+    /// they must not name a core or an address that only some machines have.
     pub(super) fn check(&self, config: &ValidNodeConfig) -> Result<(), String> {
         if let Some(core) = config.cpus.0.iter().find(|core| **core >= self.cores) {
             return Err(format!("cpus names core {core}, but {} has the cores 0 to {}", self.name, self.cores - 1));
@@ -101,7 +102,8 @@ impl Host {
         if self.name.contains(':') { format!("[{}]", self.name) } else { self.name.clone() }
     }
 
-    /// Many machines resolve their own name to a loopback address, so a node with a name listens on all addresses.
+    /// The address on which the node listens. A machine that is given by name listens on all addresses, because many
+    /// machines resolve their own name to a loopback address.
     pub(super) fn listens_at(&self, port: u16) -> String {
         if is_address(&self.name) { self.at(port) } else { format!("0.0.0.0:{port}") }
     }

@@ -45,7 +45,8 @@ pub(super) fn insert(path: &Path, line: &str, nodes_of: NodesOf) {
     }
 }
 
-/// Tries the line after each position that names the last node.
+/// Returns `text` with `line` inserted after the last node. Tries each line that mentions that node, and keeps the
+/// first result that parses as the old document plus the new node.
 fn with_line(text: &str, line: &str, nodes_of: NodesOf) -> Option<String> {
     let mut wanted = parse(text)?;
     let sibling = match (nodes_of(&mut wanted)?, parse(line)?) {

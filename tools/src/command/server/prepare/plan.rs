@@ -14,14 +14,14 @@ use crate::command::machine::cores::shards_for;
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct Plan {
     pub(super) cluster_id: String,
-    /// The first shard of each of the first machines.
+    /// The address of the first shard of each machine that the first `cluster prepare` named.
     pub(super) endpoints: Vec<String>,
     pub(super) shards: u16,
     groups: u32,
     pub(super) port: u16,
     http_port: u16,
     data_dir: String,
-    /// Without a slash at its end.
+    /// The configuration directory on the machines, without a trailing slash.
     pub(super) config_dir: String,
     pub(super) open: bool,
     pub(super) node_arguments: Vec<String>,
@@ -38,7 +38,7 @@ pub(super) enum Creation {
     Join,
 }
 
-/// A machine, with its checked configuration and the text of that.
+/// A machine, with its validated configuration and the text of its `node.toml`.
 pub(super) struct PreparedNode {
     pub(super) host: Host,
     pub(super) creation: Creation,
@@ -53,7 +53,7 @@ impl Plan {
     pub(super) fn new(arguments: &Prepare, hosts: &[Host], old_groups: Option<u32>) -> Result<Self, String> {
         let cores = hosts.iter().map(|host| host.cores).min().unwrap_or(1);
         let shards = arguments.shards.unwrap_or_else(|| shards_for(cores.into()));
-        // Every shard of every node can then lead a group.
+        // Choose enough groups for every shard of every node to lead one.
         let usual_groups = u32::from(shards) * NodeConfig::default().groups.max(hosts.len() as u32);
         Ok(Self {
             cluster_id: format!("{:032x}", rand::random::<u128>()),
@@ -135,8 +135,8 @@ impl Plan {
     }
 }
 
-/// The configuration that flags of `ringraft node` give, and its file. A later flag wins, and the environment of this
-/// machine is not asked.
+/// Turns flags of `ringraft node` into a configuration and the text of its file. A later flag overrides an earlier one,
+/// and this machine's environment variables are ignored.
 fn settings(flags: &[String]) -> Result<(ValidNodeConfig, String, Resolved), String> {
     let text = |error: &dyn std::fmt::Display| error.to_string().trim_start_matches("error: ").to_owned();
     let command = NodeArgs::augment_args(clap::Command::new("node")).no_binary_name(true).args_override_self(true);

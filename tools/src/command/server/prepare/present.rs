@@ -8,7 +8,7 @@ use ringraft_engine::config::NodeArgs;
 use super::host::is_address;
 use super::plan::PreparedNode;
 
-/// Every node has its own value for these.
+/// The settings in which every node has its own value.
 const OWN: [&str; 5] = ["id", "peers", "zone", "tls_certificate", "tls_key"];
 
 /// The settings of a node, as its `node.toml` has them now.
@@ -19,7 +19,7 @@ pub(super) struct PresentNode {
 }
 
 impl PresentNode {
-    /// `None`, with a warning, if the file cannot be used.
+    /// Reads the `node.toml` of node `id`. Returns `None`, with a warning, if the file cannot be used.
     pub(super) fn read(dir: &Path, id: u64) -> Option<Self> {
         let arguments = NodeArgs { config: Some(dir.join(format!("node-{id}/node.toml"))), ..NodeArgs::default() };
         let warn = |error: &_| eprintln!("ringraft: warning: no settings are taken from node {id}: {error}");
@@ -49,7 +49,8 @@ pub(super) fn common<'a>(present: &'a [PresentNode], key: &str) -> Option<&'a st
     present.iter().all(|node| node.values[key] == *first).then_some(first)
 }
 
-/// The settings in which one of the present nodes differs from a new one, each with the value for that node if they agree.
+/// The settings in which some present node differs from the `new` node. Each comes with the value that the new node
+/// should take, or `None` if the present nodes disagree or their value does not suit another machine.
 pub(super) fn differences(present: &[PresentNode], new: &PreparedNode) -> Vec<(&'static str, Option<String>)> {
     let differs = |(key, planned): &(&'static str, String)| {
         let mut values: BTreeSet<String> = present.iter().map(|node| node.value_for(new, key, planned)).collect();

@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 use super::plan::{Creation, PreparedNode};
 use super::present::PresentNode;
 
-/// The most rounds of the controller that are simulated. It comes to rest after a few.
+/// The most planning rounds of the controller that are simulated. The placement settles after a few.
 const ROUNDS_MAX: usize = 100;
 
 /// A node of the cluster that is planned.

@@ -11,9 +11,9 @@ use super::plan::{Creation, Plan, PreparedNode};
 use super::present::PresentNode;
 use super::{ADMIN, CONFIG_DIR, INVENTORY, SCRAPE, shares};
 
-/// The usual limit of locked memory.
+/// The usual limit of locked memory in a login session, in bytes.
 const LOGIN_LOCKED_BYTES: u64 = 8 << 20;
-/// Where a backup waits on the machine that restores it.
+/// The directory that holds the backups on the machine that restores them.
 const BACKUPS: &str = "/var/lib/ringraft/restore";
 
 pub(super) const UNDER_OLD_AUTHORITY: &str = "\
@@ -29,7 +29,8 @@ fn quoted(word: &str) -> String {
     shlex::try_quote(word).map_or_else(|_| word.to_owned(), String::from)
 }
 
-/// A prepared file. Without the dot, scp would take a directory with a colon for a host.
+/// The shell-quoted path of a prepared file. A relative path begins with `./`, or scp would take a directory with a
+/// colon in its name for a host.
 fn here(dir: &Path, file: &str) -> String {
     quoted(&Path::new(".").join(dir).join(file).components().collect::<PathBuf>().to_string_lossy())
 }
@@ -95,7 +96,7 @@ pub(super) fn steps(dir: &Path, plan: &Plan, present: &[PresentNode], nodes: &[P
     text
 }
 
-/// What the playbook would do.
+/// The manual steps that do the same as the Ansible playbook.
 fn by_hand(dir: &Path, plan: &Plan, nodes: &[PreparedNode]) -> String {
     let first = &nodes[0].config;
     let mut text = String::from("Or by hand: copy its directory to each machine,\n");
@@ -108,7 +109,8 @@ fn by_hand(dir: &Path, plan: &Plan, nodes: &[PreparedNode]) -> String {
         let target = at(&nodes[0], &format!("ringraft-{number}.backup"));
         let _ = writeln!(text, "  scp {} {target}", quoted(&backup.to_string_lossy()));
     }
-    // The service has no limit of locked memory, but `runuser` has that of a login.
+    // The service has no limit of locked memory, but `runuser` applies the limit of a login. If that is too low for the
+    // node, run the doctor without it.
     let as_service = match locked_bytes(first) > LOGIN_LOCKED_BYTES {
         true => "prlimit --memlock=unlimited setpriv --reuid ringraft --regid ringraft --init-groups",
         false => "runuser -u ringraft --",

@@ -98,7 +98,8 @@ fn has_queue(disk: &Disk, core: u16) -> bool {
     disk.interrupts.iter().any(|interrupt| interrupt.cores.len() == 1 && interrupt.cores.contains(&core))
 }
 
-/// `stay` says why some interrupts cannot leave the cores of shards.
+/// The advice for a set of interrupts: costly if there are any `moves`, else good. `stay` says why some interrupts
+/// cannot leave the cores of shards.
 fn judge(check: &'static str, machine: &Machine, now: String, moves: &Moves<'_>, stay: Option<&str>) -> Advice {
     match stay {
         _ if !moves.is_empty() => Advice::costly(check, now, moved(machine, moves)),

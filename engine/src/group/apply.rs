@@ -34,7 +34,8 @@ const APPLY_SLICE_BYTES: usize = 256 << 10;
 pub(super) struct LogGrowth {
     pub(super) entries: u64,
     pub(super) bytes: u64,
-    /// What its commands scanned and wrote beyond their own bytes. A replay does that work again.
+    /// The bytes that the commands in these entries scanned and wrote, beyond their own size. A replay repeats that
+    /// work.
     pub(super) work_bytes: u64,
 }
 
@@ -97,7 +98,7 @@ impl AppliedState {
         &self.machine
     }
 
-    /// Moves one slice of the state to new memory. Returns where to go on; `None` at the end.
+    /// Moves one slice of the state to new memory. Returns the cursor for the next slice, or `None` at the end.
     pub(crate) fn defragment(&mut self, cursor: DefragmentCursor) -> Option<DefragmentCursor> {
         self.machine.defragment(cursor)
     }
@@ -127,7 +128,7 @@ impl AppliedState {
     }
 
     /// Whether this replica must ask its leader how far to apply before it serves. An append would carry that index,
-    /// but none comes if a snapshot has brought the whole log.
+    /// but no append follows a snapshot that covers the leader's whole log.
     pub(super) fn lacks_commit_index(&self, core: &RaftCore) -> bool {
         !self.serving && self.first_leader_commit.is_none_or(|(known_term, _)| known_term < core.term())
     }
@@ -174,7 +175,8 @@ impl AppliedState {
             && !self.memory.is_closed()
     }
 
-    /// Whether the entry in this record may be applied now. A leader has admitted its own entries within its memory.
+    /// Whether there is memory to apply the entry in this record. A leader that has caught up skips the check, because
+    /// it checked its memory when it admitted the writes.
     #[inline]
     fn has_memory_for(&mut self, bytes: &[u8], core: &RaftCore, capacity: &Capacity) -> bool {
         let adds = || {
@@ -227,8 +229,8 @@ impl AppliedState {
         self.fetching.take_if(|fetching| *fetching == ticket).is_some()
     }
 
-    /// Applies verified, contiguous records from the disk. If their commands write much, it stops early, and the rest is
-    /// read again.
+    /// Applies verified, contiguous records from the disk. It stops early once their commands have handled a slice's
+    /// worth of bytes, and the remaining records are read again later.
     ///
     /// # Errors
     /// A committed entry is unreadable.

@@ -20,12 +20,14 @@ pub(super) const WHOLE_SINCE: u16 = 10;
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum RulesChange {
     Begin(Term),
-    /// A node has gone back to an older release. This waits for no command, since the next leader may not reach that node.
+    /// A node has been downgraded. This change is written without waiting for a command, because the next leader may
+    /// not reach that node and learn of the downgrade.
     End,
 }
 
 impl RulesChange {
-    /// `all_understand` says whether this node has seen every other one speak [`WHOLE_SINCE`].
+    /// The change that the leader of `term` must write, if any. `all_understand` says whether this node has seen every
+    /// other one speak [`WHOLE_SINCE`].
     pub(super) fn needed(
         term: Term,
         machine: &StateMachine,

@@ -2,7 +2,8 @@
 //!
 //! It may look at the links to the peers. It sends nothing itself, and cannot make a node lead: the successor still needs
 //! the votes of a quorum.
-//! A leader that an operator has chosen is *pinned*: it follows no preference of the cluster until it is deposed or unfit.
+//! A leader is *unfit* if its shard is full, slow or drained. A leader that an operator has chosen is *pinned*: it
+//! ignores the cluster's preferred leader until it is deposed or unfit.
 //! Invariant: at most one operator waits here, and gets one reply within two election timeouts. The time does not
 //! run while the disk is stalled, because the shard then does not tick its groups.
 
@@ -15,8 +16,8 @@ use crate::ports::peers::Peers;
 /// After a failed attempt to hand over, an unfit leader waits this many election timeouts until the next one.
 const UNFIT_PAUSE_ELECTIONS: u32 = 4;
 
-/// A leader begins at most one handover to a preferred node in this many election timeouts. One that fails holds up
-/// writes for the first of them.
+/// A leader begins at most one handover to a preferred node in this many election timeouts, because a handover that
+/// fails blocks writes for one election timeout.
 const PREFER_PAUSE_ELECTIONS: u32 = 3;
 
 /// An operator's transfer may take this many election timeouts.
@@ -62,12 +63,12 @@ pub(crate) struct Leadership {
     leads: bool,
     /// Since the last tick, the shard was found to be full, slow or drained.
     is_unfit: bool,
-    /// The ticks until that may cause the next handover.
+    /// The ticks until being unfit may cause the next handover.
     unfit_pause_ticks: u32,
     /// The ticks until this leader follows a preference again.
     prefer_pause_ticks: u32,
     is_pinned: bool,
-    /// An election that this replica wins within so many ticks is the choice of an operator.
+    /// If this replica wins an election within this many ticks, an operator has chosen it, and it is pinned.
     chosen_ticks: u32,
 }
 
@@ -115,8 +116,8 @@ impl Leadership {
         AdminReply::Transferred { group, leader: core.config().id.0, term: core.term() }
     }
 
-    /// This replica does not lead. Returns whether it has just lost the group, other than to a node that the cluster or
-    /// an operator has asked for.
+    /// Notes that this replica does not lead. Returns whether it has just lost the leadership, other than by a transfer
+    /// that the cluster or an operator asked for.
     pub(super) fn on_deposed(&mut self) -> bool {
         std::mem::take(&mut self.leads) && self.prefer_pause_ticks == 0 && self.pending.is_none()
     }
@@ -208,8 +209,8 @@ impl Leadership {
         true
     }
 
-    /// Starts a transfer to another node for an operator, and returns the successor. If `to` is 0, fit voters go first,
-    /// then long logs.
+    /// Starts a transfer to another node for an operator, and returns the successor. If `to` is 0, it prefers voters
+    /// that are fit to lead, and among them the longest log.
     ///
     /// # Errors
     /// The refusal or redirection for the operator.

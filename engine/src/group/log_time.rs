@@ -4,6 +4,14 @@
 //! made", and replicas exchange these readings. A new leader continues from the best one, and then counts alone.
 //! While no key has a time to live, the time also moves up to the wall clocks.
 //!
+//! Terms:
+//! - A *time* is a value of the log time, in milliseconds since 1970. Fields named `_us` are of the local monotonic
+//!   clock.
+//! - An *anchor* pairs a time with a moment of the monotonic clock. The current time is extrapolated from the anchor.
+//! - A *reading* is a replica's estimate of the current time, as it sends it to the others.
+//! - A leader *counts* once it has fixed its anchor for its term. Only then does it write times into the log.
+//! - A shard *stalls* while its thread does not run, so that messages wait for it.
+//!
 //! ```text
 //!   leader 1   counts ── L ─────────── L + D ──x                 the wall clocks may do anything meanwhile:
 //!   leader 2             applies L ─── is sent ─── counts ──>    the log records how it differs from them
@@ -28,24 +36,25 @@ use crate::state_machine::{Offsets, StateMachine};
 /// A new leader waits this long at most for readings and clocks. Another node may need a second to link to it again.
 const TIMEOUT_US: u64 = 2_000_000;
 
-/// A time that is lost at an election never comes back, so a leader takes some trouble to lose no more than this.
+/// The most milliseconds that the log time should fall behind at an election. Such a lag is never made up while keys
+/// have a time to live.
 const LOSS_MS: u64 = 10;
 /// Two clocks that are read in whole milliseconds differ by this much.
 const ROUNDING_MS: u64 = 1;
-/// A time dates those that follow it within this span.
+/// An earlier time is used to estimate when a later one was made only if they are less than this many ms apart.
 const DATED_MS: u64 = 4_000;
 
-/// A time of a leader, as it has reached this replica.
+/// A leader's time, and the moment at which it reached this replica.
 #[derive(Clone, Copy, Debug)]
 struct Arrival {
     time_ms: u64,
     at_us: u64,
-    /// For how long the shard had stood still by then.
+    /// The total duration of this shard's stalls up to `at_us`.
     stalled_us: u64,
 }
 
-/// The last time of a leader that has arrived without delay. It dates those that have waited while this shard stood still.
-/// No other delay counts, because it looks the same as a pause of the leader's clock.
+/// The leader's last time that arrived without delay. It serves to backdate later times that waited during a stall of
+/// this shard. Other delays are not corrected, because they look the same as a pause of the leader's clock.
 #[derive(Clone, Copy, Debug, Default)]
 struct Timely {
     term: Term,
@@ -54,7 +63,8 @@ struct Timely {
 }
 
 impl Timely {
-    /// Each new link measures the leader's clock anew. Within one term it is the same clock, so the best bound still holds.
+    /// Records by how many parts per million the leader's clock may run slower than this one. Each new link measures
+    /// that anew, but within one term the clock is the same, so the tightest bound is kept.
     fn note_rate(&mut self, term: Term, slower_ppm: u64) {
         if term == self.term {
             self.slower_ppm = self.slower_ppm.min(slower_ppm);
@@ -63,15 +73,17 @@ impl Timely {
         }
     }
 
-    /// The best anchor that follows from a time of the leader of `term`.
+    /// Returns the anchor, as `(time_ms, at_us)`, for a time from the leader of `term`. If a stall has delayed the
+    /// time, the anchor is backdated to the latest moment at which the leader can have made it.
     fn anchor(&mut self, term: Term, new: Arrival) -> (u64, u64) {
         if term < self.term {
             return (new.time_ms, new.at_us);
         }
-        // A replica may stand still before the leader's first reading has reached it.
+        // Assume the worst rate if none is known: the shard may stall before the leader's first reading arrives.
         self.note_rate(term, SLOWER_PPM_MAX);
         if let Some(known) = self.known {
             let Some(since_ms) = new.time_ms.checked_sub(known.time_ms) else { return (known.time_ms, known.at_us) };
+            // The longest that the leader's `since_ms` can have lasted by the local clock.
             let since_us = (since_ms.min(DATED_MS) + ROUNDING_MS) * (1_000_000 + self.slower_ppm) / 1_000;
             let made_us =
                 (known.at_us + since_us).max(new.at_us.saturating_sub(new.stalled_us.saturating_sub(known.stalled_us)));
@@ -84,17 +96,17 @@ impl Timely {
     }
 }
 
-/// The question of a new leader.
+/// A new leader's request for the readings of the other voters.
 #[derive(Clone, Debug)]
 struct Question {
     term: Term,
     until_us: u64,
-    /// The next moment at which it is sent.
+    /// When the request is sent again.
     again_us: u64,
     answered: Vec<NodeId>,
 }
 
-/// The entries that a replica held when the leader of `term` first sent it requests, and its `made_us` then.
+/// The end of a replica's log, and its `made_us`, just before the leader of `term` first sent it requests.
 #[derive(Clone, Copy, Debug)]
 struct HeldBefore {
     term: Term,
@@ -112,32 +124,36 @@ pub(super) struct LogTime {
     anchor_us: u64,
     /// Every entry with a time that this replica holds was made before this reading of the monotonic clock.
     made_us: u64,
-    /// A new leader's entries may come before the last time of the old one is applied. That time is no younger for it.
+    /// Keeps the earlier `made_us` for the old leader's entries. A new leader's entries may arrive before those are
+    /// applied, and must not make their times look more recent.
     held_before: Option<HeldBefore>,
     /// The last applied entry that has moved the time.
     pub(super) moved_at: EntryId,
     timely: Timely,
-    /// The anchor is that by which this replica made the latest entries, so it holds for them after its leadership too.
+    /// This replica made the latest entries from its own anchor, so the anchor stays valid after it stops leading.
     is_own: bool,
     /// This replica has made or received entries since its start, so the last time need not be from its disk.
     has_new_entries: bool,
     /// See [`LogTimeReading::has_run`].
     has_run: bool,
-    /// The furthest reading of another replica, and the monotonic clock then, until a leader counts again. It may be of an
-    /// earlier time of the log than `log_ms`, so alone it cannot move the time. Reads go by it.
+    /// The highest reading of another replica, and the monotonic clock at its arrival. It is kept until a leader counts
+    /// again. It may be based on an older entry than `log_ms`, so it cannot move the log time by itself, but reads use
+    /// it.
     heard: Option<(u64, u64)>,
     /// The last term in which this replica counted.
     counts_in: Option<Term>,
     question: Option<Box<Question>>,
-    /// The second of the monotonic clock in which offsets last got an entry of their own.
+    /// The second of the monotonic clock in which `records_alone` last ran.
     recorded_s: u64,
 }
 
 impl LogTime {
+    /// The time at the moment `clock_us`, extrapolated from the anchor.
     fn counted_ms(&self, clock_us: u64) -> u64 {
         self.anchor_ms.saturating_add(clock_us.saturating_sub(self.anchor_us) / 1_000)
     }
 
+    /// The time at the moment `clock_us`, extrapolated from `heard`; 0 without such a reading.
     fn heard_ms(&self, clock_us: u64) -> u64 {
         self.heard.map_or(0, |(now_ms, at_us)| now_ms.saturating_add(clock_us.saturating_sub(at_us) / 1_000))
     }
@@ -151,7 +167,8 @@ impl LogTime {
         self.counts_in == Some(core.term()) && core.role() == Role::Leader
     }
 
-    /// The time now, or 0 without a wall clock. Until some replica is known to have run, reads go by the clocks too.
+    /// The current log time, or 0 without a wall clock. Until some replica is known to have kept running, the result is
+    /// at least the wall clock plus the recorded offset.
     pub(super) fn now_ms(&self, now: Now, machine: &StateMachine) -> u64 {
         match (now.unix_ms, self.has_run) {
             (0, _) => 0,
@@ -176,7 +193,7 @@ impl LogTime {
         self.held_before = held_before;
     }
 
-    /// Records an installed snapshot. Its time may come from a later leader, so earlier times cannot date it.
+    /// Records an installed snapshot. Its time may come from a later leader, so it must not be backdated.
     pub(super) fn on_snapshot(&mut self, clock_us: u64) {
         self.on_entries(clock_us);
         self.timely.known = None;
@@ -190,10 +207,11 @@ impl LogTime {
         self.heard = None;
     }
 
-    /// Follows the applied state, whose time is `log_ms`. Its entry may have waited for a commit through a whole election.
+    /// Moves the anchor to `log_ms`, the time of the applied state. The anchor uses the moment at which the entry
+    /// arrived, because the entry may have waited for its commit through a whole election.
     pub(super) fn follow(&mut self, log_ms: u64, core: &RaftCore, peers: &Peers, clock_us: u64) {
         if self.made_us == 0 {
-            self.made_us = clock_us; // the entries of the disk
+            self.made_us = clock_us; // the entries loaded from the disk were made before now
         }
         if log_ms > self.log_ms && clock_us > 0 {
             self.log_ms = log_ms;
@@ -227,7 +245,8 @@ impl LogTime {
         }
     }
 
-    /// Takes the reading of another replica. That of a leader may also lower this one, so that they do not drift apart.
+    /// Adopts the reading of another replica if it is newer or further ahead. A counting leader's reading may also set
+    /// this replica's estimate back, so that the two do not drift apart.
     pub(super) fn on_reading(
         &mut self,
         from: NodeId,
@@ -240,7 +259,8 @@ impl LogTime {
             return;
         }
         let is_better = reading.is_counting || reading.now_ms > self.counted_ms(clock_us);
-        // The leader that asks may have counted less than this replica will find when it applies that time.
+        // Do not adopt a newer time from a leader that asks: this replica may get a better estimate when it applies
+        // that time itself.
         let is_newer = reading.log_ms > self.log_ms && !reading.is_question;
         if is_newer || (reading.log_ms == self.log_ms && is_better) {
             self.log_ms = reading.log_ms;
@@ -278,7 +298,8 @@ impl LogTime {
         }
     }
 
-    /// Lets a leader that has applied all earlier entries begin to count, unless it waits for others. Returns whether it has.
+    /// Makes a leader that has applied all earlier entries begin to count. Returns `false` if it must first wait for
+    /// the readings or the wall clocks of other voters.
     pub(super) fn start(
         &mut self,
         group: GroupId,
@@ -294,7 +315,7 @@ impl LogTime {
             now_ms = now_ms.max(clocks.map_or(now.unix_ms, |clocks| clocks.best_ms));
         } else {
             let resumed = |ms: u64| ms.saturating_add_signed(machine.offsets().resume_ms);
-            // The clocks may save the question, but cannot move the time.
+            // If the wall clocks agree with this replica's estimate, the leader need not ask the other voters.
             let is_in_step = clocks.is_some_and(|clocks| resumed(clocks.latest_ms).abs_diff(now_ms) <= LOSS_MS);
             if !(self.has_run && is_in_step) && self.asks(group, core, clocks.is_some(), peers, now.clock_us) {
                 return false;
@@ -345,7 +366,8 @@ impl LogTime {
         true
     }
 
-    /// Whether new offsets get an entry although no command needs them. A clock that is slewed causes one in a second.
+    /// Whether to write new offsets to the log although no command needs them. A large change is written at once. Small
+    /// changes, as from a slewed clock, are written at most once a second.
     pub(super) fn records_alone(&mut self, recorded: Offsets, new: Offsets, clock_us: u64) -> bool {
         std::mem::replace(&mut self.recorded_s, clock_us / 1_000_000) != self.recorded_s
             || recorded.resume_ms.abs_diff(new.resume_ms) > CLOCKS_APART_MS
@@ -369,8 +391,8 @@ pub(super) fn voter_clocks(core: &RaftCore, peers: &Peers) -> Option<VoterClocks
     peers.table.voter_clocks(core.membership().voters(), core.config().id)
 }
 
-/// The offsets that the log should record at its time `now_ms`, if those that it has are wrong. `may_be_behind` says
-/// whether all members understand a negative offset of absolute times.
+/// The offsets from the wall clocks that the log should record at its time `now_ms`, or `None` if `recorded` is still
+/// good enough. `may_be_behind` says whether all members understand a negative `absolute_ms`.
 pub(super) fn new_offsets(
     recorded: Offsets,
     now_ms: u64,
@@ -386,19 +408,21 @@ pub(super) fn new_offsets(
         |kept_ms: i64, found_ms: i64| if found_ms.abs_diff(kept_ms) <= CLOCKS_APART_MS { kept_ms } else { found_ms };
     let possible =
         clocks.earliest_ms.saturating_sub(CLOCKS_APART_MS)..=clocks.latest_ms.saturating_add(CLOCKS_APART_MS);
+    // Keep the recorded offset while the clocks allow it. Otherwise use the measured one, or 0 if that is small.
     let absolute_ms = match near(0, offset(clocks.best_ms)) {
         _ if possible.contains(&recorded.to_clocks(now_ms)) => recorded.absolute_ms,
         ..0 if recorded.absolute_ms >= 0 && !may_be_behind() => 0,
         found_ms => found_ms,
     };
     let found_ms = offset(clocks.latest_ms);
-    // Without commands, a slow message is not worth an entry: only a change that the clocks prove is.
+    // Without commands, only a change that the clocks prove is worth an entry. A slow message may only look like one.
     let proven_ms = offset(clocks.earliest_ms).min(found_ms.saturating_add_unsigned(CLOCKS_APART_MS));
     let highest_ms = if has_commands { found_ms } else { proven_ms.max(found_ms) };
     let lowest_ms = found_ms.saturating_sub_unsigned(LOSS_MS);
     let fits = |kept_ms: &i64| {
         *kept_ms >= lowest_ms && rules::gains_nothing(*kept_ms, highest_ms.saturating_add_unsigned(ROUNDING_MS))
     };
+    // Prefer an existing offset, if a restart with it would not move the time ahead and would lose little.
     let resume_ms = [recorded.resume_ms, absolute_ms].into_iter().find(fits).unwrap_or(found_ms);
     Some(Offsets { absolute_ms, resume_ms }).filter(|wanted| *wanted != recorded)
 }

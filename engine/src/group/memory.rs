@@ -24,7 +24,7 @@ pub(crate) struct Footprint {
 /// What a replica had when its process started.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct BeforeStart {
-    /// The node has held the states up to this entry.
+    /// The last entry whose state the node has held in memory before.
     pub(crate) held: Index,
     /// The last entry of the log.
     pub(crate) logged: Index,
@@ -51,7 +51,7 @@ pub(crate) struct MemoryGate {
     before: BeforeStart,
     /// The bytes by which the state has grown through entries that it had not applied before this start.
     new_bytes: u64,
-    /// The bytes of the next entry, while it waits for memory.
+    /// The size of the next entry, while that entry waits for memory. The gate is then *closed*.
     waits_for: Option<u64>,
     /// The ticks for which the replica has waited for memory since it was last up to date.
     starved_ticks: u64,
@@ -90,7 +90,7 @@ impl MemoryGate {
         self.waits_for.is_some()
     }
 
-    /// The ceiling for the state as of the entry `index`.
+    /// The memory limit that applies to the state as of the entry `index`.
     #[inline]
     pub(super) fn ceiling(&self, index: Index) -> Ceiling {
         match self.overdraft {
@@ -120,7 +120,7 @@ impl MemoryGate {
         self.waits_for.take_if(|bytes| growth_bytes > *bytes);
     }
 
-    /// The state as of the entry `index` has `data_bytes`, and the one before it had `before_bytes`.
+    /// Records that the entry `index` has changed the size of the state from `before_bytes` to `data_bytes`.
     #[inline]
     pub(super) fn note_size(&mut self, index: Index, before_bytes: u64, data_bytes: u64) {
         self.peak_bytes = self.peak_bytes.max(data_bytes);
@@ -128,7 +128,8 @@ impl MemoryGate {
         self.new_bytes += if index > self.before.held { data_bytes.saturating_sub(before_bytes) } else { 0 };
     }
 
-    /// A snapshot of the present state has begun, or one of a leader has become that state.
+    /// Starts to track a new peak, because a snapshot of the present state has begun or a leader's snapshot was
+    /// installed.
     pub(super) fn on_snapshot(&mut self, index: Index, data_bytes: u64) {
         self.next_peak = (index, data_bytes);
     }

@@ -4,6 +4,9 @@
 //! [`Group`] is made of parts. Each part owns its state, and gets only the ports that it needs (`ports/io.rs`). This file
 //! routes each event to its part. `ordering.rs` decides in which order the parts run.
 //!
+//! The *core* is the Raft state machine, `RaftCore`. A *turn* is one pass of the shard's event loop, and a *tick* is
+//! one step of Raft's timer. A write is *open* from its admission until its entry is applied.
+//!
 //! Invariants:
 //! - `last_applied <= commit_index <= last index`.
 //! - A request is answered at most once.
@@ -91,9 +94,9 @@ pub(crate) struct Group {
     ready: Ready,
     /// Nothing has happened since the last full tick, and only the core counts ticks.
     idle: bool,
-    /// The applied index at which it has last asked for the removal of expired keys, in this tick.
+    /// The applied index when this leader last asked for the removal of expired keys. Each tick resets it.
     expired_at: Option<Index>,
-    /// When a member last took part in an election, or sent entries that found no space.
+    /// When another member last sent a vote request, a pre-vote message, or entries for which the log had no space.
     asked_us: Option<u64>,
 }
 
@@ -146,7 +149,8 @@ impl Group {
         self.is_leader() && self.state.has_caught_up()
     }
 
-    /// Whether this replica serves, and its disk holds all that an earlier log of it may have acknowledged.
+    /// Whether this replica has recovered from a loss of its log: it serves, and its disk again holds every entry that
+    /// it may have acknowledged before the loss.
     pub(crate) fn is_whole(&self) -> bool {
         let (core, index) = (self.core(), self.replication.durable_index());
         self.state.is_serving()
@@ -181,7 +185,7 @@ impl Group {
         }
     }
 
-    /// Lends the reads what they need to reply to clients.
+    /// Borrows the waiting reads together with the parts that are needed to answer them.
     pub(crate) fn read_server<'a, D: Disk>(&'a mut self, io: &'a mut Io<D>) -> ReadServer<'a> {
         let (arrived_us, replies) = (io.now_us, io.replies(&mut self.stats.tally));
         ReadServer {
@@ -203,17 +207,17 @@ impl Group {
         self.idle = false;
     }
 
-    /// Whether it has contact with a leader and the memory to apply what that commits.
+    /// Whether this replica has contact with a leader, and has the memory to apply committed entries.
     pub(crate) fn is_current(&self) -> bool {
         self.core().has_live_leader() && !self.is_starved()
     }
 
-    /// When the read round that somebody waits for is late.
+    /// The time at which the read round in flight becomes overdue, if a client or a follower waits for that round.
     pub(crate) fn read_deadline_us(&self) -> Option<u64> {
         self.reads.need_quorum().then(|| self.core().read_deadline_us())?
     }
 
-    /// Lets the open writes take effect now, if they ever do: no linearizable read that arrives later misses them.
+    /// Sets a fence: every linearizable read that arrives from now on waits for the writes that are open now.
     pub(crate) fn fence(&mut self) {
         self.writes.fence(&mut self.replication.core);
     }
@@ -228,7 +232,8 @@ impl Group {
         self.core().bytes_after(self.state.last_applied()) + self.writes.queued_bytes() + self.writes.cost_bytes()
     }
 
-    /// Whether the others have just shown that the group might go on, if this replica's log had space.
+    /// Whether the group might commit if this replica's log had space: the replica is the only voter, or another member
+    /// has tried to hold an election or to send entries within the last election timeout.
     pub(crate) fn could_commit(&self, now_us: u64) -> bool {
         let config = self.core().config();
         let recent_us = u64::from(config.election_ticks_max) * config.tick_us;
@@ -278,7 +283,7 @@ impl Group {
             return;
         }
         if matches!(message, Message::TimeoutNow { .. }) && !io.storage.wal.has_room(self.writes.entry_bytes_max) {
-            return; // the old leader can at least serve reads
+            return; // this log is too full to lead, and the old leader can at least serve reads
         }
         let core = &self.replication.core;
         match message {
@@ -331,8 +336,9 @@ impl Group {
         Ok(())
     }
 
-    /// Whether entries were committed without this replica, and it cannot even apply those that it has. It could not cut
-    /// them from its log either. Entries that report earlier commits are accepted.
+    /// Whether to ignore `append`, because this replica has lacked the memory to apply its log for more than an
+    /// election timeout, and the group has committed the new entries without it. They would only fill a log that cannot
+    /// be compacted. An append is still accepted if it tells the replica that earlier entries are committed.
     #[inline]
     fn stays_behind(&self, append: &Append) -> bool {
         refuses_entries(self.state.memory.starved_ticks(), self.core().config().election_ticks_max)
@@ -341,12 +347,12 @@ impl Group {
             && append.prev.index <= self.core().commit_index()
     }
 
-    /// Whether it waits for memory: to apply an entry, or to load its snapshot.
+    /// Whether this replica is *starved*: it waits for memory to apply an entry or to load its snapshot.
     pub(crate) fn is_starved(&self) -> bool {
         self.state.memory.is_closed() || self.snapshots.are_starved()
     }
 
-    /// The memory of its states.
+    /// The memory of this replica's state machine, and of any state that is being built from a snapshot.
     pub(crate) fn footprint(&self) -> Footprint {
         self.snapshots.footprint(self.state.machine())
     }
@@ -439,7 +445,8 @@ impl Group {
         self.advance(Input::Nothing, io);
     }
 
-    /// Handles a tick in which the link to `peer` is full.
+    /// Delays the next resend of entries to `peer` by one tick, because the link is full and they may not have left
+    /// yet.
     pub(crate) fn put_off_resend(&mut self, peer: NodeId) {
         self.replication.core.put_off_resend(peer);
     }
@@ -488,8 +495,9 @@ impl Group {
         }
     }
 
-    /// Frees the segment that this replica's entries before `end` keep in use. Entries that were committed before this
-    /// start are applied without waiting for a leader, so that a snapshot can free them. The other entries move.
+    /// Frees the WAL segment that this replica's entries before `end` keep in use. Entries that were committed before
+    /// this process started are applied without waiting for a leader, so that a snapshot can free them. The uncommitted
+    /// entries are rewritten at the end of the WAL.
     pub(crate) fn move_tail<D: Disk>(&mut self, end: Index, io: &mut Io<D>) {
         self.replication.core.recall_commit(self.replication.committed_before);
         self.tail.begin(self.id(), end, &self.replication.core, &mut io.storage);
@@ -550,12 +558,12 @@ impl Group {
         Handled::Later
     }
 
-    /// The leader is about to hand over to this replica, because an operator has chosen it.
+    /// Notes that an operator has chosen this replica as the next leader, so that it is pinned if it wins the election.
     pub(crate) fn expect_pin(&mut self) {
         self.leadership.expect_pin(&self.replication.core);
     }
 
-    /// Lets the cluster place the leader again, and returns the reply for the operator.
+    /// Lets the cluster move this group's leadership again, and returns the reply for the operator.
     pub(crate) fn unpin(&mut self) -> AdminReply {
         self.leadership.set_pinned(false, &self.replication.core)
     }

@@ -2,6 +2,8 @@
 //!
 //! Data path 4/9 to 9/9.
 //! [`Group::advance`] is the one function that orders persist, send, apply and reply.
+//! A *turn* is one pass of the shard's event loop. A *slice* is a bounded piece of a long task. A snapshot's *mark* is
+//! the WAL record that names its file.
 //!
 //! Invariants:
 //! - The hard state is in the WAL before any record of its term, and before any message that depends on it.
@@ -33,11 +35,11 @@ use crate::topology::CONTROL_GROUP;
 /// The records that come with a call of [`Group::advance`].
 #[derive(Clone, Copy)]
 pub(super) enum Input<'a> {
-    /// None. The core was stepped, ticked or notified of a flush.
+    /// No records. The core was stepped, ticked or notified of a flush.
     Nothing,
     /// A leader's records that the core has just accepted.
     Records(&'a [u8]),
-    /// The queued writes, and the number that selects a quorum if they go to only one.
+    /// The queued writes. With `Some`, their entries go to only a quorum, which the number selects.
     Proposals(Option<usize>),
     /// The mark of a leader's snapshot that has just replaced the state.
     Installed(&'a SnapshotMark),
@@ -74,10 +76,12 @@ impl Group {
             Input::Nothing | Input::Proposals(_) | Input::Membership(_) => {}
         }
 
-        // Send. A leader's entries leave in parallel with its own flush (thesis 10.2.1). Promises wait for the flush.
+        // Send. A leader's entries leave in parallel with its own flush (thesis 10.2.1). Messages that promise
+        // durability wait for the flush.
         replication.send_ready(&mut ready, &mut io.storage, &mut io.peers);
 
-        // Apply, and reply to writes. After a leader's records the turn does this, perhaps after it has started their flush.
+        // Apply, and reply to writes. When a leader's records have just arrived, this is left to the turn, which may
+        // start their flush first.
         if let Some(commit_index) = ready.commit_index {
             stats.count_commits(commit_index, state.is_serving(), &mut io.metrics);
         }
@@ -154,8 +158,8 @@ impl Group {
         }
     }
 
-    /// Queues a write of the log time, if a command, a due key or a read needs one, or if it `removes` expired keys. Returns
-    /// whether one is queued.
+    /// Queues a write of the log time if a command, a due key or a read needs one. `removes` asks for one in order to
+    /// remove expired keys. Returns whether such a write is queued.
     fn queue_clock<D: Disk>(&mut self, removes: bool, io: &Io<D>) -> bool {
         let (core, has_deadlines) = (&self.replication.core, self.state.machine.next_due_ms().is_some());
         if !(has_deadlines || self.writes.wants_time()) || !self.state.log_time.is_counting(core) || io.unix_ms == 0 {
@@ -178,7 +182,8 @@ impl Group {
         self.writes.queue_clock(clock_ms, is_awaited, machine, io.now_us)
     }
 
-    /// Answers the reads whose wait is over. Those that `ready` confirms stay valid even if it also ends the leadership.
+    /// Answers the reads whose wait is over. A read that `ready` confirms is valid even if `ready` also ends the
+    /// leadership.
     fn serve_reads<D: Disk>(&mut self, ready: &mut Ready, io: &mut Io<D>) {
         let term = self.core().term();
         for read in ready.reads.drain(..) {
@@ -197,7 +202,7 @@ impl Group {
             reads.serve_follower_reads();
         }
         if self.reads.need_expiry() {
-            self.follow_log_time(io); // no further event may come for those that have just begun to wait
+            self.follow_log_time(io); // reads may have just begun to wait, and no other event is sure to come
         }
     }
 
@@ -296,7 +301,8 @@ impl Group {
             Task::Sort => {
                 let spans = self.state.machine.unsorted_spans();
                 let work_bytes = self.state.machine.sort_slice();
-                // Without any span, a flush or a snapshot has taken away those that ranges wait for.
+                // Retry the waiting ranges when a span of keys is sorted, or when none is left to sort because FLUSHALL
+                // or a snapshot has replaced the keys.
                 if self.state.machine.unsorted_spans() < spans.max(1) {
                     self.read_server(io).serve_ranges();
                 }
@@ -311,8 +317,8 @@ impl Group {
         }
     }
 
-    /// Proposes the queued writes if a round begins. Without a new entry, it brings the followers that were left out up to
-    /// date.
+    /// Proposes the queued writes if a commit round begins. Otherwise it may send the latest entries to the followers
+    /// that were left out when those entries went to only a quorum.
     fn replicate<D: Disk>(&mut self, plan: TurnPlan, io: &mut Io<D>) {
         if plan.may_propose && self.writes.has_queued() && !self.writes.is_paused() {
             self.advance(Input::Proposals(plan.quorum), io);
@@ -334,7 +340,8 @@ impl Group {
         }
     }
 
-    /// Applies what came with a leader's records, or did not fit into the last slice.
+    /// Applies committed entries that are left over, because they came with a leader's records or did not fit into the
+    /// last slice.
     fn apply_slice<D: Disk>(&mut self, plan: TurnPlan, io: &mut Io<D>) {
         if !plan.flushes_first && self.state.can_apply(self.core()) {
             self.advance(Input::Nothing, io);
@@ -390,7 +397,8 @@ impl Group {
             && !self.wants_turn();
     }
 
-    /// Asks for refused entries once the log has space. A leader whose window is full would wait for an election timeout.
+    /// Asks the leader to resend the entries that were refused for lack of space, once the log has space. Otherwise a
+    /// leader whose send window is full would wait for an election timeout.
     fn ask_for_refused<D: Disk>(&mut self, io: &mut Io<D>) {
         let group = self.id();
         let refused = self.replication.refused.take_if(|refused| io.storage.has_space_to_follow(group, refused.bytes));
@@ -399,7 +407,7 @@ impl Group {
         }
     }
 
-    /// Lets a leader delete one key that has outlived its lease. Returns whether there is any.
+    /// Lets a leader delete one key that has outlived its lease. Returns whether such a key exists.
     fn delete_unleased(&mut self, proposals_max: usize, now_us: u64) -> bool {
         let (may_write, is_full) = (self.has_taken_over(), self.waiting() >= proposals_max);
         let next = self.state.machine.next_unleased();

@@ -38,7 +38,7 @@ pub(crate) fn is_same_entry(proposed: EntryId, applied: EntryId) -> bool {
     proposed == applied
 }
 
-/// A leader that steps down takes all its waiters out: it may never learn what becomes of their entries.
+/// Takes all waiters from a leader that steps down, because it may never learn whether their entries commit.
 #[inline]
 pub(crate) fn take_abandoned<W: Default>(waiters: &mut W) -> W {
     std::mem::take(waiters)
@@ -114,7 +114,8 @@ pub(crate) fn persist_install<D: Disk>(mark: SnapshotMark, replication: &mut Rep
     }
 }
 
-/// A snapshot file stays while the log continues its mark. The older of two is the fallback if the newer one is damaged.
+/// Whether the snapshot file `index` must be kept: one of `marks`, the snapshots from which the log can be replayed,
+/// names it. The older of two is the fallback if the newer one is damaged.
 pub(crate) fn is_snapshot_needed(index: Index, marks: &[SnapshotMark]) -> bool {
     marks.iter().any(|mark| mark.index == index)
 }
@@ -126,13 +127,15 @@ pub(crate) fn time_for_log(_clock_ms: u64, counted_ms: u64, heard_ms: u64) -> u6
     counted_ms.max(heard_ms)
 }
 
-/// A time of the log was made before it arrived, and no later than the earlier times of its leader imply.
+/// The latest moment at which a leader can have made a log time: no later than its arrival, and no later than the
+/// leader's earlier times imply.
 #[inline]
 pub(crate) fn time_was_made_by(arrived_us: u64, implied_us: u64) -> u64 {
     arrived_us.min(implied_us)
 }
 
-/// If the log's offset from the wall clocks is above the true one, a restart of all replicas takes that from every lock.
+/// Whether the recorded offset of the log time from the wall clocks is at most the true one. A larger offset would make
+/// the log time jump ahead after a restart of all replicas, which would shorten every lock.
 #[inline]
 pub(crate) fn gains_nothing(recorded_ms: i64, true_ms: i64) -> bool {
     recorded_ms <= true_ms
@@ -155,12 +158,14 @@ pub(crate) fn may_decide(role: Role, has_caught_up: bool) -> bool {
     role == Role::Leader && has_caught_up
 }
 
-/// A member that gets a snapshot needs the log behind it, however long the transfer takes.
+/// The most bytes of log to keep for lagging members. There is no limit while a member recovers from a snapshot,
+/// because it needs all later entries, however long the transfer takes.
 pub(crate) fn log_bytes_kept(is_any_recovering: bool, snapshot_bytes: u64) -> u64 {
     if is_any_recovering { u64::MAX } else { snapshot_bytes }
 }
 
-/// Chunks of a snapshot are sent without waiting for answers, as many bytes as entries are and as every receiver keeps.
+/// The most bytes of snapshot chunks that may be unanswered: the same limit as for entries, but no more than a receiver
+/// buffers.
 pub(crate) fn chunk_window_bytes(core: &RaftCore) -> u64 {
     core.config().inflight_bytes_max.min(SNAPSHOT_WINDOW_BYTES)
 }

@@ -1,8 +1,9 @@
 //! Moves the uncommitted entries of a replica without a leader to the end of its shard's log.
 //!
-//! No snapshot can free them, and segments are freed oldest first. So a group that lacks a majority would let the log grow
-//! until the other groups of its shard have no space.
-//! Invariant: the entries stay the same. All of them move in one batch, or none does, because the first replaces the others.
+//! No snapshot can free uncommitted entries, and segments are freed oldest first. So a group without a majority would
+//! let the log grow until the other groups of its shard have no space.
+//! Invariant: the entries stay the same. All of them move in one batch or none does, because rewriting the first entry
+//! truncates the later ones.
 
 use ringraft_raft::{GroupId, Index, RaftCore};
 use ringraft_wal::{Disk, ReadTicket, record};
@@ -42,7 +43,8 @@ impl TailMover {
         self.records = self.read.map_or_else(Vec::new, |_| records);
     }
 
-    /// Takes records that were read, and writes them when it has all. There are none if they were replaced, or are damaged.
+    /// Collects records that were read, and rewrites them once all have arrived. `read` is empty if the entries were
+    /// replaced or are damaged.
     pub(super) fn on_read<D: Disk>(
         &mut self,
         ticket: ReadTicket,

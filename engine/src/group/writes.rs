@@ -1,7 +1,9 @@
 //! The writes of a replica, from their admission until their entry is applied.
 //!
 //! Data path 4/9 and 9/9.
-//! This part may append entries and refuse clients. It does not decide the result of a request.
+//! This part may append entries and refuse clients. It does not decide the result of a request. A write is *open* while
+//! it is queued or proposed. A *command* is a Redis command. A leader *counts* the log time once it may set it
+//! (`log_time.rs`).
 //!
 //! ```text
 //!   client ──> Proposals: the bytes stay in the receive buffer ──> an entry ──> Waiters ──> applied: the client gets its reply
@@ -35,10 +37,10 @@ use crate::ports::io::{AppendPort, Proposed, RETRY_AFTER_US, Replies};
 use crate::rounds::Open;
 use crate::state_machine::{AHEAD_KEY, Forecast, Offsets, StateMachine};
 
-/// Back-pressure on commands starts when the open ones cost this many bytes together.
+/// Back-pressure on commands starts when the open commands together will scan or write this many bytes.
 const COSTLY_BYTES: u64 = 16 << 20;
 
-/// The least cost of a command, in addition to its own bytes.
+/// The fixed cost, in bytes, that is added to the forecast for each request that holds commands.
 const COMMAND_BYTES: usize = 512;
 
 /// The reason why the log has no space for an entry.
@@ -73,8 +75,8 @@ pub(crate) struct Writes {
     is_paused: bool,
     /// The last commit round has left writes in the queue.
     is_backed_up: bool,
-    /// The deletion of a key without a lease has found the queue full. The next free slot of the queue is reserved for
-    /// that deletion, or clients could starve it.
+    /// The deletion of a key that has outlived its lease has found the queue full. The next free slot of the queue is
+    /// reserved for that deletion, or clients could starve it.
     pub(crate) has_reserved_slot: bool,
     /// While a fence is in the queue: the number of writes behind it.
     behind_fence: Option<usize>,
@@ -117,7 +119,7 @@ impl Writes {
         self.place_fence(core);
     }
 
-    /// Gives the fence its index, once no write before it is queued.
+    /// Turns the fence into a log index that reads wait for, as soon as all writes before the fence are in the log.
     #[inline]
     pub(super) fn place_fence(&mut self, core: &mut RaftCore) {
         if self.behind_fence.take_if(|count| *count >= self.proposals.queue.len()).is_some() {
@@ -131,7 +133,8 @@ impl Writes {
         self.is_paused || self.is_paused() || (self.is_backed_up && self.has_queued())
     }
 
-    /// Whether a [preferred](Self::prefer) write would find the present state. It must not pass a fence.
+    /// Whether no entry waits to be applied and no fence is queued. A [preferred](Self::prefer) write then runs on the
+    /// present state, and overtakes no fence.
     pub(crate) fn are_settled(&self) -> bool {
         self.waiters.len() == 0 && self.behind_fence.is_none()
     }
@@ -149,7 +152,7 @@ impl Writes {
         self.enqueue(Proposal { cost_bytes: u32::try_from(cost).unwrap_or(u32::MAX), ..proposal });
     }
 
-    /// Makes no entry until the writes [are settled](Self::are_settled), except of those before a fence.
+    /// Stops making entries until the writes [are settled](Self::are_settled). Writes before a fence still go ahead.
     pub(crate) fn pause(&mut self) {
         self.is_paused = true;
     }
@@ -221,8 +224,8 @@ impl Writes {
 
     /// Queues a clock operation for `clock_ms` before all other proposals, if one is needed. Returns whether one is queued.
     ///
-    /// A queued command needs one. A key that falls due needs one unless one is in flight already, and so does
-    /// anything for which `is_awaited` returns true.
+    /// A clock operation is needed if a command is queued. It is also needed if a key falls due or `is_awaited` returns
+    /// true, unless an earlier clock operation is still waiting to be applied.
     pub(super) fn queue_clock(
         &mut self,
         clock_ms: u64,
@@ -254,7 +257,7 @@ impl Writes {
         self.queue_before_commands(operation, Requester::AHEAD, now_us);
     }
 
-    /// Queues a write of the cluster before those of all clients, unless its requester has an open one.
+    /// Queues an internal write ahead of all client writes, unless `requester` already has an open write.
     pub(super) fn queue_before_commands(&mut self, operation: OperationRef<'_>, requester: Requester, now_us: u64) {
         if !self.contains(requester) {
             let clock: Vec<Proposal> = self.proposals.drain(usize::from(self.clock.is_queued)).collect();
@@ -310,8 +313,9 @@ impl Writes {
         });
     }
 
-    /// Refuses the queued writes, because the log has no space. If that will pass and Redis clients are among them, all stay
-    /// queued: those clients do not repeat a command in its order.
+    /// Refuses the queued writes, because the log has no space. If the shortage is brief and a write is from a Redis
+    /// client, all writes stay queued instead, because a Redis client would not retry its commands in their original
+    /// order.
     pub(super) fn refuse_full(&mut self, full: LogFull, position: Position, replies: &mut Replies<'_>) {
         let is_redis = |Proposal { requester, .. }: &Proposal| {
             requester.connection == ConnectionId::SCRIPTS || replies.clients.speaks_redis(requester.connection)
@@ -396,7 +400,7 @@ impl Proposal {
         REQUEST_PREFIX_BYTES + self.length as usize
     }
 
-    /// The request's archive.
+    /// The encoded request.
     fn bytes(&self) -> &[u8] {
         &self.buffer.filled()[self.start as usize..(self.start + self.length) as usize]
     }
@@ -473,9 +477,9 @@ pub(super) enum Waited {
 #[derive(Debug, Default)]
 pub(super) struct Waiters {
     entries: VecDeque<EntryWaiters>,
-    /// Each with the time at which its request arrived.
+    /// The requester of each request, with the time at which the request arrived.
     requests: VecDeque<(Requester, u64)>,
-    /// How many of the requests are clock operations. No client waits for those.
+    /// How many of the requests are clock operations, for which no client waits.
     clock_operations: usize,
     /// The sum of the `cost_bytes` of the requests.
     cost_bytes: u64,

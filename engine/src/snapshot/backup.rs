@@ -22,6 +22,7 @@ const MAGIC: [u8; 4] = *b"RBAK";
 pub(super) const VERSION: u16 = 1;
 /// Bytes of a block before its content.
 const FIXED_BYTES: usize = 16;
+/// The checksum of a block covers its bytes from this offset to the end of the content.
 const CHECKED_FROM: usize = 8;
 
 /// Which of the two blocks.

@@ -66,8 +66,8 @@ pub fn load_newest(
     load_within(0, recovered, identity, limits, read, skipped)
 }
 
-/// Like [`load_newest`], for a shard with this share of a memory budget, or 0. A state that does not fit is only verified.
-/// It stays hollow until the running shard has the memory for it.
+/// Like [`load_newest`], for a shard whose memory budget is `budget_bytes`; 0 means no limit. A state that does not fit
+/// is only verified. It stays *hollow*, without its keys, until the running shard has the memory for it.
 ///
 /// # Errors
 /// A group needs a snapshot and has no intact one.
@@ -205,7 +205,7 @@ impl FileLoader {
                 if let Some((_, loader)) = &mut self.content {
                     loader.push(bytes)?;
                     if loader.held_bytes() > self.bytes_max {
-                        drop(loader.make_hollow()); // only a start has such a bound, and nobody waits for it yet
+                        drop(loader.make_hollow()); // this happens only at start-up, so no client waits for the drop
                     }
                 }
             }

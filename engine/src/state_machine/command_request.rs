@@ -20,7 +20,8 @@ use super::{RULES_KEY, StateMachine, rules};
 /// Under [`CommandRules::Protocol9`], an entry refuses its remaining commands once it has read and written more than this.
 const PROTOCOL_9_ENTRY_BYTES_MAX: usize = 8 << 20;
 
-/// A reply of up to this many bytes, such as a number or an error, is given even if earlier replies have used up the answer.
+/// A reply of up to this many bytes, such as a number or an error, is returned even if the earlier replies of its
+/// request have reached the size limit of an answer.
 const SHORT_REPLY_BYTES: usize = 128;
 
 /// The reply of `ONCE` to a request that is no repetition.
@@ -36,7 +37,8 @@ impl StateMachine {
         }
     }
 
-    /// The rules of a command that is proposed now. A leader renews those of an earlier term before its first command.
+    /// The rules that will apply to a command that is proposed now. If `RULES_KEY` names an earlier term, the leader
+    /// writes its own term there before its first command.
     pub(crate) fn next_command_rules(&self) -> CommandRules {
         if self.store.get(RULES_KEY).is_some() { CommandRules::Whole } else { CommandRules::Protocol9 }
     }
@@ -151,7 +153,8 @@ fn present_hash(keys: &mut Keyspace<'_>) -> u64 {
 /// Carries out commands, and appends their replies.
 ///
 /// # Errors
-/// One of them has reached a limit, and all were taken back. That needs `keys.undo`.
+/// A command has reached a limit, and all commands were undone. Without `keys.undo`, a limit fails only its own
+/// command.
 fn write_all<'a>(
     keys: &mut Keyspace<'_>,
     texts: impl Iterator<Item = &'a [u8]>,

@@ -27,7 +27,7 @@ const FULL_BYTES: usize = 256 << 10;
 /// Values of up to this many bytes are always logged as they are. A watch then sees one change of each key.
 const SHORT_VALUES_BYTES: usize = 1 << 10;
 
-/// What a copy was before the present script could change it.
+/// The expiry time and version of a copied key before the present script first touched it.
 #[derive(Debug)]
 struct PreImage {
     expires_ms: Option<u64>,
@@ -38,16 +38,16 @@ struct PreImage {
 /// What the present script has done.
 #[derive(Debug, Default)]
 struct ScriptEffect {
-    /// The keys that it has touched.
+    /// The keys that the script has touched.
     pre_images: BTreeMap<Vec<u8>, PreImage>,
     undo: UndoLog,
     /// Commands that repeat its changes.
     commands: Vec<Operation>,
     /// The bytes of these commands and of their replies.
     command_bytes: usize,
-    /// What it was charged.
+    /// The work that the script's commands were charged, in bytes.
     work_bytes: usize,
-    /// Its commands could have another effect when they are applied.
+    /// The script must be logged as values, for example because its commands could have another effect when applied.
     needs_values: bool,
     /// The first limit that one of its commands has reached.
     limit: Option<LimitReached>,
@@ -62,7 +62,8 @@ pub struct DryRun<'a> {
     budget: Budget,
     /// The keys that were touched, with their versions.
     seen: BTreeMap<Vec<u8>, u64>,
-    /// The keys and expiry times that scripts have named as absolute ones. They may have passed when the request is applied.
+    /// The keys that scripts have given an absolute expiry time, each with that time. It may have passed by the time
+    /// the request is applied.
     absolute_ms: BTreeSet<(Vec<u8>, u64)>,
     script: ScriptEffect,
     /// The changes of the scripts before the present one.
@@ -113,7 +114,8 @@ impl DryRun<'_> {
         self.script.limit.as_ref().map(|limit| limit.0.as_str())
     }
 
-    /// Logs the present script as values. Only these show a full node whether the script adds bytes.
+    /// Makes the present script be logged as values. A node that is full can tell only from values whether the script
+    /// adds bytes.
     pub(crate) fn log_values(&mut self) {
         self.script.needs_values = true;
     }
@@ -174,7 +176,8 @@ impl DryRun<'_> {
         }
         if !self.seen.contains_key(key) {
             self.copies.copy_key(key, &self.machine.store);
-            // A key that is due has no version: the log gets the time before it gets this request.
+            // A key that is due counts as absent (version 0), because the log time is advanced before this request is
+            // applied.
             self.seen.insert(key.to_vec(), self.copies.version(key));
         }
         if !self.script.pre_images.contains_key(key) {
@@ -237,7 +240,8 @@ impl DryRun<'_> {
         self.changed().map(|key| self.copies.get(key).map_or(0, <[u8]>::len)).sum()
     }
 
-    /// Whether the present script is logged as commands. Together with those before it, they must be sure to fit a request.
+    /// Whether the present script is logged as commands and not as values. Its commands and those of earlier scripts
+    /// must be sure to fit in one request.
     fn logs_commands(&self) -> bool {
         let script = &self.script;
         let operations = self.seen.len() + self.writes.len() + script.commands.len();
@@ -308,7 +312,7 @@ impl DryRun<'_> {
     /// key was touched.
     ///
     /// # Errors
-    /// They write more bytes, or use more keys, than one request may.
+    /// The scripts write more bytes, or use more keys, than one request may.
     pub fn finish(mut self) -> Result<Vec<Operation>, &'static str> {
         self.keep();
         if self.logged_bytes > self.machine.wire_limits.value_bytes_max.max(self.machine.answer_bytes_max) {

@@ -41,7 +41,8 @@ impl StateMachine {
         self.store.data_bytes() + self.session_bytes()
     }
 
-    /// The memory that it holds at this moment, with cleared keys and the pre-images of a snapshot.
+    /// The memory that the state holds now, including cleared keys that are not freed yet and the pre-images (old
+    /// values) that a running snapshot keeps.
     #[inline]
     pub(crate) fn held_bytes(&self) -> u64 {
         self.store.held_bytes() + self.session_bytes() + self.snapshot_pending_bytes() as u64
@@ -61,7 +62,8 @@ impl StateMachine {
         bytes + bytes / 64 + FILE_BYTES
     }
 
-    /// Whether it has the position and the hash of a snapshot, but not its keys. It must not apply or answer anything.
+    /// Whether the state is *hollow*: it has the position and the hash of a snapshot, but not its keys. A hollow state
+    /// must not apply or answer anything.
     #[inline]
     pub(crate) fn is_hollow(&self) -> bool {
         self.store.counted() > 0

@@ -33,7 +33,7 @@ impl StateMachine {
         self.store.walks()
     }
 
-    /// Does one slice of that, and returns its work.
+    /// Does one slice of sorting those spans, and returns the work done, in bytes.
     pub(crate) fn sort_slice(&mut self) -> u64 {
         self.store.sort_slice()
     }
@@ -44,7 +44,8 @@ impl StateMachine {
         self.next_due_ms().is_some_and(|due_ms| due_ms <= self.now_ms())
     }
 
-    /// Whether a read would count the keys that are due at `unix_ms`, or pass any number of them, until they are removed.
+    /// Whether a read must wait until the keys that are due at `unix_ms` are removed, because it would count them or
+    /// might have to skip very many of them.
     pub(crate) fn needs_removal(&self, request: &ArchivedRequest, unix_ms: u64) -> bool {
         request.operations().any(|operation| match (listing_of(&operation), operation) {
             (Some(listing), _) => self.store.passes_many(&listing, unix_ms),
@@ -55,7 +56,7 @@ impl StateMachine {
         })
     }
 
-    /// Moves one slice of the keys to new memory. Returns where to go on; `None` at the end.
+    /// Moves one slice of the keys to new memory. Returns the cursor for the next slice, or `None` at the end.
     pub(crate) fn defragment(&mut self, cursor: DefragmentCursor) -> Option<DefragmentCursor> {
         self.store.defragment(cursor)
     }
@@ -72,17 +73,17 @@ impl StateMachine {
         !self.store.leftovers.is_empty()
     }
 
-    /// Frees part of that memory. Returns whether more remains.
+    /// Frees part of the memory of cleared keys. Returns whether more remains.
     pub fn give_back(&mut self) -> bool {
         self.store.give_back()
     }
 
-    /// Hands that memory to the caller.
+    /// Takes the memory of cleared keys, for the caller to free.
     pub(crate) fn take_leftovers(&mut self) -> Leftovers {
         std::mem::take(&mut self.store.leftovers)
     }
 
-    /// All its keys, to be freed in slices.
+    /// Consumes the state, and returns all its keys to be freed in slices.
     pub(crate) fn into_leftovers(self) -> Leftovers {
         self.store.into_leftovers()
     }

@@ -67,13 +67,13 @@ pub const TOPOLOGY_KEY: &[u8] = b"\0ringraft/topology";
 /// Group 0 stores the users and roles under this key, once any exist.
 pub const ACCESS_KEY: &[u8] = b"\0ringraft/access";
 
-/// A group whose time of the log differs from the clocks stores its [`Offsets`] under this key.
+/// A group whose log time differs from the wall clocks stores its [`Offsets`] under this key.
 pub(crate) const AHEAD_KEY: &[u8] = b"\0ringraft/ahead";
 
 /// A group stores under this key the term whose entries follow [`CommandRules::Whole`].
 pub(crate) const RULES_KEY: &[u8] = b"\0ringraft/rules";
 
-/// The keys of the cluster that stay when the others go.
+/// The internal keys that are kept when the store is cleared, or when its keys are discarded for lack of memory.
 const LASTING_KEYS: [&[u8]; 3] = [TOPOLOGY_KEY, ACCESS_KEY, AHEAD_KEY];
 
 /// The outcome of a request, borrowed from the state machine, ready to be encoded.
@@ -121,7 +121,7 @@ pub struct StateMachine {
     written_bytes: usize,
     /// The term of the entry that is being applied.
     entry_term: Term,
-    /// Under [`CommandRules::Protocol9`], the bytes that the commands of that entry have read and written.
+    /// Under [`CommandRules::Protocol9`], the bytes that the commands of the current entry have read and written.
     entry_bytes: usize,
 }
 
@@ -407,7 +407,8 @@ impl StateMachine {
         })
     }
 
-    /// The length of a key's value, or 0 without one. `None` if it has expired by `unix_ms`, but not yet by the time of the log.
+    /// The length of a key's value, or 0 if the key is absent. `None` if the key has expired by `unix_ms`, but not yet
+    /// by the time of the log.
     #[inline]
     pub(crate) fn value_bytes_at(&self, key: &[u8], unix_ms: u64) -> Option<usize> {
         let Some(content) = self.store.item(key).map(store::Item::content) else { return Some(0) };

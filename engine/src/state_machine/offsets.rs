@@ -9,17 +9,18 @@
 /// No offset is larger than this.
 const OFFSET_MAX_MS: i64 = 1 << 60;
 
-/// The time of a log less the time of the clocks, in milliseconds.
+/// The log time minus the wall-clock time, in milliseconds.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Offsets {
-    /// Commands add it to the absolute times of clients.
+    /// The offset that commands add to the absolute expiry times of clients.
     pub(crate) absolute_ms: i64,
-    /// A leader adds it to the clocks if all replicas were down. It is lower while the clocks disagree.
+    /// The offset that a leader adds to the wall clocks to resume the log time after all replicas were down. It is
+    /// lower while the clocks disagree.
     pub(crate) resume_ms: i64,
 }
 
 impl Offsets {
-    /// A value of `resume_ms` by which no time is taken from the clocks.
+    /// A value of `resume_ms` so low that the wall clocks never advance the log time.
     pub(crate) const NO_RESUME_MS: i64 = -OFFSET_MAX_MS;
 
     /// The offset of a time of the log from a time of the clocks.

@@ -11,6 +11,8 @@
 //!                                                            while its second half fills, `previous` goes to `older`
 //! ```
 //! A change is an item of `ringraft_net::wire::items`. This module knows nothing of watchers.
+//! The *news* are the changes that running watches have not taken yet. The *ring* is the two buffers `previous` and
+//! `current`, and each of them is one *generation*.
 
 mod large;
 mod older;
@@ -26,7 +28,7 @@ use self::large::LargeChange;
 use self::older::Older;
 pub(crate) use self::older::{EncodedChange, changes, shared_bytes};
 
-/// Fewer bytes are not worth a step of their own.
+/// The fewest bytes that are moved from `previous` to `older` in one step.
 const ABSORBED_BYTES_MIN: usize = 2 << 10;
 
 /// The latest changes.
@@ -74,7 +76,8 @@ impl Recent {
     /// Starts recording the changes of another entry.
     #[inline]
     pub(super) fn begin(&mut self) {
-        // A whole generation at once would stall all replicas at the same entry.
+        // Move `previous` to `older` bit by bit while the second half of `current` fills. Moving a whole generation at
+        // once would stall all replicas at the same entry.
         let due_bytes = (2 * self.current.len()).saturating_sub(self.generation_bytes);
         if due_bytes >= self.absorbed_bytes + ABSORBED_BYTES_MIN {
             let rest = &self.previous[self.absorbed_bytes..];

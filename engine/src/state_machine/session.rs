@@ -196,9 +196,10 @@ struct SessionState {
     last_used: RequestPosition,
     answers: VecDeque<CachedAnswer>,
     bytes: u64,
+    /// The slot of the previous session in the LRU list.
     older: u32,
     newer: u32,
-    /// The last snapshot that copied this session, or that began before it was opened.
+    /// The number of the last snapshot that has copied this session, or that began before the session was opened.
     copied_in: u32,
 }
 
@@ -217,9 +218,9 @@ impl SessionState {
 /// The result of looking up a request in its session.
 #[derive(Debug)]
 pub(super) enum SessionLookup<'a> {
-    /// Not seen before: execute it and [`Sessions::record`] the results.
+    /// The request is new. The caller executes it, and passes the results to [`Sessions::record`].
     Fresh(Handle),
-    /// Seen before: this was the answer.
+    /// The request is a repetition, and this was its first answer.
     Repeated(FirstAnswer<'a>),
     /// There is no such session (any more).
     Unknown,
@@ -411,6 +412,7 @@ impl Sessions {
         session.acknowledged = session.acknowledged.max(acknowledged);
         session.last_used = position;
         self.hash ^= session.header_hash();
+        // Free the memory of a window that was large and is now mostly empty.
         if session.answers.capacity() > 64 && session.answers.len() * 8 < session.answers.capacity() {
             session.answers.shrink_to(session.answers.len() * 2);
         }

@@ -54,9 +54,11 @@ pub(crate) const PREFETCH_KEYS_MAX: usize = 16;
 
 /// The work of one slice of a long task. Work is counted in the bytes that a snapshot would copy in the same time.
 pub(crate) const SLICE_BYTES: u64 = 64 << 10;
-/// The work of looking at a key that is not in the CPU caches, of freeing one, and of moving one or indexing it.
+/// The work of looking at a key that is not in the CPU caches, in the unit of `SLICE_BYTES`.
 const VISIT_BYTES: u64 = 56;
+/// The work of freeing a key, in the same unit.
 const FREE_BYTES: u64 = 64;
+/// The work of moving or indexing a key, in the same unit.
 const MOVE_BYTES: u64 = 256;
 
 /// A key's share of the nodes of a B-tree, in bytes.
@@ -64,7 +66,7 @@ const TREE_KEY_BYTES: u64 = 40;
 
 /// A larger item that changes in place is hashed once per entry, not once per change.
 const HASHED_AT_ONCE_BYTES_MAX: usize = 2 << 10;
-/// Hashing is this many times as fast as the work that a byte stands for.
+/// Hashing this many bytes counts as one byte of work.
 const HASH_SPEED: usize = 16;
 
 /// The size of a stored expiry time.
@@ -105,14 +107,15 @@ pub(super) struct Store {
     bytes: u64,
     /// The memory of the items, without the table (`memory`).
     items_bytes: u64,
-    /// Keys that were counted instead of stored.
+    /// The number of snapshot keys that were only counted, for lack of memory to store them. If it is not 0, the state
+    /// is hollow.
     counted: usize,
     /// The number of the cluster's internal keys.
     own_keys: usize,
     /// Number of the latest snapshot, running or not.
     epoch: u32,
     copying: Option<Copying>,
-    /// The keys that are listed.
+    /// The sorted index of the keys that range reads list.
     order: KeyOrder,
     /// The time of the log, in milliseconds since 1970; 0 if none was set.
     now_ms: u64,
@@ -219,7 +222,8 @@ impl Store {
     pub(super) fn prefetch<'a>(&self, keys: impl Iterator<Item = &'a [u8]>) {
         let mut hashes = [0; PREFETCH_KEYS_MAX];
         let count = hashes.iter_mut().zip(keys).map(|(hash, key)| *hash = key_hash(key)).count();
-        // The first item with the hash's tag is nearly always the right one, and finding it does not wait for it.
+        // Take the first item whose tag matches the hash. It is nearly always the right one, and skipping the key
+        // comparison avoids a wait for the item's memory.
         let mut items = [None; PREFETCH_KEYS_MAX];
         items.iter_mut().zip(&hashes[..count]).for_each(|(item, hash)| *item = self.table.find(*hash, |_| true));
         let items = items[..count].iter().flatten();

@@ -188,7 +188,7 @@ impl MembershipDriver {
     }
 }
 
-/// The configuration without the absent voters, if a voter of the target waits for them in a repair.
+/// The configuration without the absent voters, if a voter of the target is repairing its log and waits for them.
 fn around_repair(
     target: &Target,
     core: &RaftCore,
@@ -203,9 +203,9 @@ fn around_repair(
     without_absent(core.membership(), target, is_absent, is_current)
 }
 
-/// A future voter that has no space for the group. A learner may hold it already.
+/// A future voter that has no space for the group. A learner holds the data already, so it needs no additional space.
 fn without_space(target: &Target, members: &Membership, state: &AppliedState, peers: &Peers) -> Option<NodeId> {
-    // If all of them wait for memory, nobody could send them a smaller snapshot once this leader has left.
+    // If all future voters wait for memory, nobody could send them a smaller snapshot once this leader has left.
     let is_starved = |node: &NodeId| peers.table.state_on(*node, state.group).is_some_and(|size| size.is_starved);
     if target.voters().iter().all(is_starved) && !state.memory.is_closed() {
         return target.voters().first().copied();
@@ -214,7 +214,7 @@ fn without_space(target: &Target, members: &Membership, state: &AppliedState, pe
     new.find(|node| {
         let (report, memory_bytes, file_bytes) = match members.contains(*node) {
             true => (peers.table.health(*node), 0, 0),
-            // A node does not gain space by falling silent.
+            // Use the last known report even if it is old, because a node does not gain space by falling silent.
             false => (peers.table.last_health(*node), state.machine().data_bytes(), state.machine().snapshot_bytes()),
         };
         report.is_some_and(|report| !capacity::takes_replica(report, memory_bytes, file_bytes))

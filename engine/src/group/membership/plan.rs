@@ -121,7 +121,8 @@ pub(crate) fn next_step(
     let wanted = target.learners.iter().chain(&target.voters).copied();
     let learners: Vec<NodeId> = wanted.filter(|node| !membership.is_voter(*node)).collect();
     let prepared = Membership::with(voters.to_vec(), Vec::new(), learners.clone());
-    // A voter that is to be a learner becomes one when it has lost its vote.
+    // First make learners of the target's nodes that have no vote. A voter that is to be a learner becomes one only
+    // after it has lost its vote.
     if prepared != *membership {
         return MembershipStep::Propose(prepared);
     }
@@ -143,8 +144,9 @@ pub(crate) fn next_step(
     }
 }
 
-/// The step that drops the absent voters which the target does not have, before the new ones have caught up. A new voter
-/// that repairs its log needs it: it takes no replica until the absent nodes have answered or were removed.
+/// The joint configuration that drops the absent voters which are not in the target, without waiting for the new voters
+/// to catch up. A new voter that repairs its log needs this step, because it takes no replica until the absent nodes
+/// have answered or were removed.
 pub(crate) fn without_absent(
     membership: &Membership,
     target: &Target,

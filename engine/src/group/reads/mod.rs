@@ -1,7 +1,8 @@
 //! The reads of a replica, and the proof that its state is recent enough for them (thesis 6.4, ReadIndex).
 //!
 //! This file exchanges that proof with the core and the peers. `queue.rs` holds the waiting reads, and `serve.rs` replies
-//! to the clients. None of them touches the storage.
+//! to the clients. None of them touches the storage. A *read round* is an exchange of heartbeats by which a quorum
+//! confirms that the leader still leads.
 //!
 //! ```text
 //!   follower                                                   leader
@@ -239,8 +240,8 @@ impl Reads {
         }
     }
 
-    /// A time such that everything that was committed before it is applied here. The arrival of a commit index gives no
-    /// such time, because a deposed leader may have sent it.
+    /// The latest known time such that everything committed before it is applied here. The arrival of a commit index
+    /// does not prove such a time, because a deposed leader may have sent that index.
     fn fresh_at_us(&mut self, core: &RaftCore, applied: Index) -> Option<u64> {
         if core.role() == Role::Leader {
             return core.led_until_us().filter(|_| applied >= core.commit_index());

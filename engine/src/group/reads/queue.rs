@@ -27,7 +27,7 @@ pub(super) enum Lane {
     Follower,
     /// Reads that would show a key that is due.
     Expiry,
-    /// Reads that would count such keys or pass very many. They also wait until those are removed.
+    /// Reads that would count due keys, or skip very many of them. These reads also wait until the keys are removed.
     Removal,
     /// Ranges that need the keys sorted.
     KeyOrder,

@@ -1,5 +1,8 @@
 //! Takes the reads of clients, and replies to them when their wait is over.
 //!
+//! A *round* is an exchange of heartbeats by which a quorum confirms the leader. An *early* read has its reply built on
+//! arrival, and sent once a round is confirmed. A key is *due* when its expiry time has passed.
+//!
 //! Invariants:
 //! - A read is answered once, from a state at least as new as the one that it waited for. An early read is answered
 //!   from the state at its arrival, if a later round confirms the leader.
@@ -27,7 +30,7 @@ const NOT_EXPIRED_YET: &str = "keys have expired by the clock of this node, but 
                                ask again, and compare the clocks of the nodes if this goes on";
 const NOT_REMOVED_YET: &str = "many keys have just expired and are still being removed; ask again";
 
-/// Stands in the queue for a request whose reply is made already.
+/// The placeholder in the queue for an early read, whose reply is already built.
 const REPLIED: &[u8] = &[];
 
 /// The reads of a replica, together with all that is needed to answer them.
@@ -57,8 +60,9 @@ impl ReadServer<'_> {
         }
     }
 
-    /// Makes the reply to a read now. It leaves when a round that begins later is confirmed: then nobody else led at this
-    /// moment. The caller has checked that the read floor is applied, and that no key of the read is due.
+    /// Builds the reply to an early read now. The reply is sent when a later round is confirmed, which proves that no
+    /// other node led at this moment. The caller has checked that the read floor (the index that every read must see)
+    /// is applied, and that no key of the read is due.
     pub(crate) fn take_early(&mut self, request: &[u8], requester: Requester) {
         self.reply(request, requester, None);
         self.await_quorum(REPLIED, requester);
@@ -82,7 +86,7 @@ impl ReadServer<'_> {
     fn await_quorum(&mut self, request: &[u8], requester: Requester) {
         match self.core.read_index() {
             Ok(round) => {
-                self.core.hold_read_round(true); // until a turn begins the next one of the shard
+                self.core.hold_read_round(true); // until a turn starts the rounds of all groups together
                 self.reads.queue.push(Lane::Leader, ReadWait::Quorum(round), request, requester, self.arrived_us);
             }
             Err(ReadError::NotReady) => self.refuse_not_caught_up(requester),
@@ -145,7 +149,7 @@ impl ReadServer<'_> {
         }
     }
 
-    /// Answers the ranges that waited for the keys to be sorted. They all share one batch.
+    /// Answers the range reads that waited for the keys to be sorted. They all share one batch.
     pub(in crate::group) fn serve_ranges(&mut self) {
         if let Some(batch) = self.reads.queue.pop_oldest(Lane::KeyOrder, |_| true) {
             self.finish(batch, Self::answer);

@@ -1,7 +1,8 @@
 //! Replication: the Raft core of a replica, its records in the WAL, and its messages to the other replicas.
 //!
 //! Data path 5/9 to 7/9.
-//! This part may touch the storage and the peers. It never sees a client or the state machine.
+//! This part may touch the storage and the peers. It never sees a client or the state machine. A snapshot's *mark* is
+//! the WAL record that names its file. A follower's *backlog* holds the appends that could not be sent to it at once.
 //!
 //! Invariants:
 //! - Every record of the replica is appended here, so `flush_mark` is the WAL batch of its newest record.
@@ -43,7 +44,7 @@ struct AfterFlush {
 /// The progress of the note that records this node's latest loss of entries.
 #[derive(Clone, Copy, Debug, Default)]
 struct LossNote {
-    /// The entry that the log must reach before this node votes again. It is here while the disk has no space for the note.
+    /// The note's content, while the disk has no space for it: the entry that a log must reach to get this node's vote.
     unwritten: Option<EntryId>,
     /// The WAL batch that holds the note.
     sequence: u64,
@@ -103,7 +104,7 @@ pub(crate) struct Replication {
     after_flush: VecDeque<AfterFlush>,
     loss_note: LossNote,
     installing: Option<Installing>,
-    /// One for each follower that this replica has sent entries to.
+    /// One backlog for each follower that this replica has sent entries to.
     backlogs: Vec<Backlog>,
     checked: CheckedRecords,
     pub(super) refused: Option<RefusedAppend>,
@@ -140,7 +141,8 @@ impl Replication {
         self.core.wake(quiesced, ticks);
     }
 
-    /// The highest entry that is known to be on this disk. While a snapshot is being installed, it is one of the old log.
+    /// The highest entry that is known to be on this disk. While a snapshot is being installed, that is an entry of the
+    /// log that the snapshot replaces.
     pub(super) fn durable_index(&self) -> Index {
         self.installing.map_or_else(|| self.core.durable_index(), |installing| installing.durable_index)
     }
@@ -223,10 +225,11 @@ impl Replication {
         Ok(requests)
     }
 
-    /// Compares entries of the leader of `term` with those that are known to be committed here, also from before a restart.
+    /// Checks that the entries from the leader of `term` agree with the entries that this replica knows to be
+    /// committed, including those committed before a restart.
     ///
     /// # Errors
-    /// They differ. The node stops, so that its log stays as it is.
+    /// An entry conflicts with a committed one. The node stops, so that its log stays as it is.
     pub(super) fn check_committed(
         &self,
         from: NodeId,
@@ -235,7 +238,7 @@ impl Replication {
     ) -> Result<(), Fatal> {
         let committed = self.committed_before.max(self.core.commit_index());
         let differs = |entry: &EntryId| {
-            // Terms never fall along a log, so no compacted entry has a higher one than the last of them.
+            // Terms never decrease along a log, so no compacted entry has a higher term than the last compacted entry.
             let is_too_new = entry.index < self.core.base().index && entry.term > self.core.base().term;
             entry.index <= committed && self.core.term_at(entry.index).map_or(is_too_new, |own| own != entry.term)
         };
@@ -533,12 +536,14 @@ struct EntrySender<'a> {
 }
 
 impl EntrySender<'_> {
-    /// Whether it still leads in `term`. A message of an earlier term must not leave: its indexes may mean other entries now.
+    /// Whether the replica still leads in `term`. A message of an earlier term must not be sent, because its indexes
+    /// may refer to other entries by now.
     fn leads_in(self, term: Term) -> bool {
         term == self.core.term() && self.core.role() == Role::Leader
     }
 
-    /// A message that may have waited. It names the present commit index, by which a restarted follower becomes ready.
+    /// Rebuilds an AppendEntries that may have waited in a backlog, with the current commit index. A restarted follower
+    /// learns from that index when it has caught up.
     fn message(self, term: Term, prev: EntryId, count: u32) -> Message {
         Message::AppendEntries { term, prev, leader_commit: self.core.commit_index(), count }
     }

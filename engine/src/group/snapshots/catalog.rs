@@ -18,11 +18,12 @@ const PAUSE_TICKS: u32 = 40;
 /// to a slow medium.
 const OPERATOR_TIMEOUT_FACTOR: u32 = 30;
 
-/// Commands handle a byte several times more slowly than a put replays one, so this part of `log_bytes` is enough work
-/// for a snapshot. It must also be this many times the share of the state, or snapshots would cost more than they save.
+/// The work of commands makes a snapshot due at `log_bytes` divided by this factor, because a command handles a byte
+/// several times more slowly than a put. The work must also reach `state_percent` of the state times this factor, or
+/// snapshots would cost more than they save.
 const WORK_FACTOR: u64 = 4;
 
-/// The wait of a snapshot that has merely fallen due.
+/// The state of a snapshot that is due but not urgent, and so may wait for the snapshots of other replicas.
 #[derive(Debug, Default)]
 pub(super) struct Postponed {
     /// The shard's log has more files than its settings allow.
@@ -41,7 +42,7 @@ pub(super) struct Catalog {
     pub(super) files: Vec<Index>,
     /// A snapshot is due however little the log has grown.
     pub(super) wanted: bool,
-    /// The latest snapshot began for that reason.
+    /// The latest snapshot began because `wanted` was set.
     pub(super) was_wanted: bool,
     pub(super) postponed: Postponed,
     /// The ticks until the next attempt, after a failed one.
@@ -65,7 +66,8 @@ impl Catalog {
         self.wanted || self.postponed.is_log_long || self.has_grown(1, state)
     }
 
-    /// Whether the log has grown enough to be worth so many snapshots: in size, or in the work of a replay.
+    /// Whether the log has grown by `snapshots` times the threshold for a snapshot: in bytes, in entries, or in the
+    /// work of a replay.
     fn has_grown(&self, snapshots: u64, state: &AppliedState) -> bool {
         let (settings, growth) = (&self.settings, state.since_snapshot);
         let share_of_state = state.machine().bytes().saturating_mul(u64::from(settings.state_percent)) / 100;
@@ -92,7 +94,7 @@ impl Catalog {
             && !port.budget.stagger.is_turn_of(me, voters, &mut self.postponed.quiet_ticks)
     }
 
-    /// A snapshot has begun, or one of the leader has made that needless.
+    /// Notes that a snapshot has begun, or that a leader's snapshot was installed and none is needed now.
     pub(super) fn on_begun(&mut self) {
         self.was_wanted = std::mem::take(&mut self.wanted);
         self.postponed = Postponed::default();
@@ -111,13 +113,13 @@ impl Catalog {
         self.pause_ticks = PAUSE_TICKS;
     }
 
-    /// Whether there is a file that the log does not continue.
+    /// Whether a snapshot file is obsolete, because the log can no longer be replayed from it.
     pub(super) fn has_obsolete<D: Disk>(&self, storage: &Storage<D>) -> bool {
         let marks = storage.wal.continued_marks(self.group.0);
         self.files.iter().any(|index| !rules::is_snapshot_needed(*index, marks))
     }
 
-    /// Removes one such file that is not in use.
+    /// Removes one obsolete file that is not in use.
     pub(super) fn remove_obsolete<D: Disk>(&mut self, is_in_use: impl Fn(Index) -> bool, storage: &mut Storage<D>) {
         let marks = storage.wal.continued_marks(self.group.0);
         let is_free = |index: &Index| !rules::is_snapshot_needed(*index, marks) && !is_in_use(*index);

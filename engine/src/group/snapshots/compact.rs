@@ -1,14 +1,15 @@
 //! Decides how much of the log is removed once snapshots cover it.
 //!
-//! The log is cut up to the second newest durable snapshot. So a damaged newest file leaves a way back. Only
-//! `shard/resources/shrinking.rs` has it cut up to the newest one: for an idle group in a WAL that is too long, and to free the disk.
+//! The log is cut up to the second newest durable snapshot, so that the replica can fall back to that snapshot if the
+//! newest file is damaged. Only `shard/resources/shrinking.rs` has the log cut up to the newest snapshot: for an idle
+//! group in a WAL that is too long, and to free disk space.
 //!
 //! ```text
 //!   log:  | ......... older snapshot | ......... newest snapshot | ......... now
 //!              ^ a lagging member continues here: the cut waits for it
 //! ```
 //! Invariant: the log is kept for a member only while the member answers, and only while that log is smaller than the
-//! snapshot that would replace it. Once a member has needed a snapshot, it is kept until that member has caught up, as far
+//! snapshot that would replace it. Once a member has needed a snapshot, the log stays until it has caught up, as far
 //! as disk and memory allow (`shard/resources/shrinking.rs`).
 
 use ringraft_raft::Index;

@@ -1,4 +1,5 @@
-//! Fills a hollow state from its snapshot file. The replica had no memory for it at its start, or beside its old state.
+//! Fills a hollow state from its snapshot file. A state is *hollow*, without its keys, if the replica had no memory for
+//! them when it started, or beside its old state.
 //!
 //! Invariants:
 //! - The memory for the whole state is set aside before the first read, so two half states never block each other.
@@ -20,7 +21,7 @@ use crate::state_machine::{Leftovers, StateMachine};
 pub(super) struct SnapshotLoader {
     index: Index,
     file: FileLoader,
-    /// The memory of the whole state, and how much of it is set aside.
+    /// The memory that the complete state needs.
     needed_bytes: u64,
     reserved_bytes: u64,
     /// The size of the file, once the first read has begun.
@@ -62,7 +63,8 @@ impl SnapshotLoader {
         self.reserved_bytes == self.needed_bytes
     }
 
-    /// Sets aside this tick's share of the memory if the node has all that is missing, and else releases what it has.
+    /// Reserves as much of the missing memory as this tick allows, if the node has room for all of it. Otherwise
+    /// releases the partial reservation.
     pub(super) fn reserve(&mut self, ceiling: Ceiling, capacity: &mut Capacity) {
         let missing_bytes = self.needed_bytes - self.reserved_bytes;
         if capacity.node_growth_bytes(ceiling) > missing_bytes.cast_signed() {

@@ -11,6 +11,9 @@
 //! ```
 //! Only the last two reply to clients.
 //!
+//! A snapshot's *mark* is the WAL record that names its file. A *hollow* state has the position and the hash of a
+//! snapshot, but not yet its keys. A *starved* replica waits for memory. A *slice* is a bounded piece of a long task.
+//!
 //! Invariants:
 //! - A replica takes at most one snapshot at a time, and receives at most one. Writes continue meanwhile.
 //! - A snapshot that cannot be taken or sent does not stop the node. It is reported, and tried again.
@@ -116,7 +119,7 @@ impl Snapshots {
         self.compaction.is_deferred()
     }
 
-    /// Fills the state, if it is hollow, once there is memory for it.
+    /// If the state is hollow, arranges to load its keys once there is memory for them.
     pub(super) fn load_later(&mut self, machine: &StateMachine) {
         self.loader = SnapshotLoader::of(machine, &self.catalog);
     }
@@ -163,7 +166,8 @@ impl Snapshots {
         self.sender.note_wish(node, applied);
     }
 
-    /// The number of files, also unfinished ones, and about their bytes. A new one has `state_bytes`.
+    /// The number of snapshot files, including unfinished ones, and their estimated total bytes. A file without a mark
+    /// is assumed to have `state_bytes`.
     pub(crate) fn files<D: Disk>(&self, state_bytes: u64, storage: &Storage<D>) -> (usize, u64) {
         let marks = storage.wal.snapshot_marks(self.catalog.group.0);
         let bytes =
@@ -178,17 +182,17 @@ impl Snapshots {
         self.taker.awaits_mark() || self.receiver.awaits_mark()
     }
 
-    /// Whether it sends a snapshot to a member.
+    /// Whether this replica is sending a snapshot to any member.
     pub(crate) fn is_sending(&self) -> bool {
         self.sender.is_active()
     }
 
-    /// Whether it sends a snapshot to `node`.
+    /// Whether this replica is sending a snapshot to `node`.
     pub(crate) fn is_sending_to(&self, node: NodeId) -> bool {
         self.sender.index_for(node).is_some()
     }
 
-    /// The snapshots that `node` has got since it last was up to date.
+    /// The number of snapshots that were sent to `node` since it was last up to date.
     pub(crate) fn sent_in_vain(&self, node: NodeId) -> u32 {
         self.sender.sent_in_vain(node)
     }
@@ -262,7 +266,8 @@ impl Snapshots {
         self.compaction.run(&self.catalog, &self.sender, replication, state.last_applied(), port.storage);
         if let Some(index) = self.catalog.releases {
             let durable = port.storage.durable_snapshot_index(self.catalog.group).min(state.last_applied());
-            // A new snapshot may need the space of the older file, so the cut does not wait for it.
+            // If the disk is crowded, compact without waiting for the new snapshot, which may need the older file's
+            // space.
             if durable >= index || port.budget.is_crowded {
                 compact::cut_log(durable, replication, durable, port.storage);
             }
@@ -282,7 +287,7 @@ impl Snapshots {
         port.budget.pace = port.budget.pace.max(asked.unwrap_or(unasked));
     }
 
-    /// Marks a finished snapshot, and offers the slices that could run now.
+    /// Appends the mark of a finished snapshot, and offers the scheduler the slices that could run now.
     pub(super) fn offer<D: Disk>(
         &mut self,
         replication: &mut Replication,
@@ -318,7 +323,8 @@ impl Snapshots {
         }
     }
 
-    /// Takes a piece of the snapshot of a hollow state. Returns whether the state is whole now.
+    /// Loads a piece that was read from the snapshot file of a hollow state. Returns whether the state now has all its
+    /// keys.
     pub(super) fn on_loader_done<D: Disk>(
         &mut self,
         done: &SnapshotDone<D::Buffer>,
@@ -429,8 +435,8 @@ impl Snapshots {
         self.sender.on_answer(from, answer, &mut self.catalog, core, port)
     }
 
-    /// Takes a chunk of a leader's snapshot. If the log already holds its last entry, the transfer ends at once, unless
-    /// the replica has no memory to get there.
+    /// Takes a chunk of a leader's snapshot. If the log already holds the snapshot's last entry, the transfer ends at
+    /// once, unless the replica lacks the memory to apply the log up to that entry.
     pub(super) fn on_chunk<D: Disk>(
         &mut self,
         received: &ReceivedChunk<'_>,
@@ -461,7 +467,7 @@ impl Snapshots {
             return None; // the leader tries again after a timeout
         }
         if piece.offset == 0 && port.budget.is_crowded && self.receiver.index().is_none() {
-            offer.answer(0, self.catalog.group, term, port.peers); // older snapshots are being removed for it
+            offer.answer(0, self.catalog.group, term, port.peers); // old snapshots must be removed first
             return None;
         }
 
@@ -472,7 +478,8 @@ impl Snapshots {
         None
     }
 
-    /// Whether the data is too large for this node, and the group's present state for this replica. It then keeps its old one.
+    /// Whether this node has no free memory, and the group's current state is too large for this replica. The replica
+    /// then ignores the snapshot and keeps its old state.
     fn is_outgrown<D: Disk>(&self, state: &AppliedState, port: &SnapshotPort<'_, D>) -> bool {
         let bytes_max = port.capacity.largest_state_bytes(self.footprint(state.machine()).claimed_bytes);
         port.capacity.health().free_memory_bytes <= 0
@@ -498,7 +505,7 @@ impl Snapshots {
     ) -> Option<Installed> {
         let (offer, loaded) = self.receiver.take_complete(port)?;
         let replaces_log = replication.install(offer.from, offer.term, offer.last, loaded.members);
-        // A follower that holds the entries, but has not applied them, takes the state alone.
+        // A follower that holds the entries but has not applied them replaces only its state, and keeps its log.
         let is_ahead = (state.last_applied() + 1..=replication.core.commit_index()).contains(&offer.last.index);
         if !(replaces_log || (is_ahead && replication.core.role() != Role::Leader)) {
             port.background.free(loaded.machine.into_leftovers());

@@ -1,13 +1,14 @@
 //! Receives a snapshot from the leader. Each chunk goes into a file and into a new state machine.
 //!
-//! If the memory cannot hold that beside the old one, the keys are only verified and measured. Then a hollow state is
-//! installed, which frees the old one.
-//! `load.rs` fills it from the file when the memory has space for it.
+//! If the new state does not fit in memory beside the old one, its keys are only verified and measured. A *hollow*
+//! state, which has no keys, is then installed, and that frees the old state. `load.rs` fills the hollow state from the
+//! file once there is memory. A *mark* is the WAL record that names a snapshot file.
 //!
 //! Invariants:
 //! - Nothing of the new state is served before it is complete and its hash is right.
 //! - The file is durable before the log refers to it.
-//! - The log is replaced with the state if it lacks the last entry of the snapshot. A starved replica may keep it.
+//! - The log is replaced with the state if it lacks the last entry of the snapshot. A replica that was only short of
+//!   memory may keep its log.
 //! - The core acknowledges the snapshot to the leader only when its mark is durable.
 
 use std::collections::VecDeque;
@@ -31,7 +32,7 @@ use crate::state_machine::{StateLoader, StateMachine};
 /// The offset at which the leader should continue.
 type NextOffset = u64;
 
-/// Replies to the leader that this replica cannot take the snapshot now.
+/// The answer that tells the leader that this replica cannot take the snapshot now.
 const REFUSED: NextOffset = u64::MAX;
 
 const TOPIC: &str = "receiving snapshots";
@@ -195,6 +196,7 @@ impl SnapshotReceiver {
     pub(super) fn tick<D: Disk>(&mut self, timeout_ticks: u32, port: &mut SnapshotPort<'_, D>) {
         self.silent_ticks = self.silent_ticks.saturating_add(1);
         let waits = matches!(self.receiving, Some(Receiving { stage: ReceiveStage::Waiting, .. }));
+        // Wait three times as long as the sender does, so that a leader that retries can resume the transfer.
         if waits && self.silent_ticks > timeout_ticks.saturating_mul(3) {
             self.discard(port);
         }
@@ -265,7 +267,8 @@ impl SnapshotReceiver {
         matches!(&self.receiving, Some(Receiving { stage: ReceiveStage::Waiting, queued, .. }) if !queued.is_empty())
     }
 
-    /// Loads that chunk, starts to write it, and returns the work. The leader is answered when the write completes.
+    /// Loads the next queued chunk and starts to write it. Returns the work done, in bytes. The leader is answered when
+    /// the write completes.
     pub(super) fn slice<D: Disk>(&mut self, catalog: &Catalog, term: Term, port: &mut SnapshotPort<'_, D>) -> u64 {
         let before_bytes = self.held_bytes();
         self.silent_ticks = 0;

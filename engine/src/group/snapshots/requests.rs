@@ -31,7 +31,8 @@ impl Purpose {
         if let Self::Backup { needed } = self { needed } else { applied }.max(1)
     }
 
-    /// The time for writing it. The rest of a timeout is left for the flushes.
+    /// The time over which to spread the writing of the snapshot. It is 70% of an operator's timeout, which leaves the
+    /// rest for the flushes.
     fn within_ms(self) -> u64 {
         match self {
             Self::Operator { timeout_ms } => (timeout_ms * 7 / 10).min(SPREAD_MS_MAX),
@@ -46,7 +47,7 @@ struct SnapshotRequest {
     /// The entry that the snapshot must cover.
     index: Index,
     purpose: Purpose,
-    /// The part of its time which is left. None is, once it has had to wait for another snapshot.
+    /// The time that is left for writing the snapshot. It drops to 0 if the request has to wait for another snapshot.
     left_us: u64,
     ticks_left: u32,
 }
@@ -62,8 +63,8 @@ impl SnapshotRequests {
         self.waiting.is_empty()
     }
 
-    /// Once per tick: the pace that these requests need, if there are any. `taking` is the snapshot under way, which has `bytes`.
-    /// `share` gives this shard's part of a pace of the node.
+    /// Returns the pace that the waiting requests need, if there are any. Called once per tick. `taking` is the index
+    /// of the snapshot under way, and `bytes` is its size. `share` gives this shard's part of a node-wide pace.
     pub(super) fn pace(
         &mut self,
         taking: Option<Index>,

@@ -1,8 +1,9 @@
 //! Sends a snapshot to a follower that needs entries which the log no longer holds (Raft 7), or has no memory to
 //! apply those that it has.
 //!
-//! Chunks use the same link as messages. The follower answers each. The first goes alone, and its answer says where to
-//! go on; then a window of chunks is on its way, so that distance does not limit the rate.
+//! Chunks use the same link as messages, and the follower answers each chunk. The first chunk is sent alone, and its
+//! answer gives the offset at which to continue. After that a window of chunks is in flight, so that latency does not
+//! limit the rate. A *mark* is the WAL record that names a snapshot file.
 //!
 //! Invariants:
 //! - Only a finished file that a mark names is sent.
@@ -76,9 +77,10 @@ pub(super) struct SnapshotSender {
     streams: Vec<Sending>,
     /// The indexes of marked snapshots whose transfer has failed.
     suspect: Vec<Index>,
-    /// The members that have needed a snapshot and have not caught up since, with the number that they have got.
+    /// The members that have needed a snapshot and have not caught up since, each with the number of snapshots sent to
+    /// it.
     recovering: BTreeMap<NodeId, u32>,
-    /// The starved followers that have asked for a snapshot, with the entry that it must cover.
+    /// The followers that have asked for a snapshot because they lack memory, each with the entry that it must cover.
     wishes: BTreeMap<NodeId, Index>,
 }
 
@@ -102,7 +104,7 @@ impl SnapshotSender {
         !self.recovering.is_empty()
     }
 
-    /// The snapshots that `node` has got since it last was up to date.
+    /// The number of snapshots that were sent to `node` since it was last up to date.
     pub(super) fn sent_in_vain(&self, node: NodeId) -> u32 {
         self.recovering.get(&node).copied().unwrap_or(0)
     }
@@ -116,7 +118,8 @@ impl SnapshotSender {
         self.wishes.entry(node).or_insert(index);
     }
 
-    /// Starts the transfers that were wished for. Returns whether one needs a newer snapshot than there is.
+    /// Starts the transfers that followers have asked for. Returns whether a request needs a snapshot that does not
+    /// exist yet.
     pub(super) fn grant_wishes<D: Disk>(
         &mut self,
         catalog: &Catalog,
@@ -129,7 +132,7 @@ impl SnapshotSender {
             if index > durable {
                 self.wishes.insert(node, index);
             } else if self.index_for(node).is_none_or(|sent| sent < index) {
-                self.suspect.clear(); // the follower has refused them for their size
+                self.suspect.clear(); // those transfers failed for lack of memory, not because of damage
                 self.start(node, catalog, core, applied, port);
             }
         }
@@ -191,7 +194,7 @@ impl SnapshotSender {
         self.streams.iter().position(is_ready).filter(|_| port.budget.send_bytes > 0)
     }
 
-    /// Starts to read that chunk. Returns the work.
+    /// Starts to read the next chunk of a transfer that is ready. Returns the work done, in bytes.
     pub(super) fn slice<D: Disk>(&mut self, catalog: &Catalog, port: &mut SnapshotPort<'_, D>) -> u64 {
         let (Some(at), bytes) = (self.ready(port), catalog.settings.chunk_bytes.get()) else { return 0 };
         self.streams[at].start_read(bytes, catalog, port.storage);
@@ -268,7 +271,8 @@ impl SnapshotSender {
         true
     }
 
-    /// Ends a transfer that failed. The file may be damaged, so the next attempt prefers another one, and a new one is taken.
+    /// Ends a transfer that failed. The file may be damaged, so the next attempt prefers another file, and a new
+    /// snapshot is requested.
     fn fail<D: Disk>(
         &mut self,
         to: NodeId,
@@ -308,7 +312,7 @@ impl SnapshotSender {
     }
 }
 
-/// The window, less the chunk that may begin at its end.
+/// The send window in bytes, less one chunk, because a chunk may start at the very end of the window.
 fn window_bytes(core: &RaftCore, catalog: &Catalog) -> u64 {
     rules::chunk_window_bytes(core).saturating_sub(catalog.settings.chunk_bytes.get() as u64)
 }

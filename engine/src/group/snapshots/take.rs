@@ -3,7 +3,7 @@
 //! Invariants:
 //! - One slice or one chunk is in progress at a time.
 //! - A tick writes at most its budget plus one chunk, unless [`PENDING_BYTES_MAX`] is exceeded or writes wait for it.
-//! - The mark is appended only when the file is durable.
+//! - The mark (the WAL record that names the file) is appended only when the file is durable.
 
 use std::collections::VecDeque;
 
@@ -84,7 +84,7 @@ impl Taking {
         }
     }
 
-    /// Moves a complete file toward its mark. Returns the new stage.
+    /// Makes a complete file durable, or notes that it is durable and can get its mark. Returns the new stage.
     fn conclude<D: Disk>(&self, file: FileStage, port: &mut SnapshotPort<'_, D>) -> Result<TakeStage, SnapshotError> {
         if rules::may_mark(file) {
             return Ok(TakeStage::Finished);
@@ -112,7 +112,8 @@ impl SnapshotTaker {
         self.taking.as_ref().map(|taking| taking.name.index)
     }
 
-    /// Starts a snapshot of the applied state, if that has changed or its file is damaged, and the shard takes no other.
+    /// Starts a snapshot of the applied state if the state has changed since the newest snapshot, or if that snapshot's
+    /// file is damaged. Does nothing while the shard takes another snapshot.
     pub(super) fn start<D: Disk>(
         &mut self,
         catalog: &mut Catalog,

@@ -1,5 +1,7 @@
 //! The changes that watches have not been sent yet: one queue for each watched prefix.
 //!
+//! Such a queue is a *feed*, and each watch is a *reader* of one feed. The *news* are the newly applied changes.
+//!
 //! ```text
 //!   news ──▶ one search among the prefixes ──▶ config/   | change | change | change |
 //!                                                           ^ a slow reader          ^ the others
@@ -23,7 +25,7 @@ pub(super) type WatchId = (u32, u32, u32);
 struct QueuedChange {
     index: Index,
     bytes: Rc<[u8]>,
-    /// The readers that lack it.
+    /// The number of readers that have not been sent this change.
     readers: u32,
 }
 
@@ -32,7 +34,7 @@ struct Feed {
     changes: VecDeque<QueuedChange>,
     /// The number of changes that have left the queue.
     removed: u64,
-    /// The bytes of all changes that have entered it.
+    /// The bytes of all changes that have ever entered the queue.
     added_bytes: u64,
     readers: u32,
     /// The readers that have all changes, and wait for the next.
@@ -45,10 +47,10 @@ pub(super) struct FeedReader {
     pub(super) prefix: Rc<[u8]>,
     /// Changes of earlier entries are skipped.
     pub(super) from: Index,
-    /// Changes from before it joined. They come first.
+    /// The changes from before the reader joined the feed. They are sent first.
     history: VecDeque<QueuedChange>,
     history_bytes: u64,
-    /// The number and the bytes of the feed's changes that lie behind it.
+    /// The number of the feed's changes that this reader has passed. `passed_bytes` is their size.
     passed: u64,
     passed_bytes: u64,
 }
@@ -135,8 +137,9 @@ impl Feeds {
         woken.extend(self.by_prefix.values_mut().flat_map(|feed| std::mem::take(&mut feed.waiting)));
     }
 
-    /// Appends a reader's next changes to `items`, as many as fit into a frame and `bytes_max`, but at least one. Returns
-    /// the entry of the change after them. If there is none, the reader waits.
+    /// Appends a reader's next changes to `items`, as many as fit into a frame and `bytes_max`, but at least one.
+    /// Returns the log index of the first change that is left. If none is left, the reader joins the feed's waiting
+    /// readers.
     pub(super) fn read(
         &mut self,
         id: WatchId,
@@ -190,7 +193,7 @@ impl FeedReader {
         if change.readers > 0 {
             return 0;
         }
-        // Whoever has passed this change has passed all earlier ones, so it is the first.
+        // All readers have passed this change, and so all earlier ones. It is therefore at the front of the queue.
         feed.changes.pop_front();
         feed.removed += 1;
         if feed.changes.is_empty() {

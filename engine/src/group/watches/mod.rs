@@ -1,6 +1,8 @@
 //! The watches on a replica. Any replica sends them the changes that it applies, as fast as their connections take them.
 //!
 //! This part may read the state machine's changes and write to clients. Nothing waits for it.
+//! A *feed* buffers the unsent changes for the watches of one prefix. The *history* is the state machine's record of
+//! recent changes. A watch's *position* is the log index from which it would resume.
 //!
 //! ```text
 //!   waits in its feed ── a change of its keys ──▶ ready ── a turn ──▶ Changes
@@ -31,20 +33,21 @@ use crate::state_machine::{StateMachine, changes};
 /// A connection with more unsent bytes than this gets no further changes.
 const WATCH_QUEUE_BYTES: usize = 512 << 10;
 
-/// The most bytes that a shard sends to watches in one turn. Each group has the share of its watches, and at least a frame.
+/// The most bytes that a shard sends to watches in one turn. Each group gets a part in proportion to its number of
+/// watches, and at least one frame.
 const TURN_BYTES: usize = 256 << 10;
 /// The fixed cost of visiting a watch, counted in bytes.
 const VISIT_BYTES: usize = 128;
 /// A turn tries this many blocked watches again. The others wait for a tick.
 const RETRIES_PER_TURN: usize = 8;
 
-/// The feeds may hold this many generations of the history, which is four times its size.
+/// The feeds may hold this many generations of the history. The history has two, so this is four times its size.
 const FEED_GENERATIONS: u64 = 8;
-/// A watch that lags by no more than this is never too slow.
+/// A watch that lags by at most this many bytes is never ended as too slow.
 const LAG_BYTES_FREE: u64 = 1 << 10;
 
-/// A watch whose keys do not change is sent its position from time to time, so that it can go on at a replica with a
-/// short history. That takes at most one frame for this many bytes of changes.
+/// A watch is sent its position at most once per this many bytes of changes. Even a watch whose keys do not change
+/// needs a recent position, so that it can resume at a replica with a short history.
 const BYTES_PER_POSITION: usize = 8 << 10;
 
 #[derive(Debug)]
@@ -74,7 +77,8 @@ pub(crate) struct Watches {
     feed_bytes_max: u64,
     /// The applied index at the last check, if another replica was ahead then.
     behind_at: Cell<Option<Index>>,
-    /// At the last check the replica could not follow its group. Both are cells, so that the check wakes no idle replica.
+    /// At the last check the replica could not follow its group. This field and `behind_at` are cells, so that the
+    /// check does not wake an idle replica.
     is_stuck: Cell<bool>,
 }
 
@@ -206,7 +210,8 @@ impl Watches {
         let position_bytes = (history.recent.generation_bytes() / 4).max(self.watchers.len() * BYTES_PER_POSITION);
         let floor = history.recent.floor();
         if floor > unseen {
-            // A watch that came from a replica which is further on may be past that entry.
+            // End only the watches that start before the floor. A watch that came from a replica which is further ahead
+            // may start after it.
             for id in self.ids_where(|_, reader| reader.from < floor) {
                 self.end(id, WatchEnd::Compacted, floor, "all keys of the group were removed", clients);
             }
@@ -270,7 +275,7 @@ impl Watches {
         self.ready.extend(unsent.map(|_| id));
     }
 
-    /// What the feeds may hold.
+    /// The most bytes that the feeds may hold.
     fn bytes_max(&self) -> u64 {
         self.feed_bytes_max + 2 * self.burst_bytes + LAG_BYTES_FREE * self.watchers.len() as u64
     }
@@ -287,7 +292,7 @@ impl Watches {
         };
         let mut lags: Vec<_> = self.watchers.iter().map(lag).filter(|(_, bytes, _)| *bytes > LAG_BYTES_FREE).collect();
         lags.sort_unstable();
-        // Ending more of the blocked ones than needed keeps this search rare.
+        // End more blocked watches than needed, so that this search is rare.
         while let Some((is_full, _, id)) = lags.pop()
             && self.feeds.bytes() + u64::from(is_full) * self.feed_bytes_max / 2 > bytes_max
         {
@@ -303,26 +308,26 @@ impl Watches {
         self.ready.extend(std::mem::take(&mut self.blocked));
     }
 
-    /// Once a second. Returns whether watches must end, because the replica is stalled, or is behind and has applied nothing
-    /// since the last check.
+    /// Checks once a second that the replica makes progress. Returns whether its watches must end, because the replica
+    /// is stalled, or is behind and has applied nothing since the last check.
     pub(crate) fn check_progress(&self, applied: Index, is_behind: bool, is_stalled: bool) -> bool {
         let was_behind_at = self.behind_at.replace(is_behind.then_some(applied));
         self.is_stuck.set(is_stalled || (is_behind && was_behind_at == Some(applied)));
         self.is_stuck.get() && !self.watchers.is_empty()
     }
 
-    /// Whether the user of a watch has lost the right to it.
+    /// Whether the user of any watch has lost the permission for it.
     pub(crate) fn any_denied(&self, clients: &Clients) -> bool {
         !self.ids_where(|connection, reader| clients.caller(connection).check_watch(&reader.prefix).is_err()).is_empty()
     }
 
-    /// Ends the watches whose users have lost the right to them.
+    /// Ends the watches whose users have lost the permission for them.
     pub(crate) fn end_denied(&mut self, clients: &mut Clients) {
         for id in self.ids_where(|_, _| true) {
             let caller = clients.caller(requester_of(id).connection);
             if let Err(denied) = caller.check_watch(&self.watchers[&id].reader.prefix) {
-                // A node that does not know the users says nothing of them. If they are gone, the next greeting shows
-                // it.
+                // The denial is not final if this node does not know the user. If the user was deleted, the client
+                // finds out when it next connects.
                 let is_final = !denied.is_temporary() && !caller.is_nobody();
                 let end = if is_final { WatchEnd::BadRequest } else { WatchEnd::Unavailable };
                 self.end(id, end, 0, &denied.to_string(), clients);
@@ -330,7 +335,8 @@ impl Watches {
         }
     }
 
-    /// Ends all watches, so that their clients move to another node. Those that lack nothing learn their position first.
+    /// Ends all watches, so that their clients move to another node. A watch that has received all its changes is first
+    /// sent its position.
     pub(crate) fn end_all(&mut self, message: &str, clients: &mut Clients) {
         while let Some((&id, Watcher { reader, .. })) = self.watchers.first_key_value() {
             if self.feeds.lag_bytes(reader) == 0 {

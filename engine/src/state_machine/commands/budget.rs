@@ -30,7 +30,7 @@ pub(crate) enum CommandRules {
     Protocol9,
 }
 
-/// A step of a command, on a value of some size.
+/// One kind of work that a command does on a value. Its cost depends on the size of the value.
 #[derive(Clone, Copy)]
 pub(super) enum Work<'a> {
     /// Reads all of a collection.

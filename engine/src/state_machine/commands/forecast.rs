@@ -1,7 +1,8 @@
 //! Estimates what commands will cost when they are applied, so that a leader can size its entries and slow its clients.
 //!
-//! The cost follows from the sizes of the values at that time. The writes that are still open come first and can change these
-//! sizes, as when a pipeline fills a new list. So the forecast remembers what each of them may add to its keys.
+//! A command's cost follows from the sizes of the values when it is applied. The *open* writes, which are admitted but
+//! not applied yet, come first and can change these sizes, as when a pipeline fills a new list. So the forecast
+//! remembers how many bytes each open write may add to its keys.
 //! Invariant: no result depends on an estimate.
 
 use std::collections::VecDeque;
@@ -17,12 +18,14 @@ use super::keyspace::LARGE_BYTES;
 use super::{CommandRules, numbers};
 use crate::state_machine::StateMachine;
 
-/// A shorter value that is set as a whole is not remembered. A command that returns or copies a value costs at least this much.
+/// The forecast ignores a write that sets a whole value of fewer bytes than this. A command that returns or copies a
+/// value costs at least this many bytes.
 const SHORT_BYTES: usize = 4 << 10;
-/// A command on a few members costs this fraction of its collection. That is more than its work, because it also bounds the
-/// values that the watches of one entry receive.
+/// A command on a few members costs the size of its collection divided by this. That overstates its work, because the
+/// cost also bounds the bytes that watches receive for one entry.
 const MEMBER_FRACTION: usize = 64;
-/// A command that reads a range costs this fraction of its collection. So does a change that is copied for watches.
+/// A command that reads a range costs the size of its collection divided by this. So does a change that is copied for
+/// watches.
 const RANGE_FRACTION: usize = 8;
 /// An empty forecast keeps the memory for this many keys.
 const SPARE_KEYS_MAX: usize = 1_024;
@@ -30,7 +33,7 @@ const SPARE_KEYS_MAX: usize = 1_024;
 /// What the open writes of a replica may add to the values of their keys.
 #[derive(Debug, Default)]
 pub(crate) struct Forecast {
-    /// Bytes by the hash of the key.
+    /// The bytes that may be added to each key, by the hash of the key.
     added: HashMap<u64, usize, FixedState>,
     /// The bytes that each open write may add, oldest first.
     additions: VecDeque<Addition>,
@@ -81,7 +84,7 @@ impl Forecast {
         self.writes += 1;
     }
 
-    /// Remembers the long values in the archive of a request without commands.
+    /// Remembers the long values in an encoded request without commands.
     #[inline]
     pub(crate) fn add_puts(&mut self, archive: &[u8]) {
         if archive.len() >= SHORT_BYTES

@@ -11,8 +11,8 @@ use super::budget::{Budget, CommandRules, Work};
 use crate::state_machine::recent::{History, Recent};
 use crate::state_machine::store::{Content, Item, Splice, Store};
 
-/// Watches see a collection of this many bytes once per request, however many commands change it in place. Replicas must
-/// agree on that, since a watch can move from one to another in the middle of an entry.
+/// Watches see one change per request of a collection with at least this many bytes, however many commands change it in
+/// place. Replicas must agree on this size, because a watch can move to another replica in the middle of an entry.
 pub(in super::super) const LARGE_BYTES: usize = 16 << 10;
 
 /// Read-only access to the keys for a command.

@@ -1,9 +1,9 @@
 //! The changes of large collections. A watch receives whole values, but a change must not cost a copy of one.
 //!
-//! So the history only notes that such a key has changed, and the store keeps the way back to its value (`store/earlier.rs`).
-//! The value is built when a watch asks for it.
-//! Invariants: these changes come after the other changes of their request, in the order of their keys. They count with the
-//! size of their values, and stay at least as long as they would in the ring.
+//! So the history only notes that such a key has changed, and the store keeps what is needed to rebuild the key's
+//! earlier values (`store/earlier.rs`). A value is built when a watch asks for it.
+//! Invariants: these changes come after the other changes of their request, in the order of their keys. Each counts
+//! with the size of its value, and is kept at least as long as an ordinary change of that size would be.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -16,7 +16,7 @@ use crate::state_machine::store::Store;
 
 /// The most bytes of large values that are built as news at once. An entry of the default size changes at most half of that.
 const NEWS_BYTES_MAX: usize = 32 << 20;
-/// Building a value for a watch is this many times as fast as the work that a byte stands for.
+/// Building this many bytes of a value for a watch counts as one byte of work.
 const COPY_SPEED: usize = 16;
 
 /// A change whose value is in the store.
@@ -116,7 +116,8 @@ fn busiest_keys<'a>(changes: &[&'a LargeChange]) -> Vec<&'a [u8]> {
     keys.into_iter().skip_while(fits).map(|(key, _)| key).collect()
 }
 
-/// Inserts large changes into a list of items. Of each key, `large` must have all changes from some version on.
+/// Inserts large changes into a list of items. For each of its keys, `large` must hold all changes from some version
+/// on.
 fn merge<'a>(small: &'a [u8], large: &[&LargeChange], store: &Store) -> Cow<'a, [u8]> {
     if large.is_empty() {
         return Cow::Borrowed(small);

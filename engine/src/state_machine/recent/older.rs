@@ -1,6 +1,7 @@
 //! Older changes, kept by range of keys, so that the writes to busy keys do not displace those to quiet ones.
 //!
-//! A watch that moves to this replica needs them: the replica did not know before which keys are watched.
+//! A watch that moves to this replica needs these changes, and the replica cannot know in advance which keys will be
+//! watched. The *ring* is the buffer of the latest changes in `recent.rs`.
 //!
 //! ```text
 //!   blob/1 ..= blob/9999     lost up to entry 8,150      config/a ..= config/b     | entry 7 | entry 310 |
@@ -17,9 +18,9 @@ use ringraft_raft::Index;
 
 use super::super::RESERVED;
 
-/// Beyond this many ranges, two of the most crowded prefix become one.
+/// The most ranges. Beyond that, two ranges are merged under the prefix that has the most ranges.
 const RANGES_MAX: usize = 32;
-/// Only this much of a key decides its range.
+/// Only this many leading bytes of a key decide its range.
 const KEY_BYTES_MAX: usize = 128;
 
 /// A change of a user's key.
@@ -50,7 +51,7 @@ struct KeyRange {
     lost: Index,
     /// The entry of the latest change.
     newest: Index,
-    /// How many changes it took.
+    /// The number of changes that have ever fallen into this range.
     taken: u64,
     kept: Vec<u8>,
     /// The number of each kept change. It gives the order of changes in different ranges.
@@ -141,8 +142,9 @@ impl Older {
         }
     }
 
-    /// After a whole generation: busy ranges whose prefixes differ only in their last byte become one. Under a usual load
-    /// the search is then a single step.
+    /// Merges neighbouring busy ranges whose prefixes differ only in their last byte, after `generation` was absorbed.
+    /// A range is busy if it has lost changes of that generation. Under a usual load, the search for a range then takes
+    /// a single step.
     pub(super) fn join_busy(&mut self, generation: &[u8]) {
         let (bytes_max, Some(first)) = (self.range_bytes_max, changes(generation).next()) else { return };
         self.ranges.dedup_by(|next, range| {
@@ -156,7 +158,8 @@ impl Older {
         });
     }
 
-    /// The index of the range that holds a key. If there is none, it extends a neighbour that it continues, or makes one.
+    /// The index of the range that holds `key`. If there is none, a neighbouring range with similar keys is extended,
+    /// or a new range is created.
     fn range_for(&mut self, key: &[u8]) -> usize {
         let at = self.ranges.partition_point(|range| range.last.as_slice() < key);
         let is_similar = |range: &KeyRange, end: &[u8]| {
@@ -174,8 +177,9 @@ impl Older {
         at
     }
 
-    /// The indexes of the ranges of the most crowded prefix. From the empty prefix on, it follows the longer prefix that has
-    /// the most ranges, while that has several. So a prefix with few ranges keeps them, however many another one needs.
+    /// The indexes of the ranges under the most crowded prefix. The search starts at the empty prefix, and descends
+    /// into the longer prefix with the most ranges as long as that prefix has several. So a prefix with few ranges
+    /// keeps them, however many another prefix needs.
     fn crowd(&self) -> Range<usize> {
         let mut crowd = 0..self.ranges.len();
         loop {
@@ -192,7 +196,8 @@ impl Older {
         }
     }
 
-    /// Joins the two busiest neighbours in the crowd; among equals, the nearest.
+    /// Merges the two busiest neighbouring ranges under the most crowded prefix. Among equally busy pairs, it takes the
+    /// pair with the closest keys.
     fn join_in_crowd(&mut self) {
         let fitness = |at: &usize| {
             let (one, next) = (&self.ranges[*at - 1], &self.ranges[*at]);

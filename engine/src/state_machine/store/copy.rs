@@ -29,12 +29,13 @@ impl Store {
         self.copying.is_some()
     }
 
-    /// Bytes kept aside for the next slices.
+    /// The bytes of old values that were kept for the snapshot and wait for its next slices.
     pub(in super::super) fn pending_bytes(&self) -> usize {
         self.copying.as_ref().map_or(0, |copying| copying.pending.len())
     }
 
-    /// Bounds the bytes that are kept aside from now on. Returns `false` if an earlier bound has spoilt the snapshot.
+    /// Bounds the bytes of old values that are kept for the snapshot from now on. Returns `false` if an earlier bound
+    /// was exceeded, so that the snapshot cannot be completed.
     pub(in super::super) fn bound_pending(&mut self, bytes_max: usize) -> bool {
         self.copying.as_mut().is_none_or(|copying| {
             copying.pending_bytes_max = bytes_max;

@@ -19,18 +19,20 @@ use crate::state_machine::offsets::Offsets;
 /// Maximum number of items that one time update removes.
 /// Each batch of Redis commands that write also removes up to this many, which delays it by about a millisecond.
 pub(in super::super) const REMOVED_MAX: usize = 1_024;
-/// The work of removing so many.
+/// The work of removing that maximum number of items, in bytes.
 pub(crate) const REMOVAL_BYTES: u64 = REMOVED_MAX as u64 * MOVE_BYTES;
 /// A time update also stops after removing this many bytes, because a running snapshot copies each item first.
 pub(in super::super) const REMOVED_BYTES_MAX: u64 = 4 << 20;
-/// A leader of protocol 8 deletes no key whose lease has ended, so its followers need a bound.
+/// The most keys in `Due::unleased`. A leader of protocol 8 never deletes a key whose lease has ended, so the queue of
+/// its followers would otherwise grow forever.
 const UNLEASED_MAX: usize = 1 << 14;
 
 /// The keys that expire, in the order of their times.
 #[derive(Debug, Default)]
 pub(super) struct Due {
     pub(super) keys: BTreeSet<(u64, Box<[u8]>)>,
-    /// The keys whose leases have expired, with their versions. This is no part of the state: a leader deletes them by entries.
+    /// The keys whose leases have expired, with their versions. This queue is not part of the replicated state: a
+    /// leader deletes the keys by ordinary writes.
     unleased: VecDeque<(Box<[u8]>, u64)>,
 }
 
@@ -91,6 +93,8 @@ impl Store {
         self.next_due_ms().filter(|expires_ms| *expires_ms <= self.now_ms)?;
         let (_, key) = self.due.keys.pop_first()?;
         let lease = self.take_undated(&key);
+        // If the expired key was the lease of a `:token` key that was not written after the lease, queue that key for
+        // deletion.
         if let Some((leased, lease)) = key.strip_suffix(LEASE_SUFFIX).zip(lease)
             && leased.windows(6).any(|word| word == b":token")
             && (1..=lease.version()).contains(&self.version(leased))

@@ -26,18 +26,20 @@ const CACHE_LINE_BYTES: usize = 64;
 
 const WORD_BYTES: usize = size_of::<u64>();
 const HEAD_BYTES: usize = 2 * WORD_BYTES;
-/// A larger block keeps its item's hash. For a smaller one, computing it again costs less than the space.
+/// A block of more than this many bytes stores its item's hash. For a smaller block, recomputing the hash is cheaper
+/// than the space.
 const SMALL_BYTES_MAX: usize = 1 << 10;
 
-/// Added to the length of a key that expires, for its item's hash.
+/// The flag that is combined with the key length in the item hash if the key expires.
 const EXPIRES: usize = 1 << 31;
 
-/// The word `sizes`, from its lowest bit: the length of the key, whether it expires, the unused bytes, and the last
-/// snapshot that copied the item or began before it was made.
+/// The bits of the key length in the word `sizes`. From its lowest bit, that word holds the key length, whether the key
+/// expires, the number of unused bytes, and the item's *epoch*: the number of the last snapshot that has copied the
+/// item or began before the item was created.
 const KEY_BITS: u32 = 20;
 const UNUSED_SHIFT: u32 = KEY_BITS + 1;
 const EPOCH_SHIFT: u32 = UNUSED_SHIFT + u16::BITS;
-/// The numbers of snapshots are below this.
+/// Snapshot numbers wrap around at this value, so that they fit in `sizes`.
 pub(super) const EPOCHS: u32 = 1 << (u64::BITS - EPOCH_SHIFT);
 
 /// One key.
@@ -101,7 +103,7 @@ impl ItemLayout {
     }
 }
 
-/// Where the table keeps a key.
+/// The hash by which the table places a key.
 #[inline]
 pub(super) fn key_hash(key: &[u8]) -> u64 {
     FixedState::with_seed(TABLE_SEED).hash_one(key)
@@ -129,7 +131,7 @@ fn set_word(bytes: &mut [u8], at: usize, word: u64) {
     bytes[at..at + WORD_BYTES].copy_from_slice(&word.to_le_bytes());
 }
 
-/// A head with the two fields that a new value does not change.
+/// Builds a head with only the key length and the epoch, the two fields that a new value does not change.
 #[inline]
 fn new_head(key_bytes: usize, copied_in: u32) -> [u8; HEAD_BYTES] {
     let mut head = [0; HEAD_BYTES];
@@ -308,7 +310,7 @@ impl Item {
         set_word(self.head_mut(), WORD_BYTES, sizes);
     }
 
-    /// Its part of the state hash.
+    /// The item's contribution to the state hash.
     #[inline]
     pub(super) fn hash(&self) -> u64 {
         self.stored_hash().unwrap_or_else(|| self.compute_hash())
@@ -368,7 +370,7 @@ impl Item {
         Content { value: self.value(), expires_ms: self.expires_ms() }
     }
 
-    /// Whether the key is absent at this time.
+    /// Whether the key has expired by `now_ms`.
     #[inline]
     pub(super) fn is_due(&self, now_ms: u64) -> bool {
         self.expires_ms().is_some_and(|expires_ms| expires_ms <= now_ms)

@@ -20,7 +20,7 @@ use super::{Splice, Store, TREE_KEY_BYTES, allocated};
 
 /// The size of a collection without members.
 pub(in super::super) const EMPTY_BYTES: usize = b"\0ringraft/h".len();
-/// The index of a smaller value is not kept, and has no tags.
+/// The index of a value with fewer bytes than this is built for each use, and has no tags.
 pub(in super::super) const INDEXED_BYTES_MIN: usize = 1 << 10;
 /// Tags are compared in runs of this many, which the compiler turns into vector instructions.
 const RUN_TAGS: usize = 128;
@@ -37,7 +37,7 @@ struct MemberIndex {
     is_regular: bool,
 }
 
-/// Tags decide what a search is charged, so this function is part of the log's format.
+/// The tag of a member's name. Tags decide what a search is charged, so this function is part of the log's format.
 fn tag_of(name: &[u8]) -> u16 {
     xxhash_rust::xxh3::xxh3_64(name) as u16
 }
@@ -78,7 +78,7 @@ impl MemberIndex {
         index
     }
 
-    /// Follows splices that replace whole members of a regular collection, and leave it regular.
+    /// Updates the index after splices that replace whole members of a regular collection and leave it regular.
     fn follow(&mut self, splices: &[Splice]) {
         let rank_at = |offset: usize| self.starts.partition_point(|start| (*start as usize) < offset);
         let all_ranks: Vec<_> =
@@ -186,6 +186,7 @@ impl<'a> Members<'a> {
             ranks.sort_unstable();
             return ranks;
         }
+        // One bit for each of the 65,536 possible tags.
         let mut wanted_bits = [0_u8; 1 << 13];
         for tag in names.iter().copied().map(tag_of) {
             wanted_bits[usize::from(tag / 8)] |= 1 << (tag % 8);
@@ -281,7 +282,8 @@ impl Store {
         self.indexes.get(key).map(|index| index.is_regular)
     }
 
-    /// Adds a copy of a key of `other`, which this store must not have. Both share the index until one of them changes it.
+    /// Adds a copy of a key of `other`, which this store must not have. Both stores share the collection's index until
+    /// one of them changes the value.
     pub(in super::super) fn copy_key(&mut self, key: &[u8], other: &Self) {
         let Some(item) = other.item(key) else { return };
         self.insert(item.clone());

@@ -1,7 +1,8 @@
 //! The sorted key index. It holds only the spans of keys that somebody has listed, and is updated on every insert and removal.
 //!
-//! The first range in a span waits for one walk over the table, which picks out the span's keys. Spans that wait together
-//! share it. A store in which many spans are listed also sorts all its keys, and then needs no more walks.
+//! A *span* is an interval of keys, and a *walk* is one pass over the whole table, in slices. The first range read in a
+//! span waits for one walk, which picks out the span's keys. Spans that wait at the same time share the walk. A store
+//! in which many spans are listed sorts all its keys, and then needs no more walks.
 //!
 //! Invariants: the index holds only keys of the table, and all those of a span whose walk has ended. A walk goes by the
 //! positions of `scan.rs`, so it misses no key that stays. The index is not part of the state: hash and snapshot ignore it,
@@ -15,11 +16,11 @@ use super::work::note_walked;
 use super::{Item, MOVE_BYTES, POSITION_BITS, Store, VISIT_BYTES};
 use crate::state_machine::RESERVED;
 
-/// With this many spans, their walks have cost about as much as sorting all keys, which then begins.
+/// At this many spans the store begins to sort all keys, because the spans' walks have already cost about as much.
 const SPANS_MANY: usize = 8;
-/// Further spans wait for that.
+/// The most spans. A range read that would need another span waits until all keys are sorted.
 const SPANS_MAX: usize = 32;
-/// The length of a walk.
+/// The number of scan positions that one walk covers.
 const POSITIONS: u64 = 1 << POSITION_BITS;
 
 /// The keys from `start` up to `end`. An empty `end` is no bound.
@@ -27,7 +28,7 @@ const POSITIONS: u64 = 1 << POSITION_BITS;
 struct Span {
     start: Vec<u8>,
     end: Vec<u8>,
-    /// How far the walk has yet to go for it.
+    /// The number of positions that the walk must still cover before this span is complete.
     left: u64,
 }
 
@@ -46,7 +47,7 @@ impl Span {
 pub(super) struct KeyOrder {
     pub(super) keys: Leaves,
     spans: Vec<Span>,
-    /// The position of the walk for the spans. It goes in a circle.
+    /// The position of the walk that the spans share. It wraps around, so a span can join at any position.
     position: u64,
     /// The position of the walk for all keys, once that has begun.
     all: Option<u64>,
@@ -79,7 +80,7 @@ pub(in super::super) struct Listing<'a> {
     pub(in super::super) start: &'a [u8],
     /// Exclusive; empty means no upper bound.
     pub(in super::super) end: &'a [u8],
-    /// 0: as many as an answer may have.
+    /// The most keys to list; 0 for as many as fit in an answer.
     pub(in super::super) limit: u32,
     pub(in super::super) keys_only: bool,
 }
@@ -127,7 +128,8 @@ impl Store {
         self.order.spans.iter().filter(|span| span.left > 0).count() + usize::from(for_all)
     }
 
-    /// Walks over one part of the table, for the spans if any waits. Returns the work.
+    /// Advances a walk by one part of the table: the walk of the spans if any span waits, and otherwise the walk for
+    /// all keys. Returns the work done, in bytes.
     pub(in super::super) fn sort_slice(&mut self) -> u64 {
         let KeyOrder { keys, spans, position, all } = &mut self.order;
         let mut waiting: Vec<&mut Span> = spans.iter_mut().filter(|span| span.left > 0).collect();
@@ -156,12 +158,12 @@ impl Store {
         self.is_ordered()
     }
 
-    /// The sorted keys of a range, with the expired ones and without the cluster's own.
+    /// The sorted keys of a range, including expired keys and excluding the cluster's internal keys.
     fn keys_of<'a>(&'a self, &Listing { start, end, .. }: &Listing<'a>) -> impl Iterator<Item = &'a [u8]> {
         self.order.keys.from(start).take_while(move |key| end.is_empty() || *key < end).filter(|key| !is_reserved(key))
     }
 
-    /// Whether a range would have to pass more keys that are due at `unix_ms` than an answer can hold.
+    /// Whether a range read would have to skip more keys that are due at `unix_ms` than an answer can hold.
     pub(in super::super) fn passes_many(&self, listing: &Listing<'_>, unix_ms: u64) -> bool {
         let mut live = 0;
         let due = self.keys_of(listing).map(|key| self.lookup(key).is_some_and(|item| item.is_due(unix_ms)));

@@ -1,10 +1,11 @@
 //! The table of a store: extendible hashing (Fagin and others, ACM TODS 4(3), 1979) over small hash tables.
 //!
-//! Data path 8/9.
-//! Invariants: an item is in the part that the low bits of its directory hash name; a part of depth `d` is named by
-//! each `2^(global - d)`-th entry of the directory; parts are numbered in the order they were made and are never
-//! removed, but shrink with their items. An insert moves the items of at most one part, however large the table is. One big table would stall while
-//! it doubles and moves all items.
+//! A *part* is one of the small tables. A *walk* is a pass over all items, in slices.
+//!
+//! Invariants: an item is in the part that the low bits of its directory hash select. A part of depth `d` is referenced
+//! by every `2^d`-th entry of the directory. Parts are numbered in the order of their creation. They are never removed,
+//! but shrink with their items. An insert moves the items of at most one part, however large the table is. One big
+//! table would stall while it doubles and moves all items.
 //!
 //! ```text
 //!   hash  | tag 7 | ...... directory bits ...... | bucket in the part 10 |
@@ -27,7 +28,7 @@ pub(in super::super) const POSITION_BITS: u32 = 28;
 
 /// A part is split at this many items: the capacity of a hash table with [`PART_BUCKETS`] buckets.
 const PART_ITEMS: usize = PART_BUCKETS / 8 * 7;
-/// Buckets of a full part. A split moves them all: some 30 us.
+/// The number of buckets in a full part. A split moves them all, which takes about 30 us.
 const PART_BUCKETS: usize = 1 << PART_BITS;
 const PART_BITS: u32 = 10;
 /// Maximum directory entries per part. More would mean badly distributed hashes; a full part then grows like a plain
@@ -37,7 +38,7 @@ const ENTRIES_PER_PART: usize = 64;
 const SPARSE_FACTOR: usize = 8;
 /// A walk fetches the items of so many buckets into the CPU caches together.
 const PREFETCHED_BUCKETS: usize = 32;
-/// Highest depth: the bits above are the tag's.
+/// The highest depth. The top 7 bits of a hash are not available, because each part uses them as its tag.
 const DEPTH_MAX: u32 = u64::BITS - 7 - PART_BITS;
 
 /// One of the small tables.
@@ -57,7 +58,7 @@ pub(super) struct Table {
     count: usize,
     /// The memory of the parts.
     bytes: u64,
-    /// Tests choose hashes that collide.
+    /// The hash function. It is a field so that tests can choose hashes that collide.
     hash_of: fn(&Item) -> u64,
 }
 
@@ -106,7 +107,8 @@ impl Table {
         }
     }
 
-    /// Moves a part, but not the bytes of its items, to new memory. Returns their number; `None` if there is no such part.
+    /// Moves a part, but not the bytes of its items, to new memory. Returns the number of its items, or `None` if there
+    /// is no such part.
     pub(super) fn move_part(&mut self, part: usize) -> Option<u64> {
         let (count, hash_of) = (self.parts.get(part)?.items.len(), self.hash_of);
         self.change(part, |items| {
@@ -158,7 +160,8 @@ impl Table {
         self.change(part, |items| _ = items.insert_unique(hash, item, hash_of));
     }
 
-    /// Splits a part by one more bit; `false`: it has to grow instead.
+    /// Splits a part by one more bit of the hash. Returns `false` if the directory may not grow, so that the part has
+    /// to grow instead.
     #[cold]
     fn split(&mut self, part: usize) -> bool {
         let depth = self.parts[part].depth;
@@ -182,6 +185,7 @@ impl Table {
         self.bytes += part_bytes(low.num_buckets()) + part_bytes(high.num_buckets());
         self.parts[part] = Subtable { items: low, depth: depth + 1 };
         self.parts.push(Subtable { items: high, depth: depth + 1 });
+        // Of the directory entries that led to the old part, point those with the new bit set at the new part.
         let first = (one & (bit - 1)) | bit;
         self.directory[first..].iter_mut().step_by(bit << 1).for_each(|entry| *entry = made);
         true
@@ -192,7 +196,7 @@ impl Table {
         self.parts.iter().flat_map(|part| part.items.iter())
     }
 
-    /// The items of the part with this position of a scan, and where the next part begins.
+    /// The items of the part that holds the scan position `position`, and the position at which the next part begins.
     pub(super) fn part_from(&self, position: u64) -> (impl Iterator<Item = &Item>, u64) {
         let entry = (position << (u64::BITS - POSITION_BITS)).reverse_bits() as usize;
         let part = &self.parts[self.directory[entry & (self.directory.len() - 1)] as usize];

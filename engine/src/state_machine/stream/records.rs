@@ -217,7 +217,7 @@ impl Splitter {
         self.partial.len()
     }
 
-    /// Takes the next bytes of the stream; `take` gets every record that is whole.
+    /// Consumes the next bytes of the stream, and calls `take` with every complete record.
     pub(in super::super) fn push<E: From<RecordError>>(
         &mut self,
         mut bytes: &[u8],
@@ -273,6 +273,7 @@ pub(in super::super) fn wanted(bytes: &[u8], bounds: &RecordBounds) -> Result<us
     }
 }
 
+/// Reads the length field at offset `at`, and checks that it is within `least..=bytes_max`.
 fn checked(what: &'static str, bytes: &[u8], at: usize, least: u64, bytes_max: u64) -> Result<usize, RecordError> {
     let length = u64::from(read_u32(bytes, at));
     let allowed = (least..=bytes_max).contains(&length);

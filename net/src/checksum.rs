@@ -1,13 +1,13 @@
 //! The CRC32C of frames.
 //!
-//! Most of them are short and begin at any address. The crate `crc32c` reads up to 14 such bytes one by one, which takes longer
-//! than all the others.
+//! Most frames are short and unaligned. The crate `crc32c` processes up to 14 unaligned bytes at the ends one by one,
+//! which takes longer than the rest of a short frame. So short inputs use the SSE 4.2 instructions directly.
 //!
 //! `unsafe`: an instruction of SSE 4.2 may only run on a processor that has it.
 
 #[inline]
 pub(crate) fn checksum(bytes: &[u8]) -> u32 {
-    // From this length on, the crate computes three parts at once.
+    // From 768 bytes on, use the crate, which then computes three parts of the input in parallel.
     #[cfg(target_arch = "x86_64")]
     if bytes.len() < 768 && is_x86_feature_detected!("sse4.2") {
         // SAFETY: the processor has the feature.

@@ -26,7 +26,7 @@ macro_rules! is_fatal {
 is_fatal!(FrameError => true, WireError => true, ItemsError => true, RequestError => false);
 
 impl HandshakeError {
-    /// Whether it takes another configuration, address or release to succeed.
+    /// Whether a retry can succeed only with a different configuration, address or release.
     #[must_use]
     pub fn is_fatal(&self) -> bool {
         !self.is_retryable()

@@ -59,7 +59,7 @@ pub struct Connection(Rc<SharedConnection>);
 struct SharedConnection {
     stream: TcpStream,
     wait: Wait,
-    /// The last read left nothing in the socket, so the next one waits first.
+    /// The last read emptied the socket, so the next read waits for readiness before it tries.
     is_drained: Cell<bool>,
     /// Set once, before anything else is read or written.
     tls: RefCell<Option<TlsLayer>>,
@@ -98,7 +98,8 @@ pub fn listener(address: SocketAddr) -> io::Result<TcpListener> {
     Ok(socket.into())
 }
 
-/// Probes for another listener, with which `SO_REUSEPORT` would silently split the connections. It blocks briefly.
+/// Fails if another process already listens on `address`. With `SO_REUSEPORT`, two listeners would silently split the
+/// connections between them. This function blocks briefly.
 pub(crate) fn check_unused(address: SocketAddr) -> io::Result<()> {
     // Without a listener, a socket connects to itself if its ephemeral port happens to be the target port.
     let is_other = |stream: TcpStream| stream.local_addr().ok() != stream.peer_addr().ok();
@@ -138,7 +139,7 @@ impl Connection {
     #[doc(hidden)]
     pub async fn connect(address: SocketAddr, options: &SocketOptions, wait: Wait) -> io::Result<Self> {
         let socket = Socket::new(Domain::for_address(address), Type::STREAM.nonblocking(), None)?;
-        // Each further call reports how the first one has ended (connect(2)).
+        // Each repeated `connect` call reports the state of the first attempt; see connect(2).
         loop {
             match rustix::net::connect(&socket, &address) {
                 Ok(()) | Err(Errno::ISCONN) => return Self::of(socket.into(), options, wait),
@@ -250,7 +251,8 @@ impl Connection {
         self.0.stream.local_addr()
     }
 
-    /// Reads what is there into the buffer's spare part, which is at least `bytes_min`. 0 is the end of the stream.
+    /// Waits for input, and reads it into the buffer's spare capacity, which is grown to at least `bytes_min`. Returns
+    /// the number of bytes read; 0 means the end of the stream.
     ///
     /// # Errors
     /// An I/O error from the operating system.
@@ -399,7 +401,8 @@ impl Connection {
         self.shut(Shutdown::Both);
     }
 
-    /// The bytes that the kernel holds of this connection: those that are not acknowledged, and those that were not read.
+    /// The bytes in the kernel's queues for this connection: output that the peer has not acknowledged, plus unread
+    /// input.
     #[doc(hidden)]
     #[must_use]
     #[allow(unsafe_code)]
@@ -411,7 +414,8 @@ impl Connection {
         })
     }
 
-    /// Makes the end of the connection reset it. Otherwise the kernel keeps the unsent bytes, and goes on to offer them.
+    /// Makes closing the connection send a reset (`SO_LINGER` of 0). Otherwise the kernel would keep the unsent bytes
+    /// and continue trying to deliver them.
     #[doc(hidden)]
     pub fn discard_at_close(&self) {
         let _ = self.with_descriptor(|socket| rustix::net::sockopt::set_socket_linger(socket, Some(Duration::ZERO)));

@@ -7,7 +7,7 @@ pub const VALUE_CHARS_MAX: usize = 200;
 /// Characters that are shown of a message which may contain such values.
 pub const MESSAGE_CHARS_MAX: usize = 1_000;
 
-/// The text with control characters escaped. Of one that is longer than `chars_max`, only both ends are kept.
+/// Escapes the control characters in `text`. If the text is longer than `chars_max`, only its start and end are kept.
 pub fn excerpt(text: impl Display, chars_max: usize) -> String {
     let text = text.to_string();
     let count = text.chars().count();
@@ -22,7 +22,7 @@ pub fn excerpt(text: impl Display, chars_max: usize) -> String {
 fn escaped(characters: impl Iterator<Item = char>) -> String {
     let mut shown = String::new();
     for character in characters {
-        // The two ranges separate lines, or change the direction of writing.
+        // The two ranges hold Unicode's line and paragraph separators and its controls for the writing direction.
         if character.is_control() || matches!(character, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}') {
             shown.extend(character.escape_default());
         } else {

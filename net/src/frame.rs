@@ -235,7 +235,7 @@ pub fn bytes_needed(bytes: &[u8], limits: &Limits) -> Result<usize, FrameError> 
     Ok(HEADER_BYTES + header.head_length + header.tail_length)
 }
 
-/// Garbage should be refused at its first bytes, not when there are enough for a header.
+/// Checks the magic number and version of an incomplete header, so that garbage is refused at its first bytes.
 #[inline]
 fn check_prefix(bytes: &[u8]) -> Result<(), FrameError> {
     if let Some(&[low, high]) = bytes.first_chunk::<2>() {
@@ -369,8 +369,8 @@ impl Drop for FrameWriter<'_> {
     }
 }
 
-/// Gives an already written frame another correlation, and its header the checksum that goes with it: a retry sends the
-/// same request bytes under a new number.
+/// Sets the correlation id of an encoded frame, and updates the header checksum. A retry uses this to send the same
+/// request bytes under a new id.
 ///
 /// # Panics
 /// When `frame` is shorter than a header.
@@ -381,7 +381,8 @@ pub fn set_correlation(frame: &mut [u8], correlation: u32) {
     frame[HEADER_CHECKSUM_OFFSET..HEADER_BYTES].copy_from_slice(&checksum.to_le_bytes());
 }
 
-/// Gives a frame without a tail the head checksum that goes with its changed head. [`set_correlation`] must follow.
+/// Recomputes the head checksum of a frame without a tail, after its head was changed. The caller must then call
+/// [`set_correlation`], which updates the header checksum.
 #[inline]
 pub(crate) fn set_head_checksum(frame: &mut [u8]) {
     let checksum = checksum(&frame[HEADER_BYTES..]);

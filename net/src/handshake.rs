@@ -54,11 +54,12 @@ pub struct Identity {
     pub removed: Vec<u64>,
     /// The introduction that this node sends to its peers.
     pub introduction: Introduction,
-    /// The known data directories of other nodes, as (node, instance).
+    /// The known data directories of other nodes, as (node, instance). An instance is the id of a data directory.
     pub instances: Vec<(u64, u64)>,
     /// This node is about to found a cluster alone, so it accepts no peers.
     pub founds_alone: bool,
-    /// This node has recorded instances since it was created, so a node without a record has never taken part.
+    /// This node has recorded the instances of its peers ever since it was created. A peer without a record has
+    /// therefore never taken part in the cluster.
     pub knows_all: bool,
 }
 
@@ -88,7 +89,7 @@ pub enum HandshakeError {
 }
 
 impl HandshakeError {
-    /// Another attempt may succeed without anybody changing a configuration.
+    /// Whether a retry may succeed without any change to the configuration.
     #[must_use]
     pub fn is_retryable(&self) -> bool {
         match self {
@@ -100,7 +101,7 @@ impl HandshakeError {
         }
     }
 
-    /// The other side is a node that does not speak the version it was offered.
+    /// Whether the other side refused the protocol version that this side offered.
     #[must_use]
     pub fn is_of_version(&self) -> bool {
         matches!(self, Self::Refused(refused) if refused.code == RefusalCode::Protocol)
@@ -127,7 +128,7 @@ pub struct Accepted {
 }
 
 impl<'a> Acceptor<'a> {
-    /// For one new connection.
+    /// Creates the acceptor for one new connection.
     #[must_use]
     pub fn new(identity: &'a Identity) -> Self {
         Self { identity, proven: None, shared: &[] }
@@ -178,7 +179,8 @@ impl<'a> Acceptor<'a> {
         }
     }
 
-    /// The `Hello` of a peer that knows this very data directory, and would be accepted but for its settings.
+    /// Returns the `Hello` of a peer that expects exactly this node's data directory, and that passes every check
+    /// except possibly the comparison of the configuration digests.
     #[doc(hidden)]
     #[must_use]
     pub fn acquaintance(&self, bytes: &[u8]) -> Option<wire::Hello> {
@@ -242,8 +244,8 @@ fn check_expected(identity: &Identity, hello: &Hello, expects: u64) -> Result<()
     Err(HandshakeError::WantsOther { by, refused: Refused { code: RefusalCode::Node, message } })
 }
 
-/// A node that comes back without its data has forgotten what it acknowledged and whom it voted for, and must not go on
-/// under its id.
+/// Refuses a peer that has come back with a different data directory. Such a node has forgotten what it acknowledged
+/// and whom it voted for, so it must not continue under its id.
 fn check_introduction(identity: &Identity, node: u64, introduction: Introduction) -> Result<(), Refused> {
     let known = identity.instances.iter().find(|(known, _)| *known == node);
     let before = match known {
@@ -259,7 +261,7 @@ fn check_introduction(identity: &Identity, node: u64, introduction: Introduction
     Err(Refused { code: RefusalCode::OtherDirectory, message })
 }
 
-/// Whether a dialer wants this shard, and speaks a version that it understands.
+/// Checks that the dialer wants this cluster, node and shard, and speaks a protocol version that this node supports.
 fn check_hello(identity: &Identity, hello: &Hello) -> Result<(), Refused> {
     let peer = hello.role == Role::Peer;
     let refuse = |code, message| Err(Refused { code, message });
@@ -369,13 +371,14 @@ impl Dialer {
         Self { hello, introduction: None }
     }
 
-    /// Lets a client say that it follows a change of the number of shards.
+    /// Makes a client's `Hello` announce that the client can adapt when the number of shards changes.
     pub(crate) fn following_shards(mut self) -> Self {
         self.hello.config_digest = wire::command::FOLLOWS_SHARDS;
         self
     }
 
-    /// A dialer that finds out whether a node of `cluster` speaks `protocol`. It greets as a client, so it leaves no trace.
+    /// A dialer that finds out whether a node of `cluster` speaks `protocol`. It connects as a client, so the node
+    /// records nothing about it.
     #[must_use]
     pub fn probe(cluster: [u8; 16], protocol: u16) -> Self {
         let mut dialer = Self::client(cluster, ANY_NODE, ANY_SHARD);

@@ -1,7 +1,8 @@
 //! Bounds of key ranges. Keys are ordered byte by byte.
 
-/// The lease of a lock is its token key with this suffix. When it expires, the leader deletes the token key, unless that was
-/// written later. A time to live of its own could not be renewed, because that would change the token.
+/// The suffix that turns a lock's token key into its lease key. When the lease key expires, the leader deletes the
+/// token key, unless the token key was written later. The token key has no time to live of its own, because renewing
+/// one would change its version, which is the fencing token.
 #[doc(hidden)]
 pub const LEASE_SUFFIX: &[u8] = b":ringraft-lease";
 

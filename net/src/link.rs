@@ -26,8 +26,9 @@ use rand::{Rng, SeedableRng, rngs::SmallRng};
 use std::collections::VecDeque;
 use std::time::Duration;
 
-/// The largest burst. A queue holds at least [`BURSTS_MIN`] of them.
+/// The maximum size of a burst, in bytes. A burst is also limited to the queue's capacity divided by [`BURSTS_MIN`].
 const BURST_BYTES_MAX: usize = 1 << 20;
+/// The minimum number of bursts that fit into a queue.
 const BURSTS_MIN: usize = 32;
 
 /// Outgoing bytes of one peer.
@@ -88,7 +89,8 @@ impl Outgoing {
         fits
     }
 
-    /// Like [`Outgoing::push`], for a bulk frame. It leaves the space of one burst to the other frames.
+    /// Like [`Outgoing::push`], for a bulk frame. Waiting bulk frames leave one burst of the capacity free for other
+    /// frames.
     #[doc(hidden)]
     pub fn push_bulk(&mut self, encode: impl FnOnce(&mut Vec<u8>)) -> bool {
         if self.bulk.is_empty() && self.bytes() < self.burst_bytes() {
@@ -109,7 +111,8 @@ impl Outgoing {
         self.bytes_max.div_ceil(BURSTS_MIN).min(BURST_BYTES_MAX)
     }
 
-    /// Counts a frame with which the queue has `total` bytes. Returns whether it may stay.
+    /// Decides whether a frame of `bytes` fits, and updates the counters. `total` is the queue's size including the
+    /// frame. A frame that is alone in the queue always fits.
     fn admit(&mut self, bytes: usize, total: usize, total_max: usize) -> bool {
         if total > total_max && total > bytes {
             self.overflow = true;
@@ -140,7 +143,7 @@ impl Outgoing {
         if self.is_empty() || self.held_bytes > 0 {
             return None;
         }
-        // At least one bulk frame goes along, however many other frames there are.
+        // Take at least one bulk frame, however many other frames are queued, so that bulk frames cannot starve.
         while let Some(frame) = self.bulk.pop_front() {
             self.bulk_bytes -= frame.len();
             self.queued.extend_from_slice(&frame);

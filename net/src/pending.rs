@@ -13,7 +13,7 @@ use crate::socket::source;
 /// How long a connection may take to send its first bytes, in microseconds. A listener's number of slots divided by
 /// this time is the rate at which the listener clears a backlog of silent connections.
 const SILENT_US: u64 = 20_000;
-/// A connection that has sent something has this long for its handshake.
+/// How long a connection that has sent something may take for its handshake, in microseconds.
 const BEGUN_US: u64 = 250_000;
 
 /// One connection in its handshake. `L` is the handle that closes it.
@@ -65,7 +65,8 @@ impl<L> PendingConnections<L> {
         self.silent.is_empty() && self.begun.is_empty()
     }
 
-    /// Takes the connection that makes space for a new one, if it has had its time.
+    /// Removes and returns the connection to close in favour of a new one: the oldest silent connection, or else the
+    /// oldest that has begun its handshake. Returns `None` if that connection's time is not up yet.
     pub fn take_overdue(&mut self, now_us: u64) -> Option<PendingConnection<L>> {
         let (connections, time_us) =
             if self.silent.is_empty() { (&mut self.begun, BEGUN_US) } else { (&mut self.silent, SILENT_US) };
@@ -73,8 +74,8 @@ impl<L> PendingConnections<L> {
         Some(oldest.remove())
     }
 
-    /// Takes the connection that makes space for a new one from the same address. A silent one gets no time, so that
-    /// one address cannot make the listener wait.
+    /// Removes and returns a connection from the address `from` to close in favour of a new one from that address. A
+    /// silent connection is chosen at once, so that one address cannot make the listener wait.
     pub fn take_of(&mut self, from: IpAddr, now_us: u64) -> Option<PendingConnection<L>> {
         let is_same = |connection: &PendingConnection<L>| source(connection.from) == source(from);
         let silent = self.silent.extract_if(.., |_, connection| is_same(connection)).next();

@@ -73,7 +73,7 @@ impl Opening {
             Self::Redis | Self::Inline | Self::Text => {
                 let kind = match code {
                     RefusalCode::Credentials => "NOAUTH",
-                    // Clients take this for a server that is away for a moment, and connect again.
+                    // Redis clients treat `LOADING` as a temporary failure, and reconnect.
                     RefusalCode::Stopping => "LOADING",
                     _ => "ERR",
                 };

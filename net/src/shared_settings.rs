@@ -14,7 +14,8 @@ pub(crate) fn append(refusal: &mut String, own: &[(String, String)]) {
     }
 }
 
-/// What a dialer reports of a refusal: the settings that differ, or the refusal itself if it shows none.
+/// The message that a dialer reports after a refusal: the settings that differ, or the unchanged refusal if it reveals
+/// no difference.
 #[must_use]
 pub fn with_differences(refusal: String, own: &[(String, String)]) -> String {
     let theirs = refusal.split_once(BEFORE_VALUES).map_or("", |(_, values)| values);

@@ -103,8 +103,8 @@ pub fn configure(socket: &impl Socket, options: &SocketOptions) -> io::Result<()
     Ok(())
 }
 
-/// Lets the kernel take only this many bytes that it cannot send yet (`TCP_NOTSENT_LOWAT`). Without that, it keeps
-/// megabytes for each client that does not read, and a cgroup is charged for them.
+/// Limits the unsent bytes that the kernel buffers for this socket (`TCP_NOTSENT_LOWAT`). Without the limit, the kernel
+/// keeps megabytes for each client that does not read, and charges them to the process's cgroup.
 ///
 /// # Errors
 /// An I/O error from the operating system.

@@ -54,33 +54,35 @@ pub struct ShardReport {
     pub process_cpu_us: Option<u64>,
     /// Whether the node's disk and network together are far slower than the other nodes'.
     pub slow: bool,
-    /// An operator has told the node to lead no group, and a restart keeps that.
+    /// An operator has drained the node, so it should lead no group. This survives a restart.
     pub drained: bool,
     /// The node was told to stop.
     pub stopping: bool,
-    /// One of its warnings keeps a replica from getting back until an operator acts.
+    /// One of the shard's warnings describes a problem that keeps a replica from recovering until an operator acts.
     pub needs_operator: bool,
     /// The nodes that are getting their first data.
     pub joining_nodes: Vec<u64>,
-    /// The voters that every group has at least, once it is where it should be.
+    /// The minimum number of voters that each group should have once its membership changes are complete.
     pub voters_wanted: u64,
     /// The addresses of this node's shards; empty while it is no member.
     pub shard_addresses: Vec<String>,
     /// The number of shards that the cluster is changing to, if it is.
     pub next_shards: Option<u16>,
-    /// The number that the data directory has recorded for the next start.
+    /// The number of shards that the data directory has recorded for the next start.
     pub shards_at_next_start: Option<u16>,
-    /// The connections so far whose clients would not follow such a change; `None` if the node cannot change.
+    /// How many connections so far came from clients that cannot adapt to a change of the number of shards; `None` if
+    /// the node cannot change that number.
     pub old_clients: Option<u64>,
     /// The zone of this node in the topology.
     pub zone: Option<String>,
-    /// On shard 0: the groups that have no majority without a zone, by zone.
+    /// For each zone, the groups that would lose their majority if that zone failed. Only shard 0 reports this.
     pub stopped_by_zones: BTreeMap<String, Vec<u32>>,
     /// The groups that this shard leads by the choice of an operator.
     pub pinned_groups: Vec<u32>,
     /// `io_uring` or `epoll`.
     pub io_backend: String,
-    /// What the machine withholds from this shard, with the remedies. Unlike warnings, they last until a restart.
+    /// Limitations of the machine that affect this shard, with their remedies. Unlike warnings, they last until a
+    /// restart.
     pub caveats: Vec<String>,
     /// For how long each kind of background work has been under way, if at all.
     pub background_us: BTreeMap<String, u64>,
@@ -88,7 +90,8 @@ pub struct ShardReport {
     pub silent_peers: Vec<u64>,
     /// The shard started only seconds ago, so its links may still be coming up.
     pub just_started: bool,
-    /// A [`StatusRefusal`] has a text here, so it does not parse as a status.
+    /// Makes a [`StatusRefusal`] fail to parse as a status: its `error` is a string, which does not deserialize as
+    /// `()`.
     #[serde(skip_serializing)]
     pub error: (),
 }
@@ -103,7 +106,7 @@ impl ShardReport {
     }
 }
 
-/// What a shard sends in place of its status to a user who may not see that.
+/// The reply that a shard sends instead of its status to a user who lacks permission to see the status.
 #[derive(Debug, Serialize, Deserialize, thiserror::Error)]
 #[error("{error}")]
 #[serde(deny_unknown_fields)]

@@ -25,12 +25,14 @@ pub const FILE_BYTES_MAX: usize = 4 << 20;
 /// The longest line: enough for the largest value in hexadecimal, its key and the JSON syntax.
 pub const LINE_BYTES_MAX: usize = 8 << 20;
 
+/// How many bytes are read from the source at once.
 const CHUNK_BYTES: usize = 64 << 10;
 const CTRL_Z: u8 = 0x1a;
+/// The byte order mark.
 const MARK: char = '\u{feff}';
-/// What Windows-1252 has at 0x80 to 0x9f. Its other bytes are the code points themselves.
+/// The characters of Windows-1252 for the bytes 0x80 to 0x9f. Every other byte equals its Unicode code point.
 const WINDOWS_1252: &str = "€\u{81}‚ƒ„…†‡ˆ‰Š‹Œ\u{8d}Ž\u{8f}\u{90}‘’“”•–—˜™š›œ\u{9d}žŸ";
-/// The first bytes of files that people take for text, and what the files are.
+/// The signatures of file types that people mistake for plain text, each with its description for the error message.
 const NOT_TEXT: [(&[u8], &str); 6] = [
     (b"\xff\xfe\0\0", "UTF-32"),
     (b"\0\0\xfe\xff", "UTF-32"),
@@ -72,7 +74,8 @@ impl Encoding {
         })
     }
 
-    /// Whether bytes are text in this UTF-16. Lines with binary keys are not: their first tab or LF is a single byte.
+    /// Whether `start` looks like UTF-16 text in this byte order. Lines with binary keys may contain NULs too, but they
+    /// fail this test because their first tab or LF is a single byte.
     fn fits(self, start: &[u8]) -> bool {
         let is_control = |unit: u16| unit < 0x20 && !b"\t\n\r".contains(&(unit as u8));
         let separator = start.iter().position(|byte| b"\t\n".contains(byte));
@@ -89,13 +92,15 @@ impl Encoding {
     }
 }
 
-/// Whether a file that begins with these bytes is passed on as it is, whatever follows a tab or LF behind them.
+/// Whether a file that begins with these bytes is read as plain bytes, without decoding. This holds whatever follows a
+/// tab or LF after `start`.
 #[must_use]
 pub fn is_plain_start(start: &[u8]) -> bool {
     !start.iter().take(2).any(|byte| *byte == 0) && matches!(Encoding::of(start), Ok(Encoding::Bytes))
 }
 
-/// The lines of a source, each as soon as it has arrived. They are UTF-8 if the source is UTF-16, and else its bytes.
+/// Reads the lines of a source, and returns each as soon as it has arrived. UTF-16 is converted to UTF-8; other bytes
+/// are returned unchanged.
 #[derive(Debug)]
 pub struct Lines<R> {
     source: R,
@@ -103,7 +108,7 @@ pub struct Lines<R> {
     encoding: Option<Encoding>,
     /// Bytes that are not yet a whole character.
     undecoded: Vec<u8>,
-    /// From `start` on: what is decoded, and not yet returned.
+    /// Decoded text. The part from `start` on has not been returned yet.
     text: Vec<u8>,
     start: usize,
     /// Whether the last line ended with CR, to which an LF may still belong.
@@ -148,7 +153,8 @@ impl<R: Read> Lines<R> {
         self.encoding.is_some_and(|encoding| encoding != Encoding::Bytes)
     }
 
-    /// What follows, up to and including the next LF. Without one: all that follows, or more than the longest line.
+    /// Returns the unread text up to and including the next LF, without consuming it. If there is no LF, returns all
+    /// remaining text, or stops once it has more than the maximum line length.
     ///
     /// # Errors
     /// The source cannot be read, or is not text.
@@ -157,7 +163,8 @@ impl<R: Read> Lines<R> {
         Ok(&self.text[self.start..end])
     }
 
-    /// The next line, without its end. `keeps_cr`: a CR without an LF is a part of the line, and not its end.
+    /// The next line, without its line ending. If `keeps_cr` is set, a CR without an LF is part of the line and does
+    /// not end it.
     ///
     /// # Errors
     /// The source cannot be read, it is not text, or the line is longer than [`LINE_BYTES_MAX`].
@@ -180,7 +187,8 @@ impl<R: Read> Lines<R> {
         Ok(Some(line))
     }
 
-    /// Reads until one of `ends` has arrived, and says how far ahead it is. Gives up behind the longest line.
+    /// Reads until one of the bytes in `ends` has arrived, and returns its offset from `start`. Returns `None` at the
+    /// end of the source, or once the maximum line length is exceeded.
     fn find(&mut self, ends: &[u8]) -> io::Result<Option<usize>> {
         if std::mem::take(&mut self.is_behind_cr) && (self.start < self.text.len() || self.fill()?) {
             self.start += usize::from(self.text[self.start] == b'\n');
@@ -207,7 +215,7 @@ impl<R: Read> Lines<R> {
             if self.text.len() > before {
                 return Ok(true);
             }
-            // Four bytes of UTF-16 hold a character, unless they are damaged.
+            // Any valid UTF-16 character fits into four bytes, so four undecoded bytes mean that the input is damaged.
             if self.undecoded.len() >= SIGNATURE_BYTES || self.is_ended && !self.undecoded.is_empty() {
                 return Err(invalid("the file begins as UTF-16, but this line is not UTF-16: save all of it as UTF-8"));
             }
@@ -247,8 +255,8 @@ impl<R: Read> Lines<R> {
     }
 }
 
-/// A line as text, and whether Windows-1252 had to be guessed because it is not UTF-8. It loses a byte order mark, which
-/// a line has where two files were joined.
+/// Decodes a line, and returns whether it was read as Windows-1252 because it is not UTF-8. Strips a leading byte order
+/// mark, which occurs where two files were concatenated.
 #[must_use]
 pub fn of_line(line: &[u8]) -> (String, bool) {
     let character = |byte: &u8| match byte {
@@ -302,8 +310,8 @@ fn decode(bytes: &[u8]) -> io::Result<(String, Option<u64>)> {
     Ok((text, guessed))
 }
 
-/// Reads a format that has only ASCII, such as PEM, without the blanks around its lines. Leaving out all other bytes
-/// also works where files in different encodings were joined.
+/// Decodes a pure ASCII format, such as PEM, and trims each line. NULs and non-ASCII bytes are dropped, which also
+/// works for files in different encodings that were concatenated.
 #[must_use]
 pub fn ascii(bytes: &[u8]) -> String {
     let kept = bytes.iter().filter_map(|byte| match byte {
@@ -316,8 +324,8 @@ pub fn ascii(bytes: &[u8]) -> String {
     text.split_terminator(['\n', '\r']).flat_map(|line| [line.trim(), "\n"]).collect()
 }
 
-/// Makes a parser's complaint about a text one short line. Adds the first thing in the text that comes from copying, or
-/// from a word processor.
+/// Shortens a parser's error about `text` to one line. Adds a hint about the first artifact of copy and paste, or of a
+/// word processor, that `text` contains.
 #[must_use]
 pub fn explained(problem: impl std::fmt::Display, text: &str) -> String {
     let cause = |line: &str| match line.trim_start() {

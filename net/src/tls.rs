@@ -183,7 +183,7 @@ impl Tls {
         })
     }
 
-    /// Like [`proven`], but a user of a cluster that this one has succeeded is a user of this one.
+    /// Like [`proven`], but treats a user of a predecessor of this cluster as a user of this cluster.
     #[doc(hidden)]
     #[must_use]
     pub fn proven(&self, connection: &ServerConnection) -> Option<Proven> {

@@ -29,7 +29,7 @@ pub mod tokio;
 mod ttl;
 pub mod watch;
 
-/// What only the other crates of this repository use. It is no part of the promise.
+/// Items that only the other crates of this repository use. They are not covered by the compatibility promise.
 #[doc(hidden)]
 pub mod internal {
     pub use super::core::listing::{ListStep, Listing};

@@ -10,7 +10,7 @@ use std::ops::Range;
 
 /// Maximum words in a command, including its name. Each read of an incomplete command rescans all of them.
 pub const ARGUMENTS_MAX: usize = 16_384;
-/// `*` or `$`, a number, CR and LF.
+/// Maximum length of a header line, which consists of `*` or `$`, a number, CR and LF.
 const LINE_BYTES_MAX: usize = 24;
 const LINE_END: &[u8] = b"\r\n";
 /// Encoded size of an empty word.
@@ -194,18 +194,20 @@ impl<'a> Iterator for Strings<'a> {
     }
 }
 
-/// The number in the first line of a reply, which begins with `mark`, and where the next line begins.
+/// Parses a reply's first line, which holds the type byte `mark` and a number. Returns the number and the offset of the
+/// next line.
 pub(super) fn number_line(bytes: &[u8], mark: u8) -> Option<(i64, usize)> {
     line(bytes, 0, mark, ProtocolError::Length).ok()?
 }
 
-/// The first line of a reply without its mark, and where the next one begins.
+/// Returns a reply's first line without its type byte, and the offset of the next line.
 pub(super) fn text_line(bytes: &[u8]) -> Option<(&[u8], usize)> {
     let end = bytes.iter().position(|byte| *byte == b'\r')?;
     bytes[end..].starts_with(LINE_END).then(|| (&bytes[1.min(end)..end], end + LINE_END.len()))
 }
 
-/// The number in a line that begins with `mark`, and where the next line begins.
+/// Parses the line at `offset`, which holds the type byte `mark` and a number. Returns the number and the offset of the
+/// next line, or `None` if the line is incomplete.
 #[inline(always)]
 fn line(
     bytes: &[u8],
@@ -213,7 +215,7 @@ fn line(
     mark: u8,
     malformed: ProtocolError,
 ) -> Result<Option<(i64, usize)>, ProtocolError> {
-    // Nearly every number has up to three digits.
+    // Fast path: nearly every number has at most three digits.
     let digit = |byte: u8| i64::from(byte - b'0');
     let (number, length) = match bytes[offset..] {
         [first, ..] if first != mark => return any_line(bytes, offset, mark, malformed),

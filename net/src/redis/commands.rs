@@ -176,7 +176,7 @@ pub struct Command {
     pub verb: Verb,
     /// The peer protocol version that introduced the command.
     pub since: u16,
-    /// What it is, if `verb` only resembles it.
+    /// Set for a command that `Verb` has no variant for. `verb` then names the closest existing command.
     #[doc(hidden)]
     pub custom: Option<CustomVerb>,
     class: Class,
@@ -242,7 +242,7 @@ pub fn find(name: &[u8]) -> Option<&'static Command> {
     let mut bucket = home_of(name)?;
     loop {
         let command = BY_NAME[bucket]?;
-        // A name has only letters, and this bit makes one lower case.
+        // Command names contain only letters, and setting bit 0x20 converts an ASCII letter to lower case.
         if command.name.len() == name.len() && command.name.bytes().zip(name).all(|(own, given)| own == given | 0x20) {
             return Some(command);
         }
@@ -253,7 +253,8 @@ pub fn find(name: &[u8]) -> Option<&'static Command> {
 /// The number of buckets of [`BY_NAME`], a power of two.
 const BUCKETS: usize = 512;
 
-/// A hash table with linear probing. A command is looked up about ten times on its way, so this must be cheap.
+/// The commands by name, in a hash table with linear probing. Each command is looked up about ten times while it is
+/// processed, so a lookup must be cheap.
 static BY_NAME: [Option<&Command>; BUCKETS] = {
     let (mut table, mut rest) = ([None; BUCKETS], COMMANDS);
     while let [command, others @ ..] = rest {
@@ -267,6 +268,7 @@ static BY_NAME: [Option<&Command>; BUCKETS] = {
     table
 };
 
+/// The first bucket to probe for a name: a multiplicative hash of its length and its first two and last letters.
 const fn home_of(name: &[u8]) -> Option<usize> {
     let [first, second, .., last] = *name else { return None };
     let letters = u32::from_le_bytes([first, second, last, name.len() as u8]) | 0x20_2020;
@@ -361,6 +363,7 @@ pub fn is_blind(text: &[u8]) -> bool {
     parse(text).is_some_and(|(command, words)| command.is_blind && command.class(words) != Class::Exchange)
 }
 
+// Values for `Command::keys`: the index of the first key, the index of the last key, and the step.
 const ONE: (i32, i32, i32) = (1, 1, 1);
 const TWO: (i32, i32, i32) = (1, 2, 1);
 const ALL: (i32, i32, i32) = (1, -1, 1);

@@ -14,6 +14,7 @@ pub enum Version {
     Three,
 }
 
+/// The null array of RESP2.
 const NO_LIST: &[u8] = b"*-1\r\n";
 
 /// The type byte of [`pairs`].

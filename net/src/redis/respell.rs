@@ -3,7 +3,7 @@
 //! What a replica makes of a command is part of the log's format, so it never changes ([`commands`]). Instead, whoever
 //! builds a request writes such a command in a form that every release executes as Redis does:
 //!
-//! | sent | in the request | replicas make of the former |
+//! | sent | in the request | what replicas would return for the sent form |
 //! |---|---|---|
 //! | `GETRANGE k -1 -3`: both from the end, and the wrong way round | `GETRANGE k 1 0` | the first byte of a short value |
 //! | `LIMIT offset -1` in a range of ranks | no `LIMIT` | an error |
@@ -15,7 +15,7 @@
 use super::commands::{self, Verb};
 use super::reply;
 
-/// Whether [`command`] changes some commands with this verb.
+/// Whether [`command`] may rewrite a command with this verb.
 #[must_use]
 pub fn may_change(verb: Verb) -> bool {
     verb == Verb::GetRange || range_of(verb).is_some()
@@ -45,7 +45,8 @@ enum Bounds {
     Names,
 }
 
-/// The bounds of a command on a sorted set unless an option names others, and the index of the first bound.
+/// For a range command on a sorted set: what its bounds mean unless an option overrides that, and the index of the word
+/// with the first bound.
 fn range_of(verb: Verb) -> Option<(Bounds, usize)> {
     match verb {
         Verb::ZRange | Verb::ZRevRange => Some((Bounds::Ranks, 2)),

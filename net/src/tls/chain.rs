@@ -8,17 +8,17 @@ use std::time::Duration;
 use rustls::pki_types::{CertificateDer, SignatureVerificationAlgorithm, TrustAnchor, UnixTime};
 use webpki::{EndEntityCert, Error, KeyUsage, anchor_from_trusted_cert};
 
-/// The last second that a certificate can name.
+/// The latest time that a certificate can express, in Unix seconds: the end of the year 9999.
 const NEVER: u64 = 253_402_300_799;
 
 /// What [`examine`] found. Times are in Unix seconds.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct ChainValidity {
-    /// When the own certificate ends.
+    /// When the leaf certificate expires.
     pub(super) own_ends: u64,
     /// When the certificate ends, or an intermediate one if that is earlier.
     pub(super) chain_ends: u64,
-    /// When the authority behind the chain ends. rustls ignores this, but other programs do not.
+    /// When the authority that signed the chain expires. rustls ignores this, but other programs do not.
     pub(super) authority_ends: u64,
     /// Whether the chain allows `serverAuth`.
     pub(super) may_serve: bool,
@@ -26,7 +26,7 @@ pub(super) struct ChainValidity {
     pub(super) may_dial: bool,
 }
 
-/// Examines a chain, the own certificate first. The error says what the chain lacks.
+/// Examines a chain, whose first certificate must be the leaf. The error says what the chain lacks.
 pub(super) fn examine(
     chain: &[CertificateDer<'_>],
     authorities: &[CertificateDer<'_>],
@@ -48,7 +48,8 @@ fn examine_in_order(
 ) -> Result<ChainValidity, String> {
     let own = EndEntityCert::try_from(&chain[0]).map_err(|error| problem(&error))?;
     let anchors: Vec<TrustAnchor<'_>> = authorities.iter().flat_map(anchor_from_trusted_cert).collect();
-    // A file may hold an intermediate that is not needed, so the chain ends at the latest time at which it verifies.
+    // The file may hold an intermediate that is not needed, whose expiry must not count. So try each certificate's
+    // expiry time, latest first: the chain expires at the first of these times at which it verifies.
     let own_ends = ends(&chain[0]);
     let mut times: Vec<u64> = chain.iter().map(ends).filter(|time| *time <= own_ends).collect();
     times.sort_unstable();
@@ -70,7 +71,8 @@ fn examine_in_order(
     Ok(ChainValidity { own_ends, chain_ends, authority_ends, may_serve, may_dial })
 }
 
-/// When one certificate ends. webpki reports this only in the error for a later time, which is its first check.
+/// When one certificate expires, in Unix seconds. webpki exposes that time only in its `CertExpired` error, so this
+/// verifies the certificate at a time far in the future. Expiry is the first thing that webpki checks.
 fn ends(certificate: &CertificateDer<'_>) -> u64 {
     let Ok(parsed) = EndEntityCert::try_from(certificate) else { return NEVER };
     match parsed.verify_for_usage(&[], &[], &[], unix(NEVER), KeyUsage::server_auth(), None, None) {

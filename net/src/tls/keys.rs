@@ -174,7 +174,7 @@ impl Keys {
         }
         check_private(&files.key)?;
         let key = read_key(&files.key)?;
-        // A certificate that was left out is the likely cause.
+        // Add the warnings about unreadable certificates to the error, because such a certificate is the likely cause.
         let unusable = |problem: &str| {
             content(&files.certificate, left_out.iter().fold(problem.to_owned(), |all, one| all + ". " + one))
         };
@@ -208,32 +208,32 @@ impl Keys {
         self.examined.chain_ends.min(self.examined.authority_ends)
     }
 
-    /// Like [`Keys::expires`], but without the authority, whose end only other programs heed.
+    /// Like [`Keys::expires`], but ignores the authority's expiry, which only other programs check.
     #[must_use]
     pub fn chain_expires(&self) -> u64 {
         self.examined.chain_ends
     }
 
-    /// When the own certificate expires, whatever the others do.
+    /// When this process's own certificate expires, ignoring the rest of its chain; in Unix seconds.
     #[must_use]
     pub fn own_expires(&self) -> u64 {
         self.examined.own_ends
     }
 
-    /// Checks that the certificate is one with which to connect to a node.
+    /// Checks that the certificate may be used to connect to a node.
     ///
     /// # Errors
-    /// Says what it lacks.
+    /// The message names the missing key usage.
     pub fn check_dialing(&self) -> Result<(), &'static str> {
         let lacks = "its extended key usage, or that of an intermediate, lacks clientAuth: users need that to connect, and \
                      so does a node, for the other nodes and for its own HTTP and gRPC";
         if self.examined.may_dial { Ok(()) } else { Err(lacks) }
     }
 
-    /// Checks that the certificate is one with which a node accepts connections.
+    /// Checks that the certificate may be used by a node to accept connections.
     ///
     /// # Errors
-    /// Says what it lacks.
+    /// The message names the missing key usage.
     pub fn check_serving(&self) -> Result<(), &'static str> {
         let lacks =
             "its extended key usage, or that of an intermediate, lacks serverAuth: a node needs that and clientAuth";
@@ -309,7 +309,8 @@ fn read_certificates(path: &Path, left_out: &mut Vec<String>) -> Result<Vec<Cert
     Ok(found)
 }
 
-/// Whether a file begins with a certificate that lacks this authority key identifier.
+/// Whether the first certificate in a file was issued by another authority, judged by the absence of `key_identifier`
+/// from the certificate's bytes.
 #[must_use]
 pub fn is_of_other_authority(path: &Path, key_identifier: &[u8]) -> bool {
     let chain = read_certificates(path, &mut Vec::new()).unwrap_or_default();

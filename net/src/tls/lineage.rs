@@ -4,14 +4,14 @@
 //!   former-OLD.NEW.ringraft.internal    the users of OLD are users of NEW, and each refuses the other's nodes
 //!   OLD.ringraft.internal               the name that a client with credentials of OLD verifies
 //! ```
-//! Invariant: without a name of the first kind, no certificate means anything else than it says.
+//! Invariant: without a name of the first kind, no certificate is reinterpreted.
 
 use super::names::{Proven, name};
 
 const FORMER: &str = "former-";
 const DOMAIN: &str = ".ringraft.internal";
 
-/// The further names in the certificate of a node whose cluster has succeeded `former`.
+/// The additional names in the certificate of a node whose cluster is the successor of the cluster `former`.
 #[must_use]
 pub fn successor_names(cluster: [u8; 16], former: [u8; 16]) -> [String; 2] {
     [format!("{FORMER}{}.{}", crate::hex(&former), name(cluster, None)), name(former, None)]
@@ -23,7 +23,7 @@ fn succession(name: &str) -> Option<(String, &str)> {
     Some((format!("{former}{DOMAIN}"), successor))
 }
 
-/// A cluster and its predecessors, each by the name that all its nodes have.
+/// A cluster and its predecessors. Each is identified by the certificate name that all its nodes share.
 #[derive(Debug)]
 pub(super) struct Lineage {
     own: String,
@@ -31,7 +31,7 @@ pub(super) struct Lineage {
 }
 
 impl Lineage {
-    /// Reads the names in the own certificate.
+    /// Reads the predecessors from the names in this node's own certificate.
     pub(super) fn of(cluster: [u8; 16], certificate: &Proven) -> Self {
         let own = name(cluster, None);
         let successions = certificate.names().iter().filter_map(|name| succession(name));
@@ -39,7 +39,8 @@ impl Lineage {
         Self { former: former.collect(), own }
     }
 
-    /// Whether this is a node of a former cluster, or of a successor, which has this cluster's name only for its clients.
+    /// Whether `other` is a node of a predecessor or of a successor of this cluster. A successor's certificate has this
+    /// cluster's name too, but only so that this cluster's clients accept it.
     pub(super) fn is_foreign_node(&self, other: &Proven) -> bool {
         let names = other.names();
         let is_own = |former: String| former == self.own;
@@ -47,7 +48,7 @@ impl Lineage {
         is_successor || !names.contains(&self.own) && names.iter().any(|name| self.former.contains(name))
     }
 
-    /// Makes a user of a former cluster the user of the same name in this one.
+    /// Maps a user of a predecessor cluster to the user with the same name in this cluster.
     pub(super) fn adopt(&self, other: &Proven) -> Proven {
         Proven::named(other.names().iter().map(|name| match name.split_once('.') {
             Some((user, cluster)) if user.starts_with("user-") && self.former.iter().any(|one| one == cluster) => {

@@ -7,9 +7,9 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer, pem::PemObject};
 use crate::text;
 
 const BEGIN: &str = "-----BEGIN ";
-/// Longer than every label in use.
+/// Maximum length of a PEM label. Every label in use is shorter.
 const LABEL_CHARS_MAX: usize = 64;
-/// Of the certificates that are left out, this many are named.
+/// Maximum number of unreadable certificates that are reported for one file.
 const LEFT_OUT_MAX: usize = 4;
 
 /// One block of a PEM file, up to the next.
@@ -30,7 +30,8 @@ impl Section {
     }
 }
 
-/// Whether DER has all the bytes that its head announces. Without one of its lines, PEM still decodes.
+/// Whether the DER data is as long as its header announces. This detects a PEM block that has lost a line, which still
+/// decodes as base64.
 fn is_whole(der: &[u8]) -> bool {
     match der {
         [0x30, length @ ..=0x7f, rest @ ..] | [0x30, 0x81, length, rest @ ..] => rest.len() >= usize::from(*length),
@@ -42,11 +43,12 @@ fn is_whole(der: &[u8]) -> bool {
 fn sections(file: &[u8]) -> Vec<Section> {
     let mut sections: Vec<Section> = Vec::new();
     for (whole, line) in text::ascii(file).lines().zip(1..) {
-        // Where a file without a last line end was joined to another, a section begins behind the end of one.
+        // If a file without a final newline was concatenated with another, `BEGIN` follows `END` on the same line.
         let joined = whole.find(BEGIN).filter(|_| whole.starts_with("-----END "));
         for part in <[&str; 2]>::from(whole.split_at(joined.unwrap_or(whole.len()))) {
             if let Some(label) = part.strip_prefix(BEGIN) {
-                // Messages show the label. In a file that has lost its line breaks, a secret key follows it.
+                // Keep only the characters that a label can have. Error messages show the label, and in a file that has
+                // lost its line breaks the secret key follows on the same line.
                 let is_label = |letter: &char| letter.is_ascii_uppercase() || letter.is_ascii_digit() || *letter == ' ';
                 sections.push(Section {
                     line,
@@ -62,7 +64,7 @@ fn sections(file: &[u8]) -> Vec<Section> {
     sections
 }
 
-/// The certificates of a file, at least one, and for each that cannot be read the reason.
+/// Returns the certificates in a file, and the reason for each one that cannot be read. Fails if none can be read.
 pub(super) fn certificates(file: &[u8]) -> Result<(Vec<CertificateDer<'static>>, Vec<String>), String> {
     let sections = sections(file);
     let (mut found, mut left_out) = (Vec::new(), Vec::new());
@@ -104,7 +106,8 @@ pub(super) fn key(file: &[u8]) -> Result<PrivateKeyDer<'static>, String> {
     })
 }
 
-/// Says what a file holds in place of what is `wanted`. `tool` is the command of openssl that converts such a thing.
+/// Builds the error for a file that lacks the `wanted` item, and says what the file holds instead. `tool` is the
+/// openssl subcommand that converts such an item.
 fn instead(wanted: &str, tool: &str, file: &[u8], sections: &[Section]) -> String {
     let found = match (sections.first(), file) {
         (Some(Section { label, .. }), _) if label == "PKCS7" => {

@@ -21,7 +21,8 @@ use crate::buffer::ReceiveBuffer;
 /// Minimum buffer space for each read of decrypted bytes.
 const OPENED_BYTES: usize = 16 << 10;
 
-/// One connection's TLS. An incoming one also knows the predecessors of its cluster.
+/// The TLS state of one connection. An incoming session also holds its cluster's `Lineage`, so that it can accept the
+/// users of a cluster that this one was restored from.
 #[derive(Debug)]
 pub struct Session(Box<Connection>, Option<Arc<Lineage>>);
 

@@ -24,7 +24,8 @@ pub enum AdminRequest {
     Transfer {
         /// The group.
         group: u32,
-        /// The new leader; 0 picks a reachable voter, fit ones first, and of those the one with the longest log.
+        /// The new leader. With 0, the leader picks a reachable voter: it prefers voters that are fit to lead, and
+        /// among those the one with the longest log.
         to: u64,
     },
     /// The receiving replica takes a snapshot. Answered when it is durable, or immediately if nothing has changed.
@@ -216,7 +217,7 @@ impl AdminRequest {
     }
 }
 
-/// Like [`AdminRequest::append_frame`]. A request for a snapshot also says how long its client waits.
+/// Like [`AdminRequest::append_frame`]. For a snapshot request, also sends the client's timeout in the frame's tail.
 pub fn append_admin_request(
     request: &AdminRequest,
     timeout: Option<Duration>,
@@ -232,7 +233,7 @@ pub fn append_admin_request(
     frame.finish()
 }
 
-/// Reads that time from the tail of an `Admin` frame; 0 if the client sent none.
+/// Reads the client's timeout in milliseconds from the tail of an `Admin` frame; 0 if the client sent none.
 #[must_use]
 pub fn admin_timeout_ms(tail: &[u8]) -> u64 {
     tail.first_chunk().map_or(0, |bytes| u32::from_le_bytes(*bytes).into())

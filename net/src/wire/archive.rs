@@ -82,10 +82,11 @@ impl<T> Encode for T where
 {
 }
 
-/// Appends the archive of `value`; `items` is the length of its longest list of non-bytes.
+/// Appends the archive of `value`. `items` is the length of its longest list, not counting byte strings; it decides
+/// whether the scratch space fits on the stack.
 ///
 /// # Panics
-/// When a list is longer than 2 GiB: the callers are bound by the limits of a frame, far below.
+/// When a list is longer than 2 GiB. The frame limits keep all callers far below that.
 #[inline]
 pub(super) fn append<T: Encode>(out: &mut Vec<u8>, value: &T, items: usize) {
     if items <= SCRATCH_ITEMS {

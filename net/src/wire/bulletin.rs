@@ -8,6 +8,7 @@
 use super::archive::WireError;
 use crate::frame::{self, FrameKind};
 
+/// The correlation of a `Report` frame that holds a `Bulletin`.
 pub(super) const BULLETIN: u32 = 10;
 /// The protocol version that has [`Bulletin`].
 pub const BULLETIN_SINCE: u16 = 9;
@@ -15,11 +16,11 @@ pub const BULLETIN_SINCE: u16 = 9;
 /// Shard 0 sends this with each report, and before it refuses a peer that has another number of shards.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Bulletin {
-    /// One more than the epoch of the users that the sender enforces; 0 while it does not know them.
+    /// The epoch of the users document that the sender enforces, plus 1; 0 while the sender does not know the users.
     pub users_version: u64,
-    /// The sender's replica of group 0 follows a leader, so those users are the present ones.
+    /// Whether the sender's replica of group 0 follows a leader, so that its users document is current.
     pub is_current: bool,
-    /// Their document; empty unless the receiver may lack it.
+    /// The users document; empty unless the receiver may lack it.
     pub users: Vec<u8>,
     /// The text of the topology; empty except before a refusal.
     pub topology: Vec<u8>,

@@ -22,7 +22,8 @@ pub enum RequestClass {
     OpenSession,
 }
 
-/// Why a request is refused before a group sees it. A client that gets it has a bug or other limits.
+/// Why a request is refused before it reaches a group. A client that gets this error has a bug, or uses different
+/// limits than the node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RequestError {
     /// No operations.

@@ -7,14 +7,16 @@ use std::net::IpAddr;
 
 use super::admin::{AdminReply, AdminRequest};
 
-/// The `config_digest` in the `Hello` of a client that follows a change of the number of shards. Older clients send 0.
+/// The `config_digest` in the `Hello` of a client that can adapt when the number of shards changes. Older clients send
+/// 0.
 pub const FOLLOWS_SHARDS: u64 = 1;
 
-/// A group that no cluster has.
+/// The group of a `Transfer` that encodes a drain or undrain. No cluster has this group.
 const ALL_GROUPS: u32 = u32::MAX;
-/// An id that no new node may have.
+/// The target node of a `Transfer` that encodes an unpin. No new node may have this id.
 const UNPIN: u64 = u64::MAX;
-/// Stands in place of the address of node 0, which no cluster has.
+/// The address in an `AddNode` that encodes a change of the number of shards. Such a request names node 0, which no
+/// cluster has.
 const SHARDS: &str = "shards";
 
 /// An operator's command.
@@ -30,12 +32,13 @@ pub enum AdminCommand {
     BeginResharding(u16),
     /// Ends such a change without the nodes that are down.
     EndResharding,
-    /// A request that means what it says.
+    /// An ordinary request that encodes none of the commands above.
     Plain(AdminRequest),
 }
 
 impl AdminCommand {
-    /// Decodes a request. `is_node` says whether the cluster has a node, because an old one may have any id.
+    /// Decodes a request. `is_node` says whether the cluster has a node with a given id. This is needed because a node
+    /// added by an older release may have the id that encodes an unpin.
     pub fn of(request: AdminRequest, is_node: impl Fn(u64) -> bool) -> Self {
         match request {
             AdminRequest::Transfer { group: ALL_GROUPS, to: 0 } => Self::Drain,
@@ -67,7 +70,7 @@ impl AdminCommand {
     }
 }
 
-/// The reply of a node that has taken a drain, or its undoing.
+/// The reply of a node that has accepted a drain or an undrain.
 #[must_use]
 pub fn drain_reply(node: u64, is_drained: bool) -> AdminReply {
     AdminReply::Transferred { group: ALL_GROUPS, leader: if is_drained { 0 } else { node }, term: 0 }
@@ -89,7 +92,8 @@ pub fn shard_addresses(given: &[String], shards: u16) -> Result<Vec<String>, Str
     }
 }
 
-/// Says so if one of a node's addresses is a wildcard, which leads every machine to itself.
+/// A warning if one of a node's addresses is a wildcard such as 0.0.0.0. A machine that dials such an address connects
+/// to itself.
 #[must_use]
 pub fn wildcard_problem(addresses: &[String]) -> Option<String> {
     let ip = |address| split(address)?.0.trim_matches(['[', ']']).parse::<IpAddr>().ok();

@@ -16,7 +16,8 @@ pub const CONDITION: u32 = 1;
 pub struct Condition {
     /// The sender's monotonic clock.
     pub sent_us: u64,
-    /// The receiver's latest `sent_us`, plus the time since it arrived; 0 if none has. It bounds the delay of this frame.
+    /// The last `sent_us` that the sender got from the receiver, plus the time since it arrived; 0 if none has arrived.
+    /// The receiver uses this to bound the delay of this frame.
     pub echo_us: u64,
     /// The sender's wall clock; 0 if it has none.
     pub unix_ms: u64,
@@ -30,9 +31,9 @@ pub struct Condition {
     pub disk_room_bytes: i64,
     /// The mean time of a flush in the last second.
     pub flush_us: u64,
-    /// The bytes that it wrote to its log in that second.
+    /// The bytes that the shard wrote to its log in the last second.
     pub flushed_bytes: u64,
-    /// Whether it should be given groups to lead.
+    /// Whether the shard should be given groups to lead.
     pub is_fit: bool,
 }
 

@@ -9,10 +9,12 @@ use super::archive::{self, WireError};
 use crate::frame::{self, FrameKind};
 use crate::slots::SLOTS;
 
+/// The correlation of a `Report` frame that holds a `HealthReport`.
 pub(super) const HEALTH: u32 = 6;
+/// The correlation of a `Report` frame that holds `StateSizes`.
 pub(super) const STATE_SIZES: u32 = 7;
 
-/// No state is larger, so the sizes of all groups add up without an overflow.
+/// Upper bound on the size of a replica's state. It ensures that the sizes of all groups add up without overflow.
 pub const STATE_BYTES_MAX: u64 = 1 << 48;
 
 /// The health of a shard.
@@ -20,7 +22,8 @@ pub const STATE_BYTES_MAX: u64 = 1 << 48;
 pub struct HealthReport {
     /// The sender's monotonic clock.
     pub sent_us: u64,
-    /// The receiver's latest `sent_us`, plus the time since it arrived; 0 if none has. It bounds the delay of this frame.
+    /// The last `sent_us` that the sender got from the receiver, plus the time since it arrived; 0 if none has arrived.
+    /// The receiver uses this to bound the delay of this frame.
     pub echo_us: u64,
     /// The sender's wall clock; 0 if it has none.
     pub unix_ms: u64,
@@ -38,9 +41,9 @@ pub struct HealthReport {
     pub largest_snapshot_bytes: u64,
     /// The mean time of a flush in the last second.
     pub flush_us: u64,
-    /// The bytes that it wrote to its log in that second.
+    /// The bytes that the shard wrote to its log in the last second.
     pub flushed_bytes: u64,
-    /// Whether it should be given groups to lead.
+    /// Whether the shard should be given groups to lead.
     pub is_fit: bool,
 }
 
@@ -53,8 +56,8 @@ pub struct StateSize {
     pub data_bytes: u64,
     /// The group.
     pub group: u32,
-    /// Whether the replica has caught up since its start, and lacks no memory. Then its size was the group's a moment
-    /// ago.
+    /// Whether the replica has caught up since its start and is not short of memory. If so, `data_bytes` was the size
+    /// of the group's state a moment ago.
     pub is_current: bool,
     /// Whether the replica lacks the memory to apply further entries.
     pub is_starved: bool,

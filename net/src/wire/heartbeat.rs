@@ -31,7 +31,7 @@ pub struct Heartbeat {
     pub term: u64,
     /// Commit index, not above what the follower is known to hold.
     pub leader_commit: u64,
-    /// The latest read round that was open.
+    /// The sequence number of the leader's latest ReadIndex round. The follower returns it in its answer.
     pub read_sequence: u64,
 }
 
@@ -64,7 +64,7 @@ pub struct HeartbeatAnswer {
     pub group: u32,
     /// The answering replica's term.
     pub term: u64,
-    /// The sequence of the heartbeat, 0 when it was of a past term.
+    /// The heartbeat's `read_sequence`, or 0 if the heartbeat came from an earlier term.
     pub read_sequence: u64,
 }
 
@@ -72,7 +72,7 @@ pub struct HeartbeatAnswer {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Archive, Serialize)]
 #[rkyv(as = ArchivedHeartbeatAnswers, serialize_bounds(__S: Writer + Allocator, __S::Error: Source))]
 pub struct HeartbeatAnswersRef<'a> {
-    /// The time in the heartbeats, 0 when they were of a past term.
+    /// The heartbeats' `sent_us`, or 0 if they came from an earlier term.
     pub sent_us: u64,
     /// For this long after receiving the heartbeats, by its own clock, the follower grants no votes.
     pub shield_us: u64,

@@ -18,13 +18,13 @@ const LISTED_MAX: usize = 1 << 16;
 /// "I have forgotten my log. What may I have promised?"
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Archive, Serialize, Deserialize)]
 pub struct RepairQuestion {
-    /// The run of the asking process.
+    /// Identifies this run of the asking process.
     pub incarnation: u64,
-    /// Counts the rounds of questions of that run.
+    /// The number of this round of questions within that run.
     pub round: u64,
 }
 
-/// What one node has on its disk of one group, with or without a replica.
+/// What the answering node has on disk for one group, whether or not it has a replica of the group.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Archive, Serialize, Deserialize)]
 pub struct GroupWitness {
     /// The node's current term in the group.
@@ -33,7 +33,7 @@ pub struct GroupWitness {
     pub last_term: u64,
     /// The index of its last entry.
     pub last_index: u64,
-    /// The term of the entry that a log must reach for its vote.
+    /// The term of the vote floor: the entry that a candidate's log must reach to get this node's vote.
     pub floor_term: u64,
     /// The index of that entry.
     pub floor_index: u64,
@@ -41,9 +41,10 @@ pub struct GroupWitness {
     pub knows_voters: bool,
     /// Whether the node is one of those voters.
     pub is_voter: bool,
-    /// The asking node is a member there.
+    /// Whether the asking node is a member of the group, according to the answering node.
     pub names_asker: bool,
-    /// The asking node is the only voter there, or the only one of a half of a joint configuration.
+    /// Whether the asking node is the group's only voter, or the only voter in one half of a joint configuration,
+    /// according to the answering node.
     pub asker_votes_alone: bool,
 }
 

@@ -124,7 +124,8 @@ pub enum OutcomeRef<'a> {
         #[rkyv(with = AsString)]
         message: &'a str,
     },
-    /// Not applied now: its sequence is below `acknowledged`, its answer was given and forgotten.
+    /// Not applied now: the request's sequence number is below `acknowledged`, so its reply was already delivered and
+    /// has been forgotten.
     TooStale,
 }
 

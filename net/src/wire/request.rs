@@ -221,7 +221,7 @@ pub struct RequestRef<'a> {
     /// The request's number in its session, from 1. A stale read has no session and puts its maximum staleness here, in
     /// milliseconds; 0 means no limit.
     pub sequence: u64,
-    /// All sequences below are answered; the group may forget their replies.
+    /// The client has received the replies for all lower sequence numbers, so the group may forget those replies.
     pub acknowledged: u64,
     /// For requests that only read.
     pub consistency: Consistency,
@@ -248,7 +248,8 @@ impl RequestRef<'_> {
     }
 }
 
-/// A function of its own keeps [`OperationRef::key`] small enough to be inlined.
+/// The first key of a command. This is a separate function so that [`OperationRef::key`] stays small enough to be
+/// inlined.
 #[inline(never)]
 fn first_key(text: &[u8]) -> Option<&[u8]> {
     commands::keys(text).next()

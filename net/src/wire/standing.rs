@@ -7,7 +7,9 @@ use rkyv::{Archive, Deserialize, Serialize};
 use super::archive::{self, WireError};
 use crate::frame::{self, FrameKind};
 
+/// The correlation of a `Report` frame that holds a `Standing`.
 pub(super) const STANDING: u32 = 4;
+/// The correlation of a `Report` frame that holds a `LogTimeReading`.
 pub(super) const LOG_TIME: u32 = 5;
 
 /// The peer protocol version that introduced both messages, health reports, windows of snapshot chunks, and a log whose
@@ -17,14 +19,15 @@ pub const STANDING_SINCE: u16 = 8;
 /// The bytes of snapshot chunks that a receiver of this version keeps while it writes an earlier one.
 pub const SNAPSHOT_WINDOW_BYTES: u64 = 4 << 20;
 
-/// How well a shard could lead. The receiver answers with its own at once, which measures the round trip.
+/// How well a shard could lead. The receiver replies at once with its own standing, so that the sender can measure the
+/// round trip.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Archive, Serialize, Deserialize)]
 pub struct Standing {
     /// The monotonic clock of the shard that asked.
     pub asked_us: u64,
     /// How long the sender takes to hear from a majority of the nodes; 0 if it cannot tell.
     pub quorum_us: u64,
-    /// Whether the receiver has asked.
+    /// Whether this message is the reply to a standing that the receiver sent.
     pub is_answer: bool,
     /// The sender would serve clients far worse than others.
     pub is_slow: bool,
@@ -34,7 +37,8 @@ pub struct Standing {
     pub lacks_log: bool,
 }
 
-/// How far the time of a group's log has run on since an entry last set it.
+/// A replica's reading of a group's log time: the clock by which keys expire, which `Clock` entries set and which runs
+/// on between them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Archive, Serialize, Deserialize)]
 pub struct LogTimeReading {
     /// The time that the newest committed `Clock` has set, as far as the sender knows.

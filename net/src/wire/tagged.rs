@@ -17,14 +17,17 @@ use super::standing::{LOG_TIME, LogTimeReading, STANDING, Standing, view_log_tim
 use super::zone::{ZONE, view_zone};
 use crate::frame::{self, Frame, FrameKind};
 
+/// The tag of `Tagged::Report`. A tag is the correlation id of a `Report` frame.
 const REPORT: u32 = 0;
+/// The tag of `Tagged::Writing`.
 const WRITING: u32 = 11;
+/// The tag of `Tagged::NoLeases`.
 const NO_LEASES: u32 = 12;
 
 /// The protocol version that introduced [`Tagged::Writing`].
 pub const WRITING_SINCE: u16 = 9;
 
-/// Appends that frame, and returns its length.
+/// Appends a `Writing` frame, and returns its length.
 pub fn append_writing(out: &mut Vec<u8>) -> usize {
     frame::begin(out, FrameKind::Report, WRITING).finish()
 }
@@ -32,7 +35,7 @@ pub fn append_writing(out: &mut Vec<u8>) -> usize {
 /// The protocol version that introduced [`Tagged::NoLeases`].
 pub const NO_LEASES_SINCE: u16 = 10;
 
-/// Appends that frame, and returns its length.
+/// Appends a `NoLeases` frame, and returns its length.
 pub fn append_no_leases(out: &mut Vec<u8>) -> usize {
     frame::begin(out, FrameKind::Report, NO_LEASES).finish()
 }
@@ -44,9 +47,9 @@ pub enum Tagged {
     Report(Report),
     /// The health of a shard of an older version.
     Condition(Condition),
-    /// A shard has discarded its log.
+    /// A shard has discarded its log, and asks what it may have promised before.
     RepairQuestion(RepairQuestion),
-    /// What it may have promised.
+    /// A peer's answer to a `RepairQuestion`.
     RepairAnswer(RepairAnswer),
     /// How well a shard could lead.
     Standing(Standing),
@@ -54,7 +57,7 @@ pub enum Tagged {
     LogTime(LogTimeReading),
     /// The clock, the memory and the disk of a shard.
     Health(HealthReport),
-    /// The states of its replicas.
+    /// The state sizes of a shard's replicas.
     StateSizes(StateSizes),
     /// The zone of a node; empty if it has none.
     Zone(String),
@@ -64,7 +67,7 @@ pub enum Tagged {
     Bulletin(Bulletin),
     /// The shard is writing a snapshot.
     Writing,
-    /// The process serves no read by a lease, so its followers need not promise it one.
+    /// The sending process serves no lease reads, so its followers need not promise it a lease.
     NoLeases,
 }
 

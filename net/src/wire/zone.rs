@@ -5,6 +5,7 @@
 use super::archive::WireError;
 use crate::frame::{self, FrameKind};
 
+/// The correlation of a `Report` frame that holds a zone.
 pub(super) const ZONE: u32 = 8;
 
 /// The longest name of a zone.
@@ -29,7 +30,7 @@ pub(super) fn view_zone(head: &[u8]) -> Result<String, WireError> {
     name.map(str::to_owned).ok_or(WireError { type_name: "zone", bytes: head.len() })
 }
 
-/// What looks like a mistake in the zones of these nodes. A node without a zone has an empty one.
+/// Warnings about likely mistakes in the zones of these nodes. An empty string means that a node has no zone.
 pub fn zone_doubts(nodes: &[(u64, &str)]) -> impl Iterator<Item = String> + use<> {
     let zones = || nodes.iter().map(|(_, zone)| *zone).filter(|zone| !zone.is_empty());
     let of_case = zones().find_map(|one| {

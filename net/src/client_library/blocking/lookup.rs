@@ -5,7 +5,7 @@ use std::sync::mpsc;
 use std::time::Duration;
 use std::{io, thread};
 
-/// The socket addresses of `host:port`. A name is looked up on a thread of its own, which is left behind after `timeout`.
+/// The socket addresses of `host:port`. A name is looked up on a separate thread, which is abandoned after `timeout`.
 ///
 /// # Errors
 /// The name has no address, or the name server does not answer in time.

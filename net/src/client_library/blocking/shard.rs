@@ -31,7 +31,8 @@ impl ShardConnection {
         connection.send()?;
         match connection.receive(Conversation::poll_welcome) {
             Ok(welcome) => Ok((connection, welcome)),
-            // The command line prints these errors. People need the cause, not the step of the protocol.
+            // Unwrap the handshake error. The command line prints these errors, and users need the cause, not the
+            // protocol step.
             Err(ConnectionError::Protocol(ProtocolError::Handshake(error))) => Err(match error {
                 HandshakeError::Refused(refused) => ConnectionError::Refused(refused),
                 HandshakeError::Frame(error) => ProtocolError::Frame(error).into(),

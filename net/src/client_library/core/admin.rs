@@ -33,7 +33,8 @@ pub struct LeaderSearch {
     topology: Topology,
     group: u32,
     hint: Option<u64>,
-    /// The nodes that have redirected since the last pause. Two that are cut off from the leader may name each other.
+    /// The nodes that have redirected since the last pause. Hints to them are ignored, because two nodes that are cut
+    /// off from the leader may name each other.
     visited: Vec<u64>,
     /// Selects the node to ask when there is no usable hint.
     turn: usize,
@@ -55,7 +56,7 @@ impl LeaderSearch {
         let nodes = &self.topology.nodes;
         let hinted = nodes.iter().find(|info| Some(info.node) == self.hint);
         let info = hinted.or(nodes.get(self.turn % nodes.len().max(1))).ok_or(NoCandidate::NoNodes)?;
-        // While the cluster changes its number of shards, the nodes differ in it.
+        // Use this node's own number of shards, because the nodes differ while the cluster changes that number.
         let shard = slots::shard_of_group(self.group, info.addresses.len().clamp(1, u16::MAX.into()) as u16);
         let missing = NoCandidate::NoShard { node: info.node, shard };
         Ok((info.node, info.addresses.get(usize::from(shard)).ok_or(missing)?.clone()))

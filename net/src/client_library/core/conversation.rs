@@ -71,7 +71,7 @@ impl Conversation {
         self.watch_as(request.group, request);
     }
 
-    /// Starts one of several watches of a group. The correlation tells them apart.
+    /// Starts a watch under the given correlation id, which distinguishes several watches of the same group.
     pub(crate) fn watch_as(&mut self, correlation: u32, request: &WatchRequest) {
         request.append_frame(&mut self.outgoing, correlation);
     }

@@ -1,5 +1,7 @@
 //! Dispatch: writes waiting requests to connections, and requeues them when a connection breaks.
 //!
+//! An endpoint is one shard of one node. To pump a list is to send as many of its requests as can be sent now.
+//!
 //! Invariants: until it can be sent, a request waits on exactly one list (its group's, or the client's while the
 //! cluster is unknown). Every event that may unblock a list pumps it: a connection becomes ready, a session opens, a
 //! session window advances, a leader becomes known, or a backoff ends.
@@ -24,11 +26,13 @@ use crate::{
     wire::{self, Consistency, OperationRef, RequestRef},
 };
 
-/// The most handshakes with one shard at a time. A client that is short of CPU would finish none of many in time.
+/// Maximum number of concurrent handshakes with one shard. A client that is short of CPU and starts many handshakes at
+/// once would finish none of them before the timeout.
 const OPENING_MAX: usize = 8;
 /// Number of consecutive redirects that are followed without backoff.
 pub(super) const REDIRECTS_AT_ONCE: u32 = 4;
-/// For so many attempts, the search for a leader pauses a quarter as long at most. By default they outlast an election.
+/// During this many attempts to find a group's leader, the backoff is capped at a quarter of its usual maximum. With
+/// the default settings, these attempts last longer than an election.
 const ELECTION_ATTEMPTS: u32 = 48;
 /// After this many failed attempts to reach a node, the client checks that it is still a member.
 const ATTEMPTS_UNTIL_REFRESH: u32 = 8;
@@ -184,7 +188,7 @@ impl Core {
         }
     }
 
-    /// Sends a waiting request; `false`: it stays where it is.
+    /// Sends a waiting request. Returns `false`, and leaves the request on its list, if no connection is ready.
     fn send_waiting(&mut self, index: u32, now_us: u64) -> bool {
         let Some(connection_index) = self.choose(index, now_us) else { return false };
         self.unlist(index);
@@ -394,7 +398,8 @@ impl Core {
             .and_then(|node| self.routing.node_index_of(node))
             .filter(|&node_index| self.is_worth_asking(node_index, group, asked));
         let Some(node_index) = hint else {
-            // A leader that cannot be reached has a better explanation: the error of its connection.
+            // Record a problem only if the node knows no leader. If the leader is known but unreachable, the error of
+            // its connection is the better explanation.
             if leader.is_none() {
                 let node = self.routing.endpoints[asked as usize].node;
                 self.note_problem(format!("node {node} knows no leader of group {group}"), now_us);
@@ -411,7 +416,8 @@ impl Core {
             state.guess = node_index;
             state.attempts += 1;
         } else {
-            // If this hint is wrong too, the search goes on behind the node that gave it, so that it reaches every node.
+            // If this hint is wrong too, the search continues with the node after the one that gave the hint, so that
+            // every node is eventually asked.
             if state.guess == self.routing.endpoints[asked as usize].node_index {
                 state.guess = (state.guess + 1) % self.routing.nodes.len();
             }
@@ -419,7 +425,8 @@ impl Core {
         }
     }
 
-    /// False for the endpoint that was just asked, and for one that was recently unreachable.
+    /// Whether to follow a hint that this node leads the group. A hint is ignored if it names the endpoint that was
+    /// just asked, or an endpoint that was recently unreachable.
     fn is_worth_asking(&self, node_index: usize, group: u32, asked: u32) -> bool {
         let endpoint = self.routing.endpoint_of(node_index, group);
         let state = &self.routing.endpoints[endpoint as usize];
@@ -452,7 +459,7 @@ impl Core {
         self.note_timer(now_us + self.times.connect_us.min(OVERDUE_US));
     }
 
-    /// The driver's socket could not connect, or broke. It is gone.
+    /// Reports that the driver's socket failed to connect, or broke. The core then forgets the connection.
     pub fn disconnected(&mut self, connection: ConnectionId, now_us: u64) {
         if let Some(connection_index) = self.connection_index_of(connection) {
             self.lose(connection_index, now_us);
@@ -533,7 +540,8 @@ impl Core {
         }
         let shard = self.routing.endpoints[endpoint as usize].shard;
         if shard > 0 && !was_ready {
-            // The node may have fewer shards now. Its first shard says so in its `Welcome`.
+            // The node may have restarted with fewer shards. Connect to its first shard, whose `Welcome` reports the
+            // number.
             self.ready_connection(endpoint - u32::from(shard), now_us);
         }
         let others = &self.routing.endpoints[endpoint as usize].connections;

@@ -96,7 +96,7 @@ impl Core {
         }
     }
 
-    /// The node is about to stop: its groups will be led by others.
+    /// Handles a `Goodbye`: the node is about to stop, so the client forgets it as the leader of any group.
     fn leave(&mut self, connection_index: u32) {
         let endpoint = self.connections[connection_index as usize].endpoint;
         for group in 0..self.routing.groups.len() as u32 {
@@ -220,7 +220,8 @@ impl Core {
                 self.pause(group, retry_after_us.min(self.times.backoff_max_us), now_us);
             }
             Outcome::Unavailable { message } if is_write && wire::is_out_of_room(&message) => {
-                // A leader cannot name itself, because clients of older releases match the whole text.
+                // Add the leader's address here. The leader cannot put it into the message, because clients of older
+                // releases match the whole text.
                 let address = &self.connections[connection_index as usize].address;
                 let message =
                     if message == wire::DISK_FULL { format!("{message} (the node at {address})") } else { message };
@@ -259,7 +260,8 @@ impl Core {
         self.pump(group, now_us);
     }
 
-    /// This refusal says nothing about the leader. Tries the other replicas first, then the leader.
+    /// Retries a refused stale read on the other replicas, and finally on the leader. The refusal says nothing about
+    /// who leads, so the known leader is kept.
     fn stale_read_refused(&mut self, index: u32) {
         let slot = self.slab.get_mut(index);
         slot.refusals += 1;
@@ -288,7 +290,7 @@ impl Core {
         if kind == RequestKind::Write {
             return self.note_no_space(index, error, now_us);
         }
-        // The refusal of a session holds for all writes that wait for it.
+        // The opening of a session was refused, so treat all writes that wait for that session as refused too.
         let mut next = self.routing.groups[group].writes.front();
         while let Some(write) = next {
             next = self.slab.after(write);
@@ -300,7 +302,8 @@ impl Core {
     fn note_no_space(&mut self, index: u32, error: ClientError, now_us: u64) {
         let slot = self.slab.get_mut(index);
         let since_us = slot.no_space.as_ref().map_or(now_us, |no_space| no_space.since_us);
-        // Another leader may have a disk with space. It would not take what the memory of a voter cannot hold.
+        // Keep retrying after a full disk, because another leader may have free space. A lack of memory fails at once:
+        // another leader would also refuse a write that a voter's memory cannot hold.
         if slot.maybe_applied || error == ClientError::DiskFull && now_us - since_us < self.times.disk_full_us {
             slot.no_space = Some(Box::new(NoSpace { since_us, error }));
         } else {

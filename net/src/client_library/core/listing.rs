@@ -6,7 +6,7 @@
 //!                                              └──────────────── changes were missed ──────────────┘
 //! ```
 //! Invariants: the listing is linearizable and begins after the watch, so the watch has every later change. A change that
-//! the page of its key already shows is dropped, so no key goes back.
+//! the page of its key already shows is dropped, so no key reverts to an older value.
 
 use std::collections::{BTreeSet, VecDeque};
 
@@ -65,7 +65,7 @@ impl Listing {
             self.phase = ListPhase::Watching;
             return ListStep::Complete;
         }
-        // A caller that was too slow for its last page gets a shorter one.
+        // If the driver could not keep all keys of the last page, ask for only as many keys as it delivered.
         let limit = if self.undelivered > 0 { self.delivered } else { 0 };
         let (start, end) = (start.clone(), prefix_end(&self.prefix));
         ListStep::Read(Operation::Range { group: *group, start, end, limit, keys_only: false })

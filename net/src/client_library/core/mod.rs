@@ -315,8 +315,8 @@ impl Core {
         ExplainedError { error, message }
     }
 
-    /// Set if the first node that answered refused this client, or none belongs to its cluster. No request can succeed
-    /// until that changes.
+    /// The error, if the first node that answered refused this client, or if no node belongs to the client's cluster.
+    /// No request can succeed until that changes.
     #[must_use]
     pub fn refusal(&self) -> Option<&ClientError> {
         self.refusal.as_ref().filter(|_| !self.routing.is_known())

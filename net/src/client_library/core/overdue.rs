@@ -92,7 +92,8 @@ impl Core {
         sent.map(|index| self.slab.get(index)).find(|slot| needs_leader(slot.kind)).map(|slot| slot.group)
     }
 
-    /// Asks the node at the index `other` whether it leads in place of the one at `silent`. Returns the slot of the check.
+    /// Asks the node at index `other` whether it has replaced the node at index `silent` as the group's leader. Returns
+    /// the slab index of the check, if one was sent.
     fn send_leader_check(&mut self, group: u32, silent: usize, other: usize, now_us: u64) -> Option<u32> {
         let connection_index = self.ready_connection(self.routing.endpoint_of(other, group), now_us)?;
         if self.is_overdue(connection_index, now_us) {
@@ -135,7 +136,9 @@ impl Core {
         }
     }
 
-    /// Leaves an endpoint that has lost `group` to `leader`, if it is still silent. Its other groups have probably gone there too.
+    /// Redirects all groups away from the `silent` endpoint after `leader` has proved that it leads `group`. The
+    /// endpoint's other groups have probably moved to that node too. Does nothing if the endpoint has answered
+    /// meanwhile.
     fn move_to(&mut self, leader: usize, group: u32, silent: u32, now_us: u64) {
         let mut overdue = self.routing.endpoints[silent as usize].connections.clone();
         overdue.retain(|connection_index| self.is_overdue(*connection_index, now_us));
@@ -149,7 +152,8 @@ impl Core {
                 state.guess = leader;
             }
         }
-        // A write without a session cannot be repeated, so only its reply can show its outcome.
+        // Close the silent connections only if sessions are enabled. A write without a session cannot be retried, so
+        // only its reply can reveal its outcome.
         if self.options.sessions {
             for connection_index in overdue {
                 self.give_up(connection_index, "it is silent, and another node leads", now_us);

@@ -86,7 +86,7 @@ pub(super) enum NodeMessage<'a> {
     Reply(&'a ArchivedReply),
     Status(&'a str),
     Admin(Box<AdminReply>),
-    /// With its correlation.
+    /// A watch event, with the correlation id of its watch.
     Watch(u32, Box<WatchEvent>),
     /// The node is about to stop.
     Goodbye,

@@ -2,7 +2,7 @@
 //!
 //! Invariants:
 //! - The endpoints of a node are consecutive, in the order of its shards.
-//! - While a cluster changes its number of shards, its nodes have different numbers. Each node's own word counts.
+//! - While a cluster changes its number of shards, its nodes have different numbers. Each node's own report counts.
 //! - A group's leader is either one that a node reported or unknown, in which case the nodes are tried in turn.
 //!
 //! Connections appear here only as indexes into the connection table.
@@ -38,7 +38,7 @@ pub(super) struct Endpoint {
 /// One group.
 #[derive(Debug)]
 pub(super) struct GroupRoute {
-    /// Its shard on the nodes that have [`Routing::shards`].
+    /// The shard that hosts the group, on nodes that have [`Routing::shards`] shards.
     pub(super) shard: u16,
     /// Index of the leader's node, if known.
     pub(super) leader: Option<usize>,
@@ -72,7 +72,7 @@ pub(super) struct Routing {
     pub(super) cluster: Option<[u8; 16]>,
     /// The topology's epoch; never decreases.
     pub(super) epoch: u64,
-    /// The most shards that a node has.
+    /// The largest number of shards of any node.
     pub(super) shards: u16,
     pub(super) nodes: Vec<u64>,
     /// The endpoints of each node.
@@ -127,7 +127,7 @@ impl Routing {
         is_sensible(topology) && topology.groups as usize == self.groups.len()
     }
 
-    /// Whether a node shows a newer topology, or another number of shards than it was known to have.
+    /// Whether a `Welcome` has a newer topology, or shows that its node's number of shards has changed.
     pub(super) fn is_news(&self, welcome: &Welcome) -> bool {
         let differs = |node_index: usize| self.spans[node_index].len() != usize::from(welcome.topology.shards);
         welcome.topology.epoch > self.epoch || self.node_index_of(welcome.node).is_some_and(differs)
@@ -138,8 +138,8 @@ impl Routing {
         &self.endpoints[span.start as usize..span.end as usize]
     }
 
-    /// The nodes and their addresses after a `Welcome`. A node reports all others with its own number of shards, so a
-    /// connected node keeps the number that it reported for itself.
+    /// The nodes and their addresses after a `Welcome`. The sender lists every node with the sender's own number of
+    /// shards, so for a node with a ready connection the client keeps the number that this node reported itself.
     fn nodes_after(&self, welcome: &Welcome, is_ready: impl Fn(u32) -> bool) -> NodeAddresses {
         let known =
             |node_index| self.endpoints_of(node_index).iter().map(|endpoint| endpoint.address.clone()).collect();
@@ -160,8 +160,8 @@ impl Routing {
         shown
     }
 
-    /// Adopts the news of a `Welcome` ([`Routing::can_follow`]). Returns the new index of each old endpoint whose shard
-    /// still has the same address. Afterwards no endpoint lists any connection.
+    /// Adopts the topology of a `Welcome`, which must pass [`Routing::can_follow`]. Returns the new index of each old
+    /// endpoint whose shard still has the same address. Afterwards no endpoint lists any connection.
     pub(super) fn follow(&mut self, welcome: &Welcome, is_ready: impl Fn(u32) -> bool) -> Vec<Option<u32>> {
         let (topology, nodes) = (&welcome.topology, self.nodes_after(welcome, is_ready));
         let (old_nodes, old_endpoints) = (std::mem::take(&mut self.nodes), std::mem::take(&mut self.endpoints));

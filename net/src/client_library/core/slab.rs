@@ -44,7 +44,8 @@ pub(super) enum SlotLocation {
     Sent {
         connection: u32,
     },
-    /// Completed, but its answer may still come; counts as sent.
+    /// The caller expects nothing more from this request, but its reply may still arrive. The request therefore stays
+    /// on its connection's list of sent requests.
     Abandoned {
         connection: u32,
     },
@@ -53,9 +54,9 @@ pub(super) enum SlotLocation {
 /// The refusals of a write for want of disk space or memory.
 #[derive(Debug)]
 pub(super) struct NoSpace {
-    /// When the first one came.
+    /// When the first refusal arrived.
     pub(super) since_us: u64,
-    /// The latest one.
+    /// The error of the latest refusal.
     pub(super) error: ClientError,
 }
 
@@ -75,7 +76,7 @@ pub(super) struct Slot {
     /// Generation of the session that assigned the sequence.
     pub(super) session_generation: u32,
     pub(super) group: u32,
-    /// The shard asked, for `Status`. For a `LeaderCheck`, the node that is silent.
+    /// For `Status`, the node and shard that are asked. For a `LeaderCheck`, the node that has stopped answering.
     pub(super) asked: (u64, u16),
     pub(super) generation: u16,
     pub(super) kind: RequestKind,

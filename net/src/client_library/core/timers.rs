@@ -17,9 +17,9 @@ use crate::client_library::ClientError;
 
 /// Ticks do their work at most this often.
 const TICK_US_MIN: u64 = 1_000;
-/// A longer request may take a slow link more time than a node needs to answer.
+/// A request above this size counts as long: on a slow link, sending it may take longer than the stall timeout.
 pub(super) const LONG_REQUEST_BYTES: usize = 64 << 10;
-/// The timeout with such a request doubles at most this often.
+/// The stall timeout for long requests doubles after each stall, at most this many times.
 const LONG_STALLS_MAX: u32 = 8;
 
 impl Core {

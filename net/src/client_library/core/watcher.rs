@@ -25,7 +25,9 @@ use super::protocol::Destination;
 use crate::client_library::watch::{WatchFrom, WatchMessage, WatchProgress};
 use crate::client_library::{Address, ClientError};
 
+/// The base of the exponential backoff after every node has failed to serve a group, in microseconds.
 const BACKOFF_MIN_US: u64 = 10_000;
+/// The longest backoff, in microseconds.
 const BACKOFF_MAX_US: u64 = 1_000_000;
 /// How often an idle watch refreshes the topology.
 const REFRESH_EVERY_US: u64 = 10_000_000;
@@ -72,22 +74,25 @@ struct WatchedGroup {
     failing_since_us: Option<u64>,
     /// The node to ask, as an offset from the leader in the list of nodes.
     skip: usize,
-    /// The node whose link has ended, until changes arrive again. It is asked last, although `skip` counts from a new leader.
+    /// The node whose link ended last; cleared when changes arrive again. That node is asked last, even if the leader
+    /// has changed and `skip` now points to it.
     left: Option<u64>,
-    /// Set from a node's `Compacted` until the next changes.
+    /// The search for a node with an older log. Set when a node answers `Compacted`, and cleared by the next changes.
     search: Option<Search>,
 }
 
-/// One round over the nodes for changes that one of them lacks, as it does after a restart or a received snapshot.
+/// One round over all nodes to find changes that a node no longer has. A node lacks old changes after a restart, or
+/// after it has received a snapshot.
 #[derive(Debug)]
 struct Search {
     unasked: usize,
-    /// The lowest first index that a node has named, and the `skip` of that node.
+    /// The lowest first available index that any node has reported, and the `skip` value of that node.
     best: (u64, usize),
 }
 
 impl WatchedGroup {
-    /// Moves a search to the next node, or after the last one back to the best. Returns whether one was under way.
+    /// Moves the search to the next node. After the last node, returns to the node with the oldest changes. Returns
+    /// whether a search was under way.
     fn search_on(&mut self) -> bool {
         let Some(search) = self.search.as_mut().filter(|search| search.unasked > 0) else { return false };
         search.unasked -= 1;

@@ -96,7 +96,7 @@ impl Core {
         if self.connections[connection_index as usize].endpoint == NO_ENDPOINT
             && let Some(refusal) = error.lasting_refusal()
         {
-            // A seed address may belong to another cluster by now, while the others are still right.
+            // Try the next seed address: this one may now belong to another cluster while the others are still correct.
             let is_stranger = matches!(refusal, ClientError::Refused { code: RefusalCode::Cluster, .. });
             if is_stranger && self.bootstrap.next_endpoint < self.options.endpoints.len() {
                 self.bootstrap.connection = None;

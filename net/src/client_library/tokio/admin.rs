@@ -59,7 +59,7 @@ impl Connector {
         loop {
             let (node, address) = search.candidate()?;
             let (pause, problem) = match self.open(&address).await {
-                // A call that is sent now could take effect, although nobody waits for its answer.
+                // Do not send the call after the deadline: it could take effect although nobody waits for its answer.
                 Ok(_) if Instant::now() >= deadline => (Duration::ZERO, format!("node {node} was reached too late")),
                 Ok((mut connection, welcome)) => match timeout_at(deadline, connection.administrate(request)).await {
                     Ok(Ok(AdminReply::NotLeader { leader, .. })) => {
@@ -75,7 +75,7 @@ impl Connector {
                 },
                 Err(error) => (search.skip(), error.to_string()),
             };
-            // After the pause, the next node needs some time to answer.
+            // Stop unless there is time for the pause, and as much time again for the next node to answer.
             if Instant::now() + 2 * pause >= deadline {
                 return Err(AdminError::NoLeader { group, problem });
             }

@@ -30,7 +30,7 @@ const REQUESTS_MAX: usize = 96;
 struct OpenSocket {
     id: ConnectionId,
     stream: NodeStream,
-    /// The socket did not take everything.
+    /// The socket did not accept all pending output, so the write must be resumed.
     blocked: bool,
 }
 

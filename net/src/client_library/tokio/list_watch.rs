@@ -133,7 +133,8 @@ impl ListWatch {
         Ok(Some(self.deliver(first)))
     }
 
-    /// Reads a page once there is space for it, so that many watches that begin together take little memory.
+    /// Reserves memory for a page, then reads the page. The reservation bounds the memory when many watches start at
+    /// once.
     async fn ask_for_page(
         &self,
         range: Operation,

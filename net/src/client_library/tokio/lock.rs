@@ -166,7 +166,8 @@ impl Client {
         let name = name.into();
         let value = value.into();
         let (mut reply, answer) = oneshot::channel();
-        // The task outlives a call that is cancelled, to leave the queue or to release what it has just won.
+        // Use a separate task, which outlives a cancelled call. It can then still leave the queue, or release a lock
+        // that it has just won.
         ::tokio::spawn(async move {
             let lock = client.lock_unless(name, value, (ttl, timeout), reply.closed()).await;
             _ = reply.send(lock);
@@ -209,7 +210,8 @@ impl Client {
         self.request(request, Consistency::Linearizable).await.map(|answer| (answer.position, answer.value))
     }
 
-    /// The next message of the `wanted` watch, which replaces the `open` one.
+    /// Waits for the next message of the `wanted` watch. Reuses the `open` watch if it is the same, and otherwise
+    /// replaces it. Never returns if no watch is wanted.
     async fn next_message(
         &self,
         wanted: Option<KeyWatch>,
@@ -236,7 +238,8 @@ impl Client {
         ::tokio::spawn(async move {
             let released = ::tokio::select! {
                 released = &mut asked => released,
-                // A lost lock is not released at once: its holder needs the rest of the time to stop.
+                // A lost lock is not released at once, because its holder needs the rest of the time to live to stop
+                // its work.
                 () = self.keep(&mut holder, &held) => asked.await,
             };
             let result = Holder::had_it(self.reply_to(holder.release()).await);

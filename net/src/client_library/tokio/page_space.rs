@@ -1,7 +1,7 @@
 //! The memory for the pages that listings have read and their callers have not taken yet.
 //!
-//! Invariant: a caller that pauses holds up no other. A listing that finds no space takes that of pages which have waited
-//! for [`KEPT`]. Their owners read those keys again.
+//! Invariant: a caller that pauses does not block other callers. A listing that finds no free memory evicts pages that
+//! have been unread for [`KEPT`]. The listings that own those pages read the keys again.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
@@ -48,7 +48,7 @@ impl PageSpace {
         Self { free: Arc::new(Semaphore::new(PAGES_BYTES)), pages: Mutex::default() }
     }
 
-    /// Waits for the space of the largest page.
+    /// Waits until memory for a page of the maximum size is free, and reserves it. Evicts old unread pages if needed.
     pub(super) async fn reserve(&self) -> Option<OwnedSemaphorePermit> {
         let mut space = std::pin::pin!(Arc::clone(&self.free).acquire_many_owned(RANGE_BYTES_MAX as u32));
         loop {
@@ -63,7 +63,7 @@ impl PageSpace {
         }
     }
 
-    /// Keeps the keys of a page in `bytes` of its `space`.
+    /// Stores the keys of a page. Keeps `bytes` of the reserved `space`, and releases the rest.
     pub(super) fn keep(&self, keys: VecDeque<Change>, bytes: usize, mut space: OwnedSemaphorePermit) -> Page {
         drop(space.split(RANGE_BYTES_MAX.saturating_sub(bytes)));
         let page = Arc::new(Mutex::new(Some((keys, space))));

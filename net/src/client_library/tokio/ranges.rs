@@ -140,7 +140,7 @@ impl Client {
     }
 }
 
-/// The list in the answer to a range, and whether more follows.
+/// Extracts the encoded items from the answer to a range request, and whether the range has more keys.
 pub(super) fn listed(answer: Answer<Vec<OperationResult>>) -> Result<Answer<(Vec<u8>, bool)>, ClientError> {
     let answer = super::operations::only(answer)?;
     match answer.value {

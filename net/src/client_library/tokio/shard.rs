@@ -56,7 +56,7 @@ impl ShardConnection {
         self.receive(Conversation::poll_status).await
     }
 
-    /// For frames that get no answer of their own. [`Self::send`] sends them.
+    /// Gives access to the conversation, to queue frames that get no direct answer. [`Self::send`] sends them.
     pub(super) fn conversation(&mut self) -> &mut Conversation {
         &mut self.conversation
     }

@@ -48,7 +48,7 @@ enum StreamItem {
 pub struct WatchStream {
     items: mpsc::Receiver<StreamItem>,
     positions: BTreeMap<u32, u64>,
-    /// The last message counts as unread until the reader asks for the next one.
+    /// The memory reserved for the last returned message. It stays reserved until the reader asks for the next message.
     space: Option<Arc<EventSpace>>,
 }
 
@@ -190,7 +190,7 @@ impl WatchTask {
         }
     }
 
-    /// `space` is that of the event which has caused the action.
+    /// Carries out one action of the watcher. `space` is the memory reserved for the event that caused the action.
     async fn perform(&mut self, action: WatchAction, space: Option<&Arc<EventSpace>>) -> Result<(), ClientError> {
         match action {
             WatchAction::Connect(id, address, to) => {

@@ -35,32 +35,34 @@ use crate::client_library::core::overdue::empty_range;
 use crate::client_library::core::{Destination, WatchLinkId};
 use crate::client_library::{Address, ClientError, ConnectionError};
 
-/// The time for a greeting, and for the answer to a request or a probe.
+/// Timeout for the handshake, and for the answer to a request or a probe.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
 /// After this time without an event, a link sends a probe.
 const SILENCE: Duration = Duration::from_millis(400);
-/// The time for the socket to take requests.
+/// Timeout for writing requests to the socket.
 const SEND_TIMEOUT: Duration = Duration::from_secs(6);
-/// A probe is a watch of this group. No cluster has it, so every shard refuses it at once.
+/// A probe checks that a node still answers. It is a watch request for this group, which no cluster has, so every shard
+/// refuses it at once.
 const PROBED_GROUP: u32 = u32::MAX;
 /// The most commands that a link sends in one write.
 const COMMANDS_MAX: usize = 256;
 
-/// The memory for the unread events of all watches. A watch that has some of it gets more only while a quarter is free, and
-/// one that is behind only while half is.
+/// The memory budget ("space") for the unread events of all watches. A watch that already uses some of the budget gets
+/// more only while a quarter is free. A watch that is behind gets more only while half is free.
 const SPACE_BYTES: usize = 64 << 20;
-/// This much of a watch's unread events needs no space.
+/// Each watch may hold this many bytes of unread events without using the shared budget.
 pub(super) const FREE_BYTES: usize = 16 << 10;
-/// What an event takes beside its changes.
+/// The memory overhead of an event, in addition to its changes.
 const EVENT_BYTES: usize = 256;
-/// A link waits this long for space, because the readers may just be busy. If that is in vain, it does not wait again for
-/// ten times as long.
+/// How long a link waits for space, because the readers may just be busy. After a wait that times out, the link does
+/// not wait again for ten times this duration.
 const SPACE_TIMEOUT: Duration = Duration::from_millis(200);
+/// How often a waiting link checks whether space has become free.
 const SPACE_PAUSE: Duration = Duration::from_millis(2);
 /// A watch with this many unread bytes is behind. No link waits for it.
 const BEHIND_BYTES: usize = 2 << 20;
 
-/// What a watch hears of a link.
+/// An event that a link sends to a watch.
 #[derive(Debug)]
 pub(super) enum LinkEvent {
     Received(WatchLinkId, WatchEvent, EventSpace),
@@ -68,7 +70,7 @@ pub(super) enum LinkEvent {
     Closed(WatchLinkId, Option<ClientError>),
 }
 
-/// The memory of an event. Drop it when its changes are read.
+/// The memory reserved for one event. Drop it once the event's changes have been read.
 #[derive(Debug)]
 pub(super) struct EventSpace {
     bytes: usize,
@@ -101,7 +103,7 @@ impl Inbox {
 struct Subscriber {
     link: WatchLinkId,
     inbox: Inbox,
-    /// The correlation of each group that it watches here.
+    /// The correlation id of each group that the watch follows over this link.
     correlations: BTreeMap<u32, u32>,
     refusal: Option<ClientError>,
 }
@@ -112,7 +114,8 @@ impl Drop for Subscriber {
     }
 }
 
-/// The number is that of the subscription. Each has at most one request per group under way, which bounds the queue.
+/// A command to a link's task. The `u64` is the subscription's number. Each subscription has at most one request per
+/// group in flight, which bounds the queue.
 #[derive(Debug)]
 enum LinkCommand {
     Join(u64, Subscriber),
@@ -120,7 +123,7 @@ enum LinkCommand {
     Leave(u64),
 }
 
-/// One watch's use of a link. Dropping it ends that, and the link if it was the last.
+/// One watch's use of a link. Dropping the subscription unsubscribes, and the link closes with its last subscription.
 #[derive(Debug)]
 pub(super) struct Subscription {
     number: u64,
@@ -151,7 +154,8 @@ pub(super) struct WatchLinks {
     tls: Tls,
 }
 
-// A client and its watches are unwind safe. With tokio's feature `parking_lot`, its semaphores do not say that they are.
+// These impls keep a client and its watches unwind safe. With tokio's feature `parking_lot`, tokio's semaphores do not
+// implement the trait.
 impl RefUnwindSafe for WatchLinks {}
 impl RefUnwindSafe for EventSpace {}
 
@@ -200,7 +204,8 @@ impl WatchLinks {
 struct LinkTask {
     commands: UnboundedReceiver<LinkCommand>,
     subscribers: BTreeMap<u64, Subscriber>,
-    /// The subscription of each correlation. Correlations count up, so that late events find none. 0 is the probe's.
+    /// The subscription number for each correlation id. Ids are never reused, so a late event matches no subscription.
+    /// Id 0 belongs to the probe.
     routes: BTreeMap<u32, u64>,
     correlation: u32,
     /// The request with which the link probes its node. It reuses the prefix of a watch, because a node audits a prefix
@@ -245,7 +250,8 @@ impl LinkTask {
             Ok(Err(refusal)) => refusal,
             Err(_) => None,
         };
-        // From now on a watch opens a new link. Those that have joined this one hear of its end as they are dropped.
+        // Once the queue is closed, watches open a new link. The watches that have joined this link receive `Closed`
+        // when their `Subscriber` is dropped.
         self.commands.close();
         while let Some(command) = self.commands.recv().await {
             if let LinkCommand::Join(_, mut subscriber) = command {
@@ -297,7 +303,7 @@ impl LinkTask {
         has_answered
     }
 
-    /// Returns `None` when the correlations are used up.
+    /// Carries out one command. Returns `None` when the correlation ids are used up.
     fn obey(&mut self, command: LinkCommand, connection: &mut ShardConnection) -> Option<()> {
         match command {
             LinkCommand::Join(number, subscriber) => _ = self.subscribers.insert(number, subscriber),
@@ -340,7 +346,8 @@ impl LinkTask {
         _ = events.send(LinkEvent::Received(link, event, EventSpace { bytes, unread_bytes, _permit: permit }));
     }
 
-    /// Takes space for an event, unless it needs none. While it waits, the watch may read and others may make space.
+    /// Reserves space for an event, unless the event fits into the watch's free allowance. May wait briefly, so that
+    /// this watch or others can read their events and release space.
     async fn space_for(
         &mut self,
         bytes: usize,

@@ -24,7 +24,8 @@ pub struct Completion<'a> {
 #[derive(Debug)]
 pub struct Core {
     core: library::Core,
-    /// The converted refusal, so that it can be lent. Each change of the core discards it.
+    /// A cache of the converted refusal, so that `refusal` can return a reference. Any mutable access to the core
+    /// clears it.
     refusal: OnceLock<Option<ClientError>>,
 }
 

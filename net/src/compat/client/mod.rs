@@ -95,7 +95,8 @@ pub enum ClientError {
     Closed { outcome_unknown: bool },
 }
 
-/// Converts the errors in both directions. The variants that are not common follow as arms of a `match`.
+/// Generates the conversions between this `ClientError` and the library's. The common variants come first. After the
+/// semicolon follow `match` arms for the variants that only the library has.
 macro_rules! convert_errors {
     ($($variant:ident { $($field:ident),* }),*; $($other:tt)*) => {
         impl From<library::ClientError> for ClientError {

@@ -37,7 +37,8 @@ impl CountedRequest {
         })
     }
 
-    /// A gRPC call that fails has no message, so its status is among the headers.
+    /// Records the outcome from the response head. A failed gRPC call has no message, so its status is in the headers
+    /// and not in the trailers.
     pub(crate) fn answered(mut self, response: &Response) {
         let code = response.headers().get("grpc-status").map(|code| Code::from_bytes(code.as_bytes()));
         self.end = match (code, response.status().as_u16()) {

@@ -68,7 +68,7 @@ const PING_TIMEOUT: Duration = Duration::from_secs(10);
 /// Where connections come from.
 pub(crate) enum Listener {
     Own(TcpListener),
-    /// A shard listens at this address, and hands over those that speak HTTP.
+    /// A shard listens at this address, and passes the connections that speak HTTP through this channel.
     OfShard(Option<SocketAddr>, mpsc::Receiver<std::net::TcpStream>),
 }
 
@@ -189,7 +189,8 @@ impl Acceptor {
                 refuse_surplus(&stream);
                 continue;
             };
-            // Its task may wait for a thread while others are accepted, and it must not count as silent meanwhile.
+            // If input has already arrived, record that now. The connection's task may wait for a thread while more
+            // connections are accepted, and the connection must not be evicted as silent in the meantime.
             if recv(&stream, &mut [0], RecvFlags::PEEK | RecvFlags::DONTWAIT).is_ok_and(|(count, _)| count > 0) {
                 slot.ticket().begin();
             }
@@ -245,15 +246,17 @@ fn refuse_surplus(stream: &TcpStream) {
     }
 }
 
-/// What the kernel keeps for a client beyond the bytes in flight: a 32,768th of the memory budget, of which bodies have a
-/// 32nd. All connections together then keep less than a third of the budget there.
+/// The limit on unsent bytes that the kernel buffers for one connection, in addition to the bytes in flight.
+///
+/// The limit is 1/32,768 of the memory budget (`bodies_bytes_max` is 1/32 of that budget). The buffers of all
+/// connections together then take less than a third of the budget.
 fn unsent_bytes_max(settings: &Settings) -> u32 {
     u32::try_from(settings.bodies_bytes_max / 1_024).unwrap_or(u32::MAX).clamp(32 << 10, 4 << 20)
 }
 
 type AnyError = Box<dyn std::error::Error + Send + Sync>;
 
-/// A connection whose protocol is known.
+/// A connection whose protocol is known. The flag is true for HTTP/2.
 enum Begun {
     Plain(TcpStream, bool),
     Secured(Box<TlsStream<TcpStream>>, bool),
@@ -329,7 +332,8 @@ async fn refuse(stream: &mut impl HttpSocket, opening: Opening, message: &str) -
     message.into()
 }
 
-/// Closing with unread input would reset the connection, and could discard what was written last.
+/// Shuts down the sending side, then briefly reads and discards input. Closing with unread input would reset the
+/// connection, and the client could lose the last bytes written.
 async fn linger(stream: &mut impl HttpSocket) {
     _ = stream.shutdown().await;
     _ = timeout(LAST_WORDS, tokio::io::copy(&mut stream.take(LAST_BYTES), &mut tokio::io::sink())).await;
@@ -387,7 +391,8 @@ async fn connection<S: HttpSocket>(
     let ticket = Cell::new(Some(slot.ticket()));
     let source = Arc::new(RequestSource { identity: client, is_loopback, scheme: S::SCHEME });
     let service = OfConnection { routes, ticket, source, outbox: Arc::clone(&connection) };
-    // In a task of its own, so that its many wake-ups do not poll the limits below. Dropping the set ends that task.
+    // Serve in a separate task, so that its many wake-ups do not poll the limit checks below. Dropping the `JoinSet`
+    // ends that task.
     let mut serving = JoinSet::new();
     serving.spawn(serve(stream, is_http2, service, watcher, Arc::clone(settings)));
     tokio::select! {
@@ -403,7 +408,7 @@ async fn connection<S: HttpSocket>(
 /// The service of one connection.
 struct OfConnection {
     routes: Arc<Entrance>,
-    /// The first request takes it.
+    /// The ticket of the connection's slot. The first request takes the ticket and settles it.
     ticket: Cell<Option<SlotTicket>>,
     source: Arc<RequestSource>,
     outbox: Arc<ClientOutbox>,

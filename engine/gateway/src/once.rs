@@ -17,7 +17,7 @@ use crate::commands;
 use crate::errors::{Code, Failure, Unanswered};
 use crate::state::GatewayState;
 
-/// How long an answer is kept.
+/// How long a group keeps the reply to an idempotent write, in milliseconds: one hour.
 const KEPT_MS: &[u8] = b"3600000";
 
 /// The reply to a write, and whether it is a replay.

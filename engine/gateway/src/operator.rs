@@ -199,7 +199,7 @@ impl Operator {
     }
 }
 
-/// What an operator should know of a request that was accepted.
+/// A warning for the operator about an accepted request: a new node was given a wildcard address.
 pub(crate) fn warning(request: &AdminRequest) -> Option<String> {
     let (AdminRequest::AddNode { addresses, .. } | AdminRequest::ReplaceNode { addresses, .. }) = request else {
         return None;

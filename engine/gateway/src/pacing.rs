@@ -15,13 +15,15 @@ use std::time::{Duration, Instant};
 
 /// The longest time from a wake-up to the end of the next nap.
 const PERIOD_MAX: Duration = Duration::from_micros(1_200);
-/// The score from which writes count as a steady stream. Running out of work with an open write adds 1.
+/// The score at which writes count as a steady stream, and naps begin. The score rises by 1 each time the thread runs
+/// out of work while a write is open, that is, waiting for the cluster.
 const STEADY_SCORE: u32 = 32;
-/// What that subtracts without an open write, as is usual if all clients wait for the same commit round.
+/// How much the score falls when the thread runs out of work with no open write. That is usual if all clients wait for
+/// the same commit round.
 const IDLE_PENALTY: u32 = 16;
-/// After so many naps the score begins at 0, so that the time of a write is measured anew.
+/// After this many naps the score is reset to 0, so that the duration of a write without naps is measured again.
 const NAPS_MAX: u32 = 1_000;
-/// The score also begins at 0 after so many naps in a row in which at most one write arrived.
+/// The score is also reset to 0 after this many consecutive naps in which at most one write arrived.
 const USELESS_NAPS_MAX: u32 = 4;
 
 #[derive(Default)]
@@ -60,9 +62,9 @@ impl Pacing {
     }
 }
 
-/// A write that waits for the cluster, until this is dropped.
+/// A guard that counts one write as open until it is dropped.
 pub(crate) struct OpenWrite {
-    /// `None` in a steady stream, where the time would include naps.
+    /// When the write began. `None` in a steady stream, where its duration would include naps.
     began: Option<Instant>,
 }
 
@@ -73,7 +75,7 @@ pub(crate) fn begin_request(is_write: bool) -> Option<OpenWrite> {
             pacing.score = 0;
             return None;
         }
-        // With several threads, a write may end on another one. The count is not used then.
+        // Wrap, because with several threads a write may end on another thread than it began. The count is unused then.
         pacing.open_writes = pacing.open_writes.wrapping_add(1);
         pacing.new_writes = pacing.new_writes.saturating_add(1);
         Some(OpenWrite { began: (pacing.score < STEADY_SCORE).then(Instant::now) })
@@ -103,7 +105,7 @@ pub(crate) fn before_park() {
     }
 }
 
-/// The runtime calls this after that wait.
+/// The runtime calls this when it has finished waiting for its sockets.
 pub(crate) fn after_park() {
     PACING.with_borrow_mut(|pacing| pacing.woke_at = Some(Instant::now()));
 }

@@ -30,7 +30,7 @@ use crate::{http, pacing};
 
 /// Maximum wait for requests in flight at shutdown.
 const DRAIN: Duration = Duration::from_secs(3);
-/// How long a write is retried on a full disk. By then a node with free space leads, if there is one.
+/// How long a write is retried on a full disk. Within this time a node with free space takes over, if there is one.
 const DISK_FULL_TIMEOUT: Duration = Duration::from_secs(1);
 /// Maximum wait for blocking work at shutdown, such as a query to a name server that does not answer.
 const LEFT_BEHIND_AFTER: Duration = Duration::from_secs(1);
@@ -124,7 +124,8 @@ impl Drop for Running {
     }
 }
 
-/// All that a gateway starts with. [`Settings`] and [`Sources`] are frozen, so a new setting is a field here.
+/// Everything that a gateway needs to start. [`Settings`] and [`Sources`] are public and cannot gain fields, so a new
+/// setting becomes a field here.
 pub struct Launch {
     /// Addresses and limits.
     pub settings: Settings,
@@ -138,7 +139,7 @@ pub struct Launch {
     pub stopping: Arc<AtomicBool>,
     /// The node that the gateway runs on.
     pub node: OwnNode,
-    /// Whether the first of the endpoints listens at `http_address`, and passes connections on.
+    /// Whether the shard at the first endpoint listens at `http_address`, and passes HTTP connections to the gateway.
     pub shares_port: bool,
 }
 
@@ -154,7 +155,8 @@ pub fn launch(given: Launch) -> Result<Running, StartError> {
     }
     let (stop, stopped) = watch::channel(false);
     let (bound, answer) = mpsc::channel();
-    // A runtime with one worker would hand tasks between that and the thread that blocks on it.
+    // For one thread, use the current-thread runtime. A multi-thread runtime with one worker would pass tasks back and
+    // forth between that worker and the thread that calls `block_on`.
     let mut builder = if threads.get() == 1 { Builder::new_current_thread() } else { Builder::new_multi_thread() };
     if threads.get() == 1 {
         builder.on_thread_park(pacing::before_park).on_thread_unpark(pacing::after_park);

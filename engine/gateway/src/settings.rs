@@ -98,12 +98,12 @@ impl Settings {
 
 type RecordRequest = Box<dyn Fn(RequestProtocol, RequestEnd, RequestTime) + Send + Sync>;
 
-/// What the listeners need of the gateway's node.
+/// What the listeners need from the node that the gateway runs on.
 #[derive(Default)]
 pub struct OwnNode {
     /// Where native and Redis clients reach it.
     pub address: Option<String>,
-    /// Gets each request for keys that has ended.
+    /// Called when a request on keys has ended, to record it.
     pub record: Option<RecordRequest>,
 }
 

@@ -30,9 +30,9 @@ use crate::view::{ClusterView, Views};
 /// Polling interval while waiting for the cluster to become known.
 const PAUSE: Duration = Duration::from_millis(20);
 
-/// The most watches at a time, for a gateway that is started without its node's settings.
+/// Maximum number of concurrent watches, for a gateway that is started without its node's settings.
 pub(crate) const WATCHES_MAX: usize = 256;
-/// A watch ends when no node has served one of its groups for this long. It outlasts several elections.
+/// A watch ends when no node has served one of its groups for this long. Several elections fit into this time.
 const WATCH_TIMEOUT: Duration = Duration::from_secs(5);
 /// Upper bound on a request's encoded size without its operations.
 const REQUEST_BYTES: usize = 1 << 10;
@@ -154,7 +154,7 @@ impl GatewayState {
         Self::of_node(settings, sources, client, WATCHES_MAX, Arc::default())
     }
 
-    /// Like `new`, for a gateway that takes so many watches at a time.
+    /// Like `new`, but also takes the limit on concurrent watches, and the flag that is set when the node is stopping.
     pub(crate) fn of_node(
         settings: Settings,
         sources: Sources,
@@ -210,7 +210,7 @@ impl GatewayState {
             Who::Watcher => return Ok(Caller::UNBOUND),
             Who::Client(names) => &names.proven,
         };
-        // Only tokens end, and a token has a name.
+        // Only tokens expire, and every token has a name, so the clock is not read for a caller without names.
         if !proven.names().is_empty() && proven.has_ended(SystemTime::now()) {
             return Err(self.unknown(TokenError::Ended));
         }
@@ -291,7 +291,8 @@ impl GatewayState {
         Ok(caller)
     }
 
-    /// Checks that the caller may start or continue a watch on this prefix. One that `lists` also reads the keys.
+    /// Checks that the caller may start or continue a watch on this prefix. If `lists` is set, the watch begins with
+    /// the existing keys, so the caller must also be allowed to read them.
     ///
     /// # Errors
     /// Permission is denied.
@@ -398,7 +399,8 @@ impl GatewayState {
         }
     }
 
-    /// Begins a watch. It ends if this node is cut off, so that its client moves; see [`Client::watch_within`].
+    /// Starts a watch. The watch ends if this node is cut off from the cluster, so that its client can move to another
+    /// node; see [`Client::watch_within`].
     pub(crate) async fn watch(&self, prefix: Vec<u8>, from: WatchFrom) -> Result<WatchStream, Unanswered> {
         self.check_watch(&prefix, false)?;
         let watch = self.inner.client.watch_within(prefix, from, WATCH_TIMEOUT).await;
@@ -418,7 +420,7 @@ impl GatewayState {
         self.inner.stopping.load(Ordering::Relaxed)
     }
 
-    /// Ends all watches: their answers would not end by themselves.
+    /// Ends all watches. Their response streams would otherwise never end.
     pub(crate) fn end_watches(&self) {
         self.inner.is_ending.send_replace(true);
     }
@@ -532,9 +534,10 @@ impl GatewayState {
         timeout(time_limit, self.find_route(key)).await.unwrap_or(WriteRoute::Here)
     }
 
-    /// Whether it is clear without a wait that this node should handle a write.
+    /// Whether this node should handle a write, judged without a network call. After `false`, `place_of` decides.
     pub(crate) fn writes_here(&self, key: &[u8]) -> bool {
-        // Clients drop their token when they follow a redirect to another address.
+        // A caller with a token is never redirected, because clients drop their token when they follow a redirect to
+        // another address.
         self.inner.settings.proxy
             || matches!(&self.who, Who::Client(names) if names.are_of_token())
             || self.inner.views.cached().is_some_and(|view| self.route_in(&view, key) == WriteRoute::Here)

@@ -123,8 +123,8 @@ struct LastRefresh {
     failed: Option<Instant>,
 }
 
-/// When the node's clock was 0, after a measurement that took `took`. The `known` value stays, so that conversions are
-/// stable, unless the wall clock was set meanwhile.
+/// Estimates the wall-clock time at which the node's clock was 0, from a measurement that lasted `took`. Keeps the
+/// `known` estimate, so that conversions are stable, unless the difference shows that the wall clock was set.
 fn estimate(known: Option<SystemTime>, measured: SystemTime, took: Duration) -> SystemTime {
     let apart = |known: &SystemTime| measured.duration_since(*known).unwrap_or_else(|before| before.duration());
     known.filter(|known| apart(known) <= took + Duration::from_secs(1)).unwrap_or(measured)
@@ -224,7 +224,7 @@ impl Views {
 
     async fn ask(&self, kept: &mut Option<StatusLinks>, at: Instant) -> Option<Arc<ClusterView>> {
         let status = self.operator.own_status(kept.take()).await;
-        // The node's log leaves out lines that repeat.
+        // This does not flood the node's log, which suppresses repeated lines.
         let (links, texts) =
             status.inspect_err(|failure| info!(%failure, "the gateway gets no status of its node")).ok()?;
         let groups = links.groups();

@@ -17,8 +17,8 @@ use tokio_stream::Stream;
 use crate::errors::Unanswered;
 use crate::state::GatewayState;
 
-/// The permission of an idle watch is checked once a second. With more watches than this it is checked less often, so that
-/// idle ones cost little. Every event is checked in any case.
+/// Roughly how many permission checks per second idle watches may cost. An idle watch is checked once a second, and
+/// less often if there are many more watches than this. The permission is also checked for every event.
 const CHECKS_PER_SECOND: usize = 1_000;
 /// The longest interval between two permission checks of an idle watch, in seconds.
 const CHECK_SECONDS_MAX: usize = 10;
@@ -39,8 +39,8 @@ pub(crate) enum WatchUpdate<'a> {
     Reset,
     /// All current keys have been sent.
     Complete,
-    /// So many seconds have passed. Holds each group's resume index, which writes to other keys may have moved past its
-    /// last change.
+    /// A periodic tick: the seconds since the previous tick, and each group's resume index. Writes to unwatched keys
+    /// may have moved that index past the group's last reported change.
     Time(u32, &'a BTreeMap<u32, u64>),
 }
 
@@ -97,7 +97,8 @@ impl<T, F: FnMut(WatchUpdate<'_>) -> Option<T>> RunningWatch<F> {
         loop {
             let source = self.source.as_mut()?;
             let seconds = (self.state.watch_count() / CHECKS_PER_SECOND).clamp(1, CHECK_SECONDS_MAX) as u32;
-            // A check would cancel the request for a page, which may take longer than a second.
+            // Skip the periodic permission check while keys are listed. It would cancel the request for a page, which
+            // may take longer than a second.
             let update = tokio::select! {
                 update = source.next() => Some(update?),
                 () = sleep_until(self.checked_at + Duration::from_secs(seconds.into())), if !self.is_listing => None,

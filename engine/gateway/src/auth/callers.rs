@@ -58,7 +58,8 @@ impl Default for RequestSource {
 }
 
 impl RequestSource {
-    /// The source of a routed request. A program that serves the routes itself gives none.
+    /// The source stored in a routed request's extensions. Falls back to the default, because a program that serves the
+    /// routes itself stores none.
     pub(crate) fn of(extensions: &Extensions) -> Arc<Self> {
         extensions.get().cloned().unwrap_or_default()
     }

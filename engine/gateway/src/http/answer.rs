@@ -52,7 +52,7 @@ impl Code {
 
 impl IntoResponse for Failure {
     fn into_response(self) -> Response<Body> {
-        // There is no address to redirect to.
+        // `NotLeader` becomes 503 instead of a redirect, because a failure carries no address to redirect to.
         let status = if self.code == Code::NotLeader { StatusCode::SERVICE_UNAVAILABLE } else { self.status() };
         self.mark(json_with(status, &self.body()))
     }
@@ -138,7 +138,8 @@ impl Stand {
     }
 }
 
-/// A number as a header's value. The text has its exact size, because `Bytes` allocates once more for any other.
+/// Formats a number as a header value. The buffer has exactly the text's length, because `Bytes` makes an extra
+/// allocation for a buffer with spare capacity.
 fn number(value: u64) -> HeaderValue {
     HeaderValue::from_str(itoa::Buffer::new().format(value)).expect("digits are valid")
 }

@@ -61,7 +61,8 @@ struct WriteIntent {
     once: Option<Vec<u8>>,
 }
 
-/// Whether [`answer`] takes a request without the router. `HEAD` needs the router, which removes the response's body.
+/// Whether [`answer`] can handle this request directly, bypassing the router. `HEAD` needs the router, which removes
+/// the response's body.
 pub(crate) fn is_direct(request: &Request<Body>) -> bool {
     !raw_key(request.uri()).is_empty()
         && matches!(*request.method(), Method::PUT | Method::POST | Method::GET | Method::DELETE)
@@ -318,7 +319,7 @@ fn found_value(key: &[u8], value: &[u8], version: u64, stand: Stand, as_json: bo
     let is_text = std::str::from_utf8(value).is_ok();
     let content_type = if is_text { "text/plain; charset=utf-8" } else { "application/octet-stream" };
     let mut response = answer::response(StatusCode::OK, content_type, value.to_vec());
-    // Over HTTP/2, hyper gives an empty body no length.
+    // Set the length explicitly, because over HTTP/2 hyper sends no `Content-Length` for an empty body.
     if value.is_empty() {
         response.headers_mut().insert(CONTENT_LENGTH, 0.into());
     }

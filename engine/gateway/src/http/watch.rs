@@ -74,7 +74,8 @@ pub(super) async fn watch(CallerState(state): CallerState, request: Request) -> 
     Ok(response)
 }
 
-/// The cluster's event id prefix. It exposes ids from another cluster, such as one that was recreated.
+/// The prefix of this cluster's event ids. It lets the gateway recognise an id from another cluster, such as an earlier
+/// cluster at the same address.
 fn mark(state: &GatewayState) -> String {
     let cluster = state.settings().cluster.unwrap_or_default();
     cluster[..4].iter().map(|byte| format!("{byte:02x}")).collect()

@@ -116,7 +116,8 @@ impl ClientOutbox {
                 Some(Some(until)) => sleep_until(until).await,
                 Some(None) => pending().await,
                 None => {
-                    // Most responses are gone before this runs. Without the sleep, each would wake the task once more.
+                    // Sleep after the notification. Most responses have been sent by the time this runs, and without
+                    // the sleep each new response would wake this task again.
                     self.begun.notified().await;
                     sleep(timeout).await;
                 }
@@ -132,7 +133,7 @@ fn units(bytes: usize) -> u32 {
 /// A response's permits from the connection's budget and from the global budget.
 type Space = Option<(OwnedSemaphorePermit, OwnedSemaphorePermit)>;
 
-/// A handler at work.
+/// The future of a running request handler.
 pub(crate) type Handling = Pin<Box<dyn Future<Output = Response> + Send>>;
 
 /// The limits for one class of requests.
@@ -278,7 +279,7 @@ async fn deliver(
     let settings = &lane.settings;
     let until = Instant::now() + settings.request_timeout;
     let (mut request, mut again) = repeatable(request, settings).await?;
-    // HTTP/2 keeps an unread body in memory, where nothing counts it. So it is read before its request waits.
+    // HTTP/2 buffers an unread body in memory that no limit accounts for. So read the body before the request waits.
     if request.version() == Version::HTTP_2 && !request.body().is_end_stream() && !is_read(request.uri().path()) {
         request = Box::pin(with_whole_body(request, settings)).await?.request();
     }
@@ -319,7 +320,8 @@ async fn deliver(
     }
 }
 
-/// The bytes of an answer, and its trailers. Answers come in one piece, which is not copied.
+/// Reads a response body to its end, and returns its bytes and trailers. A body that arrives in one frame, as responses
+/// normally do, is not copied.
 async fn whole(body: &mut Body) -> Result<(Bytes, Option<HeaderMap>), Failure> {
     let (mut bytes, mut trailers) = (Bytes::new(), None);
     while let Some(frame) = body.frame().await {
@@ -338,9 +340,10 @@ fn may_be_long(request: &Request) -> bool {
     matches!(*request.method(), Method::GET | Method::HEAD) || is_read(path) || path == BATCH
 }
 
-/// Awaits a handler. If it has a turn and its client leaves, it goes on in a task of its own and keeps the turn.
+/// Awaits a handler. If the request holds a turn and its client disconnects, the handler continues in a separate task,
+/// and keeps the turn until it finishes.
 struct InTurn<'a> {
-    /// `None` once it has answered.
+    /// `None` once the handler has returned its response.
     handling: Option<Handling>,
     turn: &'a mut Option<OwnedSemaphorePermit>,
 }
@@ -427,7 +430,7 @@ impl AsRef<[u8]> for Piece {
 
 impl Drop for Piece {
     fn drop(&mut self) {
-        // After the last piece the response is forgotten anyway.
+        // Record the progress, unless this was the last piece: dropping the `Hold` then removes the record anyway.
         if Arc::strong_count(&self.hold) > 1 {
             self.hold.connection.leaving().taken_at.insert(self.hold.number, Instant::now());
         }

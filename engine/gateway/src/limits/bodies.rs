@@ -1,11 +1,12 @@
 //! Bounds the memory that the bodies of all requests in progress take together.
 //!
-//! A body counts from its first byte until its request is answered. One that would pass the bound is not read on until
-//! others have given their bytes back. If all of them waited half read, none would end. So one body at a time gets the
-//! *pass*, with which it may go beyond the bound.
+//! A body counts against the bound from its first byte until its request is answered. The bytes that it has reserved
+//! are its *share*. If a body would exceed the bound, reading pauses until other bodies release their shares. That
+//! could deadlock, with all bodies half read and waiting. So one body at a time gets the *pass*, which allows it to
+//! exceed the bound.
 //!
-//! Invariants: a short body never waits. One that has waited too long, or kept the pass too long without ending, breaks
-//! off, so its request has no effect.
+//! Invariants: a short body never waits. A body that has waited too long, or has held the pass too long without ending,
+//! is aborted, so its request has no effect.
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -26,36 +27,37 @@ use crate::errors::{Code, Failure};
 use crate::request_head::is_grpc;
 use crate::settings::Settings;
 
-/// The number of requests bounds the bodies up to this size.
+/// Bodies up to this size do not count against the bound. The limit on concurrent requests bounds their memory.
 const SHORT_BYTES: usize = 4 << 10;
-/// What a body that waits has in memory beside its share, at least: a buffer of HTTP/1, or the window of an HTTP/2 stream.
+/// The minimum memory that a waiting body uses in addition to its share: an HTTP/1 read buffer, or the window of an
+/// HTTP/2 stream.
 const UNREAD_BYTES_MIN: usize = 64 << 10;
-/// The window of a stream that hyper offers by default.
+/// The largest HTTP/2 stream window that the gateway offers. It equals hyper's default.
 const UNREAD_BYTES_MAX: usize = 1 << 20;
 
-/// How many bodies may wait. Together they hold about as much as the bound.
+/// How many bodies may wait at once. The number is chosen so that their unread bytes add up to about the bound.
 fn waiting_max(settings: &Settings) -> usize {
     (settings.bodies_bytes_max / UNREAD_BYTES_MIN).clamp(32, 256)
 }
 
-/// The windows of HTTP/2, of a stream and of a connection. The waiting streams use at most half the window of their
-/// connection: all of it would starve the stream that they wait for.
+/// The HTTP/2 flow-control windows, as (stream, connection). Waiting streams can fill at most half of their
+/// connection's window. If they filled all of it, they would starve the stream that they are waiting for.
 pub(crate) fn http2_windows(settings: &Settings) -> (u32, u32) {
     let stream = (settings.bodies_bytes_max / waiting_max(settings)).clamp(UNREAD_BYTES_MIN, UNREAD_BYTES_MAX);
     (stream as u32, (2 * waiting_max(settings) * stream) as u32)
 }
 
-/// The bytes of all bodies.
+/// The memory budget that all request bodies share.
 #[derive(Debug)]
 pub(crate) struct Bodies {
     bytes: Semaphore,
     pass: Semaphore,
     waiting: Semaphore,
-    /// From the beginning of a request, how long its body may wait.
+    /// How long a body may wait for memory, measured from the start of its request.
     timeout: Duration,
 }
 
-/// What one body holds. Dropping it gives that back.
+/// The bytes, and possibly the pass, that one body holds. Dropping the share releases them.
 #[derive(Debug)]
 pub(crate) struct BodyShare {
     all: Arc<Bodies>,
@@ -72,7 +74,7 @@ impl Bodies {
             bytes: Semaphore::new(settings.bodies_bytes_max.min(Semaphore::MAX_PERMITS)),
             pass: Semaphore::new(1),
             waiting: Semaphore::new(waiting_max(settings)),
-            // The other half is left for reading it.
+            // The other half of `body_timeout` is left for reading the body.
             timeout: settings.body_timeout / 2,
         })
     }
@@ -167,7 +169,7 @@ impl BodyShare {
         true
     }
 
-    /// The answer for a request whose body did not fit.
+    /// Returns `Overloaded` if the body with this share was aborted for lack of memory.
     pub(crate) fn check(share: Option<&Self>) -> Result<(), Failure> {
         if share.is_none_or(|share| !share.is_refused.load(Relaxed)) {
             return Ok(());

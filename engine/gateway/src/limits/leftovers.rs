@@ -20,8 +20,8 @@ use tokio::time::{Instant, timeout_at};
 use crate::request_head::{declared_length, is_grpc};
 use crate::settings::Settings;
 
-/// Bodies up to this multiple of the limit are drained. With more, a client sees the error only if it reads while
-/// sending.
+/// Bodies up to this multiple of `body_bytes_max` are drained. A client with a larger body sees the error only if it
+/// reads while it sends.
 const FACTOR: usize = 4;
 
 /// A body that the route reads first and this module drains afterwards.

@@ -51,7 +51,8 @@ struct SlotHolders {
 /// Why a connection gets no slot at once.
 enum NoSlot {
     AllTaken,
-    /// The client's address has half of all slots. Holds the connection from that address that can be closed, if any.
+    /// The client's address holds half of all slots. The value is a connection from that address that may be closed to
+    /// make room, if there is one.
     ShareUsed(Option<PendingConnection<mpsc::Sender<()>>>),
 }
 
@@ -99,7 +100,8 @@ impl ConnectionSlots {
         }
     }
 
-    /// Checks and counts under one lock, because several listeners accept at once.
+    /// Takes a slot without waiting. The check and the count happen under one lock, because several listeners accept
+    /// concurrently.
     fn try_take(self: &Arc<Self>, from: IpAddr) -> Result<ConnectionSlot, NoSlot> {
         let mut holders = self.holders();
         if holders.counts.get(&socket::source(from)).is_some_and(|count| *count >= self.max.div_ceil(2)) {
@@ -130,7 +132,7 @@ impl ConnectionSlots {
         self.log(DISPLACED, connection.from);
         let _ = connection.link.try_send(()); // it may have ended
         connection.link.closed().await;
-        yield_now().await; // on a lone thread, this lets the others show whether they have sent something
+        yield_now().await; // on a single thread, this lets other connections record that they have sent bytes
     }
 
     fn log(&self, line: &'static str, from: IpAddr) {
@@ -149,7 +151,8 @@ impl ConnectionSlot {
 
     /// Returns when the connection loses its slot.
     pub(crate) async fn is_displaced(&mut self) {
-        // Another thread may have chosen this connection just before its request came.
+        // Keep the slot if a request has arrived: another thread may have chosen this connection for closing just
+        // before that.
         if self.displaced.recv().await.is_none() || self.ticket.is_settled.load(Ordering::Relaxed) {
             self.displaced.close();
             std::future::pending::<()>().await;

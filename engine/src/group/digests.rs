@@ -39,7 +39,8 @@ impl Digests {
         }
     }
 
-    /// What a leader sends in this round: in turns the newest checkpoint and the latest entry.
+    /// The index and hash that a leader sends in this round. It alternates between the newest checkpoint and the latest
+    /// entry.
     pub(crate) fn of_round(&self, round: u64) -> Option<(Index, u64)> {
         let digest = if round.is_multiple_of(2) { self.ring[slot(self.newest)] } else { self.latest };
         (digest.0 > 0).then_some(digest)

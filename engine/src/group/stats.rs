@@ -36,8 +36,8 @@ impl ReplicaStats {
         self.tally.reject(reason);
     }
 
-    /// Counts the entries up to `commit_index`. Those that are committed before the replica serves are left out, because
-    /// they may be a long history at once.
+    /// Counts the committed entries up to `commit_index`. Entries that commit before the replica serves are left out,
+    /// because a long history may commit at once then.
     pub(super) fn count_commits(&mut self, commit_index: Index, is_serving: bool, metrics: &mut Recorder) {
         let commits = commit_index.saturating_sub(self.commit_index);
         self.commit_index = commit_index;

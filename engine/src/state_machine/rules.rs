@@ -14,13 +14,13 @@ pub(super) fn session_of(request: &ArchivedRequest) -> Option<u64> {
     (client != 0).then_some(client)
 }
 
-/// A named write that comes again gets its first answer and has no effect.
+/// A repeated write that is named with `ONCE` gets its first answer and has no effect.
 #[inline]
 pub(super) fn answer_of_repeated_write(once: Option<&Once<'_>>, keys: &Keyspace<'_>) -> Option<Vec<u8>> {
     keys.store.get(&once?.key).map(<[u8]>::to_vec)
 }
 
-/// A limit that one of several commands reaches takes back the commands before it, and skips those behind it.
+/// If one of several commands reaches a limit, the commands before it are undone and those after it are skipped.
 #[inline]
 pub(super) fn is_refused_whole(rules: CommandRules, command_count: usize) -> bool {
     rules == CommandRules::Whole && command_count > 1

@@ -203,7 +203,8 @@ fn around_repair(
     without_absent(core.membership(), target, is_absent, is_current)
 }
 
-/// A future voter that has no space for the group. A learner holds the data already, so it needs no additional space.
+/// A future voter that has no space for the group. A learner may hold the data already, so the group's size is not
+/// counted against it again.
 fn without_space(target: &Target, members: &Membership, state: &AppliedState, peers: &Peers) -> Option<NodeId> {
     // If all future voters wait for memory, nobody could send them a smaller snapshot once this leader has left.
     let is_starved = |node: &NodeId| peers.table.state_on(*node, state.group).is_some_and(|size| size.is_starved);

@@ -113,7 +113,7 @@ impl BackupReaders {
             .filter(|_| port.budget.send_bytes > 0)
     }
 
-    /// Starts to read that piece. Returns the work.
+    /// Starts to read the piece of a reader that is ready. Returns the work done, in bytes.
     pub(super) fn slice<D: Disk>(&mut self, catalog: &Catalog, port: &mut SnapshotPort<'_, D>) -> u64 {
         let Some(reader) = self.ready(port).map(|at| &mut self.readers[at]) else { return 0 };
         let length = (reader.file_bytes - reader.offset).min(PIECE_BYTES);

@@ -118,8 +118,8 @@ impl SnapshotSender {
         self.wishes.entry(node).or_insert(index);
     }
 
-    /// Starts the transfers that followers have asked for. Returns whether a request needs a snapshot that does not
-    /// exist yet.
+    /// Starts the transfers that followers have asked for. Returns whether a request needs a newer snapshot than
+    /// exists.
     pub(super) fn grant_wishes<D: Disk>(
         &mut self,
         catalog: &Catalog,
@@ -132,7 +132,7 @@ impl SnapshotSender {
             if index > durable {
                 self.wishes.insert(node, index);
             } else if self.index_for(node).is_none_or(|sent| sent < index) {
-                self.suspect.clear(); // those transfers failed for lack of memory, not because of damage
+                self.suspect.clear(); // the follower refused the suspect files for their size, not for damage
                 self.start(node, catalog, core, applied, port);
             }
         }

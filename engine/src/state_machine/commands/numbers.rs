@@ -57,7 +57,7 @@ pub(super) fn decimal(text: &[u8]) -> Result<Decimal, Failed> {
         true => Decimal::from_scientific(text).ok(),
         false => Decimal::from_str(text).ok(),
     });
-    // Redis takes the numbers that are only too long for a `Decimal`.
+    // Redis would accept a number that is valid but too long for a `Decimal`.
     let is_float = |text: &str| text.parse().is_ok_and(f64::is_finite);
     number
         .ok_or_else(|| Failed { is_limit: text.is_some_and(is_float), ..Failed::new("ERR value is not a valid float") })

@@ -16,7 +16,7 @@ pub(super) struct Remains {
     order: KeyOrder,
     due: Due,
     indexes: MemberIndexes,
-    /// Their memory when they were discarded.
+    /// The memory that the keys held when they were discarded.
     pub(super) bytes: u64,
 }
 
@@ -43,7 +43,7 @@ impl Leftovers {
         self.queue.is_empty()
     }
 
-    /// Their memory. The keys of one store count until all of them are freed.
+    /// The memory of the discarded keys. The keys of one store count in full until all of them are freed.
     #[inline]
     pub(crate) fn bytes(&self) -> u64 {
         self.bytes
@@ -67,7 +67,7 @@ impl Leftovers {
 }
 
 impl Store {
-    /// Takes out all keys and their indexes. The sums over them stay.
+    /// Takes out all keys and their indexes. The store's hash and byte counts are not reset.
     pub(super) fn take_keys(&mut self) -> Remains {
         self.forget_earlier_values();
         let indexes = std::mem::take(&mut self.indexes);
@@ -77,7 +77,7 @@ impl Store {
         Remains { table, order: std::mem::take(&mut self.order), due: std::mem::take(&mut self.due), indexes, bytes }
     }
 
-    /// All that it holds, to be freed in slices.
+    /// Consumes the store, and returns everything that it holds, to be freed in slices.
     pub(in super::super) fn into_leftovers(mut self) -> Leftovers {
         self.abort_copy();
         let remains = self.take_keys();
@@ -100,8 +100,8 @@ impl Store {
         own.into_iter().for_each(|item| self.insert(item));
     }
 
-    /// Like `clear`, but the cluster's own expiring keys in `dir` stay too. If there are any, it looks at the expiring
-    /// keys until it has found them all.
+    /// Like `clear`, but also keeps the internal expiring keys that start with `dir`. If there are any, it scans the
+    /// expiring keys until it has found them all.
     pub(in super::super) fn clear_except(&mut self, dir: &[u8]) {
         let count_max = self.own_keys - LASTING_KEYS.into_iter().filter(|key| self.get(key).is_some()).count();
         let keys = self.due.keys.iter().map(|(_, key)| key).filter(|key| key.starts_with(dir));

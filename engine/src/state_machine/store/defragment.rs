@@ -12,7 +12,7 @@ use super::{MOVE_BYTES, SLICE_BYTES, Store, VISIT_BYTES};
 /// The keys that a slice moves in a B-tree.
 const SLICE_KEYS: usize = (SLICE_BYTES / MOVE_BYTES) as usize;
 
-/// Where a pass over a store goes on.
+/// The position at which a defragmentation pass continues.
 #[derive(Debug)]
 pub(crate) enum DefragmentCursor {
     /// At this position in the table.
@@ -32,7 +32,7 @@ impl DefragmentCursor {
 }
 
 impl Store {
-    /// Moves one slice. Returns where to go on; `None` at the end.
+    /// Moves one slice to new memory. Returns the cursor for the next slice, or `None` at the end.
     pub(in super::super) fn defragment(&mut self, cursor: DefragmentCursor) -> Option<DefragmentCursor> {
         use DefragmentCursor::*;
         match cursor {

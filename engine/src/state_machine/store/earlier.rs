@@ -1,10 +1,8 @@
 //! Keeps earlier values of large collections for watches, without copying them.
 //!
-//! ```text
-//!   version 5  <── splices ──  version 8  <── splices ──  the present value
-//! ```
-//! A kept value is the way back to it from the next one. The newest one becomes a copy when its key is replaced or removed,
-//! or when the way back gets larger than a copy.
+//! An earlier value is stored as its *way back*: the splices that rebuild it from the next newer value. The newest
+//! earlier value becomes a full copy when its key is replaced or removed, or when its way back grows larger than a
+//! copy.
 //! Invariant: none of this is part of the state.
 
 use std::collections::{BTreeMap, VecDeque};
@@ -17,7 +15,8 @@ const SPLICE_BYTES: usize = 80;
 #[derive(Debug, Default)]
 struct EarlierValue {
     version: u64,
-    /// The value itself. Without it, `way_back` begins at the next kept value, or else at the present one.
+    /// A full copy of the value. If it is `None`, `way_back` is applied to the next kept value, or else to the present
+    /// value.
     copy: Option<Vec<u8>>,
     /// The inverse of each later change, oldest first.
     way_back: Vec<Vec<Splice>>,
@@ -92,7 +91,7 @@ impl Store {
         self.earlier = EarlierValues::default();
     }
 
-    /// Shows the version and the bytes of each kept value of a key, from the newest one back to `version_min`.
+    /// Calls `visit` with the version and the bytes of each kept value of a key, from the newest back to `version_min`.
     pub(in super::super) fn visit_kept_values(&self, key: &[u8], version_min: u64, mut visit: impl FnMut(u64, &[u8])) {
         let mut value = self.lookup(key).map(Item::value).unwrap_or_default().to_vec();
         let newest_first = self.earlier.by_key.get(key).into_iter().flatten().rev();

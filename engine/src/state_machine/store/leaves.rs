@@ -1,10 +1,7 @@
 //! A sorted set of keys, packed into leaves. A key takes its own bytes and about six more.
 //!
-//! ```text
-//!   ""    ─▶ | 3 ant | 3 bee | 4 crow |        a leaf holds the keys from its name up to the name of the next
-//!   "dog" ─▶ | 3 eel | 3 fox |
-//! ```
-//! A long key has a block of its own instead, because its share of a leaf's name and unused space would cost more.
+//! A leaf's *name* is the lower bound of its keys. A long key is stored in a block of its own instead, because its
+//! share of a leaf's name and unused space would cost more.
 //!
 //! Invariant: if the set has any leaf, it has one with the empty name.
 
@@ -13,12 +10,13 @@ use std::ops::Bound::{Included, Unbounded};
 
 use super::{SLICE_BYTES, TREE_KEY_BYTES, allocated};
 
-/// A leaf is split when it has this many bytes and keys. It joins the one before when it has a quarter of either.
+/// A leaf is split when it has at least this many bytes and `LEAF_KEYS` keys. It is merged into the previous leaf when
+/// it falls to a quarter of either.
 const LEAF_BYTES: usize = 1 << 10;
 const LEAF_KEYS: usize = 16;
 /// A key of at least this many bytes is long. The length of any other key fits into one byte.
 const LONG_KEY_BYTES: usize = 96;
-/// A key in a leaf takes at most about this many bytes, and one and a half times its length.
+/// The estimated overhead of a key in a leaf, in bytes. It is added to one and a half times the key's length.
 const PACKED_KEY_BYTES: u64 = 8;
 
 #[derive(Debug, Default)]
@@ -39,7 +37,7 @@ fn keys(leaf: &[u8]) -> impl Iterator<Item = (usize, &[u8])> {
     })
 }
 
-/// The offset of a key in its leaf, or else that at which it belongs.
+/// The offset of a key in its leaf, or, as the error, the offset at which the key would be inserted.
 fn search(leaf: &[u8], key: &[u8]) -> Result<usize, usize> {
     match keys(leaf).find(|(_, found)| *found >= key) {
         Some((at, found)) if found == key => Ok(at),
@@ -141,7 +139,8 @@ impl Leaves {
         self.by_name.pop_last().is_some() || self.long_keys.pop_last().is_some()
     }
 
-    /// Moves one slice of the leaves to new memory, from the name `start` on. Returns the name at which to go on.
+    /// Moves one slice of the leaves to new memory, from the name `start` on. Returns the name of the next leaf, if
+    /// any.
     pub(super) fn defragment(&mut self, start: &[u8]) -> Option<Box<[u8]>> {
         let (mut copies, mut bytes) = (Vec::new(), 0);
         let mut leaves = self.by_name.range::<[u8], _>((Included(start), Unbounded));

@@ -3,6 +3,9 @@
 //! Data path: additions, a few shifts per write.
 //! Invariant: no result and no hash depends on the estimate. It includes the sorted index even if that is not built yet,
 //! because the first range builds it, and a read must find space.
+//!
+//! A key is *counted* if it was added to the hash and to this estimate, but not stored. That happens when a snapshot
+//! does not fit in memory.
 
 use super::leaves::Leaves;
 use super::{Content, Item, Leftovers, Store, TREE_KEY_BYTES, Table, allocated};
@@ -26,8 +29,8 @@ impl Store {
         self.items_bytes + self.table.memory_bytes() + counted_bytes
     }
 
-    /// The memory that the store holds: no counted keys, but cleared ones until all of them are freed, and the indexes
-    /// and earlier values of collections.
+    /// The memory that the store really holds. It excludes counted keys. It includes cleared keys until all of them are
+    /// freed, and the indexes and earlier values of collections.
     #[inline]
     pub(in super::super) fn held_bytes(&self) -> u64 {
         let cleared_bytes = self.leftovers.bytes() + self.copied_from.as_ref().map_or(0, |old| old.bytes);

@@ -83,7 +83,7 @@ impl LogOffsets {
         self.groups.is_empty()
     }
 
-    /// Returns a key of `group` that expires by the clocks instead of the time of its log.
+    /// Returns `key` with its expiry time converted from the log time of `group` to wall-clock time.
     pub(crate) fn translate<'a>(&'a mut self, group: u32, key: KeyRecord<'a>) -> KeyRecord<'a> {
         if key.key == AHEAD_KEY {
             self.groups.insert(group, Offsets::decode(key.value));

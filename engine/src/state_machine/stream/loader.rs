@@ -27,7 +27,7 @@ pub struct StateLoader {
     store: Store,
     sessions: SessionsLoader,
     splitter: Splitter,
-    /// The keys of users are only counted.
+    /// User keys are verified and measured, but not stored.
     is_hollow: bool,
 }
 

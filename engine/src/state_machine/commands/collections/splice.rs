@@ -1,7 +1,8 @@
-//! Changes members of a collection. A regular one changes in place, and any other is built anew.
+//! Changes members of a collection. A *regular* collection, which has the exact form that commands give it, changes in
+//! place. Any other is built anew.
 //!
-//! Invariant: the resulting bytes are part of the log's format. That also holds for a value that a client has set itself,
-//! which may have longer lengths than needed, or a broken end.
+//! Invariant: the resulting bytes are part of the log's format. That also holds for a value that a client has set
+//! directly, which may have length fields that are longer than needed, or a malformed end.
 
 use std::ops::Range;
 
@@ -108,7 +109,8 @@ impl Keyspace<'_> {
 
     /// Makes all these changes or none. The keys keep their expiry times.
     ///
-    /// Drop their [`Members`] first: those share the indexes, which a change would then have to copy.
+    /// The caller should drop the keys' [`Members`] first. They share the indexes, which a change would otherwise have
+    /// to copy.
     pub(super) fn edit_all<const N: usize>(&mut self, edits: [(&[u8], Edit); N]) -> Result<(), Failed> {
         self.admit(&edits.each_ref().map(|(_, edit)| match edit {
             Edit::InPlace { value_bytes, .. } => (Work::Splice, *value_bytes),

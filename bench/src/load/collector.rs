@@ -60,11 +60,28 @@ struct RoundTally {
     used: BTreeMap<u64, NodeUse>,
     caveats: BTreeSet<(u64, String)>,
     /// The latest counters of each node, and their time.
-    readings: BTreeMap<u64, (u64, [Option<u64>; 2])>,
-    /// What has ended since the last line of progress, and the time of that line.
-    second: (Slice, u64),
-    /// Outstanding and unsent operations of each thread.
-    threads: BTreeMap<usize, (usize, u64)>,
+    readings: BTreeMap<u64, NodeReading>,
+    /// The operations that have ended since the last progress line.
+    since_line: Slice,
+    /// The time of the last progress line, or else of the first journal page; 0 before that page.
+    last_line_ns: u64,
+    /// The unfinished operations of each load thread.
+    threads: BTreeMap<usize, Unfinished>,
+}
+
+/// The cumulative counters that a node reported at one moment.
+struct NodeReading {
+    at_ns: u64,
+    /// CPU time in µs, and log flushes.
+    counters: [Option<u64>; 2],
+}
+
+/// The operations of a load thread that have not ended.
+struct Unfinished {
+    /// Sent and unanswered.
+    outstanding: usize,
+    /// Due and unsent.
+    backlog: u64,
 }
 
 impl Collector {
@@ -73,8 +90,8 @@ impl Collector {
         let mut tally = RoundTally::default();
         for message in messages {
             match message {
-                ToCollector::Page(page) => self.read(&page, &mut tally),
-                ToCollector::News(news) => self.note(news, &mut tally),
+                ToCollector::Page(page) => self.read_page(&page, &mut tally),
+                ToCollector::News(news) => self.note_news(news, &mut tally),
                 ToCollector::WindowEnded(at_ns) => {
                     self.timeline.window_ns = self.timeline.window_ns.min(at_ns.saturating_sub(self.window_start_ns));
                     if self.label.take().is_some() {
@@ -98,11 +115,11 @@ impl Collector {
         }
     }
 
-    fn read(&mut self, page: &JournalPage, tally: &mut RoundTally) {
+    fn read_page(&mut self, page: &JournalPage, tally: &mut RoundTally) {
         for (operation, count) in &page.finished {
             self.record(operation, *count);
             if self.label.is_some() {
-                add(&mut tally.second.0, operation, *count);
+                add_to_slice(&mut tally.since_line, operation, *count);
             }
         }
         let now_ns = self.clock.now();
@@ -113,12 +130,12 @@ impl Collector {
         if let Some(verifier) = &mut self.verifier {
             verifier.add(page.thread, &page.calls, page.reported_before_ns);
         }
-        tally.threads.insert(page.thread, (page.outstanding, page.backlog));
-        if tally.second.1 == 0 {
-            tally.second.1 = now_ns;
-        } else if let Some(label) = self.label.filter(|_| now_ns >= tally.second.1 + SECOND_NS) {
+        tally.threads.insert(page.thread, Unfinished { outstanding: page.outstanding, backlog: page.backlog });
+        if tally.last_line_ns == 0 {
+            tally.last_line_ns = now_ns;
+        } else if let Some(label) = self.label.filter(|_| now_ns >= tally.last_line_ns + SECOND_NS) {
             let done = now_ns.saturating_sub(self.window_start_ns) as f64 / self.timeline.window_ns.max(1) as f64;
-            progress::show_line_with_bar(&self.line(label, now_ns, tally), self.has_known_end.then_some(done));
+            progress::show_line_with_bar(&self.progress_line(label, now_ns, tally), self.has_known_end.then_some(done));
         }
     }
 
@@ -130,7 +147,7 @@ impl Collector {
             interval.achieved += if operation.error.is_none() { u64::from(count) } else { 0 };
             return;
         }
-        add(interval, operation, count);
+        add_to_slice(interval, operation, count);
         interval.slowest = interval.slowest.max((ended_ns.saturating_sub(intended_ns), since_ns));
         let wait = intended_ns.saturating_sub(self.window_start_ns) as f64 / 1e9..since_ns as f64 / 1e9;
         self.timeline.stalls.note(wait, operation.error.map_or(0, |_| count.into()));
@@ -139,37 +156,45 @@ impl Collector {
         }
     }
 
-    fn note(&mut self, news: NodeNews, tally: &mut RoundTally) {
+    fn note_news(&mut self, news: NodeNews, tally: &mut RoundTally) {
         match news {
             NodeNews::Times { node, entries } => {
                 if let Some(tracer) = self.tracer.as_mut().filter(|_| self.clock.now() >= self.window_start_ns) {
                     tracer.add_times(node, &entries);
                 }
             }
-            NodeNews::Event { at_ns, kind, text } => self.keep(self.event(at_ns, 0, kind, text), &mut tally.events),
+            NodeNews::Event { at_ns, kind, text } => {
+                self.keep_event(self.event_after_warmup(at_ns, 0, kind, text), &mut tally.events);
+            }
             NodeNews::OfNode { at_ns, length_ns, node, kind, text } => {
-                let event = self.event(at_ns, length_ns, kind, text);
-                self.keep(event.map(|event| RunEvent { node: Some(node), ..event }), &mut tally.events);
+                let event = self.event_after_warmup(at_ns, length_ns, kind, text);
+                self.keep_event(event.map(|event| RunEvent { node: Some(node), ..event }), &mut tally.events);
             }
             NodeNews::Caveat { node, text } => _ = tally.caveats.insert((node, text)),
             NodeNews::Used { at_ns, node, cpu_us, log_flushes } => {
-                let now = [cpu_us, log_flushes];
-                let Some((from_ns, before)) = tally.readings.insert(node, (at_ns, now)) else { return };
-                let end_ns = self.window_start_ns + self.timeline.window_ns;
-                let inside_ns = at_ns.min(end_ns).saturating_sub(from_ns.max(self.window_start_ns));
-                let share = inside_ns as f64 / at_ns.saturating_sub(from_ns).max(1) as f64;
-                for (sum, (before, now)) in
-                    tally.used.entry(node).or_default().iter_mut().zip(before.into_iter().zip(now))
-                {
-                    // The counters of a restarted node begin at zero.
-                    let more = before.zip(now).map(|(before, now)| now.checked_sub(before).unwrap_or(now));
-                    *sum = more.map(|more| sum.unwrap_or(0.0) + more as f64 * share).or(*sum);
-                }
+                self.add_usage(node, NodeReading { at_ns, counters: [cpu_us, log_flushes] }, tally);
             }
         }
     }
 
-    fn keep(&self, event: Option<RunEvent>, events: &mut RunEvents) {
+    /// Adds the growth of a node's counters since its previous reading. If only a part of that time lies in the window,
+    /// the growth counts in proportion.
+    fn add_usage(&self, node: u64, reading: NodeReading, tally: &mut RoundTally) {
+        let (at_ns, counters) = (reading.at_ns, reading.counters);
+        let Some(previous) = tally.readings.insert(node, reading) else { return };
+        let end_ns = self.window_start_ns + self.timeline.window_ns;
+        let inside_ns = at_ns.min(end_ns).saturating_sub(previous.at_ns.max(self.window_start_ns));
+        let share = inside_ns as f64 / at_ns.saturating_sub(previous.at_ns).max(1) as f64;
+        let sums = tally.used.entry(node).or_default();
+        for ((sum, before), now) in sums.iter_mut().zip(previous.counters).zip(counters) {
+            let (Some(before), Some(now)) = (before, now) else { continue };
+            // The counters of a restarted node begin at zero.
+            let growth = now.checked_sub(before).unwrap_or(now);
+            *sum = Some(sum.unwrap_or(0.0) + growth as f64 * share);
+        }
+    }
+
+    fn keep_event(&self, event: Option<RunEvent>, events: &mut RunEvents) {
         events.listed.extend(event);
         if events.listed.len() > 3 * EVENTS_MAX {
             // The operations that the newest ones hold up may not have ended.
@@ -180,15 +205,16 @@ impl Collector {
     }
 
     /// The part of an event that lies behind the warm-up.
-    fn event(&self, at_ns: u64, length_ns: u64, kind: EventKind, text: String) -> Option<RunEvent> {
+    fn event_after_warmup(&self, at_ns: u64, length_ns: u64, kind: EventKind, text: String) -> Option<RunEvent> {
         let end_ns = (at_ns + length_ns).checked_sub(self.window_start_ns)?;
         let since_ns = at_ns.saturating_sub(self.window_start_ns);
         Some(RunEvent::new(since_ns, end_ns - since_ns, kind, text))
     }
 
     /// Describes the last second, and begins the next.
-    fn line(&self, label: &str, now_ns: u64, tally: &mut RoundTally) -> String {
-        let (second, began_ns) = std::mem::replace(&mut tally.second, (Slice::default(), now_ns));
+    fn progress_line(&self, label: &str, now_ns: u64, tally: &mut RoundTally) -> String {
+        let second = std::mem::take(&mut tally.since_line);
+        let began_ns = std::mem::replace(&mut tally.last_line_ns, now_ns);
         let measured_s = now_ns.checked_sub(self.window_start_ns + SECOND_NS / 2).map(|ns| ns / SECOND_NS + 1);
         let phase = measured_s.map_or("warm-up".to_owned(), |seconds| format!("{seconds} s"));
         let rate = count(second.achieved as f64 * 1e9 / (now_ns - began_ns) as f64);
@@ -197,8 +223,8 @@ impl Collector {
         if latency.samples > 0 {
             line += &format!("  p50 {}  p99 {}  max {}", time(latency.p50), time(latency.p99), time(latency.max));
         }
-        let outstanding: usize = tally.threads.values().map(|thread| thread.0).sum();
-        let backlog: u64 = tally.threads.values().map(|thread| thread.1).sum();
+        let outstanding: usize = tally.threads.values().map(|thread| thread.outstanding).sum();
+        let backlog: u64 = tally.threads.values().map(|thread| thread.backlog).sum();
         for (name, number) in [("outstanding", outstanding as u64), ("behind", backlog), ("errors", second.errors)] {
             if number > 0 {
                 line += &format!("  {name} {}", count(number as f64));
@@ -208,9 +234,13 @@ impl Collector {
     }
 }
 
-fn add(interval: &mut Slice, operation: &Finished, count: u32) {
+fn add_to_slice(interval: &mut Slice, operation: &Finished, count: u32) {
     let latency_ns = operation.ended_ns.saturating_sub(operation.intended_ns);
-    *if operation.error.is_none() { &mut interval.achieved } else { &mut interval.errors } += u64::from(count);
+    if operation.error.is_none() {
+        interval.achieved += u64::from(count);
+    } else {
+        interval.errors += u64::from(count);
+    }
     if operation.error.is_none_or(|error| error.is_a_latency(latency_ns)) {
         interval.latencies.add(operation.kind, latency_ns, count);
     }

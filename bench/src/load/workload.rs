@@ -90,6 +90,14 @@ pub(crate) struct Planned {
     pub(crate) scan_keys: u32,
 }
 
+/// The buffers for the write that follows the get of a read-modify-write or compare-and-set.
+struct SecondStep {
+    key: [u8; KEY_BYTES],
+    value: Vec<u8>,
+    /// The value that a compare-and-set expects.
+    expected: Vec<u8>,
+}
+
 /// The operation stream: [`Workload::advance`] generates the next operation, and [`Workload::current`] returns it.
 pub struct Workload {
     options: WorkloadOptions,
@@ -103,8 +111,7 @@ pub struct Workload {
     /// The current value: in the pool, or in `numbered`.
     in_pool: Range<usize>,
     numbered: Vec<u8>,
-    /// Key, value and expected value of the latest second step.
-    second: ([u8; KEY_BYTES], Vec<u8>, Vec<u8>),
+    second: SecondStep,
     /// Numbered values made so far, earlier rounds included.
     pub(crate) writes: u64,
     /// Inserts made so far.
@@ -158,7 +165,7 @@ impl Workload {
             key,
             in_pool: 0..options.value_bytes,
             numbered: Vec::new(),
-            second: (key, Vec::new(), Vec::new()),
+            second: SecondStep { key, value: Vec::new(), expected: Vec::new() },
             inserts: 0,
             uncertain: BTreeSet::new(),
             turn: 0,
@@ -170,14 +177,15 @@ impl Workload {
     pub fn advance(&mut self) {
         let bits = self.random.next_u64();
         let (kind, key_number) = if self.options.deletes { self.next_delete() } else { self.next_of_mix(bits) };
-        let write = if kind.is_one_write() { self.next_write() } else { 0 };
-        self.set(kind, key_number, write, bits);
+        let write = if kind.is_one_write() { self.next_write_number() } else { 0 };
+        self.plan_operation(kind, key_number, write, bits);
     }
 
     /// Each thread deletes and writes keys of its own.
     fn next_delete(&mut self) -> (LoadKind, u64) {
         let own = self.own_keys();
-        let (round, position) = (self.turn / (own.end - own.start), self.turn % (own.end - own.start));
+        let own_count = own.end - own.start;
+        let (round, position) = (self.turn / own_count, self.turn % own_count);
         self.turn += 1;
         let kind = if round.is_multiple_of(2) { LoadKind::Delete } else { LoadKind::Put };
         (kind, scattered(own.start + position, self.stride, self.options.keys))
@@ -232,7 +240,7 @@ impl Workload {
     }
 
     /// A number that no other write of any thread has.
-    fn next_write(&mut self) -> u64 {
+    fn next_write_number(&mut self) -> u64 {
         self.writes += 1;
         self.variety.share.nth(self.writes - 1) + 1
     }
@@ -240,15 +248,15 @@ impl Workload {
     /// Makes a put of the key with this number, for preloading.
     pub fn put_of(&mut self, key_number: u64) {
         let bits = self.random.next_u64();
-        self.set(LoadKind::Put, key_number, 0, bits);
+        self.plan_operation(LoadKind::Put, key_number, 0, bits);
     }
 
     /// Makes a get of the key with this number.
     pub(crate) fn get_of(&mut self, key_number: u64) {
-        self.set(LoadKind::Get, key_number, 0, 0);
+        self.plan_operation(LoadKind::Get, key_number, 0, 0);
     }
 
-    fn set(&mut self, kind: LoadKind, key_number: u64, write: u64, bits: u64) {
+    fn plan_operation(&mut self, kind: LoadKind, key_number: u64, write: u64, bits: u64) {
         let (least, most) = (*self.blend.scan_keys.start(), *self.blend.scan_keys.end());
         let scan_keys = least + scale(bits << 32, u64::from(most - least + 1)) as u32;
         self.planned = Planned { kind, key_number, mark: 0, scan_keys };
@@ -288,8 +296,8 @@ impl Workload {
         key_number: u64,
         expected: Option<u64>,
     ) -> (u64, Operation<'_>, Option<&[u8]>) {
-        let mark = numbered_mark(key_number, self.next_write());
-        let (key, value, old) = &mut self.second;
+        let mark = numbered_mark(key_number, self.next_write_number());
+        let SecondStep { key, value, expected: old } = &mut self.second;
         write_digits(key, self.options.first_key + key_number);
         self.values.numbered(mark, value);
         let expected = expected.map(|expected| {
@@ -321,13 +329,13 @@ impl Workload {
 fn stride_over(keys: u64) -> u64 {
     // About the golden ratio, so that consecutive keys are far apart.
     let mut stride = (keys as f64 * 0.618) as u64 | 1;
-    while common_divisor(stride, keys) != 1 {
+    while greatest_common_divisor(stride, keys) != 1 {
         stride += 2;
     }
     stride
 }
 
-fn common_divisor(mut first: u64, mut second: u64) -> u64 {
+fn greatest_common_divisor(mut first: u64, mut second: u64) -> u64 {
     while second != 0 {
         (first, second) = (second, first % second);
     }

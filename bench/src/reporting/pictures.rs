@@ -22,6 +22,15 @@ const STEPS: [(WriteStep, &str, u32); 6] = [
     (WriteStep::Answer, "answer", 0x3d_4852),
 ];
 
+/// The colours of the bands that mark steal, other programs and disk stalls: grey, violet and orange.
+const STEAL_COLOUR: u32 = 0x5a_6675;
+const PROGRAMS_COLOUR: u32 = 0x5b_5f97;
+const DISK_COLOUR: u32 = 0xe6_9f00;
+/// The opacity of the bands for steal and other programs.
+const CPU_OPACITY: f64 = 0.1;
+/// The opacity of the bands for disk stalls.
+const DISK_OPACITY: f64 = 0.25;
+
 /// A system with its histograms and its intervals.
 pub(super) struct Plotted<'a> {
     pub(super) system: JudgedSystem<'a>,
@@ -34,9 +43,9 @@ fn event_mark(event: &RunEvent) -> Mark {
     let line = Mark::moment(event.kind.name(), event.kind as usize, event.at_s).with_text(&event.text);
     let to_s = event.at_s + event.length_s;
     match event.kind {
-        EventKind::Steal => line.band(to_s, 0x5a_6675, 0.1),
-        EventKind::OtherPrograms => line.band(to_s, 0x5b_5f97, 0.1),
-        EventKind::DiskStall => line.band(to_s, 0xe6_9f00, 0.25),
+        EventKind::Steal => line.band(to_s, STEAL_COLOUR, CPU_OPACITY),
+        EventKind::OtherPrograms => line.band(to_s, PROGRAMS_COLOUR, CPU_OPACITY),
+        EventKind::DiskStall => line.band(to_s, DISK_COLOUR, DISK_OPACITY),
         _ => line,
     }
 }
@@ -63,10 +72,10 @@ impl Plotted<'_> {
 
     /// Milliseconds over time. An interval without an answer is a gap if operations waited, which at a low rate they
     /// need not.
-    fn latency(&self, quantile: f64) -> Vec<(f64, f64)> {
+    fn latency_points(&self, quantile: f64) -> Vec<(f64, f64)> {
         let stalls = &self.system.findings.stalls_s;
         let point = |interval: &Placed<'_>| {
-            let at_s = middle(interval);
+            let at_s = midpoint_s(interval);
             if interval.latencies.is_empty() {
                 return stalls.iter().any(|[from, to]| (from..to).contains(&&at_s)).then_some((at_s, f64::NAN));
             }
@@ -75,13 +84,13 @@ impl Plotted<'_> {
         self.intervals.iter().filter_map(point).collect()
     }
 
-    fn per_second(&self, count: fn(&Placed<'_>) -> u64) -> Vec<(f64, f64)> {
+    fn rate_points(&self, count: fn(&Placed<'_>) -> u64) -> Vec<(f64, f64)> {
         let whole = self.intervals.iter().filter(|interval| interval.is_whole);
-        whole.map(|it| (middle(it), (count(it) as f64 / (it.span.end - it.span.start)).round())).collect()
+        whole.map(|it| (midpoint_s(it), (count(it) as f64 / (it.span.end - it.span.start)).round())).collect()
     }
 }
 
-fn middle(interval: &Placed<'_>) -> f64 {
+fn midpoint_s(interval: &Placed<'_>) -> f64 {
     f64::midpoint(interval.span.start, interval.span.end)
 }
 
@@ -105,7 +114,10 @@ pub(super) fn by_percentile(systems: &[Plotted<'_>]) -> Chart {
 pub(super) fn latency_over_time(systems: &[Plotted<'_>]) -> Chart {
     let shown = [("p99", 0.99), ("p50", 0.5), ("max", 1.0)].into_iter().take(if systems.len() == 1 { 3 } else { 2 });
     let lines = systems.iter().flat_map(|plotted| {
-        shown.clone().enumerate().map(|(dash, (name, quantile))| plotted.line(name, dash, plotted.latency(quantile)))
+        shown
+            .clone()
+            .enumerate()
+            .map(|(dash, (name, quantile))| plotted.line(name, dash, plotted.latency_points(quantile)))
     });
     let interval = time(systems[0].intervals.first().map_or(0.0, |first| first.span.end * 1e6));
     let caption =
@@ -116,9 +128,9 @@ pub(super) fn latency_over_time(systems: &[Plotted<'_>]) -> Chart {
 pub(super) fn throughput(systems: &[Plotted<'_>]) -> Chart {
     let mut lines = Vec::new();
     for plotted in systems {
-        lines.push(plotted.line("", 0, plotted.per_second(|interval| interval.slice.achieved)));
+        lines.push(plotted.line("", 0, plotted.rate_points(|interval| interval.slice.achieved)));
         if plotted.system.report.errors > 0 {
-            lines.push(plotted.line("errors", 2, plotted.per_second(|interval| interval.slice.errors)));
+            lines.push(plotted.line("errors", 2, plotted.rate_points(|interval| interval.slice.errors)));
         }
     }
     Chart { logarithmic: false, ..over_time(systems, "Throughput over time", "operations per second", lines) }
@@ -126,10 +138,10 @@ pub(super) fn throughput(systems: &[Plotted<'_>]) -> Chart {
 
 /// A heat map for each system that has latencies. All have the same rows.
 pub(super) fn heat_maps(systems: &[Plotted<'_>]) -> Vec<Block> {
-    let row = |ns: u64| ((ns.max(1) as f64).log10() * ROWS_PER_DECADE) as usize;
+    let row_of = |ns: u64| ((ns.max(1) as f64).log10() * ROWS_PER_DECADE) as usize;
     let filled = || systems.iter().flat_map(|it| &it.intervals).map(|it| &it.latencies).filter(|it| !it.is_empty());
-    let lowest = filled().map(|latencies| row(latencies.min())).min().unwrap_or(0);
-    let highest = filled().map(|latencies| row(latencies.max())).max().unwrap_or(0);
+    let lowest = filled().map(|latencies| row_of(latencies.min())).min().unwrap_or(0);
+    let highest = filled().map(|latencies| row_of(latencies.max())).max().unwrap_or(0);
     let ms: Vec<f64> = (lowest..=highest + 1).map(|row| 10_f64.powf(row as f64 / ROWS_PER_DECADE - 6.0)).collect();
     let map = |plotted: &Plotted<'_>| {
         let (mut seconds, mut counts) = (vec![0.0], vec![Vec::new(); highest - lowest + 1]);
@@ -140,7 +152,8 @@ pub(super) fn heat_maps(systems: &[Plotted<'_>]) -> Vec<Block> {
                 counts.iter_mut().for_each(|row| row.push(0));
             }
             for step in interval.latencies.iter_recorded() {
-                if let Some(count) = counts[row(step.value_iterated_to()).clamp(lowest, highest) - lowest].last_mut() {
+                let row = row_of(step.value_iterated_to()).clamp(lowest, highest) - lowest;
+                if let Some(count) = counts[row].last_mut() {
                     *count += step.count_at_value();
                 }
             }
@@ -159,8 +172,10 @@ pub(super) fn heat_maps(systems: &[Plotted<'_>]) -> Vec<Block> {
 pub(super) fn steps(report: &StepsReport) -> Block {
     let bars = [("median", &report.median), ("slowest 1%", &report.slowest)];
     let parts = STEPS.into_iter().map(|(step, name, colour)| {
-        let ms =
-            bars.map(|bar| bar.1.steps.iter().filter(|it| it.step == step).map(|it| it.mean_us / 1e3).sum::<f64>());
+        let ms = bars.map(|(_, class)| {
+            let on_each_node = class.steps.iter().filter(|it| it.step == step);
+            on_each_node.map(|it| it.mean_us / 1e3).sum::<f64>()
+        });
         json!({ "name": name, "colour": css(colour), "ms": ms })
     });
     let names = bars.map(|(name, class)| format!("{name}: {} ", time(class.mean_us)));

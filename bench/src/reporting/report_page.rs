@@ -14,15 +14,21 @@ use crate::watch::steps;
 
 /// The most rows of events.
 const ROWS_MAX: usize = 100;
+/// The last second of the year 9999, the latest time that `humantime` can format.
+const UNIX_S_MAX: u64 = 253_402_300_799;
+/// A ratio that differs from 1 by at most this much gets no colour, because rounds vary as much.
+const RATIO_NOISE: f64 = 0.1;
+/// The kinds of events that the machine causes, and not the nodes.
+const MACHINE_EVENTS: [EventKind; 3] = [EventKind::Steal, EventKind::DiskStall, EventKind::OtherPrograms];
 const HINT: &str = "Point at a plot for its values. Drag to zoom all plots over time, and double-click to go back. \
     A click in a legend hides or shows a series.";
 
 /// `met` has a sentence for each condition of `--fail-if` that is met.
 pub(super) fn page(report: &JudgedReport<'_>, systems: &[Plotted<'_>], met: &[String]) -> Page {
     let first = report.first;
-    let mut blocks = vec![Block::Note(table::head(report)), Block::Tiles(tiles(first))];
+    let mut blocks = vec![Block::Note(table::head(report)), Block::Tiles(headline_tiles(first))];
     let rivals = report.systems().skip(1).zip(report.ratios);
-    blocks.extend(rivals.map(|(rival, ratio)| Block::Tiles(ratios(first, rival, ratio))));
+    blocks.extend(rivals.map(|(rival, ratio)| Block::Tiles(ratio_tiles(first, rival, ratio))));
     blocks.extend(verdicts(report, met));
     blocks.extend(table::warnings(first).into_iter().map(Block::Warning));
 
@@ -42,9 +48,8 @@ pub(super) fn page(report: &JudgedReport<'_>, systems: &[Plotted<'_>], met: &[St
             rival.findings.verdict.iter().map(|sentence| format!("{}: {sentence}", rival.report.target.name()));
         blocks.extend(sentences.chain(table::warnings(rival)).map(Block::Warning));
     }
-    blocks.extend(report.systems().flat_map(events));
-    // The formatter knows no later time than the year 9999.
-    let started = UNIX_EPOCH + Duration::from_secs(report.run.started_unix_s.min(253_402_300_799));
+    blocks.extend(report.systems().flat_map(event_blocks));
+    let started = UNIX_EPOCH + Duration::from_secs(report.run.started_unix_s.min(UNIX_S_MAX));
     let started = format!("ringraft {}, started {}", report.run.version, humantime::format_rfc3339_seconds(started));
     blocks.push(Block::Heading("Run".to_owned()));
     blocks.extend([started, report.run.command.join(" "), table::host(report)].map(Block::Note));
@@ -55,7 +60,7 @@ fn tile(name: &str, value: String, detail: String) -> Tile {
     Tile { name: name.to_owned(), value, detail, tone: Tone::Plain }
 }
 
-fn tiles(JudgedSystem { report, findings }: JudgedSystem<'_>) -> Vec<Tile> {
+fn headline_tiles(JudgedSystem { report, findings }: JudgedSystem<'_>) -> Vec<Tile> {
     let offered = findings.asked_ops_s.map(|rate| format!("of {} offered", count(rate as f64)));
     let (latency, operations) = (report.latency_us, count(report.operations as f64));
     let errors = tile("errors", count(report.errors as f64), format!("of {operations} operations"));
@@ -69,11 +74,11 @@ fn tiles(JudgedSystem { report, findings }: JudgedSystem<'_>) -> Vec<Tile> {
 }
 
 /// The first system's figures divided by a rival's. Differences of up to a tenth get no colour: a round varies as much.
-fn ratios(first: JudgedSystem<'_>, rival: JudgedSystem<'_>, ratio: &Ratio) -> Vec<Tile> {
+fn ratio_tiles(first: JudgedSystem<'_>, rival: JudgedSystem<'_>, ratio: &Ratio) -> Vec<Tile> {
     let (name, theirs) = (rival.report.target.name(), rival.report);
     let rounds = theirs.rounds.len();
     let compared = |what: &str, ratio: Option<f64>, is_more_better: bool, theirs: String| {
-        let clear = ratio.filter(|ratio| (ratio - 1.0).abs() > 0.1);
+        let clear = ratio.filter(|ratio| (ratio - 1.0).abs() > RATIO_NOISE);
         let tone = clear.map_or(Tone::Plain, |ratio| Tone::of((ratio > 1.0) == is_more_better));
         let value = ratio.map_or("-".to_owned(), |ratio| format!("{ratio:.2}×"));
         // The rival's figure is of all rounds together, and would not fit a median.
@@ -123,18 +128,21 @@ fn verdicts(report: &JudgedReport<'_>, met: &[String]) -> Vec<Block> {
 }
 
 /// What the nodes did, one row each. What the machine did is only counted; the plots show it.
-fn events(system: JudgedSystem<'_>) -> Vec<Block> {
-    let (mut grid, mut shown) = (Grid::new(["event", "second"]), system.findings.events.clone());
-    let (all, of_machine) = (shown.sums(), [EventKind::Steal, EventKind::DiskStall, EventKind::OtherPrograms]);
-    shown.listed.retain(|event| !of_machine.contains(&event.kind));
-    shown.keep(ROWS_MAX, &system.findings.stalls_s.iter().map(|[from, to]| *from..*to).collect::<Vec<_>>());
+fn event_blocks(system: JudgedSystem<'_>) -> Vec<Block> {
+    let mut shown = system.findings.events.clone();
+    let all = shown.sums();
+    let stalls: Vec<_> = system.findings.stalls_s.iter().map(|[from, to]| *from..*to).collect();
+    shown.listed.retain(|event| !MACHINE_EVENTS.contains(&event.kind));
+    shown.keep(ROWS_MAX, &stalls);
+    let mut grid = Grid::new(["event", "second"]);
     shown.listed.iter().for_each(|event| grid.row([event.text.clone(), format!("{:.2}", event.at_s)]));
-    let counted = all.iter().filter(|sum| of_machine.contains(sum.0) || shown.unlisted.contains_key(sum.0));
+    let counted = all.iter().filter(|&(kind, _)| MACHINE_EVENTS.contains(kind) || shown.unlisted.contains_key(kind));
     let counted = counted.map(|(kind, (number, seconds))| {
         let lasted = if *seconds > 0.0 { format!(", for {seconds:.2} s") } else { String::new() };
         let some = if shown.unlisted.contains_key(kind) { "; only the most important are shown" } else { "" };
         Block::Note(format!("{number} x {}{lasted} in all{some}", kind.name()))
     });
     let heading = (!all.is_empty()).then(|| Block::Heading(format!("Events of {}", system.report.target.name())));
-    heading.into_iter().chain((!grid.rows.is_empty()).then_some(Block::Table(grid))).chain(counted).collect()
+    let table = (!grid.rows.is_empty()).then_some(Block::Table(grid));
+    heading.into_iter().chain(table).chain(counted).collect()
 }

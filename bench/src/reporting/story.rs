@@ -30,6 +30,10 @@ const SAMPLE_S: f64 = 0.1;
 const COARSE_S: f64 = 5.0;
 /// In a closed loop all operations queue, so the p99 counts as a tail only above this multiple of the median.
 const TAIL_RATIO: f64 = 3.0;
+/// A cause is named if it delayed at least this fraction of the tail.
+const CAUSE_TAIL_SHARE_MIN: f64 = 0.1;
+/// A disturbance that lasts for this percentage of the run can delay half of the slowest 1% of the operations.
+const DISTURBED_PERCENT_MIN: f64 = 0.5;
 
 const ORDERED: &str = "--steal took the cores";
 const STEAL: &str = "the host took processor time away (steal)";
@@ -65,19 +69,44 @@ struct Blame {
     waited: String,
 }
 
-/// The causes of at least some size, the largest first.
-fn largest(sizes: impl IntoIterator<Item = (&'static str, f64)>, least: f64) -> Vec<&'static str> {
-    let mut sizes: Vec<_> = sizes.into_iter().filter(|cause| cause.1 > 0.0 && cause.1 >= least).collect();
-    sizes.sort_by(|one, other| other.1.total_cmp(&one.1));
-    sizes.into_iter().map(|cause| cause.0).collect()
+/// How well the times of a background task coincide with those of the tail.
+struct TaskOverlap {
+    /// The task and its nodes, in words.
+    task: String,
+    /// The fraction of the tail that ended while the task ran.
+    tail_share: f64,
+    /// The fraction of the intervals in which the task ran.
+    time_share: f64,
 }
 
-fn overlap(event: &RunEvent, from_s: f64, to_s: f64) -> f64 {
+impl TaskOverlap {
+    /// Whether at least half of the tail ended during the task, and at least twice as often as outside it. A task that
+    /// ran for more than 90% of the time explains nothing.
+    fn explains_tail(&self) -> bool {
+        let (tail, time) = (self.tail_share, self.time_share);
+        let is_twice_as_frequent = tail * (1.0 - time) >= 2.0 * (1.0 - tail) * time;
+        tail >= 0.5 && time <= 0.9 && is_twice_as_frequent
+    }
+
+    /// How much more of the tail ended during the task than its duration would account for.
+    fn excess(&self) -> f64 {
+        self.tail_share - self.time_share
+    }
+}
+
+/// The causes whose size is positive and at least `least`, the largest first.
+fn largest_causes(sizes: impl IntoIterator<Item = (&'static str, f64)>, least: f64) -> Vec<&'static str> {
+    let mut sizes: Vec<_> = sizes.into_iter().filter(|(_, size)| *size > 0.0 && *size >= least).collect();
+    sizes.sort_by(|(_, one), (_, other)| other.total_cmp(one));
+    sizes.into_iter().map(|(cause, _)| cause).collect()
+}
+
+fn overlap_s(event: &RunEvent, from_s: f64, to_s: f64) -> f64 {
     ((event.at_s + event.length_s).min(to_s) - event.at_s.max(from_s)).max(0.0)
 }
 
 /// Such as `node 1` or `nodes 1, 2 and 3`.
-fn nodes_of(events: &[&RunEvent]) -> String {
+fn node_names(events: &[&RunEvent]) -> String {
     let nodes: BTreeSet<u64> = events.iter().filter_map(|event| event.node).collect();
     match nodes.iter().map(u64::to_string).collect::<Vec<_>>().as_slice() {
         [] => "a node".to_owned(),
@@ -92,7 +121,7 @@ impl Evidence<'_> {
         let stalls_s = stalls.iter().map(|stall| [stall.span.start, stall.span.end].map(rounded)).collect();
         stalls.sort_by(|one, other| length(&other.longest).total_cmp(&length(&one.longest)));
         let mut sentences: Vec<String> =
-            stalls.iter().take(STALLS_DESCRIBED_MAX).map(|stall| self.of_stall(stall)).collect();
+            stalls.iter().take(STALLS_DESCRIBED_MAX).map(|stall| self.stall_sentence(stall)).collect();
         match unlisted.saturating_add(stalls.len().saturating_sub(STALLS_DESCRIBED_MAX) as u64) {
             0 => {}
             1 => sentences.push("there was one more stall, a shorter one".to_owned()),
@@ -107,9 +136,10 @@ impl Evidence<'_> {
             self.share_of_tail(is_stalled) >= 0.5
         };
         let blame = if self.is_coarse() && !is_from_stalls { self.blame_by_time() } else { self.blame_by_waits() };
-        let of_tail = self.of_tail(is_from_stalls, &blame);
+        let of_tail = self.tail_sentence(is_from_stalls, &blame);
         sentences.extend(of_tail.clone().filter(|_| !is_from_stalls));
-        sentences.extend(self.of_background().filter(|_| self.has_tail() && !is_from_stalls && !self.is_coarse()));
+        sentences
+            .extend(self.background_sentence().filter(|_| self.has_tail() && !is_from_stalls && !self.is_coarse()));
         Story { sentences, stalls_s, of_tail, disturbances: if self.has_tail() { blame.causes } else { Vec::new() } }
     }
 
@@ -159,17 +189,18 @@ impl Evidence<'_> {
         })
     }
 
-    fn of_stall(&self, stall: &Stall) -> String {
+    fn stall_sentence(&self, stall: &Stall) -> String {
         let Range { start, end } = stall.span;
-        let mut clauses = self.of_nodes(stall);
-        let of_machine = self.of_machine(&stall.longest).join(" and ");
-        if clauses.is_empty() {
+        let mut clauses = self.node_clauses(stall);
+        let is_from_nodes = !clauses.is_empty();
+        let causes = self.machine_causes(&stall.longest).join(" and ");
+        if !is_from_nodes {
             let verb = if stall.has_gap { "stalled" } else { "were late" };
             clauses.push(format!("answers {verb} from {start:.1} s to {end:.1} s"));
         }
-        let cause = match (of_machine.is_empty(), self.not_the_machine()) {
-            (false, _) => format!(", while {of_machine}"),
-            (true, Some(not)) if self.of_nodes(stall).is_empty() => format!(", and {not} it"),
+        let cause = match (causes.is_empty(), self.machine_ruled_out()) {
+            (false, _) => format!(", while {causes}"),
+            (true, Some(not)) if !is_from_nodes => format!(", and {not} it"),
             (true, _) => String::new(),
         };
         let failed =
@@ -194,7 +225,7 @@ impl Evidence<'_> {
     }
 
     /// The silences and elections that belong to a stall.
-    fn of_nodes(&self, stall: &Stall) -> Vec<String> {
+    fn node_clauses(&self, stall: &Stall) -> Vec<String> {
         let is_cause = |event: &&RunEvent| {
             let begins = |at_s: f64| (event.at_s - at_s).abs() <= NODE_SLACK_S;
             (begins(stall.span.start) || begins(stall.longest.start)) && event.length_s >= length(&stall.longest) / 2.0
@@ -205,10 +236,10 @@ impl Evidence<'_> {
         let elected: Vec<&RunEvent> = self.events(EventKind::Election).filter(|it| during.contains(&it.at_s)).collect();
         // A silence counts from the last sign of life, which may be earlier than the last answer to the load.
         let went = silent.first().map(|first| match first.at_s.max(stall.span.start) {
-            _ if first.at_s == 0.0 => format!("{} went silent in the warm-up", nodes_of(&silent)),
-            at_s => format!("{} went silent at {at_s:.1} s", nodes_of(&silent)),
+            _ if first.at_s == 0.0 => format!("{} went silent in the warm-up", node_names(&silent)),
+            at_s => format!("{} went silent at {at_s:.1} s", node_names(&silent)),
         });
-        let took = elected.last().map(|last| format!("{} took over at {:.1} s", nodes_of(&elected), last.at_s));
+        let took = elected.last().map(|last| format!("{} took over at {:.1} s", node_names(&elected), last.at_s));
         // A client leaves a leader that is paused, not dead, only after a time limit of its own.
         let is_late = |last: &&&RunEvent| stall.longest.end > last.at_s + NODE_SLACK_S && self.is_answered_after(stall);
         let back = elected.last().filter(is_late).map(|_| format!("answers were back at {:.1} s", stall.longest.end));
@@ -216,16 +247,16 @@ impl Evidence<'_> {
     }
 
     /// What the machine did that accounts for a wait, the largest cause first.
-    fn of_machine(&self, wait: &Range<f64>) -> Vec<&'static str> {
+    fn machine_causes(&self, wait: &Range<f64>) -> Vec<&'static str> {
         let (from_s, to_s) = (wait.start - SAMPLE_S, wait.end + SAMPLE_S);
-        let stolen = |event: &RunEvent| overlap(event, from_s, to_s) * event.percent.unwrap_or(0.0) / 100.0;
+        let stolen = |event: &RunEvent| overlap_s(event, from_s, to_s) * event.percent.unwrap_or(0.0) / 100.0;
         // What is taken all the time slows every operation, and cannot be why this one waited for so long.
         let usual_s = length(wait) * self.system.steal_percent.unwrap_or(0.0) / 100.0;
         let stolen_s = self.events(EventKind::Steal).map(stolen).sum::<f64>() - usual_s;
         let ordered_s = 2.0 * SAMPLE_S * f64::from(self.steal_ordered_percent.unwrap_or(0)) / 100.0;
-        let flushing_s = self.events(EventKind::DiskStall).map(|event| overlap(event, wait.start, wait.end)).sum();
+        let flushing_s = self.events(EventKind::DiskStall).map(|event| overlap_s(event, wait.start, wait.end)).sum();
         let crowded_s = self.events(EventKind::OtherPrograms).map(stolen).sum::<f64>();
-        largest(
+        largest_causes(
             [(ORDERED, ordered_s), (STEAL, stolen_s), (PROGRAMS, crowded_s), (DISK, flushing_s)],
             length(wait) / 3.0,
         )
@@ -233,14 +264,16 @@ impl Evidence<'_> {
 
     /// The share of the cores that such events took while they lasted.
     fn share_of_cores(&self, kind: EventKind) -> f64 {
-        let add =
-            |sum: (f64, f64), it: &RunEvent| (sum.0 + it.length_s * it.percent.unwrap_or(0.0), sum.1 + it.length_s);
-        let (taken, length_s) = self.events(kind).fold((0.0, 0.0), add);
-        taken / 100.0 / length_s.max(SAMPLE_S)
+        let (mut percent_seconds, mut length_s) = (0.0_f64, 0.0_f64);
+        for event in self.events(kind) {
+            percent_seconds += event.length_s * event.percent.unwrap_or(0.0);
+            length_s += event.length_s;
+        }
+        percent_seconds / 100.0 / length_s.max(SAMPLE_S)
     }
 
     /// The start of a clause that clears the machine; `None` if that was not watched.
-    fn not_the_machine(&self) -> Option<&'static str> {
+    fn machine_ruled_out(&self) -> Option<&'static str> {
         // The files of a release do not say how long its events lasted.
         if self.events(EventKind::Steal).chain(self.events(EventKind::DiskStall)).any(|event| event.length_s == 0.0) {
             return None;
@@ -253,12 +286,13 @@ impl Evidence<'_> {
     }
 
     /// The share of the slowest 1% of the operations that ended in such intervals.
-    fn share_of_tail(&self, is_such: impl Fn(&Placed<'_>) -> bool) -> f64 {
+    fn share_of_tail(&self, is_selected: impl Fn(&Placed<'_>) -> bool) -> f64 {
         // A little less, because the report's p99 is rounded.
         let p99_ns = (self.system.latency_us.p99 * 999.0) as u64;
         let slow = |interval: &Placed<'_>| interval.latencies.count_between(p99_ns, u64::MAX);
         let all: u64 = self.intervals.iter().map(slow).sum();
-        self.intervals.iter().filter(|interval| is_such(interval)).map(slow).sum::<u64>() as f64 / all.max(1) as f64
+        let selected: u64 = self.intervals.iter().filter(|interval| is_selected(interval)).map(slow).sum();
+        selected as f64 / all.max(1) as f64
     }
 
     fn has_tail(&self) -> bool {
@@ -267,60 +301,65 @@ impl Evidence<'_> {
     }
 
     /// The background task whose time fits that of the slowest operations best.
-    fn of_background(&self) -> Option<String> {
+    fn background_sentence(&self) -> Option<String> {
         let tasks: BTreeSet<&str> = self.events(EventKind::Background).map(|event| &*event.text).collect();
-        let shares = tasks.into_iter().map(|task| {
+        let overlaps = tasks.into_iter().map(|task| {
             let events: Vec<&RunEvent> =
                 self.events(EventKind::Background).filter(|event| event.text == task).collect();
             let is_during =
-                |it: &Placed<'_>| events.iter().any(|event| overlap(event, it.span.start, it.span.end) > 0.0);
-            let of_time = self.intervals.iter().filter(|it| is_during(it)).count() as f64 / self.intervals.len() as f64;
-            (self.share_of_tail(is_during), of_time, format!("{task} on {}", nodes_of(&events)))
+                |it: &Placed<'_>| events.iter().any(|event| overlap_s(event, it.span.start, it.span.end) > 0.0);
+            let intervals_during = self.intervals.iter().filter(|it| is_during(it)).count();
+            TaskOverlap {
+                task: format!("{task} on {}", node_names(&events)),
+                tail_share: self.share_of_tail(is_during),
+                time_share: intervals_during as f64 / self.intervals.len() as f64,
+            }
         });
-        let fitting = shares
-            .filter(|(tail, time, _)| *tail >= 0.5 && *time <= 0.9 && tail * (1.0 - time) >= 2.0 * (1.0 - tail) * time);
-        let (tail, time, task) = fitting.max_by(|one, other| (one.0 - one.1).total_cmp(&(other.0 - other.1)))?;
-        let (tail, time) = (tail * 100.0, time * 100.0);
+        let fitting = overlaps.filter(TaskOverlap::explains_tail);
+        let best = fitting.max_by(|one, other| one.excess().total_cmp(&other.excess()))?;
+        let (tail, time, task) = (best.tail_share * 100.0, best.time_share * 100.0, best.task);
         Some(format!(
             "{tail:.0}% of the slowest operations fell in the {time:.0}% of the run with this background work: {task}"
         ))
     }
 
     fn blame_by_waits(&self) -> Blame {
-        let all: BTreeSet<&str> = self.intervals.iter().flat_map(|it| self.of_machine(&it.wait)).collect();
-        let frequent =
-            all.into_iter().filter(|cause| self.share_of_tail(|it| self.of_machine(&it.wait).contains(cause)) >= 0.1);
+        let all: BTreeSet<&str> = self.intervals.iter().flat_map(|it| self.machine_causes(&it.wait)).collect();
+        let frequent = all.into_iter().filter(|cause| {
+            self.share_of_tail(|it| self.machine_causes(&it.wait).contains(cause)) >= CAUSE_TAIL_SHARE_MIN
+        });
         let mut causes: Vec<&str> = frequent.collect();
         causes.sort_by_cached_key(|cause| {
-            (self.share_of_tail(|it| self.of_machine(&it.wait).first() == Some(cause)) * -1e6) as i64
+            (self.share_of_tail(|it| self.machine_causes(&it.wait).first() == Some(cause)) * -1e6) as i64
         });
-        let share = self.share_of_tail(|it| !self.of_machine(&it.wait).is_empty());
+        let share = self.share_of_tail(|it| !self.machine_causes(&it.wait).is_empty());
         let waited = format!("{:.0}% of the slowest operations waited while {}", share * 100.0, causes.join(", or "));
         Blame { causes, share: Some(share), waited }
     }
 
     /// What lasts for 0.5% of the time can delay half of the slowest operations.
     fn blame_by_time(&self) -> Blame {
-        let of = |kind| (100.0 * self.share_of_time(kind), self.share_of_cores(kind));
+        let time_and_cores = |kind| (100.0 * self.share_of_time(kind), self.share_of_cores(kind));
         let sizes = BTreeMap::from([
             (ORDERED, (self.steal_ordered_percent.map_or(0.0, f64::from), 1.0)),
-            (STEAL, of(EventKind::Steal)),
-            (PROGRAMS, of(EventKind::OtherPrograms)),
+            (STEAL, time_and_cores(EventKind::Steal)),
+            (PROGRAMS, time_and_cores(EventKind::OtherPrograms)),
             (DISK, (self.system.machine.as_ref().and_then(|machine| machine.disk_stalled_percent).unwrap_or(0.0), 1.0)),
         ]);
-        let lasting = sizes.iter().filter(|(_, (percent, _))| *percent >= 0.5);
-        let causes = largest(lasting.map(|(cause, (percent, share))| (*cause, percent * share)), 0.0);
+        let lasting = sizes.iter().filter(|(_, (percent, _))| *percent >= DISTURBED_PERCENT_MIN);
+        let causes = largest_causes(lasting.map(|(cause, (percent, share))| (*cause, percent * share)), 0.0);
         let each: Vec<String> =
             causes.iter().map(|cause| format!("{cause} in {:.1}% of the time", sizes[cause].0)).collect();
         Blame { causes, share: None, waited: each.join(", and ") }
     }
 
     fn share_of_time(&self, kind: EventKind) -> f64 {
-        self.sums.get(&kind).zip(self.intervals.last()).map_or(0.0, |(sum, last)| (sum.1 / last.span.end).min(1.0))
+        let (Some((_, seconds)), Some(last)) = (self.sums.get(&kind), self.intervals.last()) else { return 0.0 };
+        (seconds / last.span.end).min(1.0)
     }
 
     /// The steps of the slowest puts are no cause if those puts waited for a stall, which `is_from_stalls` says.
-    fn of_tail(&self, is_from_stalls: bool, Blame { causes, share, waited }: &Blame) -> Option<String> {
+    fn tail_sentence(&self, is_from_stalls: bool, Blame { causes, share, waited }: &Blame) -> Option<String> {
         let latency = &self.system.latency_us;
         if !self.has_tail() {
             return None;
@@ -331,7 +370,7 @@ impl Evidence<'_> {
             self.system.steps.as_ref().filter(|steps| steps.writes as u64 >= latency.samples / 4 && !is_from_stalls);
         let step = steps.and_then(slowest_waited_for);
         let step = step.map(|step| format!("the slowest 1% of the puts waited longest for this: {step}"));
-        let unexplained = match (causes.is_empty(), self.not_the_machine()) {
+        let unexplained = match (causes.is_empty(), self.machine_ruled_out()) {
             (false, _) if share.is_none() => format!("this machine may have a part in the p99 of {p99}: {waited}"),
             (false, _) if *share >= Some(0.5) => {
                 return Some(format!("this machine can explain the p99 of {p99}: {waited}"));

@@ -5,8 +5,9 @@
 //!   all groups    the entries after that mark, in the order of the old log
 //!   per group     the newer marks
 //! ```
-//! Invariant: a replica starts from the new log as it would from the old one, with the same term, vote, floor, snapshots
-//! and entries after them.
+//! Invariant: a replica starts from the new log as it would from the old one, with the same term, vote, floor,
+//! snapshots and entries after them. The *floor* is the entry up to which earlier logs of the replica may have been
+//! acknowledged.
 
 use crate::disk::Disk;
 use crate::error::WalError;

@@ -172,6 +172,7 @@ impl ValidConfig {
         hard_state_bytes(groups, groups, self.block_bytes) + groups * carried
     }
 
+    /// The blocks at the end of the active segment that entries may not use when no other segment is ready.
     pub(crate) fn reserved_blocks(&self) -> u64 {
         (self.segment_blocks() / 8).min(RESERVED_BLOCKS_MAX)
     }

@@ -161,7 +161,7 @@ fn read_segment(directory: &Path, meta: &Meta, file: FileNumber) -> Result<Vec<u
         _ => failed(&path)(error),
     })?;
     let mut image = Vec::with_capacity(meta.segment_bytes as usize);
-    // One byte more than expected shows a file that grew.
+    // Read one byte more than expected, to detect a file that has grown.
     opened.take(meta.segment_bytes + 1).read_to_end(&mut image).map_err(failed(&path))?;
     Ok(image)
 }

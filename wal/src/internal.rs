@@ -1,4 +1,4 @@
-//! What only the other crates of this repository use. It is no part of the promise.
+//! What only the other crates of this repository use. The promise of compatibility between releases does not cover it.
 
 pub use crate::carry::{Carried, LOST};
 pub use crate::directory::checks::{DSYNC, lacks_direct_io};

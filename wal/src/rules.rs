@@ -4,8 +4,8 @@ use crate::disk::{DiskError, Done, FileNumber, OpenStep};
 use crate::format::batch::BatchHeader;
 use crate::format::record::{Beginning, HardState, RecordKind, SnapshotMark};
 
-/// A batch is flushed only if its write succeeded. No error is passed over: after a failed flush nobody knows
-/// what the file holds (Rebello 2020).
+/// Marks a batch as flushed if its write succeeded, and otherwise poisons the WAL. No error is ignored: after a failed
+/// flush nobody knows what the file holds (Rebello 2020).
 #[inline]
 pub(crate) fn finish_flush<B>(write: Result<Done<B>, DiskError>, flushed: &mut bool, poison: &mut Option<DiskError>) {
     match write {
@@ -14,8 +14,10 @@ pub(crate) fn finish_flush<B>(write: Result<Done<B>, DiskError>, flushed: &mut b
     }
 }
 
-/// A copy of a file may share its blocks, on XFS and btrfs, so overwriting them needs space. A direct write that has found
-/// none has dropped nothing from a cache, and is safe to repeat as a whole.
+/// Whether a failed write may be repeated, which is so only if the disk was full.
+///
+/// Even an overwrite can need space: on XFS and btrfs, a file may share its blocks with a copy. A direct write that
+/// found no space has dropped nothing from a cache, so it is safe to repeat as a whole.
 #[inline]
 pub(crate) fn may_write_again(error: &DiskError) -> bool {
     *error == DiskError::NoSpace
@@ -58,7 +60,8 @@ pub(crate) fn is_corruption(last_intact_sequence: u64, durable_sequence: u64) ->
     durable_sequence > last_intact_sequence
 }
 
-/// Damage that erases the end of a log erases the headers that would reveal it. The note outside the segments still does.
+/// The highest batch that is known to have been durable, from the batch headers or from `wal.reach` (the note). Damage
+/// that erases the end of a log also erases the headers that would reveal it, but the note is outside the segments.
 #[inline]
 pub(crate) fn known_durable(by_headers: u64, by_note: u64) -> u64 {
     by_headers.max(by_note)
@@ -86,8 +89,9 @@ pub(crate) enum ReplicaState {
 }
 
 /// The state that is carried from a replica's old log into its new one, in the order of writing. The new log keeps the
-/// floor in the beginning, because earlier logs of the replica may have acknowledged entries up to there (thesis
-/// 4.2.1). The new log also keeps the vote, or the replica could vote twice in a term (Raft figure 2).
+/// beginning with its term and index (the *floor*), because earlier logs of the replica may have acknowledged entries
+/// up to there (thesis 4.2.1). The new log also keeps the vote, or the replica could vote twice in a term (Raft figure
+/// 2).
 #[inline]
 pub(crate) fn carried_state(
     beginning: Option<Beginning>,

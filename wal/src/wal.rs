@@ -93,7 +93,7 @@ pub struct Stats {
     pub segments_recycled: u64,
     /// Times a segment was needed and none was ready.
     pub pool_empty: u64,
-    /// The last attempt to make a segment met a full disk.
+    /// Whether the disk lacks the space for a segment file that is needed, or for the write of a batch.
     pub disk_full: bool,
 }
 
@@ -105,9 +105,10 @@ pub(crate) struct QueuedBatch<D: Disk> {
     pub(crate) done: bool,
 }
 
-/// A cached batch is rarely smaller than this. It sizes the list of batches up front, because growing the list by
-/// copying would cause a pause. The memory is not touched until it is used.
+/// A cached batch is rarely smaller than this many bytes. The estimate sizes the list of batches up front, because
+/// growing the list by copying would cause a pause. The memory is not touched until it is used.
 const CACHED_BATCH_BYTES: usize = 512;
+/// The most batches for which that list is sized up front.
 const CACHED_BATCHES_MAX: usize = 1 << 17;
 
 /// The write-ahead log of one shard.
@@ -116,8 +117,9 @@ pub struct Wal<D: Disk> {
     pub(crate) config: ValidConfig,
     pub(crate) identity: u32,
     pub(crate) groups: Groups,
-    /// The batches in flight whose writes have found no space, and have not succeeded since.
+    /// The sequences of the batches in flight whose write failed for lack of disk space, and has not succeeded since.
     pub(crate) refused: Vec<u64>,
+    /// Whether such a write is retried at a later tick. Otherwise it poisons the WAL.
     pub(crate) repeats_refused: bool,
     pub(crate) segments: Segments,
     pub(crate) buffers: Buffers<D>,
@@ -135,10 +137,12 @@ pub struct Wal<D: Disk> {
     pub(crate) packs: Packs,
     pub(crate) waiting_bytes: usize,
     pub(crate) tickets: Tickets,
-    /// The number of idle marks after the newest record.
+    /// The number of durability marks after the newest record. They are empty batches that declare the earlier ones
+    /// durable.
     pub(crate) marks: u32,
     /// The newest batch at the last tick, and for how many ticks it has been durable and the newest.
     pub(crate) idle: (u64, u32),
+    /// The first fatal disk error. Once it is set the WAL is *poisoned*, and accepts nothing more.
     pub(crate) poison: Option<DiskError>,
     pub(crate) reach: ReachNotes,
     pub(crate) reader: EntryReader,
@@ -208,7 +212,7 @@ impl<D: Disk> Wal<D> {
         }
     }
 
-    /// The batch the newest record is in.
+    /// The sequence of the batch that holds the newest record.
     #[must_use]
     pub fn accepted_sequence(&self) -> u64 {
         self.next_sequence - 1

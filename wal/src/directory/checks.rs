@@ -22,6 +22,7 @@ use crate::snapshots::{PART_SUFFIX, SnapshotFile, SnapshotName};
 pub const DSYNC: OFlags = OFlags::from_bits_retain(libc::O_DSYNC.cast_unsigned());
 
 const LOCK_NAME: &str = "wal.lock";
+/// The file systems that keep their data only in memory.
 const IN_MEMORY: [&str; 3] = ["tmpfs", "ramfs", "devtmpfs"];
 const PROBE_NAME: &str = "wal.probe";
 /// `wal.meta` and snapshots are written in units of this size, whatever `block_bytes` is.
@@ -136,7 +137,8 @@ pub fn check_direct_io(directory: &Path, block_bytes: usize) -> Result<(), OpenE
     if IN_MEMORY.contains(&file_system.as_str()) {
         return Err(refused());
     }
-    // A full XFS cannot even create an empty file, so an existing log is checked by its own.
+    // Try `O_DIRECT` on the existing `wal.meta` before creating a probe file: a full XFS cannot even create an empty
+    // file.
     let (path, mut options) = (directory.join(PROBE_NAME), File::options());
     let existing = options.read(true).custom_flags(libc::O_DIRECT).open(directory.join(meta::FILE_NAME));
     let opened = existing.or_else(|_| options.create(true).truncate(true).write(true).open(&path));

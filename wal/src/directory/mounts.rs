@@ -48,13 +48,14 @@ pub fn file_system_of(directory: &Path) -> String {
     own_mount(directory).map_or_else(|| String::from("unknown"), |mount| mount.kind)
 }
 
-/// Names the file system of an existing directory if it takes a log, but ignores its flushes.
+/// Describes the file system of an existing directory if it accepts a log but ignores flushes; otherwise `None`.
 #[must_use]
 pub fn ignored_flushes(directory: &Path) -> Option<&'static str> {
     if own_mount(directory).filter(|mount| mount.kind == "overlay")?.is_volatile {
         return Some("a volatile overlay");
     }
-    // A container cannot see the mount of the upper layer. But the overlay passes its sizes on, and ramfs reports none.
+    // Detect an upper layer in memory by the sizes that the overlay passes on, because a container cannot see that
+    // layer's mount. tmpfs gives an empty directory a typical size, and ramfs reports no blocks.
     let probe = directory.join(".ringraft-probe");
     fs::create_dir(&probe).ok(); // a crash may have left it
     let is_tmpfs = fs::metadata(&probe).is_ok_and(|found| found.len() == TMPFS_DIRECTORY_BYTES);

@@ -28,7 +28,7 @@ pub(crate) const SNAPSHOT_MARK_BYTES: usize = HEADER_BYTES + 24;
 pub(crate) const BEGINNING_BYTES: usize = HEADER_BYTES + 8;
 /// This record is the second copy of a hard state.
 pub(crate) const FLAG_COPY: u8 = 1;
-/// This snapshot mark or beginning was written before, in an earlier segment.
+/// This snapshot mark or beginning is repeated from an earlier segment, so it voids no entries.
 pub(crate) const FLAG_CARRIED: u8 = 2;
 /// This entry carries a configuration of its group; it has no requests.
 pub const FLAG_MEMBERSHIP: u8 = 4;
@@ -346,7 +346,7 @@ pub(crate) fn write_pad(out: &mut [u8], bytes: usize) {
 pub struct HardState {
     /// The latest term seen.
     pub current_term: u64,
-    /// The node voted for in it.
+    /// The node that got this replica's vote in that term.
     pub voted_for: Option<u64>,
 }
 
@@ -415,7 +415,7 @@ pub struct Beginning {
     pub held: bool,
     /// Term of the entry up to which the earlier logs of this replica may have been acknowledged; 0 if there was none.
     pub term: u64,
-    /// Its index.
+    /// Index of that entry.
     pub index: u64,
     /// The log is still the first one of this replica: it lost its end, and never began anew.
     pub is_first: bool,
@@ -450,7 +450,8 @@ pub(crate) fn seal(view: &RecordView<'_>) -> Result<(u32, u64), RecordError> {
     Ok((read_u32(view.payload, 0), read_u64(view.payload, 8)))
 }
 
-/// Checksum and length: what a batch's digest covers.
+/// The first eight bytes of a record: its checksum and its length. A batch's `records_crc` is computed over these
+/// bytes.
 pub(crate) fn head(record: &[u8]) -> [u8; 8] {
     let mut head = [0; 8];
     head.copy_from_slice(&record[..8]);

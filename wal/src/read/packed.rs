@@ -51,7 +51,7 @@ pub(crate) struct Packs {
 }
 
 impl Packs {
-    /// Whether a batch of `used` bytes is worth copying.
+    /// Whether a batch of `used` bytes is small enough to be worth copying into a chunk.
     pub(crate) fn pays(used: usize) -> bool {
         used <= PACKED_BYTES_MAX
     }

@@ -25,7 +25,8 @@ struct ChainSegment {
     last_sequence: u64,
 }
 
-/// A break in the chain from one segment downward. The damage is at the end of the scan that it refers to.
+/// The point where the chain breaks when it is followed from one segment to older ones. The damage is after the last
+/// intact batch of the scan at `scan_index`.
 struct Break {
     scan_index: usize,
     sequence: u64,
@@ -53,10 +54,12 @@ pub(super) fn link(
             }
         }
     }
-    // A value can imitate an unsalted header. All real ones are older than any salted batch, so they add nothing to it.
+    // A client's value can imitate an unsalted header, so such claims count only if the log does not end with a salted
+    // batch. If it does, all real unsalted headers are older than that batch and prove nothing more.
     if !parts.first().is_some_and(|part| scans[part.scan_index].ends_salted()) {
         scans.iter_mut().for_each(SegmentScan::trust_unsalted_claims);
-        // No batch of this log confirms the salt. A wrong `wal.meta` must not hide what was written after the conversion.
+        // No batch of this log confirms the salt in `wal.meta`. If a header has another salt, refuse the log: a wrong
+        // `wal.meta` must not hide the batches that were written after the conversion to version 2.
         let hidden = scans.iter().find_map(|scan| Some((scan.file, scan.other_salt_block?)));
         if let Some((file, block)) = hidden {
             return Err(RecoveryError::Version { file, offset: block * config.block_bytes as u64, version: VERSION });
@@ -90,8 +93,11 @@ pub(super) fn link(
     assemble(config, scans, &parts, file_count)
 }
 
-/// Whether these scans hold a whole log that needs no segment up to `segment_id`, and nothing suggests that it went on: it
-/// ends within a segment where `wal.reach` says, but for durability marks. In any other case every file is evidence.
+/// Whether recovery may skip the unread files, whose segment ids are at most `segment_id`.
+///
+/// That requires that `scans` hold an unbroken log that needs none of those segments, and that nothing suggests that
+/// the log went on. So the log must end inside a segment, with only durability marks after the batch `reached` that
+/// `wal.reach` names. In any other case an unread file may hold evidence of damage.
 pub(super) fn is_whole_above(segment_id: u64, scans: &[SegmentScan], reached: u64) -> bool {
     let Some(top) = scans.iter().max_by_key(|scan| scan.segment_id) else { return false };
     let Some(last) = top.batches.last().map(|batch| batch.header) else { return false };
@@ -128,7 +134,8 @@ fn newest_first(scans: &[SegmentScan]) -> Result<Vec<usize>, RecoveryError> {
     Ok(order.into_iter().map(|(_, scan_index)| scan_index).collect())
 }
 
-/// The unbroken chain from the first of `order` down to the oldest segment it needs, newest first.
+/// Follows the chain from the first segment in `order` back to the oldest segment that the log still needs. Returns the
+/// segments newest first, or the break in the chain.
 fn chain_down(scans: &[SegmentScan], order: &[usize]) -> Result<Vec<ChainSegment>, Break> {
     let top = &scans[order[0]];
     let Some(last) = top.batches.last().map(|batch| batch.header) else {
@@ -253,7 +260,8 @@ fn locate_damage(
     claims: &[(usize, Claim)],
 ) -> (FileNumber, u64, StopReason) {
     if let Some(segment_id) = first_break.and_then(|broken| broken.missing) {
-        // The segment was in a file that begins with no batch. Prefer one that still holds other batches of it.
+        // The missing segment was in one of the files that no longer begin with a batch. Prefer a file that still holds
+        // later batches of that segment.
         let headless = |scan: &&SegmentScan| scan.segment_id.is_none();
         let with_rest = scans.iter().filter(headless).find(|scan| scan.claims.contains_key(&segment_id));
         let file = with_rest.or_else(|| scans.iter().find(headless)).map_or(FileNumber(0), |scan| scan.file);

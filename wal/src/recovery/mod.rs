@@ -58,7 +58,7 @@ pub enum Note {
     },
     /// A snapshot of a group cannot be loaded, but the log does not need it.
     SnapshotSkipped {
-        /// The one that is missing or has another size.
+        /// The snapshot whose file is missing or has the wrong size.
         snapshot: SnapshotName,
     },
     /// The log has format version 1. Opening it changes that for good.
@@ -273,7 +273,7 @@ pub struct Recovery {
     config: ValidConfig,
     file_count: u32,
     scans: Vec<SegmentScan>,
-    /// The files of which only the first block is known, by the segment that it names.
+    /// The files of which only the first block was read, ordered by the segment id in that block.
     unread: BTreeSet<(u64, FileNumber)>,
     snapshots: Vec<SnapshotFile>,
     reach: Reach,
@@ -293,8 +293,8 @@ impl Recovery {
         }
     }
 
-    /// Whether a file begins with a batch. A file is counted in `wal.meta` before it is used, so an uncounted one must
-    /// not.
+    /// Whether a file begins with a batch. A file beyond the count in `wal.meta` must not, because the count is raised
+    /// before a new file is used.
     #[must_use]
     pub fn holds_batches(image: &[u8]) -> bool {
         BatchHeader::decode(image).is_ok()
@@ -310,13 +310,14 @@ impl Recovery {
         self.end_segment(scan)
     }
 
-    /// Takes the first block of a file. After those of all files, [`Recovery::next_file`] says which must be read whole.
+    /// Takes the first block of a file. Once every file's first block was given, [`Recovery::next_file`] says which
+    /// files must be read in full.
     #[doc(hidden)]
     pub fn first_block(&mut self, file: FileNumber, block: &[u8]) {
         self.unread.insert((scan::named_segment(&self.config, block).unwrap_or(u64::MAX), file));
     }
 
-    /// The next file to read, newest first; `None` when the others can only be free files.
+    /// The next file to read, newest first; `None` once the unread files are known to be free.
     #[doc(hidden)]
     pub fn next_file(&mut self) -> Option<FileNumber> {
         let (segment_id, _) = self.unread.last()?;

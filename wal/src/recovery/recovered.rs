@@ -66,7 +66,7 @@ impl RecoveredGroup {
         self.committed_index.max(self.marks.last().map_or(0, |mark| mark.index)) + 1
     }
 
-    /// The marks whose snapshots the log continues without a hole, newest first.
+    /// The snapshot marks that leave no gap before the log's first entry, newest first.
     pub fn continued_marks(&self) -> impl Iterator<Item = &SnapshotMark> {
         let first = self.first_index();
         self.marks.iter().rev().filter(move |mark| mark.index >= first - 1)
@@ -169,7 +169,8 @@ impl Recovered {
         }
     }
 
-    /// Takes the note of a log that reaches at least as far.
+    /// Stores the content of `wal.reach`, and derives each group's `committed_index` from it. The content is ignored if
+    /// it names a batch beyond the end of the log.
     pub(crate) fn take_reach(&mut self, reach: Reach) {
         let last = self.last_sequence();
         self.reach = if reach.sequence <= last { reach } else { Reach::default() };

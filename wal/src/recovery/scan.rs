@@ -3,6 +3,10 @@
 //! Invariants: pure, reads only the image; the batches it yields are contiguous in place, sequence and chain;
 //! everything from the first block that does not continue them is only *evidence* (claims of what was durable), never
 //! content. It does not decide whether the end is a torn tail or corruption: `link` does, with all segments in view.
+//!
+//! A *claim* is what such a later header says: its `durable_sequence` proves that the batches up to it were durable.
+//! The *salt* is a random number in `wal.meta` that is mixed into every header of format version 2, so that a client
+//! cannot forge a header inside a value. A *seal* is the last batch of a segment, and names the next segment.
 
 use std::collections::BTreeMap;
 
@@ -25,7 +29,7 @@ pub(crate) struct ScannedBatch {
     pub(crate) records_end: usize,
 }
 
-/// One record of a batch, as far as the index needs it.
+/// The parts of one record that the in-memory index needs.
 #[derive(Clone, Debug)]
 pub(crate) enum ScannedRecord {
     /// `membership`: the payload of an entry that carries a configuration.
@@ -145,9 +149,10 @@ pub(crate) struct SegmentScan {
     /// First block after the intact batches.
     pub(crate) stop_block: u64,
     pub(crate) stop: StopReason,
-    /// By segment id.
+    /// The claims of the salted headers after the intact batches, by segment id.
     pub(crate) claims: BTreeMap<u64, Claim>,
-    /// The claims of headers of version 1, which a value can imitate.
+    /// The claims of headers of version 1. They are kept apart because, without a salt, a client's value can imitate
+    /// one.
     pub(crate) unsalted_claims: BTreeMap<u64, Claim>,
     /// The first block after the intact batches whose header has a salt that `wal.meta` does not have.
     pub(crate) other_salt_block: Option<u64>,
@@ -252,7 +257,7 @@ impl Scan {
     /// Like [`Scan::advance`], but keeps no records. Returns whether the batches have reached `last_sequence`.
     ///
     /// # Errors
-    /// They end before it, or are not those of this segment.
+    /// The intact batches end before `last_sequence`, or belong to a segment other than `segment_id`.
     pub(crate) fn verify(&mut self, image: &[u8], segment_id: u64, last_sequence: u64) -> Result<bool, String> {
         let scanner =
             Scanner { config: &self.config, image, base: self.from(), identity: self.config.identity().checksum() };
@@ -268,7 +273,7 @@ impl Scan {
         }
     }
 
-    /// The result for a free file that is not read.
+    /// Ends the scan of a free file without reading the file, and returns the empty result.
     pub(super) fn skip(self) -> SegmentScan {
         self.found
     }
@@ -343,8 +348,10 @@ impl Scanner<'_> {
         }
     }
 
-    /// The header after the intact batches. After a salted batch, a header of another version must name its checksum,
-    /// which no client knows. Otherwise it is left over from an earlier use of the file, perhaps inside a value.
+    /// Decodes the header that follows the intact batches.
+    ///
+    /// After a salted batch, a header of another version counts only if it holds that batch's header checksum, which no
+    /// client can know. Any other such header is left over from an earlier use of the file, perhaps inside a value.
     fn next_header(&self, scan: &SegmentScan) -> Result<BatchHeader, StopReason> {
         let header = self.header(scan.stop_block);
         let has_other_version =

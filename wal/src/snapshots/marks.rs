@@ -53,7 +53,7 @@ impl<D: Disk> Wal<D> {
     pub fn note_loss(&mut self, group: u32, term: u64, index: u64, disk: &mut D) -> Result<Appended, WalError> {
         let first = Beginning { held: true, term, index, is_first: true };
         let beginning = self.beginning(group).map_or(first, |known| Beginning { term, index, ..known });
-        let accepted = self.push_beginning(group, beginning, true, disk)?; // as carried forward: it voids nothing
+        let accepted = self.push_beginning(group, beginning, true, disk)?; // flagged as carried, so it voids nothing
         self.summary(group); // so that the group gets a `Durable` for this batch
         Ok(accepted)
     }

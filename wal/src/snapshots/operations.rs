@@ -93,14 +93,16 @@ impl<D: Disk> Wal<D> {
         Ok(ticket)
     }
 
-    /// The marks of a group that its log continues, oldest first. The file of any other mark is of no use.
+    /// The snapshot marks of a group that leave no gap before the log's first entry, oldest first. The file of any
+    /// other mark is of no use.
     #[must_use]
     pub fn continued_marks(&self, group: u32) -> &[SnapshotMark] {
         let Some(known) = self.groups.get(&group) else { return &[] };
         &known.marks[known.marks.partition_point(|mark| mark.index + 1 < known.first)..]
     }
 
-    /// Whether such a mark names the snapshot, or would name it again if a crash lost the newest mark.
+    /// Whether the snapshot's file must stay: one of the group's `continued_marks` names it, or a crash could still
+    /// lose the newest mark and bring an older mark back.
     fn needs_snapshot(&self, snapshot: SnapshotName) -> bool {
         let group = snapshot.group;
         rules::snapshot_is_needed(snapshot.index, self.continued_marks(group), self.marks_are_durable(group))
@@ -119,7 +121,7 @@ impl<D: Disk> Wal<D> {
         self.snapshot_files.damaged = damaged;
     }
 
-    /// The damaged files that the log still continues.
+    /// The damaged snapshot files that one of the `continued_marks` still names.
     pub fn damaged_snapshots(&self) -> impl Iterator<Item = SnapshotName> + '_ {
         let is_continued =
             |name: &SnapshotName| self.continued_marks(name.group).iter().any(|mark| mark.index == name.index);

@@ -10,7 +10,8 @@ impl<D: Disk> Wal<D> {
     /// Begins a pass over the segments that the log has now.
     pub fn begin_scrub(&mut self) {
         self.scrub.begin(&self.segments);
-        // A start reads a dead segment until a batch declares it, and the pass does not. An idle log needs a mark for that.
+        // The scrub skips dead segments, but recovery reads them until a batch declares them dead. Reset the count of
+        // durability marks, so that an idle log writes such a batch too.
         if self.segments.has_undeclared() {
             self.marks = 0;
         }
@@ -51,14 +52,15 @@ impl<D: Disk> Wal<D> {
         self.scrub.finding.take()
     }
 
-    /// The file of the newest damaged segment that is still in the log. It leaves after all older ones, so the host must
-    /// release the [`Wal::oldest_segment_groups`].
+    /// The file of the newest damaged segment that is still in the log. Segments are freed oldest first, so to get rid
+    /// of it the host must release the entries of the [`Wal::oldest_segment_groups`].
     #[must_use]
     pub fn retiring(&self) -> Option<FileNumber> {
         self.segments.file_of(self.scrub.retiring?)
     }
 
-    /// Once per tick: leaves a damaged segment, and has it declared dead when it is.
+    /// Advances the retirement of a damaged segment; called once per tick. If the segment is active, starts a new one.
+    /// Once it is dead, makes sure that a batch declares so.
     pub(crate) fn go_on_retiring(&mut self, disk: &mut D) {
         let Some(segment_id) = self.scrub.retiring.filter(|_| self.poison.is_none()) else { return };
         if segment_id < self.segments.live_id() {

@@ -39,8 +39,8 @@ impl<D: Disk> Wal<D> {
         Ok(self.segments.release_dead())
     }
 
-    /// Lets the log follow its volume: it makes no file beyond `max`, and removes free files beyond `kept`. It keeps as
-    /// many as a new log has.
+    /// Adapts the number of segment files to the space on the volume: the log creates no file beyond `max`, and removes
+    /// free files beyond `kept`. Neither limit goes below the number of files that a new log has.
     pub fn limit_files(&mut self, kept: u32, max: u32) {
         let least = self.config.segments_ready + 1;
         self.segments.files_kept = kept.max(least);
@@ -54,9 +54,11 @@ impl<D: Disk> Wal<D> {
         if self.refused.is_empty() { self.segments.spare_bytes(&self.config).saturating_sub(mark_bytes) } else { 0 }
     }
 
-    /// Removes the last file if it is not needed, or leaves it if it is the active one.
+    /// Removes the last file if it is surplus. If that file holds the active segment, starts a new segment instead, so
+    /// that the file can become free.
     pub(crate) fn shrink(&mut self, disk: &mut D) {
-        // Until the first flush the log on the disk may end with a seal that names any free file.
+        // Remove no file before the first flush: until then, the log on disk may end with a seal that names any free
+        // file.
         if self.poison.is_some() || self.stats.flushes == 0 || self.reader.under_way() > 0 || self.is_scrubbing() {
             return;
         }
@@ -65,7 +67,7 @@ impl<D: Disk> Wal<D> {
             self.segments.removing = Some(ticket);
             disk.submit(DiskOperation::CreateSegment { ticket, file, bytes: 0, room: 0 });
         } else if self.open.is_none() && self.segments.writes_to_surplus(&self.config) {
-            _ = self.leave_segment(disk); // or at a later tick
+            _ = self.leave_segment(disk); // if this fails, a later tick tries again
         }
     }
 

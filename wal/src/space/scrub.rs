@@ -15,14 +15,14 @@ struct Check {
     file: FileNumber,
     last_sequence: u64,
     scan: Scan,
-    /// What was read and not scanned yet: the beginning of a batch.
+    /// The bytes that were read but not scanned yet, because they are only the first part of a batch.
     unread: Vec<u8>,
 }
 
 /// The progress of the scrub, and what it has found.
 #[derive(Debug, Default)]
 pub(crate) struct SegmentScrub {
-    /// The segments of this pass that are left.
+    /// The ids of the segments that this pass has yet to check.
     left: std::ops::Range<u64>,
     check: Option<Box<Check>>,
     pub(crate) reading: Option<Ticket>,

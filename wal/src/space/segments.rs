@@ -11,6 +11,9 @@
 //! Invariants: `log` is ordered by segment id and its last element is the active segment; a free file is written only
 //! after a batch that declares its segment dead is durable; the last block of every segment is kept for its seal.
 //! It does no I/O and knows no groups.
+//!
+//! A segment is *dead* once it has left the log. A batch *declares* that by naming a later segment as the oldest needed
+//! one in its header. A *surplus* file is one whose number is `files_kept` or higher.
 
 use std::collections::VecDeque;
 
@@ -59,9 +62,9 @@ pub(crate) struct Segments {
     pub(crate) creating: Option<(Ticket, FileNumber)>,
     /// The last attempt to create a file met a full disk.
     no_space: bool,
-    /// Ticks until the next attempt after that.
+    /// Ticks until a file may be created or removed again, after the disk has refused that.
     retry_ticks: u32,
-    /// The last file is being removed. It is not counted any more.
+    /// The operation that is removing the last file, if any. `file_count` already excludes that file.
     pub(crate) removing: Option<Ticket>,
     /// Files beyond this number are removed when they are free.
     pub(crate) files_kept: u32,
@@ -207,7 +210,8 @@ impl Segments {
         self.free.iter().any(|(_, reusable)| *reusable == Reusable::Undeclared)
     }
 
-    /// The batch `sequence` was closed with the present [`Segments::live_id`] in its header.
+    /// Records that the batch `sequence` was closed with the present [`Segments::live_id`] in its header. The files of
+    /// all dead segments can be reused once that batch is durable.
     pub(crate) fn declare(&mut self, sequence: u64) {
         for (_, reusable) in &mut self.free {
             if *reusable == Reusable::Undeclared {
@@ -245,12 +249,12 @@ impl Segments {
         Some((position, NextSegment { file, id: self.next_id, submit_after }))
     }
 
-    /// How far a file is beyond those that are kept.
+    /// How far the number of a file is beyond the first `files_kept` files; 0 if it is one of them.
     fn surplus(&self, file: FileNumber) -> u32 {
         (file.0 + 1).saturating_sub(self.files_kept)
     }
 
-    /// Whether the last file could be removed if the log did not write to it.
+    /// Whether the last file is surplus and holds the active segment, while the log could move on to another file.
     pub(crate) fn writes_to_surplus(&self, config: &ValidConfig) -> bool {
         let is_last = self.cursor.is_some_and(|cursor| cursor.file.0 + 1 == self.file_count);
         is_last && self.has_surplus(config) && self.free.iter().any(|(_, reusable)| *reusable == Reusable::Now)
@@ -271,7 +275,8 @@ impl Segments {
         Some(last)
     }
 
-    /// The last file stays, because the disk has no space to count one less.
+    /// Makes the last file a free file again after its removal failed: even writing the lower count to `wal.meta` needs
+    /// space.
     pub(crate) fn removal_refused(&mut self) {
         self.free.push_back((FileNumber(self.file_count), Reusable::Now));
         self.file_count += 1;
@@ -298,7 +303,8 @@ impl Segments {
 
     /// Whether another file should be made now.
     pub(crate) fn wants_file(&self, config: &ValidConfig) -> bool {
-        // A log that cannot go on after a torn end needs a file, whatever its share of the volume is.
+        // A log that has no usable segment after a torn end gets a new file even beyond `files_max`, its share of the
+        // volume.
         let is_stuck = self.cursor.is_none() && !self.can_roll();
         self.creating.is_none()
             && self.removing.is_none()
@@ -315,7 +321,7 @@ impl Segments {
         self.check();
     }
 
-    /// The disk has no space for another file.
+    /// Records that the disk has no space for another file, and starts the pause before the next attempt.
     pub(crate) fn creation_refused(&mut self) {
         assert!(self.retry_ticks == 0, "a file was requested during the pause after a refusal");
         self.no_space = true;

@@ -5,6 +5,9 @@
 //! memory and in recovery; the first batch of a segment begins with the latest hard state, beginning and newest two
 //! snapshot marks of every group, so that older segments never hold the only copy. This module submits nothing to the
 //! disk.
+//!
+//! The *reserve* is the last blocks of the active segment. While no free segment is ready, entries may not use these
+//! blocks, so that votes and snapshot marks can still be written.
 
 use super::open_batch::{BatchPlacement, Durable, OpenBatch, Purpose, hard_state_bytes};
 use crate::disk::Disk;
@@ -110,7 +113,8 @@ impl<D: Disk> Wal<D> {
         Ok(self.install(group, term, index, location))
     }
 
-    /// The most bytes that [`Wal::rewrite`] takes: those of one record, for which any new batch has space.
+    /// The most bytes that [`Wal::rewrite`] accepts. This is the size limit of one record, so they fit into any new
+    /// batch.
     #[doc(hidden)]
     #[must_use]
     pub fn rewrite_bytes_max(&self) -> usize {
@@ -160,8 +164,8 @@ impl<D: Disk> Wal<D> {
         Ok(Appended { sequence, length: HARD_STATE_BYTES as u32 })
     }
 
-    /// Appends an idle mark: an empty batch whose header declares the earlier batches durable. Until some header does
-    /// so, damage to a batch looks like a torn write. [`Wal::tick`] writes these marks when the log is idle.
+    /// Appends a durability mark: an empty batch whose header declares the earlier batches durable. Until some header
+    /// does so, damage to a batch looks like a torn write. [`Wal::tick`] writes these marks when the log is idle.
     ///
     /// # Errors
     /// Full or poisoned.
@@ -216,12 +220,13 @@ impl<D: Disk> Wal<D> {
         }
     }
 
-    /// The part of the reserve that is only for snapshot marks.
+    /// The smallest number of reserved blocks that only snapshot marks may use.
     fn least_mark_blocks(&self) -> u64 {
         (self.config.reserved_blocks() / 4).max(1)
     }
 
-    /// How much that part grows with many groups. To free a segment, each may need a batch for the mark of a new snapshot.
+    /// The additional blocks that are reserved for snapshot marks when there are many groups. To free a segment, each
+    /// group may need a batch of its own for the mark of a new snapshot.
     pub(crate) fn more_mark_blocks(&self) -> u64 {
         let blocks = (self.groups.len() as u64).min(self.config.segment_blocks() * 2 / 3);
         blocks.saturating_sub(self.least_mark_blocks())
@@ -253,7 +258,7 @@ impl<D: Disk> Wal<D> {
         self.make_space(SpaceNeeded { bytes, hard_states: 0, purpose: Purpose::Entry }, disk)
     }
 
-    /// Ensures that the open batch has space for `wanted` and can still be closed.
+    /// Ensures that the open batch has the requested `space` and can still be closed.
     pub(crate) fn make_space(&mut self, space: SpaceNeeded, disk: &mut D) -> Result<(), WalError> {
         if let Some(open) = &mut self.open {
             let bytes = open.closing_bytes(space.bytes, space.hard_states);
@@ -267,13 +272,14 @@ impl<D: Disk> Wal<D> {
         self.open_batch(space, false, disk)
     }
 
-    /// Seals the active segment early, and begins the next with a mark.
+    /// Seals the active segment early, and begins the next one with a durability mark.
     pub(crate) fn leave_segment(&mut self, disk: &mut D) -> Result<Appended, WalError> {
         self.open_batch(SpaceNeeded { bytes: HEADER_BYTES, hard_states: 0, purpose: Purpose::HardState }, true, disk)?;
         self.append_mark(disk)
     }
 
-    /// Opens the next batch. If the active segment has no space, or it `rolls`, seals it and starts a new one.
+    /// Opens the next batch. If the active segment has no space or `rolls` is set, first seals that segment and starts
+    /// a new one.
     fn open_batch(&mut self, space: SpaceNeeded, rolls: bool, disk: &mut D) -> Result<(), WalError> {
         let block = self.config.block_bytes;
         let needed = |states: usize, others_bytes: usize| {
@@ -404,8 +410,9 @@ impl<D: Disk> Wal<D> {
         self.segments.advance(closed.placement.segment_id, block, (closed.length / self.config.block_bytes) as u64);
         let before = self.batches.back().map(|batch| batch.closed.placement.sequence);
         assert!(before.is_none_or(|before| before + 1 == sequence), "batch {sequence} does not follow {before:?}");
-        // The first batch of a segment also has all hard states. If it counted, the next hundred buffers would be too long,
-        // and too short for reuse once they are trimmed.
+        // Leave a segment's first batch out of the estimate of buffer sizes, because it also holds the hard states of
+        // all groups. Otherwise the next hundred buffers would be allocated too large, and once trimmed they would be
+        // too short to be reused.
         if block > 0 {
             self.buffers.note_length(closed.length);
         }

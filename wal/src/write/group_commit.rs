@@ -3,8 +3,8 @@
 //! Data path 6a/9.
 //! A batch holds the records that arrived while earlier flushes were in flight; up to `flushes_in_flight_max` overlap.
 //! Invariants: a header says what was durable when its batch was submitted; completions are reported in sequence order
-//! even if the disk completes out of order; the first error poisons the WAL. Only what has found no space is retried,
-//! on the host's ticks.
+//! even if the disk completes out of order; the first error poisons the WAL. Only operations that failed for lack of
+//! disk space are retried, on the host's ticks.
 
 use super::open_batch::{BatchBytes, Durable};
 use crate::disk::{Disk, DiskCompletion, DiskError, DiskOperation, Done, FileNumber};
@@ -18,8 +18,8 @@ use crate::wal::Wal;
 /// Ticks without a new record after which a log is idle.
 const IDLE_TICKS: u32 = 3;
 
-/// Marks written when a log is idle. With two, damage to the last record and one mark is still distinguishable from a
-/// torn write.
+/// The number of durability marks that an idle log writes: empty batches that declare the earlier batches durable. With
+/// two, damage to the last record and one mark is still distinguishable from a torn write.
 const IDLE_MARKS: u32 = 2;
 
 /// The completion of an operation that the host requested.
@@ -93,7 +93,7 @@ impl<D: Disk> Wal<D> {
         disk.submit(DiskOperation::Write { ticket, file, offset, buffer: batch.closed.buffer(), length });
     }
 
-    /// Writes the batches again that have found no space.
+    /// Retries the writes of the batches that failed for lack of disk space.
     fn write_refused(&mut self, disk: &mut D) {
         let first = self.batches.front().map_or(0, |front| front.closed.placement.sequence);
         for at in 0..self.refused.len() {
@@ -260,20 +260,21 @@ impl<D: Disk> Wal<D> {
         disk.submit(DiskOperation::CreateSegment { ticket, file, bytes: self.config.segment_bytes, room: space });
     }
 
-    /// Handles one tick: retries what has found the disk full, removes a file that is not
-    /// needed, leaves a damaged one, and marks an idle log.
+    /// Handles one tick: retries the operations that found the disk full, removes a surplus file, moves on from a
+    /// damaged segment, and appends a durability mark if the log is idle.
     pub fn tick(&mut self, disk: &mut D) {
         self.segments.tick();
         self.write_refused(disk);
         self.make_segments(disk);
         self.shrink(disk);
         self.go_on_retiring(disk);
-        // Whatever has emptied a segment, such as a leader that replaced its entries.
+        // Release the segments that became empty without a reclaim, for example because a leader replaced their
+        // entries.
         self.segments.release_dead();
         self.mark_when_idle(disk);
     }
 
-    /// Whether an idle mark is useful: everything is durable, too few marks say so, and there is space to spare.
+    /// Whether a durability mark is useful: everything is durable, too few marks say so, and there is space to spare.
     #[must_use]
     pub fn wants_mark(&self) -> bool {
         let durable = self.durable_sequence;
@@ -282,7 +283,8 @@ impl<D: Disk> Wal<D> {
         durable > 0 && durable == self.accepted_sequence() && self.marks < IDLE_MARKS && spare && self.poison.is_none()
     }
 
-    /// Marks a log to which nothing was added for some ticks; the host's next turn submits the mark.
+    /// Appends a durability mark if nothing was added to the log for `IDLE_TICKS` ticks; the host's next turn submits
+    /// the mark.
     fn mark_when_idle(&mut self, disk: &mut D) {
         let newest = self.accepted_sequence();
         let (before, ticks) = self.idle;

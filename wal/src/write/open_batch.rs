@@ -34,9 +34,9 @@ pub struct Durable {
     pub snapshot: Option<u64>,
 }
 
-/// The purpose of an append, which decides the reserve that it may use when no other segment is ready. Entries leave
-/// some blocks, so that terms and votes can still be written. Hard states leave part of those, so that a snapshot mark
-/// can still be written and free up space.
+/// The kind of record to append. It decides how many of a segment's last blocks the record may use while no free
+/// segment is ready. Entries leave some blocks unused, so that terms and votes can still be written. Hard states in
+/// turn leave some of these blocks, so that a snapshot mark can still be written and free up space.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Purpose {
     Entry,
@@ -57,6 +57,7 @@ pub(crate) struct BatchPlacement {
     pub(crate) hard_state_blocks_max: u64,
     /// Blocks it may take when an entry is added: some are left for hard states when no segment is ready.
     pub(crate) entry_blocks_max: u64,
+    /// The batch may not be submitted before the batch with this sequence is durable.
     pub(crate) submit_after: u64,
 }
 
@@ -255,7 +256,7 @@ impl<D: Disk> OpenBatch<D> {
         self.advance(record::SEAL_BYTES);
     }
 
-    /// A filler record, so that the batch is not empty.
+    /// Adds the only record of a durability mark: a filler, so that the batch is not empty.
     pub(crate) fn push_mark(&mut self) {
         let start = self.used;
         record::write_pad(&mut self.bytes_mut()[start..], record::HEADER_BYTES);
@@ -331,7 +332,7 @@ impl<D: Disk> OpenBatch<D> {
 }
 
 impl<D: Disk> ClosedBatch<D> {
-    /// Writes the header with what is known only at submission; returns its checksum.
+    /// Fills in the two fields that are known only at submission and writes the header; returns its checksum.
     pub(crate) fn seal_header(&mut self, durable_sequence: u64, previous_crc: u32) -> u32 {
         assert!(durable_sequence < self.header.sequence, "a batch calls itself durable");
         self.header.durable_sequence = durable_sequence;

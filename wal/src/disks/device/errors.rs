@@ -27,7 +27,7 @@ pub(crate) fn disk_error(operation: &'static str, file: impl Into<FileName>, err
     }
 }
 
-/// An error after which nothing is tried again, whatever its number.
+/// Converts an I/O error into one that is never retried, even if its error number says that the disk is full.
 pub(crate) fn final_error(operation: &'static str, file: impl Into<FileName>, error: io::Error) -> DiskError {
     let file = file.into();
     match error.downcast() {

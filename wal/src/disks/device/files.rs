@@ -28,9 +28,10 @@ pub type DmaBuffer = ::glommio::io::DmaBuffer;
 
 /// Pause between two tries to lock a file.
 const LOCK_PAUSE: Duration = Duration::from_millis(10);
-/// A read or write that gets no further is tried again this often. The pause doubles from 1 ms, so all take 255 ms.
+/// The most retries of a read or write that makes no progress. The pause doubles from 1 ms, so they take 255 ms in
+/// total.
 const RETRIES_MAX: u32 = 8;
-/// A short write goes on at a multiple of this.
+/// A short write is resumed at a multiple of this many bytes, because direct I/O must be aligned.
 const SECTOR_BYTES: usize = 512;
 
 /// Memory of a [`GlommioDisk`](super::GlommioDisk).
@@ -51,7 +52,7 @@ impl AsRef<[u8]> for Buffer {
     }
 }
 
-/// `length` bytes that begin with `start`, and go on with zeros.
+/// Returns a buffer of `length` bytes that holds `start`, followed by zeros.
 pub(crate) fn padded(start: &[u8], length: usize) -> Rc<DmaBuffer> {
     let mut buffer = allocate_dma_buffer_global(length);
     let (head, rest) = buffer.as_bytes_mut().split_at_mut(start.len());
@@ -66,7 +67,8 @@ pub(crate) fn padded(start: &[u8], length: usize) -> Rc<DmaBuffer> {
 pub(crate) struct Backend {
     /// `None` on a bare executor of glommio.
     pub(crate) host: Option<&'static dyn DiskHost>,
-    /// Poll queues need a ring that polls, which only glommio has.
+    /// Whether the disk has poll queues. The log is then written through glommio, because only glommio has a ring that
+    /// polls.
     is_polled: bool,
 }
 
@@ -84,7 +86,7 @@ impl Backend {
         self.host.filter(|host| !host.has_io_uring())
     }
 
-    /// The host, if it runs this lane in place of glommio.
+    /// The host, if it performs the writes and flushes of this lane itself; `None` if glommio does.
     pub(crate) fn host_of(self, lane: Lane) -> Option<&'static dyn DiskHost> {
         self.host.filter(|_| lane == Lane::Log && !self.is_polled)
     }
@@ -121,7 +123,8 @@ impl Backend {
         }
     }
 
-    /// Pauses before the next try, or returns the error if there is none. A healthy disk can answer `EAGAIN`, or in part.
+    /// Pauses before a retry, or returns the error if it is permanent or no retries are left. Even a healthy disk can
+    /// return `EAGAIN`, or transfer only part of the bytes.
     async fn before_retry(self, what: &str, error: io::Error, retries: &mut u32) -> io::Result<()> {
         let is_short = error.get_ref().is_some_and(|cause| cause.is::<Short>());
         let may_pass = is_short || matches!(error.kind(), ErrorKind::WouldBlock | ErrorKind::Interrupted);
@@ -252,7 +255,8 @@ impl DiskFile {
         }
     }
 
-    /// glommio does this on its helper thread. If that wake-up is lost, the next tick wakes the executor.
+    /// Truncates the file to `bytes`. glommio does this on its helper thread; if the wake-up from that thread is lost,
+    /// the next tick wakes the executor.
     pub(crate) async fn truncate(&self, bytes: u64) -> io::Result<()> {
         match &self.handle {
             Handle::Glommio(file) => file.truncate(bytes).await.map_err(from_glommio),

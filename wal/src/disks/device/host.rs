@@ -35,11 +35,12 @@ pub trait DiskHost {
     /// Reports that a read or write is retried, and why.
     fn on_retry(&self, cause: String);
 
-    /// If so, the disk uses glommio, `write` and `flush`. Otherwise it uses only `on_thread`.
+    /// Whether io_uring is available. If so, the disk uses glommio, `write` and `flush`. Otherwise it uses only
+    /// `on_thread`.
     fn has_io_uring(&self) -> bool;
 
-    /// Writes through this very handle, whose lock must outlast a write that a dead process leaves behind. Returns the
-    /// number of bytes written.
+    /// Writes to `file`, and returns the number of bytes written. The write must use this very handle: if the process
+    /// dies, a write in flight then keeps the handle's lock held.
     fn write(&self, file: Rc<DmaFile>, bytes: Rc<DmaBuffer>, offset: u64) -> Task<io::Result<usize>>;
 
     /// `fdatasync`.

@@ -132,13 +132,14 @@ impl LogDirectory {
         Ok(())
     }
 
-    /// Removes the last segment file. Its first batch goes first: recovery refuses an uncounted file that begins with one.
+    /// Removes the last segment file. Its first block is zeroed before `wal.meta` stops counting the file, because
+    /// recovery refuses an uncounted file that begins with a batch.
     pub(crate) async fn remove_segment(&self, file: FileNumber) -> Result<(), DiskError> {
         assert!(self.files.borrow().len() == file.0 as usize + 1, "{file} is not the last file");
         let block_bytes = self.config.block_bytes;
         self.write(file, 0, Rc::new(Buffer::Write(padded(&[], block_bytes))), block_bytes).await?;
         self.write_meta(file.0).await.map_err(|error| disk_error("write wal.meta without", file, error))?;
-        // The file is not counted any more, so an error leaves only a file that the next one of its number replaces.
+        // Errors can be ignored: `wal.meta` no longer counts the file, and a later file with this number replaces it.
         fs::remove_file(self.segment_path(file)).ok();
         let removed = self.files.borrow_mut().pop();
         if let Some(removed) = removed {
@@ -152,8 +153,8 @@ impl LogDirectory {
         Zeroing::begin(ZeroingPace { bytes: self.config.segment_bytes, space }, self.logged.get(), self.backend)
     }
 
-    /// Reads a segment file in pieces. So other flushes on this disk wait for one piece at most, and other threads on
-    /// this processor for one call of `take`.
+    /// Reads a segment file in pieces, and passes each to `take`. So a flush on this disk waits for one piece at most,
+    /// and another thread on this processor waits for one call of `take` at most.
     pub(crate) async fn read_segment(&self, file: FileNumber, mut take: impl FnMut(&[u8])) -> Result<(), OpenError> {
         let path = self.segment_path(file);
         let handle = self.segment(file);

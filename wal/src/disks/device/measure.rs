@@ -1,7 +1,7 @@
 //! Measures which flush method suits a device.
 //!
-//! One `O_DSYNC` write wakes a shard once, a write and an fdatasync wake it twice. So the second way has to be clearly
-//! faster.
+//! One `O_DSYNC` write wakes a shard once, a write and an fdatasync wake it twice. So fdatasync is chosen only if it is
+//! clearly faster.
 
 use std::fs;
 use std::io;

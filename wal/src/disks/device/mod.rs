@@ -172,7 +172,7 @@ pub async fn open_with(
     match recovered {
         Ok(recovered) => Ok(Opened { disk, recovered }),
         Err(error) => {
-            disk.close().await; // the locks would outlive the executor
+            disk.close().await; // otherwise the file locks would outlive the executor
             Err(error)
         }
     }

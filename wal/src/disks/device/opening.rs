@@ -39,7 +39,8 @@ impl LogDirectory {
         }
         self.open_segments(file_count, on_progress).await?;
         self.prepare(file_count, on_progress).await?;
-        // A log that has a file makes its spare ones while it runs.
+        // Unless the segments are required now, a log that already has a file creates its spare files later, while it
+        // runs.
         if file_count == 0 || first_segments == FirstSegments::Required {
             match self.make_first_segments(on_progress).await {
                 Err(OpenError::NoSpace { .. }) if first_segments == FirstSegments::IfThereIsSpace => {}

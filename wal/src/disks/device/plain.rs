@@ -35,7 +35,8 @@ async fn on_thread<T: Send + 'static>(host: &dyn DiskHost, lane: Lane, call: imp
     result.try_recv().expect("the call has ended")
 }
 
-/// Memory, and an aligned range of `length` bytes in it. glommio's buffers cannot leave their thread.
+/// Allocates memory and returns it with a page-aligned range of `length` bytes in it. glommio's own buffers cannot be
+/// used here, because they cannot leave their thread.
 fn aligned(length: usize) -> (Vec<u8>, Range<usize>) {
     let memory = vec![0; PAGE_BYTES + length];
     let start = memory.as_ptr().align_offset(PAGE_BYTES);
@@ -69,7 +70,8 @@ impl PlainFile {
     pub(crate) async fn write(&self, lane: Lane, bytes: &[u8], offset: u64) -> io::Result<usize> {
         let (mut memory, range) = aligned(bytes.len());
         memory[range.clone()].copy_from_slice(bytes);
-        // The other parts count on a write to go to the disk at once: to see its error, and to keep their pace.
+        // Without direct I/O, flush each background write. Callers expect it to reach the disk at once, so that they
+        // see its error and their pacing works.
         let writes_through = !self.is_direct && lane == Lane::Background;
         let write = move |file: &File| {
             let count = file.write_at(&memory[range], offset)?;

@@ -31,8 +31,8 @@ const SPARE_BYTES_MIN: u64 = 8 << 20;
 /// Bytes freed per step. With `discard` a step stalls flushes for a millisecond.
 const FREE_BYTES: u64 = 2 << 20;
 
-/// The pause between two steps leaves most of the time to flushes. It is this many times the step, for several files may
-/// be freed at once.
+/// The pause after a step of freeing, as a multiple of the time that the step took. It leaves most of the disk's time
+/// to flushes, even if several files are freed at once.
 const PAUSE_FACTOR: u32 = 20;
 /// The shortest pause between two steps. It always applies if anything may be waiting for the file to be freed.
 const PAUSE_MIN: Duration = Duration::from_millis(2);
@@ -51,7 +51,7 @@ pub(crate) struct SnapshotDirectory {
     spare: Cell<Option<SnapshotName>>,
     /// The size of the latest snapshot. A file of more than twice that size is not worth its space as a spare.
     finished_bytes: Cell<u64>,
-    /// The files that are being freed in steps.
+    /// The number of files that are being freed in steps.
     freeing: Cell<u64>,
 }
 

@@ -24,13 +24,15 @@ const URGENT_PIECE_BYTES: u64 = 1 << 20;
 /// How often to check whether more zeros are due.
 const STEP: Duration = Duration::from_millis(10);
 
-/// The segments that this process is making. Its logs usually share a disk, so they share the lowest rate too.
+/// The number of segments that this process is filling. Its logs usually share a disk, so these segments divide the
+/// minimum rate of zeroing among them.
 static UNDER_WAY: AtomicU32 = AtomicU32::new(0);
 
 /// A requested segment that is to be filled with zeros.
 pub(crate) struct Zeroing {
     pace: ZeroingPace,
-    /// This segment's share of the time from its request until `counted_at`.
+    /// The time from the request until `counted_at`, with each interval divided by the number of segments then being
+    /// filled.
     elapsed: Cell<Duration>,
     counted_at: Cell<Instant>,
     /// Bytes that the log had written when the segment was requested.

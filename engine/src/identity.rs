@@ -7,6 +7,9 @@
 //! - The identity file is durable before the log is written.
 //! - A node is *being made* until its logs are durable. Any start during that time resumes the creation.
 //!
+//! A *founder* is one of the nodes that a cluster is created with. An *instance* is the random number that identifies
+//! one data directory.
+//!
 //! This module does not read the log. `data_dir/layout.rs` lists the files.
 
 use std::collections::BTreeMap;
@@ -155,7 +158,7 @@ impl NodeIdentity {
     /// Checks that the directories hold the node of this configuration. It changes and locks nothing.
     ///
     /// # Errors
-    /// What a start would say.
+    /// The error with which a start would refuse the directories.
     #[doc(hidden)]
     pub fn check(config: &ValidNodeConfig) -> Result<(), IdentityError> {
         Self::checked(config, &IdentityFile::of(config)).map(drop)
@@ -183,7 +186,7 @@ impl NodeIdentity {
         let data_directory = config.data_dir.as_path();
         let stored = Self::checked(config, expected)?;
         let lock = lock(data_directory)?;
-        may_start(data_directory)?; // the previous lock holder may have given the data away
+        may_start(data_directory)?; // the previous lock holder may have exported the data to another cluster
         sync_directory(data_directory)?; // the file may have been renamed just before a crash
         Ok(Self { stored, _lock: lock })
     }
@@ -421,7 +424,8 @@ fn check_empty(directory: &Path, interrupted: Option<&IdentityFile>) -> Result<(
         let entry = entry.map_err(io_error("read the directory", directory))?;
         let name = entry.file_name();
         let own = OWN_FILES.iter().any(|own| name == *own || name == *format!("{own}.new"));
-        // The log's directory is made before the identity; only an empty one is ours.
+        // An interrupted creation may have left the log's directory, which is made before the identity. Accept it if it
+        // is empty.
         let empty_directory =
             name == layout::WAL && std::fs::read_dir(entry.path()).is_ok_and(|mut list| list.next().is_none());
         if !own && !empty_directory {
@@ -470,7 +474,7 @@ mod error;
 pub mod instances;
 mod joining;
 
-/// Whether a start with this mark in its data directory may create missing logs.
+/// Whether a start may create missing logs, given the flag `being_made` of its identity file.
 #[must_use]
 pub fn creation_goes_on(being_made: bool) -> bool {
     creation_steps(being_made, 1) > 0

@@ -22,7 +22,7 @@ const NAMED_MAX: usize = 4;
 pub struct ClusterReport {
     /// The shards that have answered.
     pub shards: Vec<ShardReport>,
-    /// The address and the error of each other one.
+    /// The address and the error of each shard that has not answered.
     pub silent: Vec<(String, String)>,
 }
 
@@ -46,7 +46,8 @@ impl ClusterReport {
     #[must_use]
     pub fn problems(&self, topology: &Topology, before: &BTreeMap<u32, u64>, without: Option<u64>) -> Vec<String> {
         let mut problems = self.of_nodes(topology, without);
-        // In a change of the number of shards, only the restart that takes it further is allowed.
+        // A change of the number of shards counts as a problem, unless the node to stop is one whose restart advances
+        // that change.
         let change = Resharding::of(self);
         let is_next = |change: &Resharding| {
             change.unaware.is_empty() && without.is_some_and(|node| change.unchanged.contains(&node))
@@ -62,8 +63,8 @@ impl ClusterReport {
         problems
     }
 
-    /// What an operator should know, although it is none of the [`Self::problems`]. A restart may be its remedy, and must
-    /// stay possible.
+    /// Conditions that an operator should know of, but that are not among the [`Self::problems`]. A problem would hold
+    /// up the restart of a node, and that restart may be their remedy.
     #[must_use]
     pub fn warnings(&self) -> Vec<String> {
         let is_full = |shard: &ShardReport| shard.room.is_some_and(|room| room.memory_room_bytes == Some(0));
@@ -86,7 +87,7 @@ impl ClusterReport {
         })
     }
 
-    /// A warning for each two running members of which one does not reach the other.
+    /// One warning for each pair of running members in which one does not reach the other.
     fn missing_links(&self) -> BTreeSet<String> {
         let running = || self.shards.iter().filter(|shard| !shard.stopping && !shard.just_started);
         let change = Resharding::of(self);
@@ -171,12 +172,13 @@ fn of_group(
     resharding: Option<&Resharding>,
 ) -> Vec<String> {
     let are_alike = |one, other| resharding.is_none_or(|change| change.are_alike(one, other));
+    // Whether exactly half of a group's voters have the same number of shards as this replica's node.
     let is_halved = |(shard, replica): &(&ShardReport, &ReplicaReport)| {
         let alike = replica.voters.iter().filter(|voter| are_alike(shard.node, **voter));
         !replica.voters.is_empty() && 2 * alike.count() == replica.voters.len()
     };
     if resharding.is_some() && replicas.values().any(is_halved) {
-        return Vec::new(); // it has no majority until the next node has restarted
+        return Vec::new(); // the group has no majority until the next node has restarted
     }
     let leaders = replicas.values().filter(|(_, replica)| replica.role == "leader" && replica.serving);
     let Some((leading, leader)) = leaders.max_by_key(|(_, replica)| replica.term) else {

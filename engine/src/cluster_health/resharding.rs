@@ -10,9 +10,9 @@ use super::ClusterReport;
 /// A change that is under way. The lists have only nodes that answer.
 #[derive(Debug)]
 pub struct Resharding {
-    /// The new number.
+    /// The new number of shards.
     pub shards: u16,
-    /// The nodes that have it.
+    /// The nodes that already run with the new number.
     pub changed: BTreeSet<u64>,
     /// The nodes that have yet to restart.
     pub unchanged: BTreeSet<u64>,
@@ -48,7 +48,7 @@ impl Resharding {
         Some(change).filter(|_| is_under_way && cluster.is_one_cluster())
     }
 
-    /// Whether two nodes have the same number, so that they can replicate to each other.
+    /// Whether two nodes have the same number of shards, so that they can replicate to each other.
     #[must_use]
     pub fn are_alike(&self, one: u64, other: u64) -> bool {
         self.changed.contains(&one) == self.changed.contains(&other)

@@ -22,9 +22,11 @@ pub struct Carry {
     pub shards: u16,
     /// The shards that get a log, and its directory.
     pub(crate) targets: Vec<(u16, PathBuf)>,
-    /// An earlier start has discarded the damaged sources already.
+    /// Whether this completes a change that release 0.1.1 left undone. That change has already discarded the damaged
+    /// sources.
     pub(crate) is_resumed: bool,
-    /// A start may have begun to remove the sources, so a group that none of them names counts as lost.
+    /// Whether an earlier start may have begun to remove the sources. If so, a group that none of them names counts as
+    /// lost.
     pub(super) may_lack_sources: bool,
 }
 
@@ -37,7 +39,7 @@ pub struct NewShard {
     pub dir: PathBuf,
     /// Its records in their order, each with the number of its source.
     pub records: Vec<(usize, Carried)>,
-    /// If it lacks a group: the directory to create as the sign of its repair.
+    /// The directory whose existence marks the shard as being repaired; `None` if the shard has lost no group.
     pub repair_sign: Option<PathBuf>,
 }
 
@@ -50,8 +52,11 @@ impl Carry {
         Self { sources, shards, targets, is_resumed: false, may_lack_sources: false }
     }
 
-    /// Release 0.1.1 wrote no log for a shard that would get a damaged group, but only an empty `REPAIRING`. While that
-    /// directory is in place the shard has had no replica, so the old logs still hold all that it has promised.
+    /// The logs that a change of shards by release 0.1.1 has left unwritten; `None` if there are none.
+    ///
+    /// For a shard that would get a damaged group, that release wrote no log, but only an empty file `REPAIRING`. As
+    /// long as that directory is in place the shard has held no replica, so the old logs still have all its votes and
+    /// acknowledged entries.
     pub(crate) fn left_undone(shards: u16, layout: &Layout, files: &impl Files) -> Option<Self> {
         let old_shards = Some(layout.retired().count_shards(files)).filter(|count| *count > 0)?;
         let is_empty = |shard: &u16| {
@@ -65,15 +70,16 @@ impl Carry {
         Some(carry).filter(|carry| !carry.targets.is_empty())
     }
 
-    /// Whether a new log gets groups of several old ones. A source then counts as sound only if its snapshots are: the
-    /// start would discard the whole new log for one of them.
+    /// Whether a new log gets groups of several old ones. A source then counts as sound only if its snapshots are sound
+    /// too, because one damaged snapshot would make the start discard the whole new log.
     #[must_use]
     pub fn mixes_sources(&self) -> bool {
         !usize::from(self.shards).is_multiple_of(self.sources.len())
     }
 
-    /// The free space that the change needs: for the new logs beside the old ones, or else for what all shards keep
-    /// afterwards, their spare files and the space for their next snapshots.
+    /// The free bytes that the change needs: the minimum files of each new log, plus the larger of two amounts. One is
+    /// the copied entries, which exist twice during the change. The other is the largest snapshot of each new shard,
+    /// less the space that the old logs free afterwards.
     #[must_use]
     pub fn needed_bytes(&self, logs: &[Option<Recovered>], config: &WalConfig) -> u64 {
         let groups = || logs.iter().flatten().flat_map(|log| &log.groups);

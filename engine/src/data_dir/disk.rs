@@ -38,7 +38,7 @@ impl Files for OnDisk {
     }
 }
 
-/// Carries out a step. The caller does those that write logs or identities.
+/// Carries out a step. The caller itself must perform the steps that write logs or identities.
 pub(crate) fn perform(step: &Step) -> io::Result<()> {
     match step {
         Step::CreateDirectory(path) => fs::create_dir_all(path).and_then(|()| flush_parent(path)),
@@ -75,7 +75,7 @@ pub(crate) fn free_slowly(path: &Path) -> io::Result<()> {
     if found.is_dir() {
         return OnDisk.list(path).iter().try_for_each(|entry| free_slowly(entry));
     }
-    // A file that has another name too, as in a copy made of hard links, keeps its bytes.
+    // Do not truncate a file that has another hard link, for example in a copy of the directory.
     if found.is_file() && found.nlink() == 1 {
         let file = File::options().write(true).open(path)?;
         for step in (0..found.len() / FREE_BYTES).rev() {

@@ -24,7 +24,7 @@ pub const TOPOLOGY: &str = "topology.json";
 pub const INSTANCES: &str = "instances.json";
 /// The newest users and permissions that the node knows.
 pub const ACCESS: &str = "access.json";
-/// The memory budget within which the node has last held its replicas, in bytes; 0 for none.
+/// Holds the last memory budget within which the node's replicas fitted, in bytes; 0 for none.
 pub const BUDGET: &str = "BUDGET";
 /// A running node holds an advisory lock on this file.
 pub const LOCK: &str = "LOCK";

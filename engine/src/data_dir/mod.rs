@@ -51,7 +51,7 @@ pub enum Task {
     Discard(u16),
     /// Makes an empty directory for the new log of a repair.
     BeginRepair(u16),
-    /// Ends a repair that has promised nothing.
+    /// Cancels a repair whose new log has not replaced the old one yet.
     AbandonRepair(u16),
     /// Sets the damaged log aside, and replaces it with the new one.
     ReplaceLog(u16),

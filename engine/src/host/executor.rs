@@ -4,6 +4,8 @@
 //! Tasks: one for each connection and each link to a peer, one for each of the two sets of client sockets, the acceptor, the
 //! ticker, and the one that runs the turns.
 //! Invariant: the server is borrowed for one call at a time, never across an await.
+//!
+//! A client is *deferred* while its requests are left in its socket until the shard's next *poll* of its clients.
 
 mod accept;
 mod peer;
@@ -82,12 +84,13 @@ pub(super) struct ShardHost {
     pub(super) server: RefCell<ShardServer<GlommioDisk, ConnectionHandle>>,
     pub(super) work: Signal,
     completions: DiskCompletions,
-    /// The clients that are read at once, and those that were last [deferred](crate::server::AfterReceive::Rest).
+    /// The sockets of the clients that are read as soon as they send.
     prompt: SocketSet,
+    /// The sockets of the clients that were [deferred](crate::server::AfterReceive::Rest) after their last read.
     deferred: SocketSet,
-    /// Whether the server has deferred a client. Until it returns them, none of `deferred` is read.
+    /// Whether the server has deferred a client since the last poll. If so, no socket in `deferred` is read.
     is_deferring: Cell<bool>,
-    /// Raised when that has ended.
+    /// Raised when a poll has cleared `is_deferring`.
     has_polled: Signal,
     repair: HostRepair,
     pub(super) failed: RefCell<Option<HostError>>,
@@ -95,7 +98,7 @@ pub(super) struct ShardHost {
     counter: Arc<AtomicU64>,
     /// Whether the disk was full, and whether it was stalled, at the last tick.
     disk: Cell<(bool, bool)>,
-    /// Only the first shard has it.
+    /// Reads the resident memory of the process. Only the first shard does that.
     resident: Option<ResidentMemory>,
     pub(super) node: Arc<NodeContext>,
 }
@@ -245,7 +248,7 @@ impl ShardHost {
         loop {
             self.deferred.readable().await;
             if !self.is_deferring.get() && self.deferred.wake_readers() {
-                futures_lite::future::yield_now().await; // they may be deferred
+                futures_lite::future::yield_now().await; // let the readers run: the server may defer them again
             }
             while self.is_deferring.get() {
                 self.has_polled.wait().await;
@@ -344,7 +347,7 @@ impl ShardHost {
     }
 }
 
-/// Writes a line to the log.
+/// Logs a notice of the server.
 fn log_notice(notice: Notice) {
     match notice {
         Notice::Linked { node, address } => info!(peer = node.0, address, "connected to a peer"),

@@ -22,6 +22,7 @@ use crate::identity::{finish_introduction, instances};
 use crate::shard::board::Protection;
 use crate::shard::board::saving::Save;
 
+/// The longest pause between two rounds of the thread.
 const ROUND: Duration = Duration::from_millis(200);
 
 /// Starts the housekeeping thread.
@@ -92,15 +93,16 @@ impl CertificateWriter {
     }
 }
 
-/// After this time, and periodically from then on, a new founder logs which founders have not admitted it.
+/// After this time, a new founder logs which founders have not admitted it.
 const MISSING_AFTER: Duration = Duration::from_secs(3);
+/// The interval at which that line is repeated.
 const MISSING_AGAIN: Duration = Duration::from_secs(30);
 
 /// How long a sole founder waits for nodes that know it, counted from the creation of its logs. Longer than the longest
 /// reconnect pause (`PAUSE_MAX` in `server/dialed.rs`).
 const ALONE_TIMEOUT: Duration = Duration::from_millis(1_500);
 
-/// Writes the files that the board calls unsaved.
+/// Writes the state that the board lists as unsaved to the files of the data directory.
 #[derive(Default)]
 struct FileWriter {
     /// The files whose last write has failed.
@@ -135,7 +137,8 @@ impl FileWriter {
         self.name_missing_founders(node);
     }
 
-    /// Only one thread at a time may write the identity.
+    /// Whether this node's admission to the cluster may be saved now. Its creation must be finished, because only one
+    /// thread at a time may write the identity file. A sole founder also waits for `ALONE_TIMEOUT` first.
     fn may_take_part(&mut self, node: &NodeContext) -> bool {
         let is_alone = node.board().introductions().is_alone();
         is_made(node) && (!is_alone || self.alone_since.get_or_insert_with(Instant::now).elapsed() >= ALONE_TIMEOUT)

@@ -1,6 +1,8 @@
 //! The glommio host: one executor per shard, a watchdog, signals. It moves bytes and decides nothing.
 //!
 //! `waiting` has the tasks of a shard and all that they wait for, and the rules that follow from glommio's faults.
+//!
+//! The *board* (`NodeBoard`) is the state that the shards and the other threads of a node share, behind one mutex.
 
 pub(crate) mod bare_log;
 mod executor;
@@ -343,7 +345,7 @@ impl NodeContext {
             )));
         }
         let mut kept_instances = instances::read(&data_directory)?;
-        kept_instances.instances.insert(config.id, identity.instance()); // an operator may mistype it
+        kept_instances.instances.insert(config.id, identity.instance()); // the file may hold an operator's typo
         let others = || founded.nodes().iter().map(|node| node.id.0).filter(|node| *node != config.id).collect();
         let introductions =
             Introductions::new(kept_instances, identity.is_newcomer().then(others)).of_joined(identity.joined());

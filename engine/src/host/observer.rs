@@ -24,7 +24,7 @@ use crate::metrics::record::Transition;
 use crate::metrics::requests::RequestStats;
 use crate::metrics::{NodeSample, ProcessSample};
 
-/// Takes a connection, unless too many wait already.
+/// Passes a connection to the gateway. Returns `false` if too many connections already wait there.
 pub(super) type ToGateway = Arc<dyn Fn(TcpStream) -> bool + Send + Sync + RefUnwindSafe>;
 
 /// A view of a node. It is created before the node runs, and attached to it at startup.
@@ -36,7 +36,7 @@ pub struct Observer {
     stopping: Arc<AtomicBool>,
     /// The statistics of the gateway's requests.
     requests: Arc<Mutex<RequestStats>>,
-    /// Its owner starts the node again if it [asks for that](Self::is_restarting).
+    /// Whether the owner of this observer starts the node again if the node [asks for that](Self::is_restarting).
     #[doc(hidden)]
     pub can_restart: bool,
     /// Gets the HTTP connections of shard 0, if the gateway shares its port.

@@ -18,7 +18,8 @@ use crate::config::ValidNodeConfig;
 use crate::identity::NodeIdentity;
 use crate::shard::board::Reloaded;
 
-/// The key of a warning among the changed settings of a reload, whose reply has no field for it.
+/// The key under which a warning is listed among the changed settings of a reload. The reply has no separate field for
+/// warnings.
 #[doc(hidden)]
 pub const RELOAD_WARNING: &str = "warning";
 
@@ -39,7 +40,7 @@ impl Reload {
     }
 }
 
-/// What an operator does when the certificates of a node end.
+/// Advice for the operator on how to renew a node's certificates, depending on which one expires first.
 #[must_use]
 pub fn renewal(node: u64, keys: &Keys) -> String {
     if keys.expires() < keys.chain_expires() {
@@ -113,7 +114,8 @@ impl Reloader {
         board.reloaded(asked.unwrap_or(0), live, outcome);
     }
 
-    /// Puts the memory budget on the board, now and then and after a reload, and notices a new binary.
+    /// Puts the memory budget on the board, every `BUDGET_PERIOD` and after a reload. Also notices if the program's
+    /// file was replaced.
     pub(super) fn follow_budget(&mut self, node: &NodeContext) {
         if self.budget_at.is_none_or(|at| at.elapsed() > BUDGET_PERIOD) {
             let budget_bytes = self.current.memory_budget_bytes();
@@ -138,12 +140,14 @@ impl Reloader {
             if left.is_none() && old.as_ref().is_none_or(|old| !old.have_own_of(&keys)) {
                 return Err(format!("{path}: this certificate has expired; {}", renewal(next.id, &keys)));
             }
-            // The node serves with its present certificate, so one that can do less must not replace it.
+            // Refuse a new certificate that lacks something the present one has, because the node serves with the
+            // present one.
             let lacked = old.as_ref().map(|old| next.tls_lacks(old)).unwrap_or_default();
             if let Some(lack) = next.tls_lacks(&keys).into_iter().find(|lack| !lacked.contains(lack)) {
                 return Err(format!("{path}: {lack}"));
             }
-            // A file that was copied halfway must not take an authority away.
+            // Refuse files with more unreadable certificates than before, so that a half-copied file cannot remove a
+            // trusted authority.
             if keys.left_out().len() > old.as_ref().map_or(0, |old| old.left_out().len()) {
                 return Err(keys.left_out().join("; "));
             }

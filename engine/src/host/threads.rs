@@ -21,7 +21,8 @@ type Ended = Result<(), HostError>;
 pub(super) struct ShardThreads(Vec<Box<dyn FnOnce() -> Ended>>);
 
 impl ShardThreads {
-    /// Lets each shard `run`. Without io_uring, `run` also gets the cause with its remedy.
+    /// Starts one thread per shard, which calls `run` with the shard's number. If the shards fall back to epoll, `run`
+    /// also gets the cause and its remedy.
     pub(super) fn start<F: Future<Output = Ended> + 'static>(
         config: &NodeConfig,
         backend: IoBackend,
@@ -58,7 +59,7 @@ impl ShardThreads {
             let cpu = config.cpus.0.get(usize::from(shard)).map(|cpu| usize::from(*cpu));
             // Like glommio, only a shard that has a core to itself spins.
             let spin = Duration::from_micros(cpu.map_or(0, |_| config.spin_before_park_us));
-            // The wait blocks the thread, so it is no wake of an executor from another thread.
+            // Wait for the other shards by blocking the thread, because no other thread may wake an executor.
             // The future is boxed because a build without optimisation would copy it until the stack is full.
             let main = async move || {
                 if *all_are_built.wait() { waiting::run(spin, Box::pin(run(shard, cause))).await } else { Ok(()) }

@@ -1,7 +1,7 @@
 //! `access.json` in the data directory: the last access permissions that the node knew.
 //!
-//! Invariants: the file applies only until the node receives the permissions from group 0, which replace it. So the node
-//! also stores the fact that there are no users.
+//! Invariants: the file applies only until the node receives the permissions from group 0, which replace it. The file
+//! is written even if the cluster has no users, so that a restarted node knows that too.
 
 use std::io;
 

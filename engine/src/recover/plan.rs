@@ -195,7 +195,8 @@ impl RecoveryPlan {
     }
 }
 
-/// Every member is either surviving or lost. Members are those of the newest topology and of every group.
+/// Checks that every member is either surviving or declared lost. The members are the nodes of the newest topology and
+/// of every group.
 fn check_members(survivors: &BTreeMap<u64, &FolderReport>, lost: &BTreeSet<u64>) -> Result<(), PlanError> {
     let newest = survivors.values().max_by_key(|report| report.epoch).expect("there is a report");
     let replicas = survivors.values().flat_map(|report| &report.replicas);

@@ -122,7 +122,8 @@ impl Survivor {
         let (cluster_id, groups) = (plan.cluster_id.clone(), self.config.groups);
         let nodes = plan.survivors.keys().copied().collect();
         let part = Some(BackupPart { plan: plan.own_digest(), node, nodes });
-        // A restore goes by the age of the data, which a repeated export must not reset.
+        // Date the backup no later than the last write to the logs. A restore chooses its versions by the backup's age,
+        // which a repeated export must not reset.
         let begun_s = begun_s.min(self.written_s.unwrap_or(begun_s));
         write(&BackupHead { cluster_id, groups, begun_s, release, part }.encode())?;
         for (group, source) in (0..).zip(&plan.groups) {
@@ -171,7 +172,8 @@ impl Survivor {
     }
 }
 
-/// The logs to read: the number of each one's shard, its directory, and the groups for which it is the newest.
+/// The logs to read. For each: the number of its shard, its directory, and the groups to take from it. After an
+/// incomplete change of shards by release 0.1.1, some groups are still in the old logs.
 fn logs(layout: &Layout, config: &NodeConfig) -> Vec<(u16, PathBuf, Vec<u32>)> {
     let groups_of = |shard: u16| (u32::from(shard)..config.groups).step_by(config.shards.into());
     let mut logs: Vec<_> =

@@ -38,7 +38,8 @@ fn refused(path: &Path, problem: &(impl ToString + ?Sized)) -> RepairError {
     RepairError::Folder { path: path.to_owned(), problem: problem.to_string() }
 }
 
-/// Whether a log that recovery refuses is damaged. Else it is whole, and meant for another node, setting or release.
+/// Whether a log that recovery refuses is damaged. Otherwise the log is intact, but meant for another node, setting or
+/// release.
 pub(crate) fn is_damage(error: &RecoveryError) -> bool {
     !matches!(
         error,
@@ -73,7 +74,7 @@ impl StoppedNode {
             return Err(refused(path, "it is not the wal_dir of this node"));
         }
         let config = NodeConfig::of_shared(&identity.shared()).map_err(|error| refused(data_directory, &error))?;
-        // A start names a topology that cannot be read.
+        // Ignore an unreadable topology here: the next start reports it.
         let topology = Topology::read_file(data_directory).ok().flatten();
         Ok(Self {
             is_alone: topology.is_some_and(|topology| topology.nodes().len() == 1),
@@ -120,7 +121,7 @@ impl StoppedNode {
         if let Some(missing) = recovered.groups.keys().find_map(|group| recovered.check_snapshots(*group).err()) {
             return Ok(Some(missing.to_string()));
         }
-        // With a budget of one byte, every state is only verified.
+        // A memory budget of one byte makes this verify the snapshots without keeping their content.
         match load_dir(&dirs.log, recovered, &self.config, 1, |_| true, |_, _| {}) {
             Ok(_) => Ok(None),
             Err(Unloaded { text, is_damage: true }) => Ok(Some(text)),

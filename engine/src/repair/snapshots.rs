@@ -12,9 +12,10 @@ use rustix::fs::{Advice, fadvise};
 use crate::config::NodeConfig;
 use crate::snapshot::{FileLoader, LoadFailure, Loaded, load_within};
 
-/// About half a millisecond of work.
+/// The bytes that are read at once. Loading them takes about half a millisecond.
 const READ_BYTES: usize = 128 << 10;
-/// What was read leaves the page cache in steps of this size: nothing reads it there again.
+/// The bytes that were read are dropped from the page cache in steps of this size, because nothing reads them there
+/// again.
 const CACHED_BYTES_MAX: u64 = 4 << 20;
 
 /// Why a snapshot was not loaded.

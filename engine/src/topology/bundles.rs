@@ -14,7 +14,7 @@ use std::cmp::Reverse;
 /// Bundles the groups. `able` has the nodes that may lead each group, as numbers below `nodes`. Lower numbers are preferred.
 /// A bundle lists positions in `able`. A group that no node may lead is in none.
 pub(super) fn bundle(able: &[Vec<usize>], nodes: usize) -> Vec<Vec<usize>> {
-    // Every cover has a node of the first group.
+    // Try node 0 first, and then each node that may lead the first group, because every cover includes one of these.
     let first_nodes = std::iter::once(0).chain(able.first().into_iter().flatten().copied());
     first_nodes.map(|first| cover_from(first, able, nodes)).min_by_key(Vec::len).unwrap_or_default()
 }

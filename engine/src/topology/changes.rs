@@ -13,6 +13,9 @@
 //! Groups are moved by the controller, with one exception: a replaced node's groups are given to the new one at once,
 //! unless the cluster has zones, because the zone of the new one is not known yet.
 //! Removing the new one while it is joining takes the replacement back: the old one is active again, with its groups.
+//!
+//! A *seat* is a node's identity on the hash ring, which decides its groups. An *instance* identifies its data
+//! directory.
 
 use ringraft_raft::NodeId;
 
@@ -244,7 +247,7 @@ impl Topology {
 }
 
 impl NodeRecord {
-    /// The record of a node that presents itself under this id.
+    /// The updated record when a node asks to be added under this existing id. Fails if it may be a different node.
     fn presented(&self, addresses: &[String], instance: u64) -> Result<Self, ChangeError> {
         let id = self.id.0;
         let is_proven = instance != 0 && instance == self.instance;

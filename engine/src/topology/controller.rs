@@ -1,7 +1,10 @@
-//! The controller plans the next step toward the wanted placement, based on the groups' reports. That is the ring's,
-//! or in a cluster with zones the one of `zones.rs`.
+//! The controller plans the next step toward the wanted placement, based on the groups' reports. The wanted placement
+//! comes from the hash ring or, in a cluster with zones, from `zones.rs`.
 //!
 //! The leader of group 0 calls it periodically, proposes the next topology, and requests the leadership transfers.
+//!
+//! A group's *target* is its list of replicas in the topology. The group is *settled* if its members match the target,
+//! and *moving* otherwise. It is *draining* if its target includes a leaving node.
 //!
 //! ```text
 //!   nodes that caught up: Joining -> Active     leaving nodes that hold nothing: removed     group 0: its voters
@@ -30,9 +33,10 @@ use super::{CONTROL_GROUP, NodeRecord, NodeState, Topology};
 /// Limits on one plan.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PlanBounds {
-    /// Groups on the move at once, group 0 not counted. As many may move off leaving nodes that are dead or behind.
+    /// The most groups that move at once, not counting group 0. The same number may also move off leaving nodes that
+    /// are dead or lag.
     pub moves_max: usize,
-    /// Transfers of leadership in one plan. A node that balances whole shards allows that many for each.
+    /// The most leadership transfers in one plan. When whole shards are balanced, the limit applies to each shard.
     pub transfers_max: usize,
 }
 
@@ -51,7 +55,7 @@ pub fn plan(topology: &Topology, reports: &[GroupReport], alive: &[LiveNode], bo
     plan_around(topology, reports, alive, (&LeaderRules::default(), Balance::Groups), bounds)
 }
 
-/// Like [`plan`], but the nodes in `unfit` get no groups to lead, and `balance` says what is evened out.
+/// Like [`plan`], but `rules` limits the choice of leaders, and `balance` says what is evened out.
 pub(crate) fn plan_around(
     topology: &Topology,
     reports: &[GroupReport],
@@ -77,7 +81,8 @@ pub(crate) fn plan_around(
     ControllerPlan { next: changed.then_some(next), transfers: transfers(&view, balance, bounds.transfers_max) }
 }
 
-/// Why the cluster is not at rest with all its copies; `None` if it is.
+/// The first reason why the cluster is not stable: a node does not answer, or a group has no leader, is moving or has a
+/// replica that lags. `None` if there is no such reason.
 pub(crate) fn unrest(topology: &Topology, reports: &[GroupReport], alive: &[LiveNode]) -> Option<String> {
     let rules = LeaderRules::default();
     let view = ControllerView::new(topology, reports, alive, &rules);
@@ -102,7 +107,8 @@ impl ControllerView<'_> {
     fn has_joined(&self, node: NodeId) -> bool {
         let has_caught_up = |group| self.report(group).is_some_and(|report| report.has_caught_up(node));
         let mut own = self.groups().filter(|group| self.topology.replicas(*group).contains(&node));
-        // The ring gives a node its groups when it is added. Zones do so later.
+        // Without zones, a node gets its groups when it is added. With zones it gets them later, and stays joining
+        // until then.
         let is_due = |(wanted, now): (&Vec<NodeId>, &Vec<NodeId>)| wanted.contains(&node) && !now.contains(&node);
         let awaits_groups = || self.topology.placements_in_zones().iter().zip(&self.topology.placements).any(is_due);
         self.is_alive(node)
@@ -144,7 +150,8 @@ impl ControllerView<'_> {
             self.groups().partition(|group| self.is_draining(*group));
         let moving = || self.groups().filter(|group| *group != CONTROL_GROUP && !self.is_settled(*group));
         let mut moves_left = moves_max.saturating_sub(moving().count());
-        // Other moves may wait for a repair, and a repair waits until the leaving nodes that do not answer are removed.
+        // Moves off leaving nodes that are dead or lag have a limit of their own, which avoids a deadlock: other moves
+        // may wait for a repair, and a repair waits until the leaving nodes that do not answer are removed.
         let mut releases_left =
             moves_max.saturating_sub(moving().filter(|group| self.holds_absent_leaver(*group)).count());
         for group in draining.into_iter().chain(others) {

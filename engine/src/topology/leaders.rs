@@ -37,7 +37,7 @@ pub(super) struct LedGroup {
     /// The caller's id for the group.
     pub(super) group: u32,
     pub(super) leader: NodeId,
-    /// Others that could lead it.
+    /// The other nodes that could lead the group.
     pub(super) candidates: Vec<NodeId>,
 }
 

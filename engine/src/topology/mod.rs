@@ -234,7 +234,7 @@ impl Topology {
         self.nodes.iter().filter(|node| node.is_placeable())
     }
 
-    /// The ring's placement of each group on the nodes that are not leaving.
+    /// The hash ring's placement of each group on the nodes that are not leaving.
     fn placements_of_ring(&self, groups: u32) -> Vec<Vec<NodeId>> {
         let mut seats: Vec<(u64, NodeId)> = self.placeable().map(|node| (node.seat, node.id)).collect();
         seats.sort_unstable();

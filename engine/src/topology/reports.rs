@@ -41,7 +41,7 @@ pub struct LiveNode {
 /// What limits the choice of leaders.
 #[derive(Debug, Default)]
 pub(crate) struct LeaderRules {
-    /// The nodes that get no groups.
+    /// The nodes that are given no groups to lead.
     pub(crate) unfit: Vec<NodeId>,
     /// The leaders that operators have chosen.
     pub(crate) pins: BTreeMap<GroupId, NodeId>,

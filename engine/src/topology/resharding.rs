@@ -68,7 +68,7 @@ impl Topology {
         Ok(next)
     }
 
-    /// Ends a change. The cluster keeps the number of shards with which this node sees it.
+    /// Ends a change. The cluster keeps the number of shards that this node runs with.
     pub(crate) fn end_resharding(&self) -> Result<Option<Self>, ChangeError> {
         self.changed(Self { next_shards: None, ..self.clone() })
     }

@@ -6,6 +6,8 @@
 //!                                 seat 1  seat 3  seat 1    skipped.
 //! ```
 //!
+//! A *seat* is a node's identity on the ring. A node that replaces another takes over its seat, and so its groups.
+//!
 //! Invariants: a group has `min(factor, seats)` distinct seats. No seat exceeds its capacity, which is 5/4 of the
 //! average, rounded up. The hash is XXH3 with fixed seeds, so all nodes and releases compute the same placement. The
 //! order of the given seats does not matter.
@@ -18,10 +20,12 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::valid::NODES_MAX;
 
-/// Points of one seat: enough that shares differ by a few percent before capacities even them out.
+/// The points of one seat on the ring. With this many, the seats' shares of the ring differ by only a few percent.
 const POINTS_PER_SEAT: u64 = 256;
 
+/// The hash seed for the points of seats. Changing it would move the groups of existing clusters.
 const SEED_OF_POINTS: u64 = 0x7269_6e67_7365_6174;
+/// The hash seed for groups. It must not change either.
 const SEED_OF_GROUPS: u64 = 0x7269_6e67_6772_6f75;
 
 /// The most a seat may hold, as a ratio to the average.
@@ -86,6 +90,7 @@ impl Ring {
         let usable: usize = space.iter().map(|&space| space.min(left)).sum();
         let slack = usable - factor * left;
         let roomy = space.iter().filter(|&&space| space >= left).count();
+        // `owed` is the number of seats with `space >= left` that this group must still take.
         let mut owed = roomy.saturating_sub(slack);
         let mut chosen = Vec::with_capacity(factor);
         for seat in self.walk(group).filter(|&seat| space[seat] > 0) {

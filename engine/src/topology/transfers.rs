@@ -4,13 +4,20 @@
 //!   the groups of a shard ──> bundles (`bundles.rs`) ──> each has a home: the node that leads most of it
 //!                                                     ──> homes move until they are even (`leaders.rs`) ──> groups go home
 //! ```
-//! A commit round costs the same for one group as for all groups of a shard, so a shard with one leader needs the fewest.
+//! A commit round costs the same for one group as for all groups of a shard, so a shard with one leader needs the
+//! fewest rounds.
+//!
+//! A *bundle* is a set of groups that one node should lead, and that node is the bundle's *home*. A group is *settled*
+//! if its members match its target placement. A node is *fit* unless `LeaderRules::unfit` lists it.
 //!
 //! Invariants:
 //! - A group goes only to a voter that is alive, fit and up to date, and that has the highest priority among those.
-//! - A group that goes home makes that node lead more of its bundle. So the next plan goes on where this one has stopped.
-//! - A group whose leader an operator has pinned does not move, and a home with such a group stays.
-//! - A shard with a group that moves or has no report is left as it is, but for leaders that must go.
+//! - A transfer to a bundle's home makes that node lead more of the bundle. So the next plan continues where this one
+//!   has stopped.
+//! - A group whose leader an operator has pinned does not move, and a bundle keeps its home if that node leads such a
+//!   group.
+//! - If a group of a shard is changing its members or has no report, the shard's leaders stay, except for those that
+//!   `must_go`.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -22,7 +29,7 @@ use super::bundles::bundle;
 use super::leaders::{Leaders, LedGroup, Move};
 use super::reports::{ControllerView, GroupReport};
 
-/// What the nodes get equal shares of.
+/// The unit in which leadership is spread evenly over the nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Balance {
     /// Whole shards, as far as the placement of their groups allows.
@@ -52,8 +59,9 @@ struct Bundle<'a> {
     is_settled: bool,
 }
 
-/// At most `transfers_max` transfers: first from nodes that leave or have a lower priority, then for the balance. With whole
-/// shards that bound holds for each, so that a shard whose transfers are refused holds up no other.
+/// Plans at most `transfers_max` transfers: first away from leaders that are leaving or have a lower priority, then to
+/// even out the leaders. With `Balance::Shards` the limit applies to each shard separately, so that a shard whose
+/// transfers are refused does not delay the others.
 pub(super) fn transfers(view: &ControllerView<'_>, balance: Balance, transfers_max: usize) -> Vec<PlannedTransfer> {
     let mut bundles: Vec<Bundle<'_>> = match balance {
         Balance::Shards => (0..view.topology.shards()).flat_map(|shard| bundles_of_shard(view, shard)).collect(),
@@ -96,7 +104,8 @@ fn transfer(report: &GroupReport, to: NodeId) -> PlannedTransfer {
 fn bundles_of_shard<'a>(view: &ControllerView<'a>, shard: u16) -> Vec<Bundle<'a>> {
     let groups: Vec<GroupId> = view.groups().skip(shard.into()).step_by(view.topology.shards().into()).collect();
     let whole = as_it_is(view, &groups);
-    // Whether a voter is up to date changes by the second, so it decides when a group goes, and not where.
+    // Form the bundles without regard to which voters lag, because that changes by the second. Lag only decides when a
+    // group is transferred, not to which node.
     let able: Vec<Vec<NodeId>> = whole.reports.iter().map(|report| best_voters(view, report, &[])).collect();
     if !whole.is_settled || able.iter().any(Vec::is_empty) {
         return vec![Bundle { is_settled: false, ..whole }];
@@ -112,14 +121,15 @@ fn bundles_of_shard<'a>(view: &ControllerView<'a>, shard: u16) -> Vec<Bundle<'a>
     positions.into_iter().map(to_bundle).collect()
 }
 
-/// A bundle of these groups whose home is one of their leaders.
+/// Makes one bundle of these groups, with one of their current leaders as its home.
 fn as_it_is<'a>(view: &ControllerView<'a>, groups: &[GroupId]) -> Bundle<'a> {
     let reports: Vec<&GroupReport> = groups.iter().filter_map(|group| view.report(*group)).collect();
     let home = main_leader(&reports, |report| !must_go(view, report));
     Bundle { reports, home, is_settled: groups.iter().all(|group| view.is_settled(*group)) }
 }
 
-/// The leader of group 0 if that is among these groups, else the leader of most of them. Only those count that `may_stay`.
+/// The leader of group 0 if that group is among `reports`, else the node that leads most of them. Only leaders for
+/// which `may_stay` holds are considered.
 fn main_leader(reports: &[&GroupReport], may_stay: impl Fn(&GroupReport) -> bool) -> Option<NodeId> {
     let mut led: BTreeMap<NodeId, Vec<&GroupReport>> = BTreeMap::new();
     reports.iter().for_each(|report| led.entry(report.leader).or_default().push(report));
@@ -128,8 +138,8 @@ fn main_leader(reports: &[&GroupReport], may_stay: impl Fn(&GroupReport) -> bool
     main.map(|(node, _)| node)
 }
 
-/// Gives a home to the bundles without one, and another to at most `moves_max`. Returns the positions of those, in the order in
-/// which they should move.
+/// Assigns a home to each bundle without one, and changes the home of at most `moves_max` bundles to even out the load.
+/// Returns the positions of the changed bundles, in the order in which they should move.
 fn even_out(view: &ControllerView<'_>, bundles: &mut [Bundle<'_>], moves_max: usize) -> Vec<usize> {
     let staying = view.topology.placeable().map(|node| node.id).filter(|node| view.is_alive(*node));
     let mut leaders = Leaders::new(staying);
@@ -178,7 +188,8 @@ fn candidates(view: &ControllerView<'_>, report: &GroupReport) -> Vec<NodeId> {
 }
 
 /// The live, fit voters of a group that are not `behind`. Nodes that stay are preferred, and then only those with the highest
-/// priority remain. An unfit node may keep what it leads: it hands that over by itself if it must.
+/// priority remain. The current leader counts even if it is unfit, because it hands the group over by itself if it
+/// must.
 fn best_voters(view: &ControllerView<'_>, report: &GroupReport, behind: &[NodeId]) -> Vec<NodeId> {
     if report.membership.is_joint() {
         return Vec::new();

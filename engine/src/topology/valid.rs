@@ -34,7 +34,7 @@ pub const REMOVED_MAX: usize = 4_096;
 /// Longest text of a topology.
 pub const BYTES_MAX: usize = 1 << 20;
 
-/// A higher epoch cannot have been reached by counting.
+/// The highest valid epoch. Epochs grow by one, so a higher one cannot be genuine.
 const EPOCH_MAX: u64 = 1 << 62;
 
 /// Bytes of the longest number and its separator.
@@ -214,11 +214,12 @@ impl Topology {
         if group == CONTROL_GROUP { CONTROL_VOTERS_MAX } else { self.replication_factor as usize }
     }
 
-    /// A length that the text never exceeds, whatever the controller does with these nodes.
+    /// An upper bound on the length of the encoded topology, whatever the controller does with these nodes.
     fn bytes_at_most(&self) -> usize {
         let addresses = self.nodes.iter().flat_map(|node| &node.addresses).map(|address| address.len() + 3);
         let nodes = self.nodes.len() * NODE_BYTES + addresses.sum::<usize>();
-        // Placements use only current ids. A formatted id starts with `n`, which accounts for the comma.
+        // Placements use only current ids, of which the last is the longest. Its formatted form starts with `n`, and
+        // that extra byte stands for the comma in JSON.
         let last = self.nodes.last().map_or(NUMBER_BYTES, |node| node.id.to_string().len());
         let replicas = self.nodes.len().min(self.replicas_max(GroupId(1)).max(CONTROL_VOTERS_MAX));
         let zones = self.zones.len() * (NUMBER_BYTES + ZONE_BYTES_MAX + 5);

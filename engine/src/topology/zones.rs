@@ -10,7 +10,7 @@
 //! - A node without a zone is a zone of its own. If no node has a zone, the ring places the groups.
 //! - Every group gets the lowest [`Risk::excess`] that the nodes allow.
 //! - Unless nodes leave or the size of the group changes, no move makes a group depend on a zone that it could do without.
-//!   That holds during the move too, in which it needs the majorities of both placements.
+//!   That also holds during the move, when the group needs the majorities of both placements.
 //! - Every move lowers a risk or evens out the load, whichever other moves are made. So the moves come to an end.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -20,15 +20,16 @@ use ringraft_raft::{GroupId, NodeId};
 use super::ring::Ring;
 use super::{CONTROL_VOTERS_MAX, ChangeError, Topology};
 
-/// Group 0 has this many voters if the zones can keep that many safe, but not five.
+/// The smallest number of voters that group 0 falls back to, if five voters would not survive the loss of a zone but
+/// fewer would.
 const CONTROL_VOTERS_MIN: usize = 3;
 
-/// How a placement depends on zones.
+/// How a group's placement depends on single zones. A zone is *fatal* if the group has no majority without it.
 #[derive(Debug)]
 struct Risk<'a> {
-    /// The replicas that would have to change their zone until no zone is fatal.
+    /// The number of replicas that would have to move to another zone so that no zone is fatal.
     excess: usize,
-    /// The zones without which it has no majority, apart from those with a single replica.
+    /// The fatal zones, except those that hold only one replica.
     fatal: BTreeSet<&'a str>,
 }
 
@@ -135,11 +136,13 @@ impl Topology {
         replicas
     }
 
-    /// Moves one replica of a group at most. The load of a node may be as far below the mean as the ring lets it be above.
+    /// Evens out the loads of the nodes by moving at most one replica of each group. A node's load may exceed the mean
+    /// by as much as the ring allows, and may fall below the mean by the same amount.
     fn even_out(&self, placements: &mut [Vec<NodeId>], size: usize, loads: &Loads) {
         let most = Ring::capacity(placements.len(), size, loads.len());
         let least = (2 * placements.len() * size).div_ceil(loads.len()).saturating_sub(most);
-        // The loads of givers and takers are counted apart, so that no move relies on another.
+        // Count the replicas that nodes give up apart from the replicas that they receive, so that each move is an
+        // improvement even if the others are not made.
         let (mut giving, mut taking) = (loads.clone(), loads.clone());
         for replicas in placements {
             let takers = taking.iter().filter(|(node, _)| !replicas.contains(node));
@@ -163,7 +166,7 @@ impl Topology {
     }
 }
 
-/// Counts a group on the nodes `after` in place of those `before`.
+/// Updates `loads` for a group that moves from the nodes `before` to the nodes `after`.
 fn count(loads: &mut Loads, before: &[NodeId], after: &[NodeId]) {
     for (node, load) in loads {
         *load = *load + usize::from(after.contains(node)) - usize::from(before.contains(node));

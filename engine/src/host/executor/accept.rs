@@ -32,7 +32,7 @@ const CLOSING_PAUSE: Duration = Duration::from_millis(1);
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
 /// Time that a refused client gets to finish sending.
 const LAST_WORDS: Duration = Duration::from_millis(100);
-/// Time that a client which is refused at once gets to show its protocol.
+/// How long to wait for the first bytes of a client that is refused at once. They show in which protocol to refuse it.
 const FIRST_WORDS: Duration = Duration::from_millis(20);
 /// Timeout of a handshake, unless [`TLS_TIMEOUT`] applies.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(3);
@@ -43,14 +43,15 @@ const TLS_TIMEOUT: Duration = Duration::from_secs(30);
 /// How long a client may read nothing, or acknowledge nothing, before the kernel ends its connection. It is far above
 /// the limit between nodes, because a program may stand still in a debugger or while its machine swaps.
 const CLIENT_TIMEOUT: Duration = Duration::from_secs(600);
-/// What the kernel keeps for a client beyond the bytes in flight. It is enough to keep a fast link busy between two turns.
+/// The most unsent bytes that the kernel buffers for a client, beyond the bytes in flight. This is enough to keep a
+/// fast link busy between two turns.
 const UNSENT_BYTES_MAX: u32 = 128 << 10;
-/// A connection that sends without a pause gives way to the others after this much.
+/// The reader of a connection that sends without a pause yields to the other tasks after this many bytes.
 const UNBROKEN_BYTES_MAX: usize = 256 << 10;
 pub(super) const HANDSHAKE_READ_BYTES: usize = 4 << 10;
 
-/// Accepts connections while the node runs. Connections beyond the limit wait in the kernel's backlog, until silent
-/// ones have made space.
+/// Accepts connections while the node runs. Connections beyond the limit wait in the kernel's backlog, until the server
+/// has made space by closing silent connections.
 pub(in crate::host) async fn accept_forever(host: Rc<ShardHost>, listener: TcpListener) {
     loop {
         if !host.server.borrow_mut().has_place() {
@@ -126,8 +127,9 @@ enum Greeted {
     HandedOver,
 }
 
-/// Gives a connection to the gateway, if that shares this port and the client speaks HTTP. No byte is taken from it.
-/// If the gateway is full, the connection is refused: waiting here, it would take the slot of a client of the shard.
+/// Gives a connection to the gateway, if that shares this port and the client speaks HTTP. The first bytes are only
+/// peeked at. If the gateway is full, the connection is refused, because while it waited here it would occupy one of
+/// the shard's connection slots.
 async fn hand_over(
     host: &ShardHost,
     link: &ConnectionHandle,
@@ -272,7 +274,8 @@ impl ShardHost {
         let (mut count, mut member) = (0, None::<Member<'_>>);
         let mut unbroken_bytes = 0;
         loop {
-            // A read that finds bytes at once lets no other task run.
+            // Yield now and then during a run of large reads, because a read that finds bytes at once lets no other
+            // task run.
             unbroken_bytes = if count >= READ_BYTES_MIN / 2 { unbroken_bytes + count } else { 0 };
             if unbroken_bytes > UNBROKEN_BYTES_MAX {
                 unbroken_bytes = 0;
@@ -282,7 +285,7 @@ impl ShardHost {
             let taken = self.server.borrow_mut().received(connection, &mut received, count, now);
             self.work.raise();
             let read = match taken {
-                // A blocked client is still read, with each tick, so that its end is noticed.
+                // Keep reading a blocked client once per tick, to notice when it closes the connection.
                 AfterReceive::Read if connection.has_deferred && !link.has_ended() => {
                     member = None;
                     let Some(read) = link.stream().read_now(&mut received, READ_BYTES_MIN).transpose() else {
@@ -341,8 +344,8 @@ async fn discard(link: &ConnectionHandle) {
     }
 }
 
-/// Reads from a client when its set reports that it has sent something. After a long read it tries at once, because that is
-/// seldom the last.
+/// Reads from a client once its epoll set reports input. If the previous read `was_long`, tries at once, because more
+/// bytes usually follow.
 async fn read_client(link: &ConnectionHandle, received: &mut ReceiveBuffer, was_long: bool) -> io::Result<usize> {
     if was_long {
         link.0.readable.raise();

@@ -23,7 +23,8 @@ const LOOKUP_TIMEOUT: Duration = Duration::from_secs(5);
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 /// Size of the read that detects a closed link. After the handshake, peers never send on a connection they accepted.
 const NOTHING_BYTES: usize = 64;
-/// What the kernel takes beyond the bytes in flight. No heartbeat can overtake entries there.
+/// The most unsent bytes that the kernel buffers for a link, beyond the bytes in flight. The limit is needed because a
+/// heartbeat cannot overtake the entries in that buffer.
 const UNSENT_BYTES_MAX: u32 = 256 << 10;
 
 /// Keeps the link to a peer up for as long as the sender has another step.

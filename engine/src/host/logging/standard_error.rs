@@ -98,7 +98,8 @@ impl io::Write for LineWriter {
 
 enum Message {
     Line(Vec<u8>),
-    /// Dropped when everything before it is written.
+    /// A marker. The writer drops its sender once all earlier lines are written, which wakes the thread that waits for
+    /// that.
     Finish(#[expect(dead_code, reason = "only its end is waited for")] Sender<()>),
 }
 

@@ -21,11 +21,13 @@ use crate::host::{HostError, executor_builder, waiting};
 const LOCKED_BYTES_MIN: u64 = 512 << 10;
 /// An executor has three rings, and registers its buffers with each.
 const RINGS: u64 = 3;
-/// An entry of a ring: its submission has 64 bytes; its index and two completions have 36, which Linux may round up to 64.
+/// The locked bytes per entry of a ring: 64 for the submission, and 36 for its index and two completions, which Linux
+/// may round up to 64.
 const ENTRY_BYTES: u64 = 128;
 
-/// The limit of locked memory that lets all shards of a node start. Linux counts the buffers on every version, the
-/// rings before 5.12 and since 6.14, and all processes of a user together. It does not count root's rings.
+/// The limit of locked memory that lets all shards of a node start. Every version of Linux counts the buffers against
+/// it. The rings count before 5.12 and since 6.14, except for root. The limit applies to all processes of a user
+/// together.
 #[must_use]
 pub fn locked_bytes(config: &NodeConfig) -> u64 {
     let ring = config.io_memory_bytes.next_multiple_of(4_096) + u64::from(config.io_ring_depth) * ENTRY_BYTES;
@@ -49,8 +51,8 @@ pub fn check_cores(config: &NodeConfig) -> Result<(), HostError> {
     })
 }
 
-/// Runs `work` while this thread may use every core of its cpuset. The mask that `taskset` or `isolcpus` gives a process
-/// is no limit: a shard that is pinned leaves it.
+/// Runs `work` while this thread may use every core of its cpuset. The affinity mask from `taskset` or `isolcpus` does
+/// not limit a node, because a shard can be pinned to a core outside it.
 pub fn on_all_cores<T>(work: impl FnOnce() -> T) -> T {
     let (before, mut all) = (sched_getaffinity(None), CpuSet::new());
     (0..CpuSet::MAX_CPU).for_each(|core| all.set(core));
@@ -91,7 +93,7 @@ fn log_dir(config: &NodeConfig, shard: u16) -> Option<PathBuf> {
     log.ancestors().find(|dir| dir.is_dir()).map(PathBuf::from)
 }
 
-/// Says so if a log is on a disk without direct I/O, which glommio needs.
+/// An explanation for the operator if a log is on a disk without direct I/O, which glommio needs.
 pub(in crate::host) fn lack_of_direct_io(config: &NodeConfig) -> Option<String> {
     let dir = (0..config.shards).filter_map(|shard| log_dir(config, shard)).find(|log| lacks_direct_io(log))?;
     let file_system = file_system_of(&dir);
@@ -101,7 +103,8 @@ pub(in crate::host) fn lack_of_direct_io(config: &NodeConfig) -> Option<String> 
     ))
 }
 
-/// What an operator, and the reader of a report, must know of the machine that a shard runs on.
+/// Warnings about a shard's machine, for the log and for status reports: the fallback to epoll, and flushes that are
+/// ignored.
 pub(in crate::host) fn caveats(config: &NodeConfig, shard: u16, fallback: Option<&str>) -> Vec<String> {
     let fallback =
         fallback.map(|cause| format!("the slower fallback on epoll runs in place of io_uring. Cause: {cause}"));

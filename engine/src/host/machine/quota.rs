@@ -28,7 +28,8 @@ pub(in crate::host) fn bytes_left(dir: &Path) -> Option<u64> {
         .min()
 }
 
-/// A limit of 0 is none. The soft limit counts too, because it becomes hard after its grace period.
+/// The bytes that one quota leaves; `None` if it has no limit, which the kernel reports as 0. The soft limit counts
+/// too, because it becomes hard after its grace period.
 fn left_of(hard_blocks: u64, soft_blocks: u64, used_bytes: u64) -> Option<u64> {
     let blocks = [hard_blocks, soft_blocks].into_iter().filter(|blocks| *blocks > 0).min()?;
     Some(blocks.saturating_mul(BLOCK_BYTES).saturating_sub(used_bytes))

@@ -1,9 +1,10 @@
 //! Looks at what the machine gives the node, and puts it on the board: its memory and the volume of its logs.
 //!
 //! It runs on a thread of its own, because a file system may take long to answer. A shard measures the volume only
-//! before it serves. The first shard reads the resident memory, because the account needs it as of the same tick.
-//! Invariant: the space of a volume is the files of its shards plus what is free. So their writes do not change it, and it
-//! is right however old it is.
+//! before it serves. The first shard reads the resident memory, because the memory accounting needs a value from the
+//! same tick.
+//! Invariant: the space of a volume is the size of its shards' files plus the free space. The shards' writes do not
+//! change that sum, so an old measurement stays valid.
 
 use std::fs::{self, File};
 use std::os::unix::fs::{FileExt, MetadataExt};
@@ -23,10 +24,12 @@ use crate::host::NodeContext;
 const ROUND: Duration = Duration::from_millis(250);
 /// The limit of a cgroup is looked up once in this many rounds.
 const LIMIT_ROUNDS: u32 = 8;
-/// The thread pauses at least this many times as long as it works.
+/// The pause after a measurement of the volume, as a multiple of the time that the measurement took.
 const PAUSE_FACTOR: u32 = 200;
+/// The longest pause between two measurements of the volume.
 const PAUSE_MAX: Duration = Duration::from_secs(5);
-/// So many failed measurements in a row are more than the moment in which a repair renames a directory.
+/// A warning is logged after this many failed measurements in a row. Fewer can occur while a repair renames a
+/// directory.
 const FAILURES_TO_WARN: u64 = 20;
 
 /// Starts the thread.
@@ -61,7 +64,8 @@ pub(in crate::host) fn start(
     Ok(())
 }
 
-/// For a shard that does not serve yet. If it ran ahead of the thread, its log would make files without a limit.
+/// Measures the volume unless the thread already has. A shard calls this before it serves, because without a
+/// measurement its log would create files without a limit.
 pub(in crate::host) fn measure_volume_if_unknown(node: &NodeContext, config: &ValidNodeConfig) {
     if !is_volume_known(node) {
         measure_volume(node, config);
@@ -72,7 +76,8 @@ fn is_volume_known(node: &NodeContext) -> bool {
     !node.board().resources().volume_bytes.is_empty()
 }
 
-/// Returns whether it succeeded. The last result stays while a directory is missing, as it is for a moment in a repair.
+/// Puts the space of each shard's volume on the board, and returns whether that succeeded. The last result stays while
+/// a directory is missing, as it is for a moment in a repair.
 fn measure_volume(node: &NodeContext, config: &ValidNodeConfig) -> bool {
     let Some((space, is_under_quota)) = volume_bytes(config) else { return false };
     let mut board = node.board();
@@ -82,7 +87,8 @@ fn measure_volume(node: &NodeContext, config: &ValidNodeConfig) -> bool {
     true
 }
 
-/// A cgroup whose limit is far above the budget is shared with other programs, and its sockets are theirs.
+/// Puts the cgroup's memory limit and its kernel memory on the board. The kernel memory is ignored if the limit is more
+/// than twice the budget: such a cgroup is shared with other programs, whose sockets it counts too.
 fn follow_cgroup(node: &NodeContext, limit: Option<&MemoryLimit>) {
     let budget_bytes = node.board().resources().memory_budget_bytes;
     let kernel_bytes = limit.filter(|limit| limit.bytes / 2 <= budget_bytes).map_or(0, MemoryLimit::kernel_bytes);

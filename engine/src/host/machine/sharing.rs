@@ -1,7 +1,8 @@
 //! Lets a shard that starts leave time to other processes on its core, such as the other nodes of a local cluster.
 //!
-//! A start reads the log, loads the snapshots and replays, which keeps a core and the disk busy for seconds. The clients are
-//! elsewhere, so `background` sees no load. The kernel reports whether others want the core: the thread then waits in its run queue.
+//! A start reads the log, loads the snapshots and replays, which keeps a core and the disk busy for seconds. The node
+//! has no clients yet, so `background` sees no load. The kernel reports whether others want the core: the thread then
+//! waits in its run queue.
 //!
 //! Invariants: a shard that has its core to itself never pauses. The pauses are never longer than the work between them.
 //! So a shard that shares its core reads its files at least half as fast.
@@ -11,18 +12,20 @@ use std::time::Duration;
 
 use super::clock::now_us;
 
-/// The waits are measured over this time. A shorter start has no pauses.
+/// The window over which the thread's waits for a core are measured, in microseconds. A shorter start has no pauses.
 const WINDOW_US: u64 = 200_000;
-/// A core is shared if the thread waited for it for this part of a window.
+/// A core counts as shared if the thread waited for it for at least 1/`SHARED_PART` of a window.
 const SHARED_PART: u64 = 100;
-/// The bounds of a pause. A longer step has mostly waited.
+/// The shortest pause, in microseconds. Shorter steps of work add up until they reach it.
 const PAUSE_US_MIN: u64 = 500;
+/// The longest pause, in microseconds. A step that took longer has mostly waited, not used the core.
 const PAUSE_US_MAX: u64 = 10_000;
 
 #[derive(Clone, Copy, Debug, Default)]
 struct Sharing {
-    /// When the window began, and the waits until then.
+    /// When the current window began.
     window_us: u64,
+    /// The total time that the thread had waited for a core when the window began.
     waited_us: u64,
     is_shared: bool,
     /// When the last pause ended.
@@ -46,7 +49,7 @@ impl Sharing {
     }
 }
 
-/// Call it after each step of a start. It may block the thread for a few milliseconds.
+/// Blocks the thread for a few milliseconds if other processes want its core. Call it after each step of a start.
 pub(in crate::host) fn give_way() {
     let mut sharing = SHARING.get();
     let pause_us = sharing.pause_us(now_us(), || run_queue_us().unwrap_or(0));
@@ -57,7 +60,8 @@ pub(in crate::host) fn give_way() {
     SHARING.set(sharing);
 }
 
-/// The second field is in nanoseconds (Linux, `Documentation/scheduler/sched-stats.rst`). Some kernels lack the file.
+/// The total time that this thread has waited in a run queue. The file's second field has it in nanoseconds (Linux,
+/// `Documentation/scheduler/sched-stats.rst`). Some kernels lack the file.
 fn run_queue_us() -> Option<u64> {
     let text = std::fs::read_to_string("/proc/thread-self/schedstat").ok()?;
     Some(text.split(' ').nth(1)?.parse::<u64>().ok()? / 1_000)

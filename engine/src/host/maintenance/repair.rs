@@ -40,7 +40,7 @@ impl HostRepair {
         steps.iter().try_for_each(disk::perform).map_err(|error| self.failed(&error))
     }
 
-    /// Decides about a log that is damaged.
+    /// Decides whether the node may discard a damaged log and repair it without an operator. `Ok` means that it may.
     ///
     /// # Errors
     /// The node stops with `exit_code`, because it may not discard the log by itself.
@@ -99,7 +99,8 @@ impl HostRepair {
         }
         for step in next_steps(asked.task(shard), &self.layout, &OnDisk) {
             let is_done = match &step {
-                // The disk must know where its files are. It refuses while it is busy.
+                // Rename the open log through the shard's disk, which must learn the new path. It returns `false` while
+                // an operation is in flight.
                 Step::Rename(from, to) if *from != dirs.log => machine.disk().rename(to),
                 Step::Remove(path) if !matches!(asked, RepairStep::GiveUp(_)) => self.discard(path.clone(), asked),
                 step => disk::perform(step).map(|()| true),
@@ -126,7 +127,8 @@ impl HostRepair {
         Ok(())
     }
 
-    /// Starts to remove a damaged log. Returns `true` if the repair must go on without that.
+    /// Starts a thread that removes a damaged log, and returns `false`. If an earlier removal has failed, returns
+    /// `true` instead, so that the repair goes on without it.
     fn discard(&self, path: PathBuf, asked: RepairStep) -> io::Result<bool> {
         let shard = self.shard;
         let remove = move || {

@@ -31,13 +31,13 @@ use crate::topology::Topology;
 
 const READ_BYTES: usize = 1 << 20;
 
-/// Changes the number of shards of a node, if its cluster has. `report` gets a line for each step. If the machine does not
-/// allow the new number, it says why, and the node keeps the old one.
+/// Changes the number of shards of a node if its topology wants another number. `report` gets a line for each step. If
+/// the machine does not allow the new number, it says why, and the node keeps the old one.
 ///
 /// # Errors
 /// The new logs are complete, but cannot be put in place. The node must not start.
 pub fn change_shards(config: &ValidNodeConfig, report: impl Fn(&str)) -> Result<(), HostError> {
-    // The start refuses a topology that is damaged, or of another cluster.
+    // Ignore a topology that is damaged or belongs to another cluster here: the start refuses it afterwards.
     let topology = Topology::read_file(&config.data_dir).ok().flatten().filter(|known| known.groups() == config.groups);
     let (layout, mut shards) = (config.layout(), config.shards);
     let mut wanted = Some(topology.as_ref().map_or(shards, Topology::wanted_shards));
@@ -115,7 +115,8 @@ fn check_machine(config: &ValidNodeConfig, next: &ValidNodeConfig) -> Result<(),
         ));
     }
     for address in (config.shards..next.shards).map(|shard| next.listen_address(shard)) {
-        // After a power outage, the machine may not have its address yet. The start waits for it.
+        // Only a port that is in use counts as an obstacle. After a power outage the machine may not have its address
+        // yet, and the start waits for that.
         let bound = address.to_socket_addrs().into_iter().flatten().next().map(ringraft_net::internal::listener);
         if bound.is_some_and(|bound| bound.is_err_and(|error| error.kind() == io::ErrorKind::AddrInUse)) {
             return Err(format!("another process listens on {address}"));
@@ -162,7 +163,7 @@ async fn read_log(
     })?;
     opened.disk.close().await;
     if with_snapshots {
-        // With a budget of one byte, every state is only verified.
+        // A memory budget of one byte makes this verify the snapshots without keeping their content.
         load_dir(dir, &opened.recovered, config, 1, |_| true, |_, _| {})?;
     }
     Ok(opened.recovered)
@@ -231,7 +232,8 @@ impl OldLog {
         Ok(())
     }
 
-    /// Gives a snapshot a second name in a new directory. A log can do without an older one that is missing.
+    /// Hard-links a snapshot file into a new directory. A missing file is skipped, because a log can do without an
+    /// older snapshot.
     fn link(&self, snapshot: SnapshotName, dir: &Path) -> io::Result<()> {
         let (from, to) = (self.dir.join(snapshot.to_string()), dir.join(snapshot.to_string()));
         if from.exists() { fs::hard_link(from, to) } else { Ok(()) }

@@ -7,8 +7,8 @@
 //! Invariants:
 //! - Keys keep their versions, and new versions are far higher than any in the backup (`first_index.rs`). So a version that a
 //!   client still holds does not match a different value.
-//! - Of the cluster's own keys, only the users and roles are restored. Enforced ones need `tls = require`, without which
-//!   no node can tell who a user is. Sessions are not restored.
+//! - Of the cluster's internal keys, only the users and roles are restored. If their permissions are enforced, they are
+//!   restored only with `tls = require`, without which no node can tell who a user is. Sessions are not restored.
 //! - Memory use does not grow with the backup.
 //! - No node starts from an interrupted restore.
 
@@ -194,7 +194,7 @@ fn io_error(path: &Path) -> impl FnOnce(io::Error) -> RestoreError + '_ {
 
 /// Creates the first node of a new cluster. Together, the backups must contain each group exactly once. `progress` receives
 /// the progress in the current file: bytes read and total bytes.
-/// Also says what became of the users and roles, and the version above which the new ones begin.
+/// Also returns what became of the users and roles, and the version above which the new cluster's versions begin.
 ///
 /// # Errors
 /// [`RestoreError`]
@@ -245,7 +245,8 @@ fn copy_alone(
     let steps = |task| next_steps(task, &config.layout(), &OnDisk);
     let perform = |step: &Step| disk::perform(step).map_err(io_error(data_dir));
     let undo = |owns_logs| steps(Task::UndoRestore { owns_logs }).iter().try_for_each(perform);
-    // `wal_dir` may have changed since an interrupted attempt, and may hold another node's log.
+    // Clean up after an interrupted attempt. Remove the logs only if they belong to this data directory: `wal_dir` may
+    // have changed since, and may hold another node's log.
     undo(data_dir.join(RESTORING).exists() && is_of_one_node(data_dir, wal_dir)?)?;
     for dir in dirs {
         if !contents(dir)?.is_empty() {
@@ -434,7 +435,8 @@ impl RestorePlan {
             Ok(())
         })?;
         if is_first && !offsets.is_empty() {
-            return Self::read(config, backups, since, offsets, progress); // some keys came before their offset
+            // Read again: some keys may have come before their group's clock offset, which their expiry times need.
+            return Self::read(config, backups, since, offsets, progress);
         }
         let last = EntryId { index: since.first_index(highest.index, head.begun_s), ..highest };
         Ok((Self { groups, keys, users, highest, last, offsets }, head))
@@ -521,7 +523,7 @@ impl Copy {
     }
 }
 
-/// The file is not kept open: there may be thousands.
+/// Appends `bytes` to a snapshot file. The file is reopened for each call, because there may be thousands of them.
 fn append(path: &Path, bytes: &[u8]) -> Result<(), RestoreError> {
     let file = File::options().create(true).append(true).open(path);
     file.and_then(|mut file| file.write_all(bytes)).map_err(io_error(path))

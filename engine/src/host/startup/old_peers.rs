@@ -26,7 +26,7 @@ const OLD_PROTOCOL: u16 = 3;
 const NEXT_PROTOCOL: u16 = 6;
 const TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Fails if a log would be converted although a peer runs that release.
+/// Fails if a log would be converted although a peer runs the first release.
 pub(in crate::host) fn check(config: &ValidNodeConfig, node: &NodeContext) -> Result<(), HostError> {
     let is_old = |shard: &u16| {
         let file = fs::read(config.layout().log(*shard).join(meta::FILE_NAME));
@@ -53,7 +53,8 @@ pub(in crate::host) fn check(config: &ValidNodeConfig, node: &NodeContext) -> Re
     Err(HostError::Start { shard, reason, exit_code: exit::USAGE })
 }
 
-/// A node that requires TLS refuses every version with the same code, so a refusal alone proves nothing.
+/// Whether the node at `address` runs the first release: it refuses the newer protocol and accepts the old one. A
+/// refusal alone proves nothing, because a node that requires TLS refuses every version with the same code.
 fn runs_old_release(address: &str, cluster: [u8; 16]) -> bool {
     let answer = |protocol| greet(address, &Dialer::probe(cluster, protocol));
     answer(NEXT_PROTOCOL).is_some_and(|answer| answer.is_err_and(|error| error.is_of_version()))

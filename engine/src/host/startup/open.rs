@@ -59,7 +59,7 @@ enum Refusal {
 }
 
 impl Opening<'_> {
-    /// Returns `None` if the node is asked to stop first.
+    /// Builds the shard from its log, or begins a repair. Returns `None` if the node is asked to stop first.
     pub(in crate::host) async fn build(&self, repair: &HostRepair) -> Result<Option<Shard<GlommioDisk>>, HostError> {
         let dirs = &repair.dirs;
         repair.carry_out(Task::Open)?;
@@ -124,7 +124,8 @@ impl Opening<'_> {
         })
     }
 
-    /// Only a node that returns to two others or more can be spared for a while.
+    /// Pauses the start briefly if other processes want this core. Only a restarting node with at least two peers does
+    /// so, because only then can the cluster serve without it meanwhile.
     fn give_way(&self) {
         if self.node.logs_to_make.load(Ordering::Relaxed) == 0 && self.node.board().topology().nodes().len() > 2 {
             sharing::give_way();
@@ -214,6 +215,8 @@ async fn all_logs_are_made(node: &NodeContext, counter: &TurnCounter) -> Result<
     if node.logs_to_make.load(Ordering::Acquire) == 0 {
         return Ok(true);
     }
+    // The counter starts at the number of shards plus one, so the last shard to arrive sees 2 and finishes the
+    // creation.
     if node.logs_to_make.fetch_sub(1, Ordering::AcqRel) == 2 {
         finish_creation(&node.data_directory)?;
         node.logs_to_make.store(0, Ordering::Release);
@@ -222,7 +225,7 @@ async fn all_logs_are_made(node: &NodeContext, counter: &TurnCounter) -> Result<
         if node.stop.load(Ordering::Relaxed) {
             return Ok(false);
         }
-        counter.fetch_add(1, Ordering::Relaxed); // the shard it waits for has a counter of its own
+        counter.fetch_add(1, Ordering::Relaxed); // a sign of life: the watchdog checks the awaited shard separately
         sleep(OTHERS_PAUSE).await;
     }
     Ok(true)

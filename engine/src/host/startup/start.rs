@@ -81,7 +81,7 @@ async fn run_shard(
     };
     let host = ShardHost::new(ShardServer::new(machine, local), repair, work, completions, counter, node)
         .map_err(|error| start_error(format!("cannot create an epoll set: {error}")))?;
-    host.exchange(); // the links, and the limit of the log
+    host.exchange(); // starts the links to the peers, and gives the log its space limit
     spawn(Rc::clone(&host).tick_forever(Duration::from_millis(config.tick_ms)));
     spawn(Rc::clone(&host).turn_forever());
     spawn(Rc::clone(&host).watch_prompt_forever());

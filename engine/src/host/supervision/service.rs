@@ -41,7 +41,8 @@ impl Service {
         service
     }
 
-    /// Feeds the service manager's watchdog until the result is dropped. That stays armed if a node restarts by itself.
+    /// Feeds the service manager's watchdog until the result is dropped. That watchdog stays armed while a node
+    /// restarts by itself.
     pub(in crate::host) fn keep_alive() -> Option<Sender<()>> {
         let (address, (alive, dropped)) = (Self::of_environment().address?, mpsc::channel());
         let feed = move || {

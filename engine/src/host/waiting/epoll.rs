@@ -22,7 +22,7 @@ use super::file_threads::{Call, FileThreads};
 use super::signal::Signal;
 use super::timers;
 
-/// The events that one call takes. The others stay for the next.
+/// The most events that one `epoll_wait` returns. Further events wait for the next call.
 const EVENTS_MAX: usize = 128;
 /// If the kernel has no memory to watch a descriptor, its task looks again after this time.
 const UNWATCHED_PAUSE: Duration = Duration::from_millis(10);
@@ -43,7 +43,7 @@ fn with_poller<T>(act: impl FnOnce(&mut Poller) -> T) -> T {
     POLLER.with_borrow_mut(|poller| act(poller.as_mut().expect("this thread has an epoll set")))
 }
 
-/// Makes the set of this thread, and starts its threads.
+/// Creates this thread's epoll set, and starts its threads for file operations.
 pub(super) fn open() -> io::Result<()> {
     let set = epoll::create(CreateFlags::CLOEXEC)?;
     POLLER.set(Some(Poller { set, waiting: BTreeMap::new(), last_number: 0, files: FileThreads::start()? }));
@@ -76,7 +76,8 @@ impl Poller {
 /// Sleeps until a descriptor is ready or a call has ended, for `time` at most, and wakes their tasks.
 pub(super) fn sleep_and_wake(time: Duration) {
     with_poller(|poller| {
-        // Before Linux 5.11, epoll's own timeout has whole milliseconds. A signal only ends the sleep early.
+        // Sleep in `poll`, because before Linux 5.11 epoll's own timeout has whole milliseconds. A signal only ends the
+        // sleep early.
         let mut both = [&poller.set, poller.files.bell()].map(|descriptor| PollFd::new(descriptor, PollFlags::IN));
         _ = poll(&mut both, Timespec::try_from(time).ok().as_ref());
         let [has_events, has_ended_calls] = both.map(|one| !one.revents().is_empty());

@@ -1,8 +1,9 @@
 //! The threads that make the blocking calls on the files of a shard without io_uring.
 //!
 //! Data path 6a/9.
-//! Invariants: the calls of the log run in order, on a thread of their own. A thread wakes no task: it names the call
-//! that has ended, and rings an eventfd. A task has one call at a time, which bounds the queues.
+//! Invariants: the calls of the log run in order, on a thread of their own. A thread wakes no task: it queues the
+//! number of the call that has ended, and writes to an eventfd, the *bell*. A task has one call at a time, which bounds
+//! the queues.
 
 use std::collections::BTreeMap;
 use std::os::fd::OwnedFd;
@@ -15,12 +16,13 @@ use rustix::event::{EventfdFlags, eventfd};
 
 use super::signal::Signal;
 
-/// More than one, so that a read for a follower need not wait for the flush of a snapshot.
+/// The number of threads for all files other than the log. There are several, so that a read for a follower need not
+/// wait for the flush of a snapshot.
 const BACKGROUND_THREADS: usize = 3;
 
 pub(super) type Call = Box<dyn FnOnce() + Send>;
 
-/// The shard's side. When it is dropped, the threads end after their calls.
+/// The shard's handle on its file threads. When it is dropped, the threads end after their calls.
 pub(super) struct FileThreads {
     log: Sender<(u64, Call)>,
     background: Sender<(u64, Call)>,

@@ -15,11 +15,12 @@
 //! - One of them is `membarrier`, which interrupts all other threads of the process.
 //! - Each poll of one of its timers registers it once more. The 257th registration moves all timers to a wheel for good,
 //!   which stalls an old executor and then makes it spin.
-//! - It can go to sleep although a task could run, if its preemption timer or another thread has just signalled it. So that
-//!   timer is out of reach (`executor_builder`), and each of its sleeps has a timer that ends it [`OVERSLEEP_MAX`] late.
+//! - It can go to sleep although a task could run, if its preemption timer or another thread has just signalled it. So
+//!   `executor_builder` makes that timer too long to matter, and each sleep in glommio has a backup timer that ends it
+//!   at most [`OVERSLEEP_MAX`] late.
 //!
 //! Invariants: tasks are not preempted, so long work goes in slices that end in a [`sleep`]. No other thread wakes a task:
-//! the threads for files ring a descriptor that the shard polls, and signals set a flag that its tick reads.
+//! the threads for files write to an eventfd that the shard polls, and signals set a flag that its tick reads.
 
 mod epoll;
 mod file_threads;
@@ -47,7 +48,7 @@ pub(super) use self::signal::Signal;
 pub(super) use self::socket_set::{Member, SocketSet};
 pub(super) use self::timers::sleep;
 
-/// The longest delay that a sleep causes which glommio should not have begun.
+/// The longest delay that results if glommio goes to sleep although a task could run.
 const OVERSLEEP_MAX: Duration = Duration::from_millis(20);
 
 /// Tasks that keep waking each other run for this long. Then sockets, the disk and the timers are looked at.
@@ -58,9 +59,10 @@ thread_local! {
     static RUNNABLE: RefCell<ManuallyDrop<VecDeque<Runnable>>> = RefCell::default();
     /// The calls of [`in_glommio`] that have not ended.
     static GLOMMIO_USERS: Cell<usize> = const { Cell::new(0) };
-    /// glommio does the sleeping, and no task has been woken since it began.
+    /// Whether the thread sleeps in glommio, and no task has been woken since that sleep began.
     static IS_PARKED: Cell<bool> = const { Cell::new(false) };
-    /// One of those calls has ended since glommio last ran. It may have dropped a file, which glommio has yet to close.
+    /// Whether glommio must run once more, because a call of `in_glommio` has ended since it last ran. The call may
+    /// have dropped a file, which glommio has yet to close.
     static OWES_PASS: Cell<bool> = const { Cell::new(false) };
     /// Why the disk last had to try a read or write again.
     static RETRIED: Cell<Option<String>> = const { Cell::new(None) };
@@ -76,7 +78,7 @@ pub(super) fn prepare_epoll() -> io::Result<()> {
     epoll::open()
 }
 
-/// Why the disk has tried a read or write again since the last call, if it has.
+/// Takes the cause of the disk's latest retry of a read or write; `None` if there was no retry since the last call.
 pub(super) fn take_retry() -> Option<String> {
     RETRIED.take()
 }
@@ -123,7 +125,7 @@ pub(super) async fn run<T: 'static>(spin: Duration, main: impl Future<Output = T
 async fn sleep_in_glommio(descriptor: &PollableFd<RawFd>, time: Duration) {
     ring::become_readable_within(time);
     IS_PARKED.set(true);
-    // The ring is readable before the timer is due. So the timer is still set if glommio overlooks that.
+    // The ring becomes readable within `time`. The later timer is a backup that ends the sleep if glommio misses that.
     let is_readable = async { _ = descriptor.readable().await }; // an error only ends the sleep early
     or(is_readable, glommio::timer::sleep(time + OVERSLEEP_MAX)).await;
     IS_PARKED.set(false);
@@ -144,7 +146,8 @@ pub(super) fn spawn(task: impl Future<Output = ()> + 'static) {
     task.detach();
 }
 
-/// Awaits work that uses the files or timers of glommio. Without this, it would never end.
+/// Awaits work that uses the files or timers of glommio. glommio only runs during such a call, so without it the work
+/// would never end.
 pub(super) async fn in_glommio<T>(work: impl Future<Output = T>) -> T {
     struct User;
     impl Drop for User {

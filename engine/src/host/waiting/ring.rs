@@ -22,21 +22,24 @@ use ringraft_net::internal::Direction;
 
 use super::signal::Signal;
 
-/// The operations that one call submits. Any number may be in flight: the kernel keeps completions that do not fit.
+/// The size of the submission queue: the most operations that one system call submits. Any number may be in flight: the
+/// kernel keeps completions that do not fit.
 const ENTRIES: u32 = 128;
-/// The pages of such a ring, which some kernels count as locked memory.
+/// The bytes of a ring of that size, which some kernels count as locked memory.
 pub(in crate::host) const LOCKED_BYTES: u64 = 16 << 10;
-/// The number of the operations that nobody waits for.
+/// The `user_data` of operations whose completion no task waits for. The other operations are numbered from 1.
 const UNCOUNTED: u64 = 0;
 
 struct Ring {
     uring: IoUring,
-    /// Never dropped, because the kernel may go on with a write after the ring is closed.
+    /// The operations in flight, by `user_data`. Never dropped, because the kernel may go on with a write after the
+    /// ring is closed.
     in_flight: ManuallyDrop<BTreeMap<u64, Rc<Operation>>>,
     last_number: u64,
-    /// Linux is 5.19 or newer. Before 5.17 the timeout of a call is only as fine as the kernel's tick, if there is one at all.
+    /// Whether Linux is 5.19 or newer. Before 5.17 the timeout of a call is only as fine as the kernel's tick, if there
+    /// is one at all.
     is_recent: bool,
-    /// A submission had to take completions, whose tasks must run before the next sleep.
+    /// Whether `submit` had to take completions to make progress. Their tasks must run before the next sleep.
     has_woken: bool,
 }
 
@@ -54,7 +57,8 @@ fn with_ring<T>(act: impl FnOnce(&mut Ring) -> T) -> T {
     RING.with_borrow_mut(|ring| act(ring.as_mut().expect("this thread has a ring")))
 }
 
-/// Makes the calls that a filter may refuse. glommio would panic if it got a ring that it cannot enter.
+/// Checks that io_uring is allowed, by making the system calls that a seccomp filter may refuse. glommio would panic if
+/// it got a ring that it cannot enter.
 pub(in crate::host) fn check_allowed() -> io::Result<()> {
     IoUring::new(1)?.submit().map(drop)
 }
@@ -74,7 +78,7 @@ pub(super) fn open() -> io::Result<()> {
     Ok(())
 }
 
-/// Closes it, which ends its polls and so lets go of their sockets.
+/// Closes this thread's ring, which ends its polls and so lets go of their sockets.
 pub(super) fn close() {
     RING.take();
 }
@@ -87,7 +91,8 @@ impl Ring {
     /// Queues an operation. What it points to must be in `in_flight`, or live until the queue is empty.
     #[allow(unsafe_code)]
     fn push(&mut self, entry: &squeue::Entry) {
-        // SAFETY: `write` puts its buffer into `in_flight`, and `submit_timeout` empties the queue. No other has a pointer.
+        // SAFETY: `write` puts its buffer into `in_flight`, and `submit_timeout` empties the queue. No other operation
+        // holds a pointer.
         while unsafe { self.uring.submission().push(entry) }.is_err() {
             self.submit();
         }
@@ -122,7 +127,8 @@ impl Ring {
     }
 }
 
-/// A call may end for a signal, a timeout or a shortage, and is then made again. Any other error is a bug.
+/// Checks the result of `io_uring_enter`. A signal, a timeout or a lack of resources is harmless, because the call is
+/// made again. Any other error is a bug.
 fn check(entered: io::Result<usize>) {
     if let Err(error) = entered {
         let passes =
@@ -137,7 +143,8 @@ pub(super) fn submit_and_sleep(time: Duration) {
         if time.is_zero() || ring.has_woken {
             check(ring.uring.submit());
         } else if ring.is_recent {
-            // A poll is always in flight, so the kernel would count every sleep as a wait for a disk. Linux 6.15 has the flag.
+            // Without `NO_IOWAIT` (Linux 6.15) the kernel would count every sleep as I/O wait, because a poll is always
+            // in flight.
             let mut flags = EnterFlags::empty();
             flags.set(EnterFlags::NO_IOWAIT, ring.uring.params().is_feature_no_iowait());
             check(ring.uring.submitter().submit_with_args_and_flags(

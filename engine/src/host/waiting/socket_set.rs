@@ -23,7 +23,7 @@ pub(in crate::host) struct SocketSet {
     epoll: OwnedFd,
     /// What wakes the reader of each connection slot.
     readers: RefCell<Vec<Option<Signal>>>,
-    /// As long as `readers`, so that one call finds all sockets that have input.
+    /// The buffer for `epoll_wait`. It has the length of `readers`, so that one call finds all sockets that have input.
     events: RefCell<Vec<Event>>,
 }
 

@@ -48,7 +48,7 @@ pub(super) fn time_to_next(now: Instant) -> Duration {
     next.map_or(SLEEP_MAX, |(at, _)| at.saturating_duration_since(now))
 }
 
-/// Wakes those whose time has come.
+/// Wakes the tasks whose deadline has passed.
 pub(super) fn wake_due(now: Instant) {
     SLEEPERS.with_borrow_mut(|sleepers| {
         while let Some(due) = sleepers.waiting.first_entry().filter(|first| first.key().0 <= now) {

@@ -1,12 +1,13 @@
 //! The index at which the logs of a restored cluster begin. Versions and fencing tokens derive from it.
 //!
-//! It must be above all that was used since the backup: by the old cluster, and by earlier restores of that backup. Nothing
-//! records those, so the index rises with the backup's age, faster than a log usually grows. But JSON numbers are exact only
-//! up to 2^53, so it rises ever more slowly, and takes at most half of what is left below that.
+//! The index must be above every index that was used since the backup, by the old cluster or by earlier restores of
+//! that backup. Nothing records those indexes, so the restore leaves a *gap* that grows with the backup's age, faster
+//! than a log usually grows. But JSON numbers are exact only up to 2^53, so the gap grows ever more slowly, and takes
+//! at most half of the indexes whose versions are still below that.
 
 use ringraft_net::wire::items::index_of_version;
 
-/// The gap of a new backup: about a day's entries at the highest rate.
+/// The gap for a backup that was just made, in log indexes: about a day's entries at the highest rate.
 const GAP_MIN: u64 = 1 << 30;
 /// The first index whose versions have more than 53 bits.
 const INEXACT: u64 = 1 << 37;
@@ -18,7 +19,7 @@ const HALF_MS: u128 = 60 * 86_400_000;
 pub struct SinceBackup {
     /// The wall clock, in milliseconds since 1970.
     pub now_ms: u64,
-    /// A version that is known to have been given, or 0.
+    /// A version that is known to have been issued, or 0. The new versions begin above it.
     pub version: u64,
 }
 
@@ -32,7 +33,8 @@ impl SinceBackup {
     /// The index for a backup that began at `begun_s`, and whose highest index is `last`.
     pub(super) fn first_index(self, last: u64, begun_s: u64) -> u64 {
         let base = last.max(index_of_version(self.version)).saturating_add(GAP_MIN);
-        // Where the exact versions are used up, it only matters that none comes twice.
+        // The indexes that are left below `INEXACT`. If too few are left, ignore that limit: it then only matters that
+        // no version is issued twice.
         let left = INEXACT.checked_sub(base).filter(|left| *left >= GAP_MIN).unwrap_or(INEXACT);
         let age_ms = u128::from(self.now_ms.saturating_sub(begun_s.saturating_mul(1_000)));
         base.saturating_add((u128::from(left / 2) * age_ms / (age_ms + HALF_MS)) as u64)

@@ -1,4 +1,4 @@
-//! What only the other crates of this repository use. It is no part of the promise.
+//! What only the other crates of this repository use. These items are not covered by the compatibility promise.
 
 pub use ringraft_page::internal::{Across, Block, Chart, Grid, Line, Mark, Page, Tile, Tone};
 

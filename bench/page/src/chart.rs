@@ -63,7 +63,7 @@ impl Line {
     }
 }
 
-/// The colour of the line with this number, where lines are no systems.
+/// The colour of the line with this number, in charts whose lines do not stand for systems.
 pub(crate) fn nth_colour(number: usize) -> u32 {
     COLOURS[number % COLOURS.len()]
 }
@@ -75,14 +75,14 @@ pub struct Mark {
     pub(crate) name: String,
     pub(crate) text: String,
     pub(crate) colour: u32,
-    /// Of a band; zero for a line.
+    /// The opacity of a band; zero for a line.
     pub(crate) opacity: f64,
     pub(crate) from_s: f64,
     pub(crate) to_s: f64,
 }
 
 impl Mark {
-    /// A line. Those of one `kind` have one colour.
+    /// A vertical line. Lines of the same `kind` have the same colour.
     #[must_use]
     pub fn moment(name: &str, kind: usize, at_s: f64) -> Self {
         let (name, colour) = (name.to_owned(), MOMENTS[kind % MOMENTS.len()]);
@@ -129,11 +129,11 @@ pub struct Chart {
     pub y: String,
     /// Whether y is logarithmic; else it begins at zero.
     pub logarithmic: bool,
-    /// The first ones are on top.
+    /// The lines. Earlier ones are drawn on top of later ones.
     pub lines: Vec<Line>,
     /// Only for a plot over time.
     pub marks: Vec<Mark>,
-    /// The x axis goes at least so far.
+    /// The x axis extends at least to this value.
     pub end: f64,
 }
 

@@ -202,7 +202,7 @@ fn add(body: &mut String, block: &Block) {
     }
 }
 
-/// Servers and files supply some of the words, which must not steer the terminal.
+/// Makes text safe to print. Some of it comes from servers and files, and must not control the terminal.
 pub fn printable(text: &str) -> String {
     text.replace(|character: char| character.is_control() && character != '\n', "?")
 }

@@ -1,6 +1,7 @@
 //! The thread that does the bookkeeping of one round: intervals, steps, events, the check, and the line of progress.
 //!
-//! It keeps that work away from the load threads, whose delays would count as latency.
+//! It keeps that work away from the load threads, whose delays would count as latency. The *window* is the measured
+//! part of the round, after the warm-up.
 //! Invariant: its memory does not grow with the length of the round.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -20,26 +21,26 @@ use crate::watch::steps::{AcknowledgedWrite, StepSums, Tracer};
 
 const SECOND_NS: u64 = 1_000_000_000;
 
-/// CPU time in µs and flushes of a node; `None` if it does not say.
+/// A node's CPU time in µs and its log flushes; each is `None` if the node does not report it.
 pub(crate) type NodeUse = [Option<f64>; 2];
 
-/// What the collector found.
+/// The collector's results for one round.
 pub(crate) struct Collected {
     pub(crate) timeline: Timeline,
     pub(crate) steps: StepSums,
     pub(crate) events: RunEvents,
-    /// What each node says that it used during the window.
+    /// The resource usage that each node reported for the window.
     pub(crate) used: BTreeMap<u64, NodeUse>,
-    /// What their machines withhold from the nodes.
+    /// The nodes' warnings about what their machines do not provide, each with its node id.
     pub(crate) caveats: BTreeSet<(u64, String)>,
     pub(crate) verification: Option<Verification>,
-    /// The writes that may still take effect.
+    /// The failed writes, which may still take effect in a later round.
     pub(crate) failed_writes: Vec<KeyCall>,
-    /// The load threads measure this themselves.
+    /// The utilization of the busiest load thread. The caller fills it in, since the load threads measure it.
     pub(crate) busiest: GeneratorReport,
 }
 
-/// What a collector has to do.
+/// The collector of one round, with the components that it feeds.
 pub(crate) struct Collector {
     pub(crate) clock: MonotonicClock,
     pub(crate) window_start_ns: u64,
@@ -47,13 +48,13 @@ pub(crate) struct Collector {
     pub(crate) intervals_max: usize,
     pub(crate) tracer: Option<Tracer>,
     pub(crate) verifier: Option<Verifier>,
-    /// The name in the line of progress; `None`: no such line.
+    /// The system's name in the progress line; `None` disables that line.
     pub(crate) label: Option<&'static str>,
     /// Whether the round will last for its whole window, so that a bar can show its progress.
     pub(crate) has_known_end: bool,
 }
 
-/// What it keeps while it runs.
+/// The state that the collector accumulates while it runs.
 #[derive(Default)]
 struct RoundTally {
     events: RunEvents,
@@ -123,7 +124,8 @@ impl Collector {
             }
         }
         let now_ns = self.clock.now();
-        // Not by the clock: if this thread is behind, so is the news in its queue.
+        // Advance the tracer to the time of the last operation, not to the current time. If this thread lags, the
+        // nodes' timestamps for later writes are still in its queue.
         if let (Some(tracer), Some((last, _))) = (&mut self.tracer, page.finished.last()) {
             tracer.advance(last.ended_ns);
         }
@@ -139,6 +141,7 @@ impl Collector {
         }
     }
 
+    /// Records `count` identical operations. An operation that started in the warm-up counts only for the throughput.
     fn record(&mut self, operation: &Finished, count: u32) {
         let Finished { intended_ns, sent_ns, ended_ns, .. } = *operation;
         let Some(since_ns) = ended_ns.checked_sub(self.window_start_ns) else { return };
@@ -194,27 +197,30 @@ impl Collector {
         }
     }
 
+    /// Adds an event, and drops the least important ones when the list has grown too long.
     fn keep_event(&self, event: Option<RunEvent>, events: &mut RunEvents) {
         events.listed.extend(event);
         if events.listed.len() > 3 * EVENTS_MAX {
-            // The operations that the newest ones hold up may not have ended.
+            // Events are ranked by the stalls near them. Exempt the newest events, because a stall is known only once
+            // the delayed operations have ended.
             let newest = events.listed.split_off(2 * EVENTS_MAX);
             events.keep(EVENTS_MAX, &self.timeline.stalls.spans());
             events.listed.extend(newest);
         }
     }
 
-    /// The part of an event that lies behind the warm-up.
+    /// The part of an event that lies after the warm-up; `None` if the event ended earlier.
     fn event_after_warmup(&self, at_ns: u64, length_ns: u64, kind: EventKind, text: String) -> Option<RunEvent> {
         let end_ns = (at_ns + length_ns).checked_sub(self.window_start_ns)?;
         let since_ns = at_ns.saturating_sub(self.window_start_ns);
         Some(RunEvent::new(since_ns, end_ns - since_ns, kind, text))
     }
 
-    /// Describes the last second, and begins the next.
+    /// Formats the progress line for the last second, and resets the counts for the next.
     fn progress_line(&self, label: &str, now_ns: u64, tally: &mut RoundTally) -> String {
         let second = std::mem::take(&mut tally.since_line);
         let began_ns = std::mem::replace(&mut tally.last_line_ns, now_ns);
+        // The time since the window began, rounded to whole seconds; `None` until that rounds to 1.
         let measured_s = now_ns.checked_sub(self.window_start_ns + SECOND_NS / 2).map(|ns| ns / SECOND_NS + 1);
         let phase = measured_s.map_or("warm-up".to_owned(), |seconds| format!("{seconds} s"));
         let rate = count(second.achieved as f64 * 1e9 / (now_ns - began_ns) as f64);

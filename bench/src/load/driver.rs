@@ -85,9 +85,9 @@ pub struct Measurement {
 const BURST: usize = 512;
 /// The servers are sampled this long before the window, so that sampling falls into the warm-up.
 const EARLY_NS: u64 = 3_000_000;
-/// Timeout scans are at least the timeout divided by this number apart.
+/// Two scans for timed-out operations are at least `timeout_ns / TIMEOUT_SHARE` apart.
 const TIMEOUT_SHARE: u64 = 100;
-/// Wait when nothing can be sent before an answer comes.
+/// The poll timeout while nothing can be sent until an answer arrives.
 const BLOCKED_WAIT: Duration = Duration::from_millis(1);
 const SECOND_NS: u64 = 1_000_000_000;
 
@@ -114,16 +114,16 @@ pub struct Driver<'a, T: ?Sized, C> {
     /// No operation in flight can time out before this time.
     expiry_ns: u64,
     completions: Vec<Completion>,
-    /// The workload's current operation has not been accepted yet.
+    /// Whether the workload's current operation still waits to be accepted by the target.
     held: bool,
     /// Due and unsent.
     backlog: u64,
     /// When the latest poll returned. Unlike a target's timestamp, this is never before the answers were read.
     polled_ns: u64,
     recorder: Recorder,
-    /// The first errors.
+    /// The first errors of a preload or read-back, which stops when there are too many.
     failures: Vec<ErrorKind>,
-    /// While keys are read back: those whose read failed, and is to be repeated.
+    /// During the read-back: the keys whose read failed and must be repeated.
     unread: Option<Vec<u64>>,
     samples: Vec<OperationSample>,
     writes: VecDeque<AcknowledgedWrite>,
@@ -168,8 +168,8 @@ impl<'a, T: LoadTarget + ?Sized, C: Clock> Driver<'a, T, C> {
         }
     }
 
-    /// Makes it one of several loops, which all start at `start_ns`. Of the rate it takes its share; the other figures
-    /// of its load must be its own.
+    /// Makes this driver one of several that all start at `start_ns`. It takes its `share` of the rate by itself, but
+    /// the caller must already have divided the other limits in the `LoadSpec`.
     pub(crate) fn in_team(self, start_ns: u64, share: Share, journal: &'a mut Journal) -> Self {
         let flights = Flights::new(self.flights.capacity(), start_ns, 0);
         Self { start_ns, share, journal: Some(journal), flights, ..self }
@@ -357,6 +357,7 @@ impl<'a, T: LoadTarget + ?Sized, C: Clock> Driver<'a, T, C> {
         }
     }
 
+    /// Sends the journal's current page of finished operations to the collector thread.
     fn send_page(&mut self) {
         let Some(journal) = &mut self.journal else { return };
         let oldest_ns = if journal.takes_calls { self.flights.oldest_request_ns() } else { None };
@@ -380,7 +381,7 @@ impl<'a, T: LoadTarget + ?Sized, C: Clock> Driver<'a, T, C> {
         self.expiry_ns = next_ns.max(now_ns.saturating_add(timeout_ns / TIMEOUT_SHARE));
     }
 
-    /// Takes the answer to a request. That ends its operation, unless a second step follows.
+    /// Handles the answer to a request. The answer ends the operation, unless a write must follow its get.
     fn complete(&mut self, completion: Completion) {
         let Completion { tag, at_ns, result, entry } = completion;
         let Some(flight) = self.flights.get(tag) else { return };
@@ -459,7 +460,8 @@ impl<'a, T: LoadTarget + ?Sized, C: Clock> Driver<'a, T, C> {
         Ok(())
     }
 
-    /// Operations due in the window and never sent are errors, with the time they waited until now.
+    /// Records the operations that were due in the window but never sent as errors, with their wait until now as
+    /// latency.
     fn account_unsent(&mut self, schedule: &Schedule) {
         let now_ns = self.clock.now();
         for number in schedule.next_number()..schedule.count_before(self.window_end_ns()) {
@@ -491,7 +493,7 @@ impl<'a, T: LoadTarget + ?Sized, C: Clock> Driver<'a, T, C> {
         observer: &mut impl Observer,
         journal: &'a mut Journal,
     ) -> Result<Preload, TargetError> {
-        // Late answers to the measured operations must not fit these slots.
+        // Start at a distant generation, so that late answers to measured operations match no tag of the read-back.
         let flights = Flights::new(self.flights.capacity(), self.start_ns, 1 << 31);
         journal.takes_finished = false;
         let keys = self.workload.written_keys();

@@ -10,7 +10,7 @@ use hdrhistogram::Histogram;
 use crate::load::workload::{LoadKind, OperationKind};
 pub use crate::targets::operation::ErrorKind;
 
-/// A histogram has room for this at first, so that recording does not allocate.
+/// The initial range of a histogram, one hour, so that recording normally does not allocate.
 const USUAL_NS_MAX: u64 = 3_600_000_000_000;
 const SIGNIFICANT_DIGITS: u8 = 3;
 

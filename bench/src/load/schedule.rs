@@ -13,7 +13,7 @@ pub struct Schedule {
     start_ns: u64,
     rate: u64,
     next: u64,
-    /// Threads take the operations of the whole schedule in turns.
+    /// This thread's part of the schedule. Operations are dealt to the threads round robin.
     share: Share,
 }
 

@@ -10,7 +10,7 @@ pub(crate) struct Share {
 }
 
 impl Share {
-    /// The share of an only thread.
+    /// The share of a single thread that runs the whole load.
     pub(crate) const WHOLE: Self = Self { number: 0, threads: 1 };
 
     /// Its part of `0..total`. The parts of all threads cover that range, and differ by at most one in length.
@@ -25,7 +25,7 @@ impl Share {
         range.end - range.start
     }
 
-    /// Its `turn`th number, if the threads take all numbers in turns.
+    /// This thread's `turn`th number, if all numbers are dealt to the threads round robin.
     pub(crate) fn nth(self, turn: u64) -> u64 {
         turn * self.threads + self.number
     }

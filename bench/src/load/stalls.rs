@@ -1,22 +1,24 @@
 //! The times in which operations waited for long. They stay exact when the intervals of a long run grow to minutes.
 //!
-//! Invariant: of too many, those with the shortest waits are only counted.
+//! Invariant: if there are too many stalls, those with the shortest waits are counted but not listed.
 
 use std::ops::Range;
 
 use serde::{Deserialize, Serialize};
 
-/// The shortest stall.
+/// The shortest wait that counts as a stall, in seconds.
 pub(crate) const STALL_S: f64 = 0.1;
-/// The shortest series of quick failures that is a stall. In a shorter one, other threads may not have reported their answers yet.
+/// The shortest series of quick failures that counts as a stall, in seconds. During a shorter series, other threads may
+/// have had answers that they have not reported yet.
 const FAILING_S: f64 = 0.5;
+/// The maximum number of stalls that are listed.
 const STALLS_MAX: usize = 320;
 
 pub(crate) fn length(span: &Range<f64>) -> f64 {
     span.end - span.start
 }
 
-/// A time in which some operation waited for long, or all failed, without a break. Times are seconds.
+/// An unbroken period in which some operation waited for long, or all failed. Times are seconds.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Stall {
     pub(crate) span: Range<f64>,
@@ -33,7 +35,7 @@ impl Stall {
         Self { span: wait.clone(), longest: wait, ..Self::default() }
     }
 
-    /// Takes in another one if they overlap.
+    /// Merges another stall into this one if they overlap. Returns whether they do.
     fn absorb(&mut self, other: &Self) -> bool {
         let overlaps = other.span.start < self.span.end && self.span.start < other.span.end;
         if overlaps {
@@ -53,16 +55,19 @@ impl Stall {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Stalls {
     pub(crate) listed: Vec<Stall>,
+    /// The number of stalls that were dropped from the list.
     pub(crate) unlisted: u64,
+    /// When the latest successful operation ended.
     #[serde(skip)]
     answered_s: f64,
-    /// Since when all operations have failed, and how many of those are in no stall yet.
+    /// During a series of failures: when it began, and how many of its failures no stall has counted yet.
     #[serde(skip)]
     failing: Option<(f64, u64)>,
 }
 
 impl Stalls {
-    /// Takes operations in about the order in which they end. Without `errors` they have succeeded.
+    /// Records the wait of operations, which must come roughly in the order in which they end. `errors` is their number
+    /// if they failed, and 0 if they succeeded.
     pub(crate) fn note(&mut self, wait: Range<f64>, errors: u64) {
         let (from_s, earlier) = self.failing.take().filter(|_| errors > 0).unwrap_or((wait.start, 0));
         let (span, mut uncounted) = (from_s.min(wait.start)..wait.end, earlier + errors);
@@ -83,7 +88,7 @@ impl Stalls {
         }
     }
 
-    /// Adds those of a window that began so much later.
+    /// Adds the stalls of a window that began `later_s` seconds later.
     pub(crate) fn add(&mut self, other: &Self, later_s: f64) {
         let later = |span: &Range<f64>| span.start + later_s..span.end + later_s;
         self.listed.extend(other.listed.iter().map(|it| Stall {
@@ -95,7 +100,7 @@ impl Stalls {
         self.tidy();
     }
 
-    /// Joins those that overlap, keeps the longest, and sorts them by time.
+    /// Merges overlapping stalls, keeps the longest, and sorts them by time.
     pub(crate) fn tidy(&mut self) {
         let by_time = |one: &Stall, other: &Stall| one.span.start.total_cmp(&other.span.start);
         self.listed.sort_by(by_time);

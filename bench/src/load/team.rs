@@ -20,23 +20,23 @@ use crate::load::workload::Workload;
 use crate::targets::{LoadTarget, TargetError};
 use crate::watch::system::waited_for_processor_us;
 
-/// How busy the generator was. Shares are of the window, for its busiest thread.
+/// How busy the generator was. The percentages are of the window's length, for the busiest thread.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(crate) struct GeneratorReport {
     pub(crate) processes: u32,
-    /// Of all processes together.
+    /// The number of load threads in all processes together.
     pub(crate) threads: u32,
     pub(crate) cpu_percent: f64,
-    /// It could run, but had no core.
+    /// The time in which the thread was runnable but had no core.
     pub(crate) core_wait_percent: f64,
-    /// It waited for the thread that records and verifies.
+    /// The time in which the thread waited for the collector, which records and verifies.
     pub(crate) collector_wait_percent: f64,
     /// Why the generator was the limit; `None` if it was not.
     pub(crate) limit: Option<String>,
 }
 
 impl GeneratorReport {
-    /// Keeps the shares of the busier thread.
+    /// Keeps the percentages of the busier of the two threads.
     pub(crate) fn take_busier(&mut self, other: &Self) {
         if other.busy_percent() > self.busy_percent() {
             *self = Self { processes: self.processes, threads: self.threads, ..other.clone() };
@@ -100,7 +100,8 @@ pub(crate) struct CommonWindow<'a> {
 struct OwnWindow<'a, 'b> {
     common: &'a Mutex<CommonWindow<'b>>,
     clock: &'a MonotonicClock,
-    /// Answers, and nanoseconds of wall time, CPU time and waits for a core: at its start, and afterwards within it.
+    /// Four counters: answers, wall time, CPU time and run-queue wait, the times in nanoseconds. They hold the readings
+    /// at the start of the window until it ends, and then the growth during the window.
     counters: [u64; 4],
 }
 
@@ -145,7 +146,7 @@ pub(crate) struct TeamLoad<'a> {
 }
 
 impl TeamLoad<'_> {
-    /// Runs it. Returns the sum of the threads' measurements, and how busy the busiest one was.
+    /// Runs the load. Returns the sum of the threads' measurements, and how busy the busiest thread was.
     pub(crate) fn run(
         &self,
         workers: &mut [Worker],

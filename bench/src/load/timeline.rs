@@ -12,18 +12,20 @@ use crate::load::recorder::histogram;
 use crate::load::stalls::Stalls;
 use crate::load::workload::LoadKind;
 
-/// The length of an interval at first.
+/// The initial length of an interval.
 pub(crate) const INTERVAL_NS: u64 = 100_000_000;
-/// The intervals of all rounds of a system together. The default run just fits without doubling.
+/// The maximum number of intervals in all rounds of a system together. The default run just fits without doubling.
 pub(crate) const INTERVALS_MAX: usize = 320;
 /// The leading bits that a histogram of three significant digits tells apart.
 const VALUE_BITS: u32 = 11;
+/// The bit position of the operation's kind in a packed latency.
 const KIND_SHIFT: u32 = 24;
 
 /// Latencies with the precision of [`histogram`], in memory that grows with the number of different ones.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Latencies {
-    /// Kind, shift and leading bits of a latency, and how often it occurred.
+    /// Packed latencies, each with its count. From the high bits down: the operation's kind, the exponent, and the
+    /// latency's leading bits.
     counts: Vec<(u32, u32)>,
     /// The length of `counts` when it was last without duplicates.
     compacted: usize,
@@ -60,7 +62,7 @@ impl Latencies {
     }
 }
 
-/// What ended in one interval.
+/// The counts and latencies of the operations that ended in one interval.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Slice {
     /// Successful answers, also to operations of the warm-up.
@@ -69,7 +71,7 @@ pub(crate) struct Slice {
     /// The longest latency, and when that operation ended: nanoseconds since the window began.
     #[serde(default)]
     pub(crate) slowest: (u64, u64),
-    /// The interval log has them.
+    /// Not serialized here, because the interval log (`.hlog`) stores the latencies.
     #[serde(skip)]
     pub(crate) latencies: Latencies,
 }
@@ -84,14 +86,14 @@ impl Slice {
     }
 }
 
-/// One window. Intervals behind its end hold the answers that came late.
+/// The intervals of one measurement window. Intervals after its end hold the answers that came late.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Timeline {
     pub(crate) began_unix_ns: u64,
     pub(crate) window_ns: u64,
     pub(crate) interval_ns: u64,
     pub(crate) intervals: Vec<Slice>,
-    /// The files of a release have none.
+    /// Empty when read from the files of a release that did not record stalls.
     #[serde(default)]
     pub(crate) stalls: Stalls,
 }
@@ -101,7 +103,8 @@ impl Timeline {
         Self { began_unix_ns, window_ns, interval_ns: INTERVAL_NS, intervals: Vec::new(), stalls: Stalls::default() }
     }
 
-    /// The interval of a time since the window began.
+    /// The interval that contains a time since the window began. Merges pairs of intervals until it is among the first
+    /// `intervals_max`.
     pub(crate) fn at(&mut self, since_ns: u64, intervals_max: usize) -> &mut Slice {
         while since_ns / self.interval_ns >= intervals_max as u64 {
             self.interval_ns *= 2;
@@ -114,7 +117,7 @@ impl Timeline {
         }
         let number = (since_ns / self.interval_ns) as usize;
         while self.intervals.len() <= number {
-            // No thread is so late that it still adds to this one.
+            // Compact an older interval, to which no thread should add latencies any more.
             if let Some(finished) = self.intervals.len().checked_sub(2) {
                 self.intervals[finished].latencies.compact();
             }
@@ -123,11 +126,12 @@ impl Timeline {
         &mut self.intervals[number]
     }
 
-    /// Adds a window that began no earlier, and whose intervals are no longer. Each goes where its middle is.
+    /// Merges another generator's window, which must not begin earlier or have longer intervals. Each of its intervals
+    /// is added to the interval that contains its midpoint.
     pub(crate) fn merge(&mut self, other: &Self) {
         let later_ns = other.began_unix_ns - self.began_unix_ns;
         self.window_ns = self.window_ns.max(later_ns + other.window_ns);
-        // Both have seen the same stalls.
+        // Both generators saw the same stalls, so their counts must not be added.
         let unlisted = self.stalls.unlisted.max(other.stalls.unlisted);
         self.stalls.add(&other.stalls, later_ns as f64 / 1e9);
         self.stalls.unlisted = unlisted;
@@ -143,15 +147,15 @@ impl Timeline {
 pub(crate) struct Placed<'a> {
     pub(crate) slice: &'a Slice,
     pub(crate) latencies: Histogram<u64>,
-    /// The part of it that lies in its window, in seconds. It is empty for the answers that came late.
+    /// The part of the interval that lies in its window, in seconds. It is empty for the answers that came late.
     pub(crate) span: Range<f64>,
-    /// Whether all of it lies in its window, or all of its window in it.
+    /// Whether the interval lies entirely in its window, or contains the entire window.
     pub(crate) is_whole: bool,
     /// When its slowest operation was due, and when that ended.
     pub(crate) wait: Range<f64>,
 }
 
-/// The stalls of a system's windows, on that axis.
+/// The stalls of a system's windows, on the time axis of the report.
 pub(crate) fn placed_stalls(windows: &[Timeline]) -> Stalls {
     let (mut all, mut earlier_s) = (Stalls::default(), 0.0);
     for window in windows {
@@ -169,7 +173,7 @@ pub(crate) fn placed(windows: &[Timeline]) -> Vec<Placed<'_>> {
         for (number, slice) in (0..).zip(&window.intervals) {
             let (start_ns, end_ns) = (number * window.interval_ns, (number + 1) * window.interval_ns);
             let latencies = slice.latencies.histogram(None);
-            // A file may lack the end of the slowest operation, or have any.
+            // Clamp the end of the slowest operation, because a file may lack it or hold an invalid value.
             let ended_ns = slice.slowest.1.clamp(start_ns, end_ns);
             let wait = seconds(ended_ns.saturating_sub(latencies.max()))..seconds(ended_ns);
             let span = seconds(start_ns.min(window.window_ns))..seconds(end_ns.min(window.window_ns));

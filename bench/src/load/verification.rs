@@ -53,7 +53,7 @@ impl Verification {
     }
 }
 
-/// So many failed writes are handed on to the next round.
+/// The maximum number of failed writes that are passed on to the next round.
 const FAILED_WRITES_MAX: usize = 1 << 20;
 
 /// The check of one round. All keys of the workload have just been preloaded.
@@ -64,8 +64,9 @@ pub(crate) struct Verifier {
     checked_before_ns: u64,
     first_key: u64,
     window_start_ns: u64,
-    /// Of this round and the earlier ones. They may take effect after the next preload.
+    /// The failed writes of this round and the earlier ones. They may take effect even after the next preload.
     failed_writes: Vec<KeyCall>,
+    /// The number of failed writes from earlier rounds, which do not count as operations of this one.
     inherited: u64,
     violation: Vec<String>,
 }

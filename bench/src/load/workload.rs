@@ -2,6 +2,9 @@
 //!
 //! Invariants: the same seed gives the same stream, except that the latest keys depend on which inserts are answered;
 //! value bytes are random, so they cannot be compressed; only inserts allocate.
+//!
+//! A value's *mark* is its first eight bytes, by which a read is checked. A *numbered* value has a mark that is unique
+//! to its write, as the linearizability checker and compare-and-sets need; see `values.rs`.
 
 mod keys;
 mod mix;
@@ -64,23 +67,24 @@ pub struct WorkloadOptions {
     pub seed: u64,
 }
 
-/// What a workload has beyond its [`WorkloadOptions`].
+/// The settings of a workload in addition to its [`WorkloadOptions`].
 #[derive(Clone, Debug)]
 pub(crate) struct Variety {
-    /// Replaces the share of gets and the distribution.
+    /// The mix of operations and keys. If set, it replaces `read_percent` and `distribution` of the options.
     pub(crate) blend: Option<Blend>,
-    /// Values have every size from that of the options up to this one.
+    /// The largest value size. Sizes are uniformly distributed from `value_bytes` of the options up to this one.
     pub(crate) value_bytes_max: usize,
-    /// Every write has a value of its own.
+    /// Whether values are numbered, so that every write has a unique value.
     pub(crate) is_numbered: bool,
+    /// Which of the load threads runs this workload.
     pub(crate) share: Share,
     /// The number of the first key that no earlier round has written.
     pub(crate) first_new_key: u64,
-    /// The most numbered values that a thread has made in earlier rounds.
+    /// The highest count of writes that any thread reached in earlier rounds. Numbering continues from there.
     pub(crate) earlier_writes: u64,
 }
 
-/// The current operation, as far as its answer concerns it.
+/// The facts about the current operation that are needed to send it and to check its answer.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Planned {
     pub(crate) kind: LoadKind,
@@ -108,7 +112,7 @@ pub struct Workload {
     values: ValuePool,
     planned: Planned,
     key: [u8; KEY_BYTES],
-    /// The current value: in the pool, or in `numbered`.
+    /// The position of the current value in the pool. If values are numbered, `numbered` holds it instead.
     in_pool: Range<usize>,
     numbered: Vec<u8>,
     second: SecondStep,
@@ -181,7 +185,8 @@ impl Workload {
         self.plan_operation(kind, key_number, write, bits);
     }
 
-    /// Each thread deletes and writes keys of its own.
+    /// The next operation of a delete workload. Each thread deletes all of its own keys, then writes them again, and so
+    /// on.
     fn next_delete(&mut self) -> (LoadKind, u64) {
         let own = self.own_keys();
         let own_count = own.end - own.start;
@@ -191,6 +196,7 @@ impl Workload {
         (kind, scattered(own.start + position, self.stride, self.options.keys))
     }
 
+    /// The next operation of a mix. The upper 32 of the random `bits` choose its kind.
     fn next_of_mix(&mut self, bits: u64) -> (LoadKind, u64) {
         let kind = self.blend.kind((bits >> 32) as u32);
         if kind == LoadKind::Insert {
@@ -204,11 +210,13 @@ impl Workload {
         (kind, if is_age { self.latest_key(drawn) } else { drawn })
     }
 
+    /// The key of this thread's insert with this number. Threads interleave their new keys.
     fn inserted_key(&self, insert: u64) -> u64 {
         self.variety.first_new_key + self.variety.share.nth(insert)
     }
 
-    /// The key that is `age` keys older than the newest one that this thread has inserted for certain.
+    /// The key that is `age` keys older than this thread's newest acknowledged insert. Falls back to a preloaded key if
+    /// there are too few inserts, or if that key's insert is unacknowledged.
     fn latest_key(&self, age: u64) -> u64 {
         let certain = self.inserts - self.uncertain.len() as u64;
         let inserted = certain.checked_sub(age + 1).map(|insert| self.inserted_key(insert));
@@ -216,12 +224,12 @@ impl Workload {
         inserted.filter(|key| !self.uncertain.contains(key)).unwrap_or_else(preloaded)
     }
 
-    /// An insert has succeeded, so its key may be read.
+    /// Records that an insert has succeeded, so that its key may be read.
     pub(crate) fn inserted(&mut self, key_number: u64) {
         self.uncertain.remove(&key_number);
     }
 
-    /// The number of the first key behind all that this stream has written.
+    /// The number that follows the highest key that this stream has tried to insert.
     pub(crate) fn first_new_key(&self) -> u64 {
         self.inserts.checked_sub(1).map_or(self.variety.first_new_key, |last| self.inserted_key(last) + 1)
     }
@@ -231,7 +239,7 @@ impl Workload {
         self.variety.share.range(self.options.keys)
     }
 
-    /// These and the keys that it has inserted for certain.
+    /// The keys that this thread preloads, and the keys of its acknowledged inserts.
     pub(crate) fn written_keys(&self) -> impl Iterator<Item = u64> + use<> {
         let Variety { first_new_key, share, .. } = self.variety;
         let uncertain = self.uncertain.clone();
@@ -256,6 +264,7 @@ impl Workload {
         self.plan_operation(LoadKind::Get, key_number, 0, 0);
     }
 
+    /// Sets the current operation. `write` is the number of a numbered value, and `bits` are random.
     fn plan_operation(&mut self, kind: LoadKind, key_number: u64, write: u64, bits: u64) {
         let (least, most) = (*self.blend.scan_keys.start(), *self.blend.scan_keys.end());
         let scan_keys = least + scale(bits << 32, u64::from(most - least + 1)) as u32;
@@ -289,8 +298,8 @@ impl Workload {
         self.planned
     }
 
-    /// Makes the write that follows a get, without changing the current operation. Returns the mark of its value, the
-    /// put, and the value with the mark `expected`.
+    /// Makes the write that follows a get, without changing the current operation. Returns the mark of the new value,
+    /// the put, and the old value that a compare-and-set expects, rebuilt from its mark `expected`.
     pub(crate) fn second_step(
         &mut self,
         key_number: u64,

@@ -110,7 +110,7 @@ impl WorkloadFile {
         self.blend()
     }
 
-    /// Zero means no limit.
+    /// Sets the length of the run from the file, in which zero means no limit.
     fn set_length(&mut self, args: &mut BenchArgs) -> Result<(), String> {
         if let Some(operations @ 1..) = self.number("operationcount", 0..=u64::MAX)? {
             args.operations = operations;
@@ -122,7 +122,7 @@ impl WorkloadFile {
         Ok(())
     }
 
-    /// A target is an open loop, and threads without one are a closed loop.
+    /// Sets the pacing: a file with a `target` rate gives an open loop, and one with only a thread count a closed loop.
     fn set_pace(&mut self, args: &mut BenchArgs, given: &dyn Fn(&str) -> bool) -> Result<(), String> {
         if !args.closed
             && let Some(rate @ 1..) = self.number("target", 0..=10_000_000)?

@@ -10,9 +10,10 @@ use crate::duration;
 use crate::load::recorder::{ErrorKind, Recorder};
 use crate::load::workload::LoadKind;
 
-/// What the JSON report has of a histogram. Other percentiles come from the histogram itself.
+/// The fields of a histogram in the JSON report. Other percentiles are read from the histogram itself.
 const PERCENTILES: &str = "p50 p90 p99 p999 p9999 max mean samples";
-/// The figures of a system, by the path of their object; `N` is an index in a list.
+/// The other figures of a system: the path of a JSON object, and its fields separated by spaces. `N` stands for an
+/// index in a list.
 const OF_SYSTEM: [(&str, &str); 10] = [
     (
         "",
@@ -96,7 +97,8 @@ fn bound(path: &str, text: &str) -> Result<f64, &'static str> {
     let (number, scale) =
         units.filter_map(|unit| Some((text.strip_suffix(unit.0)?, unit.1))).next().unwrap_or((text, 1.0));
     let number = number.trim().parse::<f64>().ok().filter(|number| number.is_finite());
-    // Such a condition would never be met, and still allow errors.
+    // Refuse an error rate of 1 or more: the condition would never be met, but would turn off the default check for
+    // errors.
     if path.ends_with("error_rate") && !text.ends_with('%') && number >= Some(1.0) {
         return Err("a percentage such as 5%, or a fraction below 1");
     }
@@ -126,7 +128,7 @@ impl FromStr for FailCondition {
 }
 
 impl FailCondition {
-    /// Whether it says how many errors the first system may have.
+    /// Whether this condition limits the errors of the first system.
     pub(crate) fn is_about_errors(&self) -> bool {
         self.path == "errors" || self.path == "error_rate"
     }
@@ -154,14 +156,15 @@ impl FailCondition {
         Some((histogram.value_at_percentile(percentile).min(histogram.max()) as f64 / 100.0).round() / 10.0)
     }
 
-    /// A sentence if the report meets the condition. A list counts as its length. `totals` are the histograms of its
-    /// systems.
+    /// Returns a sentence if the report meets the condition. A list is compared by its length. `totals` are the
+    /// histograms of the report's systems.
     pub(crate) fn met_by(&self, report: &Value, totals: &[&Recorder]) -> Option<String> {
         let Self { text, path, comparison, bound, percentile } = self;
         let at = |path: &str| report.pointer(&format!("/{}", path.replace('.', "/")));
         let figure = at(path).and_then(|value| value.as_f64().or_else(|| Some(value.as_array()?.len() as f64)));
         let figure =
             figure.and_then(|listed| percentile.map_or(Some(listed), |percentile| self.read(percentile, totals)));
+        // The report omits the kinds of errors that did not occur, so a missing kind counts as zero.
         let errors = path.rsplit_once('.').map(|parts| parts.0).filter(|object| object.ends_with("errors_by_kind"));
         let Some(figure) = figure.or(errors.and_then(at).map(|_| 0.0)) else {
             return Some(format!("--fail-if '{text}': {} was not measured", self.figure()));

@@ -25,7 +25,7 @@ use crate::watch::system::DeviceNumber;
 /// The report in the directory of `--output`.
 pub(crate) const REPORT: &str = "report.json";
 
-/// What is kept of one system beside its report. As JSON it is what neither the report nor the interval log has.
+/// The data of one system that is not in its report. Only what the interval log also lacks is serialized.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Recording {
     #[serde(skip)]
@@ -58,12 +58,12 @@ impl Recording {
 pub struct Ended {
     /// Its figures.
     pub report: BenchReport,
-    /// Of the first system, and of each rival.
+    /// The recordings of the first system and of each rival.
     pub(crate) recordings: Vec<Recording>,
     pub(crate) keys_written: u64,
     /// The devices that hold the files of the first system.
     pub(crate) devices: BTreeSet<DeviceNumber>,
-    /// Those of `--fail-if`, for the page.
+    /// The conditions of `--fail-if`, for the page.
     #[doc(hidden)]
     pub conditions: Vec<FailCondition>,
     /// The operations of the first system's last round, in the order in which they ended, if they were to be kept.
@@ -150,7 +150,7 @@ impl Ended {
     /// condition on `errors` or `error_rate` replaces the rule that the first system has none.
     ///
     /// # Errors
-    /// It is not. The error has a sentence for each condition that is met.
+    /// The run has failed. The error has a sentence for each condition that is met.
     pub fn judge(&self, conditions: &[FailCondition]) -> Result<(), Vec<String>> {
         let met = self.met(conditions);
         let mut report = self.report.clone();

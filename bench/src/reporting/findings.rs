@@ -22,7 +22,8 @@ pub(super) const GOAL_P99_US: f64 = 10_000.0;
 const BUSY_PERCENT: f64 = 90.0;
 
 impl GeneratorReport {
-    /// An open loop may be busy all the time and still keep its schedule.
+    /// Sets `limit` if the generator was the bottleneck. A busy thread is not enough for that in an open loop, which
+    /// must also have fallen behind its schedule.
     fn find_limit(&mut self, system: &SystemReport) {
         let Self { cpu_percent: cpu, core_wait_percent: core, collector_wait_percent: collector, .. } = *self;
         let is_late = system.latency_us.p99 > 1.5 * system.service_us.p99;
@@ -63,7 +64,7 @@ pub(crate) struct Findings {
     #[serde(flatten)]
     pub(crate) events: RunEvents,
     pub(crate) verification: Option<Verification>,
-    /// Whether it reached the goal of the default run, whatever was asked for.
+    /// Whether the system reached the goal of the default run, regardless of the requested rate.
     pub(crate) goal_reached: bool,
     /// What happened, the most important first; empty for a calm run.
     #[serde(default)]
@@ -71,7 +72,7 @@ pub(crate) struct Findings {
     /// What the machine did while the slowest operations waited, the largest cause first.
     #[serde(default)]
     pub(crate) disturbances: Vec<String>,
-    /// From and to which second answers stalled.
+    /// The start and end of each stall, in seconds.
     #[serde(default)]
     pub(crate) stalls_s: Vec<[f64; 2]>,
 }
@@ -108,7 +109,8 @@ impl Findings {
     }
 }
 
-/// In what a system missed the goal. The rate is the offered one: all those operations were answered if none failed.
+/// The ways in which a system missed the goal. The offered rate is judged, because all offered operations were answered
+/// if none failed.
 fn misses(system: &SystemReport, judges_rate: bool) -> Vec<String> {
     let rate = if system.mode == "open" { "offered" } else { "achieved" };
     let misses = [
@@ -142,7 +144,8 @@ impl JudgedSystem<'_> {
         self.report.mode == "open" && answered < KEEPS_UP * self.asked_ops_s()
     }
 
-    /// Whether the system did what was asked of it, and one line that says so. Only the default rate asks for a p99.
+    /// Whether the system did what was asked of it, and one line that says so. The p99 is judged only at the default
+    /// rate.
     pub(crate) fn goal(&self) -> (bool, String) {
         let system = self.report;
         let (name, rate, p99) = (system.target.name(), count(system.achieved_ops_s), time(system.latency_us.p99));

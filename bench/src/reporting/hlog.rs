@@ -15,7 +15,7 @@ use crate::load::recorder::{Recorder, histogram};
 use crate::load::timeline::Timeline;
 use crate::load::workload::LoadKind;
 
-/// 13 days: far more than the longest run with the longest timeout.
+/// The highest latency accepted from a file. It is 13 days, far more than the longest run with the longest timeout.
 const LATENCY_NS_MAX: u64 = 1 << 50;
 const SERVICE: &str = "-service";
 

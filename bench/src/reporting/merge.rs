@@ -17,12 +17,14 @@ use crate::reporting::hlog;
 use crate::reporting::report::{BenchReport, SystemReport, kind_report};
 use crate::watch::nodes::RunEvent;
 
+/// The largest input file that is read.
 const FILE_BYTES_MAX: usize = 64 << 20;
 /// Twice the longest `--duration`.
 const WINDOW_NS_MAX: u64 = 2 * 86_400_000_000_000;
-/// Far above any count of operations, and far below an overflow of their sum.
+/// The largest count accepted from a file: far above any real count, and far too small for a sum to overflow.
 const COUNT_MAX: u64 = 1 << 48;
-/// Windows are simultaneous if they share this much of the time from the first start to the last end.
+/// Two windows count as simultaneous if they overlap for this fraction of the time from the first start to the last
+/// end.
 const SHARED_MIN: f64 = 0.9;
 
 /// Why reports cannot be merged.
@@ -214,7 +216,7 @@ fn merged_recording(all: &[Generator]) -> Recording {
             .iter()
             .map(|it| RunEvent { at_s: rounded(it.at_s + later_s), ..it.clone() })
             .collect();
-        // Each generator saw the events of the cluster, a little earlier or later.
+        // Drop duplicates: every generator saw the same events of the cluster, at slightly different times.
         events.retain(|new| {
             !sum.findings
                 .events
@@ -227,7 +229,8 @@ fn merged_recording(all: &[Generator]) -> Recording {
             sum.findings.verification.get_or_insert_default().merge(verification);
         }
     }
-    // Of each kind there were as many as the generator with the most has counted.
+    // For each kind of event, the highest count of any generator is the total. Count what the merged list lacks as
+    // unlisted.
     let listed = sum.findings.events.sums();
     for (kind, (count, seconds)) in all.iter().flat_map(|it| it.recording.findings.events.sums()) {
         if let Some(listed) = listed.get(&kind).filter(|listed| listed.0 < count) {
@@ -255,10 +258,11 @@ fn add_counts(sum: &mut SystemReport, all: &[Generator]) {
     sum.settings.remove("sessions");
 }
 
-/// `sum` has the rate of all generators already.
+/// Computes the costs per operation of the merged run. `sum` must already hold the total rate of all generators.
 fn average_costs(sum: &mut SystemReport, all: &[Generator]) {
     let (rate, count) = (sum.achieved_ops_s, all.len() as f64);
-    // `witnesses` is the number of generators that saw each part of a cost.
+    // `witnesses` is how many generators measured the same cost: all of them for the servers, one for a generator's own
+    // CPU.
     let per_op = |read: &dyn Fn(&SystemReport) -> Option<f64>, witnesses: f64| {
         let per_second = all.iter().map(|it| Some(read(&it.report.system)? * it.report.system.achieved_ops_s));
         per_second.sum::<Option<f64>>().filter(|_| rate > 0.0).map(|per_second| rounded(per_second / witnesses / rate))

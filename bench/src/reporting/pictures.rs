@@ -1,4 +1,4 @@
-//! The plots of a run. Those of lines have all systems, and the events of the first one.
+//! The plots of a run. Line charts show all systems, but mark only the events of the first one.
 
 use ringraft_page::internal::{Across, Block, Chart, Line, Mark, css};
 use serde_json::{Value, json};
@@ -38,7 +38,7 @@ pub(super) struct Plotted<'a> {
     pub(super) intervals: Vec<Placed<'a>>,
 }
 
-/// What the machine did is a band, and what the nodes did is a line.
+/// Marks an event in a plot: an event of the machine as a band, an event of the nodes as a vertical line.
 fn event_mark(event: &RunEvent) -> Mark {
     let line = Mark::moment(event.kind.name(), event.kind as usize, event.at_s).with_text(&event.text);
     let to_s = event.at_s + event.length_s;
@@ -70,8 +70,8 @@ impl Plotted<'_> {
             .collect()
     }
 
-    /// Milliseconds over time. An interval without an answer is a gap if operations waited, which at a low rate they
-    /// need not.
+    /// A latency quantile in milliseconds over time. An interval without answers is drawn as a gap only during a stall,
+    /// because at a low rate it may simply have had no operations.
     fn latency_points(&self, quantile: f64) -> Vec<(f64, f64)> {
         let stalls = &self.system.findings.stalls_s;
         let point = |interval: &Placed<'_>| {
@@ -84,6 +84,7 @@ impl Plotted<'_> {
         self.intervals.iter().filter_map(point).collect()
     }
 
+    /// A count per second over time. Intervals that the end of the window cuts short are left out.
     fn rate_points(&self, count: fn(&Placed<'_>) -> u64) -> Vec<(f64, f64)> {
         let whole = self.intervals.iter().filter(|interval| interval.is_whole);
         whole.map(|it| (midpoint_s(it), (count(it) as f64 / (it.span.end - it.span.start)).round())).collect()
@@ -142,11 +143,12 @@ pub(super) fn heat_maps(systems: &[Plotted<'_>]) -> Vec<Block> {
     let filled = || systems.iter().flat_map(|it| &it.intervals).map(|it| &it.latencies).filter(|it| !it.is_empty());
     let lowest = filled().map(|latencies| row_of(latencies.min())).min().unwrap_or(0);
     let highest = filled().map(|latencies| row_of(latencies.max())).max().unwrap_or(0);
+    // The boundaries of the rows. Subtracting 6 from the exponent converts nanoseconds to milliseconds.
     let ms: Vec<f64> = (lowest..=highest + 1).map(|row| 10_f64.powf(row as f64 / ROWS_PER_DECADE - 6.0)).collect();
     let map = |plotted: &Plotted<'_>| {
         let (mut seconds, mut counts) = (vec![0.0], vec![Vec::new(); highest - lowest + 1]);
         for interval in &plotted.intervals {
-            // Late answers count in the last column of their window.
+            // Answers that arrived after the end of a window have an empty span, and are added to its last column.
             if !interval.span.is_empty() {
                 seconds.push(interval.span.end);
                 counts.iter_mut().for_each(|row| row.push(0));

@@ -20,7 +20,8 @@ use crate::watch::machine::{self, BareReport, MachineReport, Watched};
 use crate::watch::steps::{StepsReport, Traced};
 use crate::watch::system::{ResourceSample, ServerProcess};
 
-/// A word that the generator knows. The alias keeps serde from borrowing it from its input.
+/// One of a fixed set of names: a protocol, a mode or a kind of error. The alias keeps serde from borrowing the string
+/// from its input.
 type Word = &'static str;
 
 fn known_word<E: serde::de::Error>(text: &str) -> Result<Word, E> {
@@ -296,7 +297,7 @@ pub struct MeasuredRound {
     pub traced: Vec<Traced>,
 }
 
-/// Sums of differences over rounds; a figure missing in one round is missing in all.
+/// Computes the growth of resource counters, summed over rounds. A figure that any round lacks is `None`.
 struct Costs<'a>(&'a [MeasuredRound]);
 
 impl Costs<'_> {
@@ -342,6 +343,7 @@ fn per(total: u64, count: u64) -> Option<f64> {
     (count > 0).then(|| rounded(total as f64 / count as f64))
 }
 
+/// Operations per second, rounded to one decimal place.
 fn rate(count: u64, window_ns: u64) -> f64 {
     if window_ns == 0 { 0.0 } else { (count as f64 * 1e10 / window_ns as f64).round() / 10.0 }
 }

@@ -12,7 +12,7 @@ use crate::figures::{count, time};
 use crate::watch::nodes::EventKind;
 use crate::watch::steps;
 
-/// The most rows of events.
+/// The maximum number of rows in a table of events.
 const ROWS_MAX: usize = 100;
 /// The last second of the year 9999, the latest time that `humantime` can format.
 const UNIX_S_MAX: u64 = 253_402_300_799;
@@ -23,7 +23,7 @@ const MACHINE_EVENTS: [EventKind; 3] = [EventKind::Steal, EventKind::DiskStall, 
 const HINT: &str = "Point at a plot for its values. Drag to zoom all plots over time, and double-click to go back. \
     A click in a legend hides or shows a series.";
 
-/// `met` has a sentence for each condition of `--fail-if` that is met.
+/// Builds the page. `met` has a sentence for each condition of `--fail-if` that is met.
 pub(super) fn page(report: &JudgedReport<'_>, systems: &[Plotted<'_>], met: &[String]) -> Page {
     let first = report.first;
     let mut blocks = vec![Block::Note(table::head(report)), Block::Tiles(headline_tiles(first))];
@@ -73,7 +73,7 @@ fn headline_tiles(JudgedSystem { report, findings }: JudgedSystem<'_>) -> Vec<Ti
     ]
 }
 
-/// The first system's figures divided by a rival's. Differences of up to a tenth get no colour: a round varies as much.
+/// Tiles with the first system's figures divided by a rival's.
 fn ratio_tiles(first: JudgedSystem<'_>, rival: JudgedSystem<'_>, ratio: &Ratio) -> Vec<Tile> {
     let (name, theirs) = (rival.report.target.name(), rival.report);
     let rounds = theirs.rounds.len();
@@ -81,7 +81,8 @@ fn ratio_tiles(first: JudgedSystem<'_>, rival: JudgedSystem<'_>, ratio: &Ratio) 
         let clear = ratio.filter(|ratio| (ratio - 1.0).abs() > RATIO_NOISE);
         let tone = clear.map_or(Tone::Plain, |ratio| Tone::of((ratio > 1.0) == is_more_better));
         let value = ratio.map_or("-".to_owned(), |ratio| format!("{ratio:.2}×"));
-        // The rival's figure is of all rounds together, and would not fit a median.
+        // With several rounds, omit the rival's own figure: it covers all rounds, so it would not match the median
+        // ratio.
         let detail = if rounds > 1 { format!("median of {rounds} rounds") } else { format!("{name}: {theirs}") };
         Tile { tone, ..tile(&format!("{what} / {name}"), value, detail) }
     };
@@ -101,7 +102,7 @@ fn ratio_tiles(first: JudgedSystem<'_>, rival: JudgedSystem<'_>, ratio: &Ratio) 
     ]
 }
 
-/// Violations, what happened to the first system, and whether it did what was asked for.
+/// The verdict blocks: linearizability violations, the first system's story, and whether it reached its goal.
 fn verdicts(report: &JudgedReport<'_>, met: &[String]) -> Vec<Block> {
     let (mut blocks, mut proved) = (Vec::new(), Vec::new());
     for system in report.systems() {
@@ -127,7 +128,7 @@ fn verdicts(report: &JudgedReport<'_>, met: &[String]) -> Vec<Block> {
     blocks
 }
 
-/// What the nodes did, one row each. What the machine did is only counted; the plots show it.
+/// A table with one row per event of the nodes. Events of the machine are only counted, because the plots show them.
 fn event_blocks(system: JudgedSystem<'_>) -> Vec<Block> {
     let mut shown = system.findings.events.clone();
     let all = shown.sums();

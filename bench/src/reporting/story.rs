@@ -8,6 +8,10 @@
 //! | an election | it ends within the stall | always |
 //! | steal, other programs, a slow flush | it overlaps the wait | it took a third of the wait; of steal, the mean of the run is deducted |
 //! | background work | most of the slowest operations waited during it | they are twice as frequent then as otherwise |
+//!
+//! The *tail* is the slowest 1% of the operations. A *wait* is the time from an operation's intended start to its end.
+//! A *stall* is a period in which some operation waited unusually long, or all failed. A node is *silent* while it does
+//! not answer the requests that watch it. *Steal* is CPU time that the hypervisor gave to other guests.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -20,13 +24,14 @@ use crate::load::timeline::Placed;
 use crate::watch::nodes::{EventKind, EventSums, NODE_SLACK_S, RunEvent, RunEvents};
 use crate::watch::steps::slowest_waited_for;
 
-/// A wait is a stall if it lasts [`STALL_S`], and so many times the median latency of calm intervals.
+/// A wait is a stall if it lasts at least [`STALL_S`], and at least this many times the median latency of a calm
+/// interval.
 const STALL_RATIO: f64 = 10.0;
-/// More stalls are only counted.
+/// The number of stalls that get a sentence of their own. Shorter ones are only counted.
 const STALLS_DESCRIBED_MAX: usize = 3;
-/// The machine is sampled so often, so the time of steal is known no better.
+/// The sampling interval of the machine in seconds, and thus the precision of the times of steal.
 const SAMPLE_S: f64 = 0.1;
-/// The slowest operation of a longer interval says nothing about its other ones.
+/// Intervals longer than this many seconds are *coarse*: their slowest operation says nothing about the others.
 const COARSE_S: f64 = 5.0;
 /// In a closed loop all operations queue, so the p99 counts as a tail only above this multiple of the median.
 const TAIL_RATIO: f64 = 3.0;
@@ -35,37 +40,42 @@ const CAUSE_TAIL_SHARE_MIN: f64 = 0.1;
 /// A disturbance that lasts for this percentage of the run can delay half of the slowest 1% of the operations.
 const DISTURBED_PERCENT_MIN: f64 = 0.5;
 
+/// This text and the next three name the causes that lie in the machine.
 const ORDERED: &str = "--steal took the cores";
 const STEAL: &str = "the host took processor time away (steal)";
 const PROGRAMS: &str = "other programs took the cores";
 const DISK: &str = "the bare disk stood still";
 
-/// What is known of one system.
+/// The measurements of one system from which its story is written.
 pub(super) struct Evidence<'a> {
     pub(super) system: &'a SystemReport,
     pub(super) intervals: &'a [Placed<'a>],
+    /// The stalls that the collector recorded from individual operations during the run.
     pub(super) noted: &'a Stalls,
     pub(super) events: &'a RunEvents,
     pub(super) sums: EventSums,
-    /// The share of `--steal`, which the kernel does not count as steal.
+    /// The percentage of each core that `--steal` took. The kernel does not count it as steal.
     pub(super) steal_ordered_percent: Option<u8>,
 }
 
-/// What follows from it.
+/// The conclusions from the evidence.
 pub(super) struct Story {
-    /// The most important first, without their full stops.
+    /// The sentences of the verdict, the most important first, without their full stops.
     pub(super) sentences: Vec<String>,
+    /// The start and end of each stall, in seconds.
     pub(super) stalls_s: Vec<[f64; 2]>,
-    /// Whether the machine explains a long tail; `None` if there is none.
+    /// A sentence on whether the machine explains the tail; `None` if the tail is short or nothing is known about it.
     pub(super) of_tail: Option<String>,
+    /// The causes in the machine that delayed the tail, the largest first.
     pub(super) disturbances: Vec<&'static str>,
 }
 
 /// What the machine did to the slowest 1% of the operations.
 struct Blame {
     causes: Vec<&'static str>,
-    /// The share of them that it has delayed, if that is known.
+    /// The fraction of the tail that these causes delayed, if it is known.
     share: Option<f64>,
+    /// A clause that names the causes and their extent.
     waited: String,
 }
 
@@ -105,7 +115,7 @@ fn overlap_s(event: &RunEvent, from_s: f64, to_s: f64) -> f64 {
     ((event.at_s + event.length_s).min(to_s) - event.at_s.max(from_s)).max(0.0)
 }
 
-/// Such as `node 1` or `nodes 1, 2 and 3`.
+/// Names the nodes of these events, such as `node 1` or `nodes 1, 2 and 3`.
 fn node_names(events: &[&RunEvent]) -> String {
     let nodes: BTreeSet<u64> = events.iter().filter_map(|event| event.node).collect();
     match nodes.iter().map(u64::to_string).collect::<Vec<_>>().as_slice() {
@@ -151,6 +161,7 @@ impl Evidence<'_> {
         self.interval_s() > COARSE_S
     }
 
+    /// The shortest wait that counts as a stall. The calm latency is the lower quartile of the intervals' medians.
     fn stall_min_s(&self) -> f64 {
         let answered = self.intervals.iter().filter(|interval| interval.slice.achieved > 0);
         let mut medians: Vec<u64> = answered.map(|interval| interval.latencies.value_at_quantile(0.5)).collect();
@@ -159,8 +170,9 @@ impl Evidence<'_> {
         STALL_S.max(STALL_RATIO * calm_s)
     }
 
-    /// In the order of time. An interval shows only one, so those that were noted are better once intervals have grown,
-    /// unless such waits are usual in this run.
+    /// The stalls, in chronological order. They are normally derived from the longest wait of each interval. A long
+    /// interval can hide several stalls, so the collector's list is used once the intervals have grown. That list has a
+    /// fixed threshold, so it is not used if normal latency is close to that threshold.
     fn stalls(&self) -> Stalls {
         let least_s = self.stall_min_s();
         if self.interval_s() > STALL_S && least_s <= STALL_S && !self.noted.listed.is_empty() {
@@ -180,7 +192,7 @@ impl Evidence<'_> {
         stalls
     }
 
-    /// The times in which all operations failed, however short their timeout was.
+    /// The periods in which all operations failed. These can be stalls even if a short timeout kept each wait short.
     fn failures(&self) -> impl Iterator<Item = Range<f64>> {
         self.intervals.split(|interval| interval.slice.achieved > 0).filter_map(|unanswered| {
             let mut failing = unanswered.iter().filter(|interval| interval.slice.errors > 0);
@@ -216,6 +228,7 @@ impl Evidence<'_> {
         self.events.listed.iter().filter(move |event| event.kind == kind)
     }
 
+    /// Whether the stall's longest wait ended before the run did, and operations succeeded again.
     fn is_answered_after(&self, stall: &Stall) -> bool {
         stall.longest.end < self.intervals.last().map_or(0.0, |last| last.span.end)
             && self
@@ -224,7 +237,7 @@ impl Evidence<'_> {
                 .any(|interval| interval.span.end >= stall.longest.end && interval.slice.achieved > 0)
     }
 
-    /// The silences and elections that belong to a stall.
+    /// The clauses that describe the silent nodes and the elections that belong to a stall.
     fn node_clauses(&self, stall: &Stall) -> Vec<String> {
         let is_cause = |event: &&RunEvent| {
             let begins = |at_s: f64| (event.at_s - at_s).abs() <= NODE_SLACK_S;
@@ -240,19 +253,20 @@ impl Evidence<'_> {
             at_s => format!("{} went silent at {at_s:.1} s", node_names(&silent)),
         });
         let took = elected.last().map(|last| format!("{} took over at {:.1} s", node_names(&elected), last.at_s));
-        // A client leaves a leader that is paused, not dead, only after a time limit of its own.
+        // Answers may resume well after the election: a client leaves a paused leader only after its own timeout.
         let is_late = |last: &&&RunEvent| stall.longest.end > last.at_s + NODE_SLACK_S && self.is_answered_after(stall);
         let back = elected.last().filter(is_late).map(|_| format!("answers were back at {:.1} s", stall.longest.end));
         went.into_iter().chain(took).chain(back).collect()
     }
 
-    /// What the machine did that accounts for a wait, the largest cause first.
+    /// The causes in the machine that each account for at least a third of a wait, the largest first.
     fn machine_causes(&self, wait: &Range<f64>) -> Vec<&'static str> {
         let (from_s, to_s) = (wait.start - SAMPLE_S, wait.end + SAMPLE_S);
         let stolen = |event: &RunEvent| overlap_s(event, from_s, to_s) * event.percent.unwrap_or(0.0) / 100.0;
-        // What is taken all the time slows every operation, and cannot be why this one waited for so long.
+        // Deduct the run's mean steal: it slows every operation, so it cannot explain an unusually long wait.
         let usual_s = length(wait) * self.system.steal_percent.unwrap_or(0.0) / 100.0;
         let stolen_s = self.events(EventKind::Steal).map(stolen).sum::<f64>() - usual_s;
+        // `--steal` takes the cores in short pieces, so it can explain only short waits.
         let ordered_s = 2.0 * SAMPLE_S * f64::from(self.steal_ordered_percent.unwrap_or(0)) / 100.0;
         let flushing_s = self.events(EventKind::DiskStall).map(|event| overlap_s(event, wait.start, wait.end)).sum();
         let crowded_s = self.events(EventKind::OtherPrograms).map(stolen).sum::<f64>();
@@ -262,7 +276,7 @@ impl Evidence<'_> {
         )
     }
 
-    /// The share of the cores that such events took while they lasted.
+    /// The mean fraction of the CPU time that the events of this kind took while they lasted.
     fn share_of_cores(&self, kind: EventKind) -> f64 {
         let (mut percent_seconds, mut length_s) = (0.0_f64, 0.0_f64);
         for event in self.events(kind) {
@@ -272,9 +286,10 @@ impl Evidence<'_> {
         percent_seconds / 100.0 / length_s.max(SAMPLE_S)
     }
 
-    /// The start of a clause that clears the machine; `None` if that was not watched.
+    /// The start of a clause that rules out the machine as the cause; `None` if the measurements are insufficient for
+    /// that.
     fn machine_ruled_out(&self) -> Option<&'static str> {
-        // The files of a release do not say how long its events lasted.
+        // Reports written by earlier releases lack the lengths of events.
         if self.events(EventKind::Steal).chain(self.events(EventKind::DiskStall)).any(|event| event.length_s == 0.0) {
             return None;
         }
@@ -285,9 +300,9 @@ impl Evidence<'_> {
         })
     }
 
-    /// The share of the slowest 1% of the operations that ended in such intervals.
+    /// The fraction of the tail that ended in the selected intervals.
     fn share_of_tail(&self, is_selected: impl Fn(&Placed<'_>) -> bool) -> f64 {
-        // A little less, because the report's p99 is rounded.
+        // Multiply by 999 instead of 1,000, because the report's p99 may have been rounded up.
         let p99_ns = (self.system.latency_us.p99 * 999.0) as u64;
         let slow = |interval: &Placed<'_>| interval.latencies.count_between(p99_ns, u64::MAX);
         let all: u64 = self.intervals.iter().map(slow).sum();
@@ -295,12 +310,13 @@ impl Evidence<'_> {
         selected as f64 / all.max(1) as f64
     }
 
+    /// Whether the p99 is high enough to need an explanation.
     fn has_tail(&self) -> bool {
         let latency = &self.system.latency_us;
         latency.p99 > GOAL_P99_US && (self.system.mode == "open" || latency.p99 > TAIL_RATIO * latency.p50)
     }
 
-    /// The background task whose time fits that of the slowest operations best.
+    /// A sentence about the background task that coincides best with the tail, if any task explains it.
     fn background_sentence(&self) -> Option<String> {
         let tasks: BTreeSet<&str> = self.events(EventKind::Background).map(|event| &*event.text).collect();
         let overlaps = tasks.into_iter().map(|task| {
@@ -323,6 +339,7 @@ impl Evidence<'_> {
         ))
     }
 
+    /// Finds the causes of the tail by matching the longest wait of each interval with the machine's events.
     fn blame_by_waits(&self) -> Blame {
         let all: BTreeSet<&str> = self.intervals.iter().flat_map(|it| self.machine_causes(&it.wait)).collect();
         let frequent = all.into_iter().filter(|cause| {
@@ -337,7 +354,7 @@ impl Evidence<'_> {
         Blame { causes, share: Some(share), waited }
     }
 
-    /// What lasts for 0.5% of the time can delay half of the slowest operations.
+    /// Finds possible causes of the tail from the total duration of each disturbance, for runs with coarse intervals.
     fn blame_by_time(&self) -> Blame {
         let time_and_cores = |kind| (100.0 * self.share_of_time(kind), self.share_of_cores(kind));
         let sizes = BTreeMap::from([
@@ -353,12 +370,14 @@ impl Evidence<'_> {
         Blame { causes, share: None, waited: each.join(", and ") }
     }
 
+    /// The fraction of the run that the events of this kind lasted in total.
     fn share_of_time(&self, kind: EventKind) -> f64 {
         let (Some((_, seconds)), Some(last)) = (self.sums.get(&kind), self.intervals.last()) else { return 0.0 };
         (seconds / last.span.end).min(1.0)
     }
 
-    /// The steps of the slowest puts are no cause if those puts waited for a stall, which `is_from_stalls` says.
+    /// A sentence on what explains a long tail. It also names the longest step of the slowest puts, unless the tail
+    /// comes from stalls (`is_from_stalls`), in which case that step is not the cause.
     fn tail_sentence(&self, is_from_stalls: bool, Blame { causes, share, waited }: &Blame) -> Option<String> {
         let latency = &self.system.latency_us;
         if !self.has_tail() {

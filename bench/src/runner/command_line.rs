@@ -18,9 +18,9 @@ use crate::runner::run_arguments::RunArgs;
 /// All that describes a run. Call [`prepare`](Self::prepare) after parsing.
 #[derive(Clone, Debug)]
 pub struct Arguments {
-    /// The frozen flags.
+    /// The flags in `BenchArgs`, a public struct that cannot get new fields.
     pub bench: BenchArgs,
-    /// The others.
+    /// All other flags.
     pub run: RunArgs,
     /// Whether every single operation is kept.
     pub keeps_samples: bool,
@@ -28,7 +28,7 @@ pub struct Arguments {
     pub warnings: Vec<String>,
     /// The flags that a workload file does not replace.
     pub given: BTreeSet<String>,
-    /// Whether the command line leaves the number of connections open.
+    /// Whether `--connections` was not given, so that HTTP may use a growing pool of connections.
     pub(crate) may_pool: bool,
     file: Option<PathBuf>,
 }

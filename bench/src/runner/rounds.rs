@@ -43,20 +43,21 @@ use crate::watch::steal::StealThreads;
 use crate::watch::steps::{self, Tracer};
 use crate::watch::system::{Sampler, listening_processes};
 
-/// The messages that may wait for the collector, besides two for each thread.
+/// The capacity of the collector's queue, in addition to two messages for each load thread.
 const QUEUED_MAX: usize = 64;
-/// A pool begins with a connection for each request of this time. Opening them during a stall would prolong that.
+/// An HTTP pool starts with one connection for each request that is due within this many milliseconds. Opening
+/// connections during a stall would prolong the stall.
 const POOL_MS: u64 = 25;
 /// The most HTTP connections in the pools of all threads. They fit into the usual limit of 1,024 open files.
 const POOL_MAX: usize = 512;
-/// The threads begin so long after they were started.
+/// The load starts this long after it is scheduled, so that all threads can start together.
 const LEAD_NS: u64 = 2_000_000;
 
-/// How a system's nodes are asked; not at all for a rival.
+/// The functions that query a ringraft cluster's nodes during a run. A rival has neither.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Asking<'a> {
     pub(crate) news: Option<&'a WatchNodes<'a>>,
-    /// Is called at both ends of the window.
+    /// Reads the nodes' counts of log flushes, at the start and at the end of the window.
     pub(crate) flushes: Option<&'a CountFlushes<'a>>,
 }
 
@@ -65,13 +66,13 @@ pub(super) struct SystemRounds<'a> {
     pub(super) name: TargetName,
     args: &'a Arguments,
     endpoints: Vec<String>,
-    /// Whether the caller has named its processes.
+    /// Whether the caller named the server processes. Otherwise they are found by their listening ports.
     are_servers_given: bool,
     asking: Asking<'a>,
     /// The probe file on the system's disk, and the baseline from before the load.
     pub(super) disk: Option<&'a (Scratch, BareReport)>,
     pub(super) sampler: Sampler,
-    /// Why its processes are not counted.
+    /// Why the resource usage of the server processes is not measured, if it is not.
     uncounted: Option<String>,
     facts: TargetFacts,
     warnings: Vec<String>,
@@ -80,8 +81,9 @@ pub(super) struct SystemRounds<'a> {
     used: BTreeMap<u64, NodeUse>,
     /// The number of the first key that no round has written.
     pub(super) first_new_key: u64,
-    /// The most numbered values that a thread has made, and the writes that may still take effect.
+    /// The highest count of writes that any thread has reached. The next round numbers its values from there.
     writes: u64,
+    /// The failed writes of earlier rounds, which may still take effect.
     failed_writes: Vec<KeyCall>,
     pub(super) recording: Recording,
 }
@@ -155,6 +157,7 @@ impl<'a> SystemRounds<'a> {
             let mut endpoints = endpoints.clone();
             let first = share.range(threads.max(args.connections.into())).start as usize % endpoints.len();
             endpoints.rotate_left(first);
+            // Each round and each thread gets a seed of its own.
             let seed = args.seed.wrapping_add(u64::from(round) << 32 | share.number << 48);
             let options = WorkloadOptions { seed, ..args.workload() };
             let workload = Workload::varied(options, run.variety(args, share, first_new_key, writes));
@@ -178,7 +181,7 @@ impl<'a> SystemRounds<'a> {
             self.sampler = Sampler::new(&[]);
             self.uncounted = Some(reason);
         }
-        // Deletes remove keys, and the check of a round begins with the preloaded values.
+        // Preload again in later rounds if deletes have removed keys, or if the checker expects the preloaded values.
         if args.preloads() && (self.rounds.is_empty() || args.deletes || self.args.run.verify) {
             self.preload(&mut workers, &clock, stop)?;
         }
@@ -275,7 +278,8 @@ impl<'a> SystemRounds<'a> {
         }
     }
 
-    /// Runs the load beside the collector, the watch of the nodes, and that of the machine if the servers are local.
+    /// Runs the load, along with the threads that collect results, poll the nodes and, if the servers are local, sample
+    /// the machine.
     fn measure(
         &self,
         team: &TeamLoad<'_>,
@@ -388,7 +392,8 @@ impl<'a> SystemRounds<'a> {
         report
     }
 
-    /// Puts in what the nodes say that they used, unless their processes say more.
+    /// Fills in CPU time and flushes from the nodes' own reports. A total CPU time measured from their processes is
+    /// kept.
     fn take_costs_from_nodes(&self, report: &mut SystemReport) {
         let answers: u64 = self.rounds.iter().filter_map(|round| Some(round.after.as_ref()?.completed)).sum();
         let per_op = |total: Option<f64>| total.filter(|_| answers > 0).map(|total| rounded(total / answers as f64));

@@ -91,7 +91,7 @@ pub(crate) fn measure_asking(
     // After inserts the caller needs the result, to know which keys to delete.
     let is_untouched =
         |system: &SystemRounds<'_>| system.recording.total.operations() == 0 && system.first_new_key == args.keys;
-    // Who keeps samples may end a load in its first moment.
+    // A caller that keeps samples may stop the load right after it begins, and still needs a report.
     let is_wanted = args.keeps_samples && !systems[0].rounds.is_empty();
     if interrupted && !is_wanted && systems.iter().all(is_untouched) {
         return Err(BenchError::Interrupted);

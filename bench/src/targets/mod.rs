@@ -27,7 +27,7 @@ use thiserror::Error;
 
 use crate::targets::operation::{ErrorKind, Operation, mark_of};
 
-/// Where scans end: the first key behind all that begin with [`KEY_PREFIX`](operation::KEY_PREFIX).
+/// The exclusive end of scans: the first key after all keys that begin with [`KEY_PREFIX`](operation::KEY_PREFIX).
 const KEYS_END: &str = "bench.";
 
 /// The target cannot accept more now: poll, then retry.

@@ -3,7 +3,8 @@
 //! Invariant: answers arrive in request order, so each connection keeps its requests in a queue. A broken connection
 //! fails its requests in flight and reconnects while the others continue.
 //!
-//! A [`Wire`] implements the protocol, and `routing.rs` chooses the connection.
+//! A [`Wire`] implements the protocol, and `routing.rs` chooses the connection. A *link* is a connection with its queue
+//! of requests; it persists across reconnects.
 
 mod routing;
 
@@ -121,7 +122,7 @@ pub struct PipelinedTarget<W> {
     /// Broken links that have not yet reconnected, including those that broke outside `poll`.
     broken: Vec<usize>,
     routing: Routing,
-    /// A write to Redis counts only once so many replicas have flushed it.
+    /// If set, a write to Redis succeeds only once this many replicas have flushed it.
     pub(super) replicas: Option<u16>,
     pub(super) facts: TargetFacts,
 }
@@ -188,7 +189,7 @@ impl<W: Wire> PipelinedTarget<W> {
         }
     }
 
-    /// Lets `encode` append a request to a link that takes more.
+    /// Lets `encode` append a request to the link `number`, which must have room for it.
     fn queue_on(
         &mut self,
         number: usize,
@@ -354,7 +355,8 @@ impl Pipeline {
         !self.mending && self.connection.as_ref().is_some_and(BufferedSocket::has_room)
     }
 
-    /// Appends one `WAITAOF` for all new writes. It blocks its connection, so a second one waits for the reply to the first.
+    /// Appends one `WAITAOF` for all new writes. The command blocks its connection, so the next one is sent only after
+    /// the reply.
     fn await_replicas(&mut self, replicas: u16) {
         if !self.awaits_replicas
             && std::mem::take(&mut self.has_new_writes)
@@ -366,7 +368,7 @@ impl Pipeline {
         }
     }
 
-    /// Sends what is queued, if the connection is in order.
+    /// Sends the queued output, unless the link is broken.
     fn flush(&mut self, poller: &Poller, token: u64, replicas: Option<u16>) -> std::io::Result<()> {
         if let Some(replicas) = replicas {
             self.await_replicas(replicas);

@@ -26,10 +26,11 @@ use crate::targets::operation::{ErrorKind, Operation, OperationKind};
 
 /// Timeout for discovering the cluster at startup.
 const START_TIMEOUT: Duration = Duration::from_secs(10);
-/// What a TLS handshake may take a generator that is short of CPU.
+/// The time allowed for each TLS handshake, enough for a generator that is short of CPU.
 const HANDSHAKE: Duration = Duration::from_millis(50);
 /// Maximum interval between checks of the cores' timers.
 const TICK: Duration = Duration::from_millis(5);
+/// The maximum number of requests in flight per client.
 const IN_FLIGHT_MAX: usize = 16_384;
 
 struct ShardSocket {
@@ -111,7 +112,7 @@ impl RingraftTarget {
     ) -> Result<Self, TargetError> {
         let addresses = endpoints.iter().map(|endpoint| resolve(endpoint)).collect::<Result<Vec<_>, _>>()?;
         let mut clients = Vec::with_capacity(connections);
-        // One thread works on all handshakes at once, so each lasts as long as all of them.
+        // One thread interleaves all handshakes, so the timeout of each must cover all of them.
         let handshakes = if tls.mode() == Mode::Off { Duration::ZERO } else { HANDSHAKE * connections as u32 };
         for number in 0..connections {
             let mut endpoints = addresses.clone();
@@ -175,7 +176,8 @@ impl RingraftTarget {
         self.request(operation, tag, now_ns).or_else(|error| self.refuse(&error, tag, now_ns))
     }
 
-    /// Deals with an operation of which the core took nothing.
+    /// Handles an operation that the core rejected. An overload returns `Busy`; any other error completes the
+    /// operation.
     fn refuse(&mut self, error: &ClientError, tag: u64, now_ns: u64) -> Result<(), Busy> {
         if matches!(error, ClientError::Overloaded { .. }) {
             return Err(Busy);
@@ -197,6 +199,7 @@ fn failed(addresses: &[std::net::SocketAddr], reason: &str) -> TargetError {
     TargetError::Connect { address: addresses.join(","), reason: reason.to_owned() }
 }
 
+/// The poller's token for a socket: the client's number in the upper 32 bits, and the socket's index in the lower.
 fn token_of(number: usize, slot: usize) -> u64 {
     (number as u64) << 32 | slot as u64
 }

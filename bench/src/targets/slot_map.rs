@@ -15,13 +15,13 @@ use ringraft_net::slots::SLOTS;
 use super::resp::{self, RespReply};
 use super::socket::resolve;
 
-/// How long the first map may take. A node that has just started waits four seconds to hear of all leaders.
+/// The timeout for fetching the first map. A node that has just started waits four seconds to hear of all leaders.
 pub(super) const FIRST_TIMEOUT: Duration = Duration::from_secs(6);
-/// How long a later map may take, before the next node is asked.
+/// The timeout for fetching a later map, after which the next node is asked.
 const REFRESH_TIMEOUT: Duration = Duration::from_millis(500);
 /// The least time between two requests for the map.
 const REFRESH_PAUSE: Duration = Duration::from_millis(50);
-/// The longest time between them.
+/// The longest time between two requests for the map.
 const REFRESH_INTERVAL: Duration = Duration::from_secs(1);
 
 /// A line of the reply to `CLUSTER NODES`.
@@ -77,7 +77,8 @@ impl SlotMap {
     }
 
     fn adopt(&mut self, mut listed: Vec<ListedNode>) {
-        // The first node was reached at the user's address, which the others may not know.
+        // Keep the known address of each node: the first node was reached at the address that the user gave, which
+        // other nodes may not list.
         for node in &mut listed {
             node.address = self.address_of(&node.name).unwrap_or(node.address);
         }

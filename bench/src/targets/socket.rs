@@ -294,7 +294,7 @@ fn listening(addresses: &[SocketAddr]) -> Option<SocketAddr> {
     addresses.iter().filter(|_| addresses.len() > 1).find(answers).or(addresses.first()).copied()
 }
 
-/// The address of `host:port` for the attempt with this number: a name's addresses take turns.
+/// Resolves `host:port` for the attempt with this number. Successive attempts rotate through the name's addresses.
 pub(super) fn in_turn(address: impl ToSocketAddrs, attempt: usize) -> io::Result<SocketAddr> {
     let addresses: Vec<SocketAddr> = address.to_socket_addrs()?.collect();
     addresses.get(attempt % addresses.len().max(1)).copied().ok_or_else(|| io::ErrorKind::NotFound.into())

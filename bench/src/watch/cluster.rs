@@ -28,9 +28,9 @@ use ringraft_net::wire::Topology;
 use news::News;
 use polling::{Received, ShardAddress, ShardPoller, TIMEOUT};
 
-/// How often the answers are collected. A thread that waited for them would have to be woken for each.
+/// How often the queued answers are collected. Blocking on the queue would instead cost a wake-up for each answer.
 const ROUND: Duration = Duration::from_millis(100);
-/// How long the last answers may take.
+/// How long the watch waits for the shards' final answers after it is stopped.
 const LAST_TIMEOUT: Duration = Duration::from_millis(800);
 /// The most answers that wait to be collected.
 const WAITING_MAX: usize = 4_096;
@@ -49,7 +49,7 @@ pub struct Cluster {
     pub dir: Option<PathBuf>,
 }
 
-/// Tells the news of the cluster that has these native addresses until `stop` is set, and once more after that.
+/// Polls the cluster at these native addresses and reports its news until `stop` is set, and once more after that.
 pub fn watch(
     addresses: &[String],
     tls: &Tls,
@@ -74,7 +74,7 @@ pub fn watch(
     }
     let (stopped_ns, deadline) = (clock.now(), Instant::now() + LAST_TIMEOUT);
     for shard in shards.values() {
-        // A thread that could not start has nothing to say.
+        // Ask for a final poll. Sending fails only if the thread is not running, which can be ignored.
         let _ = shard.send(());
     }
     drop((poller, finders));

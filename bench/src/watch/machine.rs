@@ -27,11 +27,12 @@ const STEP: Duration = Duration::from_millis(100);
 pub const STALL_US: u64 = 10_000;
 /// A [`STEP`] counts as disturbed if at least this share of its CPU time was stolen.
 const FELT_PERCENT: f64 = 10.0;
-/// From this share on, steal is an event apart from the lighter steal around it.
+/// Steal of at least this percentage becomes an event of its own, separate from the lighter steal around it.
 const HEAVY_PERCENT: f64 = 35.0;
-/// Other programs disturb a [`STEP`] if they take the first share of its CPU time while the second is in use. A smaller share
-/// may be the kernel's work for the servers.
+/// Other programs disturb a [`STEP`] if they take at least this percentage of its CPU time while the cores are busy. A
+/// smaller share may be the kernel's work for the servers.
 const FOREIGN_PERCENT: f64 = 35.0;
+/// The cores count as busy if at least this percentage of the CPU time is in use or stolen.
 const CROWDED_PERCENT: f64 = 75.0;
 /// How long the disk is probed before the load.
 const BEFORE: Duration = Duration::from_secs(1);
@@ -45,7 +46,7 @@ pub struct BareReport {
     pub flush_p50_us: u64,
     /// 99th percentile of the flush time.
     pub flush_p99_us: u64,
-    /// The slowest.
+    /// Duration of the slowest flush.
     pub flush_max_us: u64,
     /// Share of the time that passed in flushes of more than 10 ms.
     pub disk_stalled_percent: f64,
@@ -84,13 +85,13 @@ pub struct Watched {
     pub(crate) steal: Vec<StealReading>,
     /// (timestamp in ns, flush duration in µs)
     pub(crate) flushes: Vec<(u64, u64)>,
-    /// When other programs disturbed, in ns, and their CPU time in µs.
+    /// The periods in which other programs disturbed the run, in ns, each with their CPU time in µs.
     pub(crate) crowded: Vec<(Range<u64>, f64)>,
     /// Flushes of the nodes' logs at the window's edges.
     pub log_flushes: Vec<BTreeMap<u64, u64>>,
 }
 
-/// A file to flush in `dir`.
+/// Creates the probe file in `dir`.
 pub fn scratch(dir: &Path) -> std::io::Result<Scratch> {
     Scratch::create(dir, "beside", OFlags::DIRECT, BLOCKS)
 }
@@ -145,7 +146,7 @@ pub fn watch(
     watch_beside(&Sampler::new(&[]), clock, scratch, count, edges)
 }
 
-/// Also looks for programs other than these servers.
+/// Like `watch`, but also measures the CPU time of programs other than these servers and the generator.
 pub(crate) fn watch_beside(
     servers: &Sampler,
     clock: &MonotonicClock,

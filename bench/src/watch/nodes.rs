@@ -48,14 +48,14 @@ pub enum NodeNews {
     /// An event of one node.
     #[doc(hidden)]
     OfNode { at_ns: u64, length_ns: u64, node: u64, kind: EventKind, text: String },
-    /// What its machine withholds from a node.
+    /// A node's warning about something that its machine does not provide.
     #[doc(hidden)]
     Caveat { node: u64, text: String },
 }
 
 /// The most events of a system that are kept.
 pub(crate) const EVENTS_MAX: usize = 1_000;
-/// The time of an event of the nodes may be off by so much.
+/// The uncertainty of the time of a node's event, in seconds.
 pub(crate) const NODE_SLACK_S: f64 = 0.3;
 
 /// Something that happened during the measurement.
@@ -65,11 +65,11 @@ pub(crate) struct RunEvent {
     pub(crate) at_s: f64,
     pub(crate) kind: EventKind,
     pub(crate) text: String,
-    /// Zero for a moment.
+    /// The duration in seconds; zero for an instantaneous event.
     #[serde(default)]
     pub(crate) length_s: f64,
     pub(crate) node: Option<u64>,
-    /// Of steal and other programs: the share of the processor time that was taken.
+    /// For steal and other programs: the percentage of the processor time that was taken.
     pub(crate) percent: Option<f64>,
 }
 
@@ -91,7 +91,7 @@ fn add_up(sums: &mut EventSums, more: impl IntoIterator<Item = (EventKind, (u64,
     }
 }
 
-/// The events of a run. Of too many, those that matter least are only counted.
+/// The events of a run. If there are too many, the least important are counted but not listed.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(crate) struct RunEvents {
     #[serde(rename = "events")]
@@ -101,22 +101,23 @@ pub(crate) struct RunEvents {
 }
 
 impl RunEvents {
-    /// Of all events, listed or not.
+    /// The count and total duration of each kind of event, including the unlisted events.
     pub(crate) fn sums(&self) -> EventSums {
         let mut sums = self.unlisted.clone();
         add_up(&mut sums, self.listed.iter().map(|event| (event.kind, (1, event.length_s))));
         sums
     }
 
-    /// Adds those of a round that began so much later.
+    /// Adds the events of a round that began `later_s` seconds later.
     pub(crate) fn add(&mut self, other: Self, later_s: f64) {
         self.listed
             .extend(other.listed.into_iter().map(|event| RunEvent { at_s: rounded(later_s + event.at_s), ..event }));
         add_up(&mut self.unlisted, other.unlisted);
     }
 
-    /// Keeps `most` in the order of time. The kinds share the list, so that a flood of one hides no other. Within
-    /// its kind, an event weighs as much as its own length and that of the longest stall at its time.
+    /// Keeps at most `most` events, sorted by time, and only counts the rest. The kinds take turns in filling the list,
+    /// so that a flood of one kind hides no other. Within a kind, events rank by their own length plus the length of
+    /// the longest stall at their time.
     pub(crate) fn keep(&mut self, most: usize, stalls: &[Range<f64>]) {
         let weight = |event: &RunEvent| {
             let (from_s, to_s) = (event.at_s - NODE_SLACK_S, event.at_s + event.length_s + NODE_SLACK_S);

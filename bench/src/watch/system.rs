@@ -150,8 +150,8 @@ impl Sampler {
         }
     }
 
-    /// The time so far in which the processors were busy or stolen, and the part of it that neither the servers, the
-    /// generator nor the host had, µs.
+    /// Two cumulative CPU times in µs: the time in which the processors were busy or stolen, and the part of it that
+    /// other programs used, which excludes the servers, the generator and steal.
     pub(crate) fn busy_and_foreign_us(&self) -> Option<[f64; 2]> {
         let (busy, stolen) = machine_ticks().filter(|_| !self.servers.is_empty())?;
         let servers: u64 = self.servers.iter().map(|it| parse_cpu_ticks(&read(it.pid, "stat")?)).sum::<Option<_>>()?;
@@ -190,14 +190,14 @@ pub fn steal_us() -> Option<u64> {
     machine_ticks().map(|(_, steal)| steal * tick_us())
 }
 
-/// The same for each processor.
+/// The cumulative steal of each processor, in µs.
 pub(crate) fn steal_by_processor_us() -> Vec<u64> {
     let stat = fs::read_to_string("/proc/stat").unwrap_or_default();
     let lines = stat.lines().filter(|line| line.starts_with("cpu")).skip(1);
     lines.filter_map(|line| Some(line.split_ascii_whitespace().nth(8)?.parse::<u64>().ok()? * tick_us())).collect()
 }
 
-/// How many processors the machine's times are of. This process may be confined to fewer.
+/// The number of processors that `/proc/stat` covers. This process may be confined to fewer.
 pub(crate) fn processors() -> f64 {
     static COUNT: LazyLock<usize> = LazyLock::new(|| steal_by_processor_us().len().max(1));
     *COUNT as f64

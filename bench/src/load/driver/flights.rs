@@ -11,13 +11,15 @@ use crate::load::recorder::ErrorKind;
 use crate::load::workload::{LoadKind, Workload};
 use crate::targets::{Busy, LoadTarget, Observation};
 
-/// Stands for every value of a wrong key or length. The mark of a numbered value is odd.
+/// The mark that the checker gets for a value with a wrong key or length. No write has it, since the mark of a numbered
+/// value is odd.
 const NOT_WRITTEN: u64 = 2;
 
-/// One operation.
+/// One operation in flight. A value's *mark* is its first eight bytes, which identify the value.
 #[derive(Clone, Copy)]
 pub(super) struct Flight {
-    /// In a closed loop: when the slot became free, which is when its next operation is meant to start.
+    /// The operation's intended start. In a free slot, the time when it became free, which a closed loop takes as the
+    /// next intended start.
     pub(super) intended_ns: u64,
     /// When its first request was sent.
     pub(super) sent_ns: u64,
@@ -60,7 +62,8 @@ impl Flight {
         }
     }
 
-    /// Its latest request for the checker. A write that failed may still take effect; a read that failed says nothing.
+    /// Describes the operation's latest request to the linearizability checker. A failed write is reported as never
+    /// returning, since it may still take effect. A failed read gives `None`.
     pub(super) fn call(
         &self,
         result: Result<Observation, ErrorKind>,
@@ -88,7 +91,8 @@ impl Flight {
 /// All slots of a thread.
 pub(super) struct Flights {
     slots: Vec<Flight>,
-    /// First in, first out: operations spread over all slots, hence over all connections.
+    /// The free slots. They are reused in FIFO order, so that operations spread over all slots and thus all
+    /// connections.
     free: VecDeque<u32>,
     /// The tags of operations whose second request is not yet sent.
     halfway: VecDeque<u64>,
@@ -97,6 +101,7 @@ pub(super) struct Flights {
 /// Maximum slots skipped per turn because their connections are busy. The next turn continues after them.
 const PASSED_OVER_MAX: usize = 256;
 
+/// The tag of a request: the slot's generation in the upper 32 bits, and its number in the lower.
 fn tag_of(number: usize, slot: &Flight) -> u64 {
     u64::from(slot.generation) << 32 | number as u64
 }
@@ -214,7 +219,7 @@ impl Flights {
                 None => target.submit(&put, tag, now_ns),
             };
             match submitted {
-                // The checker must see it begin after its get, also if the clock has not moved.
+                // Add 1 ns: the checker must see the write begin after its get, even if the clock has not advanced.
                 Ok(()) => {
                     let second = Flight { written, invoked_ns: now_ns + 1, is_at_second_step: true, ..flight };
                     self.slots[tag as u32 as usize] = second;

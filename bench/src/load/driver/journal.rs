@@ -30,11 +30,11 @@ pub(crate) struct Finished {
     pub(crate) entry: Option<(u32, u64)>,
 }
 
-/// The news of one thread.
+/// One batch of results from a load thread.
 #[derive(Debug, Default)]
 pub(crate) struct JournalPage {
     pub(crate) thread: usize,
-    /// Each with the number of equal ones: under a high load, a whole batch has the same times.
+    /// The finished operations, each with a repeat count: under a high load, a whole batch has the same times.
     pub(crate) finished: Vec<(Finished, u32)>,
     /// The requests for the checker, if there is one.
     pub(crate) calls: Vec<KeyCall>,

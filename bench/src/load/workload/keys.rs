@@ -9,8 +9,9 @@ use super::values::{mix, scale};
 /// Exponent of the zipfian distribution (YCSB's).
 pub const ZIPF_EXPONENT: f64 = 0.99;
 
-/// YCSB draws from so many ranks however few keys there are, and hashes each to a key (`ScrambledZipfianGenerator`).
-/// So the first rank always gets 3.8% of the operations, and the ranks far behind reach every key.
+/// The number of zipfian ranks that YCSB draws from, however few keys there are. It hashes each rank to a key
+/// (`ScrambledZipfianGenerator`). So the first rank always gets 3.8% of the operations, and the rare ranks reach every
+/// key.
 const YCSB_RANKS: f64 = 1e10;
 
 /// A distribution of keys.
@@ -27,7 +28,7 @@ pub(crate) enum KeyChoice {
     Exponential {
         decay: f64,
     },
-    /// The first keys, a share of all, get a share of the operations.
+    /// The first `keys` of all keys get `operations` of all operations; both are fractions.
     Hotspot {
         keys: f64,
         operations: f64,
@@ -55,19 +56,20 @@ pub(super) struct KeyChooser {
     choice: KeyChoice,
     keys: u64,
     zipf: Zipf<f64>,
-    /// The last key in order.
+    /// The key that the sequential distribution chose last.
     last: u64,
 }
 
 impl KeyChooser {
-    /// Keys in order begin with `first`.
+    /// Creates a chooser. The sequential distribution begins at the key `first`.
     pub(super) fn new(choice: KeyChoice, keys: u64, first: u64) -> Self {
         let ranks = if choice == KeyChoice::Ycsb { YCSB_RANKS } else { keys as f64 };
         let zipf = Zipf::new(ranks, ZIPF_EXPONENT).expect("there is a key");
         Self { choice, keys, zipf, last: first + keys - 1 }
     }
 
-    /// The number of a key; for [`KeyChoice::Latest`] and [`KeyChoice::Exponential`], how many keys are newer.
+    /// Draws the number of a key. For [`KeyChoice::Latest`] and [`KeyChoice::Exponential`], draws its age instead: how
+    /// many keys are newer.
     pub(super) fn draw(&mut self, random: &mut SmallRng) -> u64 {
         match self.choice {
             KeyChoice::Uniform => scale(random.next_u64(), self.keys),

@@ -68,7 +68,7 @@ pub enum Mix {
     File,
 }
 
-/// What a load consists of.
+/// The composition of a load: its kinds of operations, its key distribution and its scan lengths.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Blend {
     /// The kinds of operations with their shares, which are above zero and add up to one.
@@ -106,7 +106,7 @@ impl Blend {
         self.shares.iter().any(|share| share.0.has_two_steps())
     }
 
-    /// Such as `95% get, 5% put, zipfian keys`.
+    /// The mix in words, such as `95% get, 5% put, zipfian keys`.
     pub(crate) fn description(&self) -> String {
         let share = |(kind, share): &(LoadKind, f64)| {
             let lengths = format!(" of {} to {} keys", self.scan_keys.start(), self.scan_keys.end());
@@ -118,7 +118,7 @@ impl Blend {
 }
 
 impl Mix {
-    /// `None` for a file, which says it itself.
+    /// The composition of this workload; `None` for a workload file, which defines its own.
     pub(crate) fn blend(self) -> Option<Blend> {
         use LoadKind::{CompareAndSet, Get, Insert, Put, ReadModifyWrite, Scan};
         let weights: &[(LoadKind, f64)] = match self {

@@ -5,14 +5,17 @@
 //! numbered  | hash of the key, 20 bits | number of the write  | offset and length are functions of the mark    |
 //! ```
 //!
-//! A numbered value names its write, and follows from its mark alone, so a compare-and-set can expect it.
+//! The *mark* is the first eight bytes. A numbered value identifies its write, and can be rebuilt from its mark alone,
+//! so a compare-and-set can pass it as the expected value.
 
 use std::ops::RangeInclusive;
 
 use rand::rngs::SmallRng;
 use rand::{RngCore, SeedableRng};
 
+/// The number of offsets in the pool of random bytes at which a value can begin.
 const POOL_BYTES: usize = 256 * 1024;
+/// The low bits of a numbered value's mark that hold the hash of the key.
 const KEY_BITS: u32 = 20;
 /// The least size of a numbered value.
 pub(crate) const MARK_BYTES: usize = 8;

@@ -39,7 +39,7 @@ const INITIAL_WINDOW_SIZE: u8 = 4;
 /// The error code of a stream that is no longer needed.
 const CANCEL: u32 = 8;
 const FRAME_HEAD_BYTES: usize = 9;
-/// The default bound of a frame's payload. This side neither raises nor exceeds it.
+/// The default limit on a frame's payload. This client neither raises nor exceeds it.
 const PAYLOAD_BYTES_MAX: usize = 16 << 10;
 const DEFAULT_WINDOW_BYTES: i64 = 65_535;
 const DEFAULT_TABLE_BYTES: u32 = 4_096;
@@ -48,7 +48,7 @@ const STREAM_ID_MAX: u32 = (1 << 31) - 1;
 const ANSWER_BYTES_MAX: usize = 4 << 20;
 /// The window of the connection and of each stream. It exceeds any answer, so a stream needs no updates.
 const WINDOW_BYTES: u32 = 8 << 20;
-/// No further data is framed while so much output waits for the socket.
+/// No further data is framed while this many bytes of output wait for the socket.
 const OUTPUT_BYTES_MAX: usize = 256 << 10;
 
 const MALFORMED: &str = "the server's answer is not valid HTTP/2";
@@ -75,7 +75,7 @@ struct OpenStream {
 enum CommonHeaders {
     NotSent,
     InTable,
-    /// Its table is too small, so each call sends them.
+    /// The server's HPACK table is too small, so each call sends the headers.
     InEachCall,
 }
 
@@ -84,11 +84,11 @@ pub(super) struct Http2Calls {
     pub(super) output: SendBuffer,
     pub(super) queued: VecDeque<UnaryCall>,
     streams: BTreeMap<u32, OpenStream>,
-    /// The streams whose request is not sent whole.
+    /// The streams whose request is not yet completely sent.
     sending: Vec<u32>,
-    /// Above [`STREAM_ID_MAX`] once no further stream may begin.
+    /// The id of the next stream. It is above [`STREAM_ID_MAX`] once no further stream may begin.
     next_id: u32,
-    /// `None` until the server's settings have come.
+    /// The server's limit on concurrent streams; `None` until its settings have arrived.
     streams_max: Option<u32>,
     connection_window_bytes: i64,
     stream_window_bytes: i64,
@@ -191,7 +191,7 @@ impl Http2Calls {
         self.sending = sending;
     }
 
-    /// The numbers of the names are those of HPACK's static table (RFC 7541, appendix A).
+    /// Frames the headers of a call. Header names are indexes into HPACK's static table (RFC 7541, appendix A).
     fn send_headers(&mut self, id: u32, path: &str) {
         let mut block = Vec::with_capacity(64);
         if self.common_headers == CommonHeaders::InEachCall {
@@ -212,7 +212,7 @@ impl Http2Calls {
         append_frame(&mut self.output, HEADERS, END_HEADERS, id, &block);
     }
 
-    /// Returns whether a part of the stream's request is left.
+    /// Frames as much of a stream's request as the flow-control windows allow. Returns whether a part is left.
     fn send_data(&mut self, id: u32) -> bool {
         let Some(stream) = self.streams.get_mut(&id) else { return false };
         while let rest @ [_, ..] = &stream.call.request[stream.sent_bytes..] {
@@ -315,7 +315,8 @@ impl Http2Calls {
         Ok(())
     }
 
-    /// Every block is decoded, also that of a cancelled stream, because it may change the decoder's table.
+    /// Handles a fragment of a header block. Blocks of cancelled streams are decoded too, because any block may change
+    /// the decoder's table.
     fn on_headers(&mut self, flags: u8, id: u32, fragment: &[u8]) -> Result<(), &'static str> {
         self.header_block.extend_from_slice(fragment);
         if flags & END_HEADERS == 0 {

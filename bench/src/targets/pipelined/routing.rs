@@ -20,7 +20,8 @@ const REDIRECTS_MAX: u8 = 16;
 /// From its second redirect on, a request waits this long for the nodes to agree.
 const REDIRECT_PAUSE: Duration = Duration::from_millis(10);
 const PARKED_BYTES_MAX: usize = 16 << 20;
-/// One in so many requests takes the connection that has been idle longest, so that no server closes it as unused.
+/// Every this many requests, a pool uses the connection that has been idle longest, so that no server closes it as
+/// unused.
 const OLDEST_EVERY: usize = 16;
 
 /// How a target chooses its links.
@@ -30,7 +31,7 @@ pub(super) struct Routing {
     /// Oldest first.
     parked: VecDeque<ParkedRequest>,
     parked_bytes: usize,
-    /// A request fails when it has been parked so long.
+    /// A request fails once it has been parked for this long.
     timeout: Option<Duration>,
 }
 
@@ -44,7 +45,7 @@ enum RoutingRule {
         /// The link that was used last is at the back.
         idle: VecDeque<usize>,
         requests: usize,
-        /// The pool began with so many links. Further ones go to their addresses, round robin.
+        /// The initial number of links. Further links connect to the same addresses, round robin.
         first_links: usize,
         links_max: usize,
     },
@@ -124,7 +125,8 @@ impl Routing {
         if self.parked.is_empty() { timeout } else { timeout.min(REDIRECT_PAUSE) }
     }
 
-    /// The addresses of the links that should be added to `links`, of which so many are `connecting`.
+    /// The addresses of the links that should be added to `links`. `connecting` is the number of links that are already
+    /// being opened.
     fn missing_links(&mut self, links: &[Pipeline], connecting: usize) -> Vec<SocketAddr> {
         let mut missing = Vec::new();
         match &mut self.rule {

@@ -1,7 +1,8 @@
 //! Turns the answers of shards into news: what each node has used, and events.
 //!
-//! Invariants: it reads no clock and does no I/O. What was so at the first check is no event. A fact is reported once, however
-//! many replicas report it. Facts of one kind about one node that follow each other closely are one event.
+//! Invariants: it reads no clock and does no I/O. The state found by the first poll produces no event. A *fact*, which
+//! is a change to one node in one group, is reported once, however many replicas report it. Facts of one kind about one
+//! node that follow each other closely are one event.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,9 +12,9 @@ use ringraft_net::wire::Topology;
 
 /// A node is silent if an answer takes this much longer than its fastest.
 const SILENCE_NS: u64 = 100_000_000;
-/// An event is reported when no fact has been added to it for this long, which is more than the usual pause between statuses,
+/// An event is reported once no fact has been added to it for this long. This exceeds the usual pause between statuses.
 const QUIET_NS: u64 = 750_000_000;
-/// or when its first fact has been known for this long.
+/// An event is reported at the latest this long after its first fact was received.
 const GATHERING_NS_MAX: u64 = 2_000_000_000;
 
 /// What happened to a node in a group.
@@ -26,7 +27,7 @@ enum Fact {
     Leaves,
 }
 
-/// The groups in which the same happened to one node.
+/// An event that still gathers facts: the groups in which the same change happened to one node.
 struct OpenEvent {
     at_ns: u64,
     first_received_ns: u64,
@@ -55,11 +56,11 @@ impl OpenEvent {
 /// A node of the topology.
 #[derive(Default)]
 struct WatchedNode {
-    /// Its last answer, and the time that its fastest took.
+    /// When the node last answered, and its shortest response time, both in nanoseconds.
     answered: Option<(u64, u64)>,
     /// For each shard: when its last status came, and the flushes of its log.
     shards: BTreeMap<u16, (u64, u64)>,
-    /// The time and the CPU time of its last status, until they are reported.
+    /// When the node's last status arrived, and the CPU time in µs that it stated; `None` once that is reported.
     used: Option<(u64, Option<u64>)>,
     /// The shards whose last status has not been reported.
     fresh: BTreeSet<u16>,
@@ -86,7 +87,7 @@ pub(super) struct News {
     nodes: BTreeMap<u64, WatchedNode>,
     groups: BTreeMap<u32, WatchedGroup>,
     gathered: BTreeMap<(Fact, u64), OpenEvent>,
-    /// By node and background task: from when to when it has been seen under way, without a break.
+    /// By node and background task: the start and end of the unbroken period in which the task was seen running.
     tasks: BTreeMap<(u64, String), (u64, u64)>,
     ready: Vec<NodeNews>,
 }
@@ -119,14 +120,15 @@ impl News {
         true
     }
 
-    /// Takes the times of a request to any shard of a node, and of its answer.
+    /// Records when a request was sent to any shard of a node and when it was answered. A long delay becomes an event.
     pub(super) fn answer(&mut self, id: u64, asked_ns: u64, at_ns: u64) {
         let Some(node) = self.nodes.get_mut(&id) else { return };
         let took_ns = at_ns.saturating_sub(asked_ns);
         let (last_ns, fastest_ns) = node.answered.unwrap_or((at_ns, took_ns));
         node.answered = Some((last_ns.max(at_ns), fastest_ns.min(took_ns)));
         if at_ns.saturating_sub(last_ns.max(asked_ns)) >= SILENCE_NS + fastest_ns {
-            // If nobody asked for long, this process was held up, and the node may have been well.
+            // Date the silence at most `SILENCE_NS` before the request: a longer pause between requests means that this
+            // process was delayed, while the node may have been healthy.
             let since_ns = last_ns.max(asked_ns.saturating_sub(SILENCE_NS));
             self.ready.push(silence(id, since_ns, at_ns - since_ns, ""));
         }
@@ -147,7 +149,7 @@ impl News {
         let mut facts = Vec::new();
         for replica in &status.groups {
             let snapshot_index = node.snapshots.insert(replica.group, replica.snapshot_index).unwrap_or(0);
-            // A snapshot shows when it is finished, so it began before the last check or soon after.
+            // A status shows a snapshot only once it is finished, so date the snapshot at the previous poll.
             if let Some(polled_ns) = polled_ns.filter(|_| replica.snapshot_index > snapshot_index) {
                 facts.push((Fact::Snapshot, status.node, replica.group, polled_ns));
             }
@@ -160,7 +162,7 @@ impl News {
                     facts.push((Fact::Leads, leader, replica.group, since_ns));
                 }
             }
-            // Followers learn of changes late, so only the newest leader counts.
+            // Take the members only from the leader of the newest term, because followers learn of changes late.
             if replica.leader == Some(status.node) && replica.term == group.term {
                 facts.extend(group.changes(replica).into_iter().map(|(fact, id)| (fact, id, replica.group, at_ns)));
             }
@@ -197,7 +199,7 @@ impl News {
         std::mem::take(&mut self.ready)
     }
 
-    /// All that is left to report of a watch that was stopped at this time.
+    /// Returns all remaining news of a watch that was stopped at `stopped_ns`.
     pub(super) fn finish(mut self, stopped_ns: u64) -> Vec<NodeNews> {
         self.ready.extend(self.nodes.iter().filter_map(|(id, node)| node.gone(*id, stopped_ns)));
         self.take_ready(u64::MAX)
@@ -205,7 +207,7 @@ impl News {
 }
 
 impl WatchedNode {
-    /// The event of a silence that has not ended when the watch of this node does.
+    /// The event for a node that is still silent when its watch ends at `end_ns`; `None` if it answered recently.
     fn gone(&self, id: u64, end_ns: u64) -> Option<NodeNews> {
         let (at_ns, fastest_ns) = self.answered?;
         let silent_ns = end_ns.checked_sub(at_ns).filter(|silent_ns| *silent_ns >= 2 * SILENCE_NS + fastest_ns)?;

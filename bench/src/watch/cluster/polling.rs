@@ -6,8 +6,9 @@
 //! | the status | every 500 ms; less often if it is large |
 //! | the times of entries | once a second; more often if the shard would forget one |
 //!
-//! A large answer holds up the requests that are under way. Ten a second would be 1% of those of a closed loop, and thus
-//! set its p99. A read would not do as a sign of life: it makes a leader wake up for every request for a while.
+//! A large answer delays the load's requests on that shard. Ten such answers a second would delay 1% of the requests of
+//! a closed loop, and thus set its p99. A read is not used as the liveness probe, because it makes a leader wake up for
+//! every request for a while.
 //!
 //! Invariant: every wait for a shard has a time limit, and a thread ends when its handle is dropped.
 
@@ -27,15 +28,17 @@ type Result<T> = std::result::Result<T, Box<dyn std::error::Error>>;
 /// How long a shard may take to answer.
 pub(super) const TIMEOUT: Duration = Duration::from_secs(2);
 
-/// How often a thread asks for a sign of life, and looks what else is due.
+/// How often a thread probes its shard for liveness, and checks which other requests are due.
 const STEP_NS: u64 = 100_000_000;
 /// The pause after a failed attempt to connect.
 const RETRY: Duration = Duration::from_millis(50);
 const STATUS_EVERY_NS: u64 = 500_000_000;
-/// The pause for each byte of a status. It allows 250 kB per second: a shard serves no request while it writes them.
+/// The minimum pause after a status, per byte of its size. This limits statuses to 250 kB per second, because a shard
+/// serves no request while it writes one.
 const STATUS_NS_PER_BYTE: u64 = 4_000;
+/// The longest pause between two requests for the timestamps of log entries.
 const TIMES_EVERY_NS: u64 = 1_000_000_000;
-/// The rate of entries is taken from so many in a row: fewer may be a burst.
+/// The rate of log entries is measured over this many consecutive entries, since fewer may be a burst.
 const RATE_ENTRIES: usize = 512;
 
 /// What a thread has received. Times are nanoseconds of the run's clock.
@@ -109,7 +112,7 @@ impl ShardPoller {
 
     fn spawn(&self, work: impl FnOnce(Self, Receiver<()>) + Send + 'static) -> Sender<()> {
         let (poller, (handle, receiver)) = (self.clone(), mpsc::channel());
-        // Without this thread the run goes on, with less news.
+        // If the thread cannot start, the run continues without its news.
         let _ = thread::Builder::new().name(String::from("watch")).spawn(move || work(poller, receiver));
         handle
     }
@@ -132,10 +135,10 @@ struct PolledShard {
     target: ShardAddress,
     /// The connection, and the epoch of the topology that it was greeted with.
     link: Option<(ShardConnection, u64)>,
-    /// Since when the shard owes an answer, also over attempts that failed.
+    /// When the oldest unanswered request was sent. Failed attempts do not reset it.
     asked_ns: Option<u64>,
     pace: Pace,
-    /// The last answer about times.
+    /// The entry timestamps in the shard's last answer.
     times: Vec<EntryTimes>,
 }
 
@@ -156,7 +159,8 @@ impl PolledShard {
             }
         };
         let mut is_outdated = false;
-        // A node that is asked nothing is not silent.
+        // A node that refuses this user is not probed, but still counts as answering, so that it is not reported as
+        // silent.
         if !self.pace.is_refused {
             connection.administrate(&AdminRequest::Topology)?;
         }
@@ -173,7 +177,7 @@ impl PolledShard {
             is_outdated = self.take_status(&text, step_ns).is_some_and(|newest| newest > epoch);
         }
         self.asked_ns = None;
-        // The greeting of a new connection brings the new topology.
+        // If the topology is outdated, the thread of shard 0 reconnects, because the handshake brings the new topology.
         self.link = (!is_outdated || self.target.shard != 0).then_some((connection, epoch));
         Ok(())
     }
@@ -188,7 +192,8 @@ impl PolledShard {
     fn take_status(&mut self, text: &str, step_ns: u64) -> Option<u64> {
         let at_ns = self.poller.clock.now();
         let Ok(status) = ShardReport::parse(text).map(Box::new) else {
-            // The user lacks the right, which all three requests need. Asking again would fill the node's audit log.
+            // The user lacks the permission that all three requests need. Stop asking, or the node's audit log would
+            // fill up.
             self.pace.is_refused = true;
             return None;
         };
@@ -200,7 +205,7 @@ impl PolledShard {
 
     fn take_times(&mut self, times: Vec<EntryTimes>, step_ns: u64) {
         let entries = changed(&self.times, &times);
-        // The first answer is of what was before the watch.
+        // The first answer holds entries from before the watch, so it does not count for the rate.
         self.pace.times_seen(step_ns, if self.pace.times_pause_ns == 0 { &[] } else { &entries });
         self.times = times;
         if !entries.is_empty() {
@@ -209,7 +214,7 @@ impl PolledShard {
     }
 }
 
-/// The entries of an answer that the one before did not have like this. Both are in the order of the shard's log.
+/// The entries that are new or changed since the previous answer. Both lists are in the order of the shard's log.
 fn changed(before: &[EntryTimes], now: &[EntryTimes]) -> Vec<EntryTimes> {
     let name = |entry: &EntryTimes| (entry.group, entry.index, entry.begun_us);
     let mut common = before.iter().skip_while(|entry| Some(name(entry)) != now.first().map(name));
@@ -219,6 +224,7 @@ fn changed(before: &[EntryTimes], now: &[EntryTimes]) -> Vec<EntryTimes> {
 /// Decides when a shard is asked.
 #[derive(Default)]
 struct Pace {
+    /// Whether the shard has refused a status request. It then gets no further requests.
     is_refused: bool,
     status_due_ns: u64,
     times_due_ns: u64,
@@ -232,8 +238,9 @@ impl Pace {
         self.status_due_ns = now_ns + STATUS_EVERY_NS.max(bytes * STATUS_NS_PER_BYTE);
     }
 
-    /// The times are due again when the highest rate fills half of what a shard remembers. The pause grows fourfold at
-    /// most, because the first answers show little of a load that begins with the watch.
+    /// Schedules the next request for timestamps: for when, at the highest rate so far, half of the shard's buffer of
+    /// timestamps has been overwritten. The pause grows at most fourfold each time, because the first answers show
+    /// little of a load that begins with the watch.
     fn times_seen(&mut self, now_ns: u64, entries: &[EntryTimes]) {
         for row in entries.chunks_exact(RATE_ENTRIES) {
             let took_us = row[RATE_ENTRIES - 1].begun_us.saturating_sub(row[0].begun_us);

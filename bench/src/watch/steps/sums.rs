@@ -52,6 +52,7 @@ impl StepSums {
 
     /// `None` if no write was traced.
     pub(crate) fn report(&self) -> Option<StepsReport> {
+        // A write without timestamps has only a `Round` step without a node. Return `None` if all writes are like that.
         self.0.values().flat_map(|equal| &equal.steps).find(|sum| sum.1.is_some() || sum.0 != WriteStep::Round)?;
         let count: f64 = self.0.values().map(|equal| equal.writes).sum();
         let class = |from: f64, to: f64| {

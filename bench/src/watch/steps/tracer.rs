@@ -1,8 +1,9 @@
 //! Joins writes with the nodes' timestamps of their log entries.
 //!
-//! A leader's clock may be any clock. An entry begins after its writes were sent, and is applied before their answers
-//! arrive, which bounds the offset from both sides. If the offset of this machine's clock lies between the bounds it is
-//! taken, and otherwise their middle. That is wrong by at most half of the fastest way there and back.
+//! A leader's clock may have any offset from the generator's. An entry begins after its writes were sent, and is
+//! applied before their answers arrive, which bounds the offset from both sides. The offset of this machine's clock is
+//! used if it lies between the bounds, and otherwise their midpoint. The error is at most half of the fastest round
+//! trip.
 
 use std::collections::{BTreeMap, HashMap, VecDeque};
 
@@ -11,11 +12,11 @@ use ringraft_net::wire::EntryTimes;
 use super::breakdown::WriteStep;
 use super::sums::{StepSums, StepTime};
 
-/// A write waits so long for its entry's timestamps, which the nodes are asked for at least once a second.
+/// How long a write waits for its entry's timestamps before it is traced. The nodes are polled at least once a second.
 const NEWS_NS: u64 = 2_000_000_000;
 /// Timestamps are kept for this time at least, and twice as long at most.
 const KEPT_NS: u64 = 2 * NEWS_NS;
-/// Writes count as equally slow if their latencies agree in so many leading bits.
+/// Writes are grouped as equally slow if their latencies agree in this many leading bits.
 const LATENCY_BITS: u32 = 6;
 
 /// One acknowledged write. Times are nanoseconds of the run's clock.
@@ -34,8 +35,9 @@ pub struct AcknowledgedWrite {
 /// The timestamps of log entries, by group and index.
 #[derive(Debug, Default)]
 pub(super) struct EntryBook {
-    /// With the leader's id.
+    /// Each entry's timestamps at its leader, with the leader's id.
     led: HashMap<(u32, u64), (u64, EntryTimes)>,
+    /// The entries' timestamps at followers, by the follower's id and the entry.
     followed: HashMap<(u64, (u32, u64)), EntryTimes>,
 }
 
@@ -67,6 +69,7 @@ pub(super) fn path_of(books: &[EntryBook], entry: (u32, u64)) -> Option<EntryPat
     Some(EntryPath { leader, led, followed })
 }
 
+/// Converts a node's microseconds, capped so that sums of a few such times cannot overflow.
 fn nanoseconds(us: u64) -> i64 {
     i64::try_from(us).unwrap_or(i64::MAX).min(i64::MAX / 8_000) * 1_000
 }
@@ -104,14 +107,14 @@ impl EntryPath {
     }
 }
 
-/// Traces all writes of a window, a few seconds behind them.
+/// Breaks the latency of every write in a window down into steps, a few seconds after the write has ended.
 #[derive(Debug, Default)]
 pub(crate) struct Tracer {
     /// This machine's time since boot when the run's clock began.
     local_offset_ns: i64,
-    /// Each with the number of equal ones.
+    /// The writes that wait for their timestamps, each with a repeat count.
     waiting: VecDeque<(AcknowledgedWrite, u32)>,
-    /// The newer one first.
+    /// Two generations of timestamps, the newer first. The older is dropped when a new one begins.
     books: [EntryBook; 2],
     books_turned_ns: u64,
     /// The bounds of each leader's offset.
@@ -167,6 +170,7 @@ impl Tracer {
                     Some((path, offset_ns)) => path.steps(write, offset_ns, &mut steps),
                     None => steps = vec![(WriteStep::Round, None, latency_ns)],
                 }
+                // Round the latency down to its leading bits, which bounds the number of groups.
                 let dropped = (i64::BITS - latency_ns.leading_zeros()).saturating_sub(LATENCY_BITS);
                 self.sums.add(latency_ns >> dropped << dropped, &steps, *count);
             }

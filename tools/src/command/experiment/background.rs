@@ -19,17 +19,22 @@ use tokio::task::JoinSet;
 use super::testbed::{TIMEOUT, Testbed};
 use crate::command::shared::client::runtime;
 
+/// The length of the baseline step, which has no background work.
 const CALM: Duration = Duration::from_secs(10);
 /// Snapshots that fall due are measured for this long at most.
 const DUE: Duration = Duration::from_secs(60);
-/// A leader keeps its log for a silent follower for 10 s.
+/// The minimum time for which a follower is stopped. It exceeds the 10 s for which a leader keeps its log for a silent
+/// follower.
 const AWAY: Duration = Duration::from_secs(12);
-/// A status holds up other requests, so it is asked for seldom.
+/// The interval between status requests. It is long because a status delays other requests.
 const POLL: Duration = Duration::from_millis(500);
-/// One more key expires for so many of the load. They are written in requests of this many, so many at once.
+/// The expiry step writes one expiring key for every this many keys of the load.
 const EXPIRING_PART: u64 = 5;
+/// The number of expiring keys per request.
 const BATCH_KEYS: u64 = 100;
+/// The maximum number of requests for expiring keys that are in flight at once.
 const BATCHES_OPEN: usize = 32;
+/// The maximum number of attempts at the first list.
 const LISTS_MAX: usize = 20;
 
 /// What happens during a step.
@@ -59,7 +64,7 @@ impl Work {
         }
     }
 
-    /// What must happen before the step's load begins.
+    /// Prepares the cluster before the step's load begins.
     pub(super) fn prepare(self, load: &Arguments, testbed: &mut Testbed<'_>) -> Result<()> {
         let mut full = load.clone();
         full.bench.closed = true;
@@ -83,7 +88,7 @@ impl Work {
                     |testbed: &mut Testbed<'_>| until(testbed, "a snapshot", |now| snapshot_indexes(now) != before);
                 testbed.measure_during(&full, &cluster, is_due).map(drop)
             }
-            // Those that fell due may not have ended.
+            // Snapshots from the previous step may still be running; this request lets them finish first.
             Self::Snapshots => run(testbed, &["snapshot", "--all"]),
             Self::Expiry => write_expiring_keys(load, testbed),
             Self::Return => {
@@ -91,7 +96,8 @@ impl Work {
                 let led = |id: &u64| leaders.values().filter(|(node, _)| node == id).count();
                 stop(testbed, ids(testbed).into_iter().min_by_key(led).context("the cluster has no nodes")?)?;
                 let left = Instant::now();
-                // The log goes back to the second newest snapshot.
+                // The log is kept back to the second newest snapshot, so two snapshots remove the entries that the
+                // follower lacks.
                 full.bench.duration = POLL;
                 for _ in 0..2 {
                     testbed.measure(&full)?;
@@ -165,7 +171,7 @@ fn until(testbed: &Testbed<'_>, what: &str, mut holds: impl FnMut(&ClusterStatus
     testbed.wait(what, || testbed.sleep(POLL).ok().filter(|()| holds(&look(testbed))))
 }
 
-/// Runs a command of the nodes' binary against the cluster. Only a list keeps its default timeout.
+/// Runs a command of the nodes' binary against the cluster. All commands but `list` get a long timeout.
 fn run(testbed: &Testbed<'_>, words: &[&str]) -> Result<()> {
     let mut command = Command::new(&testbed.executable);
     command.args(words).arg("--dir").arg(testbed.dir.path()).env_clear().stdout(Stdio::null());
@@ -196,7 +202,7 @@ fn start(testbed: &mut Testbed<'_>) -> Result<()> {
 
 /// Writes further keys, gives all of them one deadline, and returns shortly before that.
 fn write_expiring_keys(load: &Arguments, testbed: &Testbed<'_>) -> Result<()> {
-    /// The warm-up of a step, and the load before it.
+    /// The time that a step's warm-up and its initial load take before the work begins.
     const LEAD: Duration = Duration::from_secs(2);
     let (endpoints, batches) = (testbed.cluster.file().endpoints(), load.keys.div_ceil(EXPIRING_PART * BATCH_KEYS));
     let options = Options { tls: credentials::tls_of(&endpoints), request_timeout: TIMEOUT, ..Options::default() };

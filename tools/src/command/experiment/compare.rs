@@ -20,7 +20,7 @@ use super::reports::{self, System};
 const CHANCE_MAX: f64 = 0.1;
 /// Above this CPU steal, latencies say more about the host than about the builds.
 const STEAL_PERCENT: f64 = 5.0;
-/// With fewer, chance alone would often put all ratios on one side.
+/// The minimum number of rounds for a verdict. With fewer, chance alone would often put all ratios on one side of 1.
 const ROUNDS_MIN: usize = 5;
 const REPORT: &str = "compare.json";
 
@@ -126,7 +126,7 @@ struct Comparison {
     /// Medians over the rounds; absent if the kernel does not report steal.
     steal_percent_before: Option<f64>,
     steal_percent_now: Option<f64>,
-    /// Those of all runs, each with its build.
+    /// The warnings of all runs, each prefixed with its build.
     warnings: BTreeSet<String>,
 }
 
@@ -195,7 +195,7 @@ fn compare(arguments: &Compare, rounds: &[(System, System)]) -> Comparison {
     }
 }
 
-/// `None`: a value is zero, and there is no ratio.
+/// Compares one figure, given as (before, now) for each round. Returns `None` if a value is zero, which gives no ratio.
 fn judge(figure: Figure, rounds: &[(f64, f64)], tolerance_percent: f64) -> Option<Compared> {
     if rounds.iter().any(|(before, now)| *before <= 0.0 || *now <= 0.0) {
         return None;

@@ -13,13 +13,14 @@ use crate::command::shared::signals::{self, Inherited};
 
 /// The exit code that a shell reports for a process ended by ^C.
 const INTERRUPTED_EXIT_CODE: i32 = 130;
-/// Signals so close together are one: `timeout` sends to the process, and then to its group.
+/// Signals within this time count as one, because `timeout` signals the process and then its process group.
 const ECHO: Duration = Duration::from_millis(200);
 
 /// The process of [`output`], or 0.
 static CHILD: AtomicI32 = AtomicI32::new(0);
 
-/// Raised by the first signal: the run ends early and everything is cleaned up. A second ^C or SIGTERM ends the process.
+/// Returns a flag that the first signal sets, so that the run ends early and cleans up. A second ^C or SIGTERM ends the
+/// process.
 pub(super) fn stop_flag() -> Result<Arc<AtomicBool>> {
     let stop = Arc::new(AtomicBool::new(false));
     let hang_up = Inherited::get().is_fatal(SIGHUP).then_some(SIGHUP); // not under nohup
@@ -31,7 +32,8 @@ pub(super) fn stop_flag() -> Result<Arc<AtomicBool>> {
         for signal in &mut arrived {
             let is_first = first.is_none();
             let is_second = first.get_or_insert_with(Instant::now).elapsed() > ECHO && signal != SIGHUP;
-            // A terminal sends ^C also to a child that has no group of its own.
+            // Stop the child too. On ^C, that is needed only if it has its own process group, which the terminal does
+            // not signal.
             if let child @ 1.. = CHILD.load(Ordering::SeqCst)
                 && (is_first || is_second)
                 && (signal != SIGINT || signals::group_of(child) == child)

@@ -35,7 +35,7 @@ pub(super) struct System {
 }
 
 impl System {
-    /// Those of a report: the main one, and then its rivals.
+    /// Parses the systems of a report: the main one, and then its rivals.
     pub(super) fn all_of(report: &Value) -> Result<Vec<Self>> {
         let read = |system: &Value| {
             let is_generator_bound = system["generator"]["limit"].is_string();
@@ -49,7 +49,8 @@ fn items(array: &Value) -> impl Iterator<Item = &Value> {
     array.as_array().into_iter().flatten()
 }
 
-/// They have no figures, so that those of many runs are said once.
+/// The warnings about one system. The texts added here contain no numbers, so that duplicates from many runs can be
+/// merged.
 fn own_caveats(system: &Value) -> Vec<String> {
     let texts = |key: &str| items(&system[key]).filter_map(Value::as_str);
     let limit = system["generator"]["limit"].is_string().then_some("the generator was the limit");
@@ -89,7 +90,7 @@ pub(super) fn output(command: &mut Command, label: &str, stop: &AtomicBool) -> R
     let output = interrupt::output(command);
     live_line.finish_and_clear();
     let output = output?;
-    // Without a report, the caller's error has them.
+    // If the command printed no report, the caller's error includes these notices instead.
     for line in String::from_utf8_lossy(&output.stderr)
         .lines()
         .filter(|_| !output.stdout.is_empty() || stop.load(Ordering::Relaxed))
@@ -119,7 +120,8 @@ pub(super) fn run(binary: &Path, arguments: &[String], label: &str, stop: &Atomi
     systems.map(Some).context("its report is not understood")
 }
 
-/// Takes turns until a run is stopped. Returns each rival's results of the rounds that are whole.
+/// Runs the rivals in turns, until all rounds are done or a run is stopped. Returns each rival's results of the
+/// complete rounds.
 pub(super) fn whole_rounds<T>(
     rivals: usize,
     rounds: u32,

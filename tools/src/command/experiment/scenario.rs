@@ -189,7 +189,7 @@ fn measured(
     if let Step::During(work) = step {
         work.prepare(load, testbed).with_context(|| format!("before step `{}`", step.word()))?;
     }
-    // The step changes which processes there are.
+    // Do not name the server processes, because a step may start and stop some.
     let cluster = Cluster { servers: Vec::new(), dir: None, ..testbed.described(load.protocol) };
     let taken = testbed.measure_during(load, &cluster, |testbed| {
         testbed.sleep(BEFORE)?;

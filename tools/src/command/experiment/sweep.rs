@@ -29,8 +29,9 @@ const RINGRAFT_FLAGS: [&str; 7] =
     ["--endpoints", "--protocol", "--read-consistency", "--nodes", "--groups", "--shards", "--dir"];
 /// The flags that apply only to ringraft and take no value.
 const RINGRAFT_SWITCHES: [&str; 2] = ["--keep-keys", "--secure"];
-/// The window of a run of a search, unless it is given. The runs that confirm are so many times as long.
+/// The duration of each run of a search, unless `--duration` is given.
 const PROBE: Duration = Duration::from_secs(10);
+/// A run that confirms the result of a search is this many times as long as the other runs.
 const LONGER: u32 = 3;
 
 const EXAMPLES: &str = "\
@@ -114,11 +115,11 @@ pub(super) fn run(arguments: &Sweep, stop: &AtomicBool) -> Result<()> {
     measured.and(written)
 }
 
-/// A command `bench` that lacks its rate.
+/// A `ringraft bench` command line without its `--rate`.
 struct SweptLoad<'a> {
     binary: &'a Path,
     words: Vec<String>,
-    /// Follows the names of its systems.
+    /// The suffix for the names of this load's systems in the report.
     suffix: &'static str,
     stop: &'a AtomicBool,
 }
@@ -153,7 +154,8 @@ fn rise(loads: &[SweptLoad<'_>], rates: &[u64], curve: &mut Curve<'_>) -> Result
     Ok(())
 }
 
-/// Searches for each system's rate. They take turns, and their longer runs come last, close together.
+/// Searches for the highest rate of each system. The systems take turns, and their confirming runs come last, close
+/// together in time.
 fn search(
     loads: &[SweptLoad<'_>],
     rates: RangeInclusive<u64>,

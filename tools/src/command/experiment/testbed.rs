@@ -19,11 +19,11 @@ use tempfile::TempDir;
 
 pub(super) const START_TIMEOUT: Duration = Duration::from_secs(30);
 pub(super) const STOP_TIMEOUT: Duration = Duration::from_secs(10);
-/// The longest wait for anything else that the cluster has to do.
+/// The timeout for waits on the cluster, other than its start and stop.
 pub(super) const TIMEOUT: Duration = Duration::from_secs(300);
 /// The polling interval.
 const POLL: Duration = Duration::from_millis(10);
-/// Longer than any work, so that the end of the work ends the load.
+/// The duration of a load in `measure_during`. It exceeds any work, so the load ends when the work does.
 const LOAD_MAX: Duration = Duration::from_secs(86_400);
 
 /// A temporary cluster that serves.
@@ -31,9 +31,9 @@ pub(super) struct Testbed<'a> {
     pub(super) cluster: LocalCluster,
     pub(super) dir: TempDir,
     pub(super) executable: PathBuf,
-    /// That of all its loads.
+    /// The clock that all loads on this cluster share.
     pub(super) clock: MonotonicClock,
-    /// What the machine withholds from the nodes. Every report names it.
+    /// The nodes' warnings about what the machine does not provide. Every report includes them.
     pub(super) caveats: Vec<String>,
     stop: &'a AtomicBool,
 }
@@ -181,7 +181,8 @@ pub(super) fn measure_secured(
     measure(&load, cluster, clock, signals).map_err(once)
 }
 
-/// The message of such an error has its cause already, which the chain of causes would repeat.
+/// Converts an error whose message already includes its cause. Dropping the source keeps the cause from being printed
+/// twice.
 pub(super) fn once(error: impl std::fmt::Display) -> anyhow::Error {
     anyhow!("{error}")
 }

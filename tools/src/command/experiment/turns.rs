@@ -13,9 +13,10 @@ use serde_json::{Value, json};
 use super::reports;
 use crate::command::shared::outcome::Usage;
 
-/// How often an interval may miss the true median.
+/// The probability that a confidence interval misses the true median.
 const CHANCE_MAX: f64 = 0.05;
-/// With fewer rounds, even the range of the ratios misses it more often.
+/// The minimum number of rounds for a 95% interval. With fewer, even the full range of the ratios misses the true
+/// median more often.
 const ROUNDS_MIN: u32 = 6;
 
 const EXAMPLES: &str = "\

@@ -19,7 +19,8 @@ const FILE_BYTES_MAX: usize = 64 << 20;
 /// The minimum share of complete stacks for a flame graph to show callers reliably.
 const WHOLE_MIN_PERCENT: f64 = 50.0;
 
-/// With fewer samples, the time of a function with 5% of them is uncertain by more than a seventh.
+/// The number of samples below which a profile gets a warning. With fewer, the time of a function that has 5% of the
+/// samples is uncertain by more than a seventh.
 pub(super) const SAMPLES_MIN: u64 = 1_000;
 
 /// Processor time by stack.
@@ -28,7 +29,7 @@ pub(super) struct Costs {
     per: Per,
     /// The arguments of the profiled load.
     load: Vec<String>,
-    /// Share of the stacks that are whole.
+    /// The percentage of the stacks that unwind to their thread's entry point.
     whole_percent: f64,
     samples: u64,
     /// Nanoseconds, by stack without the number of its node.

@@ -41,15 +41,15 @@ const REPORT: &str = "profile.json";
 const ON_CPU: &str = "on-cpu.folded";
 const OFF_CPU: &str = "off-cpu.folded";
 const DURATION: Duration = Duration::from_secs(10);
-/// Recordings grow by some MiB per second.
+/// The longest recording. Recordings grow by several MiB per second.
 const DURATION_MAX: Duration = Duration::from_secs(600);
-/// Functions in the table.
+/// The number of functions in the table.
 const SHOWN: usize = 15;
 /// The time for the load to settle before recording starts.
 const BEFORE: Duration = Duration::from_secs(1);
 /// Functions narrower than this percentage are left out of a flame graph.
 const WIDTH_MIN_PERCENT: f64 = 0.05;
-/// Threads that used less are left out of the table.
+/// Threads that used less than this percentage of a core are left out of the table.
 const SHOWN_PERCENT_MIN: f64 = 0.1;
 
 /// Flags of `ringraft bench` that select a different kind of run instead of describing a load.
@@ -242,7 +242,7 @@ fn under_load(
     eprintln!("starting a cluster ...");
     let mut testbed = Testbed::start(bench.dir.as_deref(), binary, &bench.shape()?, stop)?;
     let processes = nodes(&mut testbed.cluster)?;
-    // Answers to the generator's own questions would be in the profile.
+    // Do not poll the nodes during the load, because their answers would show up in the profile.
     let cluster = Cluster { watched: Vec::new(), dir: None, ..testbed.described(bench.load.protocol) };
     let recorded = testbed.measure_during(&bench.load, &cluster, |testbed| {
         testbed.sleep(BEFORE)?;
@@ -303,7 +303,7 @@ fn write(dir: &Path, report: &ProfileReport, stacks: &Stacks) -> Result<()> {
         fs::write(&path, text + "\n").with_context(|| format!("cannot write {}", path.display()))?;
     }
     draw(&dir.join("on-cpu.svg"), "Processor time", "samples", &on_cpu)?;
-    // The other threads sleep until they get work, and would fill the graph.
+    // Draw only the shard threads. The others sleep until they get work, and would fill the graph.
     let is_of_shard = |line: &String| line.split(';').nth(1).is_some_and(|thread| thread.starts_with("shard"));
     let of_shards: Vec<String> = off_cpu.into_iter().filter(is_of_shard).collect();
     draw(&dir.join("off-cpu.svg"), "Time in which the shards did not run", "us", &of_shards)

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use crate::command::experiment::reports::caveats;
 
-/// An interval of `over_time` has about so many operations at least.
+/// The approximate minimum number of operations in an interval of `over_time`.
 const OPERATIONS_MIN: f64 = 100.0;
 
 /// One benchmark.
@@ -19,7 +19,7 @@ pub(super) struct Section {
     about: String,
     /// Failed checks.
     pub(super) problems: Vec<String>,
-    /// Those of its loads, each with the name of the load.
+    /// The warnings of the benchmark's loads, each with the name of its load.
     pub(super) caveats: Vec<(String, String)>,
     /// Its tables and plots.
     pub(super) blocks: Vec<Block>,

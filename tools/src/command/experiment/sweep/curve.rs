@@ -14,14 +14,14 @@ use crate::command::experiment::reports::{self, System};
 
 pub(super) const REPORT: &str = "sweep.json";
 const LIMIT_COLOUR: u32 = 0xb3_141f;
-/// In the plot of the text, the limit is so many characters from the left.
+/// The length in characters of a bar that reaches the p99 limit, in the terminal's bar chart.
 const BAR_CHARS: usize = 30;
 
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Point {
     /// The offered rate, in operations per second.
     pub(super) rate: u64,
-    /// Whether it is a longer run of a search.
+    /// Whether this is one of the longer runs that confirm the result of a search.
     pub(super) confirms: bool,
     pub(super) systems: Vec<System>,
 }
@@ -44,7 +44,8 @@ pub(super) struct Curve<'a> {
     pub(super) p99_limit_us: u64,
     /// The highest rate that each system sustains within the limit; absent if there is none.
     pub(super) highest_rate: BTreeMap<String, u64>,
-    /// That of the first system, divided by that of each other one, unless both could take more.
+    /// The first system's highest rate divided by that of each other system; absent if both rates are only lower
+    /// bounds.
     pub(super) ratios: BTreeMap<String, f64>,
     /// The result of a search, in one sentence.
     pub(super) verdict: Option<String>,
@@ -56,7 +57,7 @@ fn runs(points: &[Point]) -> impl Iterator<Item = (&Point, &System)> {
     points.iter().flat_map(|point| point.systems.iter().map(move |system| (point, system)))
 }
 
-/// In the order of their first runs.
+/// The names of the systems, in the order of their first runs.
 fn names(points: &[Point]) -> Vec<&str> {
     let mut seen = BTreeSet::new();
     runs(points).map(|run| run.1.target.as_str()).filter(|name| seen.insert(*name)).collect()
@@ -68,7 +69,8 @@ fn by_rate<'a>(points: &'a [Point], name: &str) -> BTreeMap<u64, (&'a Point, &'a
 }
 
 impl Curve<'_> {
-    /// Fills in what follows from the points. A search gives the length of its longer runs.
+    /// Computes the highest rates, the ratios and the verdict. After a search, `confirmation` is the length of its
+    /// confirming runs.
     pub(super) fn conclude(&mut self, confirmation: Option<Duration>) {
         let within = runs(&self.points).filter(|(point, system)| {
             point.confirms == confirmation.is_some() && point.shows(system, self.p99_limit_us) == Showing::Within
@@ -91,7 +93,8 @@ impl Curve<'_> {
         Duration::from_micros(self.p99_limit_us)
     }
 
-    /// Why a system may take more than its highest rate.
+    /// Why a system's highest rate is only a lower bound; `None` if the system itself failed at the next rate, or has
+    /// no highest rate.
     fn open_end(&self, name: &str) -> Option<&'static str> {
         match by_rate(&self.points, name).range(self.highest_rate.get(name)? + 1..).next() {
             None => Some("no higher rate was tried"),
@@ -132,7 +135,8 @@ impl Curve<'_> {
         lines.join("\n")
     }
 
-    /// Each once, with its rates unless it holds at all of them.
+    /// The warnings of all runs. Each appears once, with the rates at which it occurred unless it occurred at all of
+    /// them.
     fn caveats(&self) -> Vec<String> {
         let mut rates: BTreeMap<(&str, &str), BTreeSet<u64>> = BTreeMap::new();
         for (point, system) in runs(&self.points) {

@@ -6,9 +6,9 @@
 use std::ops::RangeInclusive;
 
 const FIRST_RATE: u64 = 10_000;
-/// The gap is narrow enough at this ratio.
+/// The search stops narrowing once the lowest failing rate is at most this multiple of the highest passing rate.
 const PRECISION: f64 = 1.1;
-/// After each longer run that fails, the next one has this share of its rate.
+/// The factors by which the rate is lowered after the first, second and each further confirming run that fails.
 const RETREATS: [f64; 5] = [0.9, 0.8, 0.7, 0.5, 0.5];
 
 /// A run that is to be made.
@@ -22,12 +22,13 @@ pub(super) struct Probe {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Showing {
     Within,
-    /// It kept up, with too high a p99. One hiccup does that to a short run, so that is tried twice.
+    /// The system kept up, but its p99 was too high. One hiccup can cause that in a short run, so the rate is tried
+    /// twice.
     Slow,
     Overloaded,
 }
 
-/// Two significant digits.
+/// Rounds a rate to two significant digits.
 fn round_rate(rate: f64) -> u64 {
     let unit = 10_u64.pow((rate as u64).max(10).ilog10() - 1);
     (rate / unit as f64).round() as u64 * unit

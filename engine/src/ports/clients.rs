@@ -59,7 +59,8 @@ pub struct ConnectionId {
 }
 
 impl ConnectionId {
-    /// Sends the writes of scripts, whose permissions were checked command by command. The correlation is their slot.
+    /// The internal connection that submits the writes of scripts, whose permissions were checked command by command.
+    /// The correlation number of such a request is the hash slot of the script's keys.
     pub(crate) const SCRIPTS: Self = Self { slot: u32::MAX, generation: 1 };
 }
 
@@ -115,7 +116,9 @@ struct ClientState {
     caller: Caller,
     /// The client's address.
     from: Option<IpAddr>,
+    /// Whether the connection is in the `dirty` queue.
     dirty: bool,
+    /// Too many replies have piled up: further replies are discarded, and the host must close the connection.
     overflowed: bool,
     /// Whether the connection is in the `relieved` queue.
     relieved: bool,
@@ -137,6 +140,7 @@ struct ClientState {
 pub struct Clients {
     slots: Vec<ClientState>,
     free: Vec<u32>,
+    /// Connections with new bytes to send.
     dirty: VecDeque<ConnectionId>,
     /// Connections whose held reads can be answered, in round-robin order.
     relieved: VecDeque<ConnectionId>,
@@ -144,11 +148,12 @@ pub struct Clients {
     late: Vec<ConnectionId>,
     /// Bytes of read replies in this turn.
     slice_bytes: usize,
-    /// The replies to [`ConnectionId::SCRIPTS`], as those to a transaction, by slot.
+    /// The replies to the requests of [`ConnectionId::SCRIPTS`], each with its hash slot. They have the format of a
+    /// transaction's reply.
     pub(crate) script_results: Vec<(u16, Vec<u8>)>,
-    /// The Redis requests that were not done because their group is no longer led here, with those groups.
+    /// The Redis requests that were not executed because this shard no longer leads their group, each with that group.
     pub(crate) leaderless: Vec<(GroupId, Requester)>,
-    /// Before this tick, Redis pipelines must expect the fences of others.
+    /// Before this tick, Redis pipelines assume that other connections have set fences (see `clients/reply_queue.rs`).
     pub(crate) fenced_until_tick: u64,
     /// The number of connections that were opened since a client last reset the statistics.
     pub(crate) opened: u64,
@@ -156,6 +161,7 @@ pub struct Clients {
     overflowed: u64,
     outgoing_bytes_max: usize,
     connections_max: usize,
+    /// Receives the bytes that are to be discarded, such as replies to closed connections.
     scratch: Vec<u8>,
     /// Usage of this shard by rate-limited users.
     usages: Usages,
@@ -370,7 +376,7 @@ impl Clients {
         self.slots.get(id.slot as usize).map_or(0, |client| client.outgoing.len())
     }
 
-    /// The memory of a connection's outgoing buffer. With `frees` it is given back first, as far as it is not used.
+    /// The capacity of a connection's outgoing buffer, in bytes. With `frees`, the buffer is first shrunk to fit.
     pub(crate) fn outgoing_capacity(&mut self, id: ConnectionId, frees: bool) -> usize {
         let Some(client) = self.find(id) else { return 0 };
         if frees {
@@ -379,7 +385,7 @@ impl Clients {
         client.outgoing.capacity()
     }
 
-    /// Drops the replies of a connection that is about to be closed, and all that follow.
+    /// Discards the unsent replies of a connection that is about to be closed, and all later replies to it.
     pub(crate) fn overflow(&mut self, id: ConnectionId) {
         if let Some(client) = self.find(id).filter(|client| !client.overflowed) {
             client.overflowed = true;
@@ -393,7 +399,8 @@ impl Clients {
         self.slice_bytes
     }
 
-    /// A read was answered on a connection that had `before` unsent bytes.
+    /// Charges the reply to a read to this turn's budget and to the user's rate limit. `before` is the connection's
+    /// number of unsent bytes before the reply was added.
     pub(crate) fn note_answer(&mut self, id: ConnectionId, before: usize, now_us: u64) {
         let bytes = self.unsent_redis_bytes(id).saturating_sub(before);
         self.slice_bytes += bytes;
@@ -523,7 +530,8 @@ impl Clients {
         &mut client.outgoing
     }
 
-    /// The next connection with unsent bytes since the last call, in the order in which they got them.
+    /// The next connection that has got new bytes to send. Connections are returned in the order in which they got
+    /// them.
     pub fn next_dirty(&mut self) -> Option<ConnectionId> {
         while let Some(id) = self.dirty.pop_front() {
             if let Some(client) = self.find(id)

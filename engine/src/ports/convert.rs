@@ -90,7 +90,8 @@ pub(crate) fn append_from_wire(message: &PeerMessage) -> Result<(GroupId, Append
     }
 }
 
-/// In a `Condition`, this much free space means that writes wait: it is more than none, and gives no credit.
+/// The free space that a `Condition` reports while writes must wait. One byte says that the disk is not full, but
+/// leaves no space for new writes.
 const WAITING_SPACE_BYTES: i64 = 1;
 
 /// A health report for a peer of protocol 7.

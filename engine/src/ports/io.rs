@@ -56,7 +56,7 @@ pub(crate) struct Budget {
     pub(crate) taking: Option<GroupId>,
     /// Older snapshots must be removed before the next one begins.
     pub(crate) is_crowded: bool,
-    /// The pace of the snapshot that is being taken. The groups that wait behind it raise it too.
+    /// The pace of the snapshot that is being taken. Groups that wait to take their own snapshots raise it too.
     pub(crate) pace: Pace,
     pub(crate) stagger: Stagger,
 }
@@ -109,7 +109,7 @@ pub(crate) struct Io<D: Disk> {
     pub(crate) now_us: u64,
     /// The latest [`Now::unix_ms`] that the host reported, unless the clocks of the other nodes overrule it.
     pub(crate) unix_ms: u64,
-    /// While read rounds are in flight: when the first one is late.
+    /// While read rounds are in flight: the time at which the first of them counts as late.
     pub(crate) read_deadline_us: Option<u64>,
     /// Some work did not fit into this turn, so the host must give another turn soon.
     pub(crate) more_work: bool,
@@ -226,12 +226,13 @@ pub(crate) struct Replies<'a> {
 }
 
 impl Replies<'_> {
-    /// Notes that a backup has got the last piece of a group.
+    /// Records the time at which a backup has read the last piece of a group's snapshot.
     pub(crate) fn note_backup(&mut self, group: u32) {
         self.metrics.backed_up_ms.insert(group, self.now.unix_ms);
     }
 
-    /// Counts a request by its protocol. The callers of [`Self::written`] and [`Self::read`] do that, since they know its time.
+    /// Counts a request in the metrics of its protocol. [`Self::written`] and [`Self::read`] leave this to their
+    /// callers, which know how long the request took.
     #[inline]
     pub(crate) fn count(&mut self, requester: Requester, outcome: &OutcomeRef<'_>, time: Option<RequestTime>) {
         self.metrics.requests.of_client(self.clients.protocol(requester.connection), outcome, time);

@@ -29,14 +29,14 @@ struct Peer {
     /// When two processes were last seen running as this node; 0 if never.
     double_us: u64,
     promise: LeasePromise,
-    /// The groups whose last bulk frame did not fit.
+    /// The groups whose last frame of entries or snapshot data was dropped because the queue was full.
     crowded_out: BTreeSet<GroupId>,
 }
 
 /// A duplicate node is reported for this long after it was last seen.
 const DOUBLE_REPORTED_US: u64 = 10_000_000;
 
-/// A link is full if its socket has not taken so many bytes.
+/// A link counts as full when this many bytes wait for its socket.
 const FULL_BYTES: usize = 512 << 10;
 
 /// All peers of a shard.
@@ -94,7 +94,7 @@ impl Peers {
         self.peers.iter_mut().find(|peer| peer.node == node)
     }
 
-    /// What the followers of this shard promise to the leaders on `node`.
+    /// The lease promise (`promise.rs`) that the followers of this shard make to the leaders on `node`.
     pub(crate) fn promise(&mut self, node: NodeId) -> Option<&mut LeasePromise> {
         self.find(node).map(|peer| &mut peer.promise)
     }
@@ -181,7 +181,7 @@ impl Peers {
         self.peers.iter().any(|peer| peer.node == node && peer.crowded_out.contains(&group))
     }
 
-    /// The peers that get more bytes than their links carry at the moment.
+    /// The peers whose links cannot keep up with the bytes queued for them.
     pub(crate) fn with_full_links(&self) -> impl Iterator<Item = NodeId> + '_ {
         self.peers.iter().filter(|peer| peer.outgoing.bytes() >= FULL_BYTES).map(|peer| peer.node)
     }
@@ -204,7 +204,7 @@ impl Peers {
         self.peers.iter().map(|peer| peer.outgoing.bytes()).sum()
     }
 
-    /// Frees the memory that the send queues keep from their longest moments.
+    /// Frees the unused capacity of the send queues.
     pub(crate) fn free_spare_buffers(&mut self) {
         self.peers.iter_mut().for_each(|peer| peer.outgoing.shrink());
     }

@@ -1,10 +1,11 @@
 //! Whether the followers of a shard have promised a lease to the leaders on another node.
 //!
-//! A response to a heartbeat promises not to vote for a while. A follower that has promised nothing may elect another leader
-//! as soon as the old one seems dead, even if it errs. So nothing is promised to a process which says that it uses no leases.
+//! A response to a heartbeat promises not to vote for a while. A follower that has promised nothing may elect another
+//! leader as soon as the old one seems dead, even if it is mistaken. To allow such fast elections, nothing is promised
+//! to a peer that has sent a *waiver*: a notice that it uses no leases.
 //!
-//! Invariant: the responses themselves carry the promise or the lack of it. If the peer's word is out of date, it gets no
-//! lease, but it never relies on one that is not kept.
+//! Invariant: each response itself says whether it makes a promise. So an outdated waiver can cost the peer its lease,
+//! but the peer never relies on a promise that is not kept.
 
 use ringraft_raft::Message;
 
@@ -13,7 +14,7 @@ use super::rules;
 /// The promises to one peer.
 #[derive(Debug, Default)]
 pub(crate) struct LeasePromise {
-    /// The peer has said that it uses no leases, since it last connected. Older releases never do.
+    /// The peer has sent a waiver since it last connected. Older releases send none.
     is_waived: bool,
     /// When the latest promise ends, on this node's monotonic clock.
     until_us: u64,
@@ -30,7 +31,7 @@ impl LeasePromise {
         self.is_waived = false;
     }
 
-    /// Records the promise in a message to the peer, or takes it out.
+    /// Records the promise that an outgoing heartbeat response makes, or removes the promise if the peer has waived it.
     pub(super) fn on_send(&mut self, mut message: Message, now_us: u64) -> Message {
         if let Message::HeartbeatResponse { shield_us, .. } = &mut message {
             if self.is_waived {

@@ -11,8 +11,8 @@ pub(crate) struct MajorityClocks {
     pub(crate) latest_max_ms: u64,
 }
 
-/// A node's clock counts only as far as a majority of the clocks bears it out. Else a lower bound of theirs counts, so
-/// that no key expires early. A node without a wall clock has no time.
+/// Returns this node's wall clock, unless a majority of the clocks contradicts it. In that case it returns a lower
+/// bound of the majority's time, so that no key expires early. A node without a wall clock (`own_ms` is 0) gets 0.
 #[inline]
 pub(crate) fn agreed_time(own_ms: u64, clocks: &MajorityClocks) -> u64 {
     if own_ms > clocks.latest_max_ms.saturating_add(CLOCKS_APART_MS) {
@@ -44,13 +44,14 @@ pub(crate) fn may_get_groups(is_fit: bool, is_on_probation: bool) -> bool {
     is_fit && !is_on_probation
 }
 
-/// A node waits twice as long for groups each time that it has had trouble.
+/// The length of a node's next probation: twice that of its last one, and at least `least_us`.
 pub(crate) fn next_probation_us(last_us: u64, least_us: u64) -> u64 {
     (2 * last_us).max(least_us)
 }
 
-/// A follower keeps its promise not to vote even if its leader refuses connections: a firewall does that too (thesis 6.4.1).
-/// Without a waiver it may have promised before its own start.
+/// Whether a follower is still bound by its promise not to vote. The promise holds even if the leader refuses
+/// connections, because a firewall can do that too (thesis 6.4.1). Unless the leader has waived leases, the follower
+/// always counts as bound: it may have made a promise before it restarted.
 pub(crate) fn promise_binds(is_waived: bool, until_us: u64, now_us: u64) -> bool {
     !is_waived || now_us < until_us
 }

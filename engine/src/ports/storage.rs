@@ -33,7 +33,7 @@ pub(crate) enum FileOwner {
     Sender,
     /// Writes a snapshot that the leader sends.
     Receiver,
-    /// Reads the snapshot of a hollow state.
+    /// Reads a snapshot to fill a *hollow* state, whose keys are only on disk.
     Loader,
     /// Reads a snapshot for an operator.
     Backup,
@@ -45,12 +45,12 @@ pub(crate) enum FileOwner {
 pub(crate) struct Storage<D: Disk> {
     pub(crate) wal: Wal<D>,
     pub(crate) disk: D,
-    /// Unless it is empty, the log takes the entries of other leaders only for these groups.
+    /// If not empty, the remaining log space is reserved: entries from other nodes are accepted only for these groups.
     pub(crate) reserved_for: Vec<GroupId>,
     fatal: Option<Fatal>,
     read_owners: BTreeMap<ReadTicket, ReadOwner>,
     file_owners: BTreeMap<Ticket, FileOwner>,
-    /// Part files that are removed when the operation on them has ended.
+    /// Partly written snapshot files that are to be removed when the operation in flight on them has completed.
     abandoned: Vec<SnapshotName>,
 }
 
@@ -67,7 +67,7 @@ impl<D: Disk> Storage<D> {
         }
     }
 
-    /// Whether the log takes so many bytes of entries from the leader of a group.
+    /// Whether the log can accept `bytes` bytes of entries from the leader of `group`.
     #[inline]
     pub(crate) fn has_space_to_follow(&self, group: GroupId, bytes: usize) -> bool {
         self.wal.has_room(bytes) && (self.reserved_for.is_empty() || self.reserved_for.contains(&group))
@@ -88,7 +88,8 @@ impl<D: Disk> Storage<D> {
         self.wal.has_room(NOOP_LENGTH as usize)
     }
 
-    /// The last index in the group's newest snapshot, or 0 if it has none. Its mark may still wait for a flush.
+    /// The last index in the group's newest snapshot, or 0 if it has none. The snapshot's *mark*, the WAL record that
+    /// names its file, may not be durable yet.
     pub(crate) fn snapshot_index(&self, group: GroupId) -> Index {
         self.wal.snapshot_marks(group.0).last().map_or(0, |mark| mark.index)
     }
@@ -122,7 +123,8 @@ impl<D: Disk> Storage<D> {
         Ok(ticket)
     }
 
-    /// Removes a part file. The WAL refuses that while a write to it is in flight: then its completion removes it.
+    /// Removes a partly written snapshot file. While a write to it is in flight, the removal is put off until that
+    /// completes.
     pub(crate) fn remove_part(&mut self, name: SnapshotName) {
         if self.wal.remove_snapshot(name, true, &mut self.disk).is_err() && self.abandoned.len() < OPERATIONS_MAX {
             self.abandoned.push(name);

@@ -7,7 +7,8 @@ use std::collections::BTreeMap;
 
 /// A warning is logged again after this time.
 const AGAIN_US: u64 = 60_000_000;
-/// A state is reported once a second. Its warning ends when that has stopped for this long.
+/// How long the warning about a lasting condition (a *state*) stays without being reported again. Callers report it
+/// once a second.
 const STATE_US: u64 = 2_500_000;
 /// The warning of an error stays this long, unless the next attempt succeeds.
 const ERROR_US: u64 = 60_000_000;
@@ -49,7 +50,7 @@ impl Warnings {
         self.raise(topic, text, STATE_US);
     }
 
-    /// Reports a state that is logged even if its topic was a moment ago.
+    /// Reports a state and logs it at once, even if its topic was logged a moment ago.
     pub(crate) fn news(&mut self, topic: &'static str, text: String) {
         self.open.remove(topic);
         self.state(topic, text);
@@ -67,7 +68,7 @@ impl Warnings {
             .insert(topic, OpenWarning { text, until_us: self.now_us + lasts_us, logged_us, needs_operator: false });
     }
 
-    /// Says that the warning which was just reported keeps a replica from getting back until an operator acts.
+    /// Marks the open warning on `topic` as one that keeps a replica from recovering until an operator acts.
     pub(crate) fn call_operator(&mut self, topic: &str) {
         self.open.get_mut(topic).into_iter().for_each(|open| open.needs_operator = true);
     }

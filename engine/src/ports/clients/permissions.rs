@@ -45,7 +45,8 @@ impl Clients {
         client.map_or(&[], |client| &client.names)
     }
 
-    /// Refreshes the permissions of all connections. Returns those that have lost all permissions, with the reason.
+    /// Refreshes the permissions of all connections. Returns the connections that have lost all permissions, with the
+    /// reason.
     pub(crate) fn look_up(&mut self, access: &Access) -> Vec<(ConnectionId, String)> {
         let mut dismissed = Vec::new();
         for (slot, client) in (0..).zip(&mut self.slots).filter(|(_, client)| client.open) {

@@ -8,14 +8,16 @@
 //! Invariants: each command gets one reply, in order. A read sees all earlier writes of its connection and no later
 //! ones. Replies that are ready out of order use little memory.
 //!
-//! A command that returns values takes effect after all earlier ones, also those of other groups. It may simply wait for their
-//! replies. But there are two ways for it to take effect on arrival, so that a whole pipeline shares one round:
-//! - Behind other reads, its reply is made at once ([`Path::Early`]).
-//! - Behind writes it goes into the log, and each group with a request of the connection gets a fence (`group/writes.rs`). The
-//!   shard fills all logs in the order of arrival, and the fences keep other clients from seeing which group commits first.
+//! A command that returns values takes effect after all earlier commands, including those sent to other groups. It can
+//! simply wait for their replies. Two shortcuts let it take effect on arrival, so that a whole pipeline shares one
+//! round:
+//! - After other reads, it is an *early read*: its reply is computed at once ([`Path::Early`]).
+//! - After writes, it goes into the log, and each group with a request of the connection gets a *fence*, which makes
+//!   later reads wait for all earlier writes (`group/writes.rs`). The shard fills all logs in the order of arrival, and
+//!   the fences keep other clients from seeing which group commits first.
 //!
-//! A write waits for all reads that have yet to take effect and are not in a log, also for those of other groups: another client
-//! could see the write, and then change what they read.
+//! A write waits for all earlier reads, in any group, that have not taken effect and are not in a log. Otherwise
+//! another client could see the write, and then change what those reads return.
 //!
 //! Writes to different groups succeed or fail independently, whatever stands between them.
 
@@ -41,15 +43,16 @@ const UNDER_WAY_BYTES_MAX: usize = 1 << 20;
 /// Bytes of commands that a client may send while it is in a blocking command. The shard must read them to notice that
 /// the client has gone, so more of them end the wait.
 const UNREAD_BYTES_MAX: usize = 4 << 20;
-/// The budget for the replies to logged commands in flight, which nothing can hold back.
+/// A connection's budget for replies to commands that go through the log, in units called *shares*. Such a reply cannot
+/// be delayed once its entry is applied, so the command reserves shares for it in advance.
 pub(crate) const SHARES: usize = 1 << 16;
-/// What a reply takes of it that is long, or may be.
+/// The shares that a reply reserves if it is long, or may be.
 pub(crate) const SHARE_MAX: usize = SHARES / 8;
-/// The bytes of such replies for each share, if their values stay as they are.
+/// The bytes of a reply that one share stands for, going by the current size of the values.
 const SHARE_BYTES: usize = 8;
-/// The least share of a script. It bounds the scripts of one connection for which other clients may have to wait.
+/// The fewest shares that a script reserves. This limits how many scripts of one connection can delay other clients.
 const SCRIPT_SHARE_MIN: usize = SHARES / 128;
-/// For this many ticks after a pipeline has failed, commands from its socket count as part of it.
+/// For this many ticks after a pipeline has failed, further commands from its socket count as part of that pipeline.
 const FAILING_TICKS: u64 = 3;
 
 /// How a request is executed.
@@ -59,24 +62,25 @@ pub(crate) enum Path {
     Direct,
     /// Through the log, even if it only reads.
     Log,
-    /// A read whose reply is made at once, and leaves when a quorum has confirmed the leader.
+    /// A read whose reply is computed at once, and is sent when a quorum has confirmed the leader.
     Early,
-    /// A script, which goes through the lane of its slot and then through the log. It needs no fence.
+    /// A script, which waits in its hash slot's queue of scripts (its *lane*), then goes through the log. It needs no
+    /// fence.
     Lane,
 }
 
 /// An estimate of the length of a reply.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct ReplySize {
-    /// From the present state.
+    /// The length if the values stay as they are now.
     pub(crate) bytes: usize,
-    /// If all open writes make its values longer.
+    /// The length if all pending writes make the values longer.
     pub(crate) bytes_max: usize,
 }
 
 impl ReplySize {
-    /// The reply's share of the budget, unless it may be long. At worst, all short replies together have half of
-    /// `outgoing_bytes_max`.
+    /// The shares that the reply must reserve; `None` if it may be long. The shares are scaled so that, even in the
+    /// worst case, all short replies together take at most half of `outgoing_bytes_max`.
     pub(crate) fn share(self, outgoing_bytes_max: usize) -> Option<usize> {
         let at_worst = self.bytes_max.saturating_mul(2 * SHARES).div_ceil(outgoing_bytes_max.max(1));
         Some(at_worst.max(self.bytes / SHARE_BYTES)).filter(|share| *share <= SHARE_MAX)
@@ -94,16 +98,16 @@ pub(crate) enum Resume {
     AtTick,
 }
 
-/// What a connection waits for in a command that no other one may follow before its reply.
+/// What a connection waits for while it runs a command that must be answered before the next command may start.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Awaits {
     #[default]
     Nothing,
-    /// A script that is not pipelined is queued, or its writes are on their way.
+    /// A script that is not pipelined is queued, or its writes are in flight.
     Script,
-    /// An attempt of its blocking command is in flight.
+    /// An attempt of a blocking command, such as `BLPOP`, is in flight.
     Pop,
-    /// The last attempt found nothing.
+    /// The blocking command found nothing to pop, and waits until its keys have members.
     Members,
 }
 
@@ -117,23 +121,27 @@ pub(crate) struct ReplyQueue {
     unread_bytes: usize,
     /// The versions of the keys of the latest `WATCH`.
     pub(crate) watch_versions: Vec<u64>,
-    /// One of its reads has had to wait for earlier replies. Until then none is early: a group's batch of reads costs less.
+    /// Whether the connection uses early reads. Set once one of its reads has had to wait for earlier replies; until
+    /// then, ordinary reads are cheaper because a group handles them in batches.
     pub(crate) reads_early: bool,
     /// The client has once sent a command while an earlier one had no reply.
     pub(crate) has_pipelined: bool,
-    /// The bytes of its batch that waits for admission. Meanwhile no further command may start.
+    /// The size of the connection's batch of requests that waits for admission. Meanwhile no further command may start.
     pub(crate) delayed_bytes: Option<usize>,
-    /// A command has waited in vain, so those behind it are refused, at least until this tick.
+    /// Set when a command has been refused after waiting. The commands after it are refused too, at least until this
+    /// tick.
     failing_until_tick: Option<u64>,
-    /// The share that the replies of its latest scripts have needed.
+    /// The shares that the replies of the connection's latest scripts have needed.
     script_share: Option<usize>,
     partial: PartialReply,
     /// The request number of the first element of `pending`.
     first: u32,
     pending: VecDeque<PendingReply>,
+    /// Bytes of finished replies that cannot be sent yet.
     parked_bytes: usize,
-    /// The groups that it has asked since nothing was in flight, in their order.
+    /// The requests in flight, counted per group and sorted by group. Cleared whenever nothing is in flight.
     under_way: Vec<UnderWay>,
+    /// The requests in flight, summed over all groups.
     all: Counts,
     /// The groups that have got a logged request since their last fence.
     unfenced: Vec<u32>,
@@ -177,11 +185,11 @@ struct UnderWay {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct Counts {
     reads: usize,
-    /// Early reads. A write waits for them too: if they fail, their client may repeat them.
+    /// Early reads. A write to their group waits for them too, because the client may repeat them if they fail.
     early: usize,
     /// Requests that go through the log.
     logged: usize,
-    /// Logged requests that are no reads.
+    /// Requests that may change data.
     writes: usize,
     /// Writes that are scripts.
     scripts: usize,
@@ -239,20 +247,21 @@ impl ReplyQueue {
         }
     }
 
-    /// Whether commands on keys are refused, because an earlier one of their pipeline has waited in vain.
+    /// Whether commands on keys are refused, because an earlier command of their pipeline was refused after waiting.
     pub(crate) fn is_failing(&self) -> bool {
         self.failing_until_tick.is_some()
     }
 
-    /// Takes commands again if all of a failed pipeline is answered. Call it before new input is noted.
+    /// Accepts commands again once the whole failed pipeline is answered. Call it before new input is noted.
     pub(crate) fn end_failure(&mut self, ticks: u64) {
         if self.is_idle() && self.unread_bytes == 0 {
             self.failing_until_tick.take_if(|until_tick| *until_tick <= ticks);
         }
     }
 
-    /// The next script's part of the budget for replies. Only earlier replies show how long its own may be. But even if
-    /// all scripts return the longest value, they must not pass twice `outgoing_bytes_max`, which closes the connection.
+    /// The shares that the next script must reserve for its reply, estimated from the replies of earlier scripts. The
+    /// lower limit ensures that, even if every script returns the longest value, the replies stay within twice
+    /// `outgoing_bytes_max`, beyond which the connection is closed.
     pub(crate) fn script_share(&self, outgoing_bytes_max: usize) -> usize {
         let at_worst = SHARES / (2 * outgoing_bytes_max / VALUE_BYTES_MAX).max(1);
         self.script_share.unwrap_or(SHARE_MAX).max(at_worst)
@@ -268,12 +277,12 @@ impl ReplyQueue {
         PARKED_BYTES_MAX.saturating_sub(self.parked_bytes)
     }
 
-    /// Whether a read of another group than this one has yet to take effect, outside any log.
+    /// Whether an ordinary read (neither early nor logged) is pending in a group other than `group`.
     pub(crate) fn reads_elsewhere(&self, group: u32) -> bool {
         self.all.reads > self.counts_of(group).reads
     }
 
-    /// Notes that a read which was meant to be early is an ordinary one.
+    /// Turns a read that was planned as early into an ordinary read.
     pub(crate) fn make_direct(&mut self, number: u32) {
         let Some(early) = self.open_request(number) else { return };
         let direct = OpenRequest { path: Path::Direct, ..early };
@@ -282,7 +291,7 @@ impl ReplyQueue {
         self.pending[number.wrapping_sub(self.first) as usize] = PendingReply::Waits(direct);
     }
 
-    /// Whether it is in a blocking command.
+    /// Whether the connection is in a blocking command.
     pub(crate) fn is_blocked(&self) -> bool {
         matches!(self.awaits, Awaits::Pop | Awaits::Members)
     }
@@ -331,7 +340,8 @@ impl ReplyQueue {
         self.all.writes > 0
     }
 
-    /// The other groups that need a fence if this request goes into the log; `None` if it must wait for earlier reads.
+    /// The groups that need a fence if a request to `group` goes into the log; `None` if it must wait for earlier
+    /// reads.
     pub(crate) fn needed_fences(&self, group: u32, class: Class) -> Option<&[u32]> {
         (self.all.reads == 0 && (class == Class::Read || self.counts_of(group).early == 0)).then_some(&self.unfenced)
     }
@@ -348,12 +358,12 @@ impl ReplyQueue {
         Some(group)
     }
 
-    /// Whether so much of the budget for replies is left.
+    /// Whether `share` more shares fit into the budget for replies.
     pub(crate) fn has_share(&self, share: usize) -> bool {
         self.all.shares + share <= SHARES
     }
 
-    /// Reserves the reply slot for a request of `bytes` bytes. Returns the request's number.
+    /// Reserves a position in the queue for the reply to `request`. Returns the request's number.
     pub(crate) fn begin(&mut self, request: OpenRequest) -> u32 {
         let number = self.first.wrapping_add(self.pending.len() as u32);
         self.under_way_bytes += request.bytes;
@@ -422,6 +432,7 @@ impl ReplyQueue {
     /// Records the reply of a script, which is given in RESP3.
     fn answer_script(&mut self, number: u32, text: &[u8], out: &mut Vec<u8>) {
         let Some(request) = self.open_request(number) else { return };
+        // The estimate follows a longer reply at once, and falls by at most an eighth per shorter reply.
         let share = (text.len() / SHARE_BYTES).max(self.script_share.unwrap_or(0) * 7 / 8);
         self.script_share = Some(share.clamp(SCRIPT_SHARE_MIN, SHARE_MAX));
         let mut reply = Vec::new();

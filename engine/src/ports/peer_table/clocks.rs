@@ -4,8 +4,8 @@
 //!   our frame leaves      the peer reads its clock      its frame arrives
 //!        echo_us ─────────────── unix_ms ─────────────────── at_us          so its clock is between two bounds now
 //! ```
-//! Invariants: the agreed time is this node's wall clock, unless a majority of the clocks contradicts that. Of two clocks
-//! the earlier one counts, because a key must not expire early. A slow link only widens the bounds.
+//! Invariants: the agreed time is this node's wall clock, unless a majority of the clocks contradicts it. If there are
+//! only two clocks, the earlier one is used, because a key must not expire early. A slow link only widens the bounds.
 
 use std::ops::Range;
 
@@ -15,17 +15,18 @@ use ringraft_raft::NodeId;
 use super::{FRESH_US, PeerHealth, PeerTable};
 use crate::ports::rules::{self, CLOCKS_APART_MS, MajorityClocks};
 
-/// A peer's clock counts, with widening bounds, until another one is this much fresher.
+/// A peer's clock reading is used, with bounds that widen as it ages, until another reading is this much newer.
 const CLOCK_US: u64 = 20_000_000;
 /// Until it is measured, one monotonic clock may run this much slower than another, in parts per million.
 pub(crate) const SLOWER_PPM_MAX: u64 = 250_000;
-/// A shard that has no event for this long has stood still.
+/// A shard that handles no event for this long counts as stalled.
 const STALL_US: u64 = 50_000;
 /// The bounds are computed again after this time, if this node's clock is outside them.
 const BOUNDS_US: u64 = 10_000;
 
 impl PeerHealth {
-    /// The least and the most that the peer's wall clock shows now. Monotonic clocks may differ in rate by an eighth.
+    /// The lower and upper bound of what the peer's wall clock shows now. The bounds widen with the age of the report,
+    /// because monotonic clocks may differ in rate by an eighth.
     fn clock_ms(&self, now_us: u64) -> (u64, u64) {
         let (unix_ms, delay_us) = (self.report.unix_ms, self.delay_us());
         let age_us = now_us.saturating_sub(self.at_us);
@@ -42,15 +43,17 @@ pub(crate) struct VoterClocks {
     pub(crate) earliest_ms: u64,
     /// A majority shows this time or an earlier one.
     pub(crate) latest_ms: u64,
-    /// This node's clock if it is close to `earliest_ms`, because it is known exactly. Else `earliest_ms`.
+    /// The best estimate: this node's own clock, which is known exactly, if it is close to `earliest_ms`, and otherwise
+    /// `earliest_ms`.
     pub(crate) best_ms: u64,
 }
 
 /// This shard's own clocks.
 #[derive(Debug, Default)]
 pub(super) struct OwnClocks {
-    /// For how long this shard has stood still in all, and its last such period.
+    /// The total time for which this shard has been stalled.
     stalled_us: u64,
+    /// The period of the latest stall.
     last_stall_us: Range<u64>,
     /// This node's wall clock.
     own_ms: u64,
@@ -62,7 +65,8 @@ impl PeerTable {
     pub(crate) fn record_health(&mut self, from: NodeId, report: HealthReport) {
         let before = self.latest(from).filter(|before| before.is_linked && before.report.echo_us > 0);
         let slower_ppm = before.map_or(SLOWER_PPM_MAX, |before| {
-            // The time between its two reports by its own clock, and the most that this can have been by ours.
+            // Compare the time between the peer's last two reports by its clock with the most that it can have been by
+            // ours.
             let its_us = report.sent_us.saturating_sub(before.report.sent_us);
             let more_us = self.now_us.saturating_sub(before.report.echo_us).saturating_sub(its_us);
             more_us.saturating_mul(1_000_000).checked_div(its_us).unwrap_or(u64::MAX).min(before.slower_ppm)
@@ -72,13 +76,14 @@ impl PeerTable {
         self.clocks.bounds = None;
     }
 
-    /// For how long this shard has stood still until a recent moment, so that messages may have waited for it.
+    /// The total time for which this shard was stalled up to `at_us`, which must be recent. Messages may have waited
+    /// unread during that time.
     pub(crate) fn stalled_until(&self, at_us: u64) -> u64 {
         self.clocks.stalled_us
             - self.clocks.last_stall_us.end.saturating_sub(at_us.max(self.clocks.last_stall_us.start))
     }
 
-    /// How much longer a time of the monotonic clock of `node` is by this node's, at most, in parts per million.
+    /// An upper bound on how much slower the monotonic clock of `node` runs than this node's, in parts per million.
     pub(crate) fn slower_ppm(&self, node: NodeId) -> u64 {
         self.latest(node).map_or(SLOWER_PPM_MAX, |peer| peer.slower_ppm)
     }
@@ -94,7 +99,7 @@ impl PeerTable {
         self.clocks.own_ms
     }
 
-    /// Takes this node's clocks, and returns the agreed time.
+    /// Records a reading of this node's monotonic and wall clocks, and returns the agreed time.
     #[inline]
     pub(crate) fn observe_time(&mut self, now_us: u64, own_ms: u64) -> u64 {
         if now_us > self.now_us + STALL_US {
@@ -120,8 +125,9 @@ impl PeerTable {
         let bounds = voters.iter().filter_map(|node| match self.latest(*node) {
             _ if *node == me => Some((self.clocks.own_ms, self.clocks.own_ms)),
             Some(peer) if peer.report.unix_ms > 0 && self.now_us < peer.at_us + CLOCK_US => {
-                // Without an echo the delay is a guess, and a wrong upper bound would move absolute times. The
-                // agreed time keeps that guess, because a time that is too early makes no key expire.
+                // Without an echo the delay of the report is only a guess, so use no upper bound: a wrong one would
+                // shift absolute times. The agreed time does use the guess, because a time that is too early expires no
+                // key.
                 let (low_ms, high_ms) = peer.clock_ms(self.now_us);
                 Some((low_ms, if peer.report.echo_us == 0 { u64::MAX } else { high_ms }))
             }
@@ -141,7 +147,7 @@ impl PeerTable {
         let (mut low, mut high): (Vec<u64>, Vec<u64>) = clocks.map(|peer| peer.clock_ms(self.now_us)).unzip();
         low.sort_unstable();
         high.sort_unstable();
-        // With this node, so many others are a majority.
+        // The number of peers that form a majority together with this node.
         let others = low.len().div_ceil(2);
         let latest = |bounds: &[u64]| bounds.get(bounds.len() - others).copied().unwrap_or(u64::MAX);
         let earliest_min_ms = if low.len() < 2 { 0 } else { low[others - 1] };

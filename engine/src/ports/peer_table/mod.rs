@@ -1,6 +1,7 @@
 //! All that a shard knows of the same shard of each other node, and whether that one may lead.
 //!
-//! Three messages fill a peer's row: its health report, the sizes of its states, and its standing.
+//! Three messages fill a peer's row: its health report, the sizes of its replicas' states, and its *standing*, which
+//! says how well it could lead (`standings.rs`).
 
 mod clocks;
 mod standings;
@@ -16,11 +17,11 @@ use self::standings::{OwnStanding, PeerStanding};
 use super::rules;
 pub(crate) use super::rules::CLOCKS_APART_MS;
 
-/// What a peer says of itself counts for this long.
+/// A peer's report about itself is used for this long.
 const FRESH_US: u64 = 3_000_000;
 /// A leader reports every second. After this time it has missed a report, and its groups may have changed unseen.
 const IN_TOUCH_US: u64 = 1_500_000;
-/// The delay that is assumed for a frame without an echo.
+/// The network delay that is assumed for a report without an *echo*: a timestamp of this node that the peer sends back.
 const DELAY_US: u64 = 1_000_000;
 
 #[derive(Clone, Copy, Debug)]
@@ -34,13 +35,13 @@ struct PeerHealth {
 }
 
 impl PeerHealth {
-    /// The longest that the frame can have been on its way.
+    /// An upper bound on the time that the report spent in transit.
     fn delay_us(&self) -> u64 {
         let echo_us = self.report.echo_us;
         if echo_us == 0 { DELAY_US } else { self.at_us.saturating_sub(echo_us) }
     }
 
-    /// Whether the frame has surely been sent less than `age_us` ago, over a link that still stands.
+    /// Whether the report was certainly sent less than `age_us` ago, and its link has not broken since.
     fn is_younger(&self, age_us: u64, now_us: u64) -> bool {
         self.is_linked && now_us + self.delay_us() < self.at_us + age_us
     }
@@ -72,7 +73,8 @@ pub(crate) struct PeerTable {
 }
 
 impl PeerTable {
-    /// A peer of which nothing is known may lead. Only a starved leader asks otherwise: any voter with more memory is better.
+    /// Whether `node` may be given groups to lead. A peer without a recent report counts as fit. A leader that waits
+    /// for memory does not use this check: any voter with more memory is a better leader.
     pub(crate) fn may_lead(&self, node: NodeId) -> MayLead {
         let is_fit = self.health(node).is_none_or(|report| report.is_fit);
         MayLead { if_needed: is_fit, for_balance: rules::may_get_groups(is_fit, self.is_on_probation(node)) }
@@ -111,7 +113,7 @@ impl PeerTable {
         self.latest(node).map(|peer| &peer.report)
     }
 
-    /// The peers whose link stands, but whose reports have stopped.
+    /// The peers whose link is up, but whose reports have stopped.
     pub(crate) fn silent(&self) -> impl Iterator<Item = NodeId> {
         let is_silent = |peer: &PeerHealth| peer.is_linked && !peer.is_younger(FRESH_US, self.now_us);
         self.peers.keys().copied().filter(move |node| self.latest(*node).is_some_and(is_silent))
@@ -127,12 +129,12 @@ impl PeerTable {
             .filter(move |node| is_silent(*node) || self.health(*node).is_some() && is_slower(*node))
     }
 
-    /// The reports that [`Self::health`] knows.
+    /// The recent reports of all peers, as [`Self::health`] returns them.
     pub(crate) fn health_of_all(&self) -> impl Iterator<Item = &HealthReport> {
         self.peers.keys().filter_map(|node| self.health(*node))
     }
 
-    /// The peers whose reports arrive in time, and with them the sizes of their states.
+    /// The peers whose reports arrive on time, so that the reported sizes of their states are up to date.
     pub(crate) fn in_touch(&self) -> impl Iterator<Item = NodeId> {
         self.peers
             .keys()

@@ -4,7 +4,8 @@
 //!   trouble      ██         ██                 ██                      silent, unlinked, slow, or it lost a group
 //!   probation      ─ 4 s ─    ───── 8 s ─────    ────────── 16 s ──    the balance of leaders gives it no group
 //! ```
-//! The other nodes keep the probation, so it outlasts a restart of the node that has had the trouble.
+//! A peer's *standing* is its report on how well it could lead. A *probation* is the time after a trouble in which a
+//! node is given no groups. The other nodes track it, so it outlasts a restart of the node that had the trouble.
 //! Invariant: a probation never keeps a node from being elected, nor from taking over from a leader that must step
 //! down.
 
@@ -14,16 +15,19 @@ use ringraft_raft::NodeId;
 use super::{FRESH_US, PeerTable};
 use crate::ports::rules;
 
-/// The round trips to a peer that are kept. The third longest counts: a lossy link shows in it, one late answer does not.
+/// The number of recent round-trip times that are kept for each peer.
 const TRIPS_KEPT: usize = 8;
+/// This many of the longest round trips are ignored, so that a lossy link shows but a single late answer does not.
 const TRIPS_IGNORED: usize = 2;
-/// The first probation after an absence or a lost group, the first after slowness, and the longest.
+/// The length of the first probation after a node was absent or lost a group.
 const ABSENT_PROBATION_US: u64 = 4_000_000;
+/// The length of the first probation after a node was slow.
 const SLOW_PROBATION_US: u64 = 30_000_000;
+/// The longest probation.
 const PROBATION_MAX_US: u64 = 960_000_000;
-/// Troubles that are less far apart than this are one, and so are those of two checks in a row.
+/// Troubles less than this far apart count as one episode, as do troubles seen in two consecutive checks.
 const EPISODE_US: u64 = 1_000_000;
-/// The next probation is half as long for each such time without trouble.
+/// Each period of this length without trouble halves the next probation.
 const FORGIVEN_US: u64 = 600_000_000;
 
 /// The time for which a node gets no groups after its latest trouble.
@@ -36,6 +40,7 @@ struct Probation {
 impl Probation {
     fn note_trouble(&mut self, least_us: u64, episode_us: u64, now_us: u64) {
         let quiet_us = now_us - std::mem::replace(&mut self.troubled_us, now_us);
+        // The rule below doubles `last_us`, so halving it here keeps the length unchanged within one episode.
         let last_us = if quiet_us < episode_us.max(EPISODE_US) {
             self.length_us / 2
         } else {
@@ -55,7 +60,7 @@ impl Probation {
     }
 
     fn lasts(&self, now_us: u64) -> bool {
-        // It would never end for a host that gives no time.
+        // A host without a clock reports the time 0. Exclude it, or the probation would never end.
         (1..self.troubled_us + self.length_us).contains(&now_us)
     }
 }
@@ -64,7 +69,7 @@ impl Probation {
 pub(super) struct PeerStanding {
     latest: Standing,
     heard_us: u64,
-    /// The latest first.
+    /// The recent round-trip times, latest first.
     trips_us: [u64; TRIPS_KEPT],
     probation: Probation,
 }
@@ -72,13 +77,13 @@ pub(super) struct PeerStanding {
 /// This shard's own standing.
 #[derive(Debug, Default)]
 pub(super) struct OwnStanding {
-    /// This shard's probation, as the others keep it.
+    /// This shard's own probation, tracked in the same way as its peers track it.
     probation: Probation,
     /// Until when this shard reports to its peers that it has lost a group.
     lost_group_until_us: u64,
     /// A peer that is silent for this long is absent. It is longer than the time between two checks.
     silence_us: u64,
-    /// The time of the latest standing or check. Standings and probations age only then.
+    /// The time of the latest received standing or check. The age of standings and probations is measured against it.
     checked_us: u64,
 }
 
@@ -94,7 +99,7 @@ impl PeerTable {
         }
     }
 
-    /// A replica of this shard has lost its leadership, other than to the balance or to a change of members.
+    /// Records that a replica of this shard has lost its leadership, other than by balancing or a membership change.
     pub(crate) fn note_lost_group(&mut self, now_us: u64) {
         self.own.lost_group_until_us = now_us + EPISODE_US / 2;
     }
@@ -137,7 +142,7 @@ impl PeerTable {
         self.peers.get(&node)?.standing.as_ref().filter(|peer| self.own.checked_us < peer.heard_us + FRESH_US)
     }
 
-    /// How long a round trip to `node` takes. It is long for a silent node.
+    /// The round-trip time to `node`, without outliers. A silent node gets the maximum, `FRESH_US`.
     pub(crate) fn trip_us(&self, node: NodeId) -> u64 {
         self.fresh(node).map_or(FRESH_US, |peer| {
             let mut trips_us = peer.trips_us;

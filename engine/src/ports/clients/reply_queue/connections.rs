@@ -19,12 +19,12 @@ impl Clients {
         self.slots.get(id.slot as usize).is_some_and(|client| client.redis.is_some())
     }
 
-    /// The queue of a Redis connection, unless that is closed.
+    /// The reply queue of a Redis connection; `None` if the connection is closed.
     pub(crate) fn queue(&mut self, id: ConnectionId) -> Option<&mut ReplyQueue> {
         self.find(id)?.redis.as_deref_mut()
     }
 
-    /// Lends that queue. It must come back by [`Self::put_queue`] before a group runs.
+    /// Takes a connection's reply queue out. The caller must return it with [`Self::put_queue`] before any group runs.
     pub(crate) fn take_queue(&mut self, id: ConnectionId) -> Option<Box<ReplyQueue>> {
         self.find(id)?.redis.take()
     }
@@ -40,8 +40,8 @@ impl Clients {
         self.queue(id).is_some_and(|queue| queue.has_pipelined)
     }
 
-    /// A command is about to get `TRYAGAIN`. Those that its client has sent behind it must get that too, or they would take
-    /// effect before it is repeated.
+    /// Marks a connection's pipeline as failed, because one of its commands is about to get `TRYAGAIN`. The commands
+    /// sent after that one must get `TRYAGAIN` too, or they would take effect before the client repeats it.
     pub(crate) fn fail_pipeline(&mut self, id: ConnectionId, ticks: u64) {
         if let Some(queue) = self.queue(id) {
             let may_have_more = queue.unread_bytes > 0 || queue.is_full();
@@ -63,7 +63,7 @@ impl Clients {
         client.is_some_and(|client| client.redis.is_some() && !client.held.is_empty())
     }
 
-    /// Whether this is a Redis command behind one that has no reply yet.
+    /// Whether this is a Redis command with an earlier command of its connection still unanswered.
     pub(crate) fn is_behind(&mut self, requester: Requester) -> bool {
         self.queue(requester.connection).is_some_and(|queue| queue.first != requester.correlation)
     }
@@ -73,7 +73,7 @@ impl Clients {
         self.unsent_bytes(id) + self.queue(id).map_or(0, |queue| queue.parked_bytes)
     }
 
-    /// Answers a request if it was made for Redis clients. Returns whether it was.
+    /// Answers a request if it comes from a Redis connection or a script. Returns `false`, and does nothing, otherwise.
     #[inline]
     pub(in crate::ports::clients) fn answer_redis(&mut self, requester: Requester, outcome: &OutcomeRef<'_>) -> bool {
         let Requester { connection, correlation } = requester;
@@ -113,7 +113,7 @@ impl Clients {
         self.put_queue(connection, queue);
     }
 
-    /// A quorum has confirmed the leader that made the reply to an early read.
+    /// Releases the reply to an early read, after a quorum has confirmed the leader that computed it.
     pub(crate) fn confirm_read(&mut self, Requester { connection, correlation }: Requester) {
         let Some(mut queue) = self.take_queue(connection) else { return };
         queue.confirm(correlation, self.outgoing(connection));

@@ -9,10 +9,10 @@
 //!        └────────── otherwise more are expected: hold them ─────────> until the gap since the last round is over
 //! ```
 //! In a steady stream, the timer starts each round regardless of new requests. So the host leaves requests in the
-//! sockets and reads them all when the round is due: one wake-up per round instead of one per request. And its
-//! entries go to only a quorum: the followers take turns, unless a round is late.
-//! The entries of a lone client that sends without a pause go to only a quorum too.
-//! With a `delay_max_us` of 0 no requests are expected: they wait only for the round in flight, until it is late.
+//! sockets and reads them all when the round is due: one wake-up per round instead of one per request. The entries of
+//! such a round are sent to only a quorum, with the followers taking turns, unless the round is late. The same applies
+//! to the entries of a single client that sends without a pause.
+//! With a `delay_max_us` of 0, requests wait only for the round in flight, and only until that round is late.
 //!
 //! Invariants: a client that has been alone at its shard for sixteen rounds is never delayed. No request is held beyond
 //! `delay_max_us` after the last round began, unless that is 0. Without a clock, nothing is held. This code sees only times
@@ -25,28 +25,33 @@ mod tests;
 
 pub(crate) use self::rules::flush_starts;
 
-/// The gap between the starts of rounds: in a steady stream so many flushes, and otherwise so many round durations.
+/// The gap between the starts of two rounds, as a multiple of the flush time in a steady stream, and of the duration of
+/// a round otherwise.
 const ROUND_GAP: u64 = 3;
 /// A round is late after this many average round durations. Its entries then go to the remaining followers too.
 const LATE: u64 = 2;
-/// A late round adds `LATE_WEIGHT` to the lateness score, and every round subtracts 1. From `LATE_MANY` on, rounds go
-/// to all replicas: with many late rounds, sending to only a quorum costs more time than it saves work.
+/// A late round adds this much to the lateness score, and every round subtracts 1.
 const LATE_WEIGHT: u32 = 8;
+/// From this lateness score on, rounds go to all replicas: with many late rounds, sending to only a quorum costs more
+/// time than it saves work.
 const LATE_MANY: u32 = 16;
+/// The highest lateness score.
 const LATE_MAX: u32 = 128;
 /// Rounds that are remembered.
 const ROUNDS: usize = 16;
 /// Load counts as a stream if at least this many requests were pending at once in most remembered rounds. One less is
 /// enough if requests arrive faster than rounds end.
 const STREAM_MIN: usize = 3;
-/// A batch of this many requests, or bytes, is full and does not wait for more. Its requests then cost more than the round
-/// itself, so the clients that come later are better served by a second round beside it.
+/// A batch of this many requests is full and does not wait for more. Its requests then cost more than the round itself,
+/// so later requests are better served by a second, concurrent round.
 const FULL_REQUESTS: usize = 128;
+/// A batch of this many bytes is full too.
 const FULL_BYTES: usize = 64 << 10;
 /// After a pause of this length, the history no longer predicts the load.
 const FORGET_US: u64 = 100_000;
 /// A stream counts as steady after this many rounds that the timer started while more requests were expected.
 const TIMELY_MIN: u32 = 4;
+/// The highest value of the score `Rounds::timely`.
 const TIMELY_MAX: u32 = 8;
 /// Penalty for a round that the timer did not start. Two such rounds end a steady stream.
 const UNTIMELY: u32 = 3;
@@ -98,9 +103,9 @@ pub(crate) enum RoundEvent {
     Flushed(u64),
     /// A client reads. It must not wait for a round.
     Read,
-    /// A follower has asked for a read index. It must not be left out.
+    /// A client has sent a read, which must not wait for a round.
     ReadIndex,
-    /// This many bytes of entries of another leader have joined the next flush.
+    /// A follower has asked for a read index, so rounds must not skip any follower.
     Received(usize),
 }
 
@@ -176,7 +181,7 @@ impl Rounds {
         Self { delay_max_us, large, ..Self::default() }
     }
 
-    /// The way in.
+    /// Records an event that affects the timing of later rounds.
     #[inline]
     pub(crate) fn note(&mut self, event: RoundEvent, now_us: u64) {
         match event {
@@ -188,7 +193,7 @@ impl Rounds {
         }
     }
 
-    /// The way out: decides one turn. `can_flush` says whether the log can start another flush.
+    /// Decides what the groups do in this turn. `can_flush` says whether the log can start another flush.
     pub(crate) fn plan(&mut self, now_us: u64, open: Open, can_flush: bool) -> TurnPlan {
         let (is_late, may_propose) = (self.is_late(now_us), self.begins(now_us, open, can_flush));
         TurnPlan { may_propose, quorum: self.quorum_turn(), is_late, flushes_first: self.flushes_first(can_flush) }
@@ -265,8 +270,9 @@ impl Rounds {
         if self.delay_max_us == 0 { self.takes_us > 0 && last.requests > 1 } else { self.timely >= TIMELY_MIN }
     }
 
-    /// Chooses the followers for the new round. In a stream they take turns, which saves work. If many clients wait for the
-    /// end of each round, all get it, because the faster one then decides.
+    /// Decides whether the new round goes to only a quorum or to all followers. In a stream the followers take turns,
+    /// which saves work. If many clients wait for the end of each round, all followers get it, so the fastest one sets
+    /// the latency.
     fn choose_followers(&mut self, now_us: u64) {
         self.lateness = self.lateness.saturating_sub(1);
         let must_go_to_all = self.lateness >= LATE_MANY || self.asked_us + FORGET_US > now_us;
@@ -274,13 +280,14 @@ impl Rounds {
         self.late_us = needs_only_quorum.then_some(now_us + LATE * self.takes_us);
     }
 
-    /// Whether one client sends a request as soon as it has the answer to the last.
+    /// Whether the load is a single client that sends each request as soon as it has the previous reply.
     fn is_lone_stream(&self) -> bool {
         self.delay_max_us > 0 && self.most_open() == 1 && self.outrun_rounds(2 * ROUNDS)
     }
 
-    /// The time between the starts of rounds while more requests are expected. Half of it adds to the latency of a stream. So
-    /// there it only lets the disk rest, for a part of the allowed delay, or lets the last round end.
+    /// The time between the starts of rounds while more requests are expected. On average, half of the gap adds to the
+    /// latency of a steady stream. So in a steady stream the gap is only long enough to let the disk rest (at most 3/5
+    /// of `delay_max_us`) or to let the last round end (9/8 of its usual duration).
     fn gap_us(&self, is_in_flight: bool) -> u64 {
         if self.delay_max_us == 0 {
             return if is_in_flight { LATE * self.takes_us } else { 0 };
@@ -290,6 +297,7 @@ impl Rounds {
         gap_us.min(self.delay_max_us)
     }
 
+    /// Whether a round begins now. If requests are held instead, sets `held_until_us`.
     fn decide(&mut self, now_us: u64, open: Open, can_flush: bool) -> bool {
         self.held_until_us = None;
         self.most_since = self.most_since.max(open.queued + open.proposed);
@@ -323,7 +331,7 @@ impl Rounds {
         self.past.iter().map(|round| round.most_open).max().unwrap_or(0)
     }
 
-    /// Whether the remembered time was too short to give each of `requests` a round of its own, one after another.
+    /// Whether one round for each of `requests`, one after another, would take longer than the remembered rounds span.
     fn outrun_rounds(&self, requests: usize) -> bool {
         requests as u64 * self.takes_us > self.past.iter().map(|round| round.after_us).sum()
     }

@@ -13,7 +13,8 @@ pub(crate) fn hold_requests(now_us: u64, deadline_us: u64, wake_at_us: &mut Opti
     wake_at_us.is_some()
 }
 
-/// Only requests wait for others. Records are flushed at the end of their turn, however few `bytes` they have.
+/// Whether a flush starts at the end of a turn. It always does, however few `bytes` there are: only requests are held
+/// back for batching, never records.
 #[inline]
 pub(crate) fn flush_starts(_bytes: usize) -> bool {
     true

@@ -42,7 +42,7 @@ const USERS_TICKS: u64 = 50;
 /// Extra connections per address that may handshake, so that peers are not refused because of clients on their machine.
 const HANDSHAKES_PER_ADDRESS_MAX: usize = 64;
 
-/// The most unfinished handshakes that are closed at a time to make space.
+/// Limit on the unfinished handshakes that one call of `make_room` closes.
 const DISPLACED_MAX: usize = HANDSHAKES_MAX / 2;
 
 /// An incoming connection.
@@ -58,13 +58,13 @@ pub struct AcceptedConnection<L> {
     is_surplus: bool,
     /// The client speaks HTTP, and the gateway that shares this port takes no more connections.
     pub(crate) finds_gateway_full: bool,
-    /// Commands wait behind a blocking one. The host must offer them again, also if no more bytes arrive.
+    /// Commands wait behind a blocking command. The host must pass the buffer in again, even if no more bytes arrive.
     pub(crate) has_deferred: bool,
     proof: Proof,
     partial_frame: PartialFrameId,
     /// The connection's number among the unfinished handshakes, from the first call of `greet` on.
     pending: Option<u64>,
-    /// When its receive buffer was last freed, if it is a peer's.
+    /// For a peer's link: when its receive buffer was last freed.
     freed_us: u64,
 }
 
@@ -222,7 +222,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         match (connection.opening, self.check_any_connection(connection)) {
             // Only the end of the first line distinguishes an inline command from HTTP.
             (Opening::Http1 | Opening::Inline, Ok(())) if lacks_line_end() => return Greeting::Read,
-            // Whatever else an HTTP client lacks here, it needs the right address first.
+            // Send an HTTP client to the gateway's address first, even if it also lacks TLS or a token.
             (
                 Opening::Http1 | Opening::Http2,
                 Ok(()) | Err(ConnectionRefusal::TlsRequired | ConnectionRefusal::Token(_)),
@@ -253,7 +253,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
                     let length = self.shard.bulletin().append_frame(answer);
                     answer.rotate_right(length); // the dialer reads nothing behind a refusal
                 }
-                // During a change of the number of shards, peers are expected to differ. The side that dials says how.
+                // While the number of shards changes, peers are expected to differ. Only the dialing side logs that.
                 let differs =
                     matches!(&error, HandshakeError::Mismatch(refused) if refused.code == RefusalCode::Config);
                 if let Some(hello) = known {
@@ -439,8 +439,8 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         }
         connection.has_deferred =
             waiting > 0 && self.shard.clients().queue(id).is_some_and(|queue| queue.resume == Resume::AtTick);
-        // Who has written will probably write again, and then waits for a round anyway. A large request must not wait
-        // a round for each of its parts.
+        // A client that has just written will probably write again, and that write would wait for the next commit round
+        // anyway. So defer reading from it, except within a large request, which must not wait a round for each part.
         let may_defer = self.shard.write_buffer_bytes() > write_bytes && waiting == 0 && count < READ_BYTES_MIN;
         if may_defer && self.shard.next_poll_us().is_some() {
             self.deferred.push(connection.link.clone());

@@ -266,8 +266,9 @@ impl<L: Clone> PartialFrames<L> {
     }
 }
 
-/// Lines of a kind that are written in one round; further ones are counted.
+/// Log lines of one kind that are written in one round. Further lines are only counted.
 const LINES_MAX: u32 = 10;
+/// The length of a round of the log limiter.
 const ROUND_US: u64 = 10_000_000;
 
 /// Rate limit that keeps a client that reconnects repeatedly from flooding the log.

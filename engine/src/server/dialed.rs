@@ -32,7 +32,9 @@ use super::{HostCommand, Notice, SenderId, ShardServer, known_otherwise};
 use crate::shard::board::NodeBoard;
 use crate::shard::control::Contact;
 
+/// The shortest pause between two attempts to link.
 const PAUSE_MIN: Duration = Duration::from_millis(25);
+/// The longest pause between two attempts to link.
 const PAUSE_MAX: Duration = Duration::from_secs(1);
 
 /// What a sender does next.
@@ -339,10 +341,11 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         }
     }
 
-    /// Ends the pause before the next attempt to dial `node`, which has just dialed this shard, and so runs again.
+    /// Ends the pause before the next attempt to dial `node`, which has just dialed this shard and so is running again.
     ///
-    /// The sender gets a new id, so the task that sleeps under the old one ends when it wakes. Any other failure than a closed
-    /// port keeps its pause, or two nodes whose links break at once could dial each other without a break.
+    /// The sender gets a new id, so the task that sleeps under the old id ends when it wakes. The pause is cut short
+    /// only if the last attempt found the port closed. Otherwise two nodes whose links break at once could dial each
+    /// other endlessly without a pause.
     pub(super) fn dial_back(&mut self, node: NodeId) {
         let waits = |sender: &&mut Sender<L>| sender.was_port_closed && matches!(sender.stage, DialStage::Away);
         let Some(sender) = self.senders.iter_mut().find(|sender| sender.id.node == node).filter(waits) else { return };

@@ -1,9 +1,9 @@
 //! Bounds the memory of all client connections of a shard together.
 //!
-//! They may have a share of the node's working memory and of what its data leaves free (`capacity/memory.rs`). The
-//! bytes in their sockets count too. Beyond that,
-//! empty buffers are freed, the connections with the most waiting bytes are closed, and no new ones are taken.
-//! Invariant: a connection in which nothing waits is never closed.
+//! The connections may use a share of the node's working memory and of the memory that its data leaves free
+//! (`capacity/memory.rs`). The bytes in their sockets count too. Beyond that share, empty buffers are freed, the
+//! connections with the most waiting bytes are closed, and new connections are refused.
+//! Invariant: a connection without waiting bytes is never closed.
 
 use ringraft_net::buffer::ReceiveBuffer;
 use ringraft_wal::Disk;
@@ -11,9 +11,10 @@ use ringraft_wal::Disk;
 use super::{HostCommand, READ_BYTES_MIN, ShardServer};
 use crate::ports::clients::ConnectionId;
 
-/// The memory that a connection has when nothing waits in it.
+/// The memory of an idle connection.
 const CONNECTION_BYTES: u64 = READ_BYTES_MIN as u64 + (4 << 10);
 
+/// Extra connections that the cluster's own machines may open when memory is short, for gateways and operators.
 const CLUSTER_CONNECTIONS: usize = 64;
 /// However short memory is, a shard takes this many clients. Somebody must be able to delete keys.
 const CONNECTIONS_MIN: usize = 8;
@@ -28,7 +29,7 @@ const PROBED_BYTES_MIN: u64 = 16 << 10;
 pub(crate) struct SocketProbe<L> {
     /// The bytes that wait in the kernel, in both directions.
     pub(crate) queued_bytes: fn(&L) -> u64,
-    /// Lets closing the connection free them at once.
+    /// Makes closing the connection discard those bytes at once.
     pub(crate) discard: fn(&L),
 }
 
@@ -43,7 +44,7 @@ impl<L> Default for SocketProbe<L> {
 pub(super) struct ConnectionMemory {
     /// The connections had more than their share when they were measured.
     is_short: bool,
-    /// The bytes that they have received or were given to send since.
+    /// The bytes that the connections have received or queued for sending since that measurement.
     moved_bytes: u64,
 }
 
@@ -52,7 +53,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         self.probe = probe;
     }
 
-    /// Closes the connection of a client that does not take its bytes.
+    /// Closes a client's connection, and discards the bytes that wait in its socket.
     pub(super) fn reset(&mut self, link: L) {
         (self.probe.discard)(&link);
         self.command(HostCommand::Close(link));
@@ -78,7 +79,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         }
     }
 
-    /// Whether the memory can take another connection. The cluster's machines get some more, for gateways and operators.
+    /// Whether there is memory for another connection. The cluster's machines may open `CLUSTER_CONNECTIONS` more.
     pub(super) fn has_memory_for_client(&mut self, is_of_cluster: bool) -> bool {
         let count =
             self.shard.clients().open_count().saturating_sub(if is_of_cluster { CLUSTER_CONNECTIONS } else { 0 });
@@ -94,7 +95,8 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         }
     }
 
-    /// Measures the connections, and brings them back to their share.
+    /// Measures the memory of the connections. While the waiting bytes exceed the limit, closes the connection with the
+    /// most.
     pub(super) fn measure_connections(&mut self) {
         let (bytes_max, frees) = (self.shard.connection_bytes_max(), self.memory.is_short);
         let (mut held_bytes, mut waiting) = (0, Vec::new());
@@ -117,11 +119,12 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         }
         self.memory = ConnectionMemory { is_short: held_bytes > bytes_max, moved_bytes: 0 };
         let mut waiting_bytes: u64 = waiting.iter().map(|(bytes, _)| bytes).sum();
-        // The connections that every shard must take do not count against the data, like its stack.
+        // The buffers of the first `CONNECTIONS_MIN` connections are fixed overhead, like the shard's stack, and do not
+        // reduce the memory for data.
         let granted_bytes = (self.shard.clients().open_count().min(CONNECTIONS_MIN) * READ_BYTES_MIN) as u64;
         self.shard.set_connection_bytes(held_bytes.saturating_sub(granted_bytes), waiting_bytes);
         waiting.sort_unstable_by_key(|(bytes, id)| (*bytes, id.slot));
-        // A single connection has a bound of its own.
+        // Never close the last connection with waiting bytes: the per-connection limits bound it.
         while waiting_bytes > bytes_max
             && waiting.len() > 1
             && let Some((bytes, id)) = waiting.pop()

@@ -123,7 +123,8 @@ pub enum Notice {
     Audited(AuditEvent),
 }
 
-/// Ticks that a graceful stop waits for the marks at the end of an idle log. Writing them normally takes fewer.
+/// Ticks that a graceful stop waits for the *marks* at the end of an idle log: empty WAL batches which confirm that the
+/// earlier batches were flushed. Writing them normally takes fewer ticks.
 const MARK_TICKS: u32 = 10;
 
 /// The fixed values that a shard sends in every handshake, and its bounds.
@@ -161,7 +162,7 @@ pub struct ShardServer<D: Disk, L> {
     followed: Arc<Vec<Contact>>,
     commands: VecDeque<HostCommand<L>>,
     probe: SocketProbe<L>,
-    /// Ticks since it began to stop.
+    /// Ticks since the shard began to stop; `None` if it is not stopping.
     stopping: Option<u32>,
 }
 

@@ -83,9 +83,9 @@ pub(super) struct ClientSender<L> {
     /// The memory of the buffer that is being sent.
     lent_bytes: usize,
     unsent: Unsent,
-    /// The bytes in its receive buffer, and the memory of that buffer.
+    /// The length and the capacity of the connection's receive buffer.
     pub(super) received: (usize, usize),
-    /// What its socket held when the kernel was last asked, and what it was given since.
+    /// The bytes in the socket when the kernel was last asked, plus the bytes handed out for sending since.
     pub(super) socket_bytes: u64,
 }
 
@@ -103,7 +103,8 @@ impl<L> ClientSender<L> {
         }
     }
 
-    /// The memory of the buffer that is being sent, and of the spare one. With `frees` that one is given back first.
+    /// The capacities of the buffer that is being sent and of the spare buffer. With `frees`, the spare one is freed
+    /// first.
     pub(super) fn sending_bytes(&mut self, frees: bool) -> (usize, usize) {
         if frees {
             self.spare = Vec::new();

@@ -89,7 +89,7 @@ pub struct Reloaded {
     pub restart: Vec<String>,
 }
 
-/// In what a running node differs from its files.
+/// How a running node differs from its configuration file and its binary on disk.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Unapplied {
     /// The settings whose new values wait for a restart.
@@ -129,14 +129,14 @@ struct ShardPost {
     readings: Option<ShardReadings>,
     /// `None` while the shard loads its snapshots.
     memory: Option<MemoryUse>,
-    /// The memory that the node had left when this shard last took its share of it.
+    /// The node's free memory at the time when this shard last took its share of it.
     left_bytes: Option<i64>,
-    /// The least space on its volume with which its data can grow; `None` while the shard starts.
+    /// The least disk space that the shard needs for its data to grow; `None` while the shard starts.
     needed_bytes: Option<u64>,
     activity: Activity,
 }
 
-/// What the machine gives a node, as its host last saw it.
+/// The memory and disk space that are available to a node, as its host last measured them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Resources {
@@ -146,14 +146,14 @@ pub struct Resources {
     pub memory_limit_bytes: u64,
     /// The memory of the process that the kernel cannot take back.
     pub resident_bytes: u64,
-    /// What its cgroup is charged in addition, mostly for the buffers of sockets.
+    /// The additional memory that is charged to the process's cgroup, mostly for socket buffers.
     pub kernel_bytes: u64,
     /// For each shard: the bytes of its files, plus its share of the free space of their volume. Empty if unknown.
     pub volume_bytes: Vec<u64>,
-    /// For each shard: which volume that is, and the bytes of its files. Empty if no shards share one.
+    /// For each shard: the volume that it is on, and the bytes of its files. Empty if no shards share a volume.
     #[doc(hidden)]
     pub files: Vec<ShardFiles>,
-    /// A quota leaves less of the volume than is free.
+    /// Whether a quota limits the node to less than the volume's free space.
     pub is_under_quota: bool,
 }
 
@@ -191,7 +191,7 @@ pub struct NodeBoard {
     transitions: VecDeque<Transition>,
     reloading: Reloading,
     pub(crate) unapplied: Arc<Unapplied>,
-    /// Replaces that of every shard, once the configuration was reloaded.
+    /// The tuning from the latest reload of the configuration. It replaces the tuning of every shard.
     pub(crate) tuning: Option<Tuning>,
     /// The setting `zone`.
     #[doc(hidden)]
@@ -279,7 +279,7 @@ impl NodeBoard {
         self.users.unconfirmed.is_none()
     }
 
-    /// The epoch of the stored permissions until then, or 0.
+    /// The epoch of the permissions stored on disk; 0 if there are none, or once group 0 has supplied the permissions.
     pub(super) fn kept_access_epoch(&self) -> u64 {
         self.users.unconfirmed.as_ref().and_then(|(_, kept)| kept.as_ref()).map_or(0, |kept| kept.epoch())
     }
@@ -337,12 +337,13 @@ impl NodeBoard {
         &self.resources
     }
 
-    /// Lets the host say what the machine gives.
+    /// Mutable access to the measured resources, for the host.
     pub fn resources_mut(&mut self) -> &mut Resources {
         &mut self.resources
     }
 
-    /// Publishes the memory of a shard, and returns that of all shards.
+    /// Publishes a shard's memory use, and returns the sum over all shards. A shard that is still starting counts with
+    /// the memory that it may load.
     pub(super) fn share_memory(&mut self, shard: u16, memory: MemoryUse) -> MemoryUse {
         self.posts.get_mut(usize::from(shard)).into_iter().for_each(|post| post.memory = Some(memory));
         let promised_bytes = loadable_bytes(self.resources().memory_budget_bytes / self.posts.len().max(1) as u64);
@@ -350,8 +351,9 @@ impl NodeBoard {
         self.posts.iter().fold(MemoryUse::default(), |sum, post| sum + post.memory.unwrap_or(starting))
     }
 
-    /// A shard takes an equal share of the node's `left_bytes` until its next tick. Returns by how much the shares of the
-    /// others are larger, because they took them when more was left. They may have spent that without posting it yet.
+    /// Records that a shard takes an equal share of the node's free memory, `left_bytes`, until its next tick. Returns
+    /// the total by which the other shards' shares exceed that share, because they were taken when more memory was
+    /// free. The other shards may have spent this excess without publishing it yet.
     pub(super) fn take_share(&mut self, shard: u16, left_bytes: i64) -> u64 {
         self.posts.get_mut(usize::from(shard)).into_iter().for_each(|post| post.left_bytes = Some(left_bytes));
         let earlier = self.posts.iter().filter_map(|post| post.left_bytes);
@@ -442,7 +444,7 @@ impl NodeBoard {
         self.posts.iter().filter_map(|post| post.sample.clone()).collect()
     }
 
-    /// What [`Self::samples`] has no fields for.
+    /// The latest readings of each shard: the metrics for which [`Self::samples`] has no fields.
     pub(crate) fn readings(&self) -> Vec<ShardReadings> {
         self.posts.iter().filter_map(|post| post.readings.clone()).collect()
     }

@@ -158,7 +158,7 @@ impl<D: Disk> Shard<D> {
         self.control.refused_by.extend(self.settings.topology.node(by).map(|_| by));
     }
 
-    /// Records whether a link to a node has failed because that runs with other shared settings.
+    /// Records whether linking to `node` has failed because its shared settings differ from this node's.
     pub(crate) fn note_unlinked(&mut self, node: NodeId, differs: bool) {
         let differing = &mut self.control.lead.differing;
         differing.remove(&node);

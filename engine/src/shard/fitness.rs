@@ -7,7 +7,9 @@
 //!   fit ── far slower than two peers for three seconds, drained, or a stuck log ──> it hands its groups over, and gets none
 //! ```
 //! Invariant: only a comparison makes a shard slow. So a cluster that is evenly slow, evenly distant or merely busy keeps
-//! its leaders. `ports/peer_table/standings.rs` keeps a node waiting after its trouble has ended.
+//! its leaders. `ports/peer_table/standings.rs` withholds groups from a node for a while after its trouble has ended.
+//!
+//! A shard's *standing* is the message in which it reports its round trips and troubles to a peer.
 
 use std::collections::BTreeMap;
 
@@ -19,13 +21,13 @@ use super::port::FitnessPort;
 use super::rules::{self, WriteCost};
 use crate::group::Group;
 
-/// Report intervals in a row in which a shard must be slower than its peers.
+/// A shard counts as slow after it has been slower than its peers for this many consecutive report intervals.
 const SLOW_REPORTS: u32 = 3;
 /// Report intervals for which a shard must have free space again after its disk was full.
 const FULL_REPORTS: u32 = 5;
 /// The round trips that are measured in a report interval.
 const TRIPS_PER_REPORT: u64 = 4;
-/// A shard that logs this much in a report interval may fill its links itself, so its round trips prove nothing.
+/// A shard that logs this many bytes in a report interval may saturate its own links, so its round trips are ignored.
 const BUSY_BYTES: u64 = 8 << 20;
 
 /// The speed of a shard's disk and network.
@@ -37,13 +39,15 @@ pub(super) struct Fitness {
     flushes: (u64, u64),
     /// The bytes that the log had written when the interval began.
     written_bytes: u64,
-    /// What it was in the last interval.
+    /// The cost of a write, as measured in the last interval.
     cost: WriteCost,
+    /// Consecutive report intervals in which this shard was clearly slower than two peers.
     slow_reports: u32,
+    /// The remaining report intervals for which this shard stays unfit after it was full.
     full_reports: u32,
-    /// The tick until which round trips prove nothing, because this shard has filled a link itself.
+    /// Round trips are ignored until this tick, because this shard has saturated a link itself.
     busy_until: u64,
-    /// By group and commit index: the report intervals in a row in which its leader here was blocked.
+    /// For each blocked leader, by group and commit index: the consecutive report intervals in which it was blocked.
     blocked_reports: BTreeMap<(GroupId, Index), u32>,
     /// Whether the shard should be given groups to lead.
     is_fit: bool,
@@ -66,8 +70,8 @@ impl Fitness {
         Some(now_us - began_us)
     }
 
-    /// The disk is full, or writes have waited long for memory. The shard stays unfit for a while, or nodes that are all
-    /// nearly full would pass the groups around.
+    /// Marks the shard as unfit, because its disk is full or writes have waited long for memory. It stays unfit for a
+    /// while. Otherwise nodes that are all nearly full would keep passing the groups around.
     pub(super) fn on_full(&mut self) {
         self.full_reports = FULL_REPORTS;
         self.is_fit = false;
@@ -83,7 +87,7 @@ impl Fitness {
         self.slow_reports >= SLOW_REPORTS
     }
 
-    /// Whether it is slow, and more by its disk than by its network.
+    /// Whether the shard is slow, and its disk contributes more to that than its network.
     pub(super) fn is_disk_slow(&self) -> bool {
         self.is_slow() && self.cost.flush_us > self.cost.quorum_us
     }
@@ -105,7 +109,7 @@ impl Fitness {
             self.busy_until = shard.ticks + shard.settings.reports(SLOW_REPORTS.into());
         }
         let consensus = &shard.settings.consensus;
-        // With the heartbeats, so that an idle shard wakes its peers no more often.
+        // Ask in the same ticks as the heartbeats, so that an idle shard causes no extra wake-ups on its peers.
         let heartbeat_ticks = u64::from(consensus.heartbeat_ticks);
         let period = (shard.settings.reports(1) / TRIPS_PER_REPORT / heartbeat_ticks).max(1) * heartbeat_ticks;
         if !shard.ticks.is_multiple_of(period) {
@@ -145,7 +149,7 @@ impl Fitness {
         let mut trips_us: Vec<u64> =
             shard.settings.others().map(|node| if is_older(node) { 0 } else { peers.table.trip_us(node) }).collect();
         trips_us.sort_unstable();
-        // With this node, so many others are a majority.
+        // The number of peers that form a majority together with this node.
         let needed = trips_us.len().div_ceil(2);
         let is_busy = flushed_bytes >= BUSY_BYTES || shard.ticks < self.busy_until;
         let quorum_us = trips_us[..needed].last().copied().filter(|_| !is_busy).map_or(0, |us| us.max(1));
@@ -167,6 +171,8 @@ impl Fitness {
         self.slow_reports = if is_slower { self.slow_reports.saturating_add(1) } else { 0 };
         self.full_reports = self.full_reports.saturating_sub(1);
 
+        // A replica that is still applying its backlog makes the shard unfit. Except just after the start, a replica
+        // without a leader does not count.
         let is_young = shard.ticks <= u64::from(SLOW_REPORTS * shard.settings.report_ticks);
         let applies =
             shard.groups.iter().any(|group| !group.state.is_serving() && (is_young || group.core().leader().is_some()));
@@ -209,10 +215,11 @@ impl Fitness {
     }
 }
 
-/// Whether a leader can commit only with voters that it does not reach, because others are full, stalled or under repair.
+/// Whether a leader is *blocked*: it could commit only with voters that it cannot reach, because other voters are full,
+/// stalled or under repair.
 ///
-/// Full ones answer heartbeats, so Raft keeps the leader, although a successor might reach a majority with space. A voter that
-/// merely lags is no reason: each new leader would send it its snapshot from the beginning.
+/// Full voters still answer heartbeats, so Raft keeps the leader, although a successor might reach a majority that has
+/// space. A voter that merely lags does not count as blocking: each new leader would restart its snapshot transfer.
 fn is_blocked<D: Disk>(core: &RaftCore, shard: &FitnessPort<'_, D>) -> bool {
     let (peers, me, members) = (&*shard.peers, shard.settings.node, core.membership());
     let stall_us = u64::from(shard.settings.live.disk_stall_ticks) * shard.settings.consensus.tick_us;

@@ -149,11 +149,12 @@ impl Groups {
         self.open
     }
 
-    /// When the first read round in flight is late.
+    /// The earliest time at which a read round in flight counts as late.
     pub(crate) fn read_deadline_us(&self) -> Option<u64> {
         self.busy.iter().filter_map(|position| self.cells[*position].replica.as_ref()?.read_deadline_us()).min()
     }
 
+    /// Updates the sum of pending writes with the current count of the replica at `position`.
     fn count(&mut self, position: usize) {
         let found = &mut self.cells[position];
         let now = found.replica.as_ref().map_or(Open::NONE, |replica| replica.writes.open());

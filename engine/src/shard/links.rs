@@ -47,13 +47,14 @@ impl LinkWatch {
     pub(super) fn tick<D: Disk>(&mut self, shard: &mut ShardPort<'_, D>) {
         if shard.ticks.is_multiple_of(shard.settings.consensus.heartbeat_ticks.into()) {
             for node in self.sending.drain(..).filter(|node| !self.heard.contains(node)) {
-                // Only a leader has long frames to send, and heartbeats that end the excuse.
+                // Excuse only a leader's silence: only a leader sends long frames, and heartbeats that end the excuse.
                 if !led_by(node, shard).is_empty() {
                     shard.groups.for_each(|group| group.excuse_silence(node, shard.io));
                 }
             }
             self.heard.clear();
         }
+        // Over a full link, only every `RESEND_FACTOR`-th tick counts toward resending entries.
         if !shard.ticks.is_multiple_of(RESEND_FACTOR) {
             for node in shard.io.peers.with_full_links() {
                 shard.groups.for_each_awake(|group| {
@@ -63,21 +64,22 @@ impl LinkWatch {
                 });
             }
         }
-        // A peer that did not know this node yet has dropped the first waiver.
+        // Repeat the waiver of leases, because a peer that did not know this node yet has dropped the first one.
         if shard.settings.is_report_due(shard.ticks) {
             shard.settings.others().for_each(|node| waive_leases(node, shard));
         }
     }
 }
 
-/// Notifies `node` that its followers need promise no lease, if that is so.
+/// Notifies `node` that its followers need not promise leases, if this node uses none (a drift of 100 percent).
 pub(super) fn waive_leases<D: Disk>(node: NodeId, shard: &mut ShardPort<'_, D>) {
     if shard.settings.consensus.lease_drift_percent == 100 {
         shard.io.peers.send_since(NO_LEASES_SINCE, node, append_no_leases);
     }
 }
 
-/// The links of `node` have closed, and its port refuses connections.
+/// Replaces the leaders on `node`, whose links have closed and whose port refuses connections, unless this shard has
+/// promised them a lease.
 pub(super) fn on_ended<D: Disk>(node: NodeId, shard: &mut ShardPort<'_, D>) {
     if shard.io.peers.promise(node).is_none_or(|promise| promise.binds(shard.io.now_us)) {
         return;

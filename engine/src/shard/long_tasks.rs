@@ -9,7 +9,7 @@ use super::port::port;
 use crate::background::{Pace, Served, Task};
 use crate::group::Group;
 
-/// Stands for the shard in the offers of its own tasks.
+/// A placeholder group id for the tasks that belong to the whole shard.
 const SHARD: GroupId = GroupId(0);
 
 impl<D: Disk> Shard<D> {
@@ -29,7 +29,8 @@ impl<D: Disk> Shard<D> {
         }
     }
 
-    /// The groups have made their offers in their turns. `leads_round`: entries of this shard wait for their commit.
+    /// Runs slices (short pieces) of the long tasks that the groups have offered in this turn. `leads_round` says
+    /// whether entries proposed by this shard wait for their commit.
     #[inline]
     pub(super) fn run_long_tasks(&mut self, leads_round: bool) {
         let wal = &self.io.storage.wal;
@@ -55,7 +56,7 @@ impl<D: Disk> Shard<D> {
         self.io.more_work |= self.io.background.end_turn(self.io.now_us);
     }
 
-    /// Whether it applies its log from the disk, while other nodes can serve the clients without it.
+    /// Whether this shard is replaying its log from disk, while the other nodes can serve all its groups without it.
     pub(crate) fn replays_in_background(&self) -> bool {
         let can_spare_it = |group: &Group| {
             let voters = group.core().membership().voters();

@@ -112,7 +112,7 @@ pub struct Shard<D: Disk> {
     /// Only for the status: how the host does its I/O, and what its machine withholds.
     pub(crate) io_backend: &'static str,
     pub(crate) caveats: Vec<String>,
-    /// Only for refusals: where the first shard of the node listens.
+    /// Only for the texts of refusals: the address on which the node's first shard listens.
     pub(crate) listen_address: String,
     /// Only for the status: the connections whose clients do not follow a change of the number of shards.
     pub(crate) old_clients: u64,
@@ -124,7 +124,7 @@ impl<D: Disk> Shard<D> {
     pub(crate) fn new(settings: ShardSettings, groups: Groups, mut wal: Wal<D>, disk: D) -> Self {
         wal.repeat_refused_writes();
         let live = &settings.live;
-        // A client's watch asks for each group on its own.
+        // A client's watch is registered in each group separately, so the limit is multiplied by the number of groups.
         let groups_here = (u32::from(settings.shard)..settings.groups).step_by(settings.shards.max(1).into()).count();
         let watches_max = settings.watches.watches_max * groups_here;
         let clients = Clients::new(live.connections_max, live.reply_bytes_max, watches_max);
@@ -194,7 +194,7 @@ impl<D: Disk> Shard<D> {
         self.io.storage.fatal()
     }
 
-    /// Ticks since it was made.
+    /// Ticks since the shard was created.
     #[must_use]
     pub fn ticks(&self) -> u64 {
         self.ticks
@@ -232,7 +232,7 @@ impl<D: Disk> Shard<D> {
         self.buffers.held_bytes()
     }
 
-    /// Takes the memory that the client connections have, and the bytes that wait in them.
+    /// Records the memory that the client connections use, and the bytes that wait in them.
     pub(crate) fn set_connection_bytes(&mut self, held_bytes: u64, waiting_bytes: u64) {
         self.resources.set_connection_bytes(held_bytes, waiting_bytes);
     }
@@ -260,7 +260,8 @@ impl<D: Disk> Shard<D> {
         self.io.clients.send_late();
         self.run_redis(Redis::tick);
         self.io.storage.wal.tick(&mut self.io.storage.disk);
-        // What the note calls committed was applied too, so a start knows that the memory has held it.
+        // Record in `wal.reach` only applied entries as committed. The next start then knows that they have fitted into
+        // memory.
         let unapplied = self.groups.iter().map(|group| (group.id().0, group.state.last_applied() + 1));
         self.io.storage.wal.note_reach(self.stopping, unapplied, &mut self.io.storage.disk);
         self.watch_disk();
@@ -306,7 +307,8 @@ impl<D: Disk> Shard<D> {
         }
     }
 
-    /// Such a leader cannot hand over in the usual way, which waits for its entries to be committed.
+    /// Makes leaders step down that cannot commit with the voters that they reach (`fitness.rs`). A normal handover is
+    /// not possible, because it waits for the leader's entries to be committed.
     fn step_down_if_blocked(&mut self) {
         for group in self.fitness.blocked_groups(&port!(self).for_fitness()) {
             if let Some(group) = self.groups.get_mut(group) {
@@ -417,7 +419,7 @@ impl<D: Disk> Shard<D> {
                 group.on_log_read(owner, read.ticket, &[], &mut self.io);
             }
             (Ok(_), ..) => {}
-            // The state has what the follower lacks, so it gets a snapshot.
+            // The unreadable entry is already applied, so the follower can get a snapshot instead.
             (Err(error), Some(group), Some(ReadOwner::Follower(node)))
                 if unread_index(read, error) <= group.state.last_applied() =>
             {
@@ -445,7 +447,8 @@ impl<D: Disk> Shard<D> {
         let (open, can_flush) = (self.groups.open_writes(), self.io.storage.wal.can_submit());
         let plan = self.io.rounds.plan(self.io.now_us, open, can_flush);
         self.io.more_work |= plan.flushes_first;
-        // The rounds that fences begin meanwhile do not put off this deadline, for which the other groups wait.
+        // Keep the read deadline until it has passed or no read round is in flight. Read rounds that fences
+        // (`group/writes.rs`) start meanwhile must not postpone it, because other groups wait for it.
         self.io
             .read_deadline_us
             .take_if(|due_us| *due_us <= self.io.now_us || self.groups.read_deadline_us().is_none());
@@ -514,7 +517,7 @@ impl<D: Disk> Shard<D> {
     }
 }
 
-/// The first entry that a failed read is known not to have got.
+/// The first entry that a failed read is known to have missed.
 fn unread_index(read: &ReadDone, error: &ReadError) -> u64 {
     if let ReadError::Damaged { index, .. } = error { *index } else { read.first_index }
 }

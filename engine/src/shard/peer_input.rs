@@ -78,7 +78,7 @@ impl<D: Disk> Shard<D> {
             }
             Tagged::Health(report) => self.resources.on_report(from, report, shard),
             Tagged::StateSizes(sizes) => self.resources.on_sizes(from, sizes, shard),
-            // A new node may stand in for one that has lost its data, so it is no witness.
+            // A new node may be replacing one that has lost its data, so a repair must not rely on its answer.
             Tagged::RepairQuestion(_) if self.founding.is_newcomer() => {}
             Tagged::RepairQuestion(question) => self.repair.on_question(from, question, shard),
             Tagged::RepairAnswer(answer) => self.repair.on_answer(from, answer, shard)?,

@@ -13,7 +13,7 @@ use crate::ports::storage::Storage;
 use crate::ports::warnings::Warnings;
 use crate::rounds::Rounds;
 
-/// The widest port: driving a replica takes all of `Io`. Through a shared reference it changes nothing.
+/// The widest port, with all of `Io`, which running a replica needs. A shared reference to it is read-only.
 pub(super) struct ShardPort<'a, D: Disk> {
     pub(super) settings: &'a ShardSettings,
     pub(super) groups: &'a mut Groups,

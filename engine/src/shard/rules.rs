@@ -62,17 +62,18 @@ pub(crate) fn vote_floor_after_drop(last: EntryId, proof: EntryId) -> Option<Ent
     (last <= proof).then_some(proof)
 }
 
-/// What a write waits for if a shard leads.
+/// The time that a write would take if a shard were the leader.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct WriteCost {
+    /// The round-trip time to a majority.
     pub(crate) quorum_us: u64,
     pub(crate) flush_us: u64,
-    /// The load under which the flushes were timed.
+    /// The bytes written in the interval in which the flushes were timed.
     pub(crate) flushed_bytes: u64,
 }
 
-/// A peer is clearly faster if a write there takes a quarter of the time and 25 ms less. Flushes count only if the peer
-/// writes about as much.
+/// A peer is clearly faster if a write here takes more than four times as long as there, plus 25 ms. Flush times are
+/// compared only if the peer writes more than half as many bytes as this shard.
 #[inline]
 pub(crate) fn is_clearly_faster(peer: &WriteCost, own: &WriteCost) -> bool {
     let counts_flushes = peer.flushed_bytes > own.flushed_bytes / 2;
@@ -85,7 +86,7 @@ pub(crate) fn round_is_complete(answered: usize, others: usize) -> bool {
     answered == others
 }
 
-/// An answer bounds only what was promised before its question.
+/// Only an answer to the current question counts: an earlier answer may miss votes and entries that came after it.
 pub(crate) fn answer_counts(answered: RepairQuestion, asked: RepairQuestion) -> bool {
     answered == asked
 }
@@ -115,18 +116,20 @@ pub(crate) fn frees_damaged_log(is_disk_full: bool, capacity: &Capacity) -> bool
     is_disk_full || capacity.lacks_space()
 }
 
-/// A node takes newer users from any peer. After a start it knows none, and believes only a peer that is up to date.
+/// Whether a node adopts the users in a peer's bulletin. It takes newer users from any peer. After a start it knows no
+/// users (version 0), and then trusts only a peer that is up to date.
 pub(crate) fn takes_users(own_version: u64, bulletin: &Bulletin) -> bool {
     bulletin.users_version > own_version && (own_version > 0 || bulletin.is_current)
 }
 
-/// A node restarts by itself for the number of shards on which its cluster has settled, unless this start has tried that.
+/// Whether a node restarts itself to adopt the number of shards on which its cluster has `settled`. It does not if the
+/// current start has already `tried` that number.
 pub(crate) fn restarts_for(settled: u16, own: u16, tried: u16) -> bool {
     settled != own && settled != tried
 }
 
-/// Load delays a Redis command, because its client would repeat a refused one out of order. Only a wait for space ends:
-/// after four election timeouts, which is enough for another node to take over.
+/// Whether a Redis command keeps waiting under load. It is not refused, because its client would repeat it out of
+/// order. Only a wait for space times out, after four election timeouts, which is enough for another node to take over.
 pub(crate) fn waits_under_load(lacks_space: bool, waited_ticks: u64, election_ticks: u32) -> bool {
     !lacks_space || waited_ticks < 4 * u64::from(election_ticks)
 }

@@ -16,10 +16,11 @@ use super::port::ScrubPort;
 use crate::ports::storage::{FileOwner, Storage};
 use crate::snapshot::FileLoader;
 
+/// The size of one read.
 const READ_BYTES: usize = 256 << 10;
 /// The pause after a read, as a multiple of its duration.
 const PAUSE_FACTOR: u64 = 19;
-/// A read that met a stall says nothing about the cost of the next one.
+/// Limit on the pause, because a read that met a disk stall says nothing about the cost of the next one.
 const PAUSE_US_MAX: u64 = 5_000_000;
 /// After a snapshot has failed, the next pass begins this many times sooner.
 const HASTE_FACTOR: u64 = 60;
@@ -36,7 +37,7 @@ struct FileCheck {
 }
 
 impl FileCheck {
-    /// Whether the log still needs this file, and it is not known to be damaged.
+    /// Whether the file is worth checking: the log still needs it, and it is not known to be damaged.
     fn matters<D: Disk>(&self, Storage { wal, .. }: &Storage<D>) -> bool {
         wal.continued_marks(self.name.group).contains(&self.mark)
             && wal.damaged_snapshots().all(|name| name != self.name)
@@ -48,11 +49,12 @@ impl FileCheck {
 pub(super) struct Scrub {
     /// The ticks from the end of one pass to the beginning of the next; 0 if there are none.
     pub(super) interval_ticks: u64,
-    /// The snapshots that this pass has left, the next one last. The log follows them. `None` between passes.
+    /// The snapshots that this pass has yet to check, the next one last. The log is checked after them. `None` between
+    /// passes.
     left: Option<Vec<(u32, SnapshotMark)>>,
     check: Option<Box<FileCheck>>,
     ended_tick: u64,
-    /// The start has skipped a snapshot, so the first pass begins at once.
+    /// A snapshot was skipped at startup, so the first pass begins at once.
     pub(super) is_urgent: bool,
     /// The number of failed snapshots when the last pass began.
     failures: u64,
@@ -71,14 +73,15 @@ impl Scrub {
             self.found(&problem, shard);
         }
         self.heal(shard);
-        // A snapshot that could not be sent may be damaged, and a follower waits for it.
+        // Scrub sooner after a failure: a snapshot that could not be sent may be damaged, and a follower waits for it.
         let (failures, wal) = (shard.counters.snapshots_failed, &mut shard.storage.wal);
         let interval_ticks = self.interval_ticks / if failures > self.failures { HASTE_FACTOR } else { 1 };
         let is_due = std::mem::take(&mut self.is_urgent) || shard.ticks - self.ended_tick >= interval_ticks;
         if self.left.is_none() && self.interval_ticks > 0 && is_due {
             let mut left = Vec::new();
             for group in shard.groups.iter() {
-                // A start forgets how far the log was cut, so it may continue an older snapshot that was removed then.
+                // Skip older snapshots whose files are gone. A restart forgets how far the log was cut, so the log may
+                // still refer to a snapshot that was removed by that cut.
                 let (id, marks) = (group.id().0, wal.continued_marks(group.id().0));
                 let is_kept = |mark: &&SnapshotMark| marks.last() == Some(mark) || group.snapshots.has_file(mark.index);
                 left.extend(marks.iter().filter(is_kept).map(|mark| (id, *mark)));
@@ -90,7 +93,7 @@ impl Scrub {
         self.may_read = self.left.is_some() && self.began_us.is_none() && shard.now_us >= self.pause_until_us;
     }
 
-    /// Begins the next read, and returns its work.
+    /// Begins the next read. Returns the bytes of work to charge for it.
     pub(super) fn slice<D: Disk>(&mut self, shard: &mut ScrubPort<'_, D>) -> u64 {
         debug_assert!(self.may_read && self.began_us.is_none(), "one read begins per tick, after the last has ended");
         self.may_read = false;
@@ -125,7 +128,7 @@ impl Scrub {
         READ_BYTES as u64
     }
 
-    /// Takes a piece of a snapshot.
+    /// Checks a piece of a snapshot that was read.
     pub(super) fn on_read<D: Disk>(&mut self, done: &SnapshotDone<D::Buffer>, shard: &mut ScrubPort<'_, D>) {
         let Some(mut check) = self.check.take().filter(|check| check.matters(&*shard.storage)) else { return };
         check.is_reading = false;
@@ -147,7 +150,7 @@ impl Scrub {
         self.found(&format!("{}: {problem}", check.name), shard);
     }
 
-    /// After every completion of the disk: begins the pause if it was the scrub's.
+    /// Called after every disk completion. Begins the pause if the scrub's read has completed.
     pub(super) fn on_completion<D: Disk>(&mut self, storage: &Storage<D>, now_us: u64) {
         let has_ended =
             |_: &mut u64| !storage.wal.is_scrubbing() && !self.check.as_ref().is_some_and(|check| check.is_reading);

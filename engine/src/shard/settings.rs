@@ -133,13 +133,13 @@ impl ShardSettings {
     }
 }
 
-/// Long enough for the links to come up.
+/// The default of `first_election_ticks`: long enough for the links to come up.
 pub const FIRST_ELECTION_TICKS: u32 = 8;
 
 /// Limits on watches and their history.
 #[derive(Clone, Copy, Debug)]
 pub struct WatchSettings {
-    /// Watches of all clients of a shard at once. One that covers all groups of the shard counts once.
+    /// Limit on the watches of all clients of a shard. A watch that covers all groups of the shard counts once.
     pub watches_max: usize,
     /// Bytes of the latest changes kept in a shard; each group has an equal part.
     pub ring_bytes: usize,

@@ -43,7 +43,7 @@ impl Save {
     }
 }
 
-/// What this process has written, and what follows from that.
+/// What this process has written to the data directory, and whether the node must restart because of it.
 #[derive(Clone, Debug, Default)]
 pub(in crate::shard) struct Saved {
     pub(in crate::shard) is_drained: bool,
@@ -53,7 +53,8 @@ pub(in crate::shard) struct Saved {
     topology: Option<Arc<Topology>>,
     /// The number of shards that the topology wanted at the start.
     tried_shards: u16,
-    /// The newest epoch in which, by the word of a peer with other shards, no change of their number was under way.
+    /// The newest topology epoch in which, according to a peer with a different number of shards, no change of that
+    /// number was in progress.
     pub(in crate::shard) settled_epoch: Option<u64>,
     can_restart: bool,
     is_restarting: bool,
@@ -72,7 +73,8 @@ impl Saved {
 
 #[doc(hidden)]
 impl NodeBoard {
-    /// Says what the data directory has of a drain and a budget, and whether the host can start the node again.
+    /// Sets the drain state and the memory budget that were read from the data directory, and whether the host can
+    /// restart the node.
     pub fn start_as(&mut self, is_drained: bool, budget_bytes: u64, can_restart: bool) {
         self.is_drained = is_drained;
         self.saved.is_drained = is_drained;
@@ -102,7 +104,7 @@ impl NodeBoard {
         [instances.or(admission), drain, users, topology, budget].into_iter().flatten().collect()
     }
 
-    /// The file is durable.
+    /// Records that the file is durable.
     pub fn on_saved(&mut self, save: Save) {
         match save {
             Save::Instances(kept) => self.introductions.kept(&kept),
@@ -114,7 +116,7 @@ impl NodeBoard {
         }
     }
 
-    /// Stops a node whose cluster has ended a change of the number of shards without it. Its next start follows.
+    /// Stops the node for a restart, if the cluster has finished changing the number of shards without it.
     pub(in crate::shard) fn restart_if_left_behind(&mut self) {
         let Some(saved) = self.saved.topology.as_ref().filter(|_| self.saved.can_restart) else { return };
         if self.saved.settled_epoch == Some(saved.epoch())

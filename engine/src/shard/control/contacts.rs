@@ -19,7 +19,8 @@ use ringraft_raft::NodeId;
 
 use crate::topology::{NODES_MAX, Topology};
 
-/// All nodes may have been replaced while this one was away.
+/// Limit on contacts. It is twice the size of a cluster, because all nodes may have been replaced while this one was
+/// away.
 const CONTACTS_MAX: usize = 2 * NODES_MAX;
 
 /// Addresses of one node.
@@ -63,7 +64,7 @@ impl PeerTopologies {
         }
     }
 
-    /// The newest one.
+    /// The reported topology with the highest epoch.
     pub(super) fn newest(&self) -> Option<&Topology> {
         self.topologies.values().map(|(_, topology)| topology).max_by_key(|topology| topology.epoch())
     }

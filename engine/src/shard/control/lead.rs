@@ -48,8 +48,8 @@ const WRITE_REPORTS: u64 = 4;
 /// Timeout for an operator's change, in report intervals.
 const CHANGE_REPORTS: u64 = 10;
 
-/// For this many report intervals, the end of a change of the number of shards waits for a node with another number to
-/// turn out stopped. Each node is dialed again within that time.
+/// For this many report intervals, a request to end a change of the number of shards waits to see whether a node with a
+/// different number has stopped. Every node is dialed again within that time.
 const DIFFERING_REPORTS: u64 = 2;
 
 /// Limit on pending operator changes.
@@ -108,7 +108,8 @@ pub(in crate::shard) struct Lead {
     read_at: u64,
     changes: VecDeque<PendingChange>,
     write: Option<TopologyWrite>,
-    /// At its last plan, this leader found the cluster fit for a change of the number of shards, or else why not.
+    /// Whether the cluster was healthy enough to change the number of shards at this leader's last plan. The error says
+    /// why not.
     fitness: Option<Result<(), String>>,
     /// The nodes that ran with other shared settings, such as `shards`, at the last attempt to link.
     pub(in crate::shard) differing: BTreeSet<NodeId>,
@@ -302,7 +303,8 @@ impl Lead {
         let reported = gossip.zones().chain([(shard.settings.node, board.zone.as_str())]);
         let zones: BTreeMap<NodeId, &str> = reported.collect();
         warn_of_doubts(topology, &zones, &alive, &mut shard.io.warnings);
-        // The first zones count together: a part of them would move groups to nodes whose zone is only not known yet.
+        // Record the first zones only when every node has reported one. With only some of them, groups would move to
+        // nodes whose zone is merely not known yet.
         let is_whole = |next: &Topology| next.nodes().iter().all(|node| next.zone(node.id).is_some());
         let zoned = topology
             .with_zones(zones.into_iter())
@@ -333,7 +335,7 @@ impl Lead {
     }
 }
 
-/// Warns of addresses and zones that cannot mean what they say, by whatever way they came into the cluster.
+/// Warns of wildcard addresses and of zones that look mistaken, however they came into the cluster.
 fn warn_of_doubts(topology: &Topology, zones: &BTreeMap<NodeId, &str>, alive: &[LiveNode], warnings: &mut Warnings) {
     let nodes = topology.nodes();
     if nodes.len() > 1

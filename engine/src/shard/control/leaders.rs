@@ -67,7 +67,7 @@ impl Leaders {
         wire::Topology { epoch, groups: settings.groups, shards: settings.shards, nodes, leaders }
     }
 
-    /// A link has come up. One that flaps brings no news.
+    /// Records that a link has come up. The wait for reports starts again, unless the link is merely flapping.
     pub(super) fn on_link(&mut self, is_first: bool, ticks: u64, settings: &ShardSettings) {
         if is_first || ticks >= self.linked_at + settings.reports(EXPIRY_REPORTS) {
             self.awaits_since = ticks;

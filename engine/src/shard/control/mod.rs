@@ -85,7 +85,7 @@ pub(super) struct Control {
 }
 
 impl Control {
-    /// Takes what the node's other shards have found out.
+    /// Copies the state that the node's other shards have published on the board.
     pub(super) fn read_board(&mut self, board: &NodeBoard) {
         self.leaders.known = Arc::clone(board.known());
         self.services = Arc::clone(board.services());
@@ -138,7 +138,8 @@ impl Control {
         Some(self.contacts.iter().map(|contact| contact.node).collect())
     }
 
-    /// A minority may be wrong or impostors, so it takes a majority of the other nodes to convince this one.
+    /// Whether this node was removed, according to the topology or to a majority of the other nodes. A minority is not
+    /// enough, because it may be wrong or consist of impostors.
     pub(super) fn is_removed(&self, settings: &ShardSettings) -> bool {
         let refused = settings.others().filter(|node| self.refused_by.contains(node));
         settings.topology.removed().binary_search(&settings.node.0).is_ok()

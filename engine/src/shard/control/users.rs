@@ -62,7 +62,8 @@ pub(in crate::shard) struct ShardUsers {
     received: Option<Vec<u8>>,
     /// The epoch of the users in the data directory at the start.
     kept_epoch: u64,
-    /// The number of removed nodes, and whether `newest` was in doubt, when the permissions were last published.
+    /// When the permissions were last published: the number of removed nodes, and whether `newest` may have been
+    /// outdated.
     published: Option<(usize, bool)>,
     /// The replica of group 0 follows a leader.
     is_current: bool,
@@ -103,7 +104,8 @@ impl ShardUsers {
                 self.take(text.map_or_else(Access::default, |text| Access::read(text, cluster)));
             }
         }
-        // A leader of an older release does not send its users.
+        // The users may be outdated if the local replica lacks memory or disk space, and so cannot follow its leader,
+        // while that leader runs an older release, which sends no bulletins with its users.
         let leader = replica
             .filter(|replica| {
                 replica.state.memory.starved_ticks() > 0
@@ -125,7 +127,8 @@ impl ShardUsers {
         }
     }
 
-    /// Goes by a document unless it is an older one. One that cannot be read has no epoch, and admits no user.
+    /// Adopts a document of users unless it is outdated. An unreadable document, which has no epoch and admits no user,
+    /// is always adopted.
     fn take(&mut self, access: Access) {
         let is_unreadable = access.epoch() == 0 && access.is_enforced();
         if access.epoch() >= self.version || is_unreadable {
@@ -141,7 +144,7 @@ impl ShardUsers {
         Bulletin { users_version: self.version, is_current: self.is_current, users, topology: Vec::new() }
     }
 
-    /// Takes the document of a peer, if that is better than what this node knows.
+    /// Keeps a peer's document of users for the next tick, if it is newer than what this node knows.
     pub(in crate::shard) fn learn(&mut self, bulletin: &Bulletin) {
         if !bulletin.users.is_empty()
             && bulletin.users_version > self.kept_epoch
@@ -151,7 +154,7 @@ impl ShardUsers {
         }
     }
 
-    /// Takes the bulletin of a linked peer, and sends it the document if it needs that.
+    /// Handles the bulletin of a linked peer, and sends this node's document if the peer needs it.
     pub(in crate::shard) fn on_bulletin(&mut self, from: NodeId, bulletin: &Bulletin, peers: &mut Peers) {
         self.learn(bulletin);
         if rules::takes_users(bulletin.users_version, &self.bulletin(false)) {

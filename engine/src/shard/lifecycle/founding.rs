@@ -46,7 +46,7 @@ impl Founding {
         }
     }
 
-    /// Brand-new groups need not wait for a timeout.
+    /// Starts the first election of each brand-new group that this node should lead, without waiting for a timeout.
     pub(in crate::shard) fn first_elections<D: Disk>(&self, shard: &mut ShardPort<'_, D>) {
         if shard.ticks != self.elections_tick {
             return;

@@ -1,15 +1,16 @@
 //! Keeps a node whose disk was lost or wiped from coming back under its old id.
 //!
-//! Such a node has forgotten its acknowledgements and votes, and looks like a node that never ran. Two rules keep it
-//! out. They are checked once per link between nodes:
+//! Such a node has forgotten its acknowledgements and votes, and looks like a node that never ran. Only its *instance*
+//! differs: the random number that identifies a data directory. Two rules keep it out. They are checked once per link
+//! between nodes:
 //! 1. A node that accepts its first link from a peer stores the instance of the peer's data directory. From then on it
 //!    refuses every other instance of that peer. It answers a new founder only when the instance is durable.
 //! 2. A new founder does not vote, campaign or acknowledge until enough of the other founders have admitted it: two of
 //!    two, two of three, three of four, four of five, five of six.
 //!
-//! So that many nodes know the instance of every founder that ever participated. With an empty disk, the founder needs
-//! the same number of admissions again. One of those nodes knows its old instance, even if the cluster loses as many
-//! disks at once as it can tolerate.
+//! As a result, that many nodes know the instance of every founder that ever participated. With an empty disk, the
+//! founder needs the same number of admissions again. At least one of the nodes that it asks knows its old instance,
+//! even if the cluster loses as many disks at once as it can tolerate.
 //!
 //! The instance of a node that joined is in the topology. A node whose directory was created under protocol 3, without these
 //! rules, admits no new founder, because that founder may have run before.
@@ -170,13 +171,15 @@ impl Introductions {
     pub fn missing(&self) -> Vec<u64> {
         let Some(Newcomer { other_founders, let_in_by, .. }) = &self.newcomer else { return Vec::new() };
         let others = other_founders.len();
+        // About three quarters of the other founders must admit this node; the top of this file lists the numbers.
         if 2 * let_in_by.len() >= others + others / 2 {
             return Vec::new();
         }
         other_founders.difference(let_in_by).copied().collect()
     }
 
-    /// The founders that this node would need again after a crash: those that are missing, or else all, until it participates.
+    /// The founders that this newcomer waits for, for the status: the missing ones, or all others while its admission
+    /// is not durable yet. Empty once it participates.
     pub(crate) fn awaited(&self) -> Vec<u64> {
         match (&self.newcomer, self.missing()) {
             (Some(newcomer), missing) if missing.is_empty() => newcomer.other_founders.iter().copied().collect(),

@@ -74,7 +74,9 @@ pub(in crate::shard) fn make_group(
         core.restarted();
     }
     debug_assert!(core.role() == Role::Follower, "a replica restarts as a follower");
-    // A leader's snapshot may never have been loaded, and an older one was not held beside today's other states.
+    // `held` is the index up to which the state is known to have fitted into memory before this start. It is unknown
+    // for a leader's snapshot, which may never have been loaded, and for an older snapshot, which was not in memory
+    // together with the current states of the other groups.
     let is_newest = found.continued_marks().next().is_none_or(|mark| mark.index == base.index);
     let was_held = is_newest && (is_own_snapshot || found.committed_index() > base.index);
     let held = if was_held { found.committed_index().max(base.index) } else { 0 };

@@ -80,7 +80,7 @@ impl<D: Disk> Shard<D> {
         self.repair.advance(&mut port!(self));
     }
 
-    /// Sets the ticks between two passes of the scrub. With 0, as at first, there are none.
+    /// Sets the ticks between two passes of the scrub. 0, the initial value, turns the scrub off.
     pub fn scrub_every(&mut self, ticks: u64) {
         self.scrub.interval_ticks = ticks;
     }

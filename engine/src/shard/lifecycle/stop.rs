@@ -18,7 +18,8 @@ impl<D: Disk> Shard<D> {
         }
     }
 
-    /// On each tick of a stopping shard: asks the next voter of each group whose successor has declined or died.
+    /// On each tick of a stopping shard: retries handing leadership over, in case the chosen successor has declined or
+    /// died.
     pub(in crate::shard) fn hand_over_to_stop(&mut self) {
         if self.stopping && self.groups.iter().any(Group::is_leader) {
             self.groups.for_each(|group| group.change_leader(LeaderChange::HandOver, &mut self.io));
@@ -43,8 +44,9 @@ impl<D: Disk> Shard<D> {
         self.is_closed = true;
     }
 
-    /// Whether the end of the log has all of its durability marks, and is noted outside it. This never happens while the
-    /// log is still being written, as a follower's is while it takes entries.
+    /// Whether the end of the log is confirmed by its durability marks (empty batches after the last flush) and
+    /// recorded in `wal.reach`. This is never true while the log is still being written, as it is on a follower that
+    /// accepts entries.
     #[must_use]
     pub fn is_marked(&self) -> bool {
         !self.io.storage.wal.wants_mark() && self.io.storage.wal.is_reach_noted()

@@ -6,10 +6,10 @@ use crate::shard::port::ObserverPort;
 
 /// A clock that is off by more than this is reported.
 const CLOCK_OFF_MS: u64 = 1_000;
-/// A time of the log that has left the clocks is reported for this long.
+/// How long the warning stays after the time of a log has diverged from the wall clocks.
 const AHEAD_REPORTED_US: u64 = 3_600_000_000;
 
-/// How far the time of a log is ahead of the clocks, and behind them, at most.
+/// The largest amounts by which the time of any group's log is ahead of the wall clocks, and behind them.
 #[derive(Debug, Default)]
 pub(in crate::shard) struct ClockWatch {
     pub(in crate::shard) ahead_ms: u64,

@@ -68,7 +68,7 @@ impl<D: Disk> Shard<D> {
         self.groups.get(GroupId(group)).map_or(0, |replica| replica.core().uncommitted_bytes())
     }
 
-    /// Whether the log begins with a finished segment of which it needs no entry.
+    /// Whether the oldest segment of the log is finished and holds no entry that is still needed.
     #[doc(hidden)]
     #[must_use]
     pub fn has_dead_segment(&self) -> bool {
@@ -123,7 +123,7 @@ impl<D: Disk> Shard<D> {
         self.groups.iter().map(|group| group.footprint().held_bytes).sum::<u64>() + self.io.background.leftovers.bytes()
     }
 
-    /// The slices of long tasks that it has run.
+    /// The number of slices of long tasks that the shard has run.
     #[doc(hidden)]
     #[must_use]
     pub fn slices(&self) -> u64 {

@@ -16,9 +16,10 @@ impl<D: Disk> Shard<D> {
         counters
     }
 
-    /// What [`Self::sample`] has no field for.
+    /// The metrics for which [`Self::sample`] has no field.
     pub(in crate::shard) fn readings(&self) -> ShardReadings {
-        // A backup reads the groups in order, and gives up at the first that it cannot get.
+        // A backup reads the groups in order and stops at the first failure, so it is complete when the last group is
+        // read.
         let final_group = self.settings.topology.groups().saturating_sub(1);
         ShardReadings {
             counters: self.counters(),

@@ -139,7 +139,8 @@ impl<D: Disk> Shard<D> {
         }
     }
 
-    /// No election succeeds over a link whose round trip outlasts the timeout, so it counts as silent too.
+    /// The peers that have stopped reporting, or whose round trip exceeds the election timeout. No election succeeds
+    /// over such a slow link, so it counts as silent too.
     fn silent_peers(&self) -> Vec<u64> {
         let consensus = &self.settings.consensus;
         let timeout_us = u64::from(consensus.election_ticks_min) * consensus.tick_us;
@@ -247,7 +248,8 @@ impl<D: Disk> Shard<D> {
         }
     }
 
-    /// What a client gets. [`ShardStatus`] is frozen, so every new key is a field of [`ShardReport`].
+    /// The status as JSON, as clients get it. [`ShardStatus`] may get no new fields, so every new key is a field of
+    /// [`ShardReport`].
     #[doc(hidden)]
     #[must_use]
     pub fn status_json(&self) -> String {

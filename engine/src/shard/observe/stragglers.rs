@@ -11,7 +11,7 @@ use crate::shard::port::ObserverPort;
 const TOPIC: &str = "members that lag";
 /// A member is reported after this many seconds.
 const REPORTED_S: u64 = 10;
-/// The seconds after which a lagging member needs an operator, if the log has not brought it closer to its leader.
+/// A lagging member needs an operator if its lag has not shrunk for this many seconds, not counting snapshot transfers.
 const GAIN_S: u64 = 60;
 /// The number of snapshots after which a member that still lags needs an operator.
 const SNAPSHOTS_MAX: u32 = 3;
@@ -22,7 +22,7 @@ struct Straggler {
     /// The group's commit index a second ago.
     commit_index: Index,
     seconds: u64,
-    /// The fewest entries that it has lacked since its last snapshot, and at which of its seconds.
+    /// The member's smallest lag in entries since its last snapshot, and the value of `seconds` at that time.
     best: (u64, u64),
 }
 

@@ -45,7 +45,7 @@ struct Blocked {
     until_us: u64,
 }
 
-/// The blocking commands of a shard, in order of arrival. One that is answered stays until the next tick.
+/// The blocking commands of a shard, in order of arrival. An answered command stays in the list until the next tick.
 #[derive(Debug, Default)]
 pub(super) struct BlockedClients(Vec<Blocked>);
 

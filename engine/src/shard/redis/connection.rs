@@ -14,7 +14,7 @@ use crate::group::Group;
 use crate::ports::clients::{Awaits, ConnectionId, OpenRequest, Path, ReplyQueue, Requester, SHARE_MAX, Then};
 use crate::shard::requests::batch::{RequestBatch, early_reply_bytes, reply_size};
 
-/// The error of a command behind one that has waited in vain.
+/// The error for a command whose pipeline has failed: an earlier command was refused after waiting.
 pub(super) const BEHIND_FAILURE: &str = "TRYAGAIN not done: an earlier command of this pipeline was not done";
 
 /// What has become of a command.
@@ -31,23 +31,27 @@ pub(super) enum Next {
 }
 
 /// How a request keeps its position in the order of its pipeline.
+///
+/// `ports/clients/reply_queue.rs` explains the terms. In short: an *early read* is answered from the current state on
+/// arrival. A *fence* makes a group's later reads wait for its earlier writes. *Shares* are the units of a connection's
+/// budget for replies to requests that go through the log.
 #[derive(Clone, Copy)]
 enum Order {
-    /// The request's group keeps it in order.
+    /// An ordinary read, which its group keeps in order.
     Direct,
-    /// The reply is made at once, and has about this many bytes.
+    /// An early read, whose reply has about this many bytes.
     Early(usize),
-    /// The request goes into the log, with this share of the budget for replies.
+    /// The request goes into the log, and reserves `share` shares for its reply. With `is_fenced`, fences follow it.
     Logged { share: usize, is_fenced: bool },
 }
 
-/// A connection, looked up once for all commands of a read.
+/// A connection with its state, looked up once for all the commands in its receive buffer.
 pub(super) struct Connection<'a> {
     pub(super) id: ConnectionId,
     pub(super) session: &'a mut RedisSession,
     pub(super) queue: Box<ReplyQueue>,
     pub(super) shard: RedisPort<'a>,
-    /// The requests made of those commands.
+    /// The requests that these commands have produced so far.
     pub(super) batch: RequestBatch,
 }
 
@@ -110,7 +114,7 @@ impl Connection<'_> {
             self.queue.reads_early |= asked.class == Class::Read || self.queue.reads_elsewhere(group.0);
             return Next::Waits;
         };
-        // As in Valkey, a missing permission goes before a redirection. Admission reports it.
+        // As in Valkey, a missing permission takes precedence over a redirection. Admission reports it.
         let is_denied = !self.shard.leads(group)
             && matches!(
                 self.shard.clients.check(self.id, asked.operations.iter().copied()),
@@ -154,13 +158,14 @@ impl Connection<'_> {
         }
     }
 
-    /// Whether later commands may start before a script on this slot has its reply. A user's limits are checked only when
-    /// the script has run, and it may then have to wait.
+    /// Whether later commands may start before a script on this slot has its reply. Not for a user with limits: they
+    /// are checked only after the script has run, and the script may then have to wait.
     pub(super) fn pipelines_script(&self, slot: Option<u16>) -> bool {
         self.queue.has_pipelined && slot.is_some() && self.shard.clients.caller(self.id).limits().is_none()
     }
 
-    /// Reserves the reply to a script of so many bytes; `None` if the script must wait for earlier replies.
+    /// Reserves a position for the reply to a script of `bytes` bytes; `None` if the script must wait for earlier
+    /// replies.
     pub(super) fn begin_script(&mut self, slot: Option<u16>, bytes: usize) -> Option<Requester> {
         let group = self.shard.group_of(slot.unwrap_or_default());
         let class = Class::Exchange;
@@ -174,7 +179,8 @@ impl Connection<'_> {
                 self.queue.reads_early |= self.queue.reads_elsewhere(group.0);
                 return None;
             }
-            // A script reads, so it takes effect after the logged requests before it. Earlier scripts guard their slots.
+            // A script reads keys, so fences must order it after the earlier logged requests. Earlier scripts need no
+            // fence, because later requests to their slots wait for them (`requests/lanes.rs`).
             if self.queue.has_unfenced() {
                 if !self.may_fence(group, class) {
                     return None;
@@ -198,13 +204,13 @@ impl Connection<'_> {
         Some(Requester { connection: self.id, correlation: self.queue.begin(request) })
     }
 
-    /// Refuses a command on keys if an earlier one of its pipeline has waited in vain.
+    /// Refuses a command on keys if an earlier command of its pipeline was refused after waiting.
     pub(super) fn follow_failure(&mut self) -> Option<Next> {
         self.queue.is_failing().then(|| self.refuse_as(RequestEnd::Failed, BEHIND_FAILURE))
     }
 
-    /// Handles a command whose keys have no common slot, or are not led here. These errors go before those about arguments,
-    /// as in Valkey. `None` if this shard serves the command.
+    /// Handles a command whose keys have no common slot, or are not led here. As in Valkey, these errors take
+    /// precedence over errors in the arguments. `None` if this shard serves the command.
     pub(super) fn route(&mut self, slot: Result<u16, SlotError>) -> Option<Next> {
         match slot {
             Ok(slot) => self.redirect(self.shard.group_of(slot), slot, false),
@@ -222,7 +228,8 @@ impl Connection<'_> {
             return path.map(|_| Order::Logged { share: 0, is_fenced: false });
         }
         let wants_fence = if asked.class == Class::Read && !self.queue.has_writes() {
-            // Behind the fences of others no read is early, and each one would wait for a commit round of its own.
+            // While other connections set fences, no read can be early, and each read of this pipeline would wait for
+            // its own commit round. So send the reads through the log, where they share one round.
             self.queue.reads_early && self.shard.ticks < self.shard.clients.fenced_until_tick
         } else {
             path.is_none()
@@ -242,7 +249,8 @@ impl Connection<'_> {
         self.queue.has_share(share).then_some(Order::Logged { share, is_fenced })
     }
 
-    /// Whether a request can go into the log behind those to other groups. A user's limit on bytes would not count its reply.
+    /// Whether a request can go into the log with fences, instead of waiting for earlier requests to other groups. Not
+    /// for a user with limits, because the reply would escape the limit on bytes.
     fn may_fence(&self, group: GroupId, class: Class) -> bool {
         let is_ready = |group: &u32| self.shard.groups.get(GroupId(*group)).is_some_and(Group::may_fence);
         self.queue.needed_fences(group.0, class).is_some_and(|others| others.iter().chain([&group.0]).all(is_ready))
@@ -251,7 +259,8 @@ impl Connection<'_> {
             && self.shard.clients.caller(self.id).limits().is_none()
     }
 
-    /// About the size of the reply, if this is a read that can take effect at once and whose reply has space to wait.
+    /// The estimated size of the reply, if the request can be an early read and there is space to keep its reply
+    /// waiting.
     fn early_bytes(&self, group: GroupId, asked: &DataRequest<'_>) -> Option<usize> {
         if !self.queue.reads_early
             || asked.class != Class::Read
@@ -281,6 +290,8 @@ impl Connection<'_> {
                 self.refuse_as(RequestEnd::Redirected, &format!("MOVED {slot} {address}"))
             }
             Responder::Unknown => {
+                // The wait continues across consecutive commands for leaderless groups, so that a pipeline waits only
+                // once.
                 let other_wait = self.session.leaderless.filter(|_| self.shard.ticks < self.session.same_wait_until);
                 let since = own_wait.or(other_wait).map_or(self.shard.ticks, |(_, since)| since);
                 self.session.leaderless = Some((group, since));

@@ -44,7 +44,7 @@ pub(super) struct DataRequest<'a> {
 }
 
 impl<'a> DataRequest<'a> {
-    /// A command that goes into the request as it is. `group` is for one without keys.
+    /// A request that carries the command's text unchanged. `group` names the group for a command without keys.
     pub(super) fn verbatim(group: Option<u32>, text: &'a [u8], class: Class) -> Self {
         Self { operations: vec![OperationRef::Command { group, text }], class, answer: Answer::Reply }
     }

@@ -53,7 +53,7 @@ pub(super) fn ask(client: &mut Connection<'_>, command: &Command, words: &Words<
         _ => Merge::Ok,
     };
     let class = if command.reads() { Class::Read } else { Class::Write };
-    // `FLUSHKEYS` keeps the answers of idempotent requests.
+    // Send `FLUSHKEYS` instead where all members know it: it keeps the stored replies of idempotent requests.
     let flush_keys = (command.verb == Verb::FlushAll)
         .then(|| reply::command(&[&b"FLUSHKEYS"[..]].into_iter().chain(words.from(1)).collect::<Vec<_>>()));
     for group in groups {

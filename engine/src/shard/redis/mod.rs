@@ -77,8 +77,8 @@ struct Commands {
 }
 
 impl Redis {
-    /// Processes a client's commands. Incomplete and deferred commands stay in `received`. The requests count even if the
-    /// connection must close.
+    /// Processes a client's commands. Incomplete and deferred commands stay in `received`. The caller must submit the
+    /// returned requests even if the connection has to close.
     pub(super) fn client_bytes(
         &mut self,
         id: ConnectionId,
@@ -122,7 +122,7 @@ impl Redis {
         self.commands.scripts.note_others(now_us);
     }
 
-    /// When scripts that have used up their time go on.
+    /// When scripts that have used up their CPU time may continue.
     pub(super) fn alarm_us(&self) -> Option<u64> {
         self.commands.scripts.alarm_us()
     }
@@ -180,6 +180,7 @@ impl Commands {
             }
             work += 1 + client.unsent_bytes().saturating_sub(unsent_bytes) / WORK_BYTES;
         }
+        // If no reply will be sent, only a tick can wake the connection again.
         let awaits_no_reply = client.queue.is_blocked() || client.unsent_bytes() == 0 && client.queue.is_idle();
         Ok(if awaits_no_reply { Resume::AtTick } else { Resume::AfterReplies })
     }

@@ -5,10 +5,13 @@
 //!     ▲                                                                            └──▶ another write has changed a key
 //!     └── the group pauses until its entries are applied, and then takes this request first ◀──┘
 //! ```
+//! A *lane* is the queue of scripts of one slot (`requests/lanes.rs`). A script *loses* if another write changes one of
+//! its keys between its run and the application of its request. It then runs again.
+//!
 //! Only the leader runs a script, so Lua need not be deterministic, and a failed script has no effect.
-//! Invariants: a script takes effect atomically, and only if the keys that it read are unchanged. Even its error is
-//! sent only then, because this node may no longer lead. It has the permissions of its client. Other writes outrun it
-//! at most once, unless a key expires or the leader changes.
+//! Invariants: a script takes effect atomically, and only if the keys that it read are unchanged. Even a script's error
+//! is sent only after that check, because this node may no longer lead. A script has the permissions of its client. It
+//! loses at most once, unless a key expires or the leader changes.
 
 use ringraft_net::internal::{RequestEnd, RequestTime};
 use ringraft_net::redis::{Value, commands, error_of, reply, respell};
@@ -44,7 +47,7 @@ pub(super) struct ScriptRunner {
     limited: Vec<(ScriptCall, Unpaid)>,
 }
 
-/// What a script would have cost a user who had reached a rate limit.
+/// The cost of a script that could not be charged yet, because its user had reached a rate limit.
 #[derive(Debug)]
 struct Unpaid {
     operations: usize,
@@ -60,8 +63,8 @@ impl ScriptRunner {
         self.lanes.is_empty() && self.limited.is_empty()
     }
 
-    /// Lets scripts go on whose users are within their limits again. A client that sends one command at a time does not
-    /// wait for that, but learns of its limit.
+    /// Requeues the scripts whose users are within their rate limits again. A client that does not pipeline gets an
+    /// error instead of waiting.
     pub(super) fn tick(&mut self, shard: &mut RedisPort<'_>) {
         for (call, unpaid) in std::mem::take(&mut self.limited) {
             let connection = call.requester.connection;
@@ -98,7 +101,8 @@ impl ScriptRunner {
             return actions;
         }
         self.time.pay(shard.now.clock_us, shard.settings.consensus.tick_us);
-        // A lane that has paused its group goes on in any case: otherwise busy lanes could keep it waiting for ever.
+        // The first lane that has paused its group runs even without time or memory left. Otherwise busy lanes could
+        // keep it waiting for ever.
         let mut is_owed = self.pausing > 0;
         while (std::mem::take(&mut is_owed) || self.may_run())
             && let Some(lane) = self.lanes.ready.pop_front()
@@ -168,7 +172,8 @@ impl ScriptRunner {
         }
         while let Some(mut call) = lanes.pop(lane) {
             let is_alone = call.is_alone;
-            // A repeated request passes queued ones, which a new script may have to follow.
+            // Keep new scripts out of a repeated request: it overtakes queued writes, which a new script may have to
+            // follow.
             let is_last_loser = call.losses > 0 && lanes.first(lane).is_some_and(|next| next.losses == 0);
             match shard.clients.queue(call.requester.connection) {
                 None => {}
@@ -200,7 +205,8 @@ impl ScriptRunner {
         }
     }
 
-    /// Answers scripts or queues them again. `result` is that of their request, in the form of a transaction's.
+    /// Answers scripts or queues them again. `result` is the result of their request, in the format of a transaction's
+    /// reply: null means that a key was changed.
     fn end_scripts(&mut self, lane: LaneId, calls: Vec<ScriptCall>, result: &Value, shard: &mut RedisPort<'_>) {
         let is_error = |result: &Value| matches!(result, Value::Error(_));
         let (is_shared, mut again) = (calls.len() > 1, Vec::new());
@@ -216,7 +222,8 @@ impl ScriptRunner {
                 }
                 Value::Error(text) if text.starts_with("TRYAGAIN") => {
                     let group = shard.group_of(lane.unwrap_or_default());
-                    // A script that has waited in vain fails its pipeline also during a transfer, which may not succeed.
+                    // Fail the pipeline, unless the error is only a change of leader. A script that was refused after
+                    // waiting fails it even during a leadership transfer, because the transfer may not succeed.
                     if shard.keeps_leading(group) || text != NOT_LEADER {
                         shard.clients.fail_pipeline(call.requester.connection, shard.ticks);
                     }
@@ -227,7 +234,8 @@ impl ScriptRunner {
                     }
                     error(text)
                 }
-                // The cause may be one of the other scripts: it is too large, or adds bytes to a full node.
+                // Run each script alone, because only one may have caused the error: it is too large, or adds bytes to
+                // a full node.
                 Value::Error(text) if is_shared && !text.starts_with("TIMEOUT") => {
                     again.push(ScriptCall { is_alone: true, ..call });
                     continue;
@@ -288,7 +296,8 @@ impl ScriptHost<'_, '_, '_> {
         let (operations, bytes) = dry_run.cost();
         let is_paid = call.is_charged
             || self.shard.clients.take(call.requester.connection, operations, bytes, self.shard.now.clock_us).is_ok();
-        // A pipelined script has arrived before its user got limits, and must keep its position in the lane.
+        // An unpaid pipelined script arrived before its user got limits. Keep it, so that it stays in order in its
+        // lane.
         let is_kept = is_paid || call.is_pipelined;
         if !is_kept {
             dry_run.undo();

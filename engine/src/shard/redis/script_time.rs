@@ -1,7 +1,8 @@
 //! The processor time that scripts may take, so that heartbeats and other clients get to run.
 //!
-//! Scripts may owe [`TICK_US`]. They pay that much per tick, evenly, so nobody waits for the end of a tick.
-//! They pay faster only while the shard works for no other client, also not as a follower.
+//! Scripts run up a debt of CPU time, and may run while it is at most [`TICK_US`]. The debt is paid off continuously,
+//! at that much per tick, so no script waits for the end of a tick. It is paid off faster only while the shard works
+//! for no other client, neither as a leader nor as a follower.
 
 use std::time::Duration;
 
@@ -9,18 +10,19 @@ use std::time::Duration;
 const TICK_US: u64 = 4_000;
 /// Scripts get this many times as much when the shard has not worked for another client for [`ALONE_US`].
 const ALONE_FACTOR: u64 = 3;
+/// The shard counts as serving only scripts when it has had no other client for this long.
 const ALONE_US: u64 = 2_000_000;
 /// Scripts wait this much longer than they must, so that one wake-up and one commit round serve many. They then run
 /// for about half a millisecond.
 const PAUSE_US: u64 = 3_000;
 
-/// The account of all scripts of a shard.
+/// The debt of CPU time of all scripts of a shard.
 #[derive(Debug, Default)]
 pub(super) struct ScriptTime {
     owed_ns: u64,
     /// The time of the last payment, on the host's clock.
     paid_at_us: u64,
-    /// Nanoseconds that are paid per millisecond.
+    /// The nanoseconds of debt that are paid off per millisecond.
     rate: u64,
     /// When the shard last worked for another client.
     pub(super) others_at_us: u64,
@@ -45,7 +47,7 @@ impl ScriptTime {
         self.owed_ns <= 1_000 * TICK_US
     }
 
-    /// When to go on, if no time is left.
+    /// When scripts may continue; `None` if they have time left.
     pub(super) fn alarm_us(&self) -> Option<u64> {
         let over_ns = self.owed_ns.checked_sub(1_000 * TICK_US + 1)?;
         Some(self.paid_at_us + over_ns * 1_000 / self.rate.max(1) + PAUSE_US)

@@ -22,7 +22,7 @@ const KNOWN_MAX: usize = 1_024;
 /// Limit on their total bytes.
 const KNOWN_BYTES_MAX: usize = 4 << 20;
 
-/// Scripts of one kind. The one that was not used for longest makes space.
+/// A cache of scripts that evicts the least recently used one.
 #[derive(Debug, Default)]
 struct KnownScripts {
     /// By name: the source, and the number of its last use.
@@ -33,7 +33,8 @@ struct KnownScripts {
 
 impl KnownScripts {
     fn add(&mut self, name: &str, source: &[u8]) {
-        // A longer script is refused when it runs, so its end need not displace others.
+        // Store at most one byte beyond the limit. That is enough to refuse the script when it runs, and evicts fewer
+        // others.
         let source = &source[..source.len().min(SOURCE_BYTES_MAX + 1)];
         if self.find(name).is_some() {
             return;
@@ -68,8 +69,9 @@ impl ScriptCache {
         self.loaded.find(&name).or_else(|| self.evaluated.find(&name))
     }
 
-    /// Checks a script, and sends it to the lane of its slot. The checks are in the order of Valkey: a client that got
-    /// `NOSCRIPT` from a former leader would load the script there, and then miss it at the present one.
+    /// Checks a script, and sends it to the queue (lane) of its slot. As in Valkey, a redirection comes before the
+    /// cache lookup. Otherwise a client that got `NOSCRIPT` from a former leader would load the script there, and then
+    /// miss it on the current leader.
     pub(super) fn eval(
         &mut self,
         client: &mut Connection<'_>,

@@ -123,7 +123,8 @@ fn answer_wait(shard: &RedisPort<'_>, words: &Words<'_>, out: &mut Vec<u8>) {
     }
 }
 
-/// Every answered write is on a majority of its group's voters. This is the smallest one, without the leader.
+/// The number of followers that certainly hold every acknowledged write, for `WAIT`. Such a write is on a majority of
+/// its group's voters, so this is the smallest majority of any group here, minus the leader.
 fn sure_replicas(shard: &RedisPort<'_>) -> usize {
     let sure = |group: &Group| {
         let members = group.core().membership();
@@ -187,7 +188,7 @@ fn hello(client: &mut Connection<'_>, words: &Words<'_>, out: &mut Vec<u8>) {
     reply::array(out, 0);
 }
 
-/// Checks that this is the token that the client presented. Authentication itself happens on the first command.
+/// Checks that `AUTH` repeats the token with which the connection was authenticated on its first command.
 fn authenticate(client: &Connection<'_>, words: &Words<'_>) -> Result<(), &'static str> {
     let names = client.shard.clients.names(client.id);
     if names.is_empty() {

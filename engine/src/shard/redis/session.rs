@@ -45,7 +45,8 @@ pub(super) struct RedisSession {
 }
 
 impl RedisSession {
-    /// Adds the keys of the latest `WATCH` to the watched ones, unless it has failed. It must have its reply.
+    /// Adds the keys of the latest `WATCH` to the watched keys, unless that command failed. Call it only after the
+    /// `WATCH` has its reply.
     pub(super) fn settle_watch(&mut self, queue: &mut ReplyQueue) {
         self.watched.extend(self.watching.drain(..).zip(std::mem::take(&mut queue.watch_versions)));
     }

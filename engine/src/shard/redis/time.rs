@@ -7,7 +7,8 @@ use ringraft_net::redis::reply;
 
 use crate::ports::io::Now;
 
-/// A wall clock that goes back further is followed, or the time would stand still for that long.
+/// If the wall clock is set back by more than this, `TIME` follows it. Otherwise the time would stand still for that
+/// long.
 const BACK_US_MAX: u64 = 1_000_000;
 
 /// Answers `TIME`, and remembers the last answer.

@@ -1,7 +1,7 @@
 //! Answers the shards of other nodes that have discarded their logs.
 //!
-//! Invariants: a leader forgets the asker's acknowledgements before it answers. An answer leaves only when all that it
-//! says is durable, so a log that it names still exists after a crash.
+//! Invariants: a leader forgets the asker's acknowledgements before it answers. An answer is sent only when everything
+//! that it reports is durable, so a log that it describes still exists after a crash.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,12 +12,13 @@ use ringraft_wal::Disk;
 use crate::shard::lifecycle::replica_start::floor;
 use crate::shard::port::ShardPort;
 
-/// The answers that wait for a batch of the log, one for each peer at most.
+/// The answers that wait until a WAL batch is durable, each with that batch's sequence number. At most one per peer.
 #[derive(Debug, Default)]
 pub(super) struct Answers(BTreeMap<NodeId, (u64, RepairAnswer)>);
 
 impl Answers {
-    /// Takes a question. A shard that `has_log` is a witness; any other says that it has none.
+    /// Prepares the answer to a question. With `has_log` it describes each group; otherwise it is empty, which says
+    /// that this shard has no log either.
     pub(super) fn on_question<D: Disk>(
         &mut self,
         from: NodeId,
@@ -48,6 +49,7 @@ impl Answers {
     }
 }
 
+/// What this shard knows about a group: its term, its last entry, and whether `asker` is a member.
 fn witness<D: Disk>(group: GroupId, asker: NodeId, shard: &ShardPort<'_, D>) -> GroupWitness {
     let wal = &shard.io.storage.wal;
     let (term, floor) = (wal.hard_state(group.0).map_or(0, |state| state.current_term), floor(wal.beginning(group.0)));

@@ -1,13 +1,18 @@
 //! Asks all other nodes for upper bounds of what this shard may have promised.
 //!
-//! - **Term.** A candidate makes its term durable before it asks for votes, so this shard voted in no later term than the
-//!   highest that is named. That takes every node: a candidate outside a majority may still hold the forgotten vote.
-//! - **Entry.** An entry that was committed with this shard's acknowledgement is durable on another voter too. A leader
-//!   stops counting those acknowledgements when it is asked, but may have used them until then, with a follower that had
-//!   already answered. So the bounds come from a round that began after every node had answered one before.
+//! The *promises* are the votes and acknowledgements that were in the discarded log. The nodes that answer are
+//! *witnesses*.
 //!
-//! A round waits for its slowest node, and the members of a group may change meanwhile. So a round counts only if the one
-//! before had the same nodes, and a repair gives up only if both rounds found the same logs.
+//! - **Term.** A candidate makes its term durable before it asks for votes, so this shard voted in no term above the
+//!   highest that a witness reports. Every node must answer: a candidate outside a majority may hold the forgotten
+//!   vote.
+//! - **Entry.** An entry that was committed with this shard's acknowledgement is durable on another voter too. A leader
+//!   stops counting this shard's acknowledgements when it is asked. Until then it may have committed further entries
+//!   with them, which the answers already given do not show. So the bounds come from a round of questions that began
+//!   after every node had answered an earlier round.
+//!
+//! A round waits for its slowest node, and the members of a group may change meanwhile. So a round counts only if the
+//! previous round had the same nodes, and a repair gives up only if both rounds found the same logs.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -22,6 +27,7 @@ use crate::topology::Topology;
 pub(super) struct Bound {
     pub(super) group: GroupId,
     pub(super) term: Term,
+    /// The highest entry that the shard may have acknowledged. It must not vote for a log that ends before this entry.
     pub(super) floor: EntryId,
     /// Another node knows this one as a member.
     pub(super) is_member: bool,
@@ -30,7 +36,7 @@ pub(super) struct Bound {
 /// Why the answers give no bound for a group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum NoBound {
-    /// Only this node held it, or could commit alone.
+    /// Only this node held the group, or could commit alone.
     OnlyCopy(GroupId),
     /// Another node has promised an entry that no log has.
     Uncovered(GroupId),
@@ -74,8 +80,8 @@ impl Inquiry {
         self.witnesses(topology, me).into_iter().filter(|node| !self.answers.contains_key(node)).collect()
     }
 
-    /// Ends the round if it is complete, and begins the next. Returns the bounds of `groups` if it was the second for all.
-    /// `topology` is the newest that this shard knows of.
+    /// Ends the round if it is complete, and begins the next. Returns the bounds of `groups` if the same nodes have
+    /// answered the previous round too. `topology` is the newest that this shard knows of.
     pub(super) fn end_round(
         &mut self,
         groups: impl Iterator<Item = GroupId>,
@@ -113,7 +119,8 @@ fn last(witness: &GroupWitness) -> EntryId {
 
 fn bound(group: GroupId, witnesses: &[GroupWitness]) -> Result<Bound, NoBound> {
     let best = witnesses.iter().filter(|witness| witness.knows_voters).max_by_key(|witness| last(witness));
-    // A learner may be ahead of all voters, and nobody could be elected with its last entry as the floor.
+    // Take the floor from voters only. A learner may be ahead of all voters, and with its last entry as the floor
+    // nobody could be elected.
     let highest = witnesses.iter().filter(|witness| witness.is_voter).map(last).max();
     let floor = highest.filter(|_| !best.is_some_and(|best| best.asker_votes_alone)).ok_or(NoBound::OnlyCopy(group))?;
     if witnesses.iter().any(|witness| EntryId { term: witness.floor_term, index: witness.floor_index } > floor) {

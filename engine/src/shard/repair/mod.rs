@@ -5,14 +5,17 @@
 //!   no replicas        the bounds go to the log    leaders fill the replicas
 //!   (`inquiry.rs`)     host: `ReplaceLog`          host: `DiscardDamaged`
 //! ```
-//! A change of the number of shards can put groups of a damaged log beside sound ones (`data_dir/carry.rs`). Such a shard
-//! keeps its log and its sound replicas, and all that follows holds for the lost groups alone.
+//! The *bounds* are the highest term in which the shard may have voted, and the highest entry that it may have
+//! acknowledged, for each group.
+//!
+//! A change of the number of shards can put groups of a damaged log beside intact ones (`data_dir/carry.rs`). Such a
+//! shard keeps its log and its intact replicas, and the following applies only to the lost groups.
 //!
 //! Invariants:
-//! - The shard has no replica, so it neither votes nor acknowledges, until the new log has taken the place of the damaged
-//!   one. Until then a start discards the new log, and the shard asks again.
-//! - That happens only when the bounds are durable. Each replica then has voted in the highest term, and neither campaigns
-//!   nor votes for a log below the highest entry (`raft/src/loss.rs`).
+//! - The shard has no replica, so it neither votes nor acknowledges, until the new log has replaced the damaged one.
+//!   Until then a restart discards the new log, and the shard asks again.
+//! - The log is replaced only when the bounds are durable. Each replica then counts as having voted in the highest
+//!   term, and neither campaigns nor votes for a log below the highest entry (`raft/src/loss.rs`).
 
 mod answers;
 mod inquiry;
@@ -38,17 +41,17 @@ use crate::topology::CONTROL_GROUP;
 pub enum RepairStep {
     /// Set the damaged log aside and make this one the log of the shard, durably. Then call `Shard::advance_repair`.
     ReplaceLog,
-    /// The replicas are whole: remove the damaged log. Then call `Shard::advance_repair`.
+    /// The replicas have caught up: remove the damaged log. Then call `Shard::advance_repair`.
     DiscardDamaged,
     /// Stop, and keep the damaged log: no other node has all of this group.
     GiveUp(u32),
-    /// The new log needs the space of the damaged one, and the other nodes have all that it held: remove its files. The
-    /// shard asks for this until it has space, and needs no answer.
+    /// Remove the files of the damaged log: the new log needs their space, and the other nodes have everything that
+    /// they held. The shard repeats this step until it has space, so the host need not confirm it.
     FreeSpace,
 }
 
 impl RepairStep {
-    /// What that means for the files of a shard.
+    /// The file operation that carries out this step for shard number `shard`.
     #[doc(hidden)]
     #[must_use]
     pub fn task(self, shard: u16) -> Task {
@@ -114,12 +117,12 @@ impl Repair {
         self.stage.get_or_insert(Stage::Filling);
     }
 
-    /// Whether the shard knows what it may have promised in every group.
+    /// Whether no group is lost, so that the shard knows all votes and acknowledgements that it may have given.
     pub(super) fn has_log(&self) -> bool {
         self.lost.is_empty()
     }
 
-    /// Whether it does not know that of this group.
+    /// Whether `group` is lost: the shard does not know which votes and acknowledgements it has given there.
     pub(super) fn lacks(&self, group: GroupId) -> bool {
         self.lost.binary_search(&group).is_ok()
     }
@@ -288,7 +291,8 @@ fn named(nodes: impl Iterator<Item = NodeId>) -> Option<String> {
     nodes.map(|NodeId(node)| format!("node {node}")).reduce(|earlier, node| format!("{earlier} and {node}"))
 }
 
-/// Whether all records are durable, and marked so: else damage to the last one would look like a torn write.
+/// Whether all records are durable and followed by a durability mark. Without the mark, damage to the last record would
+/// look like a torn write.
 fn is_settled<D: Disk>(Storage { wal, .. }: &Storage<D>) -> bool {
     wal.durable_sequence() == wal.accepted_sequence() && !wal.wants_mark()
 }

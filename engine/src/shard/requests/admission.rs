@@ -36,7 +36,7 @@ use crate::shard::rules;
 use crate::shard::settings::ShardSettings;
 use crate::state_machine::RESERVED;
 
-/// What admission knows of a request beyond its bytes. It lasts from one try to the next.
+/// The admission state of a request, which is kept from one attempt to the next.
 pub(super) struct Attempt {
     /// With [`Path::Log`], even a read goes into an entry, so that it is answered after the preceding writes.
     pub(super) path: Path,
@@ -49,7 +49,7 @@ pub(super) struct Attempt {
     pub(super) is_repeated: bool,
 }
 
-/// The way of requests into their groups.
+/// The parts of a shard that are needed to admit requests to their groups.
 pub(in crate::shard) struct Admission<'a, D: Disk> {
     pub(super) settings: &'a ShardSettings,
     pub(super) groups: &'a mut Groups,
@@ -57,10 +57,11 @@ pub(in crate::shard) struct Admission<'a, D: Disk> {
     pub(super) ticks: u64,
     pub(super) buffers: &'a mut RequestBuffers,
     pub(super) lanes: &'a mut Lanes,
-    /// The number of writes that this value has admitted.
+    /// The number of writes admitted since this `Admission` was created.
     pub(super) admitted_writes: usize,
     stopping: bool,
     leaders: &'a Leaders,
+    /// Whether access control is enforced.
     is_enforced: bool,
 }
 
@@ -102,7 +103,8 @@ impl<'a, D: Disk> Admission<'a, D> {
         }
     }
 
-    /// A request must be valid, allowed, at the right replica, in its turn and within its bounds. Then it is queued.
+    /// Queues a request in its group, if it is valid, authorized and at the right replica, need not wait for an earlier
+    /// request, and fits within the limits.
     pub(super) fn admit(
         &mut self,
         requester: Requester,
@@ -162,7 +164,8 @@ impl<'a, D: Disk> Admission<'a, D> {
         Ok(())
     }
 
-    /// Whether a request must wait for one of the first `scripts_before` scripts, which guards its slot (`lanes.rs`).
+    /// Whether a request must wait for a script that *guards* its slot (`lanes.rs`). Only the first `scripts_before`
+    /// scripts count, because they arrived before the request.
     #[inline]
     fn follows_script(&self, request: &ArchivedRequest, is_write: bool, scripts_before: u64) -> bool {
         if self.lanes.is_empty() || !is_write && request.consistency.to_native() == Consistency::Stale {
@@ -270,7 +273,7 @@ impl<'a, D: Disk> Admission<'a, D> {
     }
 }
 
-/// Refuses a request that this replica cannot serve: it does not lead, or a member is too old for it.
+/// Refuses a request that this replica cannot serve: it does not lead, or a member's release does not know the command.
 #[inline]
 fn check_role<D: Disk>(
     replica: &Group,
@@ -302,8 +305,8 @@ fn is_new_leader(replica: &Group) -> bool {
     replica.is_leader() && !replica.has_taken_over() && core.term_at(core.commit_index()) != Some(core.term())
 }
 
-/// Holds a request back while too many are open, or others wait for what it needs. `is_crowded`: it is a write, and the
-/// buffers of the open writes are full.
+/// Makes a request wait while its group is overloaded, or earlier requests wait for a resource that it needs.
+/// `is_crowded` says that the request is a write, and the buffers of the pending writes are full.
 #[inline]
 fn check_load(
     replica: &Group,
@@ -329,13 +332,14 @@ fn check_load(
     Ok(())
 }
 
-/// The entries that a leader still replays. It has that much less free memory than was measured.
+/// The bytes of the entries that a new leader has yet to apply. Its free memory may be that much less than was
+/// measured.
 #[inline]
 fn backlog_bytes(replica: &Group) -> u64 {
     if replica.has_taken_over() { 0 } else { replica.core().bytes_after(replica.state.last_applied()) }
 }
 
-/// Queues a write. Returns the bytes that its commands may write beyond its own.
+/// Queues a write. Returns how many bytes its commands may write in addition to the size of the request.
 #[inline]
 fn queue(proposal: Proposal, is_command: bool, replica: &mut Group) -> u64 {
     let cost_before = replica.writes.cost_bytes();
@@ -359,7 +363,7 @@ fn check_capacity<D: Disk>(
     let (growth, voters) = (replica.state.machine().growth(request), replica.core().membership().voters());
     let others = voters.iter().filter_map(|node| Some((*node, io.peers.table.health(*node)?)));
     let checked = io.capacity.check(growth, settings.node, voters.len(), others);
-    // Until the state has caught up, it does not show what a write adds.
+    // Until a new leader has applied its backlog, its state cannot show how much a write adds, so the write waits.
     let (reason, message) = match checked.and(replica.has_taken_over().then_some(()).ok_or(Shortage::Brief)) {
         Ok(()) => return Ok(()),
         Err(Shortage::Brief) => {
@@ -400,7 +404,8 @@ fn open_session<D: Disk>(group: GroupId, salt: u64, requester: Requester, io: &I
     Proposal::new(Rc::new(buffer), 0, bytes.len(), requester, io.rounds.unread_since_us(io.now_us))
 }
 
-/// The refusal of a replica that does not lead. It names a full disk, which may be why nobody does.
+/// The refusal of a replica that does not lead. If no leader is known and the disk is full, it names that as the likely
+/// cause.
 #[cold]
 fn not_leader<D: Disk>(replica: &Group, settings: &ShardSettings, io: &Io<D>) -> Outcome {
     match replica.core().leader() {

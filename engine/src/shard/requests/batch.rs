@@ -19,7 +19,7 @@ pub(super) struct Encoded {
     pub(super) range: Range<usize>,
     pub(super) correlation: u32,
     pub(super) path: Path,
-    /// The request goes into the log, and its reply may be long.
+    /// The request goes into the log, and has reserved a share of its connection's budget for replies.
     pub(super) has_share: bool,
 }
 
@@ -34,18 +34,19 @@ pub(super) enum Step {
 pub(in crate::shard) struct RequestBatch {
     pub(super) bytes: Vec<u8>,
     pub(super) steps: VecDeque<Step>,
-    /// The bytes that these requests may write beyond their own.
+    /// How many bytes these requests may write in addition to their own size.
     pub(in crate::shard) growth_bytes: u64,
-    /// About the bytes of the replies to its early reads.
+    /// The estimated size of the replies to the batch's early reads, which are computed on arrival.
     pub(in crate::shard) early_bytes: usize,
-    /// The groups that get a fence behind these requests.
+    /// The groups that get a fence after these requests, so that later reads wait for them (`group/writes.rs`).
     pub(in crate::shard) fences: Vec<GroupId>,
     /// The batch replaces a request that was admitted before, so it does not wait for its group's load again.
     pub(in crate::shard) is_repeated: bool,
 }
 
 impl RequestBatch {
-    /// Adds a request outside any session. `correlation` learns its length.
+    /// Adds a request outside any session. `correlation` is called with its encoded length, and returns its correlation
+    /// number.
     pub(in crate::shard) fn push(
         &mut self,
         operations: &[OperationRef<'_>],
@@ -80,7 +81,7 @@ impl RequestBatch {
     }
 }
 
-/// About the size of the reply to a read, if the read can take effect at once.
+/// The estimated size of the reply to a read; `None` unless the read can take effect at once.
 pub(in crate::shard) fn early_reply_bytes<'a>(
     operations: impl Iterator<Item = OperationRef<'a>>,
     replica: &Group,
@@ -92,15 +93,16 @@ pub(in crate::shard) fn early_reply_bytes<'a>(
     Some(reply_size(operations, replica.state.machine(), replica.state.clock_ms(now), 0)?.bytes)
 }
 
-/// What these operations return from `machine`, and if each value first grows by `growth_bytes`. `None` if they would show a key
-/// that is due at `clock_ms`, or if their values do not bound the reply.
+/// Estimates the size of the reply to these operations, both for the current state of `machine` and for the case that
+/// each value first grows by `growth_bytes`. `None` if a key is due to expire at `clock_ms`, or if the sizes of the
+/// values do not bound the reply.
 pub(in crate::shard) fn reply_size<'a>(
     operations: impl Iterator<Item = OperationRef<'a>>,
     machine: &StateMachine,
     clock_ms: u64,
     growth_bytes: usize,
 ) -> Option<ReplySize> {
-    /// What surrounds a value, or stands in its place.
+    /// The bytes that the protocol adds around a value, or sends instead of one.
     const FRAMING_BYTES: usize = 32;
     let mut size = ReplySize::default();
     for operation in operations {
@@ -115,8 +117,8 @@ pub(in crate::shard) fn reply_size<'a>(
     Some(size)
 }
 
-/// How often a value can stand in the reply to a command. Each word may name the same member, and a random one may be drawn any
-/// number of times.
+/// An upper bound on how often a value can appear in the reply to a command: each argument may name the same member.
+/// `None` for commands that draw random members, which may repeat any number of times.
 fn copies_in_reply(text: &[u8]) -> Option<usize> {
     let (command, words) = commands::parse(text)?;
     match command.name {

@@ -9,7 +9,8 @@ use ringraft_net::buffer::ReceiveBuffer;
 
 use crate::metrics::readings::ShardCounters;
 
-/// Enough for a thousand connections with a write in flight each. A new buffer must be zeroed, which costs more than a put.
+/// Limit on the memory of spare buffers: enough for a thousand connections with a write in flight each. Buffers are
+/// reused because a new one must be zeroed, which costs more than a put.
 const SPARE_BYTES_MAX: u64 = 32 << 20;
 
 /// The buffers of a shard that no connection owns.

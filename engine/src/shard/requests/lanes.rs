@@ -47,9 +47,9 @@ pub(in crate::shard) struct ScriptCall {
     pub(in crate::shard) reply: Vec<u8>,
     /// How often a write of another client has changed one of the keys after a run.
     pub(in crate::shard) losses: u32,
-    /// The script gets a request of its own, because one that it shared was refused.
+    /// The script gets a request of its own, because a request that it shared with other scripts was refused.
     pub(in crate::shard) is_alone: bool,
-    /// The script is logged as values, because a full node has refused its commands.
+    /// The script's effects are logged as the resulting values, because a full node has refused them as commands.
     pub(in crate::shard) logs_values: bool,
     /// The script has waited for its user's rate limit, and was charged then.
     pub(in crate::shard) is_charged: bool,
@@ -104,7 +104,7 @@ impl Lanes {
         self.entered
     }
 
-    /// Whether a request to `slot` must wait, if it has arrived after the first `scripts_before` scripts.
+    /// Whether a request to `slot` that arrived after the first `scripts_before` scripts must wait for one of them.
     pub(super) fn guards(&self, slot: u16, scripts_before: u64) -> bool {
         self.lanes.get(&Some(slot)).is_some_and(|lane| lane.guards(scripts_before))
     }

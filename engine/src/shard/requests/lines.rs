@@ -1,6 +1,6 @@
 //! Why requests wait for admission, and who stands in line for what.
 //!
-//! Invariant: what a waiting request lacks counts as used up for all requests that arrive later.
+//! Invariant: a resource for which a request waits counts as exhausted for all requests that arrive later.
 
 use std::collections::BTreeSet;
 
@@ -38,9 +38,10 @@ pub(super) enum Wait {
     Replies,
 }
 
-/// What the requests ahead of a newcomer wait for.
+/// What the waiting requests wait for. A newly arrived request must not overtake them.
 #[derive(Default)]
 pub(super) struct Lines {
+    /// The exhausted resources, for which later requests of any client must wait too.
     shared: BTreeSet<Wait>,
     /// The overloaded groups that a Redis client waits for.
     of_redis: BTreeSet<GroupId>,
@@ -51,7 +52,7 @@ pub(super) struct Lines {
 impl Lines {
     /// Notes a waiting request. `native` is its connection, unless the request comes from Redis clients.
     pub(super) fn join(&mut self, wait: Wait, native: Option<ConnectionId>) {
-        // A write that frees space may pass those that wait for space.
+        // `Lack::Space` is left out, so that a write that frees space can overtake the writes that wait for space.
         if matches!(wait, Wait::Lanes | Wait::Load(_, Lack::Queue | Lack::Buffers | Lack::Time)) {
             self.shared.insert(wait);
         }
@@ -74,8 +75,8 @@ impl Lines {
         self.of_native.contains(&(connection.slot, group))
     }
 
-    /// Whether a native request should wait. Its client repeats a refused request, but would never get past Redis clients
-    /// that stay in line.
+    /// Whether a native request should wait rather than be refused. Its client would repeat a refused request, but
+    /// would never get past Redis clients that stay in line.
     pub(super) fn holds_native(&self, wait: Wait) -> bool {
         match wait {
             Wait::Load(group, _) => self.of_redis.contains(&group),

@@ -1,7 +1,9 @@
 //! Keeps the requests that cannot be admitted yet, and tries them again in each turn, oldest first.
 //!
-//! A Redis client has no session that would put a repeated command back in its order. So load must delay its commands, and
-//! not refuse some of them. Native requests wait only where Redis clients would otherwise starve them (`lines.rs`).
+//! A Redis client has no session that would restore the order of a repeated command. So under load its commands are
+//! delayed rather than refused. Native requests wait only where Redis clients would otherwise starve them (`lines.rs`).
+//!
+//! `ports/clients/reply_queue.rs` explains *early reads*, *fences* and the *shares* of the budget for replies.
 //!
 //! Invariants:
 //! - The requests of a batch are admitted in order. A Redis connection with a waiting batch starts no further command.
@@ -27,7 +29,8 @@ use crate::shard::rules;
 
 /// Further native requests are refused while the waiting ones take this many bytes.
 const NATIVE_BYTES_MAX: usize = 4 << 20;
-/// The bytes that a waiting native request counts in addition to its own. They also bound the work of a turn.
+/// Bytes that are counted for each waiting native request in addition to its size. This bounds the number of such
+/// requests, and so the work of a turn.
 const NATIVE_OVERHEAD_BYTES: usize = 1 << 10;
 
 /// The requests of a shard that wait for admission.
@@ -46,15 +49,16 @@ struct OpenBatch {
     buffer: Rc<ReceiveBuffer>,
     steps: VecDeque<Step>,
     fences: Vec<GroupId>,
-    /// The state of the first step.
+    /// The admission state of the first step.
     attempt: Attempt,
-    /// Why the batch has last had to wait; `None` while it is new.
+    /// Why the batch last had to wait; `None` if it has not waited yet.
     wait: Option<Wait>,
-    /// The tick at which that wait began, or at which its line last moved.
+    /// The tick at which that wait began, or at which the batch or its line last made progress.
     since_tick: u64,
     /// The correlations and reply shares of the requests that were admitted after a wait, until their replies leave.
     shares: VecDeque<(u32, usize)>,
-    /// The correlation of a read that could no longer be early. The next step waits for its reply.
+    /// The correlation of a read that was planned as early, but was admitted as an ordinary read. The next step waits
+    /// for its reply.
     late_read: Option<u32>,
 }
 
@@ -187,7 +191,8 @@ impl OpenBatch {
         }
     }
 
-    /// Whether `step` and the next one are requests to one slot. The next one then waits for no newer script than `step` did.
+    /// Whether `step` and the next step are requests to the same slot. If so, the next step does not wait for scripts
+    /// that arrived while `step` waited.
     fn shares_slot_with_next<D: Disk>(&self, step: &Step, shard: &mut Admission<'_, D>) -> bool {
         let Some(queue) = shard.io.clients.queue(self.connection) else { return false };
         let slot_of = |step: &Step| match step {
@@ -207,7 +212,7 @@ impl OpenBatch {
             Wait::Load(_, lack) => {
                 rules::waits_under_load(lack == Lack::Space, ticks, shard.settings.consensus.election_ticks_max)
             }
-            // A client that sends one command at a time learns of its limit.
+            // A client that does not pipeline gets an error instead of waiting beyond this tick.
             Wait::RateLimit => ticks == 0 || shard.io.clients.has_pipelined(self.connection),
             _ => true,
         }
@@ -249,7 +254,7 @@ impl OpenBatch {
         let correlation = request.correlation;
         let requester = Requester { connection: self.connection, correlation };
         let head = &self.buffer.filled()[request.range.clone()];
-        // The path and the share were chosen for the state at the request's arrival.
+        // The path and the share were chosen when the request arrived, so check them again against the current state.
         let is_late = request.path == Path::Early
             && (shard.io.clients.ended_slice() || has_waited && !self.is_still_early(head, shard));
         let share = if has_waited && request.has_share { Some(self.share_now(head, shard)?) } else { None };
@@ -276,7 +281,8 @@ impl OpenBatch {
         bytes.is_some_and(|bytes| bytes <= space_bytes) && !clients.has_enough(self.connection)
     }
 
-    /// A logged request's part of the budget for replies, if so much is left.
+    /// The shares that a logged request's reply needs in the current state. Fails if the budget for replies is
+    /// exhausted.
     fn share_now<D: Disk>(&self, head: &[u8], shard: &Admission<'_, D>) -> Result<usize, Wait> {
         let size = replica_of(head, shard).and_then(|(request, replica)| {
             let machine = replica.state.machine();

@@ -44,7 +44,8 @@ pub(in crate::shard) fn watch(requester: Requester, request: &WatchRequest, shar
     }
 }
 
-/// Once a second: sends away the watches of replicas that hear their leader but get no further, as with a stalled or full disk.
+/// Once a second: ends the watches of replicas that hear from their leader but make no progress, as with a stalled or
+/// full disk.
 pub(in crate::shard) fn check_progress(is_stalled: bool, shard: &mut WatchPort<'_>) {
     let stuck = shard.groups.iter().filter(|group| {
         let applied = group.state.last_applied();

@@ -95,3 +95,26 @@ fn positions_never_pass_a_change_that_was_not_read() {
         }
     });
 }
+
+#[test]
+fn a_watch_leaves_a_slow_node_once_another_one_leads() {
+    run(async {
+        let mut sockets = listeners(3).await;
+        let addresses = addresses(&sockets);
+        let shards: Vec<_> = addresses.iter().map(|&address| vec![address]).collect();
+        let cluster: Shared = Rc::new(Cluster::new(1, &shards).into());
+        let cut = Rc::new(Notify::new());
+        accept(&cluster, 2, sockets.split_off(1), &cut, Duration::ZERO);
+        // Node 1 answers every probe late but before its timeout, so that only the change of leader can end the link.
+        accept(&cluster, 1, sockets, &cut, Duration::from_millis(1_200));
+        let client = Client::connect(&addresses[1..], Options::default()).await.unwrap();
+        let mut watch = client.watch("", WatchFrom::Now).await.unwrap();
+        assert_eq!(next(&mut watch).await, WatchMessage::Started { group: 0, index: 1 });
+
+        let mut items = Vec::new();
+        push(&mut items, &ItemRef { key: b"k", value: Some(b"v"), version: version_at(5, 0) });
+        cluster.borrow_mut().watch_answer = (6, items);
+        cluster.borrow_mut().leaders = vec![2];
+        assert!(matches!(next(&mut watch).await, WatchMessage::Change(change) if change.index == 5));
+    });
+}

@@ -17,11 +17,15 @@ pub enum DurationError {
     #[error("`{0}` is not a number followed by a unit (us, ms, s, m, h), for example 15s or 1m30s")]
     Number(String),
     /// The unit is missing or unknown.
-    #[error("`{0}` is not a unit of time: use us, ms, s, m or h, for example 15s")]
+    #[error("{}: expected us, ms, s, m or h, for example 15s", unit_problem(.0))]
     Unit(String),
     /// The duration exceeds the maximum.
     #[error("the duration is too long: at most 24h")]
     TooLong,
+}
+
+fn unit_problem(unit: &str) -> String {
+    if unit.is_empty() { "the unit of time is missing".to_owned() } else { format!("`{unit}` is not a unit of time") }
 }
 
 /// The longest duration a flag takes, seconds.

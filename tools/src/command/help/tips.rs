@@ -9,16 +9,25 @@ name the cluster in one of these ways:
     RINGRAFT_ENDPOINTS=HOST:PORT          the same, as an environment variable
     --dir DIR                             the directory of a cluster from `ringraft cluster start`";
 
-const UNDRAIN: &str = "to let a drained node lead again, run `ringraft node drain NODE --undo`";
+/// Words that people type as a command, for which clap would suggest nothing or the wrong command.
+const MISTAKEN_COMMANDS: [(&str, &str); 6] = [
+    ("undrain", "to let a drained node lead again, run `ringraft node drain NODE --undo`"),
+    ("drain", "to take leadership from a node, run `ringraft node drain NODE`"),
+    ("start", "to start a local cluster, run `ringraft cluster start --dir DIR`"),
+    ("stop", "to stop a local cluster, run `ringraft cluster stop --dir DIR`"),
+    ("rm", "to delete a key, run `ringraft delete KEY`"),
+    ("keys", "to list keys, run `ringraft list [PREFIX]`"),
+];
 
 /// Returns `error` with a tip, if there is one for this mistake.
 pub(crate) fn added_to(mut error: Error) -> Error {
     let tip = match error.kind() {
         ErrorKind::MissingRequiredArgument if lacks_cluster_address(&error) => ADDRESS,
-        ErrorKind::InvalidSubcommand if context(&error, ContextKind::InvalidSubcommand) == "undrain" => {
-            // clap would suggest `drain`, which does the opposite.
+        ErrorKind::InvalidSubcommand => {
+            let typed = context(&error, ContextKind::InvalidSubcommand);
+            let Some((_, tip)) = MISTAKEN_COMMANDS.into_iter().find(|(word, _)| *word == typed) else { return error };
             error.remove(ContextKind::SuggestedSubcommand);
-            UNDRAIN
+            tip
         }
         _ => return error,
     };
@@ -67,5 +76,13 @@ mod tests {
         let said = message("ringraft node undrain 2");
         assert!(said.contains("node drain NODE --undo") && !said.contains("similar"), "{said}");
         assert!(message("ringraft node drian 2").contains("'drain'"), "other suggestions stay");
+    }
+
+    #[test]
+    fn a_word_of_other_tools_leads_to_the_command_that_was_meant() {
+        for (word, meant) in [("rm", "ringraft delete"), ("stop", "cluster stop"), ("keys", "ringraft list")] {
+            let said = message(&format!("ringraft {word}"));
+            assert!(said.contains(meant) && !said.contains("similar"), "{said}");
+        }
     }
 }

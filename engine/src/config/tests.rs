@@ -394,7 +394,7 @@ fn the_type_of_a_setting_decides_what_a_yaml_value_means() {
 fn a_file_that_cannot_be_read_is_refused_with_its_cause() {
     for (name, text, says) in [
         ("a.toml", "id = 1\ndata_dir = “d”", "line 2 has typographic quotation marks"),
-        ("a.json", "// mine\n{}", "line 1 has a comment"),
+        ("a.json", "// mine\n{}", "line 1 has a kind of comment"),
         ("a.json", "", "the file is empty"),
         ("a.yaml", "```yaml\nid: 1\n```", "line 1 has a Markdown code fence"),
     ] {

@@ -85,7 +85,7 @@ fn what_copying_leaves_is_named_with_its_line() {
     for (text, says) in [
         ("```json\n{}\n```", "no; line 1 has a Markdown code fence"),
         ("# “a”\nid\u{a0}= 1", "no; line 2 has a no-break space"),
-        ("{\n // mine\n}", "no; line 2 has a comment"),
+        ("{\n // mine\n}", "no; line 2 has a kind of comment"),
         ("a = “b”", "no; line 1 has typographic quotation marks"),
         ("\n", "the file is empty"),
     ] {

@@ -44,7 +44,7 @@ pub enum OpenStep {
     /// Flush this file.
     Flush(FileNumber),
     /// Flush the directory: names, sizes and `wal.meta` as they were found.
-    FlushDirectory,
+    FlushFolder,
 }
 
 /// A file in a WAL's directory that an operation can refer to.

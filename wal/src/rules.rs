@@ -39,7 +39,7 @@ pub(crate) fn locks_before_reading(file_count: u32) -> impl Iterator<Item = Open
 /// Every segment file and the directory are flushed before they are read, because recovery treats what it reads as durable.
 #[inline]
 pub(crate) fn flushes_before_reading(file_count: u32) -> impl Iterator<Item = OpenStep> {
-    (0..file_count).map(FileNumber).map(OpenStep::Flush).chain([OpenStep::FlushDirectory])
+    (0..file_count).map(FileNumber).map(OpenStep::Flush).chain([OpenStep::FlushFolder])
 }
 
 /// All batches of a segment carry its id. A batch with another id is left over from an earlier use of the file.

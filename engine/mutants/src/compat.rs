@@ -32,7 +32,7 @@ frozen! {
     ReceivedUnfinished InstallWithoutMark OlderSnapshotRemovedEarly SessionsNotInSnapshot SnapshotOneAhead
     SnapshotWithoutPreImages MembersWhenCommitted JointByIncoming JointVotesByOutgoing RemovedLeaderCounts LearnerCounts
     SecondChange OutdatedTarget DroppedWithoutProof SnapshotMembersIgnored TruncatedMembersStay ForgetfulVotes
-    DamagedFrameTaken ReadyAtAnyCommit LeftOutForEver HeldForEver FlushHeldForEver PermissionsOfTheBeginning
+    DamagedFrameTaken ReadyAtAnyCommit LeftOutForEver HeldForEver FlushHeldForEver RightsOfTheBeginning
     TimeNotInSnapshot DueKeyShown NamedDoneAgain QueueUnbounded NoBudget OnlyLeaderHasBudget DeletesNeedRoom
     FollowerTakesAnything SnapshotBesideState MovedWithoutRoom LogIgnoresVolume LogWithoutReserve OwnClockBelieved
     LogWaitsForClocks SlowLeaderStays SlowWithoutComparison UnfitNodePreferred RepairByMajority RepairByOldAnswer

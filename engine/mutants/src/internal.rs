@@ -96,7 +96,7 @@ mutants! {
     LeftOutForEver, "left-out-for-ever", "a member that a commit did not need gets the entries only with the next ones, which may never come";
     HeldForEver, "held-for-ever", "requests that wait for others wait until these come, for ever if need be";
     FlushHeldForEver, "flush-held-for-ever", "a small flush waits for more records, which may never come";
-    PermissionsOfTheBeginning, "rights-of-the-beginning", "a client keeps the permissions that its user had when it connected";
+    RightsOfTheBeginning, "rights-of-the-beginning", "a client keeps the permissions that its user had when it connected";
     TimeNotInSnapshot, "time-not-in-snapshot", "a snapshot does not say what time the log had: keys that were absent are there again";
     DueKeyShown, "due-key-shown", "a leader shows a key whose time has come until its log says so (redis #1768)";
     NamedDoneAgain, "named-done-again", "a write that comes again with its name takes effect again";

@@ -25,7 +25,7 @@ pub(crate) fn disk_is_stalled(ticks_without_progress: u64, stall_ticks: u32) -> 
 }
 
 pub(crate) fn reauthorize_clients(clients: &mut Clients, access: &Access) -> Vec<(ConnectionId, String)> {
-    if is_active(Mutant::PermissionsOfTheBeginning) { Vec::new() } else { sound::reauthorize_clients(clients, access) }
+    if is_active(Mutant::RightsOfTheBeginning) { Vec::new() } else { sound::reauthorize_clients(clients, access) }
 }
 
 pub(crate) fn load_hard_state(stored: ringraft_wal::HardState) -> HardState {

@@ -6,9 +6,10 @@ use crate::source::SourceFile;
 const REPLACED_WORDS: [(&str, &str); 2] = [("patience", "timeout"), ("folder", "directory")];
 
 /// Names of a release that contain such a word, and the paths below which they are used.
-const FROZEN_NAMES: [(&str, &[&str]); 11] = [
+const FROZEN_NAMES: [(&str, &[&str]); 12] = [
     ("ELECTION_PATIENCE", &["tools/src/chaos/"]),
     ("FOLDER", &["tools/src/namespace.rs", "tools/src/chaos/network.rs"]),
+    ("FlushFolder", &["wal/", "engine/"]),
     ("Folder", &["engine/src/repair/mod.rs"]),
     ("FolderReport", &[""]),
     ("PATIENCE", &["tools/src/", "tools/tests/processes/raw.rs"]),

@@ -45,7 +45,7 @@ mod tests {
             OpenStep::Lock(second),
             OpenStep::Flush(first),
             OpenStep::Flush(second),
-            OpenStep::FlushDirectory,
+            OpenStep::FlushFolder,
         ];
         assert!(steps(2).eq(expected));
     }

@@ -73,7 +73,7 @@ impl Medium {
             match step {
                 OpenStep::Lock(_) => {}
                 OpenStep::Flush(flushed) => self.unflushed.blocks.retain(|(file, ..)| *file != flushed.0),
-                OpenStep::FlushDirectory => self.unflushed.meta = None,
+                OpenStep::FlushFolder => self.unflushed.meta = None,
             }
         }
     }

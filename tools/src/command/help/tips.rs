@@ -1,5 +1,8 @@
 //! Adds a tip to those errors of the argument parser that do not say how to go on.
 
+use std::error::Error as _;
+use std::num::{IntErrorKind, ParseIntError};
+
 use clap::Error;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 
@@ -8,6 +11,12 @@ name the cluster in one of these ways:
     --endpoints HOST:PORT[,HOST:PORT...]  the addresses of one or more nodes (also --addr)
     RINGRAFT_ENDPOINTS=HOST:PORT          the same, as an environment variable
     --dir DIR                             the directory of a cluster from `ringraft cluster start`";
+
+const BACKUP: &str = "\
+to write a backup, run `ringraft backup --to FILE`; to check one, run `ringraft backup verify FILE`";
+
+const RESTORE: &str = "\
+a backup is restored into a new cluster; for a local one, run `ringraft cluster start --dir NEW_DIR --restore BACKUP`";
 
 /// Words that people type as a command, for which clap would suggest nothing or the wrong command.
 const MISTAKEN_COMMANDS: [(&str, &str); 6] = [
@@ -23,6 +32,14 @@ const MISTAKEN_COMMANDS: [(&str, &str); 6] = [
 pub(crate) fn added_to(mut error: Error) -> Error {
     let tip = match error.kind() {
         ErrorKind::MissingRequiredArgument if lacks_cluster_address(&error) => ADDRESS,
+        ErrorKind::ValueValidation if has_invalid_digit(&error) => {
+            expected_number(&context(&error, ContextKind::InvalidArg))
+        }
+        ErrorKind::InvalidSubcommand | ErrorKind::ArgumentConflict if has_backup_file_without_flag(&error) => BACKUP,
+        ErrorKind::UnknownArgument if restores_into_existing_cluster(&error) => {
+            error.remove(ContextKind::SuggestedArg);
+            RESTORE
+        }
         ErrorKind::InvalidSubcommand => {
             let typed = context(&error, ContextKind::InvalidSubcommand);
             let Some((_, tip)) = MISTAKEN_COMMANDS.into_iter().find(|(word, _)| *word == typed) else { return error };
@@ -38,9 +55,41 @@ pub(crate) fn added_to(mut error: Error) -> Error {
 /// Whether a command that works on a running cluster was given no address. The load generator does not count: some of
 /// its flags require `--endpoints`, but its `--dir` is for a new cluster.
 fn lacks_cluster_address(error: &Error) -> bool {
-    let usage = context(error, ContextKind::Usage);
-    let is_load_generator = usage.split_whitespace().any(|word| ["bench", "profile"].contains(&word));
+    let is_load_generator = is_about(error, "bench") || is_about(error, "profile");
     context(error, ContextKind::InvalidArg).contains("--endpoints") && !is_load_generator
+}
+
+/// Whether a flag that takes an integer was given something else, such as `5s`.
+fn has_invalid_digit(error: &Error) -> bool {
+    let cause = error.source().and_then(|cause| cause.downcast_ref::<ParseIntError>());
+    cause.is_some_and(|cause| *cause.kind() == IntErrorKind::InvalidDigit)
+}
+
+/// Says what an integer flag takes. `flag` is written as in the help: `--timeout-ms <TIMEOUT_MS>`.
+fn expected_number(flag: &str) -> &'static str {
+    if flag.contains("-ms ") {
+        "expected a whole number of milliseconds, such as 5000 for five seconds"
+    } else if flag.contains("SECONDS>") {
+        "expected a whole number of seconds, such as 30"
+    } else {
+        "expected a whole number, without a unit or separators"
+    }
+}
+
+/// Whether the command was `ringraft backup FILE`. The parser takes that file for a subcommand.
+fn has_backup_file_without_flag(error: &Error) -> bool {
+    is_about(error, "backup") && error.get(ContextKind::InvalidSubcommand).is_some()
+}
+
+/// Whether `ringraft restore` was given a flag with which other commands name a cluster.
+fn restores_into_existing_cluster(error: &Error) -> bool {
+    let flag = context(error, ContextKind::InvalidArg);
+    is_about(error, "restore") && ["--dir", "--endpoints", "--addr"].contains(&flag.as_str())
+}
+
+/// Whether the error's usage line names this command.
+fn is_about(error: &Error, command: &str) -> bool {
+    context(error, ContextKind::Usage).split_whitespace().any(|word| word == command)
 }
 
 /// One detail of an error as plain text; empty if the error lacks it.
@@ -83,6 +132,29 @@ mod tests {
         for (word, meant) in [("rm", "ringraft delete"), ("stop", "cluster stop"), ("keys", "ringraft list")] {
             let said = message(&format!("ringraft {word}"));
             assert!(said.contains(meant) && !said.contains("similar"), "{said}");
+        }
+    }
+
+    #[test]
+    fn an_integer_flag_names_its_unit() {
+        assert!(message("ringraft get key --timeout-ms 5s").contains("whole number of milliseconds"));
+        assert!(message("ringraft cluster stop --patience-seconds 1m").contains("whole number of seconds"));
+        assert!(message("ringraft cluster start --nodes three").contains("whole number, without a unit"));
+        assert!(!message("ringraft get key --timeout-ms 0").contains("whole number"), "it is only out of range");
+    }
+
+    #[test]
+    fn a_backup_file_without_a_flag_leads_to_the_flag() {
+        for line in ["ringraft backup today --dir cluster", "ringraft backup --dir cluster today"] {
+            assert!(message(line).contains("ringraft backup --to FILE"), "{line}");
+        }
+    }
+
+    #[test]
+    fn a_restore_into_an_existing_cluster_leads_to_a_new_one() {
+        for flag in ["--dir cluster", "--dir=cluster", "--endpoints host:1", "--addr host:1"] {
+            let said = message(&format!("ringraft restore today {flag}"));
+            assert!(said.contains("--restore BACKUP") && !said.contains("similar"), "{said}");
         }
     }
 }

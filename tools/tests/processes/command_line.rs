@@ -50,11 +50,13 @@ fn a_local_cluster_from_start_to_stop() {
     logs_can_be_read(&path);
     restart_one_node(&dir, &path);
     restart_all_at_once(&dir, &path);
+    wait_until_files_are_open(&dir, &path);
     let renamed = directory.path().join("renamed");
     fs::rename(&path, &renamed).expect("another name");
     let _renamed = Stopped(renamed.clone());
     let found = renamed.to_string_lossy().into_owned();
-    assert!(expect(0, &["cluster", "start", "--dir", &found]).matches("ran already").count() == 3);
+    let said = expect(0, &["cluster", "start", "--dir", &found]);
+    assert_eq!(said.matches("ran already").count(), 3, "{said}");
     assert!(expect(0, &["cluster", "stop", "--dir", &found]).contains("stopped 3 node(s)"), "under its new name");
     fs::rename(&renamed, &path).expect("its first name");
     expect(0, &["cluster", "start", "--dir", &dir]);
@@ -178,6 +180,19 @@ fn restart_all_at_once(dir: &str, path: &Path) {
     }
     let started: Value = serde_json::from_str(&expect(0, &["cluster", "start", "--dir", dir, "--json"])).expect("JSON");
     assert_eq!(started["started"], serde_json::json!([1, 2, 3]), "{started}");
+}
+
+/// A node opens its files by their paths, and stops if its directory is gone. It opens `wal.reach` last, a few ticks
+/// after it has begun to answer. From then on, an idle node outlives a rename of the directory.
+fn wait_until_files_are_open(dir: &str, path: &Path) {
+    for id in 1..=3 {
+        let note = Path::new(&dir_of_node(path, id)).join("wal/shard-0/wal.reach");
+        let read = || fs::read(&note).unwrap_or_default();
+        let before = read();
+        expect(0, &["put", "--dir", dir, "greeting", "hello"]);
+        let written = eventually(TIMEOUT, || (read() != before).then_some(()));
+        assert!(written.is_some(), "node {id} has not written {}", note.display());
+    }
 }
 
 #[test]

@@ -114,7 +114,7 @@ impl ClusterFile {
         let path = directory.join("cluster.json");
         let text = ringraft_net::text::read(&path, ringraft_net::text::FILE_BYTES_MAX).with_context(|| {
             format!(
-                "no cluster at {}: cannot read {}; `ringraft cluster start --dir` makes one",
+                "no cluster at {} (expected a directory made by `ringraft cluster start`): cannot read {}",
                 directory.display(),
                 path.display()
             )

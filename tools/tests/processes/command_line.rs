@@ -47,6 +47,7 @@ fn a_local_cluster_from_start_to_stop() {
     assert!(expect(0, &["cluster", "leader", "--dir", &dir]).contains("group 0"));
     client_commands(&dir);
     names_that_people_type(&dir);
+    mistakes_are_named(&dir);
     logs_can_be_read(&path);
     restart_one_node(&dir, &path);
     restart_all_at_once(&dir, &path);
@@ -122,6 +123,27 @@ fn names_that_people_type(dir: &str) {
     assert_eq!(text(&shell.wait_with_output().expect("it ends")), "OK\nuser:2\tben b\nOK\nOK\n");
     let is_gone = || (ringraft(&["get", "--dir", dir, "brief"]).status.code() == Some(3)).then_some(());
     assert!(eventually(TIMEOUT, is_gone).is_some(), "the key expires");
+}
+
+fn mistakes_are_named(dir: &str) {
+    let said = |code, arguments: &[&str]| {
+        let (ended, said) = ringraft_within(TIMEOUT, arguments);
+        assert_eq!(ended, Some(code), "{arguments:?}: {said}");
+        said
+    };
+    let first = ClusterFile::read(Path::new(dir)).expect("cluster.json").nodes.remove(0);
+    for (flag, address) in [("--port", &first.addresses[0]), ("--http-port", &first.http.expect("HTTP is on"))] {
+        let (_, port) = address.rsplit_once(':').expect("a port");
+        assert!(said(0, &["cluster", "start", "--dir", dir, flag, "1"]).contains(&format!("{flag} 1 has no effect")));
+        assert!(!said(0, &["cluster", "start", "--dir", dir, flag, port]).contains("no effect"));
+    }
+    assert!(said(1, &["cluster", "start", "--dir", dir, "--restore", "today"]).contains("leave out --restore"));
+    assert!(said(64, &["restore", "today"]).contains("--restore BACKUP"));
+
+    assert!(said(0, &["put", "--dir", dir, "typo", "--tll=30s"]).contains("unknown flag"));
+    assert_eq!(expect(0, &["get", "--dir", dir, "typo"]), "--tll=30s");
+    assert_eq!(said(0, &["put", "--dir", dir, "typo", "--", "--tll=30s"]), "OK\n");
+    assert_eq!(said(0, &["put", "--dir", dir, "typo", "-----BEGIN"]), "OK\n");
 }
 
 /// Expects that `lock` has the value `two`.

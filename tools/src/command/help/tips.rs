@@ -35,7 +35,9 @@ pub(crate) fn added_to(mut error: Error) -> Error {
         ErrorKind::ValueValidation if has_invalid_digit(&error) => {
             expected_number(&context(&error, ContextKind::InvalidArg))
         }
-        ErrorKind::InvalidSubcommand | ErrorKind::ArgumentConflict if has_backup_file_without_flag(&error) => BACKUP,
+        ErrorKind::InvalidSubcommand | ErrorKind::ArgumentConflict if has_backup_file_without_flag(&error) => {
+            if context(&error, ContextKind::InvalidSubcommand) == "restore" { RESTORE } else { BACKUP }
+        }
         ErrorKind::UnknownArgument if restores_into_existing_cluster(&error) => {
             error.remove(ContextKind::SuggestedArg);
             RESTORE
@@ -72,7 +74,7 @@ fn expected_number(flag: &str) -> &'static str {
     } else if flag.contains("SECONDS>") {
         "expected a whole number of seconds, such as 30"
     } else {
-        "expected a whole number, without a unit or separators"
+        "expected a whole number, without a unit, a sign or separators"
     }
 }
 
@@ -148,6 +150,7 @@ mod tests {
         for line in ["ringraft backup today --dir cluster", "ringraft backup --dir cluster today"] {
             assert!(message(line).contains("ringraft backup --to FILE"), "{line}");
         }
+        assert!(message("ringraft backup restore today").contains("--restore BACKUP"));
     }
 
     #[test]

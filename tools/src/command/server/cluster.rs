@@ -122,10 +122,10 @@ pub(crate) struct Start {
     /// With --restore: new versions and fencing tokens begin far above this one, as with `ringraft restore`.
     #[arg(long, value_name = "VERSION", requires = "restore")]
     versions_above: Option<u64>,
-    /// Port of the first node; the other nodes use the next ports [default: free ports].
+    /// Port of the first node of a new cluster; the other nodes use the next ports [default: free ports].
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..))]
     port: Option<u16>,
-    /// HTTP and gRPC port of the first node; the other nodes use the next ports [default: free ports].
+    /// HTTP and gRPC port of the first node of a new cluster; the other nodes use the next ports [default: free ports].
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..))]
     http_port: Option<u16>,
     /// How long to wait for leaders, in seconds.
@@ -246,6 +246,7 @@ fn open_or_create(arguments: &Start, http: Http) -> Result<LocalCluster> {
         let mut cluster = open(&arguments.dir)?;
         if !cluster.file().restoring {
             check_same(arguments, cluster.file())?;
+            warn_of_other_ports(arguments, cluster.file());
         } else if arguments.restore.is_empty() {
             bail!(
                 "{} is not complete, because the restore was interrupted: run the command with --restore again, and it continues",
@@ -397,7 +398,11 @@ fn check_same(arguments: &Start, file: &ClusterFile) -> Result<()> {
     same("nodes", arguments.nodes, file.nodes.len() as u64)?;
     same("groups", arguments.groups.map(u64::from), u64::from(file.groups))?;
     same("shards", arguments.shards.map(u64::from), u64::from(file.shards))?;
-    ensure!(arguments.restore.is_empty(), "a backup is restored to a new cluster: use another --dir");
+    ensure!(
+        arguments.restore.is_empty(),
+        "{} already holds a cluster: leave out --restore to start it, or restore the backup to another --dir",
+        arguments.dir.display()
+    );
     ensure!(!arguments.secure || file.secure, "a cluster can only be secured when it is created: use another --dir");
     ensure!(
         arguments.node_arguments.is_empty() || arguments.node_arguments == file.node_arguments,
@@ -406,6 +411,20 @@ fn check_same(arguments: &Start, file: &ClusterFile) -> Result<()> {
         arguments.dir.join("cluster.json").display()
     );
     Ok(())
+}
+
+/// Warns of a port flag that has no effect, because an existing cluster keeps its addresses.
+fn warn_of_other_ports(arguments: &Start, file: &ClusterFile) {
+    let Some(first) = file.nodes.first() else { return };
+    let warn = |flag: &str, asked: Option<u16>, address: Option<&String>| {
+        let Some(port) = asked else { return };
+        let is_same = address.is_some_and(|address| address.ends_with(&format!(":{port}")));
+        if !is_same {
+            eprintln!("ringraft: warning: {flag} {port} has no effect: a cluster keeps the ports of its first start");
+        }
+    };
+    warn("--port", arguments.port, first.addresses.first());
+    warn("--http-port", arguments.http_port, first.http.as_ref());
 }
 
 fn leader(arguments: &ShowLeaders) -> Result<CommandOutcome> {

@@ -72,6 +72,9 @@ pub(crate) fn run(arguments: &Restore) -> ExitCode {
         Ok(config) => config,
         Err(error) => {
             eprintln!("ringraft: {error}");
+            if matches!(error, NodeConfigError::Missing { .. }) {
+                eprintln!("ringraft: for a local cluster, run `ringraft cluster start --dir NEW_DIR --restore BACKUP`");
+            }
             return exit_code(error.exit_code());
         }
     };

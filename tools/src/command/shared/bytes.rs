@@ -8,8 +8,17 @@ use ringraft_net::text;
 use ringraft_tools::output;
 use serde_json::{Value, json};
 
-/// A key or value from the command line; `-` reads standard input to its end.
+/// A value from the command line; `-` reads standard input to its end.
+///
+/// Values may begin with hyphens, so if the value is left out, the parser takes a mistyped flag as the value. That gets
+/// a warning, unless `--` has ended the flags.
 pub(crate) fn argument_bytes(argument: &str) -> Result<Vec<u8>> {
+    let looks_like_flag = argument.strip_prefix("--").is_some_and(|name| name.starts_with(char::is_alphabetic));
+    if looks_like_flag && !std::env::args_os().any(|word| word == "--") {
+        eprintln!(
+            "ringraft: warning: an unknown flag is taken as the value; if you mean that, put it last, after `--`"
+        );
+    }
     if argument != "-" {
         return Ok(argument.as_bytes().to_vec());
     }

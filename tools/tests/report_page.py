@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Opens the pages of real runs in Chromium, and uses them: tools/tests/report_page.sh BINARY [DIRECTORY]
 
-The runs are a calm one, one with a killed leader, one beside a Redis that is paused, a sweep and a comparison.
+The runs are a calm one, one with a killed leader, one with a frozen leader, one beside a Redis that is paused, a sweep and a comparison.
 DIRECTORY keeps their pages, and a screenshot of each.
 """
 
@@ -37,18 +37,18 @@ def bench_during(arguments, line, act):
     assert bench.returncode == 0, rest
 
 
-def kill_leader(work, out):
-    """Returns the node that it has killed."""
-    started = json.loads(run(BINARY, "cluster", "start", "--json", "--dir", work / "cluster", "--groups", "1"))
+def signal_leader(cluster, out, number):
+    """Returns the node that got the signal."""
+    started = json.loads(run(BINARY, "cluster", "start", "--json", "--dir", cluster, "--groups", "1"))
     try:
-        shards = json.loads(run(BINARY, "status", "--json", "--dir", work / "cluster"))["shards"]
+        shards = json.loads(run(BINARY, "status", "--json", "--dir", cluster))["shards"]
         leader = next(shard["node"] for shard in shards if shard["groups"][0]["role"] == "leader")
-        pid = next(node["pid"] for node in json.loads((work / "cluster/cluster.json").read_text())["nodes"] if node["id"] == leader)
+        pid = next(node["pid"] for node in json.loads((cluster / "cluster.json").read_text())["nodes"] if node["id"] == leader)
         arguments = ["--endpoints", ",".join(started["endpoints"]), "--duration", "10s", "--keep-keys", "--output", out]
-        bench_during(arguments, "ringraft 4 s", lambda: os.kill(pid, signal.SIGKILL))
+        bench_during(arguments, "ringraft 4 s", lambda: os.kill(pid, number))
         return leader
     finally:
-        run(BINARY, "cluster", "stop", "--dir", work / "cluster")
+        run(BINARY, "cluster", "stop", "--dir", cluster)
 
 
 def pause_rival(work, out):
@@ -118,9 +118,19 @@ def check_calm(page):
     assert traces(page)[0][0]["visible"] == "legendonly"
 
 
+def names_failover(text, leader):
+    return re.match(rf"node {leader} went silent at [\d.]+ s, and nodes? .* took over at [\d.]+ s", text)
+
+
 def check_killed(page, leader):
+    """This failover is usually too quick for a stall, or for a gap in the line."""
+    texts = page.locator(".headline, .warning").all_inner_texts()
+    assert any(names_failover(text, leader) for text in texts), texts
+
+
+def check_frozen(page, leader):
     first = page.locator(".headline").first.inner_text()
-    assert re.match(rf"node {leader} went silent at [\d.]+ s, and nodes? .* took over at [\d.]+ s", first), first
+    assert names_failover(first, leader), first
     assert "way to node" not in " ".join(page.locator(".headline, .warning").all_inner_texts())
     assert None in traces(page)[0][0]["y"], "the line has no gap"
 
@@ -157,7 +167,8 @@ with tempfile.TemporaryDirectory(prefix="ringraft-page-", dir="/var/tmp") as nam
     out = Path(sys.argv[2]).resolve() if len(sys.argv) > 2 else work
     short = ["--nodes", "1", "--warmup", "0s", "--duration", "500ms"]
     run(BINARY, "bench", *LOAD, "--duration", "6s", "--output", out / "calm")
-    killed = kill_leader(work, out / "killed")
+    killed = signal_leader(work / "killed-cluster", out / "killed", signal.SIGKILL)
+    frozen = signal_leader(work / "frozen-cluster", out / "frozen", signal.SIGSTOP)
     pause_rival(work, out / "rivals-paused")
     with_markup(out)
     run(BINARY, "bench", "sweep", "--rates", "200,500,2000", "--before", BINARY, "--output", out / "sweep", "--", *short)
@@ -166,6 +177,7 @@ with tempfile.TemporaryDirectory(prefix="ringraft-page-", dir="/var/tmp") as nam
     chromium = playwright.chromium.launch(executable_path=shutil.which("chromium"))
     check_calm(opened(chromium, out / "calm/report.html"))
     check_killed(opened(chromium, out / "killed/report.html"), killed)
+    check_frozen(opened(chromium, out / "frozen/report.html"), frozen)
     check_rivals(opened(chromium, out / "rivals-paused/report.html"))
     check_markup(opened(chromium, out / "markup/report.html"))
     opened(chromium, out / "killed/report.html", width=400)

@@ -125,6 +125,12 @@ fn node_names(events: &[&RunEvent]) -> String {
     }
 }
 
+/// Says how long operations waited in a period, and how many failed.
+fn cost_clause(period: &Stall) -> String {
+    let waited = format!("operations waited up to {}", time(period.latency_max_s * 1e6));
+    if period.errors == 0 { waited } else { format!("{waited} and {} failed", count(period.errors as f64)) }
+}
+
 impl Evidence<'_> {
     pub(super) fn story(&self) -> Story {
         let Stalls { listed: mut stalls, unlisted, .. } = self.stalls();
@@ -136,6 +142,12 @@ impl Evidence<'_> {
             0 => {}
             1 => sentences.push("there was one more stall, a shorter one".to_owned()),
             more => sentences.push(format!("there were {more} shorter stalls")),
+        }
+        for mut failover in self.quick_failovers(&stalls) {
+            sentences.push(format!("{}: {}", self.node_clauses(&failover).join(", and "), cost_clause(&failover)));
+            // A failover explains a tail as a stall does. Its operations end a little after the election.
+            failover.span.end += NODE_SLACK_S;
+            stalls.push(failover);
         }
         let is_stalled = |interval: &Placed<'_>| {
             stalls.iter().any(|stall| stall.span.contains(&interval.wait.start.midpoint(interval.wait.end)))
@@ -215,13 +227,40 @@ impl Evidence<'_> {
             (true, Some(not)) if !is_from_nodes => format!(", and {not} it"),
             (true, _) => String::new(),
         };
-        let failed =
-            if stall.errors > 0 { format!(" and {} failed", count(stall.errors as f64)) } else { String::new() };
-        format!(
-            "{}: operations waited up to {}{failed}{cause}",
-            clauses.join(", and "),
-            time(stall.latency_max_s * 1e6)
-        )
+        format!("{}: {}{cause}", clauses.join(", and "), cost_clause(stall))
+    }
+
+    /// The first few failovers that were too quick to cause a stall, as when a leader's process is killed.
+    fn quick_failovers(&self, stalls: &[Stall]) -> Vec<Stall> {
+        if self.is_coarse() {
+            return Vec::new();
+        }
+        let silences = self.events(EventKind::SilentNode);
+        let mut failovers: Vec<Stall> = silences.filter_map(|silence| self.quick_failover(silence, stalls)).collect();
+        // Nodes that fall silent together share one election.
+        failovers.dedup_by_key(|failover| failover.span.end);
+        failovers.truncate(STALLS_DESCRIBED_MAX);
+        failovers
+    }
+
+    /// The period from a node's silence to the election of another node, with what it cost the load. `None` if no
+    /// election followed at once, or if it belongs to one of the stalls.
+    fn quick_failover(&self, silence: &RunEvent, stalls: &[Stall]) -> Option<Stall> {
+        // The times of both events are uncertain.
+        let soon = silence.at_s..silence.at_s + silence.length_s.min(2.0 * NODE_SLACK_S);
+        let is_takeover = |election: &&RunEvent| soon.contains(&election.at_s) && election.node != silence.node;
+        let elected_s = self.events(EventKind::Election).find(is_takeover)?.at_s;
+        if stalls.iter().any(|stall| (stall.span.start..stall.span.end + NODE_SLACK_S).contains(&elected_s)) {
+            return None;
+        }
+        let mut failover = Stall::of(silence.at_s..elected_s);
+        for interval in self.intervals {
+            if interval.span.end >= silence.at_s && interval.span.start <= elected_s + NODE_SLACK_S {
+                failover.latency_max_s = failover.latency_max_s.max(length(&interval.wait));
+                failover.errors = failover.errors.saturating_add(interval.slice.errors);
+            }
+        }
+        Some(failover)
     }
 
     fn events(&self, kind: EventKind) -> impl Iterator<Item = &RunEvent> {

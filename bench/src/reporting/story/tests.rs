@@ -114,6 +114,25 @@ fn a_dead_leader_comes_first_however_coarse_the_intervals_are() {
 }
 
 #[test]
+fn a_failover_that_is_quicker_than_a_stall_is_reported() {
+    let silence = of_node(EventKind::SilentNode, 1, 4_000..10_000);
+    let events = [silence.clone(), of_node(EventKind::Election, 2, 4_100..4_100)];
+    let expected = "node 1 went silent at 4.0 s, and node 2 took over at 4.1 s: ";
+    let quick = MadeUp::paused(4_020..4_090, &events);
+    // The histogram rounds the waits up.
+    quick.says(expected, "operations waited up to 70.06 ms");
+    assert!(quick.story().stalls_s.is_empty());
+    MadeUp { timeout_ms: Some(50), ..quick }.says(expected, "50.00 ms and 20 failed");
+    // The failover made most of this tail, so no further sentence looks for its cause.
+    MadeUp { pauses: vec![4_020..4_115, 8_000..8_040], ..MadeUp::paused(0..0, &events) }.says(expected, "95.03 ms");
+    // A slower failover is a stall, and is described only once.
+    MadeUp::paused(4_000..4_250, &events).says(expected, "250.09 ms");
+
+    let unrelated = [silence, of_node(EventKind::Election, 2, 8_000..8_000)];
+    assert!(MadeUp::paused(4_020..4_090, &unrelated).story().sentences.is_empty());
+}
+
+#[test]
 fn a_cause_at_another_time_or_a_small_one_is_not_named() {
     for (events, steal_percent) in [
         (vec![steal(90.0, 1_000..2_000), event(EventKind::DiskStall, 5_000..6_000)], 9.0),

@@ -123,7 +123,7 @@ def names_failover(text, leader):
 
 
 def check_killed(page, leader):
-    """This failover is usually too quick for a stall, or for a gap in the line."""
+    """The page names the failover, although that is usually too short to count as a stall."""
     texts = page.locator(".headline, .warning").all_inner_texts()
     assert any(names_failover(text, leader) for text in texts), texts
 

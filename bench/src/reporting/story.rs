@@ -237,30 +237,33 @@ impl Evidence<'_> {
         }
         let silences = self.events(EventKind::SilentNode);
         let mut failovers: Vec<Stall> = silences.filter_map(|silence| self.quick_failover(silence, stalls)).collect();
-        // Nodes that fall silent together share one election.
-        failovers.dedup_by_key(|failover| failover.span.end);
+        // Nodes that fall silent together count as one failover.
+        failovers.dedup_by(|later, earlier| later.span.start <= earlier.span.end);
         failovers.truncate(STALLS_DESCRIBED_MAX);
         failovers
     }
 
     /// The period from a node's silence to the election of another node, with what it cost the load. `None` if no
-    /// election followed at once, or if it belongs to one of the stalls.
+    /// election followed at once, if it belongs to one of the stalls, or if its cost is unknown.
     fn quick_failover(&self, silence: &RunEvent, stalls: &[Stall]) -> Option<Stall> {
         // The times of both events are uncertain.
         let soon = silence.at_s..silence.at_s + silence.length_s.min(2.0 * NODE_SLACK_S);
         let is_takeover = |election: &&RunEvent| soon.contains(&election.at_s) && election.node != silence.node;
         let elected_s = self.events(EventKind::Election).find(is_takeover)?.at_s;
-        if stalls.iter().any(|stall| (stall.span.start..stall.span.end + NODE_SLACK_S).contains(&elected_s)) {
+        let begins_with_silence = |stall: &Stall| (stall.span.start - silence.at_s).abs() <= NODE_SLACK_S;
+        if stalls.iter().any(|stall| begins_with_silence(stall) || stall.span.contains(&elected_s)) {
             return None;
         }
         let mut failover = Stall::of(silence.at_s..elected_s);
-        for interval in self.intervals {
+        // A longer wait belongs to a stall that merely shares the interval.
+        let stall_min_s = self.stall_min_s();
+        for interval in self.intervals.iter().filter(|interval| length(&interval.wait) < stall_min_s) {
             if interval.span.end >= silence.at_s && interval.span.start <= elected_s + NODE_SLACK_S {
                 failover.latency_max_s = failover.latency_max_s.max(length(&interval.wait));
                 failover.errors = failover.errors.saturating_add(interval.slice.errors);
             }
         }
-        Some(failover)
+        (failover.latency_max_s > 0.0).then_some(failover)
     }
 
     fn events(&self, kind: EventKind) -> impl Iterator<Item = &RunEvent> {

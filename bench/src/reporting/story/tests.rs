@@ -127,6 +127,11 @@ fn a_failover_that_is_quicker_than_a_stall_is_reported() {
     MadeUp { pauses: vec![4_020..4_115, 8_000..8_040], ..MadeUp::paused(0..0, &events) }.says(expected, "95.03 ms");
     // A slower failover is a stall, and is described only once.
     MadeUp::paused(4_000..4_250, &events).says(expected, "250.09 ms");
+    // A stall shortly before or after neither hides the failover nor adds to its cost.
+    for stall in [3_500..3_900, 4_320..4_450] {
+        let said = MadeUp { pauses: vec![stall, 4_020..4_090], ..MadeUp::paused(0..0, &events) }.story().sentences;
+        assert_eq!(said[1], format!("{expected}operations waited up to 70.06 ms"));
+    }
 
     let unrelated = [silence, of_node(EventKind::Election, 2, 8_000..8_000)];
     assert!(MadeUp::paused(4_020..4_090, &unrelated).story().sentences.is_empty());

@@ -145,7 +145,11 @@ listed 3 stop_delay_ms
 play prod restart.yml
 listed 0 stop_delay_ms
 
+# 0.1.1 kept each certificate twice, and renewed only the operator's copy. Later releases have a link there.
+cp -p prod/node-1/node-1.{pem,key} .
 "$RELEASE" tls node --dir prod/operator --id 1 --renew
+cp --remove-destination prod/node-1/node-1.{pem,key} prod/operator
+mv node-1.{pem,key} prod/node-1
 scp -q -i key "${ssh_options[@]}" prod/operator/node-1.{pem,key} root@10.0.0.1:/etc/ringraft
 refused 'ringraft tls renew' prod deploy.yml
 playbook=ansible-playbook

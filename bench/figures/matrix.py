@@ -146,7 +146,7 @@ def summary(cells: list[Cell]) -> str:
         return "This needs Valkey 9 and its `valkey-benchmark`."
     return (
         f"`bench/performance.py --matrix`, {ROUNDS} rounds. "
-        f"Of {len(cells)} loads, {sum(cell[0] >= 1 for cell in cells)} are ahead of Valkey, and the median ratio is "
+        f"Of {len(cells)} loads, ringraft is ahead of Valkey in {sum(cell[0] >= 1 for cell in cells)}, and the median ratio is "
         f"{cells[len(cells) // 2][0]:.2f}. These are below 0.5, in operations per second:\n\n"
         f"{as_table([cell for cell in cells if cell[0] < 0.5])}"
     )

@@ -17,5 +17,6 @@ pub use crate::wire::command::{AdminCommand, FOLLOWS_SHARDS, drain_reply, shard_
 pub use crate::wire::health::{HealthReport, STATE_BYTES_MAX, StateSize, StateSizes};
 pub use crate::wire::pins::{PINS_SINCE, Pins};
 pub use crate::wire::standing::{LogTimeReading, SNAPSHOT_WINDOW_BYTES, STANDING_SINCE, Standing};
+pub use crate::wire::stranded::{STRANDED_SINCE, Stranded};
 pub use crate::wire::tagged::{NO_LEASES_SINCE, Tagged, WRITING_SINCE, append_no_leases, append_writing};
 pub use crate::wire::zone::{ZONE_BYTES_MAX, append_zone, is_zone, zone_doubts};

@@ -4,6 +4,8 @@
 //! the votes of a quorum.
 //! A leader is *unfit* if its shard is full, slow or drained. A leader that an operator has chosen is *pinned*: it
 //! ignores the cluster's preferred leader until it is deposed or unfit.
+//! A leader that has taken over to *rescue* a stranded replica (`shard/resources/stranded.rs`) keeps the group until that
+//! replica has its snapshot, even if it is unfit or another node is preferred. Another leader would begin the snapshot anew.
 //! Invariant: at most one operator waits here, and gets one reply within two election timeouts. The time does not
 //! run while the disk is stalled, because the shard then does not tick its groups.
 
@@ -42,6 +44,9 @@ pub(crate) enum LeaderChange {
     Prefer(NodeId),
     /// Hand over to this voter, because this node has no memory to apply the log.
     MakeWay(NodeId),
+    /// Hand over to this voter if it keeps up, because it reaches a replica that needs a leader to free its log, and this
+    /// leader does not (`shard/resources/stranded.rs`).
+    ReachStranded(NodeId),
 }
 
 /// An operator who waits for another node to lead.
@@ -49,6 +54,15 @@ pub(crate) enum LeaderChange {
 struct PendingTransfer {
     requester: Requester,
     to: NodeId,
+    ticks_left: u32,
+}
+
+/// The stranded replica for which this one takes over.
+#[derive(Clone, Copy, Debug)]
+struct Rescue {
+    node: NodeId,
+    /// The ticks that are left to win the election and begin a snapshot. After them, the rescue ends as soon as no snapshot
+    /// is being sent to `node`, also if one has failed.
     ticks_left: u32,
 }
 
@@ -70,6 +84,7 @@ pub(crate) struct Leadership {
     is_pinned: bool,
     /// If this replica wins an election within this many ticks, an operator has chosen it, and it is pinned.
     chosen_ticks: u32,
+    rescue: Option<Rescue>,
 }
 
 impl Leadership {
@@ -84,6 +99,7 @@ impl Leadership {
             prefer_pause_ticks: 0,
             is_pinned: false,
             chosen_ticks: 0,
+            rescue: None,
         }
     }
 
@@ -101,6 +117,11 @@ impl Leadership {
 
     pub(super) fn expect_pin(&mut self, core: &RaftCore) {
         self.chosen_ticks = TRANSFER_ELECTIONS * core.config().election_ticks_max;
+    }
+
+    /// Notes that this follower has asked for the leadership, because only it reaches the stranded replica on `node`.
+    pub(super) fn expect_rescue(&mut self, node: NodeId, core: &RaftCore) {
+        self.rescue = Some(Rescue { node, ticks_left: TRANSFER_ELECTIONS * core.config().election_ticks_max });
     }
 
     /// Pins this leader or lifts its pin, and returns the reply for the operator.
@@ -139,6 +160,7 @@ impl Leadership {
         !self.is_unfit
             && !pauses
             && self.chosen_ticks == 0
+            && self.rescue.is_none()
             && self.pending.is_none()
             && core.transfer_target().is_none()
     }
@@ -154,6 +176,12 @@ impl Leadership {
         }
         self.prefer_pause_ticks = self.prefer_pause_ticks.saturating_sub(1);
         self.chosen_ticks = self.chosen_ticks.saturating_sub(1);
+        if let Some(rescue) = &mut self.rescue {
+            rescue.ticks_left = rescue.ticks_left.saturating_sub(1);
+            if rescue.ticks_left == 0 && !is_in_state(rescue.node, ProgressState::Snapshot, core) {
+                self.rescue = None;
+            }
+        }
         std::mem::take(&mut self.is_unfit) && self.unfit_pause_ticks == 0
     }
 
@@ -161,6 +189,11 @@ impl Leadership {
     pub(super) fn start(&mut self, change: LeaderChange, core: &mut RaftCore, peers: &Peers) -> bool {
         let successors = successors(core, peers);
         match change {
+            LeaderChange::Relieve | LeaderChange::Prefer(_) | LeaderChange::ReachStranded(_)
+                if self.rescue.is_some() =>
+            {
+                return false;
+            }
             LeaderChange::Campaign => core.campaign(),
             LeaderChange::Replace => core.give_up_leader(),
             LeaderChange::StepDown => match successors.first() {
@@ -180,9 +213,7 @@ impl Leadership {
                 if !stops {
                     core.let_transfer_wait_for_backlog();
                 }
-                self.asked.retain(|asked| *asked != to);
-                self.asked.push(to);
-                self.unfit_pause_ticks = UNFIT_PAUSE_ELECTIONS * core.config().election_ticks_max;
+                self.note_asked(to, core);
             }
             LeaderChange::MakeWay(to) => {
                 if self.unfit_pause_ticks > 0 || core.transfer_leadership(to).is_err() {
@@ -190,15 +221,23 @@ impl Leadership {
                 }
                 self.unfit_pause_ticks = core.config().election_ticks_max;
             }
+            LeaderChange::ReachStranded(to) => {
+                if self.unfit_pause_ticks > 0 || !is_in_state(to, ProgressState::Replicate, core) {
+                    return false;
+                }
+                // A voter that has failed to take over is passed over once, so that another one gets its turn.
+                if self.asked.pop_if(|asked| *asked == to).is_some() || core.transfer_leadership(to).is_err() {
+                    return false;
+                }
+                core.let_transfer_wait_for_backlog();
+                self.note_asked(to, core);
+            }
             LeaderChange::Prefer(to) => {
                 // The cluster repeats its preference, and a leader takes no requests during a transfer. So a node that
                 // accepts no entries, for example because its disk has stalled, is not asked. In an idle group such a node
                 // seems to keep up, so a pause lets writes through between two attempts.
                 let is_fit = peers.table.may_lead(to).for_balance;
-                let is_able = successors.contains(&to)
-                    && core
-                        .progress()
-                        .any(|(node, _, _, state)| node == to && state == ProgressState::Replicate && is_fit);
+                let is_able = successors.contains(&to) && is_in_state(to, ProgressState::Replicate, core) && is_fit;
                 let is_possible = is_able && !self.is_pinned && core.transfer_target().is_none();
                 if !is_possible || self.prefer_pause_ticks > 0 || core.transfer_leadership(to).is_err() {
                     return false;
@@ -207,6 +246,13 @@ impl Leadership {
             }
         }
         true
+    }
+
+    /// Notes that `voter` was asked to take over, and begins the pause before the next attempt.
+    fn note_asked(&mut self, voter: NodeId, core: &RaftCore) {
+        self.asked.retain(|asked| *asked != voter);
+        self.asked.push(voter);
+        self.unfit_pause_ticks = UNFIT_PAUSE_ELECTIONS * core.config().election_ticks_max;
     }
 
     /// Starts a transfer to another node for an operator, and returns the successor. If `to` is 0, it prefers voters
@@ -281,6 +327,11 @@ impl Leadership {
     pub(super) fn close(&mut self) -> Option<(Requester, AdminReply)> {
         Some((self.pending.take()?.requester, AdminReply::NotLeader { group: self.group.0, leader: None }))
     }
+}
+
+/// Whether this replica leads, and its replication to `member` is in the state `wanted`.
+fn is_in_state(member: NodeId, wanted: ProgressState, core: &RaftCore) -> bool {
+    core.progress().any(|(node, _, _, state)| node == member && state == wanted)
 }
 
 fn under_way(group: u32) -> AdminReply {

@@ -282,7 +282,7 @@ impl Group {
             io.counters.messages_refused_full += 1;
             return;
         }
-        if matches!(message, Message::TimeoutNow { .. }) && !io.storage.wal.has_room(self.writes.entry_bytes_max) {
+        if matches!(message, Message::TimeoutNow { .. }) && !self.has_space_to_take_over(io) {
             return; // this log is too full to lead, and the old leader can at least serve reads
         }
         let core = &self.replication.core;
@@ -561,6 +561,16 @@ impl Group {
     /// Notes that an operator has chosen this replica as the next leader, so that it is pinned if it wins the election.
     pub(crate) fn expect_pin(&mut self) {
         self.leadership.expect_pin(&self.replication.core);
+    }
+
+    /// Whether the log has space for the largest entry, so that this replica would accept the leadership.
+    pub(crate) fn has_space_to_take_over<D: Disk>(&self, io: &Io<D>) -> bool {
+        io.storage.wal.has_room(self.writes.entry_bytes_max)
+    }
+
+    /// Notes that this replica has asked for the leadership on behalf of the stranded replica on `node`.
+    pub(crate) fn expect_rescue(&mut self, node: NodeId) {
+        self.leadership.expect_rescue(node, &self.replication.core);
     }
 
     /// Lets the cluster move this group's leadership again, and returns the reply for the operator.

@@ -2,6 +2,7 @@
 
 mod counted;
 mod full_log;
+mod stranded;
 
 use std::sync::Arc;
 

@@ -49,6 +49,7 @@ mod report;
 mod request;
 mod session;
 pub(crate) mod standing;
+pub(crate) mod stranded;
 pub(crate) mod tagged;
 mod watch;
 pub(crate) mod zone;

@@ -14,6 +14,7 @@ use super::repair::{
 };
 use super::report::{Report, view_report};
 use super::standing::{LOG_TIME, LogTimeReading, STANDING, Standing, view_log_time, view_standing};
+use super::stranded::{STRANDED, Stranded, view_stranded};
 use super::zone::{ZONE, view_zone};
 use crate::frame::{self, Frame, FrameKind};
 
@@ -69,6 +70,8 @@ pub enum Tagged {
     Writing,
     /// The sending process serves no lease reads, so its followers need not promise it a lease.
     NoLeases,
+    /// A replica needs a leader that it can reach.
+    Stranded(Stranded),
 }
 
 impl Tagged {
@@ -90,6 +93,7 @@ impl Tagged {
             BULLETIN => view_bulletin(frame.head).map(Self::Bulletin),
             WRITING if frame.head.is_empty() => Ok(Self::Writing),
             NO_LEASES if frame.head.is_empty() => Ok(Self::NoLeases),
+            STRANDED => view_stranded(frame.head).map(Self::Stranded),
             ZONE => view_zone(frame.head).map(Self::Zone),
             _ => Err(WireError { type_name: "report of a known kind", bytes: frame.head.len() }),
         }

@@ -12,6 +12,7 @@ mod health;
 mod shrinking;
 mod sizes;
 mod starved;
+mod stranded;
 
 use ringraft_net::internal::{HealthReport, StateSizes};
 use ringraft_raft::NodeId;
@@ -20,6 +21,7 @@ use ringraft_wal::Disk;
 use self::defragment::Defragmenter;
 use self::health::{HealthMonitor, Pressure};
 use self::shrinking::Shrinking;
+pub(super) use self::stranded::on_stranded;
 use super::board::NodeBoard;
 use super::fitness::Fitness;
 use super::port::ShardPort;

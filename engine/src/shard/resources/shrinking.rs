@@ -3,7 +3,7 @@
 //! | when | what |
 //! |---|---|
 //! | the log is longer than the settings allow, or has half of the files that it should keep | the groups in its oldest segment take snapshots, or move the entries that they cannot commit |
-//! | the log has too many files or a damaged one, or the disk is full | those groups also compact their logs up to their newest snapshots |
+//! | the log has too many files or a damaged one, or the disk is full | those groups also compact their logs up to their newest snapshots, and ask for a leader if their entries cannot move |
 //! | the next snapshot has no space | all groups compact their logs, which removes their older snapshots; the next one waits until then |
 //! | the data has shrunk by half, or at all while space is short | all groups take a snapshot, and files of the log are removed |
 //! | the index of the log takes the memory of the data | all groups take a snapshot, and compact their logs up to it |
@@ -19,6 +19,7 @@ use ringraft_wal::{Disk, Stats, WalConfig};
 
 use super::health::HealthMonitor;
 use super::sizes::{ENTRY_BYTES, GroupSizes, replay_excess_bytes};
+use super::stranded;
 use crate::capacity::disk::FILES_SHORT;
 use crate::capacity::memory::working_bytes;
 use crate::group::Group;
@@ -149,6 +150,12 @@ impl Shrinking {
                 } else if !(spares_recovery && group.snapshots.keep_log_for_recovery()) {
                     group.snapshots.release_log(&mut group.replication, applied, &mut shard.io.storage);
                 }
+            }
+        }
+        if log.segments > 1 && is_urgent && shard.settings.is_report_due(shard.ticks) {
+            let unmovable = holders(shard).into_iter().filter(|group| !group.has_movable_tail(shard.io));
+            for group in unmovable.map(Group::id).collect::<Vec<_>>() {
+                stranded::ask_for_leader(group, shard);
             }
         }
         note_crowding(sizes, shard);

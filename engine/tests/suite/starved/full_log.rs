@@ -9,14 +9,14 @@ use ringraft_wal::{DiskOperation, WalConfig};
 use super::*;
 use crate::cluster::{get, settings_of, value, wal_config, with};
 
-const SEGMENT_BYTES: u64 = 256 << 10;
-const FILES: u32 = 3;
+pub(super) const SEGMENT_BYTES: u64 = 256 << 10;
+pub(super) const FILES: u32 = 3;
 /// Two values of this size are more than a log can move.
-const UNMOVABLE_BYTES: usize = 50_000;
-const PARTITION: [(u64, u64); 2] = [(1, 2), (2, 1)];
+pub(super) const UNMOVABLE_BYTES: usize = 50_000;
+pub(super) const PARTITION: [(u64, u64); 2] = [(1, 2), (2, 1)];
 
 /// Runs ticks in which the volume of node 1 allows its log only `FILES` files.
-fn run_on_small_volume(cluster: &mut Cluster, ticks: u32) {
+pub(super) fn run_on_small_volume(cluster: &mut Cluster, ticks: u32) {
     run_on_small_volumes(cluster, 1, ticks);
 }
 
@@ -36,9 +36,22 @@ fn with_a_small_log(nodes: u64, voters: &[&[u64]]) -> Cluster {
 
 /// A cluster with these voters for each group. The logs of the first `small_nodes` have `FILES` small files.
 fn with_small_logs(nodes: u64, small_nodes: u64, voters: &[&[u64]]) -> Cluster {
+    with_small_logs_and(SnapshotSettings::default(), nodes, small_nodes, voters)
+}
+
+/// Like [`with_small_logs`], with these settings for snapshots.
+pub(super) fn with_small_logs_and(
+    snapshots: SnapshotSettings,
+    nodes: u64,
+    small_nodes: u64,
+    voters: &[&[u64]],
+) -> Cluster {
     let members = |voters: &&[u64]| Membership::new(voters.iter().copied().map(NodeId).collect());
     let own = |node| {
-        with(settings_of(node, nodes, voters.len() as u32), |own| own.initial = voters.iter().map(members).collect())
+        with(settings_of(node, nodes, voters.len() as u32), |own| {
+            own.initial = voters.iter().map(members).collect();
+            own.live.snapshots = snapshots;
+        })
     };
     let mut cluster = Cluster::of((1..=nodes).map(own));
     for node in 1..=small_nodes {
@@ -60,14 +73,14 @@ fn with_small_logs(nodes: u64, small_nodes: u64, voters: &[&[u64]]) -> Cluster {
 }
 
 /// One key of each of `N` groups.
-fn keys<const N: usize>() -> [String; N] {
+pub(super) fn keys<const N: usize>() -> [String; N] {
     std::array::from_fn(|group| {
         let mut keys = (0..100).map(|number| format!("key{number}"));
         keys.find(|key| group_of_key(key.as_bytes(), N as u32) == group as u32).expect("a key")
     })
 }
 
-fn hand_over(cluster: &mut Cluster, group: u32, to: u64) {
+pub(super) fn hand_over(cluster: &mut Cluster, group: u32, to: u64) {
     let leader = cluster.leader(group);
     cluster.administrate(leader, &AdminRequest::Transfer { group, to });
     cluster.tick(5);
@@ -75,7 +88,7 @@ fn hand_over(cluster: &mut Cluster, group: u32, to: u64) {
 }
 
 /// Fills the log of node 1, which is the only voter of the key's group.
-fn fill_log(cluster: &mut Cluster, key: &str) {
+pub(super) fn fill_log(cluster: &mut Cluster, key: &str) {
     run_on_small_volume(cluster, 1); // renews the credit for writes
     let is_full = (0..1_000).any(|_| !matches!(cluster.ask(1, &put(key, "")), Some(Outcome::Done(_))));
     assert!(is_full);

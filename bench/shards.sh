@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Changes three nodes from one shard to two and back under `bench --verify`, and prints how long requests waited.
 #   bench/shards.sh RINGRAFT [KEYS [SECONDS]]
-# RINGRAFT is a binary. The cluster holds KEYS (100,000) keys, and each way has SECONDS (20). It uses the ports 27400 to 27421.
+# RINGRAFT is a binary. The cluster holds KEYS (100,000) keys, and each way has SECONDS (20). The nodes listen on loopback.
 set -euo pipefail
 export LC_ALL=C
 if [ $# -lt 1 ]; then
@@ -9,12 +9,14 @@ if [ $# -lt 1 ]; then
     exit 2
 fi
 ringraft=$1 keys=${2:-100000} seconds=${3:-20}
-export RINGRAFT_ENDPOINTS=127.0.0.1:27400,127.0.0.1:27410,127.0.0.1:27420
+# The address derives from the process id, so that the load cannot reach another cluster on the same ports.
+host=127.$((128 + ($$ >> 16))).$((($$ >> 8) & 255)).$(($$ & 255))
+export RINGRAFT_ENDPOINTS=$host:27400,$host:27410,$host:27420
 dir=$(mktemp -d) pids=()
 trap '[ $? -eq 0 ] || tail -n 20 "$dir"/*.log >&2; kill "${pids[@]}" 2>/dev/null; wait; rm -rf "$dir"' EXIT
 
 start() { # start NODE [FLAG]
-    "$ringraft" node --id "$1" --data-dir "$dir/$1" --peers "1=127.0.0.1:27400,2=127.0.0.1:27410,3=127.0.0.1:27420" "${@:2}" \
+    "$ringraft" node --id "$1" --data-dir "$dir/$1" --peers "1=$host:27400,2=$host:27410,3=$host:27420" "${@:2}" \
         2>>"$dir/node-$1.log" &
     pids[$1]=$!
 }

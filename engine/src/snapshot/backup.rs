@@ -124,11 +124,11 @@ pub enum BackupError {
     #[error("this backup is made of parts that do not belong together")]
     Mixed,
     /// The file ends too early.
-    #[error("this backup is not complete: it ends after {bytes} bytes, in group {group}")]
+    #[error("this backup is not complete: it is cut off, and only {group} group(s) and {bytes} bytes are whole")]
     Short {
         /// Bytes of the complete chunks read.
         bytes: u64,
-        /// The incomplete group.
+        /// The incomplete group, or the number of groups if only the last block is incomplete.
         group: u32,
     },
     /// Bytes follow the last block.
@@ -383,7 +383,9 @@ mod tests {
         let (begin, mut later) = (bytes.len() - BLOCK_BYTES, bytes.clone());
         later[..BLOCK_BYTES].copy_from_slice(&BackupHead { begun_s: 10, ..read(&bytes, 4_096).unwrap().0 }.encode());
         assert_eq!(read(&later, 10_000), Err(BackupError::Mixed), "the head of another backup");
-        assert!(matches!(read(&bytes[..begin], 10_000), Err(BackupError::Short { .. })));
+        assert_eq!(read(&bytes[..begin], 10_000), Err(BackupError::Short { bytes: begin as u64, group: 3 }));
+        let cut_in_head = read(&bytes[..100], 10_000).unwrap_err().to_string();
+        assert!(cut_in_head.ends_with("only 0 group(s) and 0 bytes are whole"), "{cut_in_head}");
         assert_eq!(read(b"something else", 100), Err(BackupError::Other));
     }
 }

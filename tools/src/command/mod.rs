@@ -27,6 +27,7 @@ use std::sync::LazyLock;
 
 use anyhow::Result;
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
+use ringraft_client::tokio::ConnectError;
 use ringraft_net::wire::{CLIENT_PROTOCOL_VERSION, PROTOCOL_VERSION, PROTOCOL_VERSION_BEFORE};
 use ringraft_tools::{credentials, output};
 
@@ -284,6 +285,12 @@ fn report(result: Result<ExitCode>) -> ExitCode {
         Ok(code) => code,
         Err(error) => {
             eprintln!("ringraft: {error:#}");
+            if matches!(error.downcast_ref(), Some(ConnectError::NoAnswer { .. })) {
+                eprintln!(
+                    "ringraft: check the addresses, and that the nodes run. `ringraft cluster start --dir DIR` starts a local \
+                     cluster again"
+                );
+            }
             ExitCode::from(exit_code(&error))
         }
     }

@@ -252,7 +252,7 @@ fn an_unreachable_cluster_is_an_error_and_nothing_was_done() {
     let (code, said) =
         ringraft_within(TIMEOUT, &["put", "--endpoints", "127.0.0.1:1", "--timeout-ms", "300", "key", "value"]);
     assert_eq!(code, Some(1), "{said}");
-    assert!(said.contains("not done"), "{said}");
+    assert!(said.contains("not done") && said.contains("check the addresses, and that the nodes run"), "{said}");
 }
 
 #[test]

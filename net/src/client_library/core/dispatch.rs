@@ -402,7 +402,9 @@ impl Core {
             // its connection is the better explanation.
             if leader.is_none() {
                 let node = self.routing.endpoints[asked as usize].node;
-                self.note_problem(format!("node {node} knows no leader of group {group}"), now_us);
+                let remedy =
+                    "an election needs a majority of the group's nodes, so check that they run and reach each other";
+                self.note_problem(format!("node {node} knows no leader of group {group}; {remedy}"), now_us);
             }
             self.routing.forget_leader(group, asked);
             return self.pause(group, 0, now_us);

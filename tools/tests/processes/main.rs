@@ -8,6 +8,7 @@ mod backends;
 mod backup;
 mod backup_faults;
 mod bad_peers;
+mod between_leaders;
 mod catch_up;
 mod client;
 mod closed_pipe;

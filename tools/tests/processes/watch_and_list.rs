@@ -117,11 +117,9 @@ fn list_and_watch_on_the_command_line() {
     let status: Value = serde_json::from_str(&run(&["status", "--json"])).expect("JSON");
     let groups = status["shards"].as_array().expect("a list").iter().filter_map(|shard| shard["groups"].as_array());
     let leaders = groups.flatten().filter(|group| group["role"] == "leader");
-    assert_eq!(
-        leaders.filter_map(|group| group["keys"].as_u64()).sum::<u64>(),
-        8,
-        "keys that no user wrote do not count"
-    );
+    // A poll during a handover can find both the old and the new leader of a group.
+    let keys: BTreeMap<_, _> = leaders.map(|group| (group["group"].as_u64(), group["keys"].as_u64())).collect();
+    assert_eq!(keys.values().flatten().sum::<u64>(), 8, "keys that no user wrote do not count");
     let reported = run(&["watch", "user:", "--from", "1", "--count", "7", "--json"]);
     let changes: Vec<Value> = reported.lines().map(|line| serde_json::from_str(line).expect("JSON")).collect();
     let puts: Vec<_> = changes.iter().filter(|line| line["type"] == "put").collect();

@@ -11,6 +11,7 @@ use ringraft_tools::greeting::SeveralClusters;
 use ringraft_tools::resharding::{self, Resharding};
 use ringraft_tools::status::{self, ClusterStatus};
 
+use super::settle::{poll_until_settled, settled_status};
 use super::tls;
 use crate::command::shared::client::{ClusterArgs, or_own_node};
 use crate::command::shared::outcome::{CommandOutcome, FAILURE, SUCCESS};
@@ -23,6 +24,8 @@ Examples:
   ringraft status --endpoints 10.0.0.1:7100,10.0.0.2:7100 --json | jq '.shards[].groups[]'
 
 Exit code 1: a group has no leader that serves requests, a shard does not reply, a disk is full, the nodes belong to different clusters, a group has fewer copies than it should, or a replica cannot get back until you act. The lines below the table say what to do.
+
+If a group has no leader but a majority of its voters replies, the command first waits about 2 seconds for one.
 
 While the cluster refuses writes for lack of memory, or one node does not reach another, a warning on standard error says so.";
 
@@ -44,7 +47,7 @@ pub(crate) fn run(arguments: &Status) -> Result<CommandOutcome> {
 /// Asks every shard that the cluster knows, and the given addresses too: a node may have moved, or belong to another cluster.
 fn observe(target: &ClusterArgs) -> Result<ClusterStatus> {
     if target.dir.is_some() {
-        return Ok(status::cluster(&target.all_addresses()?));
+        return Ok(settled_status(&target.all_addresses()?, target.timeout()));
     }
     let given = target.given_endpoints()?;
     let mut topology = match target.topology() {
@@ -56,10 +59,11 @@ fn observe(target: &ClusterArgs) -> Result<ClusterStatus> {
         let others: Vec<String> = given.iter().filter(|address| !known.contains(address)).cloned().collect();
         status::cluster(&[known, others].concat())
     };
-    let mut status = ask(&topology);
-    if resharding::correct(&mut topology, &status.reports().collect::<Vec<_>>()) {
-        status = ask(&topology);
-    }
+    let mut status = poll_until_settled(target.timeout(), || {
+        let status = ask(&topology);
+        let reports: Vec<_> = status.reports().collect();
+        if resharding::correct(&mut topology, &reports) { ask(&topology) } else { status }
+    });
     let nodes = topology.nodes;
     status.shards.dedup_by_key(|shard| (shard.node, shard.shard, shard.report().cluster_id)); // two names of one address
     if status.clusters().len() > 1 {
@@ -96,6 +100,13 @@ pub(crate) fn print(status: &ClusterStatus, as_json: bool) -> Result<CommandOutc
         spaces(status).for_each(|line| println!("{line}"));
         for silent in &status.unreachable {
             println!("{}: {}", silent.address, silent.error);
+        }
+        let leaderless = leaderless_groups(status);
+        if !leaderless.is_empty() {
+            println!(
+                "no leader serves {}: start the nodes that are down, or see tools/docs/troubleshoot.md, No leader",
+                named(&leaderless)
+            );
         }
         if let Some(problem) = two_clusters(status) {
             println!("{problem}");
@@ -210,11 +221,16 @@ fn two_clusters(status: &ClusterStatus) -> Option<String> {
     })
 }
 
+/// The groups of which a replica has answered, but no serving leader.
+fn leaderless_groups(status: &ClusterStatus) -> Vec<u32> {
+    let leaders = status.leaders();
+    let groups: BTreeSet<u32> =
+        status.shards.iter().flat_map(|shard| &shard.groups).map(|replica| replica.group).collect();
+    groups.into_iter().filter(|group| !leaders.contains_key(group)).collect()
+}
+
 /// Whether every group is led, every shard answers, and no node needs an operator.
 pub(crate) fn is_whole(status: &ClusterStatus) -> bool {
-    let leaders = status.leaders();
-    let groups = status.shards.iter().flat_map(|shard| &shard.groups);
-    let led = groups.clone().all(|group| leaders.contains_key(&group.group));
     status.unreachable.is_empty()
         && status.clusters().len() <= 1
         && status.doubled_nodes().is_empty()
@@ -223,8 +239,8 @@ pub(crate) fn is_whole(status: &ClusterStatus) -> bool {
         && status.nodes_where(|shard| shard.needs_operator).is_empty()
         && status.groups_short_of_voters().is_empty()
         && Resharding::of(&status.report()).is_none_or(|change| !change.has_ended)
-        && groups.count() > 0
-        && led
+        && status.shards.iter().any(|shard| !shard.groups.is_empty())
+        && leaderless_groups(status).is_empty()
 }
 
 fn table(status: &ClusterStatus) -> Table {

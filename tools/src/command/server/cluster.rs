@@ -13,6 +13,7 @@ use ringraft_tools::status::{self, ClusterStatus, GroupStatus, ShardStatus};
 use serde_json::json;
 
 use super::prepare::{self, Prepare};
+use crate::command::admin::settle::{LEADER_WAIT_MAX, settled_status};
 use crate::command::admin::status as status_command;
 use crate::command::shared::outcome::{CommandOutcome, FAILURE, SUCCESS, Usage};
 use crate::command::shared::permissions::keep_files_private;
@@ -42,14 +43,20 @@ Examples:
   ringraft cluster status --dir ./cluster
   ringraft cluster status --dir ./cluster --json | jq '.shards[].groups[] | {group, role, term}'
 
-Exit code 1: a node does not reply, or a group has no leader that serves requests.";
+Exit code 1: a node does not reply, a group has no leader that serves requests, or any other cause that `ringraft status \
+--help` lists.
+
+If a group has no leader but a majority of its voters replies, the command first waits about 2 seconds for one.";
 
 const LEADER_EXAMPLES: &str = "\
 Examples:
   ringraft cluster leader --dir ./cluster
   ringraft cluster leader --dir ./cluster --json | jq -r '.[0] | .id, .native, .http, .grpc'
 
-Exit code 1: a group has no leader that serves requests.";
+Exit code 1: a group has no leader that serves requests. A node that is down does not count, and a leader that has lost \
+its majority is listed until it steps down. To monitor a cluster, use `ringraft status`.
+
+If a group has no leader but a majority of its voters replies, the command first waits about 2 seconds for one.";
 
 const ADD_EXAMPLES: &str = "\
 Examples:
@@ -220,7 +227,7 @@ pub(crate) fn run(arguments: ClusterCommand) -> Result<CommandOutcome> {
         ClusterCommand::Start(arguments) => start(&arguments),
         ClusterCommand::Status(arguments) => {
             let addresses = ClusterFile::read(&arguments.dir)?.addresses();
-            status_command::print(&status::cluster(&addresses), arguments.json)
+            status_command::print(&settled_status(&addresses, LEADER_WAIT_MAX), arguments.json)
         }
         ClusterCommand::Leader(arguments) => leader(&arguments),
         ClusterCommand::Add(arguments) => add(&arguments),
@@ -429,7 +436,7 @@ fn warn_of_other_ports(arguments: &Start, file: &ClusterFile) {
 
 fn leader(arguments: &ShowLeaders) -> Result<CommandOutcome> {
     let file = ClusterFile::read(&arguments.dir)?;
-    let status = status::cluster(&file.addresses());
+    let status = settled_status(&file.addresses(), LEADER_WAIT_MAX);
     let leaders = status.leaders();
     let shard = |group: u32| usize::try_from(group).unwrap_or(0) % usize::from(file.shards);
     let node = |id: u64| file.nodes.iter().find(|node| node.id == id);

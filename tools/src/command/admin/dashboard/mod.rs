@@ -26,6 +26,7 @@ use ringraft_tools::status;
 
 use self::model::{Model, StatusSample};
 use self::view::ViewSelection;
+use super::settle::settled_status;
 use crate::command::shared::client::{ClusterArgs, or_own_node};
 use crate::command::shared::outcome::{CommandOutcome, SUCCESS};
 use crate::command::shared::signals;
@@ -39,7 +40,7 @@ Examples:
 
 Keys: q quits, the arrow keys (or j and k) select a group, space pauses.
 
-Exit code 1 (only with --once): a group has no leader that serves requests, or a shard does not reply.";
+Exit code 1 (only with --once): a group has no leader that serves requests, or a shard does not reply. Like `ringraft status`, it first waits for a group that is changing its leader.";
 
 /// Shows a live dashboard: nodes, roles, terms, replication lag, request rates.
 #[derive(Debug, Args)]
@@ -82,14 +83,15 @@ pub(crate) fn run(arguments: &Dashboard) -> Result<CommandOutcome> {
 
 fn once(arguments: &Dashboard, addresses: &[String]) -> Result<CommandOutcome> {
     let started = Instant::now();
-    let sample = || StatusSample { at: started.elapsed(), status: status::cluster(addresses), members: Vec::new() };
+    let settled = || settled_status(addresses, arguments.target.timeout());
+    let sample = |status| StatusSample { at: started.elapsed(), status, members: Vec::new() };
     if arguments.target.json {
-        return super::status::print(&sample().status, true);
+        return super::status::print(&settled(), true);
     }
     let nodes = arguments.target.topology().map(|topology| topology.nodes).unwrap_or_default();
-    let before = sample();
+    let before = sample(status::cluster(addresses));
     thread::sleep(Duration::from_millis(arguments.interval_ms));
-    let now = StatusSample { members: nodes.iter().map(|node| node.node).collect(), ..sample() };
+    let now = StatusSample { members: nodes.iter().map(|node| node.node).collect(), ..sample(settled()) };
     print!("{}", text(&Model::new(Some(&before), &now))?);
     Ok(CommandOutcome::of(super::status::is_whole(&now.status)))
 }

@@ -9,11 +9,12 @@ use ringraft_client::{RangeQuery, Ttl, result_of_commands, write_as_commands};
 use ringraft_engine::state_machine::RESERVED;
 use ringraft_net::wire::{AdminRequest, Consistency, Operation, OperationResult};
 use ringraft_tools::admin::{self, Changed, Goal, TopologyPoller};
-use ringraft_tools::{output, status};
+use ringraft_tools::output;
 use serde_json::{Value, json};
 
 use super::line::{self, ShellCommand};
 use crate::command::admin::change::{refused, shard_addresses};
+use crate::command::admin::settle::settled_status;
 use crate::command::admin::status as status_command;
 use crate::command::client::list::{self, Listing};
 use crate::command::shared::bytes::put_bytes;
@@ -104,7 +105,7 @@ impl<'a> ShellSession<'a> {
             ShellCommand::RemoveServer { node } => self.change(&AdminRequest::RemoveNode { node }),
             ShellCommand::Status => {
                 let addresses = self.target.all_addresses()?;
-                status_command::print(&status::cluster(&addresses), self.target.json)
+                status_command::print(&settled_status(&addresses, self.target.timeout()), self.target.json)
             }
             ShellCommand::Help { command } => match line::help(command.as_deref()) {
                 Ok(text) => {

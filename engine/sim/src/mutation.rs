@@ -15,9 +15,16 @@ use crate::trace::TraceMode;
 /// Where the searches for one mutant start: far apart, so that they share no seed.
 const STARTS: [u64; 3] = [1, 1_000_001, 2_000_001];
 
-/// Few random plans have a node that the others outgrow, so the mutants that need one are sought in this scenario.
-fn outgrown_follower() -> &'static Scenario {
-    SCENARIOS.iter().find(|scenario| scenario.name == "outgrown-follower").expect("it is listed")
+/// The mutants that random plans seldom expose, by the scenario in which they are sought.
+const SOUGHT_IN_SCENARIOS: [(&str, &[Listed]); 2] = [
+    // Few random plans have a node that the others outgrow.
+    ("outgrown-follower", &[Listed::StarvedForEver, Listed::SmallLeaderOverdraws, Listed::HeldPassesBudget]),
+    // In a random plan, a snapshot or a new leader can rescue the follower before the run ends.
+    ("lost-tail", &[Listed::LossIgnored]),
+];
+
+fn scenario_named(name: &str) -> &'static Scenario {
+    SCENARIOS.iter().find(|scenario| scenario.name == name).expect("it is listed")
 }
 
 /// The result for one mutant.
@@ -40,8 +47,8 @@ pub struct Score {
 #[must_use]
 pub fn search_for(mutant: Listed, seeds_max: u64, jobs: usize) -> Score {
     activate(Some(mutant));
-    let scenario = matches!(mutant, Listed::StarvedForEver | Listed::SmallLeaderOverdraws | Listed::HeldPassesBudget)
-        .then(outgrown_follower);
+    let sought_in = SOUGHT_IN_SCENARIOS.iter().find(|(_, mutants)| mutants.contains(&mutant));
+    let scenario = sought_in.map(|(name, _)| scenario_named(name));
     let mut needed = Vec::new();
     let mut caught_by = Vec::new();
     let mut seeds = 0;
@@ -68,12 +75,13 @@ pub fn unmutated(seeds_max: u64, jobs: usize) -> Vec<(u64, Violation)> {
     activate(None);
     let found =
         |scenario| STARTS.into_iter().flat_map(move |first| search(scenario, first, seeds_max, jobs).violations);
-    let scenario = outgrown_follower();
-    let in_scenario = found(Some(scenario)).map(|(seed, mut violation)| {
-        violation.seen = format!("in the scenario {}: {}", scenario.name, violation.seen);
-        (seed, violation)
+    let in_scenarios = SOUGHT_IN_SCENARIOS.into_iter().flat_map(|(name, _)| {
+        found(Some(scenario_named(name))).map(move |(seed, mut violation)| {
+            violation.seen = format!("in the scenario {name}: {}", violation.seen);
+            (seed, violation)
+        })
     });
-    found(None).chain(in_scenario).collect()
+    found(None).chain(in_scenarios).collect()
 }
 
 fn search(scenario: Option<&Scenario>, first: u64, seeds_max: u64, jobs: usize) -> crate::runner::CampaignSummary {

@@ -4,11 +4,17 @@
 //! same phases and checks as a random run. It must also complete a given share of its calls and install at most a given
 //! number of snapshots.
 
+mod plans;
+
+use self::plans::{
+    busy, far_follower, five, leased, skewed, slow_reads, small_cache, snapshots_under_load, three, watched,
+    with_handicap, with_locks, with_many_spares, with_spares, with_tenant, without_snapshots, wrong_clocks,
+};
 use crate::checkers::Violation;
 use crate::checkers::excused::Excused;
 use crate::disk::{BlockDamage, ProcessEnding};
 use crate::nemesis::{Cut, FaultAction, FaultTarget, Hazard, OperatorTask, Trap, failover_in_a_pause};
-use crate::plan::{Calendar, FarNode, Handicap, Handicapped, RunPlan, Tenancy};
+use crate::plan::{Handicap, RunPlan, Tenancy};
 use crate::run::{self, RunOutcome};
 use crate::runner::caught;
 use crate::trace::TraceMode;
@@ -32,135 +38,9 @@ pub struct Scenario {
     script: fn() -> Vec<(u64, FaultAction)>,
 }
 
-fn three(seed: u64) -> RunPlan {
-    RunPlan::calm(seed, 3, 1, 2)
-}
-
-fn five(seed: u64) -> RunPlan {
-    RunPlan::calm(seed, 5, 1, 2)
-}
-
-fn skewed(seed: u64) -> RunPlan {
-    let mut plan = three(seed);
-    plan.node_tick_us = vec![plan.tick_us * 9 / 10, plan.tick_us, plan.tick_us * 11 / 10];
-    plan.consensus.lease_drift_percent = 20;
-    plan
-}
-
-/// Clocks drift as much as leases allow, elections follow quickly, and all clients read the hot keys.
-fn leased(seed: u64) -> RunPlan {
-    let mut plan = skewed(seed);
-    plan.consensus.lease_drift_percent = 19;
-    plan.consensus.election_ticks_max = 30;
-    plan.load.clients = 8;
-    plan.load.pause_us = 10 * MILLISECOND_US;
-    plan.load.cold_tags = 1;
-    plan.load.reads = [0, 4, 1];
-    plan.load.request_timeout_us = 500 * MILLISECOND_US;
-    plan
-}
-
-/// All clients write a few keys and read them from any node that believes it is leader.
-fn watched(seed: u64) -> RunPlan {
-    let mut plan = leased(seed);
-    plan.load.reads = [1, 0, 0];
-    plan
-}
-
-/// Three nodes of five groups, and three that may join.
-fn with_spares(seed: u64) -> RunPlan {
-    RunPlan::calm(seed, 3, 1, 5).with_spares(3)
-}
-
-/// Enough spares to replace every founder, and then one node more.
-fn with_many_spares(seed: u64) -> RunPlan {
-    RunPlan::calm(seed, 3, 2, 4).with_spares(4)
-}
-
-fn busy(seed: u64) -> RunPlan {
-    let mut plan = three(seed);
-    plan.proposals_max = 12;
-    plan.load.clients = 10;
-    plan.load.pause_us = 10 * MILLISECOND_US;
-    plan.load.outstanding_max = 8;
-    plan
-}
-
-/// Only the bytes of its own log make a group take a snapshot.
-fn with_tenant(seed: u64, nodes: usize, tenancy: Tenancy) -> RunPlan {
-    let mut plan = RunPlan::calm(seed, nodes, 1, 4);
-    plan.add_tenant(tenancy);
-    plan.snapshots.log_entries = 1 << 30;
-    plan.snapshots.segments = 4_000;
-    plan
-}
-
 fn restarts_of_all() -> Vec<(u64, FaultAction)> {
     let crash = FaultAction::CrashAll { ending: ProcessEnding::Killed, down_us: 100 * MILLISECOND_US };
     vec![(7 * SECOND_US, crash), (11 * SECOND_US, crash)]
-}
-
-fn small_cache(seed: u64) -> RunPlan {
-    let mut plan = three(seed);
-    plan.wal.cache_bytes_max = 0;
-    plan.load.pause_us = 10 * MILLISECOND_US;
-    plan
-}
-
-fn slow_reads(seed: u64) -> RunPlan {
-    let mut plan = small_cache(seed);
-    plan.disk.read_us = 40 * MILLISECOND_US;
-    plan.load.clients = 6;
-    plan
-}
-
-/// A snapshot takes half a second to send, and the log is compacted sooner unless it is retained.
-fn snapshots_under_load(seed: u64) -> RunPlan {
-    let mut plan = RunPlan::calm(seed, 3, 1, 1);
-    plan.snapshots.log_bytes = 8 << 10;
-    plan.snapshots.state_percent = 0;
-    plan.snapshots.send_bytes_per_tick = 8 << 10;
-    plan.load.clients = 10;
-    plan.load.pause_us = 10 * MILLISECOND_US;
-    plan.load.cold_tags = 150;
-    plan.load.hot_per_million = 0;
-    plan.load.value_bytes_max = 1_000;
-    plan.load.mix = [1, 0, 10, 0, 0, 0, 0];
-    plan
-}
-
-/// Locks are taken all the time. The clocks are an hour ahead, are corrected, and jump ahead again.
-fn wrong_clocks(seed: u64) -> RunPlan {
-    let mut plan = three(seed);
-    let hour_ms = 3_600_000;
-    plan.calendar = Calendar::set_together(&[(0, hour_ms), (4 * SECOND_US, 0), (40 * SECOND_US, hour_ms)]);
-    plan.snapshots.log_bytes = 1 << 30;
-    plan.snapshots.log_entries = 1 << 30;
-    plan.snapshots.segments = 1 << 10;
-    plan.commands_per_million = 900_000;
-    plan.faults_until_us = 50 * SECOND_US;
-    plan
-}
-
-/// Locks are taken all the time in one group, while all clocks are set as `settings` say.
-fn with_locks(seed: u64, settings: &[(u64, i64)]) -> RunPlan {
-    let mut plan = RunPlan { calendar: Calendar::set_together(settings), groups: 1, ..wrong_clocks(seed) };
-    plan.load.pause_us = 15 * MILLISECOND_US;
-    plan.faults_until_us = 26 * SECOND_US;
-    plan
-}
-
-fn far_follower(seed: u64) -> RunPlan {
-    let mut plan = RunPlan::calm(seed, 3, 1, 1);
-    plan.place_far(FarNode { node: 2, one_way_us: 50 * MILLISECOND_US });
-    plan
-}
-
-fn with_handicap(seed: u64, handicap: Handicap, node: Option<usize>) -> RunPlan {
-    let mut plan = RunPlan::calm(seed, 3, 1, 6);
-    plan.handicap(Handicapped { handicap, node, from_us: 4 * SECOND_US });
-    plan.faults_until_us = 5 * SECOND_US;
-    plan
 }
 
 /// All nodes are killed long after the correction of the clocks, the leader at their next jump, and then one node after the other.
@@ -365,6 +245,11 @@ fn paused_follower() -> Vec<(u64, FaultAction)> {
     vec![at(3, FaultAction::Pause { target: FaultTarget::Follower(0), for_us: 3 * SECOND_US })]
 }
 
+fn followers_lose_their_tails() -> Vec<(u64, FaultAction)> {
+    let lie = FaultAction::Lie { target: FaultTarget::Follower(0), aside_us: 0, down_us: 100 * MILLISECOND_US };
+    again(3 * SECOND_US, 2 * SECOND_US, 4, lie)
+}
+
 fn damaged_bytes() -> Vec<(u64, FaultAction)> {
     vec![at(2, FaultAction::CorruptBytes { per_million: 20_000, for_us: 8 * SECOND_US })]
 }
@@ -562,6 +447,13 @@ pub const SCENARIOS: &[Scenario] = &[
         "a small node is away while the others outgrow it; then the data shrinks",
     ),
     scenario("damaged-bytes", 60, three, damaged_bytes, "bits flip on the wire"),
+    scenario(
+        "lost-tail",
+        90,
+        without_snapshots,
+        followers_lose_their_tails,
+        "a follower's disk loses entries that it had acknowledged; the leader must send them again",
+    ),
 ];
 
 /// Runs a scenario.

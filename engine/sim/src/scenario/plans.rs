@@ -1,0 +1,139 @@
+//! The clusters and loads on which the scenarios run.
+
+use super::{MILLISECOND_US, SECOND_US};
+use crate::plan::{Calendar, FarNode, Handicap, Handicapped, RunPlan, Tenancy};
+
+pub(super) fn three(seed: u64) -> RunPlan {
+    RunPlan::calm(seed, 3, 1, 2)
+}
+
+pub(super) fn five(seed: u64) -> RunPlan {
+    RunPlan::calm(seed, 5, 1, 2)
+}
+
+pub(super) fn skewed(seed: u64) -> RunPlan {
+    let mut plan = three(seed);
+    plan.node_tick_us = vec![plan.tick_us * 9 / 10, plan.tick_us, plan.tick_us * 11 / 10];
+    plan.consensus.lease_drift_percent = 20;
+    plan
+}
+
+/// Clocks drift as much as leases allow, elections follow quickly, and all clients read the hot keys.
+pub(super) fn leased(seed: u64) -> RunPlan {
+    let mut plan = skewed(seed);
+    plan.consensus.lease_drift_percent = 19;
+    plan.consensus.election_ticks_max = 30;
+    plan.load.clients = 8;
+    plan.load.pause_us = 10 * MILLISECOND_US;
+    plan.load.cold_tags = 1;
+    plan.load.reads = [0, 4, 1];
+    plan.load.request_timeout_us = 500 * MILLISECOND_US;
+    plan
+}
+
+/// All clients write a few keys and read them from any node that believes it is leader.
+pub(super) fn watched(seed: u64) -> RunPlan {
+    let mut plan = leased(seed);
+    plan.load.reads = [1, 0, 0];
+    plan
+}
+
+/// Three nodes of five groups, and three that may join.
+pub(super) fn with_spares(seed: u64) -> RunPlan {
+    RunPlan::calm(seed, 3, 1, 5).with_spares(3)
+}
+
+/// Enough spares to replace every founder, and then one node more.
+pub(super) fn with_many_spares(seed: u64) -> RunPlan {
+    RunPlan::calm(seed, 3, 2, 4).with_spares(4)
+}
+
+pub(super) fn busy(seed: u64) -> RunPlan {
+    let mut plan = three(seed);
+    plan.proposals_max = 12;
+    plan.load.clients = 10;
+    plan.load.pause_us = 10 * MILLISECOND_US;
+    plan.load.outstanding_max = 8;
+    plan
+}
+
+/// Only the bytes of its own log make a group take a snapshot.
+pub(super) fn with_tenant(seed: u64, nodes: usize, tenancy: Tenancy) -> RunPlan {
+    let mut plan = RunPlan::calm(seed, nodes, 1, 4);
+    plan.add_tenant(tenancy);
+    plan.snapshots.log_entries = 1 << 30;
+    plan.snapshots.segments = 4_000;
+    plan
+}
+
+pub(super) fn small_cache(seed: u64) -> RunPlan {
+    let mut plan = three(seed);
+    plan.wal.cache_bytes_max = 0;
+    plan.load.pause_us = 10 * MILLISECOND_US;
+    plan
+}
+
+pub(super) fn slow_reads(seed: u64) -> RunPlan {
+    let mut plan = small_cache(seed);
+    plan.disk.read_us = 40 * MILLISECOND_US;
+    plan.load.clients = 6;
+    plan
+}
+
+/// A snapshot takes half a second to send, and the log is compacted sooner unless it is retained.
+pub(super) fn snapshots_under_load(seed: u64) -> RunPlan {
+    let mut plan = RunPlan::calm(seed, 3, 1, 1);
+    plan.snapshots.log_bytes = 8 << 10;
+    plan.snapshots.state_percent = 0;
+    plan.snapshots.send_bytes_per_tick = 8 << 10;
+    plan.load.clients = 10;
+    plan.load.pause_us = 10 * MILLISECOND_US;
+    plan.load.cold_tags = 150;
+    plan.load.hot_per_million = 0;
+    plan.load.value_bytes_max = 1_000;
+    plan.load.mix = [1, 0, 10, 0, 0, 0, 0];
+    plan
+}
+
+/// The log is never compacted, so no snapshot rescues a follower to which the leader fails to send entries.
+pub(super) fn without_snapshots(seed: u64) -> RunPlan {
+    let mut plan = RunPlan::calm(seed, 3, 1, 1);
+    plan.snapshots.log_bytes = 1 << 30;
+    plan.snapshots.log_entries = 1 << 30;
+    plan.snapshots.segments = 1 << 10;
+    plan
+}
+
+/// Locks are taken all the time. The clocks are an hour ahead, are corrected, and jump ahead again.
+pub(super) fn wrong_clocks(seed: u64) -> RunPlan {
+    let mut plan = three(seed);
+    let hour_ms = 3_600_000;
+    plan.calendar = Calendar::set_together(&[(0, hour_ms), (4 * SECOND_US, 0), (40 * SECOND_US, hour_ms)]);
+    plan.snapshots.log_bytes = 1 << 30;
+    plan.snapshots.log_entries = 1 << 30;
+    plan.snapshots.segments = 1 << 10;
+    plan.commands_per_million = 900_000;
+    plan.faults_until_us = 50 * SECOND_US;
+    plan
+}
+
+/// Locks are taken all the time in one group, while all clocks are set as `settings` say.
+pub(super) fn with_locks(seed: u64, settings: &[(u64, i64)]) -> RunPlan {
+    let mut plan = RunPlan { calendar: Calendar::set_together(settings), groups: 1, ..wrong_clocks(seed) };
+    plan.load.pause_us = 15 * MILLISECOND_US;
+    plan.faults_until_us = 26 * SECOND_US;
+    plan
+}
+
+pub(super) fn far_follower(seed: u64) -> RunPlan {
+    let mut plan = RunPlan::calm(seed, 3, 1, 1);
+    plan.place_far(FarNode { node: 2, one_way_us: 50 * MILLISECOND_US });
+    plan
+}
+
+pub(super) fn with_handicap(seed: u64, handicap: Handicap, node: Option<usize>) -> RunPlan {
+    let mut plan = RunPlan::calm(seed, 3, 1, 6);
+    plan.handicap(Handicapped { handicap, node, from_us: 4 * SECOND_US });
+    plan.faults_until_us = 5 * SECOND_US;
+    plan
+}

@@ -18,7 +18,8 @@ chmod +x "$work/rustdoc"
 tools/tests/releases/profile.sh >"$work/profile.toml"
 
 describe() { # describe SOURCE_DIRECTORY NAME
-    rm -f "$build"/doc/*.json
+    # While a crate's HTML page exists, cargo may take its documentation for fresh and write no JSON.
+    rm -rf "$build/doc"
     RUSTDOC=$work/rustdoc \
         RUSTDOCFLAGS='-Z unstable-options --output-format json --document-private-items --document-hidden-items --cap-lints allow' \
         cargo doc --quiet --locked --workspace --lib --no-deps --all-features --config "$work/profile.toml" \

@@ -13,6 +13,7 @@ use std::process::{Command, Stdio};
 
 use ringraft_client::key_behind;
 use ringraft_net::frame::FrameKind;
+use ringraft_net::redis;
 use ringraft_net::tls::Tls;
 use ringraft_net::wire::{
     self, AdminReply, AdminRequest, Consistency, Operation, OperationResult, Outcome, Reply, Request,
@@ -35,6 +36,9 @@ const SECOND: usize = 1;
 const THIRD: usize = 2;
 const FOURTH: usize = 3;
 const FIFTH: usize = 4;
+
+/// No key of a release's data may expire before this Unix time, or its test would begin to fail on that day.
+const YEAR_2100_MS: i64 = 4_102_444_800_000;
 
 /// The directory of a release's cluster, unpacked and moved to free ports.
 pub(crate) struct Released {
@@ -136,6 +140,7 @@ impl Released {
             for item in &items {
                 let found = (item.value.unwrap().to_vec(), item.version);
                 assert!(expected.remove(item.key) == Some(found), "{} differs", item.key.escape_ascii());
+                assert_is_lasting(item.key, &mut ask);
             }
             pages.extend(items.last().filter(|_| *more).map(|last| (group, key_behind(last.key))));
         }
@@ -202,6 +207,16 @@ impl Released {
         self.has_the_keys_and_users(&directory);
         self.gives_the_replies(&ClusterFile::read(&directory).unwrap(), |exchange| exchange["is_write"] == false);
     }
+}
+
+fn assert_is_lasting(key: &[u8], ask: &mut impl FnMut(&[u8]) -> Reply) {
+    let text = redis::reply::command(&[b"PEXPIRETIME", key]);
+    let expiry_ms = integer(&ask(&frame_of(Operation::Command { group: None, text })));
+    assert!(
+        expiry_ms == -1 || expiry_ms >= YEAR_2100_MS,
+        "{} expires at {expiry_ms}: let make_data.py extend it, and write the archive again",
+        key.escape_ascii()
+    );
 }
 
 /// The number that a Redis command has returned.

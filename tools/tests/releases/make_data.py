@@ -251,6 +251,14 @@ class Cluster:
     def shards(self) -> Any:
         return json.loads(self.ask("status --json"))["shards"]
 
+    def lock_keys(self) -> list[str]:
+        """The lease and the queue of the lock `held`. Locks have had them since peer protocol 9."""
+        return self.ask("list --keys-only --prefix held:token{held}:").split()
+
+    def keep_lock(self) -> None:
+        """Extends the lock `held` to the year 2200, with its lease and its queue."""
+        self.redis(*(["PEXPIREAT", key, YEAR_2200_MS] for key in ["held", *self.lock_keys()]))
+
     def flush_all(self) -> None:
         """Writes keys, and puts a `FLUSHALL` into the log of each group."""
         self.ask("put-batch", "".join(f"flushed/{n}\tvalue\n" for n in range(20)))
@@ -388,7 +396,7 @@ def operated(cluster: Cluster) -> None:
         assert holder.stdout
         cluster.reported["lock"] = json.loads(holder.stdout.readline())
         holder.kill()
-    cluster.redis(["PEXPIREAT", "held", YEAR_2200_MS])
+    cluster.keep_lock()
     cluster.report()
     cluster.stop()
     cluster.run(*"cluster prepare --dir prepared 192.0.2.1=4@a 192.0.2.2=4@b 192.0.2.3=4@c -- --segment-pool=3".split())
@@ -463,19 +471,16 @@ def queued(cluster: Cluster) -> None:
     cluster.start(1)
     cluster.fill()
 
-    def lock_keys() -> list[str]:
-        return cluster.ask("list --keys-only --prefix held:token{held}:").split()
-
     def join(keys_then: int) -> subprocess.Popen[bytes]:
         client = subprocess.Popen([cluster.binary, *"lock --dir . held --value holder --ttl-ms 86400000 -- sleep 600".split()])
-        eventually("the queue", lambda: len(lock_keys()) == keys_then or None)
+        eventually("the queue", lambda: len(cluster.lock_keys()) == keys_then or None)
         return client
 
     # The holder adds the lease, the first waiter the list and its own key, and the second one its own key.
     for client in [join(1), join(3), join(4)]:
         client.kill()
         client.wait()
-    cluster.redis(*(["PEXPIREAT", key, YEAR_2200_MS] for key in ["held", *lock_keys()]))
+    cluster.keep_lock()
     cluster.report()
     cluster.stop()
 

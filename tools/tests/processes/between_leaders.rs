@@ -119,6 +119,7 @@ fn a_group_that_stays_without_a_leader_is_a_failure() {
 
 #[test]
 fn status_names_the_groups_without_a_leader_and_the_remedy() {
+    let _one = place();
     let command = "status --endpoints ADDRESS --timeout-ms 100";
     let (_, said) = run(command, usize::MAX);
     assert!(said.contains("no leader serves group 0: start the nodes that are down"), "{said}");

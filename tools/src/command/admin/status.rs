@@ -25,7 +25,7 @@ Examples:
 
 Exit code 1: a group has no leader that serves requests, a shard does not reply, a disk is full, the nodes belong to different clusters, a group has fewer copies than it should, or a replica cannot get back until you act. The lines below the table say what to do.
 
-If a group has no leader but a majority of its voters replies, the command first waits about 2 seconds for one.
+If a group has no leader but a majority of its voters replies, the command first waits about 2 seconds for one, or for --timeout-ms if that is shorter. Each poll also waits for the nodes that are silent, so the command can take longer than --timeout-ms.
 
 While the cluster refuses writes for lack of memory, or one node does not reach another, a warning on standard error says so.";
 

@@ -125,9 +125,9 @@ pub(super) fn plain_text(value: &Value) -> String {
     }
 }
 
-/// The settings whose defaults follow from other settings. The default file does not set them: that would fix the number of
-/// groups, and older releases refuse `snapshot_segments = 0`.
-const DERIVED: [&str; 2] = ["groups", "snapshot_segments"];
+/// The setting that the default file does not set. Its default follows from the number of shards or from the data
+/// directory, and any value in the file would fix it.
+const DERIVED: &str = "groups";
 
 /// A configuration file with every setting at its default, each explained where the format has comments.
 #[must_use]
@@ -136,7 +136,7 @@ pub fn default_file(format: Format) -> String {
     if format == Format::Json {
         let table: Map<String, Value> = values
             .into_iter()
-            .filter(|(key, _)| !DERIVED.contains(key))
+            .filter(|(key, _)| *key != DERIVED)
             .map(|(key, value)| (key.to_owned(), json_of(key, &value)))
             .collect();
         return format!("{:#}\n", Value::Object(table));
@@ -153,7 +153,7 @@ pub fn default_file(format: Format) -> String {
         // The user must fill in the settings that have no default.
         let mark = if required.contains(&key) {
             "# required: "
-        } else if DERIVED.contains(&key) {
+        } else if key == DERIVED {
             "# "
         } else {
             ""
@@ -226,13 +226,27 @@ mod tests {
             config.groups = 24;
             config.assign_file(Path::new(name), &text).unwrap();
             assert_eq!(config.groups, 24, "{name} leaves the groups to the number of shards");
-            let mut settings = text.lines().filter(|line| !line.starts_with('#'));
-            assert!(!settings.any(|line| line.contains("snapshot_segments")), "older releases refuse its default");
             let unwrapped = text.replace("\n# ", " ");
             for info in SETTINGS {
-                assert!(text.contains(info.key) || DERIVED.contains(&info.key), "{name}: {}", info.key);
+                assert!(text.contains(info.key) || info.key == DERIVED, "{name}: {}", info.key);
                 assert!(format == Format::Json || unwrapped.contains(info.text.trim()), "{name}: {}", info.key);
             }
+        }
+    }
+
+    /// Scripts read and replace these keys, so no line ever leaves `default_keys.txt`.
+    #[test]
+    fn the_default_file_keeps_its_keys_in_every_format() {
+        let known: BTreeSet<&str> = include_str!("default_keys.txt").lines().collect();
+        for (format, name) in [(Format::Toml, "a.toml"), (Format::Yaml, "a.yaml"), (Format::Json, "a.json")] {
+            let text = default_file(format).replace("# required: ", "");
+            let table = parse(Path::new(name), &text).unwrap();
+            let found: BTreeSet<&str> = table.keys().map(String::as_str).collect();
+
+            let lost = Vec::from_iter(known.difference(&found));
+            assert!(lost.is_empty(), "{name} has lost {lost:?}");
+            let new = Vec::from_iter(found.difference(&known));
+            assert!(new.is_empty(), "{name} has the new keys {new:?}: add them to default_keys.txt");
         }
     }
 

@@ -15,7 +15,10 @@ use super::{NodeArgs, NodeConfig, NodeConfigError, SETTINGS, ValidNodeConfig, fo
 impl Resolved {
     /// Applies every key of a configuration file. `path` selects the format and appears in messages.
     fn take_file(&mut self, path: &Path, text: &str, id: Option<u64>) -> Result<(), NodeConfigError> {
-        let table = file::parse(path, text)?;
+        // An environment file fails as a syntax error or as an unknown key, depending on its quotation marks.
+        let explain = |error| environment_file_error(path, text).unwrap_or(error);
+
+        let table = file::parse(path, text).map_err(explain)?;
         let origin = path.display().to_string();
         if let Some(key) = file::repeated_key(text) {
             self.warn(format!("{origin}: {key:?} is set twice, and the last value is used: remove the other"));
@@ -26,7 +29,11 @@ impl Resolved {
             .partition(|(key, _)| !foreign::is_foreign(key));
         for (key, value) in &own {
             let Some(info) = SETTINGS.iter().find(|info| info.key == key) else {
-                return Err(NodeConfigError::UnknownKey { path: path.into(), key: key.clone(), hint: hint(key) });
+                return Err(explain(NodeConfigError::UnknownKey {
+                    path: path.into(),
+                    key: key.clone(),
+                    hint: hint(key),
+                }));
             };
             self.set(info.key, &file::plain_text(value), &origin)?;
         }
@@ -150,6 +157,25 @@ impl NodeConfig {
         }
         Ok(resolved.config)
     }
+}
+
+/// The error for a file that sets a variable of a node, as an environment file of systemd, Docker or a shell does.
+fn environment_file_error(path: &Path, text: &str) -> Option<NodeConfigError> {
+    let (name, number) = text.lines().zip(1..).find_map(|(line, number)| Some((variable_set_by(line)?, number)))?;
+    let problem = format!(
+        "line {number} sets the variable {name}, as an environment file does: expected TOML, YAML or JSON, as \
+         `ringraft config default` prints it. Load an environment file with `EnvironmentFile=` of systemd, or in the shell"
+    );
+    Some(NodeConfigError::File { path: path.into(), problem })
+}
+
+/// The name in a line such as `RINGRAFT_ID=1` or `export APP_PEERS=...`.
+fn variable_set_by(line: &str) -> Option<&str> {
+    let (left, _) = line.split_once('=')?;
+    let name = left.trim().trim_start_matches("export ").trim_start();
+    let is_name = name.bytes().all(|byte| byte.is_ascii_uppercase() || byte.is_ascii_digit() || byte == b'_');
+    let is_of_node = name.starts_with("RINGRAFT_") || name.starts_with("APP_");
+    (is_name && is_of_node).then_some(name)
 }
 
 /// Suggests a correction for an unknown key.

@@ -91,6 +91,24 @@ fn unknown_keys_of_the_file_are_errors_with_a_hint() {
 }
 
 #[test]
+fn an_environment_file_is_named_as_such() {
+    let refusal = |name: &str, text: &str| {
+        NodeConfig::default().assign_file(std::path::Path::new(name), text).unwrap_err().to_string()
+    };
+    for name in ["node.env", "node.toml", "node.yaml", "node.json"] {
+        for (text, says) in [
+            ("RINGRAFT_ID=1\nRINGRAFT_DATA_DIR=\"data\"\n", "line 1 sets the variable RINGRAFT_ID"),
+            ("# A node\nTZ=UTC\nRINGRAFT_DATA_DIR=/var/lib/ringraft\n", "line 3 sets the variable RINGRAFT_DATA_DIR"),
+            ("export APP_NODE_ID=node-1\r\n", "line 1 sets the variable APP_NODE_ID"),
+        ] {
+            let error = refusal(name, text);
+            assert!(error.contains(says) && error.contains("environment file"), "{name}: {error}");
+        }
+    }
+    assert!(refusal("node.toml", "# RINGRAFT_ID=1\nTICK_MS=5").ends_with("did you mean `tick_ms`?"));
+}
+
+#[test]
 fn a_value_out_of_bounds_names_key_value_bounds_and_remedy() {
     assert_eq!(
         error(&["--tick-ms=5000"]),

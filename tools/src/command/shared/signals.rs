@@ -1,4 +1,4 @@
-//! What this process has inherited about signals, and the calls for them that the standard library lacks.
+//! The settings that this process has inherited, and the calls for signals that the standard library lacks.
 
 #![allow(unsafe_code, reason = "rustix has no calls for signals that may be used beside the C library")]
 
@@ -62,17 +62,20 @@ impl SignalSet {
     }
 }
 
-/// The signal and huge page settings that this process has inherited from its parent, before it changed them for
-/// itself.
+/// The settings that this process has inherited from its parent, and changes for itself. All others reach a child
+/// as they are.
 pub(crate) struct Inherited {
     ignored: SignalSet,
     blocked: SignalSet,
-    has_no_huge_pages: bool,
+    has_huge_pages: bool,
+    /// Which of standard input, output and error were closed.
+    is_closed: [bool; 3],
 }
 
-/// The C library calls this before `main`, and so before Rust begins to ignore SIGPIPE.
+/// The C library calls this before `main`, and so before Rust ignores SIGPIPE and opens `/dev/null` for a closed
+/// standard stream. The priority 100 puts it before the constructor of mimalloc, which has 101 and turns huge pages off.
 #[used]
-#[unsafe(link_section = ".init_array")]
+#[unsafe(link_section = ".init_array.00100")]
 static NOTE_INHERITED: extern "C" fn() = {
     extern "C" fn note() {
         Inherited::get();
@@ -88,10 +91,13 @@ impl Inherited {
             let mut action: libc::sigaction = zeroed();
             libc::sigaction(*signal, null(), &mut action) == 0 && action.sa_sigaction == SIG_IGN
         };
+        // SAFETY: the call takes only numbers, and changes nothing.
+        let is_closed = |descriptor| unsafe { libc::fcntl(descriptor, libc::F_GETFD) == -1 };
         INHERITED.get_or_init(|| Self {
             ignored: SignalSet::of((1..=libc::SIGRTMAX()).filter(is_ignored)),
             blocked: SignalSet::of([]).mask(libc::SIG_BLOCK),
-            has_no_huge_pages: transparent_huge_pages_are_disabled().unwrap_or(false),
+            has_huge_pages: transparent_huge_pages_are_disabled() == Ok(false),
+            is_closed: [0, 1, 2].map(is_closed),
         })
     }
 
@@ -102,12 +108,24 @@ impl Inherited {
         !(is_harmless || self.ignored.contains(signal) || self.blocked.contains(signal))
     }
 
-    /// Restores the inherited settings. Safe between fork and exec: it allocates nothing and takes no lock.
+    /// Restores the inherited settings. Call it only between fork and exec: it allocates nothing and takes no lock.
     pub(crate) fn restore(&self) {
         for signal in [SIGPIPE, SIGCHLD] {
             set_ignored(signal, self.ignored.contains(signal));
         }
-        _ = disable_transparent_huge_pages(self.has_no_huge_pages);
+
+        // mimalloc leaves any other setting as it is, such as "off, except where a program asks for them".
+        if self.has_huge_pages {
+            _ = disable_transparent_huge_pages(false);
+        }
+
+        for (descriptor, is_closed) in (0..).zip(self.is_closed) {
+            if is_closed {
+                // SAFETY: it is the `/dev/null` that Rust has opened, and nothing uses it before the exec.
+                unsafe { libc::close(descriptor) };
+            }
+        }
+
         self.blocked.block();
     }
 }

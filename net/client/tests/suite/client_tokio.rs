@@ -105,6 +105,8 @@ fn pages_of_all_groups_in_order_and_versions() {
         assert!(swapped.swapped && swapped.version > read.version);
         assert!(client.compare_version_and_delete("other", swapped.version).await.unwrap().value.swapped);
         assert_eq!(client.get_versioned("other", Consistency::Stale, 0).await.unwrap().value, None);
+        let too_long = client.get_versioned([b'k'; 4_097], Consistency::Linearizable, 0).await.unwrap_err();
+        assert!(too_long.to_string().contains("a key has 4097 bytes, 1 to 4096 are allowed"), "{too_long}");
         let created = client.compare_version_and_set("other", 0, "new").await.unwrap().value;
         assert!(created.swapped && created.version > swapped.version);
     });

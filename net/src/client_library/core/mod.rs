@@ -396,7 +396,7 @@ impl Core {
             let message = format!("{} operations, 1 to {} are allowed", operations.len(), limits.operations_max);
             return Err(ClientError::BadRequest { message });
         }
-        let class = wire::validate_operations(operations.iter().copied(), limits)?;
+        let class = wire::validate_operations(operations.iter().map(as_point_read), limits)?;
         if self.submitted >= *in_flight_max {
             return Err(ClientError::Overloaded { what: "requests in flight" });
         }
@@ -516,4 +516,17 @@ impl Core {
 /// Converts a duration to the unit of the core.
 pub(super) fn micros(duration: Duration) -> u64 {
     u64::try_from(duration.as_micros()).unwrap_or(u64::MAX)
+}
+
+/// A range of exactly one key as a `Get`, and any other operation as it is.
+///
+/// A key is read with its version by such a range. If that key is too long, the error must name the limit of keys, and
+/// not the larger one of a range's bounds.
+fn as_point_read<'a>(operation: &OperationRef<'a>) -> OperationRef<'a> {
+    match *operation {
+        OperationRef::Range { start, end, .. } if !start.is_empty() && end.strip_suffix(&[0]) == Some(start) => {
+            OperationRef::Get { key: start }
+        }
+        other => other,
+    }
 }

@@ -447,7 +447,8 @@ async fn serve(
         builder.timer(TokioTimer::new()).header_read_timeout(settings.head_timeout);
         // Avoid `pipeline_flush`: it copies whole responses into its buffer, however slowly the client reads.
         // hyper allows 100 headers by default. Setting that number would cost an allocation for each request.
-        builder.max_buf_size(HEAD_BYTES_MAX);
+        // The buffer's size alone does not bound a head: hyper accepts one that is complete when the buffer outgrows it.
+        builder.max_buf_size(HEAD_BYTES_MAX).max_header_size(HEAD_BYTES_MAX);
         watcher.watch(builder.serve_connection(stream, service)).await?;
     }
     Ok(())

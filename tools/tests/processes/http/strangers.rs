@@ -87,6 +87,29 @@ fn wrong_requests_get_the_right_status() {
     assert_eq!(get(&address, "/kv/k").ok().text(), "v");
 }
 
+#[test]
+fn a_head_has_at_most_64_kib() {
+    let (_cluster, address) = with(&[]);
+    let status_of = |bytes: usize| {
+        let (start, end) = ("GET /livez HTTP/1.1\r\nHost: x\r\nConnection: close\r\nX: ", "\r\n\r\n");
+        let head = [start, &"x".repeat(bytes - start.len() - end.len()), end].concat();
+        exchange(&address, head.as_bytes()).map(|reply| reply.status)
+    };
+    assert_eq!([65_536, 65_537, 100_000].map(status_of), [Some(200), Some(431), Some(431)]);
+}
+
+#[test]
+fn a_key_that_is_too_long_gets_the_same_refusal_from_every_method() {
+    let (_cluster, address) = with(&[]);
+    let longest = "k".repeat(4_096);
+    assert_eq!(get(&address, &format!("/kv/{longest}")).status, 404);
+    for start in ["GET /kv/", "GET /kv/get?key=", "DELETE /kv/"] {
+        let reply = call(&address, &format!("{start}{longest}k"), &[], b"");
+        assert_eq!(reply.status, 400);
+        assert!(reply.text().contains("a key has 4097 bytes, 1 to 4096 are allowed"), "{start}: {}", reply.text());
+    }
+}
+
 fn has_answer(stream: &TcpStream) -> bool {
     stream.set_nonblocking(true).expect("a socket");
     let found = stream.peek(&mut [0]).is_ok_and(|count| count > 0);

@@ -33,13 +33,18 @@ pub(super) fn control(client: &mut Connection<'_>, step: TransactionCommand, wor
         }
         (TransactionCommand::Execute, true) => return execute(client),
         (TransactionCommand::Watch, false) => return watch(client, words),
-        (TransactionCommand::Begin, true) => "ERR MULTI calls can not be nested",
+        // As in Valkey, these two abort the transaction. Redis 7 lets it go on.
+        (TransactionCommand::Begin, true) => {
+            return client.refuse("ERR Command 'multi' not allowed inside a transaction");
+        }
+        (TransactionCommand::Watch, true) => {
+            return client.refuse("ERR Command 'watch' not allowed inside a transaction");
+        }
         (TransactionCommand::Execute, false) => "ERR EXEC without MULTI",
         (TransactionCommand::Discard, false) => "ERR DISCARD without MULTI",
-        (TransactionCommand::Watch, true) => "ERR WATCH inside MULTI is not allowed",
         (TransactionCommand::Unwatch, true) => "ERR UNWATCH inside MULTI is not allowed",
     };
-    client.reply(|out| reply::error(out, error)) // the transaction goes on, as in Redis
+    client.reply(|out| reply::error(out, error))
 }
 
 /// Queues a command until `EXEC`.

@@ -1,6 +1,6 @@
 //! `MULTI`, `EXEC` and `WATCH`, step by step.
 
-use super::{Client, command, key, script};
+use super::{Client, clients_of_leader, command, key, script};
 use crate::cluster::Cluster;
 
 #[test]
@@ -16,7 +16,6 @@ fn a_transaction_is_done_as_a_whole_or_not_at_all() {
         "EXEC -> -ERR EXEC without MULTI
          DISCARD -> -ERR DISCARD without MULTI
          MULTI -> +OK
-         MULTI -> -ERR MULTI calls can not be nested
          EXEC -> *0
          MULTI -> +OK
          EXEC now -> -ERR wrong number of arguments for 'exec' command
@@ -38,7 +37,6 @@ fn a_transaction_is_done_as_a_whole_or_not_at_all() {
          GET K -> $1 2
          WATCH K -> +OK
          MULTI -> +OK
-         WATCH K -> -ERR WATCH inside MULTI is not allowed
          DISCARD -> +OK
          WATCH K -> +OK"
             .replace("'K'", &format!("'{key}'"))
@@ -68,4 +66,24 @@ fn a_transaction_is_done_as_a_whole_or_not_at_all() {
     let lines = ["WATCH K", "MULTI", "INCR K", "EXEC", "GET K"].map(|line| command(&line.replace('K', &key)));
     client.send(&mut cluster, &lines.concat()).expect("good commands");
     assert_eq!(client.replied(), "+OK\r\n+OK\r\n+QUEUED\r\n*1\r\n:3\r\n$1\r\n3\r\n", "a pipeline");
+}
+
+#[test]
+fn a_nested_multi_or_watch_aborts_the_transaction() {
+    let (mut cluster, [mut client]) = clients_of_leader(|_| {});
+    script(
+        &mut cluster,
+        &mut client,
+        &key(0, 0),
+        "MULTI -> +OK
+         SET K 1 -> +QUEUED
+         MULTI -> -ERR Command 'multi' not allowed inside a transaction
+         SET K 2 -> +QUEUED
+         EXEC -> -EXECABORT Transaction discarded because of previous errors.
+         MULTI -> +OK
+         SET K 3 -> +QUEUED
+         WATCH K -> -ERR Command 'watch' not allowed inside a transaction
+         EXEC -> -EXECABORT Transaction discarded because of previous errors.
+         EXISTS K -> :0",
+    );
 }

@@ -148,7 +148,7 @@ mod tests {
 
     proptest::proptest! {
         #[test]
-        fn http_is_recognised_wherever_its_first_packet_ends(line in "(GET|PUT|DELETE|PRI) [!-~]{1,9} HTTP/1.1\r\n.{0,9}", end in 1..40_usize) {
+        fn http_is_recognised_wherever_its_first_packet_ends(line in "(GET|PUT|DELETE|PRI) [!-~]{1,9} HTTP/1\\.1\r\n.{0,9}", end in 1..40_usize) {
             assert!(Opening::of(&line.as_bytes()[..end.min(line.len())]).is_http());
         }
 

@@ -54,9 +54,14 @@ pub fn read_inline(bytes: &[u8]) -> Result<Option<(usize, Vec<u8>)>, CommandErro
     Ok(Some((end + 1, reply::command(&words))))
 }
 
-/// Whether a line names a version of HTTP, as the first line of every request does.
+/// Whether a line ends with a version of HTTP, as the first line of every request does.
+///
+/// A version is in upper case, and has two digits (RFC 9112, 2.3). So `SET http/requests 1` and `SET alpn http/1.1` are commands.
 pub(crate) fn is_request_line(line: &[u8]) -> bool {
-    line.windows(6).any(|part| part[0].is_ascii_whitespace() && part[1..].eq_ignore_ascii_case(b"HTTP/"))
+    matches!(
+        line.trim_ascii_end(),
+        [.., space, b'H', b'T', b'T', b'P', b'/', b'0'..=b'9', b'.', b'0'..=b'9'] if space.is_ascii_whitespace()
+    )
 }
 
 /// Takes the first word of `rest`, with the quotes and escapes of `redis-cli`.

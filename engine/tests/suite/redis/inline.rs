@@ -25,6 +25,22 @@ fn lines_and_arrays_mix_in_a_pipeline() {
 }
 
 #[test]
+fn keys_and_values_may_name_http() {
+    let (mut cluster, [mut client]) = clients_of_leader(|_| {});
+    for line in [
+        "SETNX http/requests 1",
+        "SETNX HTTP/1.1 1",
+        "SETNX a HTTP/2",
+        "SETNX b http/1.1",
+        "SETNX c \"GET / HTTP/1.1\"",
+        "SETNX d 'HTTP/1.1'",
+    ] {
+        client.send(&mut cluster, format!("{line}\r\n").as_bytes()).expect(line);
+        assert_eq!(client.replied(), ":1\r\n", "{line}");
+    }
+}
+
+#[test]
 fn no_part_of_an_http_request_is_run() {
     let (mut cluster, [mut reader]) = clients_of_leader(|_| {});
     let long = format!("SET /k?{} HTTP/1.1", "x".repeat(70_000));

@@ -52,6 +52,7 @@ fn only_a_whole_line_that_is_not_http_opens_a_connection() {
     for (text, expected) in [
         ("PING\r\n", Greeting::Stays),
         ("info replication\r\n", Greeting::Stays),
+        ("SET http/requests 1\r\n", Greeting::Stays),
         ("GET /k", Greeting::Read),
         ("SET /k HT", Greeting::Read),
         ("SET /k HTTP/1.1\r\n", Greeting::Refused),

@@ -36,6 +36,7 @@ const SECOND: usize = 1;
 const THIRD: usize = 2;
 const FOURTH: usize = 3;
 const FIFTH: usize = 4;
+const SIXTH: usize = 5;
 
 /// No key of a release's data may expire before this Unix time, or its test would begin to fail on that day.
 const YEAR_2100_MS: i64 = 4_102_444_800_000;
@@ -83,6 +84,12 @@ impl Released {
 
     fn path(&self, name: &str) -> String {
         self.dir.path().join(name).display().to_string()
+    }
+
+    /// The text that the release has listed for a key.
+    fn reported_value(&self, key: &str) -> Option<&str> {
+        let item = self.reported["list"].as_array().unwrap().iter().find(|item| item["key"] == key)?;
+        Some(item["value"].as_str().unwrap())
     }
 
     /// Starts the nodes twice: the second time they read what this build has made of the data.
@@ -324,10 +331,22 @@ fn a_killed_cluster_of_the_fifth_release_opens_whole() {
 }
 
 #[test]
+fn a_stopped_cluster_of_the_sixth_release_opens_whole() {
+    Released::unpack(SIXTH, "stopped").opens_whole();
+}
+
+#[test]
+fn a_killed_cluster_of_the_sixth_release_opens_whole() {
+    Released::unpack(SIXTH, "killed").opens_whole();
+}
+
+#[test]
 fn a_log_with_moved_entries_opens_whole() {
-    let mut released = Released::unpack(FIFTH, "moved");
-    assert!(!released.reported["moved"].as_array().unwrap().is_empty());
-    released.opens_whole();
+    for release in [FIFTH, SIXTH] {
+        let mut released = Released::unpack(release, "moved");
+        assert!(!released.reported["moved"].as_array().unwrap().is_empty());
+        released.opens_whole();
+    }
 }
 
 #[test]
@@ -336,8 +355,28 @@ fn large_collections_and_transactions_that_a_limit_cut_short_replay_as_they_did(
 }
 
 #[test]
+fn transactions_that_a_limit_refused_whole_and_logged_scripts_replay_as_they_did() {
+    let mut released = Released::unpack(SIXTH, "whole");
+    assert_eq!(released.reported_value("{a}pot"), Some("-6000"), "six payouts are whole");
+    assert_eq!(released.reported_value("{a}before"), None, "no refused transaction has left a trace");
+    released.opens_whole();
+}
+
+#[test]
+fn a_log_with_both_rules_of_commands_replays_each_term_by_its_own() {
+    let mut released = Released::unpack(SIXTH, "mixed");
+    assert_eq!(released.reported_value("{a}before"), Some("2"), "two of four transactions were cut short");
+    released.opens_whole();
+}
+
+#[test]
 fn a_new_waiter_queues_behind_those_of_the_release() {
-    let mut released = Released::unpack(FIFTH, "queued");
+    for release in [FIFTH, SIXTH] {
+        queues_a_new_waiter(Released::unpack(release, "queued"));
+    }
+}
+
+fn queues_a_new_waiter(mut released: Released) {
     released.opens_whole();
     let directory = released.path("restored");
     let cluster = ClusterIn(Path::new(&directory));
@@ -360,7 +399,7 @@ fn a_new_waiter_queues_behind_those_of_the_release() {
 
 #[test]
 fn zones_a_drain_and_a_held_lock_stay() {
-    for release in [FOURTH, FIFTH] {
+    for release in [FOURTH, FIFTH, SIXTH] {
         let mut released = Released::unpack(release, "operated");
         released.cluster.start_node(3).unwrap(); // alone, so that its zone can only come from its files
         released.shows(2, |status| status["zone"] == "rack-3" && status["drained"] == true);
@@ -378,7 +417,7 @@ fn zones_a_drain_and_a_held_lock_stay() {
 
 #[test]
 fn a_prepared_directory_gets_another_node() {
-    for release in [FOURTH, FIFTH] {
+    for release in [FOURTH, FIFTH, SIXTH] {
         let released = Released::unpack(release, "operated");
         let cluster_id = json_of(released.path("prepared/operator/plan.json"))["cluster_id"].take();
         let authority =
@@ -395,7 +434,7 @@ fn a_prepared_directory_gets_another_node() {
 
 #[test]
 fn a_change_of_shards_that_is_halfway_is_finished() {
-    for release in [FOURTH, FIFTH] {
+    for release in [FOURTH, FIFTH, SIXTH] {
         let mut released = Released::unpack(release, "halfway");
         let has_two = [2, 3, 4].map(|node| released.cluster.data_directory(node).join("wal/shard-1").exists());
         assert_eq!(has_two, [false, true, true]);
@@ -411,21 +450,21 @@ fn a_change_of_shards_that_is_halfway_is_finished() {
 
 #[test]
 fn the_backup_of_each_release_is_restored_whole() {
-    for release in [SECOND, THIRD, FOURTH, FIFTH] {
+    for release in [SECOND, THIRD, FOURTH, FIFTH, SIXTH] {
         Released::unpack(release, "stopped").restores("backup");
     }
 }
 
 #[test]
 fn the_recovery_that_each_release_has_planned_is_finished() {
-    for release in [SECOND, THIRD, FOURTH, FIFTH] {
+    for release in [SECOND, THIRD, FOURTH, FIFTH, SIXTH] {
         finishes_the_recovery(&Released::unpack(release, "killed"));
     }
 }
 
 #[test]
 fn a_cluster_whose_clocks_were_corrected_opens_whole() {
-    for release in [THIRD, FOURTH, FIFTH] {
+    for release in [THIRD, FOURTH, FIFTH, SIXTH] {
         let mut released = Released::unpack(release, "corrected");
         released.opens_whole();
         released.start();
@@ -435,7 +474,7 @@ fn a_cluster_whose_clocks_were_corrected_opens_whole() {
 
 #[test]
 fn a_repaired_cluster_opens_whole_and_finishes_the_next_repair() {
-    for release in [THIRD, FOURTH, FIFTH] {
+    for release in [THIRD, FOURTH, FIFTH, SIXTH] {
         let mut released = Released::unpack(release, "repaired");
         released.replays_to_the_hashes();
         released.start();
@@ -447,7 +486,7 @@ fn a_repaired_cluster_opens_whole_and_finishes_the_next_repair() {
 
 #[test]
 fn a_full_cluster_opens_whole_and_takes_writes_after_deletes() {
-    for release in [THIRD, FOURTH, FIFTH] {
+    for release in [THIRD, FOURTH, FIFTH, SIXTH] {
         let mut released = Released::unpack(release, "full");
         released.replays_to_the_hashes();
         released.start();

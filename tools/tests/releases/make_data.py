@@ -8,7 +8,7 @@ what the release itself said about its data.
 
     stopped.tar.gz     stopped in order; it has a backup
     killed.tar.gz      killed; it has a recovery report and plan
-    corrected.tar.gz   its clocks were 50 years ahead, and were corrected. This needs Debian's package libfaketime
+    corrected.tar.gz   its clocks were decades ahead, and were corrected. This needs Debian's package libfaketime
     repaired.tar.gz    one node has repaired a damaged log, and another one is about to
     full.tar.gz        it refuses writes, because its memory budget is used up
     operated.tar.gz    it has zones, a drained node, a held lock, a backup, and a directory of `cluster prepare`
@@ -16,9 +16,11 @@ what the release itself said about its data.
     moved.tar.gz       one node ran without a leader, and has moved entries to the end of its log
     queued.tar.gz      it has a held lock with two waiters, and a backup
     limited.tar.gz     it has large collections, and its log has Redis transactions that a limit cut short
+    whole.tar.gz       its snapshots and its log have transactions that a limit refused whole, and scripts on large collections
+    mixed.tar.gz       its log has commands by the rules of peer protocol 9, from while a node was down, and then by the later ones
 
-`main` names the peer protocol that a release needs for each. No key in them ends before the year 2100. Certificates are left
-out, and the test makes its own.
+`main` names the peer protocols of the releases that write each. No key in them ends before the year 2100. Certificates are
+left out, and the test makes its own.
 """
 
 import binascii
@@ -94,6 +96,10 @@ def resp(words: list[str]) -> bytes:
     return (f"*{len(words)}\r\n" + "".join(f"${len(word)}\r\n{word}\r\n" for word in words)).encode()
 
 
+def multi(*lines: str) -> list[list[str]]:
+    return [["MULTI"], *(line.split() for line in lines), ["EXEC"]]
+
+
 def commands(*lines: str) -> list[list[bytes]]:
     return [[b"\x07\0\0\0\0\0", resp(line.split())] for line in lines]
 
@@ -126,7 +132,10 @@ class Cluster:
 
         def one_round() -> bytes | None:
             for host, port in (address.split(":") for node in self.nodes() for address in node["addresses"]):
-                link = socket.create_connection((host, int(port)), timeout=10)
+                try:
+                    link = socket.create_connection((host, int(port)), timeout=10)
+                except ConnectionRefusedError:
+                    continue  # the node is down
                 if self.is_secure:
                     tls = ssl.create_default_context(cafile="tls/authority.pem")
                     tls.load_cert_chain("tls/admin.pem", "tls/admin.key")
@@ -153,15 +162,15 @@ class Cluster:
 
         return self.at_leader(b"".join(map(resp, [*lines, ["PING"]])), read)
 
-    def cut_short(self, error: bytes, *lines: list[str]) -> None:
-        """Sends Redis commands, some of which must fail with this error."""
+    def failing(self, error: bytes, *lines: list[str], is_whole: bool = False) -> None:
+        """Sends Redis commands, some of which must fail with this error. With `is_whole`, their transaction must abort."""
 
         def read(stream: BinaryIO) -> bytes | None:
             answer = b"".join(iter(lambda: stream.readline() or b"+PONG\r\n", b"+PONG\r\n"))
             return None if b"-MOVED" in answer else answer
 
         answer = self.at_leader(b"".join(map(resp, [*lines, ["PING"]])), read)
-        if error not in answer or b"-EXECABORT" in answer:
+        if error not in answer or (b"-EXECABORT" in answer) != is_whole:
             sys.exit(f"expected a reply with {error!r}, but it ends with {answer[-300:]!r}")
 
     def note(self, what: str, sent: bytes, is_write: bool) -> None:
@@ -192,7 +201,7 @@ class Cluster:
         ]:  # fmt: skip
             self.redis(line.split())
         ranged = [f"SET {tag}k c", f"GETRANGE {tag}k -1 -3", f"INCR {tag}count"]
-        self.redis(["MULTI"], *(line.split() for line in ranged), ["EXEC"])
+        self.redis(*multi(*ranged))
         self.in_session(f"{ranged} in the {part}", commands(*ranged), part)
         script = (
             "redis.call('SET', KEYS[1], 'c') local piece = redis.call('GETRANGE', KEYS[1], -1, -3) "
@@ -202,6 +211,16 @@ class Cluster:
         if self.is_secure:
             self.ask(f"access role {part} --read shop/ --read {part}/ --write {part}/")
             self.ask(f"access user {part} --role {part}")
+
+    def write_large_collections(self) -> list[str]:
+        """Writes a hash, a sorted set and a set, and returns the names of their members. Also writes a list that is full."""
+        names = [f"member-{number:012}" for number in range(10_000)]
+        for some in (names[at : at + 2_000] for at in range(0, len(names), 2_000)):
+            self.redis(["HSET", "{a}hash", *(word for name in some for word in (name, "0"))])
+            self.redis(["ZADD", "{b}sorted", *(word for name in some for word in (name[-1], name))])
+            self.redis(["SADD", "{c}set", *some])
+        self.redis(["RPUSH", "{a}list", *["d" * 10_000] * 104])
+        return names
 
     def read(self, part: str) -> None:
         for line in [
@@ -273,6 +292,10 @@ class Cluster:
         self.ask("cluster stop")
         time.sleep(5)
 
+    def command_lines(self) -> list[list[str]]:
+        """For each running node, the words that start it again."""
+        return [Path(f"/proc/{node['pid']}/cmdline").read_text().replace("--init\0", "").split("\0")[:-1] for node in self.nodes()]
+
     def kill_nodes(self) -> None:
         for number in [signal.SIGSTOP, signal.SIGKILL]:
             for node in self.nodes():
@@ -327,7 +350,7 @@ def corrected(cluster: Cluster) -> None:
     """The time of the logs stays ahead for as long as anybody runs the test."""
     library = next(Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1"), None) or sys.exit("install libfaketime")
     cluster.is_secure = False  # no certificate is valid at both times
-    cluster.environment |= {"LD_PRELOAD": str(library), "FAKETIME": "+50y", "FAKETIME_DONT_FAKE_MONOTONIC": "1"}
+    cluster.environment |= {"LD_PRELOAD": str(library), "FAKETIME": "+100y", "FAKETIME_DONT_FAKE_MONOTONIC": "1"}
     cluster.start(1)
     for part in ["snapshot", "log"]:  # a group records its offset only with its next command
         cluster.redis(f"SET {{{part}}}while-ahead v PX 1".split())
@@ -434,7 +457,7 @@ def moved(cluster: Cluster) -> None:
     for _ in range(32):  # nearly one log file
         cluster.redis(fill)
     nodes = cluster.nodes()
-    starts = [Path(f"/proc/{node['pid']}/cmdline").read_text().replace("--init\0", "").split("\0")[:-1] for node in nodes]
+    starts = cluster.command_lines()
     for node in nodes[1:]:
         os.kill(node["pid"], signal.SIGSTOP)
     with ExitStack() as links:
@@ -489,17 +512,12 @@ def limited(cluster: Cluster) -> None:
     """Each collection is in a snapshot, and the log changes it."""
     cluster.start(1)
     cluster.write("snapshot")
-    names = [f"member-{number:012}" for number in range(10_000)]
-    for some in (names[at : at + 2_000] for at in range(0, len(names), 2_000)):
-        cluster.redis(["HSET", "{a}hash", *(word for name in some for word in (name, "0"))])
-        cluster.redis(["ZADD", "{b}sorted", *(word for name in some for word in (name[-1], name))])
-        cluster.redis(["SADD", "{c}set", *some])
-    cluster.redis(["RPUSH", "{a}list", *["d" * 10_000] * 104])
+    names = cluster.write_large_collections()
     cluster.ask("snapshot --all")
     cluster.write("log")
 
     def transaction(error: bytes, *lines: str) -> None:
-        cluster.cut_short(error, ["MULTI"], *(line.split() for line in lines), ["EXEC"])
+        cluster.failing(error, *multi(*lines))
 
     payout = ["DECRBY {a}pot 1000", *(f"HINCRBY {{a}}hash {name} 10" for name in names[:100])]
     too_much_work = b"reads too many bytes"
@@ -510,7 +528,7 @@ def limited(cluster: Cluster) -> None:
     transaction(b"has at most", "INCR {a}before", f"RPUSH {{a}}list {'j' * 10_000}", "INCR {a}after")
     transaction(b"have written too many bytes", *(f"SETRANGE {{b}}text {1_000_000 + at} x" for at in range(40)))
     # These requests share entries, and an entry has a limit too.
-    cluster.cut_short(b"-TRYAGAIN", *(["RPUSH", "pipeline", f"{number:0200}"] for number in range(1_000)))
+    cluster.failing(b"-TRYAGAIN", *(["RPUSH", "pipeline", f"{number:0200}"] for number in range(1_000)))
     cluster.in_session("a payout that is cut short", commands(*payout), "a")
     for line in ["HMGET {a}hash " + " ".join(names[:100]), "ZRANGE {b}sorted 900 1100 WITHSCORES", "SCARD {c}set", "LLEN feed"]:
         cluster.note(line, request(commands(line)), False)
@@ -518,11 +536,90 @@ def limited(cluster: Cluster) -> None:
     cluster.kill_nodes()
 
 
+def whole(cluster: Cluster) -> None:
+    """The same requests are in a snapshot, in the log of the snapshot's term, and in the log of a later term."""
+    cluster.start(1)
+    cluster.write("snapshot")
+    names = cluster.write_large_collections()
+    payout = ["DECRBY {a}pot 1000", *(f"HINCRBY {{a}}hash {name} 10" for name in names[:100])]
+    overflow = ["INCR {a}before", f"RPUSH {{a}}list {'j' * 10_000}", "INCR {a}after"]
+
+    def requests(part: str) -> None:
+        # The rules of peer protocol 9 would cut these short.
+        cluster.redis(*multi(*payout))
+        cluster.redis(*multi("DEL feed", *[f"RPUSH feed {'n' * 200}"] * 400))
+        cluster.redis(*multi(*(f"ZINCRBY {{b}}sorted 0.5 {name}" for name in names[::100])))
+        cluster.redis(*(["RPUSH", "pipeline", f"{number:0200}"] for number in range(1_000)))
+        cluster.in_session(f"a payout in the {part}", commands(*payout), "a")
+
+        # Each reaches another limit, after it has changed something.
+        for error, lines in [
+            (b"has at most", overflow),
+            (b"more than 24 MiB", [f"SETRANGE {{b}}text {1_000_000 + at} x" for at in range(40)]),
+            (b"the reply is too long", ["INCR {a}before", *["LRANGE {a}list 0 -1"] * 5]),
+            (b"more than 28 digits", ["DEL {c}set", *[f"INCRBYFLOAT {{c}}float {'9' * 28}"] * 8]),
+        ]:
+            cluster.failing(error, *multi(*lines), is_whole=True)
+        cluster.in_session(f"a refusal in the {part}", commands(*overflow), "a")
+
+        # The commands of these scripts are shorter than the values that they leave, so the log has the commands.
+        for key, script in [
+            ("{a}hash", f"redis.call('HINCRBY', KEYS[1], '{part}', 1) redis.call('PEXPIREAT', KEYS[1], '{YEAR_2200_MS}')"),
+            ("{b}sorted", "redis.call('ZPOPMIN', KEYS[1], 3)"),
+            ("{c}set", "redis.call('SPOP', KEYS[1], 3)"),
+        ]:
+            cluster.redis(["EVAL", script, "1", key])
+
+    requests("snapshot")
+    cluster.settle()
+    cluster.ask("snapshot --all")
+    cluster.write("log")
+    requests("log")
+    for group in cluster.shards()[0]["groups"]:
+        cluster.ask(f"transfer --group {group['group']} --to {group['leader'] % 3 + 1}")
+    requests("next term")
+    for line in ["HMGET {a}hash " + " ".join(names[:100]), "ZRANGE {b}sorted 900 1100 WITHSCORES", "SCARD {c}set", "LLEN feed"]:
+        cluster.note(line, request(commands(line)), False)
+    cluster.report()
+    cluster.kill_nodes()
+
+
+def mixed(cluster: Cluster) -> None:
+    """Leaders of peer protocol 10 keep to the earlier rules until they have seen every node. The cluster has no snapshot."""
+    cluster.is_secure = False
+    cluster.start(1)
+    starts = cluster.command_lines()
+    cluster.ask("cluster stop")
+    overflow = ["INCR {a}before", f"RPUSH {{a}}list {'j' * 10_000}", "INCR {a}after"]
+
+    two_nodes = [subprocess.Popen(line) for line in starts[:2]]
+    try:
+        cluster.redis(["RPUSH", "{a}list", *["d" * 10_000] * 104])
+        cluster.write("snapshot")
+        cluster.failing(b"has at most", *multi(*overflow))
+        cluster.in_session("a transaction that is cut short", commands(*overflow), "a")
+    finally:
+        for node in two_nodes:
+            node.terminate()
+            node.wait()
+
+    cluster.ask("cluster start")
+    cluster.ask("wait --healthy --timeout-ms 60000")
+    cluster.write("log")
+    cluster.failing(b"has at most", *multi(*overflow), is_whole=True)
+    cluster.in_session("a refusal in the log", commands(*overflow), "a")
+    cluster.report()
+    cluster.kill_nodes()
+
+
 def main() -> None:
     binary, directory = (Path(argument).resolve() for argument in sys.argv[1:3])
-    protocol = re.search(r"between nodes: (\d+)", Cluster(binary).run("--version"))
-    since = {stopped: 0, killed: 0, corrected: 7, repaired: 7, full: 7, operated: 8, halfway: 8, moved: 9, queued: 9, limited: 9}
-    for make in [make for make, first in since.items() if first <= (int(protocol[1]) if protocol else 0)]:
+    named = re.search(r"between nodes: (\d+)", Cluster(binary).run("--version"))
+    protocol = int(named[1]) if named else 0
+    since = {stopped: 0, killed: 0, corrected: 7, repaired: 7, full: 7, operated: 8, halfway: 8, moved: 9, queued: 9, whole: 10}
+    only = {limited: 9, mixed: 10}
+    makers = [make for make, first in since.items() if first <= protocol] + [make for make, own in only.items() if own == protocol]
+    for make in makers:
         if (directory / f"{make.__name__}.tar.gz").exists():
             continue
         # The system's temporary directory may be in memory, which has no direct I/O.

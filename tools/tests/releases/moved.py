@@ -11,7 +11,7 @@ from pathlib import Path
 
 # The old crate, the new one, and the items that both export at their root, such as
 # ("ringraft_sim", "ringraft_checker", {"history"}). Empty it with each release.
-MOVED: list[tuple[str, str, set[str]]] = [("ringraft_bench", "ringraft_page", {"html", "plot"})]
+MOVED: list[tuple[str, str, set[str]]] = []
 
 
 def keep(text, names, are_kept, path):

@@ -121,6 +121,9 @@ pub(crate) struct ReplyQueue {
     unread_bytes: usize,
     /// The versions of the keys of the latest `WATCH`.
     pub(crate) watch_versions: Vec<u64>,
+    /// If the first pending request is a transaction: where its reply has the `OK` of an `UNWATCH`, as ascending
+    /// positions among its results. The group never sees these commands.
+    pub(crate) unwatch_positions: Vec<usize>,
     /// Whether the connection uses early reads. Set once one of its reads has had to wait for earlier replies; until
     /// then, ordinary reads are cheaper because a group handles them in batches.
     pub(crate) reads_early: bool,
@@ -396,6 +399,10 @@ impl ReplyQueue {
     /// Records a request's result. If it is first in line, appends its reply and the finished replies after it.
     fn answer(&mut self, number: u32, outcome: &OutcomeRef<'_>, out: &mut Vec<u8>) {
         let position = number.wrapping_sub(self.first) as usize;
+        if position == 0 && !self.unwatch_positions.is_empty() {
+            return self.answer_with_unwatches(number, outcome, out);
+        }
+
         let request = match self.pending.get(position) {
             Some(PendingReply::Waits(request)) => *request,
             Some(PendingReply::Unconfirmed(request, reply)) => {
@@ -427,6 +434,17 @@ impl ReplyQueue {
             self.pending[position] = PendingReply::Answered(reply, then);
         }
         self.end(request, out);
+    }
+
+    /// Records the result of a transaction that has `UNWATCH` among its commands.
+    fn answer_with_unwatches(&mut self, number: u32, outcome: &OutcomeRef<'_>, out: &mut Vec<u8>) {
+        let positions = std::mem::take(&mut self.unwatch_positions);
+        match outcome {
+            OutcomeRef::Done(results) => {
+                self.answer(number, &OutcomeRef::Done(&merge::with_unwatches(results, &positions)), out);
+            }
+            _ => self.answer(number, outcome, out),
+        }
     }
 
     /// Records the reply of a script, which is given in RESP3.

@@ -63,6 +63,9 @@ pub(super) struct Transaction {
     text: Vec<u8>,
     /// The end offset of each command in `text`.
     ends: Vec<usize>,
+    /// The position of each `UNWATCH` among all queued commands. It has no effect, because `EXEC` checks the watched
+    /// keys first. So it is not in `text`, and only gets its reply.
+    pub(super) unwatches: Vec<usize>,
     /// A command was refused, so none will be executed.
     pub(super) is_broken: bool,
 }
@@ -70,8 +73,7 @@ pub(super) struct Transaction {
 impl Transaction {
     /// Queues a command; `false` if there is no space. Half of a request's operations are reserved for watched keys.
     pub(super) fn push(&mut self, text: &[u8], limits: &Limits) -> bool {
-        let has_room =
-            self.ends.len() < limits.operations_max / 2 && self.text.len() + text.len() < limits.frame_bytes_max / 2;
+        let has_room = self.has_room(text.len(), limits);
         if has_room {
             self.text.extend_from_slice(text);
             self.ends.push(self.text.len());
@@ -79,7 +81,24 @@ impl Transaction {
         has_room
     }
 
-    /// The queued commands, in order.
+    /// Queues an `UNWATCH`; `false` if there is no space.
+    pub(super) fn push_unwatch(&mut self, limits: &Limits) -> bool {
+        let has_room = self.has_room(0, limits);
+        if has_room {
+            self.unwatches.push(self.count());
+        }
+        has_room
+    }
+
+    fn has_room(&self, bytes: usize, limits: &Limits) -> bool {
+        self.count() < limits.operations_max / 2 && self.text.len() + bytes < limits.frame_bytes_max / 2
+    }
+
+    fn count(&self) -> usize {
+        self.ends.len() + self.unwatches.len()
+    }
+
+    /// The queued commands on keys, in order.
     pub(super) fn commands(&self) -> impl Iterator<Item = &[u8]> {
         let starts = std::iter::once(0).chain(self.ends.iter().copied());
         starts.zip(&self.ends).map(|(start, end)| &self.text[start..*end])

@@ -32,6 +32,7 @@ pub(super) fn control(client: &mut Connection<'_>, step: TransactionCommand, wor
             return Next::Waits; // the versions of watched keys may still be on their way
         }
         (TransactionCommand::Execute, true) => return execute(client),
+        (TransactionCommand::Unwatch, true) => return queue_unwatch(client),
         (TransactionCommand::Watch, false) => return watch(client, words),
         // As in Valkey, these two abort the transaction. Redis 7 lets it go on.
         (TransactionCommand::Begin, true) => {
@@ -42,7 +43,6 @@ pub(super) fn control(client: &mut Connection<'_>, step: TransactionCommand, wor
         }
         (TransactionCommand::Execute, false) => "ERR EXEC without MULTI",
         (TransactionCommand::Discard, false) => "ERR DISCARD without MULTI",
-        (TransactionCommand::Unwatch, true) => "ERR UNWATCH inside MULTI is not allowed",
     };
     client.reply(|out| reply::error(out, error))
 }
@@ -60,31 +60,60 @@ pub(super) fn queue(client: &mut Connection<'_>, command: &Command, words: &Word
         return client.refuse(&format!("MOVED {slot} {address}"));
     }
     let limits = client.shard.limits();
-    if client.session.transaction.get_or_insert_default().push(words.text(), &limits) {
+    let has_room = client.session.transaction.get_or_insert_default().push(words.text(), &limits);
+    answer_queued(client, has_room)
+}
+
+fn queue_unwatch(client: &mut Connection<'_>) -> Next {
+    let limits = client.shard.limits();
+    let has_room = client.session.transaction.get_or_insert_default().push_unwatch(&limits);
+    answer_queued(client, has_room)
+}
+
+fn answer_queued(client: &mut Connection<'_>, has_room: bool) -> Next {
+    if has_room {
         return client.reply(|out| reply::simple(out, "QUEUED"));
     }
+
+    let limits = client.shard.limits();
     let (commands, bytes) = (limits.operations_max / 2, limits.frame_bytes_max / 2);
     client.refuse(&format!("ERR a transaction has at most {commands} commands and {bytes} bytes"))
 }
 
 /// Submits the queued commands as one request.
 fn execute(client: &mut Connection<'_>) -> Next {
+    // The reply queue adds the replies of `UNWATCH` only to its first request.
+    let has_unwatch = client.session.transaction.as_ref().is_some_and(|open| !open.unwatches.is_empty());
+    if has_unwatch && !client.queue.is_idle() {
+        return Next::Waits;
+    }
+
     client.session.settle_watch(&mut client.queue);
     let transaction = client.session.transaction.take().unwrap_or_default();
     let watched = std::mem::take(&mut client.session.watched);
     if transaction.is_broken {
         return client.refuse("EXECABORT Transaction discarded because of previous errors.");
     }
+
     let commands = transaction.commands().map(|text| OperationRef::Command { group: None, text });
     let checks = watched.iter().map(|(key, version)| OperationRef::Check { key, version: *version });
     let operations: Vec<_> = checks.chain(commands).collect();
     if operations.is_empty() {
-        return client.reply(|out| reply::array(out, 0));
+        return client.reply(|out| {
+            reply::array(out, transaction.unwatches.len());
+            for _ in &transaction.unwatches {
+                reply::simple(out, "OK");
+            }
+        });
     }
+
     let next =
         client.ask(&DataRequest { operations, class: Class::Exchange, answer: Answer::Transaction }, Then::Reply);
     if next != Next::Taken {
         (client.session.transaction, client.session.watched) = (Some(transaction), watched); // for the retry
+    } else if has_unwatch && !client.queue.is_idle() {
+        // The request is under way, and was not refused at once. Its results begin with one for each watched key.
+        client.queue.unwatch_positions = transaction.unwatches.iter().map(|at| watched.len() + at).collect();
     }
     next
 }

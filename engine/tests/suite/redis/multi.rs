@@ -87,3 +87,27 @@ fn a_nested_multi_or_watch_aborts_the_transaction() {
          EXISTS K -> :0",
     );
 }
+
+#[test]
+fn unwatch_is_queued_and_leaves_the_watches_of_its_transaction() {
+    let (mut cluster, [mut client]) = clients_of_leader(|_| {});
+    let key = key(0, 0);
+    // The commands of a pipeline, and the replies from its last `EXEC` on.
+    for (lines, expected) in [
+        ("MULTI;UNWATCH;UNWATCH;EXEC", "*2 +OK +OK"),
+        ("SET K 1;MULTI;UNWATCH;INCR K;UNWATCH;UNWATCH;GET K;UNWATCH;EXEC;INCR K", "*6 +OK :2 +OK +OK $1 2 +OK :3"),
+        ("WATCH K;MULTI;INCR K;UNWATCH;INCR K;EXEC", "*3 :4 +OK :5"),
+        ("WATCH K;MULTI;UNWATCH;EXEC", "*1 +OK"),
+        ("WATCH K;INCR K;MULTI;UNWATCH;INCR K;EXEC;GET K", "*-1 $1 6"),
+        ("MULTI;UNWATCH;SET K 1;SET elsewhere 1;EXEC;MULTI;INCR K;EXEC", "*1 :7"),
+        (
+            "MULTI;UNWATCH;INCR K;SETRANGE K 1048576 x;EXEC;GET K",
+            "-EXECABORT Transaction discarded because of: string exceeds maximum allowed size (proto-max-bulk-len) $1 7",
+        ),
+    ] {
+        let commands: Vec<_> = lines.split(';').map(|line| command(&line.replace('K', &key))).collect();
+        client.send(&mut cluster, &commands.concat()).expect("good commands");
+        let replied = client.replied().trim_end().replace("\r\n", " ");
+        assert!(replied.ends_with(&format!("+QUEUED {expected}")), "{lines}: {replied}");
+    }
+}

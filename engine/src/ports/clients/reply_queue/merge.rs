@@ -1,6 +1,7 @@
 //! Merges the results of several groups into one reply, for commands that go to all groups that a shard leads.
 
 use ringraft_net::redis::{Value, Version, reply};
+use ringraft_net::wire::OperationResultRef;
 
 /// How to handle a result when it reaches the front of the queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -119,6 +120,25 @@ pub(super) fn scanned(
     let keys = if let Some(Value::List(keys)) = parts.get(1) { &keys[..] } else { &[] };
     reply::array(out, keys.len());
     keys.iter().filter_map(bytes_of).for_each(|key| reply::bulk(out, key));
+}
+
+/// The results of a transaction, with an `OK` at each of the ascending `positions`.
+pub(super) fn with_unwatches<'a>(
+    results: &[OperationResultRef<'a>],
+    positions: &[usize],
+) -> Vec<OperationResultRef<'a>> {
+    let mut all = results.to_vec();
+
+    // A transaction that a limit has refused is recognised by its first reply, so nothing may stand before that.
+    if results.iter().any(|result| matches!(result, OperationResultRef::Reply(text) if text.starts_with(b"-EXECABORT")))
+    {
+        return all;
+    }
+
+    for &position in positions {
+        all.insert(position.min(all.len()), OperationResultRef::Reply(b"+OK\r\n"));
+    }
+    all
 }
 
 #[cfg(test)]

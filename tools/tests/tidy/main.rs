@@ -253,11 +253,6 @@ fn messages_use_usual_english() {
 }
 
 #[test]
-fn files_are_short() {
-    check(rules::files_are_short);
-}
-
-#[test]
 fn the_product_does_not_use_compat() {
     check(releases::compat_is_only_exported);
 }

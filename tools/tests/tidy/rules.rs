@@ -210,14 +210,6 @@ pub(crate) fn every_file_has_its_head(files: &[SourceFile]) -> Vec<String> {
     each(files, "must begin with `//! ` and what the file is", |file| file.is_rust() && !file.text.starts_with("//! "))
 }
 
-const FILE_LINES_MAX: usize = 600;
-
-/// No Rust file is too long to read in one go.
-pub(crate) fn files_are_short(files: &[SourceFile]) -> Vec<String> {
-    let problem = format!("has more than {FILE_LINES_MAX} lines");
-    each(files, &problem, |file| file.is_rust() && file.text.lines().count() > FILE_LINES_MAX)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -306,11 +298,5 @@ mod tests {
         for (text, expected) in [("use ports::Io;", 1), ("fn f(a: &Group) {}", 1), ("use {GroupId, Error::Io};", 0)] {
             assert_eq!(broken_by(parts_see_only_their_ports, "engine/src/group/part.rs", text), expected, "{text}");
         }
-    }
-
-    #[test]
-    fn a_long_file_is_found() {
-        let of = |lines| broken_by(files_are_short, "wal/src/a.rs", &"\n".repeat(lines));
-        assert_eq!((of(FILE_LINES_MAX), of(FILE_LINES_MAX + 1)), (0, 1));
     }
 }

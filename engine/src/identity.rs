@@ -30,7 +30,8 @@ use crate::shard::lifecycle::introductions::Kept;
 use crate::topology::{NODE_ID_MAX, Topology};
 
 /// Files that an interrupted creation may leave behind, also under their temporary names.
-const OWN_FILES: [&str; 6] = [RESTORING, FILE, LOCK, layout::TOPOLOGY, layout::INSTANCES, "lost+found"];
+const OWN_FILES: [&str; 7] =
+    [RESTORING, FILE, LOCK, layout::TOPOLOGY, layout::INSTANCES, layout::PROTOCOL, "lost+found"];
 
 /// Version of the file and of the directory's layout.
 const FORMAT: u32 = 2;
@@ -227,6 +228,8 @@ impl NodeIdentity {
         let kept = Kept { knows_all: true, ..Kept::default() };
         instances::write(data_directory, &kept)
             .map_err(io_error("write the identities of the other nodes in", data_directory))?;
+        protocol::write(data_directory, protocol::of_new_node(stored.joined))
+            .map_err(io_error("write the oldest protocol in", data_directory))?;
         let stored = IdentityFile { being_made: true, newcomer: !stored.joined, ..stored }.signed();
         write(data_directory, &stored)?;
         Ok(Self { stored, _lock: lock })
@@ -473,6 +476,8 @@ fn write(directory: &Path, stored: &IdentityFile) -> Result<(), IdentityError> {
 mod error;
 pub mod instances;
 mod joining;
+#[doc(hidden)]
+pub mod protocol;
 
 /// Whether a start may create missing logs, given the flag `being_made` of its identity file.
 #[must_use]

@@ -156,6 +156,14 @@ mutants! {
     HalfTransaction, "half-transaction", "a limit refuses one command of a transaction, and the others take effect";
     PipelineHole, "pipeline-hole", "a busy group refuses some commands of a Redis pipeline";
     RefusalEndsLease, "refusal-ends-lease", "followers vote as soon as their leader refuses connections, although it lives and holds a lease";
+    RulesByOwnLinks, "rules-by-own-links", "a leader that has not seen a member since its start goes by the rules of an older release";
+    StaleTailStays, "stale-tail-stays", "a full log refuses the append that would cut the entries which keep it full";
+    StrandedForEver, "stranded-for-ever", "a replica whose entries keep its log full waits for a leader that it does not reach";
+    FullLinkIsSilence, "full-link-is-silence", "a leader is deposed because its heartbeats wait behind its entries";
+    SilenceExcusedForEver, "silence-excused-for-ever", "a leader that falls silent within a frame is never replaced";
+    ScriptUnchecked, "script-unchecked", "the effect of a script is applied although its keys have changed since it ran";
+    ScriptDrawsAgain, "script-draws-again", "a script's `SPOP` is logged as it is, and removes another member than it has returned";
+    FailedScriptLogged, "failed-script-logged", "the commands of a script that has failed are logged";
 }
 
 const NONE: u32 = u32::MAX;

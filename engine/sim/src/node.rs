@@ -103,6 +103,8 @@ pub(crate) struct SimNode {
     pub(crate) lacks_backup: bool,
     /// The node's last start could not write the logs for another number of shards.
     pub(crate) has_kept_shards: bool,
+    /// The contents of the node's file `protocol.json`, once it has changed that file.
+    pub(crate) protocol: Option<ringraft_net::internal::OldestProtocol>,
     /// The contents of the node's file `BUDGET`.
     pub(crate) budget_before: u64,
     /// The contents of the node's file `DRAINED`.
@@ -179,6 +181,7 @@ impl SimNode {
             lacks_backup: false,
             has_kept_shards: false,
             is_drained: false,
+            protocol: None,
             budget_before: 0,
             trouble: DiskTrouble::default(),
             state: SimNodeState::Down,

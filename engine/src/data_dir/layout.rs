@@ -22,6 +22,8 @@ pub const IDENTITY: &str = "identity.json";
 pub const TOPOLOGY: &str = "topology.json";
 /// The data directories of the nodes that this node has met.
 pub const INSTANCES: &str = "instances.json";
+/// The oldest protocol version that any member speaks, as far as the node knows.
+pub const PROTOCOL: &str = "protocol.json";
 /// The newest users and permissions that the node knows.
 pub const ACCESS: &str = "access.json";
 /// Holds the last memory budget within which the node's replicas fitted, in bytes; 0 for none.

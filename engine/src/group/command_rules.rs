@@ -1,9 +1,8 @@
 //! Decides by which [`CommandRules`] the replicas apply the commands of a leader's term.
 //!
 //! Nodes up to peer protocol 9 know only their own rules. So a leader writes its term to [`RULES_KEY`] before its first command,
-//! once all nodes speak protocol 10. An old leader never does, so its term has the old rules on every replica.
-//! The key also shows later leaders that all nodes were upgraded, even if one is down and they have never had a link to
-//! it.
+//! once all members speak protocol 10 (`ports/cluster_protocol.rs`). An old leader never does, so its term has the old
+//! rules on every replica.
 
 use ringraft_net::wire::OperationRef;
 use ringraft_raft::Term;
@@ -14,7 +13,7 @@ use crate::ports::peers::Peers;
 use crate::state_machine::{CommandRules, RULES_KEY, StateMachine};
 
 /// The peer protocol version that has [`CommandRules::Whole`].
-pub(super) const WHOLE_SINCE: u16 = 10;
+const WHOLE_SINCE: u16 = 10;
 
 /// The write that must precede the next command of a leader.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -26,21 +25,18 @@ pub(super) enum RulesChange {
 }
 
 impl RulesChange {
-    /// The change that the leader of `term` must write, if any. `all_understand` says whether this node has seen every
-    /// other one speak [`WHOLE_SINCE`].
-    pub(super) fn needed(
-        term: Term,
-        machine: &StateMachine,
-        peers: &Peers,
-        all_understand: impl FnOnce() -> bool,
-    ) -> Option<Self> {
-        let was_upgraded = machine.next_command_rules() == CommandRules::Whole;
-        let is_old = |node| peers.protocol(node).is_some_and(|spoken| spoken < WHOLE_SINCE);
-        if peers.nodes().any(is_old) {
-            return was_upgraded.then_some(Self::End);
+    /// The change that the leader of `term` must write, if any.
+    pub(super) fn needed(term: Term, machine: &StateMachine, peers: &Peers) -> Option<Self> {
+        let had_begun = machine.next_command_rules() == CommandRules::Whole;
+        if peers.cluster_protocol.any_lacks(WHOLE_SINCE) {
+            return had_begun.then_some(Self::End);
         }
+
+        // Nodes of protocol 10 keep no record of the members' versions. If such a cluster is upgraded while a member is
+        // down, only the key shows that this member knows the rules.
+        let are_understood = peers.all_understand(WHOLE_SINCE) || had_begun;
         let has_begun = machine.command_rules_in(term) == CommandRules::Whole;
-        (!has_begun && (was_upgraded || all_understand())).then_some(Self::Begin(term))
+        (are_understood && !has_begun).then_some(Self::Begin(term))
     }
 
     pub(super) fn queue(self, writes: &mut Writes, now_us: u64) {

@@ -157,15 +157,6 @@ impl Group {
             && core.term_at(index).is_some_and(|term| EntryId { term, index } >= core.votes_withheld_until())
     }
 
-    /// Whether every node is known to understand what the protocol version `since` introduced, so that the log may hold it.
-    pub(crate) fn all_understand(&self, since: u16, peers: &Peers) -> bool {
-        let members = self.core().membership().members();
-        members
-            .into_iter()
-            .chain(peers.nodes())
-            .all(|node| node == self.core().config().id || peers.understands(node, since))
-    }
-
     /// The number of writes and reads that wait for a reply.
     pub(crate) fn waiting(&self) -> usize {
         self.writes.len() + self.reads.len()

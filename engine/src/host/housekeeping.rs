@@ -1,5 +1,5 @@
 //! The housekeeping thread does a node's blocking file work. It persists the newest topology, the introductions of other
-//! nodes, this node's own admission and drain, the access permissions and the audit log. It also reloads the configuration on request
+//! nodes and their oldest protocol, this node's own admission and drain, the access permissions and the audit log. It also reloads the configuration on request
 //! and warns before the certificate expires.
 //!
 //! It communicates through the board and never wakes an executor, so it may wait for a slow disk.
@@ -18,7 +18,7 @@ use tracing::{error, info, warn};
 use super::NodeContext;
 use super::reload::{Reloader, renewal};
 use crate::data_dir::disk;
-use crate::identity::{finish_introduction, instances};
+use crate::identity::{finish_introduction, instances, protocol};
 use crate::shard::board::Protection;
 use crate::shard::board::saving::Save;
 
@@ -166,6 +166,7 @@ fn write(save: &Save, node: &NodeContext) -> io::Result<()> {
     let (directory, path) = (&node.data_directory, node.data_directory.join(save.file()));
     match save {
         Save::Instances(kept) => instances::write(directory, kept)?,
+        Save::Protocol(oldest) => protocol::write(directory, *oldest)?,
         Save::Admission => {
             finish_introduction(directory).map_err(io::Error::other)?;
             info!("enough nodes of this new cluster have met: it starts to serve");

@@ -313,6 +313,15 @@ struct NodeContext {
     to_gateway: Option<observer::ToGateway>,
 }
 
+/// The stored oldest protocol version of the members. A node can do without it, because its peers know it too.
+fn kept_protocol(directory: &std::path::Path) -> Option<ringraft_net::internal::OldestProtocol> {
+    crate::identity::protocol::read(directory).unwrap_or_else(|error| {
+        let file = directory.join(layout::PROTOCOL);
+        tracing::warn!(%error, file = %file.display(), "cannot read this file; the node writes it again from what its peers know");
+        Some(crate::ports::cluster_protocol::ClusterProtocol::default().oldest())
+    })
+}
+
 impl Board for &NodeContext {
     fn with<T>(&mut self, act: impl FnOnce(&mut NodeBoard) -> T) -> T {
         act(&mut self.board())
@@ -360,6 +369,7 @@ impl NodeContext {
         warn_of_other_addresses(config, &topology);
         let board = NodeBoard::new(Arc::new(topology)).with_services(config.services());
         let mut board = board.with_introductions(introductions);
+        board.recall_protocol(kept_protocol(&data_directory));
         board.resources_mut().memory_budget_bytes = config.memory_budget_bytes();
         board.zone.clone_from(&config.local().zone.0);
         let budget_before = std::fs::read_to_string(data_directory.join(layout::BUDGET)).unwrap_or_default();

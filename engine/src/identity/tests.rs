@@ -51,6 +51,15 @@ fn a_node_is_created_once_and_found_again() {
 }
 
 #[test]
+fn a_new_node_does_not_inherit_a_record_of_the_protocol() {
+    let directory = tempfile::tempdir().unwrap();
+    let left_over = ringraft_net::internal::OldestProtocol { epoch: 9, generation: 9, at_least: 9, at_most: 9 };
+    protocol::write(directory.path(), left_over).unwrap();
+    NodeIdentity::open(&config(directory.path(), init)).unwrap();
+    assert_eq!(protocol::read(directory.path()).unwrap(), Some(protocol::of_new_node(false)));
+}
+
+#[test]
 fn a_new_node_has_an_id_that_every_reader_of_json_holds() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("node");

@@ -10,6 +10,7 @@
 //! Invariant: nothing in here knows a group or a shard. Both import this module.
 
 pub mod clients;
+pub(crate) mod cluster_protocol;
 pub(crate) mod convert;
 pub mod fatal;
 pub(crate) mod heartbeats;

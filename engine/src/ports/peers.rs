@@ -12,10 +12,12 @@ use ringraft_net::link::Outgoing;
 use ringraft_net::wire;
 use ringraft_raft::{GroupId, Message, NodeId};
 
+use super::cluster_protocol::{ClusterProtocol, Sighting};
 use super::convert;
 use super::heartbeats::HeartbeatBatch;
 use super::peer_table::PeerTable;
 use super::promise::LeasePromise;
+use super::rules;
 
 #[derive(Debug)]
 struct Peer {
@@ -48,13 +50,21 @@ pub struct Peers {
     dropped_before: u64,
     /// What the peers have reported about themselves.
     pub(crate) table: PeerTable,
+    /// The oldest protocol version of all members, linked or not.
+    pub(crate) cluster_protocol: ClusterProtocol,
 }
 
 impl Peers {
     /// Links to `nodes`, `queue_bytes_max` unsent bytes for each.
     #[must_use]
     pub fn new(nodes: impl IntoIterator<Item = NodeId>, queue_bytes_max: usize) -> Self {
-        let mut peers = Self { peers: Vec::new(), queue_bytes_max, dropped_before: 0, table: PeerTable::default() };
+        let mut peers = Self {
+            peers: Vec::new(),
+            queue_bytes_max,
+            dropped_before: 0,
+            table: PeerTable::default(),
+            cluster_protocol: ClusterProtocol::default(),
+        };
         nodes.into_iter().for_each(|node| peers.add(node));
         peers
     }
@@ -142,6 +152,19 @@ impl Peers {
     /// Whether `node` is known to understand what the protocol version `since` introduced.
     pub(crate) fn understands(&self, node: NodeId, since: u16) -> bool {
         self.protocol(node) >= Some(since)
+    }
+
+    /// Whether every member understands what the protocol version `since` introduced, so that a log may hold it.
+    pub(crate) fn all_understand(&self, since: u16) -> bool {
+        rules::all_understand(since, self.cluster_protocol, self.peers.iter().map(|peer| peer.protocol))
+    }
+
+    /// What the links show now, in the topology `epoch`. A link that is down shows nothing, because its node may return
+    /// with another release.
+    pub(crate) fn sighting(&self, epoch: u64) -> Sighting {
+        let linked = self.peers.iter().filter(|peer| peer.connected);
+        let oldest = linked.map(|peer| peer.protocol).fold(wire::PROTOCOL_VERSION, u16::min);
+        Sighting { epoch, oldest, is_complete: self.peers.iter().all(|peer| peer.connected) }
     }
 
     /// The link to `node` broke.

@@ -33,6 +33,7 @@ pub use crate::compat::Supply;
 use crate::metrics::ShardSample;
 use crate::metrics::readings::ShardReadings;
 use crate::metrics::record::Transition;
+use crate::ports::cluster_protocol::ClusterProtocol;
 use crate::ports::settings::{LiveSettings, Tuning};
 use crate::ports::views::MembershipView;
 use crate::topology::{GroupReport, Topology};
@@ -198,6 +199,8 @@ pub struct NodeBoard {
     pub zone: String,
     /// Whether an operator has asked the node to lead no group.
     pub(crate) is_drained: bool,
+    /// The oldest protocol version of the members, as far as any shard knows it.
+    pub(super) cluster_protocol: ClusterProtocol,
     pub(super) saved: Saved,
     /// The node was asked to stop. It may still serve for its `stop_delay_ms`.
     pub(crate) is_stopping: bool,
@@ -237,6 +240,7 @@ impl NodeBoard {
             tuning: None,
             zone: String::new(),
             is_drained: false,
+            cluster_protocol: ClusterProtocol::default(),
             is_stopping: false,
         }
     }

@@ -13,7 +13,7 @@ use super::board::{NodeBoard, Services};
 use super::control::Contact;
 use super::lifecycle::replicas::ReplicaError;
 use super::port::port;
-use super::{Shard, Target};
+use super::{Shard, Target, links};
 use crate::group::leadership::LeaderChange;
 use crate::ports::clients::ConnectionId;
 use crate::topology::{CONTROL_GROUP, Topology};
@@ -40,6 +40,8 @@ impl<D: Disk> Shard<D> {
         if self.control.has_new_contacts(&self.settings) {
             self.meet_contacts();
         }
+        links::observe_protocols(Some(board.cluster_protocol), &mut port!(self));
+        board.cluster_protocol.merge(self.io.peers.cluster_protocol);
         self.founding.follow(board.introductions(), self.ticks);
         let stays = self.settings.topology.node(self.settings.node).is_some_and(|node| node.is_placeable());
         for (group, to) in board.take_transfer_requests(self.settings.shard) {

@@ -5,17 +5,20 @@
 //! | the peer's process has ended | its followers elect at once, unless they have promised a lease |
 //! | a long frame is arriving, and no heartbeat gets past it | that time does not count as silence |
 //! | entries wait for a full link | leaders are slow to send them again |
+//! | a peer runs an older release, or none does any more | leaders may have to change the rules of commands |
 //!
 //! Invariant: no timeout is put off for ever. A frame is bounded, and the time counts again when a heartbeat of any group
 //! follows it.
 
-use ringraft_net::internal::{NO_LEASES_SINCE, append_no_leases};
+use ringraft_net::internal::{NO_LEASES_SINCE, OLDEST_PROTOCOL_SINCE, append_no_leases};
 use ringraft_raft::{GroupId, NodeId};
 use ringraft_wal::Disk;
 
 use super::port::ShardPort;
+use super::rules;
 use crate::group::Group;
 use crate::group::leadership::LeaderChange;
+use crate::ports::cluster_protocol::ClusterProtocol;
 
 /// Over a full link, entries that were not acknowledged are sent again after this many times the usual wait.
 const RESEND_FACTOR: u64 = 16;
@@ -46,7 +49,7 @@ impl LinkWatch {
     /// Call it before the tick of the groups.
     pub(super) fn tick<D: Disk>(&mut self, shard: &mut ShardPort<'_, D>) {
         if shard.ticks.is_multiple_of(shard.settings.consensus.heartbeat_ticks.into()) {
-            for node in self.sending.drain(..).filter(|node| !self.heard.contains(node)) {
+            for node in rules::take_excused(&mut self.sending, &self.heard) {
                 // Excuse only a leader's silence: only a leader sends long frames, and heartbeats that end the excuse.
                 if !led_by(node, shard).is_empty() {
                     shard.groups.for_each(|group| group.excuse_silence(node, shard.io));
@@ -64,17 +67,42 @@ impl LinkWatch {
                 });
             }
         }
-        // Repeat the waiver of leases, because a peer that did not know this node yet has dropped the first one.
+        // Repeat the introduction: the versions change, and a peer that did not know this node yet has dropped the waiver.
         if shard.settings.is_report_due(shard.ticks) {
-            shard.settings.others().for_each(|node| waive_leases(node, shard));
+            shard.settings.others().for_each(|node| introduce(node, shard));
         }
     }
 }
 
-/// Notifies `node` that its followers need not promise leases, if this node uses none (a drift of 100 percent).
-pub(super) fn waive_leases<D: Disk>(node: NodeId, shard: &mut ShardPort<'_, D>) {
+/// Sends `node` what it must know before this shard's other messages.
+pub(super) fn introduce<D: Disk>(node: NodeId, shard: &mut ShardPort<'_, D>) {
+    let peers = &mut shard.io.peers;
+
+    // A new node may lead as soon as it has got the log, and may have no link to a member that is down.
+    let oldest = peers.cluster_protocol.oldest();
+    peers.send_since(OLDEST_PROTOCOL_SINCE, node, |out| oldest.append_frame(out));
+
+    // With a drift of 100 percent this node uses no leases, so its followers need not promise any.
     if shard.settings.consensus.lease_drift_percent == 100 {
-        shard.io.peers.send_since(NO_LEASES_SINCE, node, append_no_leases);
+        peers.send_since(NO_LEASES_SINCE, node, append_no_leases);
+    }
+}
+
+/// Updates the oldest protocol version of the cluster, by what a peer or another shard has `heard`, and by the links.
+pub(super) fn observe_protocols<D: Disk>(heard: Option<ClusterProtocol>, shard: &mut ShardPort<'_, D>) {
+    let peers = &mut shard.io.peers;
+    let before = peers.cluster_protocol.oldest();
+
+    // The links come last, because a link that is up overrules whatever the others have seen earlier.
+    if let Some(heard) = heard {
+        peers.cluster_protocol.merge(heard);
+    }
+    let sighting = peers.sighting(shard.settings.topology.epoch());
+    peers.cluster_protocol.observe(sighting);
+
+    // After a downgrade, an idle leader must end the rules of commands.
+    if peers.cluster_protocol.any_lacks(before.at_most) {
+        shard.groups.for_each(Group::mark_busy);
     }
 }
 

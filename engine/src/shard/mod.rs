@@ -128,7 +128,9 @@ impl<D: Disk> Shard<D> {
         let groups_here = (u32::from(settings.shard)..settings.groups).step_by(settings.shards.max(1).into()).count();
         let watches_max = settings.watches.watches_max * groups_here;
         let clients = Clients::new(live.connections_max, live.reply_bytes_max, watches_max);
-        let peers = Peers::new(settings.others(), settings.peer_queue_bytes_max);
+        let mut peers = Peers::new(settings.others(), settings.peer_queue_bytes_max);
+        // A node without peers has seen all members already.
+        peers.cluster_protocol.observe(peers.sighting(settings.topology.epoch()));
         let (counters, rounds) = (ShardCounters::default(), Rounds::new(live.commit_delay_max_us, live.large_round));
         let founding = Founding::new(&settings);
         Self {
@@ -346,10 +348,8 @@ impl<D: Disk> Shard<D> {
     pub fn peer_connected(&mut self, node: NodeId, protocol: u16) {
         self.control.on_link(node, &port!(self));
         self.io.peers.connected(node, protocol);
-        links::waive_leases(node, &mut port!(self));
-        if protocol < ringraft_net::wire::PROTOCOL_VERSION {
-            self.groups.for_each(|group| group.mark_busy()); // an idle leader may have to change the rules of commands
-        }
+        links::observe_protocols(None, &mut port!(self));
+        links::introduce(node, &mut port!(self));
         self.resources.on_link(node, &mut port!(self));
         for group in self.groups.iter().filter(|group| group.core().membership().contains(node)) {
             group.send_log_time(node, &mut self.io.peers, self.io.now_us);

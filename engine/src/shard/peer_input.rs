@@ -9,9 +9,9 @@ use ringraft_net::wire::{self, Heartbeat, HeartbeatAnswer, PeerBody, PeerMessage
 use ringraft_raft::{GroupId, Message, NodeId, QuiescedStep};
 use ringraft_wal::Disk;
 
-use super::Shard;
 use super::port::{ShardPort, port};
 use super::resources::on_stranded;
+use super::{Shard, links};
 use crate::group::Group;
 use crate::group::reads::ReadIndexId;
 use crate::ports::convert;
@@ -79,6 +79,7 @@ impl<D: Disk> Shard<D> {
             }
             Tagged::Health(report) => self.resources.on_report(from, report, shard),
             Tagged::StateSizes(sizes) => self.resources.on_sizes(from, sizes, shard),
+            Tagged::OldestProtocol(oldest) => links::observe_protocols(Some(oldest.into()), shard),
             Tagged::Stranded(stranded) => on_stranded(from, &stranded, shard),
             // A new node may be replacing one that has lost its data, so a repair must not rely on its answer.
             Tagged::RepairQuestion(_) if self.founding.is_newcomer() => {}

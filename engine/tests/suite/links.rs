@@ -7,9 +7,9 @@ use ringraft_engine::server::{Greeting, HostCommand, Local, SenderId, SenderStep
 use ringraft_engine::shard::board::NodeBoard;
 use ringraft_net::buffer::ReceiveBuffer;
 use ringraft_net::frame::{self, FrameKind};
-use ringraft_net::internal::Tagged;
+use ringraft_net::internal::{Tagged, append_no_leases};
 use ringraft_net::limits::Limits;
-use ringraft_net::wire::PROTOCOL_VERSION;
+use ringraft_net::wire::{PROTOCOL_VERSION, PeerBody, PeerMessage};
 use ringraft_raft::NodeId;
 use ringraft_sim::kit::TestShard;
 use ringraft_wal::mem::MemDisk;
@@ -74,6 +74,33 @@ fn a_node_dials_back_at_once_only_if_the_port_of_its_peer_was_closed() {
         assert_eq!(new_sender.is_some(), was_port_closed);
         assert_eq!(server.next_step(sender) == SenderStep::End, was_port_closed, "one task dials, never two");
         assert!(matches!(server.next_step(new_sender.unwrap_or(sender)), SenderStep::Resolve(_)));
+    }
+}
+
+/// Node 1 follows node 2, which uses no leases. Then its link breaks, and it dials a name with an IPv6 and an IPv4 address.
+#[test]
+fn a_leader_is_taken_for_dead_only_if_every_address_refuses() {
+    for refusals in [[true, false], [false, true], [true, true]] {
+        let Server { mut server, mut board, sender } = dialing(1);
+        let mut frames = Vec::new();
+        append_no_leases(&mut frames);
+        let body = PeerBody::AppendEntries { prev_term: 0, prev_index: 0, leader_commit: 0, count: 0 };
+        PeerMessage { group: 0, term: 1, body }.append_frame(&mut frames);
+        server.shard_mut().peer_bytes(NodeId(2), &frames).unwrap();
+        let leader = |server: &ShardServer<MemDisk, ()>| server.shard().status().groups[0].leader;
+
+        server.failed(sender, String::from("no connection"), &mut board);
+        while !matches!(server.next_step(sender), SenderStep::Resolve(_)) {}
+        let addresses = ["[::1]:2", "127.0.0.1:2"].map(|address| address.parse().unwrap());
+        server.found(sender, Some(Ok(addresses.into())), &mut board);
+        for is_refused in refusals {
+            assert_eq!(leader(&server), Some(2), "{refusals:?}");
+            if is_refused {
+                server.port_is_closed(sender);
+            }
+            server.failed(sender, String::from("no connection"), &mut board);
+        }
+        assert_eq!(leader(&server).is_none(), refusals == [true, true], "{refusals:?}");
     }
 }
 

@@ -41,6 +41,7 @@ mod heartbeat;
 pub mod items;
 #[cfg(test)]
 mod mirror_tests;
+pub(crate) mod oldest;
 mod peer;
 pub(crate) mod pins;
 mod repair;

@@ -12,7 +12,7 @@ use crate::slots;
 use rkyv::{Archive, Deserialize, Serialize};
 
 /// Version of everything inside frames, as nodes of this release speak it among themselves.
-pub const PROTOCOL_VERSION: u16 = 10;
+pub const PROTOCOL_VERSION: u16 = 11;
 
 /// The oldest version that is spoken with other nodes, so that rolling upgrades work.
 pub const PROTOCOL_VERSION_BEFORE: u16 = 7;

@@ -8,6 +8,7 @@ use super::archive::WireError;
 use super::bulletin::{BULLETIN, Bulletin, view_bulletin};
 use super::condition::{CONDITION, Condition, view_condition};
 use super::health::{HEALTH, HealthReport, STATE_SIZES, StateSizes, view_health, view_state_sizes};
+use super::oldest::{OLDEST_PROTOCOL, OldestProtocol, view_oldest_protocol};
 use super::pins::{PINS, Pins, view_pins};
 use super::repair::{
     REPAIR_ANSWER, REPAIR_QUESTION, RepairAnswer, RepairQuestion, view_repair_answer, view_repair_question,
@@ -72,6 +73,8 @@ pub enum Tagged {
     NoLeases,
     /// A replica needs a leader that it can reach.
     Stranded(Stranded),
+    /// What a shard knows of the oldest protocol that any member speaks.
+    OldestProtocol(OldestProtocol),
 }
 
 impl Tagged {
@@ -94,6 +97,7 @@ impl Tagged {
             WRITING if frame.head.is_empty() => Ok(Self::Writing),
             NO_LEASES if frame.head.is_empty() => Ok(Self::NoLeases),
             STRANDED => view_stranded(frame.head).map(Self::Stranded),
+            OLDEST_PROTOCOL => view_oldest_protocol(frame.head).map(Self::OldestProtocol),
             ZONE => view_zone(frame.head).map(Self::Zone),
             _ => Err(WireError { type_name: "report of a known kind", bytes: frame.head.len() }),
         }

@@ -69,3 +69,4 @@ mod tune;
 mod upgrade;
 mod users;
 mod watch_and_list;
+mod whole_transactions;

@@ -54,6 +54,7 @@ impl World {
         sim_node.kept = topology;
         sim_node.has_identity = false;
         sim_node.being_made = true;
+        sim_node.protocol = None;
         sim_node.others.instances.clear();
         sim_node.others.let_in_by.clear();
         self.statistics.founders_wiped += 1;

@@ -206,6 +206,7 @@ impl World {
         process.board.on_saved(save.clone());
         match save {
             Save::Instances(others) => sim_node.others = others,
+            Save::Protocol(oldest) => sim_node.protocol = Some(oldest),
             Save::Budget(bytes) => sim_node.budget_before = bytes,
             Save::Admission => sim_node.newcomer = false,
             Save::Drain(is_drained) => sim_node.is_drained = is_drained,

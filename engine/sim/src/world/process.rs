@@ -194,6 +194,8 @@ impl World {
             let kept = self.nodes[node].access.as_ref().map(|(_, text)| Access::read(text, self.plan.cluster()));
             board = board.with_users(self.plan.cluster(), kept);
         }
+        let first_protocol = ringraft_engine::identity::protocol::of_new_node(!self.nodes[node].founder);
+        board.recall_protocol(self.nodes[node].protocol.or(Some(first_protocol)));
         board.zone = self.plan.zone(node);
         board.start_as(self.nodes[node].is_drained, self.nodes[node].budget_before, true);
         self.checkers.process_starts(node, shards);

@@ -5,9 +5,11 @@
 use std::sync::Arc;
 
 use ringraft_access::Access;
+use ringraft_net::internal::OldestProtocol;
 
 use super::NodeBoard;
 use crate::data_dir::layout;
+use crate::ports::cluster_protocol::ClusterProtocol;
 use crate::shard::lifecycle::introductions::Kept;
 use crate::shard::lifecycle::shutdown::End;
 use crate::shard::rules;
@@ -18,6 +20,8 @@ use crate::topology::Topology;
 pub enum Save {
     /// The data directories of the nodes that this one has met.
     Instances(Kept),
+    /// The oldest protocol version of the members.
+    Protocol(OldestProtocol),
     /// Enough other founders know this one, so it is no longer a newcomer.
     Admission,
     /// Whether the node is drained.
@@ -34,6 +38,7 @@ impl Save {
     pub(crate) fn file(&self) -> &'static str {
         match self {
             Self::Instances(_) => layout::INSTANCES,
+            Self::Protocol(_) => layout::PROTOCOL,
             Self::Admission => layout::IDENTITY,
             Self::Drain(_) => layout::DRAINED,
             Self::Users(_) => layout::ACCESS,
@@ -49,6 +54,7 @@ pub(in crate::shard) struct Saved {
     pub(in crate::shard) is_drained: bool,
     /// 0 if the node had no budget, or does not know.
     pub(in crate::shard) budget_bytes: u64,
+    protocol: Option<OldestProtocol>,
     users: Option<Arc<Access>>,
     topology: Option<Arc<Topology>>,
     /// The number of shards that the topology wanted at the start.
@@ -82,9 +88,19 @@ impl NodeBoard {
         self.saved.can_restart = can_restart;
     }
 
+    /// Sets the oldest protocol version that was read from the data directory. Only the directory of an older release
+    /// has none.
+    pub fn recall_protocol(&mut self, kept: Option<OldestProtocol>) {
+        let upgraded = ClusterProtocol::of_upgraded_node(self.topology.epoch());
+        self.cluster_protocol = kept.map_or(upgraded, ClusterProtocol::from);
+        self.saved.protocol = kept;
+    }
+
     /// The files that are out of date, the most urgent first. Without TLS, the absence of users is not recorded.
     pub fn unsaved(&mut self, has_tls: bool) -> Vec<Save> {
         let instances = self.introductions.to_keep(&self.topology).map(Save::Instances);
+        let oldest = self.cluster_protocol.oldest();
+        let protocol = (self.saved.protocol != Some(oldest)).then_some(Save::Protocol(oldest));
         let is_admitted = self.introductions.is_newcomer() && self.introductions.missing().is_empty();
         // A node that stops as wiped must not become a member.
         let admission = (is_admitted && self.life.end().is_none()).then_some(Save::Admission);
@@ -101,13 +117,14 @@ impl NodeBoard {
             .iter()
             .all(|post| post.memory.is_some_and(|memory| !memory.is_reloading) && post.left_bytes > Some(0));
         let budget = (fits && budget_bytes != self.saved.budget_bytes).then_some(Save::Budget(budget_bytes));
-        [instances.or(admission), drain, users, topology, budget].into_iter().flatten().collect()
+        [instances.or(admission), protocol, drain, users, topology, budget].into_iter().flatten().collect()
     }
 
     /// Records that the file is durable.
     pub fn on_saved(&mut self, save: Save) {
         match save {
             Save::Instances(kept) => self.introductions.kept(&kept),
+            Save::Protocol(oldest) => self.saved.protocol = Some(oldest),
             Save::Admission => self.introductions.take_part(),
             Save::Drain(is_drained) => self.saved.is_drained = is_drained,
             Save::Users(access) => self.saved.users = Some(access),

@@ -12,7 +12,7 @@
 //! Invariant: a scan of all masters that a client knew within [`RECENT_US`] finds every key that exists throughout the
 //! scan. It may find some twice, as with Redis.
 
-use ringraft_net::redis::commands::{Class, Command, FLUSH_KEYS, Verb};
+use ringraft_net::redis::commands::{Class, Command, Verb};
 use ringraft_net::redis::{Words, reply};
 use ringraft_raft::GroupId;
 
@@ -53,14 +53,11 @@ pub(super) fn ask(client: &mut Connection<'_>, command: &Command, words: &Words<
         _ => Merge::Ok,
     };
     let class = if command.reads() { Class::Read } else { Class::Write };
-    // Send `FLUSHKEYS` instead where all members know it: it keeps the stored replies of idempotent requests.
+    // Send `FLUSHKEYS` instead, which every peer protocol has: it keeps the stored replies of idempotent requests.
     let flush_keys = (command.verb == Verb::FlushAll)
         .then(|| reply::command(&[&b"FLUSHKEYS"[..]].into_iter().chain(words.from(1)).collect::<Vec<_>>()));
+    let text = flush_keys.as_deref().unwrap_or(words.text());
     for group in groups {
-        let text = flush_keys
-            .as_deref()
-            .filter(|_| group.all_understand(FLUSH_KEYS.since, client.shard.peers))
-            .unwrap_or(words.text());
         let then = if group.id() == last { Then::Last(merge) } else { Then::Part(merge) };
         ask_group(client, group.id(), text, class, then);
     }

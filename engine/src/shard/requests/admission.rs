@@ -289,7 +289,7 @@ fn check_role<D: Disk>(
         // Redirect even if the queue is full: a client that is asked to retry would not learn the leader.
         return Err(not_leader(replica, settings, io));
     }
-    let is_unknown = |since| since > PROTOCOL_VERSION_BEFORE && !replica.all_understand(since, &io.peers);
+    let is_unknown = |since| since > PROTOCOL_VERSION_BEFORE && !io.peers.all_understand(since);
     if class == RequestClass::Write && is_unknown(request.since()) {
         let message =
             String::from("a member may run an older release, which does not know this command: upgrade it first");

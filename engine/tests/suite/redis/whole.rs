@@ -47,6 +47,38 @@ fn the_rules_outlast_a_restart_while_a_node_is_down() {
     }
 }
 
+/// No group has had a command, and the nodes that remain restart one after the other. So none of their processes has
+/// seen node 3.
+#[test]
+fn the_first_command_goes_by_what_the_cluster_knows_of_a_node_that_is_down() {
+    for protocol in [9, PROTOCOL_VERSION] {
+        let mut cluster = Cluster::new(5);
+        cluster.tick(50);
+        for node in [0, 1, 3, 4] {
+            cluster.nodes[node].shard.peer_connected(NodeId(3), protocol);
+        }
+        cluster.crash(3);
+        for node in [1, 2, 4, 5] {
+            cluster.crash(node);
+            cluster.restart(node);
+            cluster.tick(50);
+        }
+        assert_eq!(is_refused_whole(&mut cluster), protocol > 9);
+    }
+}
+
+#[test]
+fn a_leader_learns_of_a_downgraded_node_that_it_does_not_reach() {
+    let mut cluster = Cluster::new(3);
+    assert!(is_refused_whole(&mut cluster));
+    let leader = cluster.leader(0);
+    let (downgraded, witness) = (leader % 3 + 1, (leader + 1) % 3 + 1);
+    cluster.crash(downgraded);
+    cluster.nodes[witness as usize - 1].shard.peer_connected(NodeId(downgraded), 9);
+    cluster.tick(50);
+    assert!(!is_refused_whole(&mut cluster));
+}
+
 #[test]
 fn a_script_cannot_catch_a_limit_and_go_on() {
     let mut cluster = Cluster::new(1);

@@ -6,11 +6,11 @@
 //! |---|---|---|---|
 //! | 0 | `OK` | a graceful stop was asked for and is done | nothing |
 //! | 64 | `USAGE` | a flag, an environment variable or the configuration file is wrong | the message names the key, the value and the bounds |
-//! | 65 | `DATA_CORRUPT` | the log or an entry in it is damaged, and may have been acknowledged | the message names file and offset; `ringraft repair` |
+//! | 65 | `DATA_CORRUPT` | the log or an entry in it is damaged, and may have been acknowledged | the message names file and offset; `ringraft repair`. If it names a later release, start that |
 //! | 66 | `IDENTITY_MISMATCH` | the data directory belongs to another cluster, node or configuration, or to none | correct the configuration or the directory |
 //! | 70 | `WAL_POISONED` | a write or a flush failed | check the disk, then restart: the node reads back what the disk holds |
 //! | 71 | `SHARD_STALLED` | a shard did not turn for `watchdog_ms` | restart; report it with the log |
-//! | 72 | `STATE_DIVERGED` | the state differs from the leader's at the same index | replace the replica |
+//! | 72 | `STATE_DIVERGED` | the state differs from the leader's at the same index | after a downgrade, start the newer binary; otherwise replace the replica |
 //! | 73 | `CANNOT_START` | io_uring, direct I/O, locked memory or an address is not available | `ringraft doctor` says which, and the remedy |
 //! | 74 | `LOCKED` | another process uses the data directory | stop it, or give this node a directory of its own |
 //! | 75 | `REMOVED` | the node was removed from the cluster | delete its data; to use the machine again, join with a new id |

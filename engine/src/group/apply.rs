@@ -286,7 +286,7 @@ impl AppliedState {
                 replies.written(*requester, at, term.unwrap_or(0), outcome);
             }
         });
-        applied.map_err(|error| Fatal::Unreadable { group, index: id.index, error: error.to_string() })?;
+        applied.map_err(|error| Fatal::Unreadable { group, index: id.index, error: self.machine.explain(error) })?;
         if self.machine.now_ms() > log_ms {
             self.log_time.moved_at = id;
         }

@@ -45,7 +45,8 @@ pub enum Fatal {
     /// This replica's state differs from the leader's at the same index.
     #[error(
         "the state of group {group} differs from its leader's at index {index} (here {here:016x}, there {there:016x}); \
-         the node stops rather than serve it: replace this replica"
+         the node stops rather than serve it. If it runs an older release than it did before, or than the other nodes, start \
+         the newer binary, which cures this. Otherwise replace this replica: see exit code 72 in troubleshoot.md"
     )]
     Diverged {
         /// The group.
@@ -57,4 +58,16 @@ pub enum Fatal {
         /// The leader's hash.
         there: u64,
     },
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_state_that_differs_names_a_downgrade_before_it_has_the_replica_replaced() {
+        let said = Fatal::Diverged { group: 0, index: 1, here: 2, there: 3 }.to_string();
+        let (cure, replacement) = (said.find("start the newer binary"), said.find("replace this replica"));
+        assert!(cure.is_some() && cure < replacement, "{said}");
+    }
 }

@@ -309,7 +309,7 @@ fn replay(log: &Log, states: &mut BTreeMap<u32, StateMachine>) -> Result<Vec<Str
                 return damage.push(format!("group {}: entry {next} is missing", entry.group));
             }
         };
-        if let Err(error) = applied {
+        if let Err(error) = applied.map_err(|error| machine.explain(error)) {
             states.remove(&entry.group);
             damage.push(format!("group {}: entry {next}: {error}", entry.group));
         }

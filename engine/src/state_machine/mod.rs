@@ -18,6 +18,7 @@ mod digest;
 mod dry_run;
 mod growth;
 mod long_tasks;
+mod newer_rules;
 mod offsets;
 mod prefetch;
 mod recent;
@@ -70,7 +71,8 @@ pub const ACCESS_KEY: &[u8] = b"\0ringraft/access";
 /// A group whose log time differs from the wall clocks stores its [`Offsets`] under this key.
 pub(crate) const AHEAD_KEY: &[u8] = b"\0ringraft/ahead";
 
-/// A group stores under this key the term whose entries follow [`CommandRules::Whole`].
+/// A group stores under this key the term whose entries follow [`CommandRules::Whole`], or the rules of a later release
+/// (`newer_rules.rs`).
 pub(crate) const RULES_KEY: &[u8] = b"\0ringraft/rules";
 
 /// The internal keys that are kept when the store is cleared, or when its keys are discarded for lack of memory.
@@ -221,7 +223,8 @@ impl StateMachine {
     /// An empty payload (a leader's first entry) changes nothing but `last_applied`.
     ///
     /// # Errors
-    /// When the payload cannot be decoded; requests before the damage have been applied, `last_applied` stays.
+    /// When the payload cannot be decoded, or has a command that follows the rules of a later release. The requests
+    /// before that one have been applied, and `last_applied` stays.
     ///
     /// # Panics
     /// When the entry is not the next one.
@@ -246,6 +249,9 @@ impl StateMachine {
                 self.prefetch(window.requests().map(|(_, request)| request));
             }
             for (position, request) in window.requests() {
+                if request.has_commands() && self.newer_rules().is_some() {
+                    return Err(ApplyError::Request { position, error: newer_rules::UNKNOWN });
+                }
                 self.apply(index, position, request, &mut reply);
             }
         }

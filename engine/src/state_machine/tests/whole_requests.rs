@@ -282,3 +282,37 @@ fn a_script_logs_its_commands_unless_a_time_may_pass_between_them() {
     apply(&mut machine, 1, &[vec![Operation::Clock { unix_ms: 60 }], request]);
     assert_eq!(machine.get(b"{k}list").map(|value| Parts::of(value).count()), None, "no list without a TTL is left");
 }
+
+/// The value with which a later release begins its rules in term 2.
+fn later_rules() -> Operation {
+    Operation::Put { key: RULES_KEY.to_vec(), value: [&2_u64.to_le_bytes()[..], &[99, 0], b"0.9.1"].concat() }
+}
+
+#[test]
+fn a_command_by_later_rules_is_refused_before_it_has_any_effect() {
+    for is_in_the_same_entry in [true, false] {
+        let mut machine = machine(Limits::default());
+        let mut requests = vec![later_rules(), command("INCR {k}n")];
+        if !is_in_the_same_entry {
+            apply(&mut machine, 2, &[vec![requests.remove(0)]]);
+        }
+
+        let (mut payload, index) = (Vec::new(), machine.last_applied() + 1);
+        for operation in requests {
+            let mut archive = Vec::new();
+            Request { operations: vec![operation], ..Request::default() }.append_to(&mut archive);
+            crate::payload::push_request(&mut payload, &archive);
+        }
+        let error = machine.apply_entry(index, 2, &payload, |_, _| {}).unwrap_err();
+        assert_eq!((machine.get(b"{k}n"), machine.last_applied()), (None, index - 1));
+        let said = machine.explain(error);
+        assert!(said.contains("start it with ringraft 0.9.1 (peer protocol 99)"), "{said}");
+    }
+}
+
+#[test]
+fn later_rules_refuse_neither_puts_nor_the_commands_of_another_term() {
+    let mut machine = machine(Limits::default());
+    apply(&mut machine, 2, &[vec![later_rules()], vec![Operation::Put { key: b"a".to_vec(), value: b"1".to_vec() }]]);
+    assert_eq!(texts(&apply(&mut machine, 3, &[vec![command("INCR a")]])[0]), [":2"]);
+}

@@ -43,7 +43,7 @@ use self::membership::driver::MembershipDriver;
 use self::memory::{BeforeStart, Footprint};
 use self::ordering::Input;
 use self::reads::serve::ReadServer;
-use self::reads::{NoReadIndex, ReadIndexId, Reads};
+use self::reads::{CommitQuery, NoReadIndex, ReadIndexId, Reads};
 use self::replication::Replication;
 use self::snapshots::Snapshots;
 use self::stats::ReplicaStats;
@@ -547,6 +547,18 @@ impl Group {
         io.peers.send_since(PINS_SINCE, successor, |out| pin.append_frame(out));
         self.advance(Input::Nothing, io);
         Handled::Later
+    }
+
+    /// Takes an operator's request for a snapshot that covers everything which the group has committed by now.
+    pub(crate) fn request_snapshot<D: Disk>(
+        &mut self,
+        requester: Requester,
+        timeout_ms: u64,
+        io: &mut Io<D>,
+    ) -> Handled {
+        let query = self.reads.pursue(CommitQuery::Unasked, &mut self.replication.core, &mut io.peers, io.now_us);
+        self.advance(Input::Nothing, io); // sends the heartbeats of a leader's round
+        self.snapshots.request_current(requester, query, timeout_ms)
     }
 
     /// Notes that an operator has chosen this replica as the next leader, so that it is pinned if it wins the election.

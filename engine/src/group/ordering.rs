@@ -17,7 +17,7 @@ use ringraft_wal::{Disk, SnapshotMark};
 
 use super::Group;
 use super::apply::AppliedState;
-use super::command_rules::{RulesChange, WHOLE_SINCE};
+use super::command_rules::RulesChange;
 use super::leadership::LeaderChange;
 use super::log_time::{new_offsets, voter_clocks};
 use super::membership::driver::{MembershipAction, epoch_write};
@@ -150,8 +150,7 @@ impl Group {
 
     /// Queues a change of the rules of commands, if one is due.
     fn queue_rules<D: Disk>(&mut self, io: &Io<D>) {
-        let all_understand = || self.writes.has_queued_commands() && self.all_understand(WHOLE_SINCE, &io.peers);
-        if let Some(change) = RulesChange::needed(self.core().term(), self.state.machine(), &io.peers, all_understand)
+        if let Some(change) = RulesChange::needed(self.core().term(), self.state.machine(), &io.peers)
             && (change == RulesChange::End || self.writes.has_queued_commands())
         {
             change.queue(&mut self.writes, io.now_us);
@@ -170,7 +169,7 @@ impl Group {
         if let Some(clocks) = clocks.filter(|_| !has_deadlines && self.state.last_applied() == core.last().index) {
             self.state.log_time.catch_up(clocks, io.now_us);
         }
-        let may_be_behind = || self.all_understand(STANDING_SINCE, &io.peers);
+        let may_be_behind = || io.peers.all_understand(STANDING_SINCE);
         let (recorded, has_commands) = (self.state.machine.offsets(), self.writes.wants_time());
         if let Some(offsets) = new_offsets(recorded, self.state.clock_ms(io.now()), clocks, has_commands, may_be_behind)
             && (has_commands || self.state.log_time.records_alone(recorded, offsets, io.now_us))
@@ -430,6 +429,16 @@ impl Group {
         {
             self.finish_install(installed, io); // it had to wait for space in the log
         }
+
+        // Requests that have caught up join the others first, so that their snapshot starts in this tick.
+        for query in self.snapshots.commit_queries() {
+            *query = self.reads.pursue(*query, &mut self.replication.core, &mut io.peers, io.now_us);
+        }
+        let (core, applied) = (&self.replication.core, self.state.last_applied());
+        for (requester, reply) in self.snapshots.tick_catching_up(core, applied, &io.storage, &io.clients) {
+            io.reply_admin(requester, &reply);
+        }
+
         let durable = io.storage.durable_snapshot_index(self.id());
         self.snapshots.tick_operators(durable, &mut io.replies(&mut self.stats.tally));
         self.snapshots.tick_memory(&mut self.replication.core, &self.state, &mut io.snapshot_port());

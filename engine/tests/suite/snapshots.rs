@@ -177,6 +177,71 @@ fn a_snapshot_that_is_reported_as_taken_survives_a_power_failure() {
     panic!("no snapshot was reported");
 }
 
+/// Asks a node for a snapshot, lets `meanwhile` happen after a few ticks, and returns the reply.
+fn snapshot_at(cluster: &mut Cluster, node: u64, meanwhile: impl FnOnce(&mut Cluster)) -> AdminReply {
+    let request = cluster.administrate(node, &AdminRequest::Snapshot { group: group_of("{k}") });
+    cluster.tick(5);
+    meanwhile(cluster);
+    cluster.tick(300);
+    cluster.answers.admin_replies.remove(&request).expect("a reply")
+}
+
+#[test]
+fn a_requested_snapshot_covers_what_was_committed_while_its_replica_was_away() {
+    for (nodes, has_led) in [(3, false), (3, true), (5, false), (5, true)] {
+        let (mut cluster, group) = (Cluster::new(nodes), group_of("{k}"));
+        write(&mut cluster, 0, 10);
+        let leader = cluster.leader(group);
+        let away = if has_led { leader } else { leader % nodes + 1 };
+        assert!(matches!(snapshot_at(&mut cluster, away, |_| {}), AdminReply::SnapshotTaken { .. }));
+
+        // The node misses the election too, so a leader still takes itself for one.
+        cluster.cut = (1..=nodes).flat_map(|node| [(away, node), (node, away)]).collect();
+        cluster.nodes[away as usize - 1].paused = true;
+        cluster.tick(50);
+        write(&mut cluster, 10, 20);
+        let leader = cluster.leader(group);
+        let committed = cluster.status(leader, group).commit_index;
+        cluster.resume(away);
+
+        let reply = snapshot_at(&mut cluster, away, |cluster| cluster.cut.clear());
+        assert!(matches!(reply, AdminReply::SnapshotTaken { index, .. } if index >= committed), "{reply:?}");
+    }
+}
+
+#[test]
+fn a_replica_that_cannot_catch_up_is_named_and_still_takes_its_snapshot() {
+    let (mut cluster, group) = (Cluster::new(3), group_of("{k}"));
+    write(&mut cluster, 0, 10);
+    cluster.tick(10);
+    let away = cluster.leader(group) % 3 + 1;
+    cluster.cut = (1..=3).flat_map(|node| [(away, node), (node, away)]).collect();
+
+    let reply = snapshot_at(&mut cluster, away, |_| {});
+    let named = format!("the replica of group {group} on node {away} cannot learn what is committed");
+    assert!(matches!(&reply, AdminReply::Refused { message, .. } if message.contains(&named)), "{reply:?}");
+    let status = cluster.status(away, group);
+    assert_eq!(status.snapshot_index, status.last_applied);
+}
+
+#[test]
+fn a_replica_that_knows_the_commit_index_but_cannot_apply_it_is_named() {
+    let slow = SnapshotSettings { patience_ticks: 2, send_bytes_per_tick: 1, ..eager() };
+    let (mut cluster, group) = (Cluster::with(3, slow), group_of("{k}"));
+    let leader = cluster.leader(group);
+    let away = leader % 3 + 1;
+    cluster.crash(away);
+    for number in 0..60 {
+        assert!(matches!(cluster.ask(leader, &put(&key(number), &"x".repeat(10_000))), Some(Outcome::Done(_))));
+        cluster.tick(2);
+    }
+    cluster.restart(away);
+
+    // The leader's snapshot takes 150 ticks, and the request waits for 60.
+    let reply = snapshot_at(&mut cluster, away, |_| {});
+    assert!(matches!(&reply, AdminReply::Refused { message, .. } if message.contains("let it catch up")), "{reply:?}");
+}
+
 /// No append follows such a snapshot, and so none brings the follower the commit index.
 #[test]
 fn a_follower_serves_after_a_snapshot_that_ends_the_log() {

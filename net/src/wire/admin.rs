@@ -28,7 +28,7 @@ pub enum AdminRequest {
         /// among those the one with the longest log.
         to: u64,
     },
-    /// The receiving replica takes a snapshot. Answered when it is durable, or immediately if nothing has changed.
+    /// The receiving replica takes a snapshot of all that its group has committed by now. Answered when that is durable.
     Snapshot {
         /// The group.
         group: u32,

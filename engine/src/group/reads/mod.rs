@@ -57,6 +57,17 @@ struct FollowerRequest {
     round: ReadContext,
 }
 
+/// How far the search has come for an index that covers everything which was committed when the search began.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum CommitQuery {
+    Unasked,
+    /// This leader waits for a quorum to confirm the round.
+    Round(ReadContext),
+    /// This follower waits for the response to the ReadIndex request of this number, or to a later one.
+    Request(u64),
+    Answered(Index),
+}
+
 /// The waiting reads of one replica.
 #[derive(Debug)]
 pub(crate) struct Reads {
@@ -68,6 +79,8 @@ pub(crate) struct Reads {
     /// On a follower: the last request that was sent.
     last_sent: ReadIndexId,
     in_flight: Option<SentRequest>,
+    /// On a follower: the number of the last request that got an index, and that index.
+    answered: Option<(u64, Index)>,
     /// On a follower: everything that was committed before this time is applied. 0 means unknown.
     fresh_at_us: u64,
     /// An index, and the value that `fresh_at_us` takes when that index is applied.
@@ -87,6 +100,7 @@ impl Reads {
             follower_requests: Vec::new(),
             last_sent: ReadIndexId { incarnation, number: 0 },
             in_flight: None,
+            answered: None,
             fresh_at_us: 0,
             next_fresh: None,
             applied_at_tick: 0,
@@ -163,6 +177,38 @@ impl Reads {
         self.confirmed.is_some_and(|(newest, index)| covers(newest, round) && index <= applied)
     }
 
+    /// Takes the next step of a query. A step that fails, as it does without a leader, is repeated by the next call.
+    pub(super) fn pursue(
+        &mut self,
+        query: CommitQuery,
+        core: &mut RaftCore,
+        peers: &mut Peers,
+        now_us: u64,
+    ) -> CommitQuery {
+        match (query, self.confirmed, self.answered) {
+            (CommitQuery::Answered(_), ..) => return query,
+            (CommitQuery::Round(round), Some((newest, index)), _) if covers(newest, round) => {
+                return CommitQuery::Answered(index);
+            }
+            (CommitQuery::Request(number), _, Some((newest, index))) if newest >= number => {
+                return CommitQuery::Answered(index);
+            }
+            _ => {}
+        }
+
+        if core.role() == Role::Leader {
+            return match query {
+                CommitQuery::Round(round) if round.term == core.term() => query,
+                _ => core.read_index().map_or(CommitQuery::Unasked, CommitQuery::Round),
+            };
+        }
+
+        // A request that is in flight now may have got its index before the query began, so only the next one counts.
+        let number = if let CommitQuery::Request(number) = query { number } else { self.last_sent.number + 1 };
+        _ = self.request_index(core, peers, now_us);
+        CommitQuery::Request(number)
+    }
+
     /// Takes a follower's ReadIndex request.
     pub(super) fn on_request(&mut self, from: NodeId, id: ReadIndexId, core: &mut RaftCore, peers: &mut Peers) {
         self.follower_requests.retain(|request| request.from != from);
@@ -224,6 +270,7 @@ impl Reads {
             return Ok(false);
         };
         let index = index.ok_or(NoReadIndex)?;
+        self.answered = Some((id.number, index));
         for wait in self.queue.waits_mut(Lane::Follower).filter(|wait| **wait == ReadWait::ReadIndex(id.number)) {
             *wait = ReadWait::Apply(index);
         }

@@ -6,7 +6,7 @@
 //!   send.rs      a finished file goes to a follower, a window of chunks at a time
 //!   receive.rs   chunks -> part file and a new state machine -> finished -> installed
 //!   load.rs      the installed file -> the keys of a state that was installed hollow
-//!   requests.rs  an operator waits for a snapshot
+//!   requests.rs  an operator waits for a snapshot, and before that for the replica to catch up (catching_up.rs)
 //!   backup.rs    an operator reads a finished file
 //! ```
 //! Only the last two reply to clients.
@@ -21,6 +21,7 @@
 
 mod backup;
 mod catalog;
+mod catching_up;
 mod compact;
 mod load;
 pub(super) mod receive;
@@ -34,6 +35,7 @@ use ringraft_wal::{Disk, SnapshotDone, SnapshotMark};
 
 use self::backup::BackupReaders;
 use self::catalog::{Catalog, Postponed};
+use self::catching_up::{CatchingUp, Caught};
 use self::compact::Compaction;
 use self::load::SnapshotLoader;
 use self::receive::{Installed, SnapshotReceiver};
@@ -43,11 +45,12 @@ use self::send::SnapshotSender;
 use self::take::SnapshotTaker;
 use super::apply::AppliedState;
 use super::memory::Footprint;
+use super::reads::CommitQuery;
 use super::replication::Replication;
 use super::rules;
 use crate::background::{Pace, Task};
 use crate::limits::Limits;
-use crate::ports::clients::Requester;
+use crate::ports::clients::{Clients, Requester};
 use crate::ports::io::{Budget, Handled, Replies, SnapshotPort};
 use crate::ports::settings::SnapshotSettings;
 use crate::ports::storage::Storage;
@@ -63,6 +66,7 @@ pub(crate) struct Snapshots {
     sender: SnapshotSender,
     receiver: SnapshotReceiver,
     loader: Option<Box<SnapshotLoader>>,
+    catching_up: CatchingUp,
     requests: SnapshotRequests,
     backups: BackupReaders,
 }
@@ -97,6 +101,7 @@ impl Snapshots {
             sender: SnapshotSender::default(),
             receiver: SnapshotReceiver::default(),
             loader: None,
+            catching_up: CatchingUp::default(),
             requests: SnapshotRequests::default(),
             backups: BackupReaders::default(),
         }
@@ -217,6 +222,7 @@ impl Snapshots {
             && self.receiver.index().is_none()
             && !self.sender.has_wishes()
             && self.catalog.releases.is_none()
+            && self.catching_up.is_empty()
             && self.requests.is_empty()
             && self.backups.is_empty()
             && !self.compaction.is_deferred()
@@ -520,6 +526,52 @@ impl Snapshots {
         Some(Installed { offer, mark: Some(SnapshotMark { replaces_log, ..loaded.mark }) })
     }
 
+    /// Takes an operator's request for a snapshot of everything that is committed now. `query` finds out what that is.
+    pub(super) fn request_current(&mut self, requester: Requester, query: CommitQuery, timeout_ms: u64) -> Handled {
+        match self.catching_up.add(requester, query, timeout_ms) {
+            Ok(()) => Handled::Later,
+            Err(problem) => {
+                let message = format!("{problem} of group {}", self.catalog.group.0);
+                Handled::Now(AdminReply::Refused { code: AdminRefusal::Pending, message })
+            }
+        }
+    }
+
+    /// The queries of the requests that wait for this replica to catch up.
+    pub(super) fn commit_queries(&mut self) -> impl Iterator<Item = &mut CommitQuery> {
+        self.catching_up.queries()
+    }
+
+    /// Lets the requests go on for which this replica has caught up, and returns the replies that are due.
+    pub(super) fn tick_catching_up<D: Disk>(
+        &mut self,
+        core: &RaftCore,
+        applied: Index,
+        storage: &Storage<D>,
+        clients: &Clients,
+    ) -> Vec<(Requester, AdminReply)> {
+        let mut replies = Vec::new();
+        for (requester, caught) in self.catching_up.tick(core, applied, self.catalog.operator_timeout_ticks(), clients)
+        {
+            let handled = match caught {
+                Caught::Up { timeout_ms } => {
+                    self.request(Purpose::Operator { timeout_ms }, requester, applied, storage)
+                }
+                Caught::Behind(reason) => {
+                    // A snapshot of what is applied still frees the log, which may be why the operator has asked.
+                    self.catalog.wanted |= storage.snapshot_index(self.catalog.group) < applied;
+                    let (group, node) = (self.catalog.group.0, core.config().id.0);
+                    let message = format!("the replica of group {group} on node {node} {reason}");
+                    Handled::Now(AdminReply::Refused { code: AdminRefusal::TimedOut, message })
+                }
+            };
+            if let Handled::Now(reply) = handled {
+                replies.push((requester, reply));
+            }
+        }
+        replies
+    }
+
     /// Takes an operator's request for a snapshot. Replies at once if a durable snapshot already covers it.
     pub(crate) fn request<D: Disk>(
         &mut self,
@@ -558,9 +610,11 @@ impl Snapshots {
 
     /// Refuses all waiting operators, because the node drops this replica.
     pub(super) fn close_operators(&mut self, replies: &mut Replies<'_>) {
-        let message = format!("the replica of group {} was discarded", self.catalog.group);
+        let message = format!("the replica of group {} was discarded", self.catalog.group.0);
         let reply = AdminReply::Refused { code: AdminRefusal::Failed, message };
-        self.requests.drain().chain(self.backups.drain()).for_each(|requester| replies.admin(requester, &reply));
+        for requester in self.catching_up.drain().chain(self.requests.drain()).chain(self.backups.drain()) {
+            replies.admin(requester, &reply);
+        }
     }
 
     /// Discards unfinished files, because the node drops this replica. Returns the indexes of the finished ones.

@@ -60,8 +60,7 @@ impl<D: Disk> Shard<D> {
             }
             Plain(AdminRequest::Snapshot { group }) => {
                 return ask_replica(group, control, shard, |replica, io| {
-                    let applied = replica.state.last_applied();
-                    replica.snapshots.request(Purpose::Operator { timeout_ms }, requester, applied, &io.storage)
+                    replica.request_snapshot(requester, timeout_ms, io)
                 });
             }
             Plain(AdminRequest::ReadSnapshot { group, index, offset }) => {

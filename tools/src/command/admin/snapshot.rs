@@ -1,6 +1,7 @@
 //! `ringraft snapshot`: the replicas of groups take snapshots now.
 //!
-//! Invariant: exit code 0 means that every replica that was asked has a durable snapshot of the printed entry.
+//! Invariant: exit code 0 means that every replica that was asked has a durable snapshot of the printed entry, and
+//! that this snapshot covers all that the group had committed when the command began.
 
 use std::collections::BTreeMap;
 use std::sync::mpsc::{self, RecvTimeoutError};
@@ -23,9 +24,10 @@ Examples:
   ringraft snapshot --endpoints 10.0.0.1:7100 --group 3 --json
 
 Unless their snapshots are quick, the replicas of a group take them one after the other, which spares the clients.
-The timeout holds for each snapshot. A node that does not reply is not asked for the remaining groups.
+A replica that lags catches up first, so each snapshot covers all that was committed when the command began.
+A node that does not reply is not asked for the remaining groups.
 
-Exit code 1: some replicas took no snapshot; the others did.";
+Exit code 1: the replicas that are named took no snapshot, or could not catch up; the others did.";
 
 /// The interval between lines about a node that has not answered yet.
 const REPORT_EVERY: Duration = Duration::from_secs(10);
@@ -36,10 +38,12 @@ const QUICK: Duration = Duration::from_millis(250);
 /// Takes a snapshot of one or all groups on every replica; prints the last log entry that each covers.
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
+#[command(mut_arg("json", |flag| flag.help("Print a JSON array with one object for each replica")))]
+#[command(mut_arg("timeout_ms", |flag| flag.help("Milliseconds to wait for each replica")))]
 pub(crate) struct Snapshot {
     #[command(flatten)]
     target: ClusterArgs,
-    /// The group.
+    /// The group; give either this or --all.
     #[arg(long, required_unless_present = "all")]
     group: Option<u32>,
     /// Every group.
@@ -113,7 +117,9 @@ fn snapshots_of(
     let replicas = topology.replicas(GroupId(group)).iter().copied().chain(topology.learners(GroupId(group)));
     let take = |id: NodeId| {
         if let Some(earlier) = silent.get(&id.0) {
-            bail!("not asked, because it did not answer for group {earlier}: check the node, or raise --timeout-ms");
+            bail!(
+                "not asked, because it did not answer for group {earlier}: start the node, or raise --timeout-ms if it is only slow"
+            );
         }
         let address = topology.node(id).and_then(|node| node.addresses.first()); // it names the group's shard
         let address = address.ok_or_else(|| anyhow!("the node has no address"))?;

@@ -10,11 +10,11 @@
 //! Invariants:
 //! - When a link breaks, the shard drops its queue, and the Raft cores resume from the peer's last acknowledgement.
 //! - Pauses grow, with jitter from a seeded generator. A pause ends early if a peer whose port was closed dials this shard.
-//! - A name is resolved again for each link, and all its addresses are tried.
+//! - A name is resolved again for each link, and all its addresses are tried. A peer counts as dead only if all refuse.
 //! - Addresses reported by other nodes are tried in turn with the topology's address. A refusal from such an address
 //!   never makes this node consider itself removed or wiped, and a bulletin from there is ignored.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
@@ -108,8 +108,10 @@ pub(super) struct Sender<L> {
     stage: DialStage<L>,
     /// Whether to back off before the next step.
     pauses: bool,
-    /// Whether the latest attempt has found the peer's port closed.
+    /// Whether the latest attempt has found the peer's port closed, at any address.
     was_port_closed: bool,
+    /// The names of the peer at which every address has refused the connection, since anything else last happened.
+    closed_names: BTreeSet<String>,
     backoff: Backoff,
     last_reason: String,
     pub(super) unsent: Unsent,
@@ -135,6 +137,8 @@ struct Attempt<L> {
     /// The protocol version being tried.
     protocol: u16,
     greeting: Option<(L, Dialer)>,
+    /// How many of the name's addresses have not refused the connection, including the remaining ones.
+    unrefused: usize,
     /// The most informative failure so far.
     failure: Option<NotLinked>,
 }
@@ -150,6 +154,7 @@ impl<L: Clone> Sender<L> {
             stage: DialStage::Away,
             pauses: false,
             was_port_closed: false,
+            closed_names: BTreeSet::new(),
             backoff: Backoff::new(PAUSE_MIN, PAUSE_MAX, seed),
             last_reason: String::new(),
             unsent: Unsent::default(),
@@ -185,7 +190,24 @@ impl<L: Clone> Sender<L> {
         let turn = self.attempts % (self.elsewhere.len() + 1);
         self.attempts = self.attempts.wrapping_add(1);
         self.was_port_closed = false;
-        if turn == 0 { self.address.clone() } else { self.elsewhere[turn - 1].clone() }
+
+        let name = if turn == 0 { self.address.clone() } else { self.elsewhere[turn - 1].clone() };
+        self.closed_names
+            .retain(|closed| *closed != name && (*closed == self.address || self.elsewhere.contains(closed)));
+        name
+    }
+
+    /// Notes that the address being tried refuses connections. Returns whether every address of every name does.
+    ///
+    /// One refusal proves nothing: a node that listens on `0.0.0.0` refuses at the IPv6 address of its name, and a node
+    /// that has moved refuses at its old address.
+    fn note_closed_port(&mut self) -> bool {
+        let DialStage::Trying(attempt) = &mut self.stage else { return false };
+        attempt.unrefused = attempt.unrefused.saturating_sub(1);
+        if attempt.unrefused == 0 {
+            self.closed_names.insert(attempt.name.clone());
+        }
+        std::iter::once(&self.address).chain(&self.elsewhere).all(|name| self.closed_names.contains(name))
     }
 }
 
@@ -260,8 +282,14 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
                 if name == sender.address {
                     sender.found = addresses.iter().map(|address| address.ip().to_canonical()).collect();
                 }
-                let (addresses, protocol) = (addresses.into(), PROTOCOL_VERSION);
-                sender.stage = DialStage::Trying(Attempt { name, addresses, protocol, greeting: None, failure: None });
+                sender.stage = DialStage::Trying(Attempt {
+                    name,
+                    unrefused: addresses.len(),
+                    addresses: addresses.into(),
+                    protocol: PROTOCOL_VERSION,
+                    greeting: None,
+                    failure: None,
+                });
                 return;
             }
             Some(Ok(_)) => (format!("{name} has no address"), false),
@@ -284,6 +312,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         dialer.start(hello);
         attempt.greeting = Some((link, dialer));
         sender.was_port_closed = false;
+        sender.closed_names.clear();
         true
     }
 
@@ -331,12 +360,12 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         }
     }
 
-    /// Notes that nobody listens at the address of a peer. Call [`ShardServer::failed`] too.
+    /// Notes that nobody listens at the address of a peer that was just tried. Call [`ShardServer::failed`] too.
     #[doc(hidden)]
     pub fn port_is_closed(&mut self, id: SenderId) {
         let Some(sender) = self.sender(id) else { return };
         sender.was_port_closed = true;
-        if !self.limits.links.has_any(id.node.0) {
+        if sender.note_closed_port() && !self.limits.links.has_any(id.node.0) {
             self.shard.peer_ended(id.node);
         }
     }
@@ -418,5 +447,26 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         }
         self.shard.peer_disconnected(id.node);
         self.notify(Notice::LinkBroke { node: id.node });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Dials the next name, whose one address refuses or not. Returns whether the peer counts as dead.
+    fn dial(sender: &mut Sender<()>, is_refused: bool) -> bool {
+        let (name, addresses) = (sender.next_name(), VecDeque::new());
+        let attempt = Attempt { name, addresses, protocol: 0, greeting: None, unrefused: 1, failure: None };
+        sender.stage = DialStage::Trying(attempt);
+        is_refused && sender.note_closed_port()
+    }
+
+    #[test]
+    fn a_peer_that_has_moved_is_dead_only_if_its_old_and_its_new_address_refuse() {
+        let contact = Contact { node: NodeId(2), addresses: vec![String::from("old:1"), String::from("new:1")] };
+        let mut sender = Sender::new(SenderId { node: NodeId(2), number: 1 }, &contact, 0);
+        let is_dead = [true, false, true, true, false, true].map(|is_refused| dial(&mut sender, is_refused));
+        assert_eq!(is_dead, [false, false, false, true, false, false]);
     }
 }

@@ -34,6 +34,15 @@ impl RaftCore {
         self.check();
     }
 
+    /// Drops a follower's entries after `index`. The host must have seen that the entry `index` conflicts with the log of
+    /// the present leader, so none of them is committed (Raft 5.3).
+    #[doc(hidden)]
+    pub fn drop_entries_after(&mut self, index: Index) {
+        assert!(matches!(self.role, RoleState::Follower(_)), "only a follower drops entries");
+        self.make_space(index + 1);
+        self.check();
+    }
+
     /// The receiver's half of `AppendEntries` (Raft figure 2).
     pub(crate) fn append(&mut self, from: NodeId, incoming: &IncomingEntries<'_>) -> AppendOutcome {
         let IncomingEntries { term, prev, leader_commit, entries, changes } = *incoming;

@@ -114,6 +114,7 @@ settings! {
         /// Size of each file of the write-ahead log; fixed when the node is created.
         segment_bytes: u64 = 67_108_864, 33_554_432..=17_179_869_184, "bytes", "RINGRAFT_SEGMENT_BYTES", own;
         /// Largest number of log files per shard. Together with segment_bytes it limits the disk space of the log.
+        /// Up to two of them are kept for the writes that free a full log.
         segments_max: u32 = 4_096, 2..=65_536, "files", "RINGRAFT_SEGMENTS_MAX", own;
         /// Number of zeroed log files that each shard keeps ready in advance.
         segment_pool: u32 = 2, 1..=64, "files", "RINGRAFT_SEGMENT_POOL", own;

@@ -445,7 +445,11 @@ impl ValidNodeConfig {
     /// The added settings of a shard.
     pub(crate) fn tuning(&self) -> Tuning {
         let local = self.local();
-        Tuning { redis_keys_max: local.redis_keys_max as usize, spreads_leaders: local.spread_leaders == Switch::On }
+        Tuning {
+            redis_keys_max: local.redis_keys_max as usize,
+            spreads_leaders: local.spread_leaders == Switch::On,
+            script_time: None,
+        }
     }
 
     /// The settings of one shard. `topology` and `initial` come from the data directory. `incarnation` identifies this

@@ -269,7 +269,11 @@ impl Group {
             self.asked_us = Some(io.now_us);
         }
         let changes_term = message.term() > self.core().term();
-        if (votes || changes_term) && !io.storage.wal.has_room_for_hard_state() {
+        let is_of_leader = matches!(message, Message::Heartbeat { .. } | Message::AppendEntries { .. });
+        if (votes || changes_term)
+            && !io.storage.wal.has_room_for_hard_state()
+            && !(is_of_leader && self.replication.make_space_for_term(&mut io.storage))
+        {
             io.counters.messages_refused_full += 1;
             return;
         }
@@ -305,6 +309,7 @@ impl Group {
             io.counters.appends_refused_full += 1;
             self.asked_us = Some(io.now_us);
             self.replication.refused = Some(replication::RefusedAppend::new(from, append, records.len()));
+            self.free_full_log(from, append, records, io);
             return Ok(()); // the leader sends them again
         }
         self.replication.refused = None;
@@ -325,6 +330,25 @@ impl Group {
             Err(fatal) => io.storage.fail(fatal),
         }
         Ok(())
+    }
+
+    /// Takes the part of a refused append that lets the full log free its oldest segment, if there is such a part.
+    fn free_full_log<D: Disk>(&mut self, from: NodeId, append: &Append, records: &[u8], io: &mut Io<D>) {
+        let Some((relief, bytes)) = self.replication.shorten_for_full_log(append, &mut io.storage) else { return };
+
+        self.state.note_commit_index(append.term, append.leader_commit, &self.replication.core);
+        let new_records = match self.replication.step_append(from, append) {
+            Ok(start) => start.map(|start| &records[start..bytes]),
+            Err(fatal) => return io.storage.fail(fatal),
+        };
+
+        // The conflict proves something only if the core has accepted the sender as its leader. Only a faulty leader
+        // commits the very entry that it contradicts.
+        let follows = self.core().leader() == Some(from) && self.core().term() == append.term;
+        if let Some(noop) = relief.cuts_after.filter(|noop| follows && noop.index > self.core().commit_index()) {
+            self.replication.cut_after(noop, &mut io.storage);
+        }
+        self.advance(new_records.map_or(Input::Nothing, Input::Records), io);
     }
 
     /// Whether to ignore `append`, because this replica has lacked the memory to apply its log for more than an

@@ -101,11 +101,13 @@ pub struct Tuning {
     pub redis_keys_max: usize,
     /// Leaders are balanced group by group, not shard by shard.
     pub spreads_leaders: bool,
+    /// Each script is charged this time, and not its CPU time. The simulator sets it, so that a run repeats exactly.
+    pub script_time: Option<std::time::Duration>,
 }
 
 impl Default for Tuning {
     /// The defaults of the node configuration.
     fn default() -> Self {
-        Self { redis_keys_max: 100_000, spreads_leaders: false }
+        Self { redis_keys_max: 100_000, spreads_leaders: false, script_time: None }
     }
 }

@@ -12,6 +12,7 @@ use ringraft_wal::snapshots::OPERATIONS_MAX;
 use ringraft_wal::{Disk, ReadTicket, SnapshotError, SnapshotName, Ticket, Wal, WalError};
 
 use super::fatal::Fatal;
+use super::rules;
 
 /// The part of a replica that reads entries from the disk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -71,6 +72,13 @@ impl<D: Disk> Storage<D> {
     #[inline]
     pub(crate) fn has_space_to_follow(&self, group: GroupId, bytes: usize) -> bool {
         self.wal.has_room(bytes) && (self.reserved_for.is_empty() || self.reserved_for.contains(&group))
+    }
+
+    /// The index after the last entry of `group` in the oldest segment, if that segment is finished and an entry after
+    /// `commit_index` keeps it in use.
+    pub(crate) fn pinning_end(&self, group: GroupId, commit_index: Index) -> Option<Index> {
+        let (_, end) = self.wal.oldest_segment_groups().into_iter().find(|(holder, _)| *holder == group.0)?;
+        (self.wal.stats().segments > 1 && rules::hears_leader_when_full(commit_index, end)).then_some(end)
     }
 
     /// Stops the node, because its data cannot be written or trusted any more. Only the first reason is kept.

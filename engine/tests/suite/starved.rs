@@ -2,6 +2,7 @@
 
 mod counted;
 mod full_log;
+mod stale_tail;
 mod stranded;
 
 use std::sync::Arc;

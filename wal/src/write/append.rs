@@ -7,7 +7,7 @@
 //! disk.
 //!
 //! The *reserve* is the last blocks of the active segment. While no free segment is ready, entries may not use these
-//! blocks, so that votes and snapshot marks can still be written.
+//! blocks, so that votes and snapshot marks can still be written, and the empty entry that cuts a stale tail.
 
 use super::open_batch::{BatchPlacement, Durable, OpenBatch, Purpose, hard_state_bytes};
 use crate::disk::Disk;
@@ -19,6 +19,9 @@ use crate::format::record::{
 };
 use crate::read::locations::Location;
 use crate::wal::{Appended, QueuedBatch, Wal};
+
+/// The blocks that the cut of a stale tail takes: two for the copies of a new term, and one for the empty entry.
+const CUT_BLOCKS: u64 = 3;
 
 /// The space that an append needs.
 #[derive(Clone, Copy)]
@@ -178,6 +181,42 @@ impl<D: Disk> Wal<D> {
         Ok(Appended { sequence: open.placement.sequence, length: record::HEADER_BYTES as u32 })
     }
 
+    /// Makes space for an entry without payload, and for a hard state if `has_hard_state`. Returns whether the log
+    /// takes these records now.
+    ///
+    /// They may use the whole reserve, like a snapshot mark. Call this only for records that free the oldest segment.
+    #[doc(hidden)]
+    pub fn make_space_to_shrink(&mut self, has_hard_state: bool, disk: &mut D) -> bool {
+        if self.poison.is_some() || self.backlog_bytes() > self.config.backlog_bytes_max {
+            return false;
+        }
+
+        let bytes = 2 * record::HEADER_BYTES;
+        let space = SpaceNeeded { bytes, hard_states: has_hard_state.into(), purpose: Purpose::SnapshotMark };
+        if self.make_space(space, disk).is_err() {
+            return false;
+        }
+
+        // The batch was sized for what entries and hard states may use outside the reserve.
+        let open = self.open.as_mut().expect("space was made");
+        let blocks = self.config.blocks(open.closing_bytes(space.bytes, space.hard_states));
+        open.placement.allow_for_all(blocks);
+
+        // The caller may find that it has nothing to append after all, and a batch needs a record.
+        if open.is_empty() {
+            open.push_mark();
+        }
+        true
+    }
+
+    /// Whether a snapshot mark would be accepted now. It may use the whole reserve.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn has_room_for_snapshot_mark(&self) -> bool {
+        let open_blocks = self.open.as_ref().map_or(0, |open| self.config.blocks(open.closing_bytes(0, 0)));
+        self.poison.is_none() && (open_blocks < self.segments.blocks_left() || self.segments.can_roll())
+    }
+
     /// Whether entry records totalling `bytes` (padding included) would be accepted now.
     #[must_use]
     pub fn has_room(&self, bytes: usize) -> bool {
@@ -225,10 +264,12 @@ impl<D: Disk> Wal<D> {
         (self.config.reserved_blocks() / 4).max(1)
     }
 
-    /// The additional blocks that are reserved for snapshot marks when there are many groups. To free a segment, each
-    /// group may need a batch of its own for the mark of a new snapshot.
+    /// The additional blocks that are reserved for the writes that free a segment. Each group may need a batch of its own
+    /// for the mark of a new snapshot, and before that for a new term and for the cut of a stale tail.
     pub(crate) fn more_mark_blocks(&self) -> u64 {
-        let blocks = (self.groups.len() as u64).min(self.config.segment_blocks() * 2 / 3);
+        let (groups, segment_blocks) = (self.groups.len() as u64, self.config.segment_blocks());
+        let for_cuts = (groups * CUT_BLOCKS).min(segment_blocks / 64);
+        let blocks = (groups + for_cuts).min(segment_blocks * 2 / 3);
         blocks.saturating_sub(self.least_mark_blocks())
     }
 

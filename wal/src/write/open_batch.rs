@@ -69,6 +69,13 @@ impl BatchPlacement {
             Purpose::SnapshotMark => self.blocks_max,
         }
     }
+
+    /// Lets records of every purpose grow the batch to `blocks`, which a snapshot mark could.
+    pub(crate) fn allow_for_all(&mut self, blocks: u64) {
+        assert!(blocks <= self.blocks_max, "a batch of {blocks} blocks where {} may be", self.blocks_max);
+        self.hard_state_blocks_max = self.hard_state_blocks_max.max(blocks);
+        self.entry_blocks_max = self.entry_blocks_max.max(blocks);
+    }
 }
 
 /// The entry record that is being built at the end of the batch.

@@ -12,6 +12,7 @@
 //!   loss is durable. Otherwise the leader could forget what this node had acknowledged.
 
 mod backlog;
+mod full_log;
 
 use std::collections::VecDeque;
 
@@ -22,6 +23,7 @@ use ringraft_raft::{
 use ringraft_wal::{Disk, Durable, EntryBytes, ReadTicket, SnapshotMark, Wal, WalError, record};
 
 use self::backlog::Backlog;
+use self::full_log::Relief;
 use super::membership::encode;
 use crate::metrics::readings::ShardCounters;
 use crate::ports::convert::Append;
@@ -269,6 +271,59 @@ impl Replication {
             AppendOutcome::Accepted { skip, .. } => checked.offsets.get(skip).copied(),
             AppendOutcome::Ignored => None,
         })
+    }
+
+    /// The index after this replica's last entry in the oldest segment, if uncommitted entries keep that segment in use.
+    fn pinning_end<D: Disk>(&self, storage: &Storage<D>) -> Option<Index> {
+        let commit_index = self.core.commit_index();
+        (commit_index < self.core.last().index).then(|| storage.pinning_end(self.group, commit_index))?
+    }
+
+    /// Takes the last reserve of a full log for a leader's new term, if that leader can free the oldest segment.
+    /// Returns whether the term can be stored.
+    pub(super) fn make_space_for_term<D: Disk>(&self, storage: &mut Storage<D>) -> bool {
+        self.pinning_end(storage).is_some() && storage.wal.make_space_to_shrink(true, &mut storage.disk)
+    }
+
+    /// Whether the log has space for the mark of a leader's snapshot. The last reserve is kept for a snapshot that
+    /// replaces the entries which keep the log full.
+    pub(super) fn has_room_to_install<D: Disk>(&self, storage: &Storage<D>) -> bool {
+        storage.wal.has_room_for_hard_state()
+            || (self.pinning_end(storage).is_some() && storage.wal.has_room_for_snapshot_mark())
+    }
+
+    /// Shortens the checked records to the part that a full log takes (`full_log.rs`), and makes space for that part.
+    /// Returns it with the bytes of its records, or `None` if the log takes nothing.
+    pub(super) fn shorten_for_full_log<D: Disk>(
+        &mut self,
+        append: &Append,
+        storage: &mut Storage<D>,
+    ) -> Option<(Relief, usize)> {
+        let end = self.pinning_end(storage)?;
+        let committed = self.committed_before.max(self.core.commit_index());
+        let relief = Relief::of(&self.core, append, &self.checked.metas, committed, end)?;
+
+        let changes_term = append.term > self.core.term();
+        let needs_space = changes_term || relief.writes();
+        if needs_space && !storage.wal.make_space_to_shrink(changes_term, &mut storage.disk) {
+            return None;
+        }
+
+        let CheckedRecords { metas, changes, offsets } = &mut self.checked;
+        metas.truncate(relief.count);
+        offsets.truncate(relief.count);
+        changes.retain(|(index, _)| *index <= append.prev.index + relief.count as Index);
+        Some((relief, metas.iter().map(|meta| meta.length as usize).sum()))
+    }
+
+    /// Drops the entries after this replica's own `noop`. The WAL has no record for that, but an entry replaces all
+    /// entries from its index on, so the no-op is written again.
+    pub(super) fn cut_after<D: Disk>(&mut self, noop: EntryId, storage: &mut Storage<D>) {
+        self.core.drop_entries_after(noop.index);
+        match storage.wal.begin_entry(self.group.0, noop.term, noop.index, 0, &mut storage.disk) {
+            Ok(()) => self.flush_mark = storage.wal.finish_entry(0).sequence,
+            Err(error) => storage.fail(Fatal::Wal(error.to_string())),
+        }
     }
 
     /// Offers the core a leader's snapshot that ends at `last`. Returns whether the snapshot replaces the log.

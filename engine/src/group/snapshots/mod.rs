@@ -509,7 +509,7 @@ impl Snapshots {
         state: &mut AppliedState,
         port: &mut SnapshotPort<'_, D>,
     ) -> Option<Installed> {
-        let (offer, loaded) = self.receiver.take_complete(port)?;
+        let (offer, loaded) = self.receiver.take_complete(replication, port)?;
         let replaces_log = replication.install(offer.from, offer.term, offer.last, loaded.members);
         // A follower that holds the entries but has not applied them replaces only its state, and keeps its log.
         let is_ahead = (state.last_applied() + 1..=replication.core.commit_index()).contains(&offer.last.index);

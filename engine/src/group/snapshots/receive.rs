@@ -20,7 +20,7 @@ use ringraft_wal::{Disk, SnapshotDone, SnapshotMark, SnapshotName, Ticket, Wal};
 
 use super::catalog::Catalog;
 use crate::group::membership::encode::membership_of;
-
+use crate::group::replication::Replication;
 use crate::group::rules::{self, FileStage};
 use crate::ports::io::SnapshotPort;
 use crate::ports::peers::Peers;
@@ -329,9 +329,10 @@ impl SnapshotReceiver {
     /// Takes the snapshot out if it is complete and the log has space for its mark.
     pub(super) fn take_complete<D: Disk>(
         &mut self,
+        replication: &Replication,
         port: &mut SnapshotPort<'_, D>,
     ) -> Option<(SnapshotOffer, ReceivedSnapshot)> {
-        let has_room = || port.storage.wal.has_room_for_hard_state(); // a mark may use the blocks that a hard state leaves
+        let has_room = || replication.has_room_to_install(port.storage);
         match self.receiving.take_if(|receiving| matches!(receiving.stage, ReceiveStage::Complete(_)) && has_room())? {
             Receiving { offer, stage: ReceiveStage::Complete(snapshot), .. } => {
                 port.warnings.end(TOPIC);

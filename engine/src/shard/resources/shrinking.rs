@@ -92,9 +92,9 @@ impl Shrinking {
     /// files beyond that limit if it must write in order to shrink.
     pub(super) fn limit_log<D: Disk>(&self, sizes: &GroupSizes, shard: &mut ShardPort<'_, D>) {
         let files_kept = self.files_kept(sizes, shard);
-        let files_max = shard.io.capacity.limits().disk.files_max;
+        let files_max = files_max(shard);
         let log = shard.io.storage.wal.stats();
-        let last_file = files_max.saturating_add(FILES_SHORT);
+        let last_file = files_max.saturating_add(FILES_SHORT).min(shard.io.storage.wal.config().segments_max);
         let is_borrowing = log.pool_free == 0 && needs_space_to_shrink(shard);
         let files = log.files + u32::from(is_borrowing);
         let files_allowed = if is_borrowing { files.clamp(files_max, last_file) } else { files_max };
@@ -202,6 +202,18 @@ impl Shrinking {
     }
 }
 
+/// The most files that a log has while it borrows none.
+///
+/// It stays short of `segments_max` as it stays short of its volume. Otherwise the logs of a cluster could all fill up
+/// with entries that only a write to another full log can commit. A small `segments_max` spares fewer files, because
+/// the log needs more than half of them: only then are snapshots forced.
+fn files_max<D: Disk>(shard: &ShardPort<'_, D>) -> u32 {
+    let config = shard.io.storage.wal.config();
+    let needed = (config.segments_max / 2).max(config.segments_ready) + 1;
+    let below_setting = config.segments_max.saturating_sub(FILES_SHORT).max(needed).min(config.segments_max);
+    shard.io.capacity.limits().disk.files_max.min(below_setting)
+}
+
 /// The *holders*: the groups that have uncommitted entries in the oldest segment, and so keep it from being freed.
 fn holders<'a, D: Disk>(shard: &'a ShardPort<'_, D>) -> Vec<&'a Group> {
     let holder = |(id, end)| shard.groups.get(GroupId(id)).filter(|group| group.core().commit_index() + 1 < end);
@@ -233,7 +245,7 @@ fn needs_space_to_shrink<D: Disk>(shard: &ShardPort<'_, D>) -> bool {
     let lacks_space = |group: &Group| !storage.has_space_to_lead() || !storage.wal.has_room(group.refused_bytes());
     let for_commit = holders.iter().any(|group| lacks_space(group) && group.could_commit(shard.io.now_us));
     let was_refused = |group: &Group| group.refused_bytes() > 0 && lacks_space(group);
-    let is_first_file = storage.wal.stats().files <= shard.io.capacity.limits().disk.files_max;
+    let is_first_file = storage.wal.stats().files <= files_max(shard);
     let for_peer = is_first_file && led_by_full_peers(&holders, shard).into_iter().any(was_refused);
     let for_move = holders.iter().any(|group| !storage.wal.has_room(group.core().uncommitted_bytes() as usize));
     let for_mark = shard.groups.iter().any(|group| group.snapshots.await_mark());

@@ -152,19 +152,27 @@ fn two_full_logs_whose_oldest_entries_wait_for_each_other_get_free() {
 
 #[test]
 fn a_node_without_space_for_a_vote_grants_no_pre_vote() {
-    let (mut cluster, stuck) = with_a_full_log(UNMOVABLE_BYTES);
-    // Elections use up the blocks that are kept for votes. The node does not measure, so its limit stays.
+    let [stuck_key, _, own_key] = keys();
+    let mut cluster = with_a_small_log(3, &[&[1, 2], &[1, 3], &[1]]);
+    hand_over(&mut cluster, 0, 1);
+    cluster.cut = PARTITION.into();
+    for _ in 0..2 {
+        assert_eq!(cluster.ask(1, &put(&stuck_key, &"x".repeat(UNMOVABLE_BYTES))), None);
+    }
+    fill_log(&mut cluster, &own_key);
+
+    // Elections of group 1 use up the blocks that are kept for votes. The node does not measure, so its limit stays.
     let refuses_votes = (0..50).any(|_| {
-        cluster.cut = PARTITION.into();
+        cluster.cut.extend([(1, 3), (3, 1)]);
         cluster.tick(50);
-        cluster.cut.clear();
+        cluster.cut = PARTITION.into();
         cluster.tick(50);
         cluster.nodes[0].shard.status().counters.messages_refused_full > 0
     });
     assert!(refuses_votes);
-    let term = cluster.status(2, stuck).term;
+    let term = cluster.status(3, 1).term;
     cluster.tick(200);
-    assert_eq!(cluster.status(2, stuck).term, term);
+    assert_eq!(cluster.status(3, 1).term, term);
 }
 
 #[test]
@@ -203,11 +211,11 @@ fn the_file_that_a_log_has_borrowed_is_kept_for_its_oldest_entries() {
     assert_eq!(cluster.status(1, 1).last_applied, cluster.status(3, 1).last_applied);
 }
 
-#[test]
-fn a_full_log_passes_its_limit_for_the_snapshot_that_replaces_its_oldest_entries() {
+/// The log of node 1 is full behind its entries of group 0, and takes no more votes. That group has gone on without it.
+fn behind_a_compacted_leader() -> Cluster {
     let [stuck_key, _, own_key] = keys();
     let isolation = [(1, 2), (2, 1), (1, 3), (3, 1)];
-    let mut cluster = with_a_small_log(3, &[&[1, 2, 3], &[1, 2, 3], &[1]]);
+    let mut cluster = with_a_small_log(5, &[&[1, 2, 3], &[1, 4, 5], &[1]]);
     hand_over(&mut cluster, 0, 1);
     cluster.cut = isolation.into();
     for _ in 0..2 {
@@ -217,25 +225,45 @@ fn a_full_log_passes_its_limit_for_the_snapshot_that_replaces_its_oldest_entries
     cluster.tick(100);
 
     // Elections of another group use up the blocks for votes. The node does not measure, so its limit stays.
-    cluster.cut.clear();
-    cluster.tick(10);
     let refuses_votes = (0..50).any(|round| {
-        hand_over(&mut cluster, 1, 2 + round % 2);
+        hand_over(&mut cluster, 1, 4 + round % 2);
         cluster.nodes[0].shard.status().counters.messages_refused_full > 0
     });
     assert!(refuses_votes);
 
-    // The leader drops its log, so it can only send a snapshot.
-    cluster.cut = isolation.into();
+    // The others drop their logs, so they can only send a snapshot.
     cluster.tick(SnapshotSettings::default().patience_ticks);
     let leader = cluster.leader(0);
     for _ in 0..3 {
         assert!(matches!(cluster.ask(leader, &put(&stuck_key, "new")), Some(Outcome::Done(_))));
-        cluster.administrate(leader, &AdminRequest::Snapshot { group: 0 });
-        cluster.tick(40);
+        for node in [2, 3] {
+            cluster.administrate(node, &AdminRequest::Snapshot { group: 0 });
+            cluster.tick(40);
+        }
     }
+    cluster
+}
+
+#[test]
+fn a_full_log_takes_the_snapshot_that_replaces_its_oldest_entries_into_its_reserve() {
+    let mut cluster = behind_a_compacted_leader();
     cluster.cut.clear();
     cluster.tick(50);
+    let leader = cluster.leader(0);
+    assert_eq!(cluster.status(1, 0).last_applied, cluster.status(leader, 0).last_applied);
+    assert_eq!(cluster.nodes[0].shard.status().counters.snapshots_installed, 1);
+}
+
+#[test]
+fn a_full_log_passes_its_limit_for_the_snapshot_that_replaces_its_oldest_entries() {
+    let mut cluster = behind_a_compacted_leader();
+
+    // The terms of leaders that do not hear node 1 use up its reserve.
+    cluster.cut = vec![(1, 2), (1, 3)];
+    (0..20).for_each(|round| hand_over(&mut cluster, 0, 2 + round % 2));
+    cluster.cut.clear();
+    cluster.tick(50);
+    let leader = cluster.leader(0);
     assert!(cluster.status(1, 0).last_applied + 1 < cluster.status(leader, 0).first_index);
 
     run_on_small_volume(&mut cluster, 200);

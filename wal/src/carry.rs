@@ -72,7 +72,8 @@ impl<D: Disk> Wal<D> {
     /// Appends a record of another log. For an entry, `bytes` is its record as read from the old log.
     ///
     /// # Errors
-    /// As the other appends. After a retryable one, the caller lets the disk work and tries again.
+    /// As the other appends. After a retryable one, the caller lets the disk work and tries again, unless the log is
+    /// full and [`Wal::has_filled_all_files`].
     #[doc(hidden)]
     pub fn append_carried(&mut self, record: Carried, bytes: &[u8], disk: &mut D) -> Result<(), WalError> {
         let appended = match record {
@@ -88,5 +89,12 @@ impl<D: Disk> Wal<D> {
             self.make_segments(disk);
         }
         appended.map(drop)
+    }
+
+    /// Whether a log that is being carried over has filled `segments_max` files. No waiting gives it more space then.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn has_filled_all_files(&self) -> bool {
+        self.segments.log().len() >= self.config.segments_max as usize
     }
 }

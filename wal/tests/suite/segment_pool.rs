@@ -146,6 +146,58 @@ fn the_last_segment_keeps_a_reserve_for_votes_and_a_quarter_of_it_for_snapshot_m
 }
 
 #[test]
+fn the_reserve_takes_a_term_a_cut_and_a_mark_of_every_group() {
+    const GROUPS: u32 = 8;
+    let mut log = Log::with(WalConfig { segments_max: 3, segment_bytes: 2_048 * BLOCK as u64, ..small() });
+    (2..=GROUPS).for_each(|group| log.flushed_entries(group, 1, 2, 100));
+    log.fill_up();
+    count_flushed(&mut log, |log| log.wal.append_mark(&mut log.disk).is_ok());
+    assert!(!log.wal.has_room_for_hard_state());
+
+    for group in 1..=GROUPS {
+        assert!(log.wal.make_space_to_shrink(true, &mut log.disk));
+        log.hard_state(group, 2, None);
+        log.flush();
+        assert!(log.wal.make_space_to_shrink(false, &mut log.disk));
+        log.entry(group, 2, 2, 0);
+        log.flush();
+    }
+    for group in (1..=GROUPS).rev() {
+        assert!(log.wal.has_room_for_snapshot_mark());
+        log.try_mark(group, 1, false).unwrap();
+        log.flush();
+    }
+    assert_eq!(log.restarted().wal.entry_range(1), Some((1, 2)));
+}
+
+#[test]
+fn cuts_that_come_together_share_a_batch() {
+    let mut log = Log::with(WalConfig { segments_max: 3, segment_bytes: 128 * BLOCK as u64, ..small() });
+    (2..=3).for_each(|group| log.flushed_entries(group, 1, 2, 100));
+    log.fill_up();
+    count_flushed(&mut log, |log| log.wal.append_mark(&mut log.disk).is_ok());
+
+    let sequences = [1, 2, 3].map(|group| {
+        assert!(log.wal.make_space_to_shrink(true, &mut log.disk));
+        log.hard_state(group, 2, None);
+        log.entry(group, 2, 2, 0)
+    });
+    assert_eq!(sequences, [sequences[0]; 3]);
+    log.flush();
+    assert_eq!(log.restarted().wal.entry_range(3), Some((1, 2)));
+}
+
+#[test]
+fn a_log_says_when_no_waiting_gives_it_another_file() {
+    assert!(!creating_a_file().wal.has_filled_all_files());
+    let mut log = limited_to_three_files();
+    log.flushed_entries(1, 1, 40, 100);
+    assert!(!log.wal.has_filled_all_files());
+    log.flushed_entries(1, 41, 80, 100);
+    assert!(log.wal.has_filled_all_files());
+}
+
+#[test]
 fn an_open_batch_does_not_grow_into_the_reserve() {
     let mut log = limited_to_three_files();
     log.flushed_entries(1, 1, 88, 100);

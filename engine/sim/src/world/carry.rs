@@ -3,7 +3,7 @@
 use ringraft_engine::internal::{Carry, NewShard, Step};
 use ringraft_engine::snapshot::{FileLoader, load_within};
 use ringraft_wal::internal::Carried;
-use ringraft_wal::{Recovered, SnapshotName, Wal};
+use ringraft_wal::{Recovered, SnapshotName, Wal, WalError};
 
 use super::World;
 use super::process::SPACE_SEGMENTS;
@@ -90,7 +90,8 @@ impl World {
                 _ => {}
             }
             while let Err(error) = wal.append_carried(record, &bytes, &mut disk) {
-                Some(()).filter(|()| error.is_retryable()).ok_or(error)?;
+                let is_final = !error.is_retryable() || error == WalError::Full && wal.has_filled_all_files();
+                Some(()).filter(|()| !is_final).ok_or(error)?;
                 let_disk_work(&mut wal, &mut disk, &mut medium)?;
             }
         }

@@ -61,6 +61,9 @@ impl NewLog {
             if !error.is_retryable() || self.wal.stats().disk_full {
                 return Err(error.to_string());
             }
+            if error == WalError::Full && self.wal.has_filled_all_files() {
+                return Err("the new log needs more files than segments_max allows: raise that setting".to_owned());
+            }
             self.let_disk_work().await.map_err(|error| error.to_string())?;
         }
         Ok(())

@@ -65,6 +65,8 @@ pub(crate) enum Event {
     Watchers,
     /// The Redis client begins another pipeline.
     Pipelines,
+    /// The client of scripts begins another call.
+    Scripts,
     /// An action of a scenario.
     Act(FaultAction),
     /// The end of a fault.

@@ -7,4 +7,4 @@ pub use ringraft_mutants::internal::Mutant;
 
 pub use crate::checkers::excused::Excused;
 #[cfg(feature = "mutants")]
-pub use crate::mutation::search_for;
+pub use crate::mutation::{search_for, search_until_caught};

@@ -16,15 +16,43 @@ use crate::trace::TraceMode;
 const STARTS: [u64; 3] = [1, 1_000_001, 2_000_001];
 
 /// The mutants that random plans seldom expose, by the scenario in which they are sought.
-const SOUGHT_IN_SCENARIOS: [(&str, &[Listed]); 2] = [
+const SOUGHT_IN_SCENARIOS: &[(&str, &[Listed])] = &[
     // Few random plans have a node that the others outgrow.
     ("outgrown-follower", &[Listed::StarvedForEver, Listed::SmallLeaderOverdraws, Listed::HeldPassesBudget]),
+    ("starved-leader", &[Listed::NewLeaderOverdraws]),
     // In a random plan, a snapshot or a new leader can rescue the follower before the run ends.
     ("lost-tail", &[Listed::LossIgnored]),
+    // One random plan in three hundred is like each of these.
+    ("stale-tail", &[Listed::StaleTailStays]),
+    ("stranded-replica", &[Listed::StrandedForEver]),
+    ("interrupted-restore", &[Listed::RestoreUnmarked]),
+    // These need a rare kind of plan, and within it a rare order of events.
+    ("short-of-memory", &[Listed::OnlyLeaderHasBudget]),
+    ("shared-volume", &[Listed::VolumeSplitEvenly]),
+    ("changes-of-shards", &[Listed::LeftBehindStays]),
+    // Other faults excuse a change of the leader, which hides these.
+    ("evenly-distant", &[Listed::SlowWithoutComparison]),
+    ("distant-leader", &[Listed::UnfitNodePreferred]),
+    ("flapping-leader", &[Listed::FlappingNodePreferred]),
+    // These need a lock that is held across a restart or a failover, while the clocks are wrong in a certain way.
+    ("locks-under-wrong-clocks", &[Listed::TimeFromReplayingState, Listed::ClocksAtEveryElection]),
+    ("one-wrong-clock", &[Listed::OwnClockBelieved]),
+    ("failovers-in-pauses", &[Listed::TimeCountsFromArrival]),
+    ("restart-after-a-correction", &[Listed::SmallCorrectionIgnored]),
+    // Random plans have no narrow links, and run no scripts.
+    ("full-links", &[Listed::FullLinkIsSilence]),
+    ("silence-on-a-full-link", &[Listed::SilenceExcusedForEver]),
+    ("scripts", &[Listed::ScriptUnchecked, Listed::ScriptDrawsAgain, Listed::FailedScriptLogged]),
 ];
 
 fn scenario_named(name: &str) -> &'static Scenario {
     SCENARIOS.iter().find(|scenario| scenario.name == name).expect("it is listed")
+}
+
+/// The scenario in which a mutant is sought; `None` for random plans.
+fn scenario_of(mutant: Listed) -> Option<&'static Scenario> {
+    let sought_in = SOUGHT_IN_SCENARIOS.iter().find(|(_, mutants)| mutants.contains(&mutant));
+    sought_in.map(|(name, _)| scenario_named(name))
 }
 
 /// The result for one mutant.
@@ -47,8 +75,7 @@ pub struct Score {
 #[must_use]
 pub fn search_for(mutant: Listed, seeds_max: u64, jobs: usize) -> Score {
     activate(Some(mutant));
-    let sought_in = SOUGHT_IN_SCENARIOS.iter().find(|(_, mutants)| mutants.contains(&mutant));
-    let scenario = sought_in.map(|(name, _)| scenario_named(name));
+    let scenario = scenario_of(mutant);
     let mut needed = Vec::new();
     let mut caught_by = Vec::new();
     let mut seeds = 0;
@@ -69,13 +96,39 @@ pub fn search_for(mutant: Listed, seeds_max: u64, jobs: usize) -> Score {
     Score { mutant: mutant.name(), origin: mutant.origin(), caught_by, seeds_median, seeds }
 }
 
+/// Searches for one mutant from one start after the other, until a seed catches it. If that seed fails without the
+/// mutant too, it proves nothing, and is returned with its violation.
+#[doc(hidden)]
+#[must_use]
+pub fn search_until_caught(mutant: Listed, seeds_max: u64, jobs: usize) -> (Score, Option<(u64, Violation)>) {
+    let scenario = scenario_of(mutant);
+    let mut score =
+        Score { mutant: mutant.name(), origin: mutant.origin(), caught_by: Vec::new(), seeds_median: None, seeds: 0 };
+
+    activate(Some(mutant));
+    let caught = STARTS.into_iter().find_map(|first| {
+        let summary = search(scenario, first, seeds_max, jobs);
+        score.seeds += summary.seeds;
+        summary.violations.into_iter().next()
+    });
+    activate(None);
+    let Some((seed, violation)) = caught else { return (score, None) };
+
+    let wrong = search(scenario, seed, 1, 1).violations.pop();
+    if wrong.is_none() {
+        score.caught_by.push(violation.property);
+        score.seeds_median = Some(score.seeds);
+    }
+    (score, wrong)
+}
+
 /// Runs the same seeds without mutants and returns the violations. There should be none.
 #[must_use]
 pub fn unmutated(seeds_max: u64, jobs: usize) -> Vec<(u64, Violation)> {
     activate(None);
     let found =
         |scenario| STARTS.into_iter().flat_map(move |first| search(scenario, first, seeds_max, jobs).violations);
-    let in_scenarios = SOUGHT_IN_SCENARIOS.into_iter().flat_map(|(name, _)| {
+    let in_scenarios = SOUGHT_IN_SCENARIOS.iter().flat_map(|(name, _)| {
         found(Some(scenario_named(name))).map(move |(seed, mut violation)| {
             violation.seen = format!("in the scenario {name}: {}", violation.seen);
             (seed, violation)

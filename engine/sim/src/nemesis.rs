@@ -5,7 +5,7 @@
 //! draw the same faults.
 
 use crate::disk::{BlockDamage, ProcessEnding};
-use crate::plan::{Fault, RunPlan, Shortage, Tenancy};
+use crate::plan::{Desertion, Fault, RunPlan, Sequel, Shortage, Tenancy};
 use crate::random::Random;
 
 /// An event in a node that triggers a crash.
@@ -148,6 +148,10 @@ pub(crate) enum FaultAction {
     SlowEverything {
         slow_us: u64,
         for_us: u64,
+    },
+    /// Until all faults end, each connection between two nodes carries no more than this.
+    Narrow {
+        bytes_per_second: u64,
     },
     /// For `for_us`, messages to a group's leader are delayed more and more. Then its outgoing messages are lost. It
     /// keeps receiving old replies for another `for_us`, while the others elect a new leader.
@@ -311,8 +315,8 @@ pub(crate) enum Undo {
 pub(crate) fn script_of_shortage(plan: &RunPlan) -> Vec<(u64, FaultAction)> {
     let (for_us, ending) = (60_000_000, ProcessEnding::Killed);
     let kill = |target, at_us, down_us| (at_us, FaultAction::Crash { target, ending, down_us });
-    if let Some(group) = plan.resources.deserted_group {
-        return vec![(3_000_000, FaultAction::KillFollowers { group, down_us: 8_000_000 })];
+    if let Some(desertion) = plan.resources.desertion {
+        return script_of_desertion(plan, desertion);
     }
     match plan.resources.shortage {
         Some(Shortage::Memory) if plan.nodes > plan.founders => {
@@ -331,6 +335,32 @@ pub(crate) fn script_of_shortage(plan: &RunPlan) -> Vec<(u64, FaultAction)> {
             transfers.chain(restarts).chain([kill(FaultTarget::Node(node), at_us, down_us)]).collect()
         }
     }
+}
+
+/// The followers are away from 3 s to 11 s. They return while their leader is away itself, unless it is to stay.
+fn script_of_desertion(plan: &RunPlan, Desertion { group, sequel }: Desertion) -> Vec<(u64, FaultAction)> {
+    let mut script = vec![(3_000_000, FaultAction::KillFollowers { group, down_us: 8_000_000 })];
+    if sequel == Sequel::Stays {
+        return script;
+    }
+
+    let (deserted, successor) = plan.deserted_and_successor(group);
+    let transfer = |node: usize| FaultAction::Transfer { group, to: node as u64 + 1 };
+    script.push((2_500_000, transfer(deserted)));
+    // A burst leaves it more entries than a log can move.
+    script.push((3_000_000, FaultAction::Overload { for_us: 500_000 }));
+
+    // After a pause it finds the new leader's first entry in its socket. After a restart it gets only large appends.
+    let (target, for_us) = (FaultTarget::Node(deserted), 2_800_000);
+    let kill = FaultAction::Crash { target, ending: ProcessEnding::Killed, down_us: for_us };
+    script.push((10_900_000, if plan.seed.is_multiple_of(2) { FaultAction::Pause { target, for_us } } else { kill }));
+
+    if sequel == Sequel::Stranded {
+        let cut = |from, to| FaultAction::Cut { cut: Cut::OneWay(from, to), for_us: 60_000_000 };
+        script.extend([(10_900_000, cut(deserted, successor)), (10_900_000, cut(successor, deserted))]);
+        script.push((13_300_000, transfer(successor)));
+    }
+    script
 }
 
 /// Kills a leader, or all nodes, at some of the moments at which clocks are set, or while followers are paused.

@@ -131,6 +131,9 @@ pub(crate) struct Uplink {
     pub(crate) lost_per_million: u32,
 }
 
+/// The size of a packet on a narrow link. It is small, so that one arrives in every heartbeat interval.
+const PACKET_BYTES: usize = 64;
+
 /// The least time after which TCP sends a lost packet again.
 const RESEND_US: u64 = 200_000;
 
@@ -165,6 +168,8 @@ pub(crate) struct Network {
     ways: Vec<NetworkPath>,
     /// By node. Of two uplinks the worse one counts.
     pub(crate) uplinks: Vec<Uplink>,
+    /// The bytes per second of each connection between two nodes; `None` if that is no limit.
+    pub(crate) bytes_per_second: Option<u64>,
     hosts: usize,
     latency: NetworkLatency,
     random: Random,
@@ -180,6 +185,7 @@ impl Network {
             next_link: 1,
             ways: vec![NetworkPath::default(); hosts * hosts],
             uplinks: Vec::new(),
+            bytes_per_second: None,
             hosts,
             latency,
             random,
@@ -238,7 +244,19 @@ impl Network {
         if bytes.is_empty() {
             return None;
         }
-        self.push(link, from.other(), Delivery::Bytes(bytes), now_us)
+        let is_of_nodes = self.links.get(&link).is_some_and(|link| matches!(link.dialer, Party::Shard { .. }));
+        let Some(bytes_per_second) = self.bytes_per_second.filter(|_| is_of_nodes) else {
+            return self.push(link, from.other(), Delivery::Bytes(bytes), now_us);
+        };
+
+        // On a narrow link a frame arrives packet by packet, and each packet waits for those before it.
+        let mut due = None;
+        for packet in bytes.chunks(PACKET_BYTES) {
+            let stream = self.links.get_mut(&link)?.stream(from.other());
+            stream.last_us = stream.last_us.max(now_us) + packet.len() as u64 * 1_000_000 / bytes_per_second;
+            due = due.or(self.push(link, from.other(), Delivery::Bytes(packet.to_vec()), now_us));
+        }
+        due
     }
 
     /// How many of `bytes` bytes fit into the socket now.

@@ -32,7 +32,7 @@ pub use fault::Fault;
 pub(crate) use growth::SHARDS_MAX;
 pub(crate) use handicap::{FarNode, Handicap, Handicapped};
 pub(crate) use members::MembershipChurn;
-pub(crate) use shortage::{Resources, Shortage};
+pub(crate) use shortage::{Desertion, Resources, Sequel, Shortage};
 pub(crate) use tenants::Tenancy;
 
 /// The address clients and peers know a shard by.
@@ -142,6 +142,8 @@ pub(crate) struct RunPlan {
     pub(crate) commands_per_million: u32,
     /// Clients send `FLUSHALL`, at most once to each group.
     pub(crate) flushes: bool,
+    /// A Redis client runs Lua scripts.
+    pub(crate) scripts: bool,
     /// Clients have certificates, and one of them has permissions that change.
     pub(crate) users: bool,
     /// Whether damaged nodes repair themselves, and shards scrub their files.
@@ -286,6 +288,7 @@ impl RunPlan {
             resources: Resources::default(),
             commands_per_million: 0,
             flushes: false,
+            scripts: false,
             users: false,
             repairs: false,
             faults: vec![0; Fault::ALL.len()],
@@ -318,7 +321,8 @@ impl RunPlan {
     /// When the plan's sizes are out of their bounds.
     pub(crate) fn wal_of(&self, node: usize, shard: usize) -> ValidConfig {
         let identity = WalIdentity { cluster: self.cluster(), node: node as u64 + 1, shard: shard as u32 };
-        self.wal.clone().validate(identity).expect("the plan keeps the bounds of the log")
+        let config = WalConfig { segments_max: self.segments_max(node), ..self.wal.clone() };
+        config.validate(identity).expect("the plan keeps the bounds of the log")
     }
 
     /// Ticks without disk progress after which a leader steps down.
@@ -359,7 +363,8 @@ impl RunPlan {
 
     /// The added settings. Leaders are balanced group by group in every third run.
     pub(crate) fn tuning(&self) -> Tuning {
-        Tuning { spreads_leaders: self.seed.is_multiple_of(3), ..Tuning::default() }
+        let script_time = Some(std::time::Duration::from_micros(50));
+        Tuning { spreads_leaders: self.seed.is_multiple_of(3), script_time, ..Tuning::default() }
     }
 
     /// A time in ticks of the nominal clock.

@@ -26,7 +26,7 @@ use crate::history::CallOutcome;
 use crate::linearizability;
 use crate::nemesis::{self, FaultAction};
 use crate::node::{Lost, Process};
-use crate::plan::RunPlan;
+use crate::plan::{RunPlan, Sequel};
 use crate::statistics::Statistics;
 use crate::trace::TraceMode;
 use crate::world::load::{self, Freshness};
@@ -86,6 +86,7 @@ pub(crate) fn run(plan: RunPlan, script: &[(u64, FaultAction)], mode: TraceMode,
 fn phases(world: &mut World, script: &[(u64, FaultAction)]) -> Checked {
     begin(world, script);
     world.run_until(world.plan.faults_until_us)?;
+    judge_deposed(world)?;
     world.events.after(0, Event::Probes);
     if !world.plan.is_scenario {
         world.judge_majority()?;
@@ -120,6 +121,9 @@ fn begin(world: &mut World, script: &[(u64, FaultAction)]) {
     if world.plan.has_pipelines() {
         world.events.at(0, Event::Pipelines);
     }
+    if world.plan.scripts {
+        world.events.at(0, Event::Scripts);
+    }
     if !world.watchers.is_empty() || !world.lockers.is_empty() {
         world.events.at(0, Event::Watchers);
     }
@@ -151,6 +155,34 @@ fn begin(world: &mut World, script: &[(u64, FaultAction)]) {
     }
     for (at_us, action) in script.iter().chain(&nemesis::script_of_shortage(&world.plan)) {
         world.events.at(*at_us, Event::Act(*action));
+    }
+}
+
+/// Runs until a deserted leader that was deposed has caught up with every leader that it reaches, while its log stays
+/// small and its link broken.
+fn judge_deposed(world: &mut World) -> Checked {
+    let desertion = world.plan.resources.desertion.filter(|desertion| desertion.sequel != Sequel::Stays);
+    let Some(desertion) = desertion else { return Ok(()) };
+    let (node, _) = world.plan.deserted_and_successor(desertion.group);
+
+    let installed = |world: &World| -> u64 {
+        world.nodes[node].process.iter().flat_map(Process::shards).map(Shard::snapshots_installed).sum()
+    };
+
+    let until_us = world.now_us() + CONVERGE_US;
+    loop {
+        let (committed, installed_before) = (catch_up::commits(&world.nodes), installed(world));
+        world.run_until(world.now_us() + 2_000_000)?;
+
+        // A full log takes no entries, but can keep up for a while by one snapshot after the other.
+        let by_snapshots = (installed(world) > installed_before).then(|| format!("node {} needs snapshots", node + 1));
+        let reaches = |leader| !world.network.is_blocked(node, leader) && !world.network.is_blocked(leader, node);
+        let lags = catch_up::what_lags_at(node, &world.nodes, &committed, reaches);
+        let Some(reason) = lags.or(by_snapshots) else { return Ok(()) };
+        if world.now_us() >= until_us {
+            world.describe_leaders();
+            return Err(Violation::new("stale entries do not keep a log full", reason));
+        }
     }
 }
 
@@ -393,6 +425,9 @@ fn compare(world: &mut World) -> Checked {
     holders::check(&attempts, &logs, &judge)?;
     compare_reads(world, &logs)?;
     pipelines::check(&world.pipelines.all, &world.history, &logs)?;
+    if world.plan.scripts {
+        world.checkers.scripts.check_progress()?;
+    }
     staleness::check(&world.history, &world.bounded, world.plan.slowest_clock_percent())?;
     check_linearizability(world, &logs)
 }

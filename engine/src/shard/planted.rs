@@ -101,3 +101,19 @@ pub(crate) fn restarts_for(settled: u16, own: u16, tried: u16) -> bool {
 pub(crate) fn waits_under_load(lacks_space: bool, waited_ticks: u64, election_ticks: u32) -> bool {
     !is_active(Mutant::PipelineHole) && sound::waits_under_load(lacks_space, waited_ticks, election_ticks)
 }
+
+pub(crate) fn is_stranded(leader: Option<NodeId>, reached: &[u64]) -> bool {
+    !is_active(Mutant::StrandedForEver) && sound::is_stranded(leader, reached)
+}
+
+pub(crate) fn take_excused(sending: &mut Vec<NodeId>, heard: &[NodeId]) -> Vec<NodeId> {
+    if is_active(Mutant::SilenceExcusedForEver) {
+        return sound::take_excused(&mut sending.clone(), heard);
+    }
+    let excused = sound::take_excused(sending, heard);
+    if is_active(Mutant::FullLinkIsSilence) { Vec::new() } else { excused }
+}
+
+pub(crate) fn has_script_failed(reply: &[u8]) -> bool {
+    !is_active(Mutant::FailedScriptLogged) && sound::has_script_failed(reply)
+}

@@ -133,3 +133,20 @@ pub(crate) fn restarts_for(settled: u16, own: u16, tried: u16) -> bool {
 pub(crate) fn waits_under_load(lacks_space: bool, waited_ticks: u64, election_ticks: u32) -> bool {
     !lacks_space || waited_ticks < 4 * u64::from(election_ticks)
 }
+
+/// A replica is stranded if it reaches no leader of its group. It then asks for one that it can reach.
+pub(crate) fn is_stranded(leader: Option<NodeId>, reached: &[u64]) -> bool {
+    leader.is_none_or(|leader| !reached.contains(&leader.0))
+}
+
+/// Takes the peers whose silence in a heartbeat interval is excused: they were `sending` a long frame, and no heartbeat
+/// was `heard` behind it. Each part of a frame excuses one interval, or a leader that dies within a frame would never
+/// be replaced.
+pub(crate) fn take_excused(sending: &mut Vec<NodeId>, heard: &[NodeId]) -> Vec<NodeId> {
+    sending.drain(..).filter(|node| !heard.contains(node)).collect()
+}
+
+/// Whether a script with this reply has failed. None of its commands is logged then, although they have succeeded.
+pub(crate) fn has_script_failed(reply: &[u8]) -> bool {
+    reply.starts_with(b"-")
+}

@@ -18,7 +18,7 @@ use ringraft_net::wire::Operation;
 
 use super::commands::{self as carried, Budget, CommandRules, Keyspace, LimitReached, UndoLog, WORK_BYTES_MAX};
 use super::store::{Content, Store};
-use super::{AHEAD_KEY, RESERVED, StateMachine};
+use super::{AHEAD_KEY, RESERVED, StateMachine, rules};
 
 /// The base version of changed copies. No log position gets this high.
 const CHANGED: u64 = 1 << 63;
@@ -217,7 +217,7 @@ impl DryRun<'_> {
             _ if names_time && self.copies.get(key).is_none() => Operation::command(&[b"DEL", key]),
             // The option NX, XX, GT or LT is dropped: its condition held when the script ran.
             Verb::Expire | Verb::ExpireAt | Verb::PExpire | Verb::PExpireAt => Operation::command(&words[..3]),
-            Verb::SPop => {
+            _ if rules::draws_members(verb) => {
                 let popped = popped_members(replied);
                 let mut removal = vec![b"SREM", key];
                 removal.extend(popped.iter().map(Vec::as_slice));
@@ -323,8 +323,7 @@ impl DryRun<'_> {
                 "ERR not done: the script uses more keys than operations_max, where one that it changes counts twice",
             );
         }
-        let checks = self.seen.into_iter().map(|(key, version)| Operation::Check { key, version });
-        Ok(checks.chain(self.writes).collect())
+        Ok(rules::request_of_scripts(self.seen, self.writes))
     }
 }
 

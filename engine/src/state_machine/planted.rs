@@ -3,8 +3,11 @@
 #[path = "rules.rs"]
 mod sound;
 
+use std::collections::BTreeMap;
+
 use ringraft_mutants::internal::{Mutant, is_active};
-use ringraft_net::wire::ArchivedRequest;
+use ringraft_net::redis::commands::Verb;
+use ringraft_net::wire::{ArchivedRequest, Operation};
 
 use crate::state_machine::commands::{CommandRules, Keyspace, Once};
 use crate::state_machine::session::Sessions;
@@ -21,6 +24,14 @@ pub(super) fn answer_of_repeated_write(once: Option<&Once<'_>>, keys: &Keyspace<
 
 pub(super) fn is_refused_whole(rules: CommandRules, command_count: usize) -> bool {
     !is_active(Mutant::HalfTransaction) && sound::is_refused_whole(rules, command_count)
+}
+
+pub(super) fn request_of_scripts(seen: BTreeMap<Vec<u8>, u64>, writes: Vec<Operation>) -> Vec<Operation> {
+    sound::request_of_scripts(if is_active(Mutant::ScriptUnchecked) { BTreeMap::new() } else { seen }, writes)
+}
+
+pub(super) fn draws_members(verb: Verb) -> bool {
+    !is_active(Mutant::ScriptDrawsAgain) && sound::draws_members(verb)
 }
 
 pub(super) fn begin_snapshot(machine: &mut StateMachine) -> SnapshotHead {

@@ -1,6 +1,9 @@
 //! The rules of requests and of snapshots, one function each. `planted.rs` breaks them for the simulator.
 
-use ringraft_net::wire::ArchivedRequest;
+use std::collections::BTreeMap;
+
+use ringraft_net::redis::commands::Verb;
+use ringraft_net::wire::{ArchivedRequest, Operation};
 
 use crate::state_machine::commands::{CommandRules, Keyspace, Once};
 use crate::state_machine::session::Sessions;
@@ -24,6 +27,19 @@ pub(super) fn answer_of_repeated_write(once: Option<&Once<'_>>, keys: &Keyspace<
 #[inline]
 pub(super) fn is_refused_whole(rules: CommandRules, command_count: usize) -> bool {
     rules == CommandRules::Whole && command_count > 1
+}
+
+/// The `writes` of scripts take effect only if every key that they have `seen` still has that version. Another write may
+/// come between the run of a script and its entry.
+pub(super) fn request_of_scripts(seen: BTreeMap<Vec<u8>, u64>, writes: Vec<Operation>) -> Vec<Operation> {
+    let checks = seen.into_iter().map(|(key, version)| Operation::Check { key, version });
+    checks.chain(writes).collect()
+}
+
+/// Whether a command removes members by chance. A script logs which ones it has drawn, because the same command would
+/// draw others when it is applied.
+pub(super) fn draws_members(verb: Verb) -> bool {
+    verb == Verb::SPop
 }
 
 /// A snapshot copies sessions and keys as of one entry, and its head claims exactly that entry (etcd #13766).

@@ -26,7 +26,7 @@ impl ShardBounds {
             proposals_max: plan.proposals_max
                 + 2
                 + usize::from(plan.users)
-                + usize::from(plan.commands_per_million > 0 || plan.flushes),
+                + usize::from(plan.commands_per_million > 0 || plan.flushes || plan.scripts),
             peer_bytes_max: plan.peer_queue_bytes_max.max(frame),
             // Reads wait at the bound. The short replies to writes may fill the buffer to twice the bound.
             reply_bytes_max: 2 * (plan.reply_bytes_max + plan.limits.request_bytes_max as usize),

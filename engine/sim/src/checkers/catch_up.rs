@@ -46,3 +46,31 @@ pub(crate) fn who_lags(plan: &RunPlan, nodes: &[SimNode], committed: &BTreeMap<u
     }
     None
 }
+
+/// A replica of `node` that has not got back, although the node `reaches` its leader or the group has none. To have got
+/// back, it must also have applied an entry of that leader: a group that waits for this replica commits nothing.
+pub(crate) fn what_lags_at(
+    node: usize,
+    nodes: &[SimNode],
+    committed: &BTreeMap<u32, Index>,
+    reaches: impl Fn(usize) -> bool,
+) -> Option<String> {
+    let shard_of = |node: usize, group| nodes[node].process.as_ref()?.shard_of(group);
+    let term_and_leader = |group: u32| {
+        let views = (0..nodes.len()).filter_map(|at| Some((shard_of(at, group)?.membership(group)?, at)));
+        views.filter(|(view, _)| view.leads).map(|(view, at)| (view.term, at)).max()
+    };
+
+    let lagging = shards(&nodes[node..=node]).flat_map(Shard::group_views).find(|view| {
+        let Some((term, leader)) = term_and_leader(view.group) else { return true };
+        let applied_term = shard_of(node, view.group).and_then(|shard| shard.term_at(view.group, view.last_applied));
+        let has_caught_up = applied_term == Some(term) && Some(&view.last_applied) >= committed.get(&view.group);
+        reaches(leader) && !has_caught_up
+    })?;
+    Some(format!(
+        "group {} had committed {:?}, and node {} has {lagging:?}",
+        lagging.group,
+        committed.get(&lagging.group),
+        node + 1
+    ))
+}

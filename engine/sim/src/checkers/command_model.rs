@@ -40,8 +40,6 @@ pub(crate) struct CommandModel {
     /// The names of the named writes that were applied.
     names: BTreeSet<Vec<u8>>,
     value_bytes_max: usize,
-    /// A leader has had links to all nodes, and knows that none runs an older release.
-    is_upgraded: bool,
 }
 
 /// The words of a command.
@@ -87,10 +85,6 @@ impl CommandModel {
                 self.now_ms = self.now_ms.max(*unix_ms);
                 self.times.push((at.index, self.now_ms));
             }
-            [Operation::Put { key, .. }] if key == b"\0ringraft/rules" => {
-                self.is_upgraded = true;
-                return Ok(false);
-            }
             [Operation::Command { .. }, _, _] => self.apply_transaction(operations, results, at)?,
             [command @ Operation::Command { .. }, rest @ ..] => {
                 let is_new = rest.first().is_none_or(|once| self.names.insert(words(once)[2].to_vec()));
@@ -107,6 +101,8 @@ impl CommandModel {
     }
 
     /// Applies several commands. If one of them makes a list too long, none may have an effect.
+    ///
+    /// Only a member that runs 0.1.2 or older would excuse that, and every simulated node runs this build.
     fn apply_transaction(
         &mut self,
         commands: &[Operation],
@@ -114,7 +110,7 @@ impl CommandModel {
         at: Position,
     ) -> Result<(), Violation> {
         let mut expected: Vec<_> = commands.iter().map(|command| self.carry_out(&words(command), at)).collect();
-        if self.is_upgraded && expected.contains(&REFUSED) {
+        if expected.contains(&REFUSED) {
             expected.fill(REFUSED);
             for writes in self.writes.values_mut() {
                 while writes.pop_if(|write| (write.index, write.position) == (at.index, at.position)).is_some() {}

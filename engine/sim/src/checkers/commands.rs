@@ -3,7 +3,7 @@
 //! Clients increment counters, take locks that expire, append to lists, and read all of these. Invariants checked:
 //! - The state machine gives the same results as a simple model of the log.
 //! - An acknowledged command is in the log once, at the position in its reply. A refused one is not in the log.
-//! - A limit refuses a transaction whole, from the entry on in which a leader has first found all nodes upgraded.
+//! - A limit refuses a transaction whole, from the first command on.
 //! - No reply reflects an older state than an earlier reply.
 //!
 //! `locks.rs` checks the length of the locks.

@@ -6,8 +6,9 @@
 //! - `service` is excused while faults come and go. A majority needs one number of shards. With users, a group of which
 //!   a member has restarted needs group 0 too. A node does not count for the majority if it has lost data, if its
 //!   budget was lowered below its data, if its volume is full and too small even for groups without keys, or if a group
-//!   without a majority has filled its log. Puts are not demanded while the data takes two thirds of a node's budget,
-//!   or needs seven eighths of its volume. A node that only the clients cannot reach is healed of that fault.
+//!   without a majority has filled its log. Nor does it if `segments_max` leaves it no file to borrow, and its log is
+//!   full behind uncommitted entries. Puts are not demanded while the data takes two thirds of a node's budget, or
+//!   needs seven eighths of its volume. A node that only the clients cannot reach is healed of that fault.
 //! - `wait`, the stop of a node that `ringraft wait` allows, is excused during a change of shards, and while a member's
 //!   disk is damaged or dead. Faults that `wait` has not seen because no write has met them, such as a full disk, end
 //!   before the stop.
@@ -19,14 +20,22 @@
 //! - `holders` is excused from "one holder" if `FLUSHALL` deleted the lock, or the lock ended early within those
 //!   bounds.
 //! - `memory` is excused on a node whose budget was lowered below its data: that node may use what its machine has.
-//! - `shortage` is excused where a small volume meets other faults: the volume may fill up, and refuse deletes. A node
-//!   that is sent snapshots may also fill it.
+//! - `shortage` demands that a node keeps its files within its volume. That is excused for a node that was sent a
+//!   snapshot or is damaged, in a run that changes its shards, and where other faults meet data that is too large. The
+//!   share is the time in which no node is judged. Deletes are demanded only in runs without other faults; in the rest
+//!   `service` demands them afterwards.
+//! - `stalled_leader` is excused while the disk answers that it is full, and `stale_reads` for a node that installs a
+//!   snapshot. Their shares are not counted.
 //! - `leaders`, `catch_up` and `zones` are excused while the faults last. They judge the time afterwards, in which
 //!   volumes are large and budgets hold the data.
 //! - `readiness` is excused once messages have travelled outside connections, which TCP does not allow. A replica need
 //!   then only reach the leader's term.
 //! - `durability`, `membership` and `committed` are excused for a node whose disk is damaged, erased or dead, or has
 //!   lied. The share is the time with such a node; the other nodes are checked as always.
+//!
+//! An excuse rests on what the simulator knows: the plan, the faults, the true files and the messages sent. A node's own
+//! report may end an excuse early, but never earns one. Whole transactions have no excuse, because only a member of an
+//! older release would be one, and all simulated nodes run this build.
 //!
 //! The simulator avoids two cases in which a replica may exceed its node's memory budget. One is a leader without
 //! memory for its log that no other voter can replace: if a run loses a node for good, its one small node gets the

@@ -15,7 +15,7 @@ use ringraft_raft::{GroupId, Index};
 
 use super::archive::Archived;
 use super::command_model::CommandModel;
-use super::{Checked, Violation};
+use super::{Checked, Violation, scripts};
 use crate::history::{CallOutcome, ClientCall, Ended, History};
 
 /// All keys of locks with tokens begin so.
@@ -59,7 +59,7 @@ pub(crate) fn replay(group: u32, entries: &[Archived], limits: Limits) -> Result
         command_model: CommandModel::new(limits.value_bytes_max as usize),
         effects,
     };
-    let mut lock_keys = BTreeSet::new(); // `holders.rs` has their model
+    let mut other_keys = BTreeSet::new();
     for (index, entry) in (1..).zip(entries) {
         let payload = entry.payload();
         let mut outcomes = Vec::new();
@@ -93,8 +93,8 @@ pub(crate) fn replay(group: u32, entries: &[Archived], limits: Limits) -> Result
                 replayed.flush = Some((at, keys));
             }
             let keys: Vec<_> = request.operations().flat_map(|operation| operation.keys()).collect();
-            if keys.first().is_some_and(|key| key.starts_with(LOCK_PREFIX.as_bytes())) {
-                lock_keys.extend(keys);
+            if keys.first().is_some_and(|key| has_own_model(key)) {
+                other_keys.extend(keys);
             } else if !replayed.command_model.apply(&operations, &results, at)? {
                 apply_plainly(&mut replayed.values, &operations, &results, at)?;
                 replayed.note_writes(&operations, at.index);
@@ -111,12 +111,17 @@ pub(crate) fn replay(group: u32, entries: &[Archived], limits: Limits) -> Result
     }
     let keys = replayed.values.keys().filter(|key| !key.starts_with(RESERVED)).count()
         + replayed.command_model.values().count()
-        + lock_keys.iter().filter(|key| machine.get(key).is_some()).count();
+        + other_keys.iter().filter(|key| machine.get(key).is_some()).count();
     if machine.key_count() != keys {
         let text = format!("group {group}: {} keys, a plain map has {keys}", machine.key_count());
         return Err(Violation::new("the state machine applies the log", text));
     }
     Ok(replayed)
+}
+
+/// Whether another checker has the model of a key: `holders.rs` for locks, and `scripts.rs` for the keys of scripts.
+fn has_own_model(key: &[u8]) -> bool {
+    key.starts_with(LOCK_PREFIX.as_bytes()) || key.starts_with(scripts::PREFIX.as_bytes())
 }
 
 impl Replayed {

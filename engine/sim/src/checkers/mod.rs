@@ -24,6 +24,7 @@
 //! | only real losses are reported | `losses` | every turn |
 //! | a ready replica has applied the earlier commits | `readiness` | every turn |
 //! | a leader with a stalled disk steps down | `stalled_leader` | every tick |
+//! | a full link does not depose a leader | `full_links` | every tick |
 //! | a segment that no group needs is freed | `dead_segments` | every few ticks |
 //! | a cluster without space refuses and stays up | `shortage` | every tick, every refusal |
 //! | a node stays within 9/8 of its budget; data that fits is not refused | `memory` | every turn, every start, every refusal |
@@ -33,6 +34,8 @@
 //! | stale reads go on without a majority | `stale_reads` | every second |
 //! | a slow, distant, flapping or drained node does not lead | `leaders` | after the faults |
 //! | every replica catches up while the load goes on | `catch_up` | after the faults |
+//! | stale entries do not keep a log full | `catch_up` | before the faults end |
+//! | scripts are atomic, and do what they reply | `scripts` | reply |
 //! | commands take effect as they are answered | `commands` | end |
 //! | a lock lasts its length in true time; with right clocks, absolute times stay | `locks` | end |
 //! | a lock has one holder, waiters take turns, and only the newest token writes | `holders` | end |
@@ -64,6 +67,7 @@ pub(crate) mod disk_logs;
 pub(crate) mod durability;
 mod election_safety;
 pub(crate) mod excused;
+pub(crate) mod full_links;
 pub(crate) mod holders;
 mod leader_completeness;
 pub(crate) mod leaders;
@@ -79,6 +83,7 @@ pub(crate) mod pipelines;
 mod promises;
 mod readiness;
 mod repairs;
+pub(crate) mod scripts;
 pub(crate) mod service;
 pub(crate) mod shortage;
 mod stale_reads;
@@ -174,7 +179,7 @@ pub(crate) struct Checkers {
     cursors: cursors::Cursors,
     durability: durability::Durability,
     bounds: bounds::ShardBounds,
-    stalled: stalled_leader::StalledLeader,
+    pub(crate) stalled: stalled_leader::StalledLeader,
     dead_segments: dead_segments::DeadSegments,
     pub(crate) readiness: readiness::Readiness,
     commit_rule: commit_rule::CommitRule,
@@ -183,10 +188,13 @@ pub(crate) struct Checkers {
     repairs: repairs::Repairs,
     pub(crate) chronicle: chronicle::Chronicle,
     pub(crate) service: service::Service,
+    pub(crate) scripts: scripts::Scripts,
     stale_reads: stale_reads::StaleReads,
     users: users::Users,
     pub(crate) excused: excused::Excused,
     pub(crate) memory: memory::DataSize,
+    /// By node: a leader has sent it a chunk of a snapshot.
+    pub(crate) was_sent_snapshot: Vec<bool>,
     groups: u32,
     /// The number of shards of each node.
     shards: Vec<u16>,
@@ -212,10 +220,12 @@ impl Checkers {
             repairs: repairs::Repairs::default(),
             chronicle: chronicle::Chronicle::default(),
             service: service::Service::default(),
+            scripts: scripts::Scripts::default(),
             stale_reads: stale_reads::StaleReads::default(),
             users: users::Users::default(),
             excused: excused::Excused::default(),
             memory: memory::DataSize::new(plan.groups, plan.limits),
+            was_sent_snapshot: vec![false; nodes],
             groups: plan.groups,
             shards: vec![plan.shards; nodes],
         }
@@ -290,7 +300,9 @@ impl Checkers {
 
     /// Checks the bytes that a node is about to send to a peer.
     pub(crate) fn sends(&mut self, node: usize, peer: usize, bytes: &[u8], machine: &Shard<SimDisk>) -> Checked {
-        promises::check(node, peer, bytes, machine, (&mut self.members, &mut self.repairs))
+        self.was_sent_snapshot[peer] |=
+            promises::check(node, peer, bytes, machine, (&mut self.members, &mut self.repairs))?;
+        Ok(())
     }
 
     /// Checks a replica that has changed, and returns whether it has just become leader.
@@ -472,7 +484,7 @@ impl Checkers {
     /// Notes which replicas run, checks stale reads and users, and counts the excuses.
     pub(crate) fn each_second(&mut self, plan: &RunPlan, nodes: &[SimNode], has_faults: bool, now_us: u64) -> Checked {
         self.chronicle.observe(nodes, now_us);
-        self.stale_reads.check(nodes, &self.chronicle)?;
+        self.stale_reads.check(nodes, &self.chronicle, &self.was_sent_snapshot)?;
         self.excused.count("service", self.service.groups().next().is_none());
         if plan.users {
             self.excused.count("users", !self.users.check(nodes, &self.chronicle, now_us)?);
@@ -480,10 +492,14 @@ impl Checkers {
         let resources = &plan.resources;
         let has_loser = (0..nodes.len())
             .any(|node| nodes[node].lost.is_some() && !nodes[node].is_burnt() || self.losses.is_short(node));
+        let data_bytes = self.memory.newest().1;
+        let keeps_space = nodes.iter().zip(&self.was_sent_snapshot).any(|(node, was_sent_snapshot)| {
+            node.process.is_some() && !was_sent_snapshot && shortage::must_keep_space(plan, node, data_bytes)
+        });
         for (checker, applies, is_excused) in [
             ("locks", plan.commands_per_million > 0, self.chronicle.hindered_until_us(now_us, now_us).is_some()),
             ("memory", resources.tenancy.is_some(), has_faults && nodes.iter().any(|node| node.has_lowered_budget)),
-            ("shortage", resources.volume_bytes.is_some(), has_faults && resources.shortage.is_none()),
+            ("shortage", resources.volume_bytes.is_some(), has_faults && !keeps_space),
             ("leaders", plan.handicapped.is_some(), has_faults),
             ("catch_up", true, has_faults),
             ("zones", plan.zones > 0, has_faults),

@@ -18,15 +18,16 @@ use super::{Checked, ReplicaKey, Violation};
 use crate::disk::SimDisk;
 
 /// Checks the frames that `node` sends to `peer`. Passes each vote, and each request for one, on to `members`, and each
-/// answer to a repair on to `repairs`.
+/// answer to a repair on to `repairs`. Returns whether a chunk of a snapshot is among the frames.
 pub(crate) fn check(
     node: usize,
     peer: usize,
     bytes: &[u8],
     machine: &Shard<SimDisk>,
     (members, repairs): (&mut MembershipChecker, &mut Repairs),
-) -> Checked {
+) -> Result<bool, Violation> {
     let mut start = 0;
+    let mut has_chunk = false;
     while let Ok(Some(parsed)) = frame::parse(&bytes[start..], &Limits::PEER) {
         start += parsed.total_bytes;
         match parsed.kind {
@@ -56,10 +57,11 @@ pub(crate) fn check(
                 let Ok(answer) = wire::view_repair_answer(parsed.head) else { continue };
                 repairs.answers(node, peer, usize::from(machine.status().shard), answer.question);
             }
+            FrameKind::Snapshot => has_chunk = true,
             _ => {}
         }
     }
-    Ok(())
+    Ok(has_chunk)
 }
 
 fn broken(node: usize, peer: usize, view: &GroupView, said: &dyn Debug) -> Violation {

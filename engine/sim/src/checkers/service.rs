@@ -14,6 +14,7 @@ pub(crate) const GRACE_US: u64 = 20_000_000;
 #[derive(Debug)]
 struct Duty {
     since_us: u64,
+    grace_us: u64,
     /// When the first and the last probe succeeded, with no failure in between.
     served_us: Option<(u64, u64)>,
 }
@@ -26,7 +27,7 @@ impl Service {
     /// Notes whether a group has a healthy majority.
     pub(crate) fn observe(&mut self, group: u32, has_majority: bool, now_us: u64) {
         if has_majority {
-            self.0.entry(group).or_insert(Duty { since_us: now_us, served_us: None });
+            self.0.entry(group).or_insert(Duty { since_us: now_us, grace_us: GRACE_US, served_us: None });
         } else {
             self.0.remove(&group);
         }
@@ -34,7 +35,12 @@ impl Service {
 
     /// Gives all groups a new grace period, because the healthy nodes are others now.
     pub(crate) fn begin_grace(&mut self, now_us: u64) {
-        self.0.values_mut().for_each(|duty| *duty = Duty { since_us: now_us, served_us: None });
+        self.0.values_mut().for_each(|duty| *duty = Duty { since_us: now_us, grace_us: GRACE_US, served_us: None });
+    }
+
+    /// Demands that all `groups` serve from now on, whatever they were granted before.
+    pub(crate) fn demand_all(&mut self, groups: u32, now_us: u64) {
+        self.0 = (0..groups).map(|group| (group, Duty { since_us: now_us, grace_us: 0, served_us: None })).collect();
     }
 
     /// The groups that have a healthy majority.
@@ -55,7 +61,7 @@ impl Service {
     pub(crate) fn on_failure(&mut self, group: u32, began_us: u64, failure: &str) -> Checked {
         let Some(duty) = self.0.get_mut(&group) else { return Ok(()) };
         duty.served_us = None;
-        if began_us < duty.since_us + GRACE_US {
+        if began_us < duty.since_us + duty.grace_us {
             return Ok(());
         }
         let seen = format!("group {group} has had a healthy majority since {} us, and {failure}", duty.since_us);
@@ -84,5 +90,17 @@ mod tests {
         assert_eq!(service.served_us(), Some(5));
         assert_eq!(service.on_failure(1, 2 * GRACE_US, ""), Ok(()));
         assert!(service.on_failure(0, 2 * GRACE_US, "").is_err());
+    }
+
+    #[test]
+    fn a_demand_ends_the_grace_period_of_every_group() {
+        let mut service = Service::default();
+        service.observe(0, true, 0);
+        service.demand_all(2, 100);
+        service.observe(1, true, 105);
+        for group in 0..2 {
+            assert_eq!(service.on_failure(group, 99, ""), Ok(()));
+            assert!(service.on_failure(group, 100, "").is_err());
+        }
     }
 }

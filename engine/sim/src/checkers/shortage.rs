@@ -5,7 +5,8 @@
 //! | memory | a group holds no more than its smallest voter; no group moves to a node too small for it |
 //! | any space | no read and no delete is refused for want of space |
 //! | a full volume | no write is refused while the data fits, whichever shard holds it |
-//! | a small volume | no write is refused; the node itself never fills the volume |
+//! | a small volume | no write is refused |
+//! | any volume, also with other faults | the node itself never fills it |
 
 use ringraft_engine::shard::Shard;
 use ringraft_net::wire::{OUT_OF_MEMORY, Operation};
@@ -13,6 +14,7 @@ use ringraft_raft::{NodeId, Role};
 
 use super::{Checked, Violation};
 use crate::disk::SimDisk;
+use crate::node::SimNode;
 use crate::plan::{RunPlan, SHARDS_MAX, Shortage};
 
 /// Checks a shard after a tick, while the shortage lasts.
@@ -62,13 +64,21 @@ pub(crate) fn refused(plan: &RunPlan, operations: &[Operation], message: &str, d
     }
 }
 
-/// Checks a volume that has no space for an operation of its node.
-pub(crate) fn filled(plan: &RunPlan, shard: &Shard<SimDisk>, files: &str) -> Checked {
-    let status = shard.status();
-    // A node that has fallen behind may be sent more than it can hold.
-    if plan.resources.shortage.is_none() || status.counters.snapshots_installed > 0 {
+/// Whether a node must keep its files within its volume, as long as it is sent no snapshot.
+///
+/// A repair and a change of shards keep two logs for a while. Data that is too large for the volume is judged only where
+/// no other fault comes.
+pub(crate) fn must_keep_space(plan: &RunPlan, node: &SimNode, data_bytes: u64) -> bool {
+    let Some(volume_bytes) = plan.resources.volume_bytes else { return false };
+    let has_one_log = plan.resharding_pause_us.is_none() && node.lost.is_none() && node.repairs.is_empty();
+    plan.resources.shortage.is_some() || (has_one_log && fits(plan, node.shards(), data_bytes, volume_bytes))
+}
+
+/// Checks a volume that has no space for an operation of its node. The snapshots of all data have `data_bytes`.
+pub(crate) fn filled(plan: &RunPlan, node_index: usize, node: &SimNode, data_bytes: u64, files: &str) -> Checked {
+    if !must_keep_space(plan, node, data_bytes) {
         return Ok(());
     }
-    let seen = format!("node {} has filled its volume: {files}", status.node);
+    let seen = format!("node {} has filled its volume: {files}", node_index + 1);
     Err(Violation::new("a node keeps the space that it needs", seen))
 }

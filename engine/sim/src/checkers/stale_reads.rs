@@ -15,12 +15,13 @@ pub(super) struct StaleReads {
 }
 
 impl StaleReads {
-    pub(super) fn check(&mut self, nodes: &[SimNode], chronicle: &Chronicle) -> Checked {
+    pub(super) fn check(&mut self, nodes: &[SimNode], chronicle: &Chronicle, was_sent_snapshot: &[bool]) -> Checked {
         let before = std::mem::take(&mut self.serving);
         for (node_index, node) in nodes.iter().enumerate() {
             let shards = || node.process.iter().flat_map(Process::shards);
-            // A replica may have to load a leader's snapshot before it serves again.
-            let installed: u64 = shards().map(Shard::snapshots_installed).sum();
+            // A replica may have to load a leader's snapshot before it serves again. That counts only if one was sent.
+            let installed =
+                if was_sent_snapshot[node_index] { shards().map(Shard::snapshots_installed).sum() } else { 0 };
             for view in shards().flat_map(Shard::group_views) {
                 let (key, run) =
                     ((node_index, view.group), (chronicle.held_since_us(node_index, view.group), installed));

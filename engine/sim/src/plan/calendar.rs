@@ -63,6 +63,11 @@ impl Calendar {
         Self { settings, ..Self::default() }
     }
 
+    /// Clocks of which one is wrong by `off_ms` from `at_us` on.
+    pub(crate) fn set_one(node: usize, at_us: u64, off_ms: i64) -> Self {
+        Self { settings: vec![Setting { at_us, nodes: 1 << node, off_ms }], ..Self::default() }
+    }
+
     /// When clocks are set.
     pub(crate) fn settings_us(&self) -> impl Iterator<Item = u64> {
         self.settings.iter().map(|setting| setting.at_us)

@@ -23,6 +23,27 @@ pub(crate) enum Shortage {
     FilledDisks,
 }
 
+/// A group whose followers are killed together, and return together. Its leader keeps entries that it cannot commit,
+/// while the other groups of its shard fill the log behind them.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Desertion {
+    pub(crate) group: u32,
+    pub(crate) sequel: Sequel,
+}
+
+/// What becomes of a deserted leader when its followers return.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Sequel {
+    /// It has the longest log, so it is likely to lead again and to commit its entries.
+    Stays,
+    /// It is away, so another node leads and replaces its entries. Its log has no file to borrow.
+    Deposed,
+    /// It is deposed, and `segments_max` keeps the logs of all nodes small.
+    DeposedAmongSmallLogs,
+    /// It is deposed, and the link to the new leader stays broken.
+    Stranded,
+}
+
 /// The resources of the nodes.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Resources {
@@ -40,8 +61,7 @@ pub(crate) struct Resources {
     pub(crate) has_one_log: bool,
     /// A node that is killed, when, and for how long.
     pub(crate) away: Option<(usize, u64, u64)>,
-    /// The followers of this group are killed together, and return together.
-    pub(crate) deserted_group: Option<u32>,
+    pub(crate) desertion: Option<Desertion>,
 }
 
 impl RunPlan {
@@ -81,6 +101,56 @@ impl RunPlan {
         plan.faults_until_us = 14 * SECOND_US;
         plan
     }
+
+    /// Five nodes with small volumes, of which three hold each group. One leader is deserted.
+    pub(crate) fn deserted(seed: u64, sequel: Sequel) -> Self {
+        let random = &mut Random::stream(seed, "desertion");
+        let mut plan = Self::hoarding(seed, 5, random.between(3, 6) as u32, 16);
+        plan.replication_factor = 3;
+        plan.load.pause_us = random.between(15, 40) * MILLISECOND_US;
+        let group = random.between(1, u64::from(plan.groups) - 1) as u32;
+        plan.resources.desertion = Some(Desertion { group, sequel });
+
+        let volume_bytes = Some(random.between(8, 12) * plan.wal.segment_bytes);
+        match sequel {
+            Sequel::Stays => plan.resources.volume_bytes = volume_bytes,
+            // The new leader keeps its log, because a snapshot would replace the stale entries without a cut.
+            Sequel::Deposed => {
+                plan.load.pause_us /= 2;
+                plan.snapshots.log_bytes = 1 << 30;
+                plan.snapshots.segments = 4_000;
+            }
+            Sequel::DeposedAmongSmallLogs => {
+                plan.wal.segments_max = random.between(6, 9) as u32;
+                // A full follower can commit a leader's entries only if those that it lacks fit into a borrowed file.
+                plan.consensus.uncommitted_bytes_max = plan.wal.segment_bytes / 2;
+                plan.load.pause_us /= 2;
+            }
+            // The other groups need time to fill the log behind the broken link.
+            Sequel::Stranded => {
+                plan.resources.volume_bytes = volume_bytes;
+                plan.faults_until_us = 24 * SECOND_US;
+            }
+        }
+        plan
+    }
+
+    /// The setting `segments_max` of a node.
+    pub(crate) fn segments_max(&self, node: usize) -> u32 {
+        match self.resources.desertion {
+            Some(Desertion { group, sequel: Sequel::Deposed }) if self.deserted_and_successor(group).0 == node => {
+                self.wal.segments_ready + 1
+            }
+            _ => self.wal.segments_max,
+        }
+    }
+
+    /// The node that leads a group when it is deserted, and the one that leads it afterwards.
+    pub(crate) fn deserted_and_successor(&self, group: u32) -> (usize, usize) {
+        let topology = self.initial_topology();
+        let replicas = topology.replicas(ringraft_raft::GroupId(group));
+        (replicas[0].0 as usize - 1, replicas[1].0 as usize - 1)
+    }
 }
 
 /// Gives the plan of a seed its resources, or replaces it by one about a shortage.
@@ -92,7 +162,11 @@ pub(super) fn draw(plan: &mut RunPlan) {
         4 => (Shortage::SmallVolume, RunPlan::hoarding(seed, nodes, random.between(1, 4) as u32, 4)),
         5 => (Shortage::FullVolume, RunPlan::hoarding(seed, nodes, random.between(1, 4) as u32, 600)),
         6 => (Shortage::FilledDisks, RunPlan::hoarding(seed, nodes, 1, 40)),
-        7 | 8 => return *plan = with_stranded_entries(seed, random),
+        7 | 8 => return *plan = RunPlan::deserted(seed, Sequel::Stays),
+        9 => {
+            let sequel = *random.pick(&[Sequel::Deposed, Sequel::DeposedAmongSmallLogs, Sequel::Stranded]);
+            return *plan = RunPlan::deserted(seed, sequel);
+        }
         _ => {
             if random.chance(200_000) {
                 plan.resources.is_squeezed = true;
@@ -125,17 +199,6 @@ pub(super) fn draw(plan: &mut RunPlan) {
             plan.load.mix = [0, 0, 200, 1, 0, 0, 0];
         }
     }
-}
-
-/// Five nodes with small volumes, of which three hold each group. One leader is left with entries that it cannot commit, while
-/// the other groups of its shard fill the log behind them.
-fn with_stranded_entries(seed: u64, random: &mut Random) -> RunPlan {
-    let mut plan = RunPlan::hoarding(seed, 5, random.between(3, 6) as u32, 16);
-    plan.replication_factor = 3;
-    plan.load.pause_us = random.between(15, 40) * MILLISECOND_US;
-    plan.resources.volume_bytes = Some(random.between(8, 12) * plan.wal.segment_bytes);
-    plan.resources.deserted_group = Some(random.between(1, u64::from(plan.groups) - 1) as u32);
-    plan
 }
 
 /// Budgets of 3 MiB and clients with 7 MB of data. One node is like the others or smaller, and stays, is away, or joins.

@@ -25,7 +25,7 @@ pub(crate) enum Tenancy {
 /// Gives some plans a tenant.
 pub(super) fn draw(plan: &mut RunPlan) {
     let random = &mut Random::stream(plan.seed, "tenants");
-    let is_about_shortage = plan.resources.shortage.is_some() || plan.resources.deserted_group.is_some();
+    let is_about_shortage = plan.resources.shortage.is_some() || plan.resources.desertion.is_some();
     if is_about_shortage || plan.far.is_some() || !random.chance(120_000) {
         return;
     }
@@ -123,9 +123,12 @@ mod tests {
 
     #[test]
     fn a_tenant_leaves_every_plan_consistent() {
-        for RunPlan { seed, load, resources, .. } in (0..5_000).map(RunPlan::draw) {
+        for plan in (0..5_000).map(RunPlan::draw) {
+            let RunPlan { seed, load, resources, .. } = &plan;
             assert!(load.value_bytes_min <= load.value_bytes_max.max(8), "seed {seed}");
-            assert!(resources.deserted_group.is_none() || resources.volume_bytes.is_some(), "seed {seed}");
+            let has_small_log =
+                resources.volume_bytes.is_some() || (0..plan.nodes).any(|node| plan.segments_max(node) < 10);
+            assert!(resources.desertion.is_none() || has_small_log, "seed {seed}");
         }
     }
 }

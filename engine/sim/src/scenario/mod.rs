@@ -2,19 +2,21 @@
 //!
 //! A scenario is a fault-free plan plus a few timed actions; its seed decides only timing and load. It ends with the
 //! same phases and checks as a random run. It must also complete a given share of its calls and install at most a given
-//! number of snapshots.
+//! number of snapshots. A few scenarios instead draw random plans of a kind that is otherwise rare.
 
 mod plans;
 
 use self::plans::{
-    busy, far_follower, five, leased, skewed, slow_reads, small_cache, snapshots_under_load, three, watched,
-    with_handicap, with_locks, with_many_spares, with_spares, with_tenant, without_snapshots, wrong_clocks,
+    busy, changes_of_shards, far_follower, five, leased, one_wrong_clock, outgrown_for_long, shards_on_a_full_volume,
+    short_of_memory, single, skewed, slow_reads, small_cache, snapshots_under_load, three, watched, with_handicap,
+    with_large_values, with_locks, with_many_spares, with_scripts, with_spares, with_tenant, without_snapshots,
+    wrong_clocks,
 };
 use crate::checkers::Violation;
 use crate::checkers::excused::Excused;
 use crate::disk::{BlockDamage, ProcessEnding};
 use crate::nemesis::{Cut, FaultAction, FaultTarget, Hazard, OperatorTask, Trap, failover_in_a_pause};
-use crate::plan::{Handicap, RunPlan, Tenancy};
+use crate::plan::{Handicap, RunPlan, Sequel, Tenancy};
 use crate::run::{self, RunOutcome};
 use crate::runner::caught;
 use crate::trace::TraceMode;
@@ -36,6 +38,8 @@ pub struct Scenario {
     pub installed_max: u64,
     plan: fn(u64) -> RunPlan,
     script: fn() -> Vec<(u64, FaultAction)>,
+    /// Its plans are random ones of a rare kind, and run like any other random plan.
+    is_drawn: bool,
 }
 
 fn restarts_of_all() -> Vec<(u64, FaultAction)> {
@@ -250,6 +254,23 @@ fn followers_lose_their_tails() -> Vec<(u64, FaultAction)> {
     again(3 * SECOND_US, 2 * SECOND_US, 4, lie)
 }
 
+/// Links on which the largest value takes about a second.
+const NARROW: FaultAction = FaultAction::Narrow { bytes_per_second: 4_000 };
+
+fn silence_on_a_full_link() -> Vec<(u64, FaultAction)> {
+    let crash = FaultAction::Crash { target: LEADER, ending: ProcessEnding::PowerLost, down_us: 60 * SECOND_US };
+    vec![at(2, NARROW), at(12, crash)]
+}
+
+/// The log of node 2 is full, so only node 1 can take a group over from node 3. It is away for a moment, several times.
+fn restarts_of_the_only_successor() -> Vec<(u64, FaultAction)> {
+    let (target, ending) = (FaultTarget::Node(0), ProcessEnding::Killed);
+    let crash = FaultAction::Crash { target, ending, down_us: 700 * MILLISECOND_US };
+    let mut script = again(10 * SECOND_US, 2 * SECOND_US, 4, crash);
+    script.push(at(7, FaultAction::Full { target: FaultTarget::Node(1), for_us: 12 * SECOND_US }));
+    script
+}
+
 fn damaged_bytes() -> Vec<(u64, FaultAction)> {
     vec![at(2, FaultAction::CorruptBytes { per_million: 20_000, for_us: 8 * SECOND_US })]
 }
@@ -261,7 +282,11 @@ const fn scenario(
     script: fn() -> Vec<(u64, FaultAction)>,
     about: &'static str,
 ) -> Scenario {
-    Scenario { name, about, done_percent_min, installed_max: u64::MAX, plan, script }
+    Scenario { name, about, done_percent_min, installed_max: u64::MAX, plan, script, is_drawn: false }
+}
+
+const fn drawn(name: &'static str, plan: fn(u64) -> RunPlan, about: &'static str) -> Scenario {
+    Scenario { is_drawn: true, ..scenario(name, 0, plan, Vec::new, about) }
 }
 
 /// Every scenario.
@@ -454,6 +479,73 @@ pub const SCENARIOS: &[Scenario] = &[
         followers_lose_their_tails,
         "a follower's disk loses entries that it had acknowledged; the leader must send them again",
     ),
+    scenario(
+        "stale-tail",
+        10,
+        |seed| RunPlan::deserted(seed, Sequel::Deposed),
+        Vec::new,
+        "a new leader replaces the entries that keep the log of the old one full",
+    ),
+    scenario(
+        "small-logs",
+        10,
+        |seed| RunPlan::deserted(seed, Sequel::DeposedAmongSmallLogs),
+        Vec::new,
+        "the logs of all nodes reach `segments_max` behind entries that cannot be committed",
+    ),
+    scenario(
+        "stranded-replica",
+        10,
+        |seed| RunPlan::deserted(seed, Sequel::Stranded),
+        Vec::new,
+        "the entries of an old leader keep its log full, and it does not reach the new one",
+    ),
+    scenario(
+        "full-links",
+        90,
+        with_large_values,
+        || vec![at(2, NARROW)],
+        "an entry takes longer on its link than the election timeout; no follower may campaign",
+    ),
+    scenario(
+        "silence-on-a-full-link",
+        85,
+        with_large_values,
+        silence_on_a_full_link,
+        "a leader falls silent in the middle of an entry; another must take over",
+    ),
+    scenario(
+        "scripts",
+        50,
+        with_scripts,
+        crash_leaders_inside_writes,
+        "Lua scripts and plain commands change the same keys, while leaders lose their power",
+    ),
+    drawn("short-of-memory", short_of_memory, "clients write more than the budgets of the nodes hold"),
+    drawn("shared-volume", shards_on_a_full_volume, "shards with unequal data fill their volume"),
+    drawn("changes-of-shards", changes_of_shards, "the number of shards changes amid random faults"),
+    scenario(
+        "starved-leader",
+        50,
+        outgrown_for_long,
+        restarts_of_the_only_successor,
+        "a node without memory wins elections, while the only node that can take over restarts",
+    ),
+    scenario("interrupted-restore", 0, single, Vec::new, "a single node may crash while it is restored from a backup"),
+    scenario(
+        "one-wrong-clock",
+        60,
+        one_wrong_clock,
+        || {
+            again(
+                6 * SECOND_US,
+                6 * SECOND_US,
+                3,
+                FaultAction::CrashAll { ending: ProcessEnding::Killed, down_us: 100_000 },
+            )
+        },
+        "one clock is an hour ahead while all nodes restart; no lock may end early",
+    ),
 ];
 
 /// Runs a scenario.
@@ -466,7 +558,7 @@ pub fn run_scenario(scenario: &Scenario, seed: u64, mode: TraceMode) -> RunOutco
 #[doc(hidden)]
 pub fn run_counting(scenario: Option<&Scenario>, seed: u64, mode: TraceMode, excused: &mut Excused) -> RunOutcome {
     let Some(scenario) = scenario else { return caught(|| run::run(RunPlan::draw(seed), &[], mode, excused)) };
-    let plan = || RunPlan { is_scenario: true, ..(scenario.plan)(seed) };
+    let plan = || RunPlan { is_scenario: !scenario.is_drawn, ..(scenario.plan)(seed) };
     let mut outcome = caught(|| run::run(plan(), &(scenario.script)(), mode, excused));
     let (calls, done) = (outcome.statistics.calls, outcome.statistics.done);
     if outcome.violation.is_none() && done * 100 < calls * scenario.done_percent_min {

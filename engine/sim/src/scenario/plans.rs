@@ -1,7 +1,8 @@
 //! The clusters and loads on which the scenarios run.
 
 use super::{MILLISECOND_US, SECOND_US};
-use crate::plan::{Calendar, FarNode, Handicap, Handicapped, RunPlan, Tenancy};
+use crate::plan::{Calendar, FarNode, Handicap, Handicapped, RunPlan, Shortage, Tenancy};
+use crate::random::Random;
 
 pub(super) fn three(seed: u64) -> RunPlan {
     RunPlan::calm(seed, 3, 1, 2)
@@ -136,4 +137,59 @@ pub(super) fn with_handicap(seed: u64, handicap: Handicap, node: Option<usize>) 
     plan.handicap(Handicapped { handicap, node, from_us: 4 * SECOND_US });
     plan.faults_until_us = 5 * SECOND_US;
     plan
+}
+
+/// One group, to which a value of nearly 4 KB is written every few seconds.
+pub(super) fn with_large_values(seed: u64) -> RunPlan {
+    let mut plan = RunPlan::calm(seed, 3, 1, 1);
+    plan.consensus.heartbeat_ticks = 4;
+    // A leader resends after the longest election timeout, and the small frames of the simulator never fill its queue.
+    plan.consensus.election_ticks_max = 120;
+    plan.load.clients = 1;
+    plan.load.pause_us = 4 * SECOND_US;
+    plan.load.outstanding_max = 1;
+    plan.load.cold_tags = 1;
+    plan.load.value_bytes_min = 3_500;
+    plan.load.value_bytes_max = 3_800;
+    plan.load.mix = [0, 0, 1, 0, 0, 0, 0];
+    plan.load.request_timeout_us = 10 * SECOND_US;
+    plan.faults_until_us = 70 * SECOND_US;
+    plan
+}
+
+pub(super) fn with_scripts(seed: u64) -> RunPlan {
+    RunPlan { scripts: true, ..RunPlan::calm(seed, 3, 1, 1) }
+}
+
+/// A random plan of a rare kind: the first one that is drawn from seeds which `seed` stands for.
+fn drawn_until(seed: u64, is_of_kind: fn(&RunPlan) -> bool) -> RunPlan {
+    let mut seeds = Random::stream(seed, "plans of a kind");
+    std::iter::repeat_with(|| RunPlan::draw(seeds.number() >> 32)).find(is_of_kind).expect("the draws never end")
+}
+
+pub(super) fn short_of_memory(seed: u64) -> RunPlan {
+    drawn_until(seed, |plan| plan.resources.shortage == Some(Shortage::Memory))
+}
+
+pub(super) fn shards_on_a_full_volume(seed: u64) -> RunPlan {
+    drawn_until(seed, |plan| plan.resources.shortage == Some(Shortage::FullVolume) && plan.shards > 1)
+}
+
+pub(super) fn changes_of_shards(seed: u64) -> RunPlan {
+    drawn_until(seed, |plan| plan.resharding_pause_us.is_some() && plan.founders >= 3)
+}
+
+/// A single node, whose first start is from a backup in every other run.
+pub(super) fn single(seed: u64) -> RunPlan {
+    RunPlan { faults_until_us: 3 * SECOND_US, ..RunPlan::calm(seed, 1, 3, 3) }
+}
+
+/// Locks are taken all the time. From the fourth second on, the clock of one node is an hour ahead.
+pub(super) fn one_wrong_clock(seed: u64) -> RunPlan {
+    RunPlan { calendar: Calendar::set_one(seed as usize % 3, 4 * SECOND_US, 3_600_000), ..with_locks(seed, &[]) }
+}
+
+/// The others outgrow node 3 while it is away. It returns to a log, and the data stays too large for it for a long time.
+pub(super) fn outgrown_for_long(seed: u64) -> RunPlan {
+    RunPlan { faults_until_us: 24 * SECOND_US, ..with_tenant(seed.wrapping_mul(4), 3, Tenancy::Outgrows(2)) }
 }

@@ -17,6 +17,8 @@ use crate::random::Random;
 /// Set in the tags of these calls.
 pub(crate) const COMMAND: u64 = 1 << 62;
 
+/// The chance that a run sends its first command during the faults.
+const LATE_PER_MILLION: u32 = 300_000;
 /// The chance that a call repeats an earlier named write.
 const AGAIN_PER_MILLION: u32 = 100_000;
 /// The chance that a request is followed by a flush, in a plan that has them.
@@ -36,11 +38,19 @@ pub(crate) struct Commands {
     named: Vec<Operation>,
     /// The groups below this one were flushed.
     flushed: u32,
+    /// When clients begin to send commands.
+    from_us: u64,
 }
 
 impl Commands {
     pub(crate) fn new(plan: &RunPlan) -> Self {
-        Self { random: Random::stream(plan.seed, "what commands do"), calls: Vec::new(), named: Vec::new(), flushed: 0 }
+        // In some runs the groups get their first command only after faults, from leaders that have restarted.
+        let begin = &mut Random::stream(plan.seed, "when commands begin");
+        let is_late = !plan.is_scenario && begin.chance(LATE_PER_MILLION);
+        let from_us = if is_late { begin.between(plan.faults_from_us, plan.faults_until_us) } else { 0 };
+
+        let random = Random::stream(plan.seed, "what commands do");
+        Self { random, calls: Vec::new(), named: Vec::new(), flushed: 0, from_us }
     }
 
     fn next(&mut self) -> Vec<Operation> {
@@ -86,6 +96,9 @@ fn command(words: &[&str]) -> Operation {
 impl World {
     /// A client may send a command too.
     pub(crate) fn client_command(&mut self, client: usize) -> Checked {
+        if self.now_us() < self.commands.from_us {
+            return Ok(());
+        }
         let (commands, per_million) = (&mut self.commands, self.plan.commands_per_million);
         let operations =
             if self.plan.flushes && commands.flushed < self.plan.groups && commands.random.chance(FLUSH_PER_MILLION) {

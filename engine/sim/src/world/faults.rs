@@ -245,6 +245,7 @@ impl World {
                 let number = self.cut(cut);
                 self.undo_after(for_us, Undo::Cut(number));
             }
+            FaultAction::Narrow { bytes_per_second } => self.network.bytes_per_second = Some(bytes_per_second),
             FaultAction::Flap { target, period_us, times } => {
                 let node = self.aim(target);
                 self.flap(node, period_us, times);

@@ -121,6 +121,7 @@ impl World {
         self.active_faults.overload = false;
         self.active_faults.cuts.clear();
         self.network.heal();
+        self.network.bytes_per_second = None;
         self.clear_handicap();
         (0..self.plan.nodes).try_for_each(|node| self.heal_node(node))
     }

@@ -10,7 +10,7 @@ use ringraft_engine::shard::shutdown::End;
 
 use super::{Stage, World};
 use crate::checkers::turns::WorkBefore;
-use crate::checkers::{Checked, Violation, memory, shortage};
+use crate::checkers::{Checked, Violation, full_links, memory, shortage};
 use crate::disk::{DiskVerdict, OperationKind, ProcessEnding};
 use crate::events::Event;
 use crate::nemesis::Trap;
@@ -65,6 +65,9 @@ impl World {
         self.exchange(node, shard)?;
         let Some(host) = self.nodes[node].host(incarnation, shard) else { return Ok(()) };
         self.checkers.tick(node, shard, host.server.shard())?;
+        if self.network.bytes_per_second.is_some() && self.statistics.crashes == 0 {
+            full_links::tick(node, host.server.shard())?;
+        }
         if self.stage < Stage::Unlimited {
             shortage::tick(&self.plan, node, host.server.shard())?;
         }
@@ -202,13 +205,11 @@ impl World {
         let own_bytes =
             self.volume_bytes().map(|bytes| (bytes + medium.bytes()).saturating_sub(self.nodes[node].used_bytes()));
         if let Some(Err(files)) = own_bytes.map(|bytes| medium.fits(operation, bytes)) {
-            let (incarnation, receives) = (
-                self.nodes[node].incarnation,
-                self.nodes[node].media.iter().any(crate::disk::Medium::receives_snapshot),
-            );
-            let host = self.nodes[node].host(incarnation, shard).filter(|_| !receives);
-            host.map_or(Ok(()), |host| shortage::filled(&self.plan, host.server.shard(), &files))?;
+            self.judge_filled_volume(node, shard, &files)?;
             verdict = DiskVerdict::NoSpace;
+        }
+        if kind == OperationKind::Write {
+            self.checkers.stalled.on_write(node, shard, verdict == DiskVerdict::NoSpace);
         }
         let sim_node = &mut self.nodes[node];
         let Some(completion) = sim_node.media[shard].finish(operation, verdict, &mut self.streams.disk) else {
@@ -262,6 +263,23 @@ impl World {
         }
         self.statistics.disk_errors += 1;
         DiskVerdict::Failed
+    }
+
+    /// Checks a node whose volume has no space for an operation of a shard. The volume holds these `files`.
+    fn judge_filled_volume(&mut self, node: usize, shard: usize, files: &str) -> Checked {
+        let sim_node = &self.nodes[node];
+        let Some(machine) = sim_node.process.as_ref().and_then(|process| process.shard(shard)) else { return Ok(()) };
+
+        // A node that has fallen behind may be sent more than it can hold. Without other faults, a transfer that has
+        // neither begun nor ended on its disk is no excuse.
+        let has_taken_snapshot =
+            sim_node.media.iter().any(crate::disk::Medium::receives_snapshot) || machine.snapshots_installed() > 0;
+        if self.checkers.was_sent_snapshot[node] && (has_taken_snapshot || self.plan.resources.shortage.is_none()) {
+            return Ok(());
+        }
+
+        self.checkers.weigh_data(self.events.now_us())?;
+        shortage::filled(&self.plan, node, &self.nodes[node], self.checkers.memory.newest().1, files)
     }
 
     /// Handles a fatal error of a shard.

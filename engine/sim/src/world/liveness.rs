@@ -7,7 +7,7 @@
 //! Invariant: no volume and no budget grows before the last of these trials has ended, except that of a small node which
 //! must stand in for a lost one (`tenant.rs`).
 
-use ringraft_engine::internal::{ClusterReport, Resharding};
+use ringraft_engine::internal::ClusterReport;
 use ringraft_net::internal::ShardReport;
 use ringraft_net::wire::{NodeInfo, Topology};
 
@@ -102,7 +102,7 @@ impl World {
             self.nodes[*node].is_healed && report.problems(&topology, &before, Some(*node as u64 + 1)).is_empty()
         });
         // In a change of shards, `wait` allows a restart although groups pause. And it cannot know of damage that no read has met.
-        let is_resharding = Resharding::of(&report).is_some();
+        let is_resharding = self.is_changing_shards();
         let is_damaged = self.member_nodes().into_iter().any(|node| self.nodes[node].lost.is_some());
         let is_judged = !allowed.is_empty() && !is_resharding && !is_damaged;
         self.checkers.excused.set_judged("wait", is_judged);
@@ -120,8 +120,12 @@ impl World {
             }
             self.run_until(self.now_us() + STEP_US)?;
         }
-        self.checkers.service.begin_grace(self.events.now_us());
+
+        // The node may have failed to hand a group over. Nothing else is wrong, so one election must be enough.
+        let (election_us, now_us) = (self.plan.election_us(), self.now_us());
+        self.checkers.service.demand_all(self.plan.groups, now_us);
         self.prober.trusts_verdict = true;
+        self.run_until(now_us + election_us)?;
         self.await_service(BRIEF_US)?;
         self.prober.trusts_verdict = false;
         Ok(())

@@ -30,6 +30,7 @@ mod peers;
 mod pipelines;
 pub(crate) mod probes;
 mod process;
+mod scripts;
 mod settle;
 mod shard_changes;
 mod sockets;
@@ -46,6 +47,7 @@ use self::lockers::Locker;
 use self::operator::Operator;
 use self::pipelines::Pipelines;
 use self::probes::Prober;
+use self::scripts::ScriptClient;
 use self::tenant::Tenant;
 use self::users::AccessAdmin;
 use self::watchers::SimWatcher;
@@ -112,6 +114,7 @@ pub(crate) struct World {
     pub(crate) watchers: BTreeMap<usize, SimWatcher>,
     pub(crate) lockers: BTreeMap<usize, Locker>,
     pub(crate) pipelines: Pipelines,
+    scripts: ScriptClient,
     pub(crate) history: History,
     pub(crate) commands: Commands,
     /// Stale reads with an age bound: (index in the history, bound in milliseconds).
@@ -155,6 +158,7 @@ impl World {
             watchers: watchers::draw(&plan),
             lockers: lockers::draw(&plan),
             pipelines: Pipelines::new(&plan),
+            scripts: ScriptClient::new(&plan),
             history: History::default(),
             commands: Commands::new(&plan),
             bounded: Vec::new(),
@@ -257,8 +261,8 @@ impl World {
                 self.change_users();
                 Ok(())
             }
-            Event::Pipelines => {
-                self.pipelines_step();
+            Event::Pipelines | Event::Scripts => {
+                self.redis_step(&event);
                 Ok(())
             }
             Event::Tenant => self.tenant_step(),
@@ -268,6 +272,14 @@ impl World {
             Event::Act(action) => self.act(action),
             Event::Undo { undo, epoch } => self.undo(undo, epoch),
             Event::Check => self.check_all(),
+        }
+    }
+
+    /// Gives one of the two Redis clients its turn.
+    fn redis_step(&mut self, event: &Event) {
+        match event {
+            Event::Scripts => self.scripts_step(),
+            _ => self.pipelines_step(),
         }
     }
 
@@ -294,7 +306,8 @@ impl World {
                 let next = self.network.next_due(link, side);
                 self.due(next);
                 // The Redis protocol has no checksums.
-                let is_spared = self.pipelines.has_link(link) || self.is_link_healed(link);
+                let is_spared =
+                    self.pipelines.has_link(link) || self.scripts.has_link(link) || self.is_link_healed(link);
                 let part = if is_spared { part } else { self.corrupted(part) };
                 self.deliver(link, side, part)
             }
@@ -346,6 +359,7 @@ impl World {
         let Some(found) = self.network.link(link) else { return Ok(()) };
         match found.party(side) {
             Party::Client { .. } if self.pipelines.has_link(link) => self.pipeline_part(link, part),
+            Party::Client { .. } if self.scripts.has_link(link) => self.script_part(link, part),
             Party::Client { client, .. } if self.is_watch_link(client, link) => self.watcher_part(client, link, part),
             Party::Client { client, generation } => self.client_part(client, generation, link, part),
             Party::Shard { node, .. } if self.nodes[node].state == SimNodeState::Paused => {

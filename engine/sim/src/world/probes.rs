@@ -25,6 +25,12 @@ const RATE_MAX: u64 = 12;
 const TIMEOUT_US: u64 = 5_000_000;
 /// A probe also gets the time for this many elections: a leader outside the majority may fail at any time.
 const ELECTIONS: u64 = 3;
+/// After a stop that `wait` has allowed, a probe gets one election and this time, for slow disks and the client's retries.
+const TRUSTED_TIMEOUT_US: u64 = 1_000_000;
+/// A full log leaves less than this many files of its volume unused.
+const SPARE_FILES: u64 = 4;
+/// A full log stays this many files short of `segments_max`, unless it borrows them.
+const BORROWED_FILES: u32 = 2;
 /// Nodes may refuse puts for this long after the data was last seen not to fit.
 const SHORT_US: u64 = 5_000_000;
 
@@ -89,12 +95,18 @@ impl RunPlan {
         self.load.clients + 1
     }
 
-    fn probe_timeout_us(&self) -> u64 {
-        TIMEOUT_US + ELECTIONS * u64::from(self.consensus.election_ticks_max) * self.tick_us
+    /// The longest election timeout, on the slowest clock.
+    pub(super) fn election_us(&self) -> u64 {
+        u64::from(self.consensus.election_ticks_max) * self.tick_us * self.slowest_clock_percent() / 100
     }
 }
 
 impl World {
+    fn probe_timeout_us(&self) -> u64 {
+        let election_us = self.plan.election_us();
+        if self.prober.trusts_verdict { TRUSTED_TIMEOUT_US + election_us } else { TIMEOUT_US + ELECTIONS * election_us }
+    }
+
     /// Whether a node has all that it has acknowledged, so that it is healthy once it is healed.
     pub(super) fn is_sound(&self, node: usize) -> bool {
         self.nodes[node].may_start() && self.nodes[node].lost.is_none() && !self.checkers.losses.is_short(node)
@@ -126,7 +138,8 @@ impl World {
             let view = view_of(member.0 as usize - 1).filter(|view| counts(member) || view.leads);
             view.is_none_or(|view| view.members.voters().is_empty() || view.members.has_quorum(counts))
         };
-        // A node that has restarted serves users again only when it has heard from a majority of group 0.
+        // A node that has restarted serves users again only when it has heard from a majority of group 0. One that knows
+        // the users gives up that excuse.
         let lacks_users = |NodeId(id)| {
             self.plan.users
                 && GroupSide::all_of(0).all(|side| stopped.contains(&side))
@@ -141,23 +154,38 @@ impl World {
             && committed.members().into_iter().all(agrees)
     }
 
-    /// Whether the shard of a group says that it is full, and has entries of a `stopped` group that it cannot move, or a
-    /// volume that is too small even for groups without keys.
+    /// Whether the shard of a group has a volume that is too small even for groups without keys, or has filled its volume
+    /// or its `segments_max` behind entries that it cannot move, such as those of a `stopped` group.
     fn is_log_held(&self, node: usize, group: u32, stopped: &BTreeSet<GroupSide>) -> bool {
-        let shards = self.nodes[node].shards();
-        let shard = self.nodes[node].process.as_ref().and_then(|process| process.shard_of(group));
-        let empty_bytes = self.checkers.memory.empty_snapshot_bytes;
-        let is_tiny = self.volume_bytes().is_some_and(|bytes| !shortage::fits(&self.plan, shards, empty_bytes, bytes));
-        shard.filter(|shard| shard.room_status().disk_room_bytes == Some(0)).is_some_and(|shard| {
-            is_tiny
-                || shard.group_views().filter(|view| stopped.contains(&GroupSide { group: view.group, shards })).any(
-                    |view| {
-                        let movable_bytes =
-                            if view.leader.is_none() { self.plan.wal.record_bytes_max as u64 } else { 0 };
-                        shard.uncommitted_bytes(view.group) > movable_bytes
-                    },
-                )
-        })
+        let sim_node = &self.nodes[node];
+        let Some(shard) = sim_node.process.as_ref().and_then(|process| process.shard_of(group)) else { return false };
+        let shards = sim_node.shards();
+        let medium = &sim_node.media[usize::from(slots::shard_of_group(group, shards))];
+        let is_pinned = || {
+            shard.group_views().any(|view| {
+                let movable_bytes = if view.leader.is_none() { self.plan.wal.record_bytes_max as u64 } else { 0 };
+                stopped.contains(&GroupSide { group: view.group, shards })
+                    && shard.uncommitted_bytes(view.group) > movable_bytes
+            })
+        };
+
+        // The true files decide. A shard that still reports space gives up the excuse, but its report never earns it.
+        let has_most_files = medium.file_count() + BORROWED_FILES >= self.plan.segments_max(node);
+        // Without a file to borrow, it can neither move entries nor take those that would commit them.
+        let is_stuck = || {
+            self.plan.segments_max(node) == self.plan.wal.segments_ready + 1
+                && shard.group_views().any(|view| view.last.index > view.commit_index)
+        };
+        if has_most_files && (is_pinned() || is_stuck()) && shard.status().wal.full {
+            return true;
+        }
+
+        // On its volume, a shard also leaves space for its next snapshots.
+        let Some(volume_bytes) = self.volume_bytes() else { return false };
+        let is_tiny = !shortage::fits(&self.plan, shards, self.checkers.memory.empty_snapshot_bytes, volume_bytes);
+        let spare_bytes = 2 * self.checkers.memory.newest().1 + SPARE_FILES * self.plan.wal.segment_bytes;
+        let is_filled = medium.bytes() + spare_bytes >= volume_bytes / u64::from(shards);
+        (is_tiny || (is_filled && is_pinned())) && shard.room_status().disk_room_bytes == Some(0)
     }
 
     /// The sides without a healthy majority. Each may fill a log, and so take the majority of the next.
@@ -199,11 +227,11 @@ impl World {
 
     /// Reports a finished probe to the checker, or repeats the probe.
     fn follow_probe(&mut self, group: u32) -> Checked {
-        let now_us = self.now_us();
+        let (now_us, timeout_us) = (self.now_us(), self.probe_timeout_us());
         let probes = &mut self.prober.groups[group as usize];
         let Some(call) = probes.call.map(|call| &self.history.calls[call]) else { return Ok(()) };
         let Some(ended) = &call.ended else { return Ok(()) };
-        if ended.outcome == CallOutcome::Unknown && now_us < probes.began_us + self.plan.probe_timeout_us() {
+        if ended.outcome == CallOutcome::Unknown && now_us < probes.began_us + timeout_us {
             return self.send_probe(group);
         }
         probes.call = None;
@@ -225,7 +253,7 @@ impl World {
     }
 
     fn send_probe(&mut self, group: u32) -> Checked {
-        let call = self.history.calls.len();
+        let (call, timeout_us) = (self.history.calls.len(), self.probe_timeout_us());
         let probes = &mut self.prober.groups[group as usize];
         let key = probes.key.clone();
         let fits = probes.began_us >= self.prober.short_at_us + SHORT_US;
@@ -235,7 +263,7 @@ impl World {
             _ => Operation::Delete { key },
         };
         probes.call = Some(call);
-        let deadline_us = probes.began_us + self.plan.probe_timeout_us();
+        let deadline_us = probes.began_us + timeout_us;
         self.submit(self.plan.prober(), vec![operation], Freshness::LINEARIZABLE, Some(deadline_us))
     }
 }

@@ -24,6 +24,14 @@ impl World {
         ids.filter(|node| self.nodes[*node].shards() != newest.wanted_shards() && !self.is_gone(*node)).collect()
     }
 
+    /// Whether the members differ in their number of shards, or the operator has asked for another one.
+    pub(super) fn is_changing_shards(&self) -> bool {
+        let members = self.member_nodes();
+        let is_asked = |node: &usize| self.nodes[*node].kept.next_shards().is_some();
+        let differs = |node: &usize| self.nodes[*node].shards() != self.nodes[members[0]].shards();
+        self.plan.resharding_pause_us.is_some() && members.iter().any(|node| is_asked(node) || differs(node))
+    }
+
     /// Whether a node is down for good.
     fn is_gone(&self, node: usize) -> bool {
         let sim_node = &self.nodes[node];

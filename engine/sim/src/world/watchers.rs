@@ -64,7 +64,7 @@ impl SimWatcher {
 impl RunPlan {
     /// Whether the clients watch. Their nodes then keep so little history that other keys overrun it all the time.
     pub(crate) fn has_watchers(&self) -> bool {
-        self.seed % 5 == 1
+        self.seed % 5 == 1 && !self.scripts
     }
 }
 

@@ -28,6 +28,7 @@ use crate::metrics::record::Rejection;
 use crate::ports::clients::{ConnectionId, Path, Requester};
 use crate::shard::requests::batch::RequestBatch;
 use crate::shard::requests::lanes::{LaneId, Lanes, ScriptCall};
+use crate::shard::rules;
 use crate::state_machine::DryRun;
 
 /// A script fails after this many runs whose keys were changed concurrently.
@@ -281,13 +282,13 @@ impl ScriptHost<'_, '_, '_> {
         let script = Script { source: &call.source, keys, arguments };
         let (reply, time) = interpreter.run(script, |words, out| self.carry_out(call, words, out));
         call.reply = self.dry_run.as_ref().and_then(|run| run.reached_limit()).map_or(reply, error);
-        time
+        self.shard.tuning.script_time.unwrap_or(time)
     }
 
     /// Keeps the changes of a script, unless it has failed or must wait for its user's limits.
     fn settle(&mut self, call: &ScriptCall) -> Result<(), Unpaid> {
         let Some(dry_run) = &mut self.dry_run else { return Ok(()) };
-        if call.reply.starts_with(b"-") {
+        if rules::has_script_failed(&call.reply) {
             dry_run.undo();
         }
         if call.logs_values {

@@ -17,6 +17,7 @@ use ringraft_wal::Disk;
 
 use crate::group::leadership::LeaderChange;
 use crate::shard::port::ShardPort;
+use crate::shard::rules;
 
 /// Asks the peers for a leader of `group`, unless its replica here reaches one. The caller has found that the replica's
 /// entries are in the way.
@@ -26,7 +27,7 @@ pub(super) fn ask_for_leader<D: Disk>(group: GroupId, shard: &mut ShardPort<'_, 
     let reached_peers: Vec<NodeId> = peers.nodes().filter(is_reached).collect();
     let reached: Vec<u64> = reached_peers.iter().chain([&shard.settings.node]).map(|node| node.0).collect();
     let leader = shard.groups.get(group).and_then(|replica| replica.core().leader());
-    if leader.is_some_and(|leader| reached.contains(&leader.0)) {
+    if !rules::is_stranded(leader, &reached) {
         return;
     }
     let stranded = Stranded { group: group.0, reached };

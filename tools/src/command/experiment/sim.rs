@@ -66,6 +66,9 @@ pub(crate) struct Sim {
     /// With --mutants: give up on a bug after this many seeds
     #[arg(long, default_value_t = 500, requires = "mutants", value_parser = clap::value_parser!(u64).range(1..=1_000_000))]
     seeds_max: u64,
+    /// With --mutants: stop at the first seed that finds a bug, and run only that seed without it. Far quicker
+    #[arg(long, requires = "mutants")]
+    first_catch: bool,
     /// With --mutants: try only these bugs
     #[arg(long, value_name = "NAME,..", value_delimiter = ',', requires = "mutants")]
     only: Vec<String>,
@@ -264,7 +267,7 @@ mod mutants {
 #[cfg(feature = "mutants")]
 mod mutants {
     use anyhow::Result;
-    use ringraft_sim::internal::{Mutant, search_for};
+    use ringraft_sim::internal::{Mutant, search_for, search_until_caught};
     use ringraft_sim::mutation::unmutated;
     use serde_json::json;
 
@@ -272,7 +275,6 @@ mod mutants {
 
     pub(super) fn run(arguments: &Sim) -> Result<CommandOutcome> {
         let jobs = jobs(arguments);
-        let mut scores = Vec::new();
         let known = |name: &String| Mutant::ALL.iter().any(|mutant| mutant.name() == name);
         if let Some(unknown) = arguments.only.iter().find(|name| !known(name)) {
             let problem = format!("there is no mutant `{unknown}`; without --only all are tried and shown");
@@ -280,12 +282,21 @@ mod mutants {
         }
         let wanted =
             |mutant: &&Mutant| arguments.only.is_empty() || arguments.only.iter().any(|name| name == mutant.name());
+
+        let (mut scores, mut wrong) = (Vec::new(), Vec::new());
         for mutant in Mutant::ALL.iter().filter(wanted) {
-            let score = search_for(*mutant, arguments.seeds_max, jobs);
+            let (score, unsound) = match arguments.first_catch {
+                true => search_until_caught(*mutant, arguments.seeds_max, jobs),
+                false => (search_for(*mutant, arguments.seeds_max, jobs), None),
+            };
+            wrong.extend(unsound);
             eprintln!("{}: {}", score.mutant, score.caught_by.first().map_or("survived", String::as_str));
             scores.push(score);
         }
-        let wrong = unmutated(arguments.seeds_max, jobs);
+        if !arguments.first_catch {
+            wrong = unmutated(arguments.seeds_max, jobs);
+        }
+
         if arguments.json {
             let wrong: Vec<_> = wrong.iter().map(|(seed, violation)| json!([seed, violation])).collect();
             println!("{}", serde_json::to_string_pretty(&json!({ "mutants": scores, "unmutated": wrong }))?);

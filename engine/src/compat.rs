@@ -15,6 +15,7 @@ use crate::host::{HostError, try_executors};
 use crate::metrics::NodeSample;
 use crate::metrics::exposition::render_readings;
 use crate::metrics::readings::NodeReadings;
+use crate::ports::clients::Clients;
 use crate::ports::peers::Peers;
 /// Another name of [`server`](crate::server).
 pub use crate::server as node;
@@ -131,6 +132,14 @@ impl StateMachine {
     #[must_use]
     pub fn knows_time(&self) -> bool {
         self.now_ms() > 0 || self.next_due_ms().is_some()
+    }
+}
+
+impl Clients {
+    /// Whether any held read can be answered.
+    #[must_use]
+    pub fn has_relieved(&self) -> bool {
+        self.has_answerable_reads()
     }
 }
 

@@ -328,12 +328,12 @@ impl Clients {
     }
 
     /// Answers a native request with the next tick.
-    pub(crate) fn answer_late(&mut self, requester: Requester, reply: ReplyRef<'_>) {
+    pub(crate) fn delay_refusal(&mut self, requester: Requester, reply: ReplyRef<'_>) {
         reply.append_frame(self.late(requester.connection), requester.correlation);
     }
 
     /// Sends the delayed refusals. Called once per tick.
-    pub(crate) fn send_late(&mut self) {
+    pub(crate) fn send_delayed_refusals(&mut self) {
         for id in std::mem::take(&mut self.late) {
             let late = self.find(id).map(|client| std::mem::take(&mut client.late)).unwrap_or_default();
             self.outgoing(id).extend_from_slice(&late);
@@ -341,7 +341,7 @@ impl Clients {
     }
 
     /// Whether reads must be held because the connection has enough unsent bytes.
-    pub(crate) fn has_enough(&self, id: ConnectionId) -> bool {
+    pub(crate) fn is_backlogged(&self, id: ConnectionId) -> bool {
         self.unsent_bytes(id) >= AHEAD_BYTES.min(self.outgoing_bytes_max)
     }
 
@@ -425,7 +425,7 @@ impl Clients {
         }
         client.held_bytes = bytes;
         client.held.push_back(HeldRead { group, requester, request: request.to_vec(), applied, arrived_us });
-        if !self.has_enough(requester.connection) {
+        if !self.is_backlogged(requester.connection) {
             self.relieve(requester.connection);
         }
         true
@@ -443,9 +443,9 @@ impl Clients {
     pub(crate) fn next_held(&mut self) -> Option<HeldRead> {
         while !self.ended_slice() {
             let id = self.relieved.pop_front()?;
-            let has_enough = self.has_enough(id);
+            let is_backlogged = self.is_backlogged(id);
             let Some(client) = self.find(id) else { continue };
-            if let Some(held) = client.held.pop_front_if(|_| !has_enough) {
+            if let Some(held) = client.held.pop_front_if(|_| !is_backlogged) {
                 client.held_bytes -= held.request.len() + HELD_BYTES;
                 self.relieved.push_back(id);
                 return Some(held);
@@ -457,7 +457,7 @@ impl Clients {
 
     /// Whether any held read can be answered.
     #[must_use]
-    pub fn has_relieved(&self) -> bool {
+    pub(crate) fn has_answerable_reads(&self) -> bool {
         !self.relieved.is_empty()
     }
 

@@ -136,11 +136,11 @@ impl<D: Disk> Io<D> {
     }
 
     /// Refuses a request at the next tick. This slows down a client that has to wait anyway.
-    pub(crate) fn refuse_late(&mut self, requester: Requester, position: Position, outcome: wire::Outcome) {
+    pub(crate) fn refuse_at_next_tick(&mut self, requester: Requester, position: Position, outcome: wire::Outcome) {
         self.counters.replies += 1;
         wire::Reply { position, outcome, term: 0 }.with_ref(|reply| {
             self.metrics.requests.of_client(self.clients.protocol(requester.connection), &reply.outcome, None);
-            self.clients.answer_late(requester, reply);
+            self.clients.delay_refusal(requester, reply);
         });
     }
 

@@ -60,7 +60,7 @@ impl Losses {
     }
 
     /// All shards of the node are open.
-    pub(crate) fn is_open(&mut self, node: usize) {
+    pub(crate) fn on_opened(&mut self, node: usize) {
         self.lied.remove(&node);
     }
 

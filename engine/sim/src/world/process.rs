@@ -218,7 +218,7 @@ impl World {
         if process.hosts.iter().all(Option::is_some) {
             sim_node.state = SimNodeState::Running;
             sim_node.being_made = false;
-            self.checkers.losses.is_open(node);
+            self.checkers.losses.on_opened(node);
             self.statistics.starts += 1;
             let incarnation = sim_node.incarnation;
             self.note(format_args!("n{} runs (incarnation {incarnation})", node + 1));

@@ -173,7 +173,7 @@ impl ReadServer<'_> {
         if !clients.is_open(connection) {
             return false;
         }
-        let is_full = clients.has_enough(connection) || clients.holds_earlier(connection);
+        let is_full = clients.is_backlogged(connection) || clients.holds_earlier(connection);
         if !is_full && !clients.ended_slice() {
             return true;
         }

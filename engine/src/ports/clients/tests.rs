@@ -23,15 +23,15 @@ fn long_answers_are_spread_over_turns() {
     let mut clients = Clients::new(2, 64 << 20, 1);
     let (greedy, other) = (clients.open().expect("space"), clients.open().expect("space"));
     answer(&mut clients, greedy, SLICE_BYTES);
-    assert!(clients.ended_slice() && clients.has_enough(greedy) && !clients.is_full(greedy));
+    assert!(clients.ended_slice() && clients.is_backlogged(greedy) && !clients.is_full(greedy));
     for connection in [greedy, other] {
         assert!(clients.hold(GroupId(0), 1, Requester { connection, correlation: 7 }, b"read", 0));
     }
-    assert!(clients.next_held().is_none() && clients.has_relieved(), "not in this turn, but soon");
+    assert!(clients.next_held().is_none() && clients.has_answerable_reads(), "not in this turn, but soon");
     clients.begin_slice();
     let held: Vec<_> = std::iter::from_fn(|| clients.next_held()).map(|held| held.requester.connection).collect();
     assert_eq!(held, [other]);
-    assert!(!clients.has_relieved(), "the other has enough to send");
+    assert!(!clients.has_answerable_reads(), "the other has enough to send");
     assert!(clients.take_outgoing(greedy, &mut Vec::new()) && clients.next_held().is_some());
 }
 
@@ -136,9 +136,9 @@ fn reads_wait_for_space_within_a_bound_and_end_with_their_connection() {
             && clients.hold(GroupId(2), 0, requester(id, 2), b"b", 0)
     );
     assert!(!clients.hold(GroupId(1), 0, requester(id, 3), &[0; 20], 0), "as many bytes wait as may");
-    assert!(clients.next_held().is_none() && !clients.has_relieved(), "nothing was taken yet");
+    assert!(clients.next_held().is_none() && !clients.has_answerable_reads(), "nothing was taken yet");
     let mut bytes = Vec::new();
-    assert!(clients.take_outgoing(id, &mut bytes) && clients.has_relieved());
+    assert!(clients.take_outgoing(id, &mut bytes) && clients.has_answerable_reads());
     let held = clients.next_held().expect("there is space");
     assert_eq!((held.group, held.requester.correlation, held.request), (GroupId(1), 1, b"a".to_vec()));
     clients.outgoing(id).extend_from_slice(&[0; 200]);

@@ -35,7 +35,7 @@ impl<D: Disk> Shard<D> {
             && self.waiting.is_empty()
             && self.redis.is_drained()
             && self.io.clients.leaderless.is_empty()
-            && !self.io.clients.has_relieved();
+            && !self.io.clients.has_answerable_reads();
         is_answered && handed_over && self.io.storage.wal.durable_sequence() >= self.io.storage.wal.accepted_sequence()
     }
 

@@ -172,7 +172,7 @@ impl Connection<'_> {
         let share = self.queue.script_share(self.shard.clients.outgoing_bytes_max());
         let is_pipelined = self.pipelines_script(slot);
         if !self.queue.is_idle() {
-            if !is_pipelined || !self.queue.has_share(share) || self.shard.clients.has_enough(self.id) {
+            if !is_pipelined || !self.queue.has_share(share) || self.shard.clients.is_backlogged(self.id) {
                 return None;
             }
             if self.queue.path(group.0, Class::Write).is_none() {
@@ -255,7 +255,7 @@ impl Connection<'_> {
         let is_ready = |group: &u32| self.shard.groups.get(GroupId(*group)).is_some_and(Group::may_fence);
         self.queue.needed_fences(group.0, class).is_some_and(|others| others.iter().chain([&group.0]).all(is_ready))
             && self.shard.has_credit
-            && !self.shard.clients.has_enough(self.id)
+            && !self.shard.clients.is_backlogged(self.id)
             && self.shard.clients.caller(self.id).limits().is_none()
     }
 
@@ -264,7 +264,7 @@ impl Connection<'_> {
     fn early_bytes(&self, group: GroupId, asked: &DataRequest<'_>) -> Option<usize> {
         if !self.queue.reads_early
             || asked.class != Class::Read
-            || self.shard.clients.has_enough(self.id)
+            || self.shard.clients.is_backlogged(self.id)
             || self.shard.clients.ended_slice()
         {
             return None;

@@ -97,7 +97,7 @@ impl<'a, D: Disk> Admission<'a, D> {
         self.io.counters.overloaded += u64::from(matches!(reason, Some(Rejection::Overloaded)));
         self.note_rejected(request, reason);
         if matches!(reason, Some(Rejection::Limited)) && !self.io.clients.speaks_redis(requester.connection) {
-            self.io.refuse_late(requester, position, outcome);
+            self.io.refuse_at_next_tick(requester, position, outcome);
         } else {
             self.io.refuse(requester, position, outcome);
         }

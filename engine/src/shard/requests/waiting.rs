@@ -278,7 +278,7 @@ impl OpenBatch {
             .and_then(|(request, replica)| early_reply_bytes(request.operations(), replica, now));
         let clients = &mut shard.io.clients;
         let space_bytes = clients.queue(self.connection).map_or(0, |queue| queue.parking_space());
-        bytes.is_some_and(|bytes| bytes <= space_bytes) && !clients.has_enough(self.connection)
+        bytes.is_some_and(|bytes| bytes <= space_bytes) && !clients.is_backlogged(self.connection)
     }
 
     /// The shares that a logged request's reply needs in the current state. Fails if the budget for replies is

@@ -25,6 +25,7 @@ mod slow_clients;
 mod snapshots;
 mod starts;
 mod starved;
+mod status;
 mod steady_stream;
 mod three_shards;
 mod transfer;

@@ -4,5 +4,6 @@ pub mod changes;
 pub(super) mod clocks;
 pub mod inspect;
 pub(super) mod metrics;
+pub(super) mod report;
 pub mod status;
 pub(super) mod stragglers;

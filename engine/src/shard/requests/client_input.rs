@@ -19,7 +19,7 @@ use crate::ports::clients::{ConnectionId, Requester};
 use crate::ports::io::Handled;
 use crate::ports::protocol_error::ClientError;
 use crate::shard::Shard;
-use crate::shard::observe::status::error_json;
+use crate::shard::observe::report::error_json;
 use crate::shard::port::port;
 use crate::shard::redis::{Redis, RedisAction, RedisPort};
 

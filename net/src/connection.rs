@@ -98,8 +98,8 @@ pub fn listener(address: SocketAddr) -> io::Result<TcpListener> {
     Ok(socket.into())
 }
 
-/// Fails if another process already listens on `address`. With `SO_REUSEPORT`, two listeners would silently split the
-/// connections between them. This function blocks briefly.
+/// Fails if any socket already listens on `address`, also one of this process. With `SO_REUSEPORT`, two listeners would
+/// silently split the connections between them. This function blocks briefly.
 pub(crate) fn check_unused(address: SocketAddr) -> io::Result<()> {
     // Without a listener, a socket connects to itself if its ephemeral port happens to be the target port.
     let is_other = |stream: TcpStream| stream.local_addr().ok() != stream.peer_addr().ok();

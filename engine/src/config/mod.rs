@@ -209,7 +209,7 @@ settings! {
         /// four times this size for changes that wait for slow watchers.
         watch_ring_bytes: u64 = 4_194_304, 65_536..=1_073_741_824, "bytes", "RINGRAFT_WATCH_RING_BYTES", own;
         /// Largest number of watches that a node serves, however many groups there are. The node accepts the same
-        /// number from HTTP and gRPC clients, but no more than http_connections_max.
+        /// number from HTTP and gRPC clients, but no more than http_connections_max or 256, whichever is more.
         watches_max: u32 = 16_384, 1..=65_536, "watches", "RINGRAFT_WATCHES_MAX", own;
         /// A leader steps down when its own flushes make no progress for this long.
         disk_stall_ms: u64 = 2_000, 10..=600_000, "milliseconds", "RINGRAFT_DISK_STALL_MS", own + reload;

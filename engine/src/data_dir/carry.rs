@@ -16,7 +16,7 @@ use crate::rules;
 /// The logs to read, and the logs to write.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Carry {
-    /// The directory of each old shard; `None` if its log was discarded.
+    /// The directory of each old shard; `None` if its log is marked for repair, or a repair has removed it.
     pub sources: Vec<Option<PathBuf>>,
     /// The new number of shards.
     pub shards: u16,

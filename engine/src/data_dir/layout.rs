@@ -119,7 +119,8 @@ pub struct ShardDirectories {
 }
 
 impl ShardDirectories {
-    /// Whether an operator has discarded the log, or it was removed during a repair.
+    /// Whether no start may trust the log. Either it is marked for repair, and its files are still there, or a repair
+    /// has already removed it.
     #[must_use]
     pub fn is_discarded(&self, files: &impl Files) -> bool {
         files.has(&self.log.join(REPAIRING)) || (!files.has(&self.log) && files.has(&self.new))

@@ -47,7 +47,7 @@ pub enum Task {
     },
     /// Finishes a [`Task::ReplaceLog`] that a crash has interrupted, before the shard opens its log.
     Open(u16),
-    /// Makes the next start discard the log.
+    /// Marks the log for repair, so that the next start does not use it. This deletes nothing.
     Discard(u16),
     /// Makes an empty directory for the new log of a repair.
     BeginRepair(u16),

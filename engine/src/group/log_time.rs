@@ -366,11 +366,14 @@ impl LogTime {
         true
     }
 
-    /// Whether to write new offsets to the log although no command needs them. A large change is written at once. Small
-    /// changes, as from a slewed clock, are written at most once a second.
+    /// Whether to write new offsets to the log although no command needs them. A large change of `resume_ms` is written
+    /// at once. Any other change, as from a slewed clock, is written by the first call in each second.
     pub(super) fn records_alone(&mut self, recorded: Offsets, new: Offsets, clock_us: u64) -> bool {
-        std::mem::replace(&mut self.recorded_s, clock_us / 1_000_000) != self.recorded_s
-            || recorded.resume_ms.abs_diff(new.resume_ms) > CLOCKS_APART_MS
+        let second = clock_us / 1_000_000;
+        let is_new_second = second != self.recorded_s;
+        self.recorded_s = second;
+
+        is_new_second || recorded.resume_ms.abs_diff(new.resume_ms) > CLOCKS_APART_MS
     }
 
     /// Moves the time up to the clocks. The leader calls it only while no time to live runs or is proposed.

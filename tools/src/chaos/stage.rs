@@ -309,6 +309,9 @@ impl<'a> ChaosStage<'a> {
     /// Waits until one of `ids` leads and a new write is acknowledged. Records and returns the time from `since` until
     /// then. Writes invoked before the new leader was seen do not count, because the old leader may have acknowledged
     /// them.
+    ///
+    /// # Errors
+    /// As [`Self::wait`].
     pub fn fail_over(&mut self, since: u64, ids: &[u64]) -> Result<Duration> {
         let new = self.wait_for_leader_among(ids)?;
         let elected = Duration::from_nanos(self.load()?.mark().saturating_sub(since));
@@ -497,16 +500,25 @@ impl<'a> ChaosStage<'a> {
     }
 
     /// The file system image that holds a node's data directory.
+    ///
+    /// # Errors
+    /// The scenario gave this node no image.
     pub fn image(&self, id: u64) -> Result<&Image> {
         self.images.get(&id).with_context(|| format!("node {id} has no disk that can be filled"))
     }
 
     /// A client for the scenario's own requests.
+    ///
+    /// # Errors
+    /// No node answers.
     pub fn console(&self) -> Result<Console> {
         Console::connect(&self.cluster.file().endpoints(), PATIENCE)
     }
 
     /// A client with a short timeout, for requests of the scenario that the cluster may refuse.
+    ///
+    /// # Errors
+    /// No node answers.
     pub fn short_console(&self) -> Result<Console> {
         Console::connect(&self.cluster.file().endpoints(), SHORT_TIMEOUT)
     }

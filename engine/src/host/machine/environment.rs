@@ -26,8 +26,8 @@ const RINGS: u64 = 3;
 const ENTRY_BYTES: u64 = 128;
 
 /// The limit of locked memory that lets all shards of a node start. Every version of Linux counts the buffers against
-/// it. The rings count before 5.12 and since 6.14, except for root. The limit applies to all processes of a user
-/// together.
+/// it, and the rings before 5.12 and since 6.14. It counts neither for a process with `CAP_IPC_LOCK`, which root has.
+/// The limit applies to all processes of a user together.
 #[must_use]
 pub fn locked_bytes(config: &NodeConfig) -> u64 {
     let ring = config.io_memory_bytes.next_multiple_of(4_096) + u64::from(config.io_ring_depth) * ENTRY_BYTES;

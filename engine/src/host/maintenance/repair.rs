@@ -22,7 +22,7 @@ pub(in crate::host) struct HostRepair {
     layout: Layout,
     pub(in crate::host) dirs: ShardDirectories,
     /// The thread that removes the damaged log.
-    discarding: RefCell<Option<JoinHandle<io::Result<()>>>>,
+    removal: RefCell<Option<JoinHandle<io::Result<()>>>>,
     /// Whether removing the damaged log has failed, and the operator was notified.
     is_stuck: Cell<bool>,
 }
@@ -31,7 +31,7 @@ impl HostRepair {
     pub(in crate::host) fn new(shard: u16, config: &ValidNodeConfig) -> Self {
         let layout = config.layout();
         let dirs = layout.shard(shard, &OnDisk);
-        Self { shard, layout, dirs, discarding: RefCell::default(), is_stuck: Cell::new(false) }
+        Self { shard, layout, dirs, removal: RefCell::default(), is_stuck: Cell::new(false) }
     }
 
     /// Does all steps of a task for this shard.
@@ -94,7 +94,7 @@ impl HostRepair {
     pub(in crate::host) fn follow(&self, machine: &mut Shard<GlommioDisk>) -> Result<(), HostError> {
         let (shard, dirs) = (self.shard, &self.dirs);
         let Some(asked) = machine.repair_step() else { return Ok(()) };
-        if asked != RepairStep::ReplaceLog && self.is_discarding() {
+        if asked != RepairStep::ReplaceLog && self.is_removing() {
             return Ok(());
         }
         for step in next_steps(asked.task(shard), &self.layout, &OnDisk) {
@@ -102,7 +102,9 @@ impl HostRepair {
                 // Rename the open log through the shard's disk, which must learn the new path. It returns `false` while
                 // an operation is in flight.
                 Step::Rename(from, to) if *from != dirs.log => machine.disk().rename(to),
-                Step::Remove(path) if !matches!(asked, RepairStep::GiveUp(_)) => self.discard(path.clone(), asked),
+                Step::Remove(path) if !matches!(asked, RepairStep::GiveUp(_)) => {
+                    self.start_removal(path.clone(), asked)
+                }
                 step => disk::perform(step).map(|()| true),
             };
             if !is_done.map_err(|error| self.failed(&error))? {
@@ -129,7 +131,7 @@ impl HostRepair {
 
     /// Starts a thread that removes a damaged log, and returns `false`. If an earlier removal has failed, returns
     /// `true` instead, so that the repair goes on without it.
-    fn discard(&self, path: PathBuf, asked: RepairStep) -> io::Result<bool> {
+    fn start_removal(&self, path: PathBuf, asked: RepairStep) -> io::Result<bool> {
         let shard = self.shard;
         let remove = move || {
             disk::free_slowly(&path).ok(); // another shard may remove the same old logs
@@ -140,18 +142,18 @@ impl HostRepair {
             Ok(())
         };
         if !self.is_stuck.get() {
-            self.discarding.replace(Some(thread::Builder::new().name(String::from("discard")).spawn(remove)?));
+            self.removal.replace(Some(thread::Builder::new().name(String::from("discard")).spawn(remove)?));
         }
         Ok(self.is_stuck.get())
     }
 
-    fn is_discarding(&self) -> bool {
-        let mut discarding = self.discarding.borrow_mut();
-        if let Some(Ok(Err(error))) = discarding.take_if(|thread| thread.is_finished()).map(JoinHandle::join) {
+    fn is_removing(&self) -> bool {
+        let mut removal = self.removal.borrow_mut();
+        if let Some(Ok(Err(error))) = removal.take_if(|thread| thread.is_finished()).map(JoinHandle::join) {
             let dir = self.dirs.damaged.display();
             warn!(shard = self.shard, %error, folder = %dir, "cannot remove the damaged log: remove it yourself");
             self.is_stuck.set(true);
         }
-        discarding.is_some()
+        removal.is_some()
     }
 }

@@ -134,7 +134,7 @@ async fn recover(
     has_copies: bool,
 ) -> Result<Option<Recovered>, String> {
     let Some(dir) = &carry.sources[usize::from(shard)] else {
-        let only_copy = || format!("the log of shard {shard} was discarded, and no other node has its groups");
+        let only_copy = || format!("the log of shard {shard} is marked for repair, and no other node has its groups");
         return (has_copies || carry.is_resumed).then_some(None).ok_or_else(only_copy);
     };
     let may_discard = |damage: &str| HostRepair::new(shard, config).allow(damage, exit::DATA_CORRUPT, config).is_ok();

@@ -64,7 +64,7 @@ impl Opening<'_> {
         let dirs = &repair.dirs;
         repair.carry_out(Task::Open)?;
         if dirs.is_discarded(&OnDisk) {
-            info!(shard = self.shard, "the log was discarded: the shard gets its data from the other nodes");
+            info!(shard = self.shard, "the log is marked for repair: the shard gets its data from the other nodes");
         } else {
             match self.load(&dirs.log).await {
                 Ok(mut opened) => {

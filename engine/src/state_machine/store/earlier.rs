@@ -1,5 +1,8 @@
 //! Keeps earlier values of large collections for watches, without copying them.
 //!
+//! ```text
+//!   version 5  <── splices ──  version 8  <── splices ──  the present value
+//! ```
 //! An earlier value is stored as its *way back*: the splices that rebuild it from the next newer value. The newest
 //! earlier value becomes a full copy when its key is replaced or removed, or when its way back grows larger than a
 //! copy.

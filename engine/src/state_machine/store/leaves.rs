@@ -1,7 +1,13 @@
 //! A sorted set of keys, packed into leaves. A key takes its own bytes and about six more.
 //!
-//! A leaf's *name* is the lower bound of its keys. A long key is stored in a block of its own instead, because its
-//! share of a leaf's name and unused space would cost more.
+//! ```text
+//!   name      leaf: each key follows its length
+//!   ""    ─▶ | 3 ant | 3 bee | 4 crow |
+//!   "dog" ─▶ | 3 eel | 3 fox |
+//! ```
+//! A leaf holds the keys from its *name* up to the name of the next leaf.
+//! A long key is stored in a block of its own instead, because its share of a leaf's name and unused space would
+//! cost more.
 //!
 //! Invariant: if the set has any leaf, it has one with the empty name.
 

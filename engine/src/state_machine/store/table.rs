@@ -1,5 +1,7 @@
 //! The table of a store: extendible hashing (Fagin and others, ACM TODS 4(3), 1979) over small hash tables.
 //!
+//! Step 8 of a write: applying. A put ends in this table.
+//!
 //! A *part* is one of the small tables. A *walk* is a pass over all items, in slices.
 //!
 //! Invariants: an item is in the part that the low bits of its directory hash select. A part of depth `d` is referenced

@@ -1,6 +1,5 @@
 //! The payload of an entry: the archived bytes of its requests, each prefixed with its length.
 //!
-//! Data path 4/9 and 8/9.
 //! Invariants: reading never panics, whatever the bytes are. The requests fill the payload exactly. The reader yields
 //! exactly the bytes that were written.
 //! Requests are opaque here. There is no checksum, because the enclosing WAL record has one.

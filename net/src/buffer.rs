@@ -1,7 +1,5 @@
 //! Buffers of a connection: received bytes that are not yet parsed, and outgoing bytes that are not yet sent.
 //!
-//! Data path 1/9 and 9/9.
-//!
 //! ```text
 //!  ReceiveBuffer   |  consumed  |  filled: frames, perhaps part of one  |  spare: the next read goes here  |
 //!  SendBuffer      |  sent      |  pending: goes out next               |

@@ -1,7 +1,6 @@
 //! Connections of a shard: listen, connect, read, write.
 //!
-//! Data path 1/9, 6b/9 and 9/9: moves bytes between a socket and the caller's buffers, in one system call and without a
-//! copy.
+//! It moves bytes between a socket and the caller's buffers, in one system call and without a copy.
 //!
 //! A connection is either plaintext or TLS from its first byte. With TLS, a write encrypts its input in one batch.
 //! Its socket never blocks. The host says how to wait for it ([`Wait`]).

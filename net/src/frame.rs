@@ -1,6 +1,6 @@
 //! Frames: how bytes of a connection become messages and back.
 //!
-//! Data path 1/9: the first thing that reads a client's bytes, and the last that writes them.
+//! Step 1 of a write: receiving. This is the first code that reads a client's bytes, and the last that writes them.
 //!
 //! ```text
 //!  0       2         3      4             8             12            16              20                24

@@ -1,7 +1,5 @@
 //! ringraft-net: frames, messages, the handshake, links between nodes, and the client.
 //!
-//! Data path 1/9, 2/9 (the slot function), 6b/9 and 9/9.
-//!
 //! ```text
 //! slots ── key -> slot -> group -> shard          limits ── bounds of everything received
 //! frame ── bytes <-> frames                       wire ──── frames <-> messages, read in place

@@ -1,6 +1,6 @@
 //! Limits on everything received from a socket.
 //!
-//! Data path 1/9: a length is checked before it is trusted.
+//! A length is checked before it is trusted.
 //!
 //! Invariant: a receiver buffers at most `frame_bytes_max` plus one read per connection, because an oversized frame is
 //! refused as soon as its header arrives.

@@ -1,7 +1,5 @@
 //! Link: the outgoing queue for a peer, and the backoff between connection attempts.
 //!
-//! Data path 6b/9.
-//!
 //! A turn's frames for one peer, from all groups, are collected in one buffer and sent together. While the writer holds
 //! that buffer, the next turn fills the other one.
 //!

@@ -1,6 +1,6 @@
 //! Slots: which group, shard and node a key belongs to.
 //!
-//! Data path 2/9: the function every router and every client shares.
+//! Every router and every client shares this function.
 //!
 //! The slot is CRC16/XMODEM of the key, or of its `{tag}` when it has one, modulo 16,384: the Redis Cluster function, so
 //! that related keys can be kept together by naming them `user:{42}:name` and `user:{42}:mail`.

@@ -1,4 +1,7 @@
 //! Code shared by the `ringraft` binary and the process tests: local clusters of node processes, and chaos tests.
+//!
+//! The commands belong to the binary, not to this library: `src/command/mod.rs` lists them, and each has a file in a
+//! directory beside it. This crate also holds the manual in `docs`, and the files for a deployment in `deploy`.
 
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 

@@ -1,6 +1,5 @@
 //! The disk interface of the WAL: operations and their completions.
 //!
-//! Data path 6a/9.
 //! The WAL submits operations and never waits; the host gives every completion back to
 //! [`Wal::complete`](crate::Wal::complete), in any order. Invariant for implementors: a write is reported done only
 //! when its bytes are durable (written and flushed, or one `O_DSYNC` write), a write that stays short is an error, and no

@@ -1,6 +1,6 @@
 //! The WAL of one shard: its cursors, batches and public interface.
 //!
-//! Data path 6a/9.
+//! Step 6a of a write: group commit.
 //!
 //! ```text
 //!   append ----> open batch --close--> closed batches --submit--> in flight --complete--> cached --evict--> pool

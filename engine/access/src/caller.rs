@@ -1,6 +1,6 @@
 //! A caller and its permissions.
 //!
-//! Data path: an unrestricted caller costs one comparison.
+//! An unrestricted caller costs one comparison.
 //! Invariant: anything that no rule allows is denied.
 
 use std::sync::Arc;

@@ -1,6 +1,6 @@
 //! Per-user rate limiting.
 //!
-//! Data path: a few additions for users with limits, nothing for others.
+//! A request costs a few additions for users with limits, and nothing for others.
 //! One second's allowance may be used in a burst, which suits batches and pauses. A larger request causes a longer wait
 //! afterwards (the generic cell rate algorithm of ATM).
 //! Invariant: over a long period, no user gets more than the rate limit plus one second's allowance.

@@ -1,7 +1,5 @@
 //! The core of one replica: its state, the dispatch of events, and `ready`.
 //!
-//! Data path 5/9.
-//!
 //! ```text
 //!   tick, step, step_append, propose, durable, hard_state_durable, read_index, ...
 //!        |

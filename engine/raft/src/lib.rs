@@ -1,6 +1,6 @@
 //! The Raft protocol of one group as a pure state machine: events in, [`Ready`] out.
 //!
-//! Data path 5/9 and 7/9.
+//! Steps 5 and 7 of a write: the Raft core, and the commit.
 //! The crate is `no_std`, has no dependencies, no `unsafe`, no clock and no randomness of its own, so the same events
 //! in the same order always give the same output. It never sees a payload: an entry is (term, index, length), and the
 //! host keeps the records.

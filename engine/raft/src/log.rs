@@ -1,7 +1,5 @@
 //! The core's view of its log: the runs of terms and the cumulative bytes.
 //!
-//! Data path 5/9.
-//!
 //! ```text
 //!   base      runs                          offsets (bytes of records up to and including an index)
 //!   (4, 100)  [101: term 4] [105: term 6]   100:0  101:48  102:400 ...

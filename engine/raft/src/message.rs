@@ -1,7 +1,5 @@
 //! The messages between the cores of one group, following the Raft thesis, and the values they carry.
 //!
-//! Data path 5/9: a leader's messages and their responses.
-//!
 //! Relations: a message is `Copy` and names entries, it never holds a payload; `prev.index + count` is the last entry
 //! an `AppendEntries` names; a granted `PreVoteResponse` carries the term that was asked for, every other response the
 //! current term of its sender.

@@ -1,7 +1,5 @@
 //! Throttles the catch-up of a lagging member, so that it does not slow down client requests.
 //!
-//! Data path 5/9.
-//!
 //! ```text
 //!   log:  ... match_index | what is committed without it ......... commit_index | .. last
 //!                          <-- more than a message: it lags -->

@@ -1,7 +1,5 @@
 //! A leader's view of one other member, and the flow control of its stream.
 //!
-//! Data path 5/9.
-//!
 //! ```text
 //!             Accepted
 //!   Probe ----------------> Replicate     Probe: one message, then wait for its answer or for a heartbeat's

@@ -1,6 +1,6 @@
 //! Majorities, plain and joint: whether some nodes form a majority, and which index a majority holds.
 //!
-//! Data path 7/9: what is committed.
+//! It decides what is committed.
 //!
 //! Relations: a majority of n voters is `n / 2 + 1`; a joint quorum is a majority of both sets (thesis 4.3); the set
 //! without members is satisfied by anything, so that an empty outgoing set does not matter.

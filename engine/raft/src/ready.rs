@@ -1,6 +1,6 @@
 //! `Ready`: everything the host has to do after it gave the core an event, and the values that go with it.
 //!
-//! Data path 5/9: the core's only output.
+//! This is the core's only output.
 //!
 //! ```text
 //!   messages      may go at once ----------------------------------> network

@@ -1,7 +1,5 @@
 //! The roles of a replica, each with the state that exists only in that role.
 //!
-//! Data path 5/9.
-//!
 //! Relations: a leader's `peers` are exactly the other members, sorted by id.
 //!
 //! Deliberately absent: how one role becomes another (`election.rs`), and what each does.

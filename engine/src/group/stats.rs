@@ -1,6 +1,5 @@
 //! The counts of one replica, for metrics and status.
 //!
-//! Data path: additions.
 //! Invariant: each event is counted for the replica and for the shard. So the sums of the shard never decrease when a
 //! replica is dropped.
 

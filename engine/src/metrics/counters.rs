@@ -1,6 +1,5 @@
 //! A shard's counters since its start, shown by `status` and the metrics.
 //!
-//! Data path: additions.
 //! Invariant: counters never decrease. The field names are the JSON keys of `status`.
 
 use super::histogram::Histogram;

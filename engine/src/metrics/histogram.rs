@@ -1,6 +1,6 @@
 //! Log-linear histograms of integers, with the maximum of the last minute.
 //!
-//! Data path: recording a value costs a shift, three additions and two comparisons.
+//! Recording a value costs a shift, three additions and two comparisons.
 //!
 //! ```text
 //!   bucket      0   1   2   3   4   5   6   7   ...      two for each doubling

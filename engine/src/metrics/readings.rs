@@ -1,6 +1,4 @@
 //! The open home of what a shard measures. [`Counters`] and the samples are frozen, so every new value is a field here.
-//!
-//! Data path: additions.
 
 use std::ops::{Deref, DerefMut};
 use std::sync::Arc;

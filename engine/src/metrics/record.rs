@@ -1,6 +1,6 @@
 //! Records a shard's metrics in plain numbers that only its thread touches.
 //!
-//! Data path: additions, using timestamps that the shard already has.
+//! Recording costs only additions, with timestamps that the shard already has.
 //! Invariants: recording does not affect behaviour and reads no clock. It uses the times of events
 //! (`Shard::observe_time`), so latencies have their resolution, and are 0 without a clock. Memory is bounded by the
 //! flushes in flight and `TRANSITIONS_MAX`.

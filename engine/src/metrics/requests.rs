@@ -1,6 +1,4 @@
 //! Rate, errors and latency of requests, by protocol.
-//!
-//! Data path: additions.
 
 use ringraft_net::internal::{RequestEnd, RequestProtocol, RequestTime};
 use ringraft_net::wire::OutcomeRef;

@@ -1,6 +1,6 @@
 //! Records when the latest entries reached each stage on this node, to show where a write spends its time.
 //!
-//! Data path: a few stores per entry, using timestamps that the shard already has.
+//! An entry costs a few stores, with timestamps that the shard already has.
 //! Invariants: recording does not affect behaviour and reads no clock. Only the newest [`ENTRY_TIMES_MAX`] entries are
 //! kept.
 //! To compare nodes, the requester joins their timelines by group and index.

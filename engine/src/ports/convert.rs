@@ -1,6 +1,4 @@
 //! Converts between the Raft core's messages and wire messages, field by field.
-//!
-//! Data path 6b/9.
 
 use ringraft_net::internal::HealthReport;
 use ringraft_net::wire::{Condition, PeerBody, PeerMessage};

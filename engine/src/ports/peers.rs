@@ -1,6 +1,6 @@
 //! The send queues from one shard to the same shard of the other nodes. There are no sockets here.
 //!
-//! Data path 6b/9: the frames of all groups to one peer collect in one buffer and leave in one send.
+//! Step 6b of a write: replication. The frames of all groups to one peer collect in one buffer and leave in one send.
 //! Invariants: unsent bytes are bounded. A frame that does not fit is dropped, and the Raft cores are notified of the
 //! loss. When a link breaks, its queue is discarded.
 //! Reconnecting and backoff are in `server/dialed.rs`.

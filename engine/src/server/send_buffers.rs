@@ -1,6 +1,6 @@
 //! Outgoing bytes: one send per connection and turn, and the remainder that the socket does not accept at once.
 //!
-//! Data path 6b/9 and 9/9.
+//! Steps 6b and 9 of a write: replication, and the reply.
 //!
 //! ```text
 //!   a turn ─> next_outgoing ─> one write ──> sent      all of it: done

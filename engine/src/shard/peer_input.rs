@@ -1,6 +1,4 @@
 //! Cuts the bytes of a peer into frames, and gives each to its replica or to the control plane.
-//!
-//! Data path 6b/9.
 
 use ringraft_net::frame::{self, Frame, FrameKind};
 use ringraft_net::internal::Tagged;

@@ -1,6 +1,6 @@
 //! The rolling hash of a group's state, which replicas compare at the same index.
 //!
-//! Data path: a few multiplications per request.
+//! A request costs a few multiplications.
 //! Invariants: the hash is a function of the state alone, not of how it came about or of any map's order; a change of
 //! one part costs that part's hash, never a pass over the state; the functions never change within a format version,
 //! since replicas of different releases compare their hashes. It detects faults (memory, bugs, lost or doubled

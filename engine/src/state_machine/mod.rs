@@ -1,6 +1,6 @@
 //! The state machine of one group: keys, values and sessions, changed only by the log.
 //!
-//! Data path 8/9.
+//! Step 8 of a write: applying.
 //! Invariants: the state is a function of the applied log and of [`Limits`] (not of a local clock, randomness or hash
 //! map order); entries are applied strictly by index; a request takes effect as a whole or not at all, and in a session
 //! at most once; `digest` is updated incrementally. A put of about the old value's length allocates nothing. The

@@ -1,6 +1,6 @@
 //! The latest changes of a group: the news for running watches, and the history for those that begin in the past.
 //!
-//! Data path: one copy of key and value per change, except for large collections (`large`).
+//! A change costs one copy of its key and value, except for large collections (`large`).
 //! Invariants: changes are kept in the order they were made; every replica records the same changes of an entry, since
 //! they follow from the log alone; news stay until they are taken; the two generations take at most `bytes_max`, plus
 //! what two turns apply.

@@ -1,6 +1,5 @@
 //! Sessions make a retried request take effect once and get its first answer.
 //!
-//! Data path 8/9.
 //! Invariants: a sequence of a session is executed at most once; the answer to a repeated one is the first answer, with
 //! the first position in the log; eviction picks the least recently used session by log position, so every replica evicts
 //! the same one; `hash` and `bytes` are functions of the sessions' state. Memory: `sessions_max` sessions, each with at

@@ -1,6 +1,5 @@
 //! Keys and values of one group, with the rolling hash over them.
 //!
-//! Data path 8/9.
 //! Invariants: `hash` is the XOR of the items' hashes; `bytes` is the sum of key and value lengths; no result depends
 //! on the table's order. It knows neither requests nor sessions.
 //!

@@ -1,7 +1,5 @@
 //! Reads and writes rkyv archives. No other file does.
 //!
-//! Data path 1/9 and 9/9.
-//!
 //! Archives are little endian and unaligned (rkyv feature `unaligned`), so they may start at any offset. The root is at
 //! the end, so the slice given to [`access`] must be exact; framing guarantees that.
 //!

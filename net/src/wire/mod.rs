@@ -1,7 +1,5 @@
 //! Wire: the messages inside frames, as archives that are read in place.
 //!
-//! Data path 1/9 and 9/9.
-//!
 //! | frame | head | tail | view | written by |
 //! |---|---|---|---|---|
 //! | `Hello`, `Welcome`, `Refused` | archive | | [`view_hello`], [`view_welcome`], [`view_refused`] | `append_frame` |

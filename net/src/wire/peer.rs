@@ -1,7 +1,5 @@
 //! Peer messages: what the replicas of a group send each other.
 //!
-//! Data path 6b/9.
-//!
 //! Every head has a fixed size and decodes to a plain `Copy` value. Entries travel as the tail of an `Append` frame:
 //! their records byte for byte as they are in the log, which this crate never looks into.
 //!

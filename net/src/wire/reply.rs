@@ -1,6 +1,6 @@
 //! Replies to client requests.
 //!
-//! Data path 9/9: encoded from borrowed parts straight into the connection's outgoing buffer.
+//! A reply is encoded from borrowed parts straight into the connection's outgoing buffer.
 //!
 //! Invariants: a reply to a request that was applied or read carries its position and term, so that clients can order
 //! what they saw; `Done` has one result per operation, in request order.

@@ -1,6 +1,6 @@
 //! Requests: what a client asks of a group.
 //!
-//! Data path 1/9: an [`ArchivedRequest`] is read in place, out of the receive buffer, the log and the followers' log.
+//! An [`ArchivedRequest`] is read in place, out of the receive buffer, the log and the followers' log.
 //!
 //! Invariants: every request has one archived form, written from borrowed parts ([`RequestRef`]) or owned ones
 //! ([`Request`]) alike.

@@ -1,7 +1,5 @@
 //! The header of a flush batch.
 //!
-//! Data path 6a/9.
-//!
 //! ```text
 //!  0       4         6       8            16         24                 32             36
 //!  | magic | version | flags | segment_id | sequence | durable_sequence | block_offset | body_length |

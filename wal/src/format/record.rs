@@ -1,6 +1,6 @@
 //! Records: the unit of the log, byte for byte the same on disk and on the wire.
 //!
-//! Data path 4/9 (written in place), 6a/9 and 6b/9 (the same bytes to disk and to followers).
+//! A record is written in place, and the same bytes go to the disk and to the followers.
 //!
 //! ```text
 //!  0        4         8      9       10       12       16          24          32

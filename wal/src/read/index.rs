@@ -1,6 +1,5 @@
 //! The in-memory index of each group: the locations of its live entries, and its latest other records.
 //!
-//! Data path 6a/9 and 6b/9.
 //! Invariant: the entries of a group are contiguous from `first`. It holds no bytes and no terms.
 
 use hashbrown::HashMap;

@@ -1,6 +1,5 @@
 //! Record locations: one compact location per live entry, in lists that grow and shrink without pauses.
 //!
-//! Data path 6a/9 and 6b/9.
 //! Invariants: a location names segment, offset and batch, so that a stale one can be distinguished from a current one;
 //! in the list of a group segment ids never decrease, since entries are appended; a full chunk is never moved; dropping
 //! locations from the front costs one step for each chunk.

@@ -1,6 +1,6 @@
 //! Reading entries back from the disk, for lagging followers and slow state machines.
 //!
-//! Data path 6b/9 when a follower lags behind the cache.
+//! A leader needs this for a follower that lags behind the cache.
 //!
 //! The entries of all groups are mixed in one log. After a restart every group wants its part of every block, so reads
 //! share disk operations. Otherwise a shard with 64 groups would read its whole log 64 times.

@@ -1,7 +1,5 @@
 //! Which segment files hold the log, which are free, and where the next batch goes.
 //!
-//! Data path 6a/9.
-//!
 //! ```text
 //!   free (ready) --take--> log (active) --seal--> log --no live entries--> free (undeclared)
 //!        ^                                                                      |

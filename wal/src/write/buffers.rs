@@ -1,6 +1,5 @@
 //! Batch buffers: their sizing, and a small pool for reuse.
 //!
-//! Data path 6a/9.
 //! Invariants: a pooled buffer is not shared; the pool is bounded. A buffer returns to the pool when its batch is
 //! durable and was copied to the cache, so few exist at a time. A trimmed buffer stays short, so only flushes of
 //! similar size reuse it. Others allocate a power of two, which lets the allocator reuse recently freed memory.

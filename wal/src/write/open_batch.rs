@@ -1,6 +1,5 @@
 //! The batch that gathers records until it can be written.
 //!
-//! Data path 4/9 and 6a/9.
 //! Records are built in place: the caller's bytes are copied once, into the buffer that is written to disk and kept as
 //! the entry cache.
 //! Invariants: a batch's position in the segment is fixed when it is opened, so locations are final at once; a batch

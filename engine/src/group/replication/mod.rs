@@ -1,6 +1,6 @@
 //! Replication: the Raft core of a replica, its records in the WAL, and its messages to the other replicas.
 //!
-//! Data path 5/9 to 7/9.
+//! Steps 5 to 7 of a write: it drives the Raft core, and replicates up to the commit.
 //! This part may touch the storage and the peers. It never sees a client or the state machine. A snapshot's *mark* is
 //! the WAL record that names its file. A follower's *backlog* holds the appends that could not be sent to it at once.
 //!

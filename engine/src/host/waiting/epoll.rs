@@ -1,6 +1,5 @@
 //! Where a shard sleeps without io_uring: an epoll set for its sockets, and threads for its files.
 //!
-//! Data path 1/9 and 6a/9.
 //! Invariant: a descriptor is armed for one event whenever a task begins to wait for it, and that event wakes all its
 //! tasks. So nothing is ever taken out of the set: the kernel does that when the descriptor is closed.
 //!

@@ -1,6 +1,5 @@
 //! The threads that make the blocking calls on the files of a shard without io_uring.
 //!
-//! Data path 6a/9.
 //! Invariants: the calls of the log run in order, on a thread of their own. A thread wakes no task: it queues the
 //! number of the call that has ended, and writes to an eventfd, the *bell*. A task has one call at a time, which bounds
 //! the queues.

@@ -1,6 +1,5 @@
 //! The io_uring of a shard: polls of sockets, and writes and flushes of the log.
 //!
-//! Data path 1/9 and 6a/9.
 //! Invariant: the ring owns the file and the buffer of an operation until the kernel has completed it, also if its task is
 //! gone. That makes the one `unsafe` block sound, which hands pointers to the kernel.
 //!

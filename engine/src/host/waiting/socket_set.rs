@@ -1,7 +1,5 @@
 //! Learns with one system call which clients have sent something.
 //!
-//! Data path 1/9.
-//!
 //! A poll of io_uring on each socket would interrupt the shard for every request. So the sockets of clients are in an
 //! epoll set, and io_uring polls only that.
 //!

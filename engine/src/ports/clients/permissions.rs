@@ -1,6 +1,6 @@
 //! The permissions and usage limits of client connections.
 //!
-//! Data path: one comparison for an unrestricted client.
+//! A request of an unrestricted client costs one comparison.
 //! Invariant: a connection has its user's current permissions, not those from when it was opened.
 
 use ringraft_access::{Access, Caller};

@@ -1,6 +1,6 @@
 //! The receive buffers that hold admitted requests, and those that wait for their next use.
 //!
-//! Data path: additions, one comparison per write.
+//! A write costs a few additions and one comparison.
 //! Invariant: a buffer is reused only when no request refers to it.
 
 use std::rc::Rc;

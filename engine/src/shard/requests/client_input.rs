@@ -1,6 +1,6 @@
 //! Cuts the bytes of a client into frames, and gives each to the part that handles its kind.
 //!
-//! Data path 1/9.
+//! Step 1 of a write: receiving.
 
 use std::rc::Rc;
 

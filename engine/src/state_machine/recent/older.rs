@@ -6,7 +6,7 @@
 //! ```text
 //!   blob/1 ..= blob/9999     lost up to entry 8,150      config/a ..= config/b     | entry 7 | entry 310 |
 //! ```
-//! Data path: one search among the ranges and one copy per change, when it leaves the ring.
+//! When a change leaves the ring, it costs one search among the ranges and one copy.
 //! Invariants: the ranges are sorted and do not overlap. Every absorbed change is kept in the range of its key, or that
 //! range's `lost` is at least its index. Which keys share a range decides only how much is kept.
 

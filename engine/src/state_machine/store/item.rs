@@ -8,7 +8,6 @@
 //! The allocator's block sizes are up to a quarter apart. If a body nearly fills a block, as a short key with 1,000 bytes
 //! does, the few bytes around it would cost that quarter. Such an item is split, at the price of one more memory access.
 //!
-//! Data path 8/9.
 //! Invariant: an item has the layout that takes the least memory, so its memory follows from its content. Overwriting a
 //! value allocates only when it needs another layout.
 

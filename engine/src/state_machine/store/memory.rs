@@ -1,6 +1,6 @@
 //! Estimates the memory of a store from the sizes that the allocator hands out.
 //!
-//! Data path: additions, a few shifts per write.
+//! A write costs a few additions and shifts.
 //! Invariant: no result and no hash depends on the estimate. It includes the sorted index even if that is not built yet,
 //! because the first range builds it, and a read must find space.
 //!

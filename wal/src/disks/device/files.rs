@@ -1,6 +1,5 @@
 //! The files of the production disk, through io_uring or through threads. No other part knows the difference.
 //!
-//! Data path 6a/9.
 //! Invariants: a file that this process did not make is written to only when its lock is held. A read or write is whole,
 //! or an error. A flush is never tried again: after its failure, the kernel may have dropped the bytes.
 //! This module knows nothing of logs or snapshots.

@@ -1,6 +1,4 @@
 //! What the disk needs of a host that does its own sleeping: in an io_uring, or in epoll with threads for its files.
-//!
-//! Data path 6a/9.
 
 use std::io;
 use std::pin::Pin;

@@ -1,6 +1,5 @@
 //! The directory of a WAL on the production disk: its segment files, `wal.meta` and `wal.reach`.
 //!
-//! Data path 6a/9.
 //! Invariants: a write is done after its own fdatasync (or is one `O_DSYNC` write); a segment file is counted in
 //! `wal.meta` only when it is whole, durable and locked.
 

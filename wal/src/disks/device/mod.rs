@@ -1,7 +1,5 @@
 //! The production disk: io_uring and direct I/O through glommio, or the same files through the threads of its host.
 //!
-//! Data path 6a/9.
-//!
 //! ```text
 //!   open --> opening --+
 //!                      +--> log_directory: segments, wal.meta --> snapshots, zeros --> files --> glommio, host, plain

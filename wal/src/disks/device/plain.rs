@@ -1,6 +1,5 @@
 //! A file without io_uring: each operation is a blocking system call on a thread of the host.
 //!
-//! Data path 6a/9.
 //! Invariants: a call owns its handle and its bytes, so the file stays locked until a write has ended, also if its task
 //! is gone. A read returns what the disk holds, also without direct I/O.
 

@@ -100,8 +100,11 @@ def measure(lab: Lab) -> dict[str, str]:
     blocks |= {"groups": groups(lab), "wal": wal(lab), "restart": restart(lab), "backup": backup(lab)}
     blocks |= {"resharding": resharding(lab)} | failover.measure(lab)
     blocks["machine"] = machine(lab, main, [runs[CLOSE][name].reports[0] for name in rivals])
-    p50, p99, *_ = latencies(main)
-    blocks["headline-latency"] = f"At 10,000 puts/s, three nodes reply in {p50} ms (median), and 99% within {p99} ms."
+    p50, p99, p99_range, *_ = latencies(main)
+    blocks["headline-latency"] = (
+        f"At 10,000 puts/s, three nodes reply in {p50} ms (median), and 99% within {p99} ms. "
+        f"That is the median run; in single runs the p99 was {p99_range} ms."
+    )
     lab.say("done")
     return blocks
 

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Installs ringraft into an empty root file system, and runs the main job and a profile there, out of reach of the checkout:
-#   tools/tests/install.sh                  both ways
-#   tools/tests/install.sh cargo            with the command of README.md; it builds the last commit from scratch
+#   tools/tests/install.sh                  in every way
+#   tools/tests/install.sh clone            with the README's command for a clone; it builds the last commit from scratch
+#   tools/tests/install.sh cargo            the same with its command for a URL
 #   tools/tests/install.sh package [FILE]   from the Debian package, also upgraded and removed; tools/scripts/package.sh builds it
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
@@ -85,9 +86,24 @@ run_main_job() {
     echo "the main job ran without errors, and $whole% of a profile's stacks are whole"
 }
 
+readme_command() { # readme_command MARKER
+    sed -n "/<!-- $1-begin -->/,/<!-- $1-end -->/p" README.md | sed '/^<!--/d; /^```/d'
+}
+
+test_clone() {
+    local root=$work/from-clone command
+    command=$(readme_command ci-install-clone)
+    [ -n "$command" ] || fail 'README.md has no command between <!-- ci-install-clone-begin --> and <!-- ci-install-clone-end -->'
+    make_system "$root"
+    git -c safe.directory='*' clone --quiet . "$work/clone"
+    (cd "$work/clone" && env -u RUSTFLAGS -u MIMALLOC_DEFINES -u CARGO_TARGET_DIR CARGO_INSTALL_ROOT="$root/usr" bash -exc "$command")
+    run_main_job
+    echo 'cargo install from a clone: good'
+}
+
 test_cargo() {
     local root=$work/cargo url=file://$PWD command
-    command=$(sed -n '/<!-- ci-install-begin -->/,/<!-- ci-install-end -->/p' README.md | sed '/^<!--/d; /^```/d')
+    command=$(readme_command ci-install)
     [[ $command == *' URL '* ]] || fail 'README.md has no command with URL between <!-- ci-install-begin --> and <!-- ci-install-end -->'
     make_system "$root"
     # Outside the checkout and its build directory, so that only the command says how to build.
@@ -171,11 +187,13 @@ test_package() { # test_package [FILE]
 }
 
 case ${1:-} in
+clone) test_clone ;;
 cargo) test_cargo ;;
 package) test_package "${2:-}" ;;
 '')
     test_package
+    test_clone
     test_cargo
     ;;
-*) fail "the argument is cargo or package, not $1" ;;
+*) fail "the argument is clone, cargo or package, not $1" ;;
 esac

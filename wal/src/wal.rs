@@ -26,6 +26,7 @@ use crate::snapshots::files::SnapshotFiles;
 use crate::space::scrub::SegmentScrub;
 use crate::space::segments::Segments;
 use crate::write::buffers::Buffers;
+use crate::write::idle::IdleWatch;
 use crate::write::open_batch::{ClosedBatch, Durable, OpenBatch};
 
 /// What an append returns.
@@ -140,8 +141,7 @@ pub struct Wal<D: Disk> {
     /// The number of durability marks after the newest record. They are empty batches that declare the earlier ones
     /// durable.
     pub(crate) marks: u32,
-    /// The newest batch at the last tick, and for how many ticks it has been durable and the newest.
-    pub(crate) idle: (u64, u32),
+    pub(crate) idle: IdleWatch,
     /// The first fatal disk error. Once it is set the WAL is *poisoned*, and accepts nothing more.
     pub(crate) poison: Option<DiskError>,
     pub(crate) reach: ReachNotes,
@@ -199,7 +199,7 @@ impl<D: Disk> Wal<D> {
             waiting_bytes: 0,
             tickets: Tickets::default(),
             marks: 0,
-            idle: (0, 0),
+            idle: IdleWatch::default(),
             poison: None,
             refused: Vec::new(),
             repeats_refused: false,

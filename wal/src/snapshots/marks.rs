@@ -30,7 +30,7 @@ impl<D: Disk> Wal<D> {
         let open = self.open.as_mut().expect("space was made");
         open.push_snapshot_mark(group, &mark, false);
         let sequence = open.placement.sequence;
-        let durable = self.summary(group);
+        let durable = self.note_record(group);
         durable.snapshot = Some(mark.index);
         if mark.replaces_log {
             durable.entry = None;
@@ -54,7 +54,7 @@ impl<D: Disk> Wal<D> {
         let first = Beginning { held: true, term, index, is_first: true };
         let beginning = self.beginning(group).map_or(first, |known| Beginning { term, index, ..known });
         let accepted = self.push_beginning(group, beginning, true, disk)?; // flagged as carried, so it voids nothing
-        self.summary(group); // so that the group gets a `Durable` for this batch
+        self.note_record(group); // so that the group gets a `Durable` for this batch
         Ok(accepted)
     }
 
@@ -66,7 +66,7 @@ impl<D: Disk> Wal<D> {
     /// Full, or poisoned.
     pub fn append_beginning(&mut self, group: u32, beginning: Beginning, disk: &mut D) -> Result<Appended, WalError> {
         let accepted = self.push_beginning(group, beginning, false, disk)?;
-        let durable = self.summary(group);
+        let durable = self.note_record(group);
         durable.entry = None;
         durable.snapshot = None;
         self.void_log(group, 1);

@@ -31,17 +31,24 @@ use crate::{
 };
 
 impl RaftCore {
-    /// Called when this replica lacks the leader's entry `lacking`. Returns whether this reveals a new loss. If so, no
-    /// response is sent until [`Ready::votes_from`](crate::Ready::votes_from) is durable.
-    pub(crate) fn finds_loss(&mut self, lacking: Index) -> bool {
+    /// Records a loss and restricts this replica's votes, if it once acknowledged the leader's entry `lacking`, which
+    /// it does not hold. Returns whether it has recorded a new loss. If so, no response is sent until
+    /// [`Ready::votes_from`](crate::Ready::votes_from) is durable.
+    pub(crate) fn record_new_loss(&mut self, lacking: Index) -> bool {
         let RoleState::Follower(Follower { acknowledged, .. }) = self.role else { return false };
         let votes_from = EntryId { term: self.hard_state.current_term, index: acknowledged };
-        if lacking > acknowledged || votes_from <= self.votes_from {
+
+        // A loss counts only once. Afterwards the replica must answer again, or the leader would never resend.
+        let was_acknowledged = lacking <= acknowledged;
+        let is_recorded = votes_from <= self.votes_from;
+        if !was_acknowledged || is_recorded {
             return false;
         }
-        let loss = Loss { node: self.config.id, first: lacking, last: acknowledged };
+
         self.votes_from = votes_from;
         self.outbox.votes_from = Some(votes_from);
+
+        let loss = Loss { node: self.config.id, first: lacking, last: acknowledged };
         self.outbox.losses.push(loss);
         self.lost = Some(loss);
         true

@@ -82,7 +82,7 @@ pub(crate) fn delete_conflicting_entries(
     new_entries: &[EntryMeta],
 ) -> Option<Index> {
     if is_active(Mutant::LateAppendTruncates) && first_new > core.commit_index {
-        return core.make_space(first_new);
+        return core.truncate_log_from(first_new);
     }
     sound::delete_conflicting_entries(core, first_new, new_entries)
 }

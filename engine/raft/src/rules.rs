@@ -97,7 +97,7 @@ pub(crate) fn delete_conflicting_entries(
     first_new: Index,
     new_entries: &[EntryMeta],
 ) -> Option<Index> {
-    if new_entries.is_empty() { None } else { core.make_space(first_new) }
+    if new_entries.is_empty() { None } else { core.truncate_log_from(first_new) }
 }
 
 /// A follower acknowledges entries only when they are durable (Raft figure 2). The next `Ready` lists `append_response`

@@ -1,4 +1,28 @@
-//! The rounds of one system: each connects, preloads, measures and verifies, and all of them give its figures.
+//! Runs the rounds of one system under test, and sums them up in its report.
+//!
+//! # The problem
+//!
+//! A machine's speed drifts over minutes. So a run that compares ringraft with a *rival*, such as etcd, loads them in
+//! turns (`run.rs`). Each turn is a *round*, which has nothing to do with the commit rounds of the engine. A system
+//! keeps its data between its rounds, so each round must know what the earlier ones have written.
+//!
+//! # An example
+//!
+//! With `--repeat 3`, a warm-up of 2 s and a duration of 10 s, each system goes through these steps three times:
+//!
+//! ```text
+//!   connect -> preload -> | warm-up: 2 s | window: 10 s | drain | -> read back -> add to the totals
+//! ```
+//!
+//! The *preload* writes every key once, if the load needs existing keys. The *window* is the measured part, so the
+//! report covers 30 s. The *drain* waits for the last answers. With `--verify`, the keys are then *read back*, so that
+//! the checker of linearizability sees the last writes.
+//!
+//! # Invariants
+//!
+//! - Each round has its own connections, and no thread outlives its round.
+//! - A round inserts no key that an earlier round has inserted, and it continues the numbering of the values.
+//! - The server processes that are found by their ports are measured all together or not at all.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::IsTerminal as _;
@@ -24,7 +48,7 @@ use crate::load::samples::SAMPLES_MAX;
 use crate::load::share::Share;
 use crate::load::team::{CommonWindow, TeamLoad, Worker, on_threads};
 use crate::load::timeline::{INTERVALS_MAX, Timeline, placed_stalls};
-use crate::load::verification::{Verification, Verifier};
+use crate::load::verification::Verifier;
 use crate::load::workload::{Workload, WorkloadOptions};
 use crate::reporting::ended::Recording;
 use crate::reporting::error::BenchError;
@@ -52,10 +76,13 @@ const POOL_MS: u64 = 25;
 const POOL_MAX: usize = 512;
 /// The load starts this long after it is scheduled, so that all threads can start together.
 const LEAD_NS: u64 = 2_000_000;
+/// The timeline of a round may have at least this many intervals, however many rounds share [`INTERVALS_MAX`].
+const ROUND_INTERVALS_MIN: usize = 4;
 
 /// The functions that query a ringraft cluster's nodes during a run. A rival has neither.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Asking<'a> {
+    /// Polls the nodes for their events, timestamps and resource usage.
     pub(crate) news: Option<&'a WatchNodes<'a>>,
     /// Reads the nodes' counts of log flushes, at the start and at the end of the window.
     pub(crate) flushes: Option<&'a CountFlushes<'a>>,
@@ -66,26 +93,36 @@ pub(super) struct SystemRounds<'a> {
     pub(super) name: TargetName,
     args: &'a Arguments,
     endpoints: Vec<String>,
+
+    // How the servers are watched.
     /// Whether the caller named the server processes. Otherwise they are found by their listening ports.
     are_servers_given: bool,
-    asking: Asking<'a>,
-    /// The probe file on the system's disk, and the baseline from before the load.
-    pub(super) disk: Option<&'a (Scratch, BareReport)>,
+    /// Reads the resource usage of the server processes. It has none if the servers are remote.
     pub(super) sampler: Sampler,
     /// Why the resource usage of the server processes is not measured, if it is not.
     uncounted: Option<String>,
-    facts: TargetFacts,
-    warnings: Vec<String>,
-    caveats: BTreeSet<(u64, String)>,
-    pub(super) rounds: Vec<MeasuredRound>,
-    used: BTreeMap<u64, NodeUse>,
+    asking: Asking<'a>,
+    /// The probe file on the system's disk, and the baseline from before the load.
+    pub(super) disk: Option<&'a (Scratch, BareReport)>,
+
+    // What a round passes on to the next, in `carry_over`.
     /// The number of the first key that no round has written.
     pub(super) first_new_key: u64,
     /// The highest count of writes that any thread has reached. The next round numbers its values from there.
     writes: u64,
-    /// The failed writes of earlier rounds, which may still take effect.
+    /// The failed writes of earlier rounds. They may still take effect, so the checker must know them.
     failed_writes: Vec<KeyCall>,
+
+    // What the report is made of.
+    pub(super) rounds: Vec<MeasuredRound>,
     pub(super) recording: Recording,
+    /// What the system said about itself in the latest round.
+    facts: TargetFacts,
+    /// The resource usage that each node has reported, summed over all windows.
+    used: BTreeMap<u64, NodeUse>,
+    warnings: Vec<String>,
+    /// The nodes' warnings about their machines, each with its node id.
+    caveats: BTreeSet<(u64, String)>,
 }
 
 /// Sets a flag, also on a panic, so that a scope can join the thread that waits for it.
@@ -104,223 +141,294 @@ impl<'a> SystemRounds<'a> {
         cluster: &Cluster,
         asking: Asking<'a>,
     ) -> Result<Self, BenchError> {
-        let (run, is_ringraft) = (&args.run, name == TargetName::Ringraft);
-        let endpoints = listed(&match name {
-            TargetName::Ringraft if cluster.endpoints.is_empty() => args.endpoints.clone(),
-            TargetName::Ringraft => cluster.endpoints.clone(),
-            TargetName::Etcd => args.etcd.clone(),
-            TargetName::Redis => args.redis.iter().cloned().collect(),
-            TargetName::Valkey => args.valkey.iter().cloned().collect(),
-        });
+        let endpoints = endpoints_of(name, args, cluster);
         if endpoints.is_empty() {
             return Err(BenchError::NoEndpoints);
         }
-        let given = Some(cluster.servers.clone()).filter(|servers| is_ringraft && !servers.is_empty());
-        let mut recording = Recording::default();
-        recording.findings.workload = run.workload;
-        recording.findings.mix = run.blend().map(|blend| blend.description());
-        recording.findings.asked_ops_s = (!args.closed).then_some(args.rate);
-        recording.findings.value_bytes_max = run.value_size_max.unwrap_or(args.value_size) as usize;
-        (recording.findings.generator.processes, recording.findings.generator.threads) = (1, run.threads);
+
+        // `cluster` and `asking` describe ringraft, so they say nothing about a rival.
+        let is_ringraft = name == TargetName::Ringraft;
+        let asking = if is_ringraft { asking } else { Asking::default() };
+        let are_servers_given = is_ringraft && !cluster.servers.is_empty();
+        let sampler = if are_servers_given {
+            Sampler::new(&cluster.servers)
+        } else {
+            Sampler::new(&listening_processes(&addresses(&endpoints)))
+        };
+
         Ok(Self {
             name,
             args,
-            are_servers_given: given.is_some(),
-            sampler: Sampler::new(&given.unwrap_or_else(|| listening_processes(&addresses(&endpoints)))),
             endpoints,
-            asking: if is_ringraft { asking } else { Asking::default() },
-            disk: None,
+            are_servers_given,
+            sampler,
             uncounted: None,
-            facts: TargetFacts::default(),
-            warnings: Vec::new(),
-            caveats: BTreeSet::new(),
-            rounds: Vec::new(),
-            used: BTreeMap::new(),
+            asking,
+            disk: None,
             first_new_key: args.keys,
             writes: 0,
             failed_writes: Vec::new(),
-            recording,
+            rounds: Vec::new(),
+            recording: new_recording(args),
+            facts: TargetFacts::default(),
+            used: BTreeMap::new(),
+            warnings: Vec::new(),
+            caveats: BTreeSet::new(),
         })
     }
 
-    fn failed(&self, source: TargetError) -> BenchError {
-        BenchError::Target { system: self.name.name(), source }
-    }
-
-    /// Connects the threads of a round.
-    pub(super) fn connect(&self, round: u32, clock: MonotonicClock) -> Result<Vec<Worker>, BenchError> {
-        let (name, args, run, threads) = (self.name, self.args, &self.args.run, u64::from(self.args.run.threads));
-        let (endpoints, first_new_key, writes) = (&self.endpoints, self.first_new_key, self.writes);
-        let workers = on_threads((0..threads).map(|number| Share { number, threads }), |share| {
-            let connections = share.of(args.connections.into()).max(1) as usize;
-            // Threads with fewer connections than there are nodes must not all begin at the first one.
-            let mut endpoints = endpoints.clone();
-            let first = share.range(threads.max(args.connections.into())).start as usize % endpoints.len();
-            endpoints.rotate_left(first);
-            // Each round and each thread gets a seed of its own.
-            let seed = args.seed.wrapping_add(u64::from(round) << 32 | share.number << 48);
-            let options = WorkloadOptions { seed, ..args.workload() };
-            let workload = Workload::varied(options, run.variety(args, share, first_new_key, writes));
-            Ok(Worker { share, target: connect(name, args, &endpoints, connections, clock)?, workload })
-        });
-        workers.map_err(|source| self.failed(source))
-    }
-
-    /// Connects, preloads if that is needed, and runs warm-up, window and drain.
+    /// Runs one round, and adds it to the totals. It sets `begun` when the window begins, and ends early on `stop`.
     pub(super) fn round(
         &mut self,
         clock: MonotonicClock,
         begun: &AtomicBool,
         stop: &AtomicBool,
     ) -> Result<(), BenchError> {
-        let args = self.args;
         let mut workers = self.connect(self.rounds.len() as u32, clock)?;
-        if !self.are_servers_given
-            && let Err(reason) = check_all_found(self.sampler.servers().len(), workers[0].target.facts().nodes)
-        {
-            self.sampler = Sampler::new(&[]);
-            self.uncounted = Some(reason);
+
+        // Only a connection tells how many nodes there are, and so whether all their processes were found.
+        if !self.are_servers_given {
+            self.stop_sampling_if_partial(workers[0].target.facts().nodes);
         }
-        // Preload again in later rounds if deletes have removed keys, or if the checker expects the preloaded values.
-        if args.preloads() && (self.rounds.is_empty() || args.deletes || self.args.run.verify) {
+
+        if self.needs_preload() {
             self.preload(&mut workers, &clock, stop)?;
         }
-        // An interrupted preload has left keys with unknown values.
+
+        // An interrupted preload has left keys with unknown values, which the checker would take for violations.
         if self.args.run.verify && stop.load(Ordering::Relaxed) {
             return Ok(());
         }
-        let steal_threads = args.steal.map(|percent| StealThreads::start(percent, args.steal_seed)).transpose();
-        let steal_threads = steal_threads.map_err(BenchError::Steal)?;
-        let load = LoadSpec { samples_max: if args.keeps_samples { SAMPLES_MAX } else { 0 }, ..args.load() };
-        let team = self.schedule(&clock, load, stop);
+
+        // With `--steal`, threads take the cores away at times, as a hypervisor does. They run until they are dropped.
+        let steal_threads = match self.args.steal {
+            Some(percent) => Some(StealThreads::start(percent, self.args.steal_seed).map_err(BenchError::Steal)?),
+            None => None,
+        };
+        let team = self.schedule(&clock, stop);
         let measured = self.measure(&team, &mut workers, begun);
         drop(steal_threads);
-        let (round, collected) = measured.map_err(|source| self.failed(source))?;
-        if round.outcome.samples.len() >= SAMPLES_MAX {
-            self.warnings.push(format!("over_time and failover times cover only the first {SAMPLES_MAX} operations"));
-        }
-        self.facts = workers[0].target.facts();
-        self.facts.connections = workers.iter().map(|worker| worker.target.facts().connections).sum();
-        if let Some(sessions) = self.facts.settings.get_mut("sessions") {
-            *sessions = format!("on, {} per group", args.connections.max(self.args.run.threads));
-        }
-        self.first_new_key = workers.iter().map(|worker| worker.workload.first_new_key()).fold(0, u64::max);
-        self.writes = workers.iter().map(|worker| worker.workload.writes).fold(0, u64::max);
-        self.add(round, collected);
+        let (round, mut collected) = measured.map_err(|source| self.failed(source))?;
+
+        self.note_facts(&workers);
+        self.carry_over(&workers, std::mem::take(&mut collected.failed_writes));
+        self.add_to_totals(round, collected);
         Ok(())
+    }
+
+    fn failed(&self, source: TargetError) -> BenchError {
+        BenchError::Target { system: self.name.name(), source }
     }
 
     fn shows_progress(&self) -> bool {
         self.args.progress || std::io::stderr().is_terminal()
     }
 
-    /// An observer for the preload or the reads at the end. Only the first thread shows its progress.
-    fn observer(sampler: &Sampler, label: String, is_shown: bool, share: Share) -> RunObserver<'_> {
-        RunObserver::new(sampler, label, is_shown && share.number == 0)
+    // Before the load
+
+    /// Connects the load threads of a round. A [`Worker`] is what one of them owns.
+    pub(super) fn connect(&self, round: u32, clock: MonotonicClock) -> Result<Vec<Worker>, BenchError> {
+        let args = self.args;
+        let threads = u64::from(args.run.threads);
+        let shares = (0..threads).map(|number| Share { number, threads });
+
+        let workers = on_threads(shares, |share| {
+            // Each round and each thread gets a seed of its own.
+            let seed = args.seed.wrapping_add(u64::from(round) << 32 | share.number << 48);
+            let options = WorkloadOptions { seed, ..args.workload() };
+            let variety = args.run.variety(args, share, self.first_new_key, self.writes);
+            let workload = Workload::varied(options, variety);
+
+            // Threads with fewer connections than there are nodes must not all begin at the first one.
+            let first_connection = share.range(total_connections(args)).start as usize;
+            let mut endpoints = self.endpoints.clone();
+            endpoints.rotate_left(first_connection % self.endpoints.len());
+
+            let connections = share.of(args.connections.into()).max(1) as usize;
+            let target = connect_target(self.name, args, &endpoints, connections, clock)?;
+            Ok(Worker { share, target, workload })
+        });
+        workers.map_err(|source| self.failed(source))
     }
 
-    fn preload(&self, workers: &mut [Worker], clock: &MonotonicClock, stop: &AtomicBool) -> Result<(), BenchError> {
-        let load = BenchArgs { value_size: self.recording.findings.value_bytes_max as u32, ..self.args.bench.clone() }
-            .preload_load();
-        let (system, is_shown) = (self.name.name(), self.shows_progress());
-        let parts = on_threads(workers, |worker| {
-            let mut observer = Self::observer(&self.sampler, format!("{system} preload"), is_shown, worker.share);
-            worker.driver(clock, load).preload(&mut observer, stop)
-        });
-        let parts = parts.map_err(|source| self.failed(source))?;
-        let mut failures = parts.iter().flat_map(|part| &part.failures);
-        let written = parts.iter().map(|part| part.written).sum();
-        match failures.next() {
-            Some(first) => {
-                Err(BenchError::Preload { system, written, failures: 1 + failures.count(), first: first.name() })
-            }
-            None => Ok(()),
+    /// Stops measuring the server processes, unless one was found for each of the system's `nodes`.
+    fn stop_sampling_if_partial(&mut self, nodes: usize) {
+        if let Err(reason) = check_all_found(self.sampler.servers().len(), nodes) {
+            self.sampler = Sampler::new(&[]);
+            self.uncounted = Some(reason);
         }
     }
 
-    /// Decides when the load begins. If `--start-at` has passed, the warm-up is shortened.
-    fn schedule<'b>(&mut self, clock: &'b MonotonicClock, mut load: LoadSpec, stop: &'b AtomicBool) -> TeamLoad<'b> {
+    fn needs_preload(&self) -> bool {
+        let is_first_round = self.rounds.is_empty();
+
+        // Preload again in later rounds if deletes have removed keys, or if the checker expects the preloaded values.
+        let needs_fresh_keys = self.args.deletes || self.args.run.verify;
+        self.args.preloads() && (is_first_round || needs_fresh_keys)
+    }
+
+    /// Writes every key once. A single write that fails ends the run.
+    fn preload(&self, workers: &mut [Worker], clock: &MonotonicClock, stop: &AtomicBool) -> Result<(), BenchError> {
+        // The size of the values limits the writes in flight, so the largest size must count.
+        let value_size = self.recording.findings.value_bytes_max as u32;
+        let load = BenchArgs { value_size, ..self.args.bench.clone() }.preload_load();
+
+        let system = self.name.name();
+        let is_shown = self.shows_progress();
+        let parts = on_threads(workers, |worker| {
+            let mut observer = self.progress_observer("preload", is_shown, worker.share);
+            worker.driver(clock, load).preload(&mut observer, stop)
+        });
+        let parts = parts.map_err(|source| self.failed(source))?;
+
+        if let Some(first) = parts.iter().find_map(|part| part.failures.first()) {
+            let written = parts.iter().map(|part| part.written).sum();
+            let failures = parts.iter().map(|part| part.failures.len()).sum();
+            return Err(BenchError::Preload { system, written, failures, first: first.name() });
+        }
+        Ok(())
+    }
+
+    /// An observer for the preload or the read-back. Only the first thread shows its progress.
+    fn progress_observer(&self, step: &str, is_shown: bool, share: Share) -> RunObserver<'_> {
+        let label = format!("{} {step}", self.name.name());
+        RunObserver::new(&self.sampler, label, is_shown && share.number == 0)
+    }
+
+    /// Decides when the load begins.
+    fn schedule<'b>(&mut self, clock: &'b MonotonicClock, stop: &'b AtomicBool) -> TeamLoad<'b> {
+        let samples_max = if self.args.keeps_samples { SAMPLES_MAX } else { 0 };
+        let mut load = LoadSpec { samples_max, ..self.args.load() };
         let mut start_ns = clock.now() + LEAD_NS;
-        match self.args.run.start_at.map(|at| at.duration_since(SystemTime::now())) {
-            Some(Ok(early)) => start_ns += early.as_nanos() as u64,
-            Some(Err(late)) => {
-                load.warmup_ns = load.warmup_ns.saturating_sub(late.duration().as_nanos() as u64);
-                let late_s = late.duration().as_secs_f64();
-                self.warnings
-                    .push(format!("the generator was ready {late_s:.1} s after --start-at, and cut its warm-up"));
+
+        // `--start-at` gives several generators the same window. One that is late cuts its warm-up to reach it.
+        if let Some(start_at) = self.args.run.start_at {
+            match start_at.duration_since(SystemTime::now()) {
+                Ok(early) => start_ns += early.as_nanos() as u64,
+                Err(late) => {
+                    load.warmup_ns = load.warmup_ns.saturating_sub(late.duration().as_nanos() as u64);
+
+                    let late_s = late.duration().as_secs_f64();
+                    let text = format!("the generator was ready {late_s:.1} s after --start-at, and cut its warm-up");
+                    self.warnings.push(text);
+                }
             }
-            None => {}
         }
         TeamLoad { clock, load, start_ns, stop }
     }
 
-    fn collector(&self, team: &TeamLoad<'_>) -> Collector {
-        let window_start_ns = team.start_ns + team.load.warmup_ns;
-        let now_unix_ns = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |elapsed| elapsed.as_nanos() as u64);
-        let threads = self.args.run.threads as usize;
-        Collector {
-            clock: *team.clock,
-            window_start_ns,
-            timeline: Timeline::new(
-                (now_unix_ns + window_start_ns).saturating_sub(team.clock.now()),
-                team.load.window_ns,
-            ),
-            intervals_max: (INTERVALS_MAX / self.args.repeat.max(1) as usize).max(4),
-            tracer: self.asking.news.map(|_| Tracer::new(steps::clock_began_ns(team.clock))),
-            verifier: self
-                .args
-                .run
-                .verify
-                .then(|| Verifier::new(self.args.workload(), threads, window_start_ns, self.failed_writes.clone())),
-            label: self.shows_progress().then_some(self.name.name()),
-            // A load that its caller ends has the longest possible duration.
-            has_known_end: self.args.operations == u64::MAX && self.args.duration.as_secs_f64() < SECONDS_MAX,
-        }
-    }
+    // The load
 
-    /// Runs the load, along with the threads that collect results, poll the nodes and, if the servers are local, sample
-    /// the machine.
+    /// Runs the load and the read-back. Up to three threads work beside the load threads:
+    ///
+    /// | thread | what it does | when it ends |
+    /// |---|---|---|
+    /// | collector | keeps the books, so that this work adds to no latency | all senders of its queue are dropped |
+    /// | poller | passes the news of ringraft's nodes to the collector | `is_over` is set |
+    /// | watcher | samples the machine, if the servers are local | the sender `edge` is dropped |
+    ///
+    /// The scope waits for all three, so each of these must happen on every way out, also after an error.
     fn measure(
         &self,
         team: &TeamLoad<'_>,
         workers: &mut [Worker],
         begun: &AtomicBool,
     ) -> Result<(MeasuredRound, Collected), TargetError> {
-        let (collector, clock, is_over) = (self.collector(team), team.clock, &AtomicBool::new(false));
-        let (scratch, count_flushes) = (self.disk.map(|(scratch, _)| scratch), self.asking.flushes);
+        let collector = self.collector(team);
+        let clock = team.clock;
+        let is_over = &AtomicBool::new(false);
+
         thread::scope(|scope| {
-            let over = SetOnDrop(is_over);
+            let end_polling = SetOnDrop(is_over);
+
             let (sender, messages) = mpsc::sync_channel(QUEUED_MAX + 2 * workers.len());
             let collecting = scope.spawn(|| collector.run(messages));
-            if let Some((watch, sender)) = self.asking.news.zip(Some(sender.clone())) {
-                scope.spawn(move || watch(*clock, is_over, &|news| drop(sender.send(ToCollector::News(news)))));
+
+            if let Some(poll) = self.asking.news {
+                let sender = sender.clone();
+                scope.spawn(move || poll(*clock, is_over, &|news| drop(sender.send(ToCollector::News(news)))));
             }
+
+            // An *edge* is the beginning or the end of the window. At each, the observer samples the servers and
+            // notifies the watcher.
             let (edge, edges) = mpsc::channel();
-            let (is_local, sampler) = (!self.sampler.servers().is_empty(), &self.sampler);
-            let watching = is_local
-                .then(|| scope.spawn(move || machine::watch_beside(sampler, clock, scratch, count_flushes, &edges)));
             let mut observer = RunObserver::new(&self.sampler, String::new(), false);
-            (observer.begun, observer.edge) = (Some(begun), Some(edge));
-            let journal = |thread| Journal::new(sender.clone(), thread, self.args.run.verify);
-            let mut journals: Vec<Journal> = (0..workers.len()).map(journal).collect();
+            observer.begun = Some(begun);
+            observer.edge = Some(edge);
+
+            let are_servers_local = !self.sampler.servers().is_empty();
+            let watching = if are_servers_local {
+                let scratch = self.disk.map(|(scratch, _)| scratch);
+                let flushes = self.asking.flushes;
+                Some(scope.spawn(move || machine::watch_beside(&self.sampler, clock, scratch, flushes, &edges)))
+            } else {
+                None
+            };
+
+            // A *journal* is a load thread's sender to the collector.
+            let new_journal = |thread| Journal::new(sender.clone(), thread, self.args.run.verify);
+            let mut journals: Vec<Journal> = (0..workers.len()).map(new_journal).collect();
             let common = Mutex::new(CommonWindow { observer, collector: sender, running: workers.len(), completed: 0 });
             let (outcome, busiest) = team.run(workers, &mut journals, &common)?;
-            let (before, after) = {
-                let CommonWindow { observer, .. } = { common }.into_inner().unwrap_or_else(PoisonError::into_inner);
-                (observer.before, observer.after)
-            };
-            drop(over);
+
+            // The read-back is not measured, so the watcher and the poller end before it.
+            let CommonWindow { observer, collector: sender, .. } =
+                common.into_inner().unwrap_or_else(PoisonError::into_inner);
+            drop(sender);
+            drop(observer.edge);
+            drop(end_polling);
+
+            // This consumes the journals. If one of them lived on, the join below would wait for ever.
             let unread_keys = self.read_back(workers, journals, clock)?;
+
             let mut collected = collecting.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic));
-            collected.verification = collected.verification.map(|found| Verification { unread_keys, ..found });
             collected.busiest = busiest;
+            if let Some(verification) = &mut collected.verification {
+                verification.unread_keys = unread_keys;
+            }
+
+            // The watcher has also sampled the warm-up and the drain.
             let watched = watching.and_then(|watching| watching.join().ok());
             let watched = watched.map(|seen| seen.within(outcome.window_start_ns, outcome.window_ns));
+
+            let RunObserver { before, after, .. } = observer;
             Ok((MeasuredRound { outcome, before, after, watched, traced: Vec::new() }, collected))
         })
     }
 
-    /// Reads every key for the checker. Returns how many it could not read.
+    /// Prepares the collector for the load that `team` describes.
+    fn collector(&self, team: &TeamLoad<'_>) -> Collector {
+        let args = self.args;
+        let window_start_ns = team.start_ns + team.load.warmup_ns;
+
+        // The run's clock means nothing outside this process, so the timeline gets its start by the wall clock.
+        let now_unix_ns = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |elapsed| elapsed.as_nanos() as u64);
+        let window_start_unix_ns = (now_unix_ns + window_start_ns).saturating_sub(team.clock.now());
+
+        // The tracer splits the latency of writes into steps, by timestamps that come with the nodes' news.
+        let tracer = self.asking.news.map(|_| Tracer::new(steps::clock_began_ns(team.clock)));
+
+        let threads = args.run.threads as usize;
+        let new_verifier = || Verifier::new(args.workload(), threads, window_start_ns, self.failed_writes.clone());
+        let verifier = args.run.verify.then(new_verifier);
+
+        // A load that its caller ends has the longest possible duration.
+        let is_ended_by_caller = args.duration.as_secs_f64() >= SECONDS_MAX;
+        let is_ended_by_count = args.operations != u64::MAX;
+
+        Collector {
+            clock: *team.clock,
+            window_start_ns,
+            timeline: Timeline::new(window_start_unix_ns, team.load.window_ns),
+            intervals_max: (INTERVALS_MAX / args.repeat.max(1) as usize).max(ROUND_INTERVALS_MIN),
+            tracer,
+            verifier,
+            label: self.shows_progress().then_some(self.name.name()),
+            has_known_end: !is_ended_by_caller && !is_ended_by_count,
+        }
+    }
+
+    /// With `--verify`, reads every key for the checker. Returns how many it could not read.
     fn read_back(
         &self,
         workers: &mut [Worker],
@@ -330,19 +438,53 @@ impl<'a> SystemRounds<'a> {
         if !self.args.run.verify {
             return Ok(0);
         }
-        let (load, system, is_shown) = (self.args.preload_load(), self.name.name(), self.shows_progress());
-        let unread = on_threads(workers.iter_mut().zip(journals), |(worker, mut journal)| {
-            let mut observer = Self::observer(&self.sampler, format!("{system} read back"), is_shown, worker.share);
+
+        let load = self.args.preload_load();
+        let is_shown = self.shows_progress();
+        let unread_by_thread = on_threads(workers.iter_mut().zip(journals), |(worker, mut journal)| {
+            let mut observer = self.progress_observer("read back", is_shown, worker.share);
             let keys = worker.workload.written_keys().count() as u64;
-            worker.driver(clock, load).read_back(&mut observer, &mut journal).map(|read| keys - read.written)
+
+            // The result has the type of a preload's, so `written` counts the keys that were read.
+            let result = worker.driver(clock, load).read_back(&mut observer, &mut journal);
+            result.map(|read| keys - read.written)
         });
+
+        // Clear the line of progress first, so that an error begins on a clean line too.
         if is_shown {
             progress::clear_line();
         }
-        Ok(unread?.into_iter().sum())
+        Ok(unread_by_thread?.into_iter().sum())
     }
 
-    fn add(&mut self, round: MeasuredRound, mut collected: Collected) {
+    // After the load
+
+    /// Keeps what the system says about itself. Each thread knows only its own connections and sessions, so those two
+    /// figures are corrected to cover all threads.
+    fn note_facts(&mut self, workers: &[Worker]) {
+        self.facts = workers[0].target.facts();
+        self.facts.connections = workers.iter().map(|worker| worker.target.facts().connections).sum();
+        if let Some(sessions) = self.facts.settings.get_mut("sessions") {
+            *sessions = format!("on, {} per group", total_connections(self.args));
+        }
+    }
+
+    /// Keeps what the next round must know about the writes of this one.
+    fn carry_over(&mut self, workers: &[Worker], failed_writes: Vec<KeyCall>) {
+        // The threads advance at different speeds, so the next round starts beyond the fastest.
+        self.first_new_key = workers.iter().map(|worker| worker.workload.first_new_key()).max().unwrap_or(0);
+        self.writes = workers.iter().map(|worker| worker.workload.writes).max().unwrap_or(0);
+
+        // The checker has inherited the earlier failed writes, so its list includes them.
+        self.failed_writes = failed_writes;
+    }
+
+    /// Adds a round to the totals of all rounds.
+    fn add_to_totals(&mut self, round: MeasuredRound, mut collected: Collected) {
+        if round.outcome.samples.len() >= SAMPLES_MAX {
+            self.warnings.push(format!("over_time and failover times cover only the first {SAMPLES_MAX} operations"));
+        }
+
         let Recording { total, findings, windows, steps } = &mut self.recording;
         total.merge(&round.outcome.recorder);
         steps.merge(&collected.steps);
@@ -350,21 +492,31 @@ impl<'a> SystemRounds<'a> {
         if let Some(verification) = &collected.verification {
             findings.verification.get_or_insert_default().merge(verification);
         }
-        let of_machine = round.watched.iter().flat_map(|watched| watched.events(round.outcome.window_start_ns));
-        let earlier_s = windows.iter().map(|window| window.window_ns).sum::<u64>() as f64 / 1e9;
-        collected.events.listed.extend(of_machine);
-        findings.events.add(collected.events, earlier_s);
+
+        // The report has one time axis, on which each window follows the previous one without a gap.
+        let earlier_windows_s = windows.iter().map(|window| window.window_ns).sum::<u64>() as f64 / 1e9;
+        if let Some(watched) = &round.watched {
+            collected.events.listed.extend(watched.events(round.outcome.window_start_ns));
+        }
+        findings.events.add(collected.events, earlier_windows_s);
+
+        // The window may have ended earlier than planned.
+        collected.timeline.window_ns = round.outcome.window_ns;
+        windows.push(collected.timeline);
+
+        // Events near a stall are the last to be dropped, so the list is cut only when this window's stalls are known.
+        findings.events.keep(EVENTS_MAX, &placed_stalls(windows).spans());
+
         self.caveats.extend(collected.caveats);
         for (node, more) in collected.used {
             let sums = self.used.entry(node).or_insert([Some(0.0); 2]);
-            *sums = std::array::from_fn(|index| Some(sums[index]? + more[index]?));
+            *sums = add_usage(*sums, more);
         }
-        collected.timeline.window_ns = round.outcome.window_ns;
-        windows.push(collected.timeline);
-        findings.events.keep(EVENTS_MAX, &placed_stalls(windows).spans());
-        self.failed_writes = collected.failed_writes;
+
         self.rounds.push(round);
     }
+
+    // The report
 
     /// The figures of all rounds. Completes the findings too.
     pub(super) fn report(&mut self) -> SystemReport {
@@ -372,22 +524,13 @@ impl<'a> SystemRounds<'a> {
         let total = &self.recording.total;
         let mut report = report::of_system(self.name, self.args, self.facts.clone(), deployment, &self.rounds, total);
         report.steps = self.recording.steps.report();
+
+        // The costs come before the warnings, one of which says which costs are still missing.
         if !self.are_servers_given {
             self.take_costs_from_nodes(&mut report);
         }
-        let what = if report.server_cpu_us_per_op.is_some() { "memory and writes" } else { "CPU, memory and writes" };
-        report
-            .warnings
-            .extend(self.uncounted.iter().map(|why| format!("{what} of the servers are not counted: {why}")));
-        report.warnings.extend(self.warnings.iter().cloned());
-        report.warnings.extend(ringraft_net::internal::caveat_lines(
-            self.caveats.iter().map(|(node, text)| (*node, text.as_str())),
-        ));
-        if report.protocol == "http" && report.errors_by_kind.contains_key("not_leader") {
-            report
-                .warnings
-                .push("followers redirect writes, which counts as an error: set http_proxy on the nodes".to_owned());
-        }
+        self.add_warnings(&mut report);
+
         self.recording.conclude(&mut report, self.args.steal);
         report
     }
@@ -395,51 +538,132 @@ impl<'a> SystemRounds<'a> {
     /// Fills in CPU time and flushes from the nodes' own reports. A total CPU time measured from their processes is
     /// kept.
     fn take_costs_from_nodes(&self, report: &mut SystemReport) {
-        let answers: u64 = self.rounds.iter().filter_map(|round| Some(round.after.as_ref()?.completed)).sum();
+        if self.used.is_empty() {
+            return;
+        }
+
+        // A total needs the CPU time of every node. Incomplete reports do not replace what the processes have shown.
+        let have_all_reported = self.used.len() >= report.nodes;
+        let total_cpu_us: Option<f64> =
+            if have_all_reported { self.used.values().map(|[cpu_us, _]| *cpu_us).sum() } else { None };
+        if total_cpu_us.is_none() && report.per_node.is_some() {
+            return;
+        }
+
+        let window_ends = self.rounds.iter().filter_map(|round| round.after.as_ref());
+        let answers: u64 = window_ends.map(|sample| sample.completed).sum();
         let per_op = |total: Option<f64>| total.filter(|_| answers > 0).map(|total| rounded(total / answers as f64));
-        let cpu_us =
-            self.used.values().map(|used| used[0]).sum::<Option<f64>>().filter(|_| self.used.len() >= report.nodes);
-        if !self.used.is_empty() && (cpu_us.is_some() || report.per_node.is_none()) {
-            let nodes = self.used.iter().map(|(node, used)| NodeReport {
-                node: *node,
-                cpu_us_per_op: per_op(used[0]),
-                log_flushes_per_op: per_op(used[1]),
-            });
-            report.per_node = Some(nodes.collect());
-            report.server_cpu_us_per_op = report.server_cpu_us_per_op.or(per_op(cpu_us));
-            if let [only] = report.rounds.as_mut_slice() {
-                only.server_cpu_us_per_op = report.server_cpu_us_per_op;
-            }
+
+        let nodes = self.used.iter().map(|(&node, &[cpu_us, flushes])| NodeReport {
+            node,
+            cpu_us_per_op: per_op(cpu_us),
+            log_flushes_per_op: per_op(flushes),
+        });
+        report.per_node = Some(nodes.collect());
+        report.server_cpu_us_per_op = report.server_cpu_us_per_op.or(per_op(total_cpu_us));
+
+        // The nodes' usage is summed over all rounds, so it is the figure of a round only if there is just one.
+        if let [only] = report.rounds.as_mut_slice() {
+            only.server_cpu_us_per_op = report.server_cpu_us_per_op;
+        }
+    }
+
+    fn add_warnings(&self, report: &mut SystemReport) {
+        if let Some(why) = &self.uncounted {
+            let has_cpu = report.server_cpu_us_per_op.is_some();
+            let what = if has_cpu { "memory and writes" } else { "CPU, memory and writes" };
+            report.warnings.push(format!("{what} of the servers are not counted: {why}"));
+        }
+
+        report.warnings.extend(self.warnings.iter().cloned());
+
+        let caveats = self.caveats.iter().map(|(node, text)| (*node, text.as_str()));
+        report.warnings.extend(ringraft_net::internal::caveat_lines(caveats));
+
+        if report.protocol == "http" && report.errors_by_kind.contains_key("not_leader") {
+            let advice = "followers redirect writes, which counts as an error: set http_proxy on the nodes";
+            report.warnings.push(advice.to_owned());
         }
     }
 }
 
-/// Checks that one process was found per node, since partial figures would mislead. Zero means remote servers.
+/// The addresses or URLs of a system. For ringraft, those of the caller's cluster take precedence over the flag.
+fn endpoints_of(name: TargetName, args: &Arguments, cluster: &Cluster) -> Vec<String> {
+    let comma_separated = match name {
+        TargetName::Ringraft if cluster.endpoints.is_empty() => args.endpoints.as_slice(),
+        TargetName::Ringraft => cluster.endpoints.as_slice(),
+        TargetName::Etcd => args.etcd.as_slice(),
+        TargetName::Redis => args.redis.as_slice(),
+        TargetName::Valkey => args.valkey.as_slice(),
+    };
+    listed(comma_separated)
+}
+
+/// A recording without rounds, whose findings describe the load that the arguments ask for.
+fn new_recording(args: &Arguments) -> Recording {
+    let mut recording = Recording::default();
+
+    let findings = &mut recording.findings;
+    findings.workload = args.run.workload;
+    findings.mix = args.run.blend().map(|blend| blend.description());
+    findings.asked_ops_s = (!args.closed).then_some(args.rate);
+    findings.value_bytes_max = args.run.value_size_max.unwrap_or(args.value_size) as usize;
+    findings.generator.processes = 1;
+    findings.generator.threads = args.run.threads;
+
+    recording
+}
+
+/// The connections of all load threads together, unless they use a pool. Each thread has at least one, even if
+/// `--connections` is lower.
+fn total_connections(args: &Arguments) -> u64 {
+    args.connections.max(args.run.threads).into()
+}
+
+/// Adds a node's usage in one round to its sums. A figure that is missing in any round stays missing.
+fn add_usage(sums: NodeUse, more: NodeUse) -> NodeUse {
+    std::array::from_fn(|index| Some(sums[index]? + more[index]?))
+}
+
+/// Checks that one process was found per node, since partial figures would mislead.
 fn check_all_found(found: usize, nodes: usize) -> Result<(), String> {
-    match nodes {
-        _ if found == 0 || found == nodes => Ok(()),
-        0 => Err("the system does not say how many nodes it has".to_owned()),
-        _ => Err(format!(
-            "{found} local processes listen at the addresses given, of {nodes} nodes; an address is missing, or a node is down"
-        )),
+    let are_servers_remote = found == 0;
+    if are_servers_remote || found == nodes {
+        return Ok(());
     }
+
+    if nodes == 0 {
+        return Err("the system does not say how many nodes it has".to_owned());
+    }
+    Err(format!(
+        "{found} local processes listen at the addresses given, of {nodes} nodes; an address is missing, or a node is \
+         down"
+    ))
 }
 
 /// Resolves addresses or URLs, skipping those that fail.
 fn addresses(endpoints: &[String]) -> Vec<SocketAddr> {
-    let plain = endpoints.iter().map(|endpoint| endpoint.rsplit_once("://").map_or(endpoint.as_str(), |(_, a)| a));
-    plain.filter_map(|address| crate::targets::socket::resolve(address.trim_end_matches('/')).ok()).collect()
+    let mut resolved = Vec::new();
+    for endpoint in endpoints {
+        let without_scheme = endpoint.rsplit_once("://").map_or(endpoint.as_str(), |(_, rest)| rest);
+        if let Ok(address) = crate::targets::socket::resolve(without_scheme.trim_end_matches('/')) {
+            resolved.push(address);
+        }
+    }
+    resolved
 }
 
-/// Connects to a system in the protocol that the flags name.
-fn connect(
+/// Connects one load thread to a system. A rival has one protocol; for ringraft, `--protocol` chooses it.
+fn connect_target(
     name: TargetName,
     args: &Arguments,
     endpoints: &[String],
     connections: usize,
     clock: MonotonicClock,
 ) -> Result<Box<dyn LoadTarget + Send>, TargetError> {
-    let (consistency, timeout) = (args.read_consistency, args.timeout);
+    let consistency = args.read_consistency;
+    let timeout = args.timeout;
+
     Ok(match (name, args.protocol) {
         (TargetName::Etcd, _) => Box::new(EtcdTarget::connect(EtcdApi, endpoints, connections, timeout, clock)?),
         (TargetName::Redis | TargetName::Valkey, _) => {
@@ -449,24 +673,38 @@ fn connect(
             }
             Box::new(target)
         }
-        (_, Protocol::Native) => {
+
+        (TargetName::Ringraft, Protocol::Native) => {
             Box::new(RingraftTarget::connect(endpoints, connections, consistency, timeout, &args.tls, clock)?)
         }
-        (_, Protocol::Http) if args.may_pool => {
-            let of_thread = |count: usize| count / args.run.threads as usize;
-            let expected = if args.closed { args.clients.into() } else { args.rate.saturating_mul(POOL_MS) / 1_000 };
-            let first = of_thread(POOL_MAX.min(expected as usize)).max(endpoints.len());
-            let target = RingraftHttpTarget::connect(endpoints, first, consistency, clock)?;
-            Box::new(target.into_pool(of_thread(POOL_MAX)).with_timeout(timeout))
+        (TargetName::Ringraft, Protocol::Http) if args.may_pool => Box::new(connect_http_pool(args, endpoints, clock)?),
+        (TargetName::Ringraft, Protocol::Http) => {
+            Box::new(RingraftHttpTarget::connect(endpoints, connections, consistency, clock)?)
         }
-        (_, Protocol::Http) => Box::new(RingraftHttpTarget::connect(endpoints, connections, consistency, clock)?),
-        (_, Protocol::Grpc) => {
+        (TargetName::Ringraft, Protocol::Grpc) => {
             Box::new(RingraftGrpcTarget::connect(RingraftApi { consistency }, endpoints, connections, timeout, clock)?)
         }
-        (_, Protocol::Redis) => {
+        (TargetName::Ringraft, Protocol::Redis) => {
             Box::new(RedisTarget::connect_to_leader(endpoints, connections, clock)?.with_timeout(timeout))
         }
     })
+}
+
+/// Opens one thread's pool of HTTP connections, which grows on demand up to the thread's share of [`POOL_MAX`].
+fn connect_http_pool(
+    args: &Arguments,
+    endpoints: &[String],
+    clock: MonotonicClock,
+) -> Result<impl LoadTarget + Send + use<>, TargetError> {
+    let threads = args.run.threads as usize;
+
+    // A closed loop has one request in flight for each client. An open loop keeps sending during a stall.
+    let expected_in_flight = if args.closed { args.clients.into() } else { args.rate.saturating_mul(POOL_MS) / 1_000 };
+    let of_all_threads = POOL_MAX.min(expected_in_flight as usize);
+    let initial_connections = (of_all_threads / threads).max(endpoints.len());
+
+    let target = RingraftHttpTarget::connect(endpoints, initial_connections, args.read_consistency, clock)?;
+    Ok(target.into_pool(POOL_MAX / threads).with_timeout(args.timeout))
 }
 
 #[cfg(test)]

@@ -1,10 +1,39 @@
-//! Admits a client's request to its group: validation, routing and bounds.
+//! Decides whether a client's request may enter its group, and queues it there.
 //!
-//! Data path 2/9 and 3/9.
-//! Invariants: a request that exceeds a bound changes nothing: it is refused, or waits (`waiting.rs`).
-//! All keys of a request belong to one group.
-//! A request for a group of another shard gets `Moved` with the address to use.
-//! Values are not inspected.
+//! Steps 2 and 3 of a write: routing and admission.
+//!
+//! # The problem
+//!
+//! Every replica must apply a committed entry, whoever has sent its requests and however much memory they need.
+//! So a bad request must be stopped before it reaches the log. And clients can send faster than a group commits, so the
+//! queues need a bound. `Admission` makes these checks in one place, for the requests of all protocols.
+//!
+//! # An example
+//!
+//! A cluster has 6 groups, and each node has 2 shards. A client puts the key `foo`, which hashes to slot 12,182. That
+//! slot belongs to group 4, which lives on shard 0. The put passes these checks, in this order:
+//!
+//! | check | the put passes if | otherwise |
+//! |---|---|---|
+//! | form | it is well formed and within the limits, and its key is not reserved | `BadRequest` |
+//! | user | its user may write `foo`, and is within the rate limits | it is denied, or waits |
+//! | route | it has reached shard 0, and that shard has a replica of group 4 | `Moved`, or `NotLeader` |
+//! | role | the node is not stopping, and the replica leads | `NotLeader`, or `Unavailable` |
+//! | order | no earlier request or script must go first | it waits |
+//! | load | fewer than `proposals_max` requests are open in group 4, and the buffers have room | it waits |
+//! | capacity | the voters have memory and disk space for it | it waits, or `Unavailable` |
+//!
+//! The put then joins the queue of group 4 (`group/writes.rs`). Its bytes stay in the receive buffer.
+//!
+//! This file only says what a request could wait for. The caller (`waiting.rs`) decides whether it does wait, or is
+//! refused with `Overloaded`. Each further try passes through the checks from the top.
+//!
+//! # Invariants
+//!
+//! - A request that exceeds a bound changes no data: it is refused whole, or waits.
+//! - All keys of a request belong to one group.
+//! - A request for a group of another shard gets `Moved` with the address to use.
+//! - Values are not inspected.
 
 use std::rc::Rc;
 
@@ -36,420 +65,39 @@ use crate::shard::rules;
 use crate::shard::settings::ShardSettings;
 use crate::state_machine::RESERVED;
 
-/// The admission state of a request, which is kept from one attempt to the next.
-pub(super) struct Attempt {
-    /// With [`Path::Log`], even a read goes into an entry, so that it is answered after the preceding writes.
-    pub(super) path: Path,
-    pub(super) arrived_us: u64,
-    /// The number of scripts that had entered their lanes before the first try.
-    pub(super) scripts_before: u64,
-    /// The request already counts against its user's rate limit.
-    pub(super) is_charged: bool,
-    /// The request replaces one that was admitted before.
-    pub(super) is_repeated: bool,
-}
-
-/// The parts of a shard that are needed to admit requests to their groups.
-pub(in crate::shard) struct Admission<'a, D: Disk> {
-    pub(super) settings: &'a ShardSettings,
-    pub(super) groups: &'a mut Groups,
-    pub(super) io: &'a mut Io<D>,
-    pub(super) ticks: u64,
-    pub(super) buffers: &'a mut RequestBuffers,
-    pub(super) lanes: &'a mut Lanes,
-    /// The number of writes admitted since this `Admission` was created.
-    pub(super) admitted_writes: usize,
-    stopping: bool,
-    leaders: &'a Leaders,
-    /// Whether access control is enforced.
-    is_enforced: bool,
-}
-
-impl<'a, D: Disk> Admission<'a, D> {
-    #[inline]
-    pub(in crate::shard) fn new(
-        shard: ShardPort<'a, D>,
-        buffers: &'a mut RequestBuffers,
-        lanes: &'a mut Lanes,
-        control: &'a Control,
-    ) -> Self {
-        let ShardPort { settings, groups, io, ticks, stopping } = shard;
-        let (leaders, is_enforced) = (&control.leaders, control.users.access.is_enforced());
-        Self { settings, groups, io, ticks, buffers, lanes, admitted_writes: 0, stopping, leaders, is_enforced }
-    }
-
-    /// The state of a request that arrives now.
-    #[inline]
-    pub(super) fn first_attempt(&self) -> Attempt {
-        Attempt {
-            path: Path::Direct,
-            arrived_us: self.io.rounds.unread_since_us(self.io.now_us),
-            scripts_before: self.lanes.entered(),
-            is_charged: false,
-            is_repeated: false,
-        }
-    }
-
-    /// Answers a request that is not admitted and does not wait.
-    pub(super) fn refuse(&mut self, requester: Requester, request: &[u8], refusal: NotAdmitted) {
-        let NotAdmitted { reason, outcome, .. } = refusal;
-        let position = Position { group: 0, index: 0, position: u32::MAX };
-        self.io.counters.overloaded += u64::from(matches!(reason, Some(Rejection::Overloaded)));
-        self.note_rejected(request, reason);
-        if matches!(reason, Some(Rejection::Limited)) && !self.io.clients.speaks_redis(requester.connection) {
-            self.io.refuse_at_next_tick(requester, position, outcome);
-        } else {
-            self.io.refuse(requester, position, outcome);
-        }
-    }
-
-    /// Queues a request in its group, if it is valid, authorized and at the right replica, need not wait for an earlier
-    /// request, and fits within the limits.
-    pub(super) fn admit(
-        &mut self,
-        requester: Requester,
-        buffer: &Rc<ReceiveBuffer>,
-        parsed: &Frame<'_>,
-        attempt: &mut Attempt,
-        lines: &Lines,
-    ) -> Result<(), NotAdmitted> {
-        let connection = requester.connection;
-        let (request, class, group) = self.validate(parsed, attempt.path)?;
-        self.allow(connection, request, parsed.total_bytes, attempt)?; // before revealing anything about groups
-        let is_write = class == RequestClass::Write;
-        let is_behind = is_write && lines.has_native(connection, group)
-            || connection != ConnectionId::SCRIPTS && self.follows_script(request, is_write, attempt.scripts_before);
-        let Some(replica) = self.groups.get_mut(group) else { return Err(self.elsewhere(group).into()) };
-        if self.stopping {
-            return Err(stopping_outcome(self.settings, replica, self.io.clients.speaks_redis(connection)).into());
-        }
-        check_role(replica, request, class, self.settings, self.io)?;
-        if is_behind {
-            return Err(Wait::Order(group).into());
-        }
-        if class == RequestClass::Read && is_new_leader(replica) && self.io.clients.speaks_redis(connection) {
-            return Err(Wait::Leader.into());
-        }
-        let is_command = is_write && request.has_commands();
-        let is_crowded = is_write
-            && (self.buffers.held_bytes() > self.io.capacity.buffer_bytes_max()
-                || lines.has(Wait::Load(group, Lack::Buffers)));
-        if !attempt.is_repeated {
-            check_load(replica, is_command, is_crowded, lines, self.settings)?;
-        }
-        self.io.metrics.waiting.observe(replica.waiting() as u64 + 1);
-        match class {
-            RequestClass::Read => {
-                self.io.rounds.note(RoundEvent::Read, self.io.now_us);
-                match attempt.path {
-                    Path::Early => replica.read_server(self.io).take_early(parsed.head, requester),
-                    _ => replica.read_server(self.io).take(request, parsed.head, requester),
-                }
-            }
-            RequestClass::OpenSession => {
-                let random = self.settings.security.random;
-                replica.writes.push(open_session(group, random.map_or(0, |random| random()), requester, self.io));
-            }
-            RequestClass::Write => {
-                if !self.io.capacity.has_credit(backlog_bytes(replica)) {
-                    check_capacity(request, requester, replica, self.settings, self.io)?;
-                }
-                let start = parsed.head.as_ptr().addr() - buffer.filled().as_ptr().addr();
-                let proposal =
-                    Proposal::new(Rc::clone(buffer), start, parsed.head.len(), requester, attempt.arrived_us);
-                self.admitted_writes += 1;
-                self.io.capacity.note_admitted(parsed.head.len() as u64 + queue(proposal, is_command, replica));
-            }
-        }
-        Ok(())
-    }
-
-    /// Whether a request must wait for a script that *guards* its slot (`lanes.rs`). Only the first `scripts_before`
-    /// scripts count, because they arrived before the request.
-    #[inline]
-    fn follows_script(&self, request: &ArchivedRequest, is_write: bool, scripts_before: u64) -> bool {
-        if self.lanes.is_empty() || !is_write && request.consistency.to_native() == Consistency::Stale {
-            return false;
-        }
-        request.operations().any(|operation| match operation {
-            OperationRef::Command { group: Some(_), .. } => is_write && self.lanes.guards_any(scripts_before),
-            _ => operation.keys().any(|key| self.lanes.guards(slots::slot(key), scripts_before)),
-        })
-    }
-
-    /// Validates a request against the limits, and returns it with its class and its group.
-    #[inline]
-    fn validate<'b>(
-        &self,
-        parsed: &Frame<'b>,
-        path: Path,
-    ) -> Result<(&'b ArchivedRequest, RequestClass, GroupId), NotAdmitted> {
-        let request = wire::view_request(parsed.head).map_err(bad_request)?;
-        let limits = self.settings.limits.client();
-        let class = wire::validate_request(request, &limits).map_err(bad_request)?;
-        let (bytes, bytes_max) = (parsed.total_bytes, limits.frame_bytes_max);
-        if bytes > bytes_max {
-            let message = format!("the request has {bytes} bytes, at most {bytes_max} are allowed: split it");
-            return Err(bad_request(message).into());
-        }
-        let group = GroupId(wire::group_of_request(request, self.settings.groups).map_err(bad_request)?);
-        if request.operations().any(|operation| is_reserved(&operation)) {
-            return Err(Outcome::BadRequest { message: String::from(RESERVED_MESSAGE) }.into());
-        }
-        let is_logged = path == Path::Log && class == RequestClass::Read;
-        Ok((request, if is_logged { RequestClass::Write } else { class }, group))
-    }
-
-    /// Checks the permissions, rate limits and session of the connection's user. There is no later check: the log holds only
-    /// authorized requests.
-    #[inline]
-    fn allow(
-        &mut self,
-        connection: ConnectionId,
-        request: &ArchivedRequest,
-        bytes: usize,
-        attempt: &mut Attempt,
-    ) -> Result<(), NotAdmitted> {
-        let now_us = self.io.now_us;
-        let denied = self.io.clients.check(connection, request.operations());
-        if let Err(outcome) = denied {
-            if let Outcome::BadRequest { message } = &outcome {
-                self.io.clients.note_denied(connection, "request", message, now_us);
-            }
-            return Err(NotAdmitted { reason: Some(Rejection::Denied), outcome, wait: None });
-        }
-        if !attempt.is_charged {
-            let taken = self.io.clients.take(connection, request.operations().len(), bytes, now_us);
-            taken.map_err(|wait_us| NotAdmitted {
-                reason: Some(Rejection::Limited),
-                outcome: Outcome::Overloaded { retry_after_us: wait_us },
-                wait: Some(Wait::RateLimit),
-            })?;
-            attempt.is_charged = true;
-        }
-        if self.is_enforced && can_be_guessed(request.client.to_native()) {
-            return Err(Outcome::SessionExpired.into()); // the session predates access control
-        }
-        Ok(())
-    }
-
-    /// Answers held reads whose connections have space again.
-    pub(in crate::shard) fn answer_held(&mut self) {
-        while let Some(HeldRead { group, requester, request, applied, arrived_us }) = self.io.clients.next_held() {
-            match self.groups.get_mut(group) {
-                Some(replica) if replica.state.last_applied() >= applied => {
-                    replica.read_server(self.io).resume(&request, requester, arrived_us);
-                }
-                _ => {
-                    let message = format!("this node no longer has a replica of group {group}; ask another node");
-                    let position = Position { group: group.0, index: 0, position: u32::MAX };
-                    self.io.refuse(requester, position, Outcome::Unavailable { message });
-                }
-            }
-        }
-    }
-
-    /// Counts a rejected request for the shard, and for its group if that has a replica here.
-    fn note_rejected(&mut self, request: &[u8], reason: Option<Rejection>) {
-        let Some(reason) = reason else { return };
-        self.io.metrics.tally.reject(reason);
-        let request = wire::view_request(request).ok();
-        let group = request.and_then(|request| wire::group_of_request(request, self.settings.groups).ok());
-        if let Some(replica) = group.and_then(|group| self.groups.get_mut(GroupId(group))) {
-            replica.stats.count_rejected(reason);
-        }
-    }
-
-    /// Where to ask for a group that has no replica in this shard.
-    fn elsewhere(&mut self, group: GroupId) -> Outcome {
-        if self.groups.lives_here(group) {
-            return Outcome::NotLeader { group: group.0, leader: self.leaders.hint(group, self.settings, self.groups) };
-        }
-        self.io.counters.moved += 1;
-        let shard = slots::shard_of_group(group.0, self.settings.shards);
-        let own = self.settings.topology.node(self.settings.node);
-        let address = own.and_then(|node| node.addresses.get(usize::from(shard))).cloned().unwrap_or_default();
-        Outcome::Moved { group: group.0, node: self.settings.node.0, shard, address }
-    }
-}
-
-/// Refuses a request that this replica cannot serve: it does not lead, or a member's release does not know the command.
-#[inline]
-fn check_role<D: Disk>(
-    replica: &Group,
-    request: &ArchivedRequest,
-    class: RequestClass,
-    settings: &ShardSettings,
-    io: &Io<D>,
-) -> Result<(), Outcome> {
-    let consistency = request.consistency.to_native();
-    let asks_leader =
-        class != RequestClass::Read || matches!(consistency, Consistency::Linearizable | Consistency::Lease);
-    if asks_leader && !replica.is_leader() {
-        // Redirect even if the queue is full: a client that is asked to retry would not learn the leader.
-        return Err(not_leader(replica, settings, io));
-    }
-    let is_unknown = |since| since > PROTOCOL_VERSION_BEFORE && !io.peers.all_understand(since);
-    if class == RequestClass::Write && is_unknown(request.since()) {
-        let message =
-            String::from("a member may run an older release, which does not know this command: upgrade it first");
-        return Err(Outcome::Unavailable { message });
-    }
-    Ok(())
-}
-
-/// Whether a replica leads, but cannot take reads before an entry of its term is committed (thesis 6.4).
-#[inline]
-fn is_new_leader(replica: &Group) -> bool {
-    let core = replica.core();
-    replica.is_leader() && !replica.has_taken_over() && core.term_at(core.commit_index()) != Some(core.term())
-}
-
-/// Makes a request wait while its group is overloaded, or earlier requests wait for a resource that it needs.
-/// `is_crowded` says that the request is a write, and the buffers of the pending writes are full.
-#[inline]
-fn check_load(
-    replica: &Group,
-    is_command: bool,
-    is_crowded: bool,
-    lines: &Lines,
-    settings: &ShardSettings,
-) -> Result<(), Wait> {
-    let wait_for = |lack| Wait::Load(replica.id(), lack);
-    let waiting = replica.waiting() + usize::from(replica.writes.has_reserved_slot);
-    let lack = if lines.has(wait_for(Lack::Queue)) {
-        Some(Lack::Queue)
-    } else if is_command && (replica.writes.are_costly() || lines.has(wait_for(Lack::Time))) {
-        Some(Lack::Time)
-    } else if is_crowded && (waiting > 0 || lines.has(wait_for(Lack::Buffers))) {
-        Some(Lack::Buffers)
-    } else {
-        None
-    };
-    if rules::is_overloaded(waiting, settings.live.proposals_max, lack.is_some()) {
-        return Err(wait_for(lack.unwrap_or(Lack::Queue)));
-    }
-    Ok(())
-}
-
-/// The bytes of the entries that a new leader has yet to apply. Its free memory may be that much less than was
-/// measured.
-#[inline]
-fn backlog_bytes(replica: &Group) -> u64 {
-    if replica.has_taken_over() { 0 } else { replica.core().bytes_after(replica.state.last_applied()) }
-}
-
-/// Queues a write. Returns how many bytes its commands may write in addition to the size of the request.
-#[inline]
-fn queue(proposal: Proposal, is_command: bool, replica: &mut Group) -> u64 {
-    let cost_before = replica.writes.cost_bytes();
-    if is_command {
-        replica.writes.push_commands(proposal, replica.state.machine());
-    } else {
-        replica.writes.push(proposal);
-    }
-    replica.writes.cost_bytes() - cost_before
-}
-
-/// Refuses a write that the memory of a voter, the disks of a majority or the log cannot take.
-#[cold]
-fn check_capacity<D: Disk>(
-    request: &ArchivedRequest,
-    requester: Requester,
-    replica: &mut Group,
-    settings: &ShardSettings,
-    io: &mut Io<D>,
-) -> Result<(), NotAdmitted> {
-    let (growth, voters) = (replica.state.machine().growth(request), replica.core().membership().voters());
-    let others = voters.iter().filter_map(|node| Some((*node, io.peers.table.health(*node)?)));
-    let checked = io.capacity.check(growth, settings.node, voters.len(), others);
-    // Until a new leader has applied its backlog, its state cannot show how much a write adds, so the write waits.
-    let (reason, message) = match checked.and(replica.has_taken_over().then_some(()).ok_or(Shortage::Brief)) {
-        Ok(()) => return Ok(()),
-        Err(Shortage::Brief) => {
-            if !io.capacity.health().is_fit && io.capacity.health().credit_bytes == 0 {
-                replica.leadership.on_unfit();
-            }
-            return Err(Wait::Load(replica.id(), Lack::Space).into());
-        }
-        Err(Shortage::Memory(message)) => {
-            io.counters.out_of_memory += 1;
-            (None, message)
-        }
-        Err(Shortage::OwnDisk) => {
-            replica.leadership.on_unfit();
-            let NodeId(node) = settings.node;
-            let detail = if io.capacity.limits().is_held_by_backup {
-                format!(" (node {node}, where a backup still reads a snapshot whose space the next one needs)")
-            } else if io.clients.speaks_redis(requester.connection) {
-                format!(" (node {node})")
-            } else {
-                String::new() // clients of older releases match the whole text, and newer ones add the node themselves
-            };
-            (Some(Rejection::DiskFull), format!("{}{detail}", wire::DISK_FULL))
-        }
-        Err(Shortage::PeerDisk(NodeId(node))) => (
-            Some(Rejection::DiskFull),
-            format!("{} (here not its own, but that of node {node}, which a majority needs)", wire::DISK_FULL),
-        ),
-    };
-    Err(NotAdmitted { reason, outcome: Outcome::Unavailable { message }, wait: None })
-}
-
-/// Builds the proposal that opens a session. Only the group comes from the client.
-fn open_session<D: Disk>(group: GroupId, salt: u64, requester: Requester, io: &Io<D>) -> Proposal {
-    let (mut bytes, mut buffer) = (Vec::new(), ReceiveBuffer::new());
-    append_open_session(group.0, salt, &mut bytes);
-    buffer.extend(&bytes);
-    Proposal::new(Rc::new(buffer), 0, bytes.len(), requester, io.rounds.unread_since_us(io.now_us))
-}
-
-/// The refusal of a replica that does not lead. If no leader is known and the disk is full, it names that as the likely
-/// cause.
-#[cold]
-fn not_leader<D: Disk>(replica: &Group, settings: &ShardSettings, io: &Io<D>) -> Outcome {
-    match replica.core().leader() {
-        None if io.storage.wal.waits_for_space()
-            || io.capacity.limits().is_log_stuck && !io.storage.has_space_to_lead() =>
-        {
-            Outcome::Unavailable { message: too_full_to_lead(settings.node) }
-        }
-        leader => Outcome::NotLeader { group: replica.id().0, leader: leader.map(|node| node.0) },
-    }
-}
-
-/// The refusal of a stopping node. It redirects the client to the next leader as soon as that is known.
-fn stopping_outcome(settings: &ShardSettings, replica: &Group, speaks_redis: bool) -> Outcome {
-    let expects_leader = !replica.is_leader() || replica.core().transfer_target().is_some();
-    match replica.core().leader().filter(|leader| *leader != settings.node) {
-        Some(leader) => Outcome::NotLeader { group: replica.id().0, leader: Some(leader.0) },
-        None if speaks_redis && expects_leader => Outcome::NotLeader { group: replica.id().0, leader: None },
-        None => Outcome::Unavailable { message: String::from("this node is stopping; ask another node") },
-    }
-}
-
 /// The error message for a request on the cluster's reserved keys.
 pub(in crate::shard) const RESERVED_MESSAGE: &str =
     "keys that begin with \\0ringraft/ are the cluster's own: choose another key";
 
-/// Whether an operation addresses a reserved key. A range that merely spans reserved keys skips them.
-#[inline]
-fn is_reserved(operation: &OperationRef<'_>) -> bool {
-    match operation {
-        OperationRef::Range { start, end, .. } => start.starts_with(RESERVED) && (*start, *end) != LEADER_CHECK,
-        _ => operation.keys().any(|key| key.starts_with(RESERVED)),
-    }
+/// What a request keeps from one try at admission to the next.
+pub(super) struct Attempt {
+    /// With [`Path::Log`], even a read goes into an entry, so that it is answered after the preceding writes. With
+    /// [`Path::Early`], the reply to a read is computed on admission, and sent once the leader is confirmed.
+    pub(super) path: Path,
+    /// The earliest time at which the request can have reached its socket.
+    pub(super) arrived_us: u64,
+    /// The number of scripts that had entered their lanes (`lanes.rs`) before the first try. The request waits for no
+    /// later script.
+    pub(super) scripts_before: u64,
+    /// The request already counts against its user's rate limit.
+    pub(super) is_charged: bool,
+    /// The request replaces one that was admitted before: a script has run again, because another write has changed one
+    /// of its keys.
+    pub(super) is_repeated: bool,
 }
 
-/// Why a request is rejected, for the metrics and for the requester.
+/// Why a request is not admitted. A check returns an [`Outcome`] to refuse it, or a [`Wait`] if it may pass later.
 pub(super) struct NotAdmitted {
+    /// The label under which the metrics count the refusal, if it has one.
     reason: Option<Rejection>,
+    /// The reply, unless the request waits.
     outcome: Outcome,
     /// What the request could wait for instead.
     pub(super) wait: Option<Wait>,
 }
 
 impl NotAdmitted {
+    /// A refusal that asks the client to try again soon.
     pub(super) fn overloaded() -> Self {
         Outcome::Overloaded { retry_after_us: RETRY_AFTER_US }.into()
     }
@@ -467,6 +115,555 @@ impl From<Outcome> for NotAdmitted {
     }
 }
 
+/// A request whose form has been checked.
+#[derive(Clone, Copy)]
+struct ValidRequest<'a> {
+    request: &'a ArchivedRequest,
+    /// A read that goes through the log counts as a write.
+    class: RequestClass,
+    group: GroupId,
+}
+
+/// What a request needs in addition to a slot in the queue of its group.
+#[derive(Clone, Copy)]
+struct Demand {
+    /// The request is a write, so it holds its receive buffer until it is in the log.
+    is_write: bool,
+    /// The request is a write with *commands*: Redis operations beyond get, put and delete, which may take long.
+    has_commands: bool,
+}
+
+/// The parts of a shard that are needed to admit requests to their groups.
+pub(in crate::shard) struct Admission<'a, D: Disk> {
+    pub(super) settings: &'a ShardSettings,
+    pub(super) groups: &'a mut Groups,
+    pub(super) io: &'a mut Io<D>,
+    pub(super) ticks: u64,
+    pub(super) buffers: &'a mut RequestBuffers,
+    pub(super) lanes: &'a mut Lanes,
+    /// The number of writes admitted since this `Admission` was created.
+    pub(super) admitted_writes: usize,
+    stopping: bool,
+    /// Who is believed to lead the groups that have no replica here.
+    leaders: &'a Leaders,
+    is_access_enforced: bool,
+}
+
+impl<'a, D: Disk> Admission<'a, D> {
+    #[inline]
+    pub(in crate::shard) fn new(
+        shard: ShardPort<'a, D>,
+        buffers: &'a mut RequestBuffers,
+        lanes: &'a mut Lanes,
+        control: &'a Control,
+    ) -> Self {
+        let ShardPort { settings, groups, io, ticks, stopping } = shard;
+        let leaders = &control.leaders;
+        let is_access_enforced = control.users.access.is_enforced();
+        Self { settings, groups, io, ticks, buffers, lanes, admitted_writes: 0, stopping, leaders, is_access_enforced }
+    }
+
+    /// The state of a request that has just arrived.
+    #[inline]
+    pub(super) fn first_attempt(&self) -> Attempt {
+        Attempt {
+            path: Path::Direct,
+            arrived_us: self.io.rounds.unread_since_us(self.io.now_us),
+            scripts_before: self.lanes.entered(),
+            is_charged: false,
+            is_repeated: false,
+        }
+    }
+
+    /// Hands a request to its group, if it passes all checks. `parsed` must lie in `buffer`. `lines` says what the
+    /// earlier requests wait for.
+    ///
+    /// # Errors
+    /// The request is neither queued nor answered. The caller must try it again, or [refuse](Self::refuse) it.
+    pub(super) fn admit(
+        &mut self,
+        requester: Requester,
+        buffer: &Rc<ReceiveBuffer>,
+        parsed: &Frame<'_>,
+        attempt: &mut Attempt,
+        lines: &Lines,
+    ) -> Result<(), NotAdmitted> {
+        let connection = requester.connection;
+
+        // Form and user. They precede the route, so that a user without permission learns nothing about the groups.
+        let valid = self.validate(parsed, attempt.path)?;
+        let ValidRequest { request, class, group } = valid;
+        self.authorize(connection, request, parsed.total_bytes, attempt)?;
+
+        // This belongs to the order below. It is computed here because `replica` borrows a part of `self`.
+        let is_behind = self.is_behind_earlier(connection, valid, attempt.scripts_before, lines);
+
+        // Route and role. They precede order and load: a client that is asked to retry would not learn the leader.
+        let Some(replica) = self.groups.get_mut(group) else { return Err(self.redirect(group).into()) };
+        if self.stopping {
+            let speaks_redis = self.io.clients.speaks_redis(connection);
+            return Err(stopping_outcome(self.settings, replica, speaks_redis).into());
+        }
+        check_role(replica, valid, self.settings, self.io)?;
+        check_members_understand(valid, self.io)?;
+
+        // Order.
+        if is_behind {
+            return Err(Wait::Order(group).into());
+        }
+        // The replica would refuse this read. A native client repeats it, but a Redis pipeline would lose its order.
+        if class == RequestClass::Read && awaits_first_commit(replica) && self.io.clients.speaks_redis(connection) {
+            return Err(Wait::Leader.into());
+        }
+
+        // Load. A repeated request takes the place of one that has passed this check already.
+        let is_write = class == RequestClass::Write;
+        let demand = Demand { is_write, has_commands: is_write && request.has_commands() };
+        if !attempt.is_repeated {
+            check_load(replica, demand, self.buffers, lines, self.settings, self.io)?;
+        }
+        self.io.metrics.waiting.observe(replica.waiting() as u64 + 1);
+
+        match class {
+            RequestClass::Write => {
+                // Capacity. The *credit* is the bytes that all voters can take in this tick, whatever the writes do.
+                // Only a write beyond it needs the full check of memory and disk.
+                if !self.io.capacity.has_credit(backlog_bytes(replica)) {
+                    check_capacity(request, requester, replica, self.settings, self.io)?;
+                }
+
+                // The proposal shares the receive buffer, so the request is not copied before it goes into the log.
+                let start = parsed.head.as_ptr().addr() - buffer.filled().as_ptr().addr();
+                let length = parsed.head.len();
+                let proposal = Proposal::new(Rc::clone(buffer), start, length, requester, attempt.arrived_us);
+                let cost_bytes = queue_write(proposal, demand.has_commands, replica);
+
+                self.io.capacity.note_admitted(length as u64 + cost_bytes);
+                self.admitted_writes += 1;
+            }
+            RequestClass::Read => {
+                self.io.rounds.note(RoundEvent::Read, self.io.now_us);
+                if attempt.path == Path::Early {
+                    replica.read_server(self.io).take_early(parsed.head, requester);
+                } else {
+                    replica.read_server(self.io).take(request, parsed.head, requester);
+                }
+            }
+            RequestClass::OpenSession => {
+                // A secured cluster derives the session's id from a random salt, so that nobody can guess it.
+                let salt = self.settings.security.random.map_or(0, |random| random());
+                replica.writes.push(session_proposal(group, salt, requester, self.io));
+            }
+        }
+        Ok(())
+    }
+
+    /// Answers a request that is not admitted and does not wait. Its bytes, `request`, serve only the metrics.
+    pub(super) fn refuse(&mut self, requester: Requester, request: &[u8], refusal: NotAdmitted) {
+        let NotAdmitted { reason, outcome, .. } = refusal;
+        if let Some(reason) = reason {
+            self.count_rejected(request, reason);
+        }
+
+        // If refusals came at once, a user beyond the rate limit could keep the shard busy with them. A Redis command
+        // has already waited until the next tick (`waiting.rs`).
+        let position = no_position(0);
+        if reason == Some(Rejection::Limited) && !self.io.clients.speaks_redis(requester.connection) {
+            self.io.refuse_at_next_tick(requester, position, outcome);
+        } else {
+            self.io.refuse(requester, position, outcome);
+        }
+    }
+
+    /// Answers the *held* reads whose connections have space again. Such a read was ready, but its client had not taken
+    /// its earlier replies.
+    pub(in crate::shard) fn answer_held(&mut self) {
+        while let Some(HeldRead { group, requester, request, applied, arrived_us }) = self.io.clients.next_held() {
+            // The replica may have been dropped and created anew. Its state may then be older than the read must see.
+            if let Some(replica) = self.groups.get_mut(group)
+                && replica.state.last_applied() >= applied
+            {
+                replica.read_server(self.io).resume(&request, requester, arrived_us);
+            } else {
+                let message = format!("this node no longer has a replica of group {group}; ask another node");
+                self.io.refuse(requester, no_position(group.0), Outcome::Unavailable { message });
+            }
+        }
+    }
+
+    /// Checks the form of a request, and finds its class and its group.
+    #[inline]
+    fn validate<'b>(&self, parsed: &Frame<'b>, path: Path) -> Result<ValidRequest<'b>, NotAdmitted> {
+        let request = wire::view_request(parsed.head).map_err(bad_request)?;
+        let limits = self.settings.limits.client();
+        let class = wire::validate_request(request, &limits).map_err(bad_request)?;
+
+        // The request that is made of a Redis command has not passed the parser of frames. It can be longer than the
+        // command, and too long for a record of the log.
+        let bytes = parsed.total_bytes;
+        let bytes_max = limits.frame_bytes_max;
+        if bytes > bytes_max {
+            let message = format!("the request has {bytes} bytes, at most {bytes_max} are allowed: split it");
+            return Err(bad_request(message).into());
+        }
+
+        // From key to slot to group. This fails if the keys belong to different groups.
+        let group = GroupId(wire::group_of_request(request, self.settings.groups).map_err(bad_request)?);
+        if request.operations().any(|operation| is_reserved(&operation)) {
+            return Err(Outcome::BadRequest { message: String::from(RESERVED_MESSAGE) }.into());
+        }
+
+        let is_logged_read = path == Path::Log && class == RequestClass::Read;
+        let class = if is_logged_read { RequestClass::Write } else { class };
+        Ok(ValidRequest { request, class, group })
+    }
+
+    /// Checks the permissions and the session of the connection's user, and charges the request to the user's rate
+    /// limits. A write is not checked again after its admission: the log holds only authorized requests.
+    #[inline]
+    fn authorize(
+        &mut self,
+        connection: ConnectionId,
+        request: &ArchivedRequest,
+        bytes: usize,
+        attempt: &mut Attempt,
+    ) -> Result<(), NotAdmitted> {
+        let now_us = self.io.now_us;
+
+        // Permissions are checked at every try, because the user may lose them while the request waits.
+        if let Err(outcome) = self.io.clients.check(connection, request.operations()) {
+            // Only a lack of permission goes into the audit log. `Unavailable` may be the node's own trouble.
+            if let Outcome::BadRequest { message } = &outcome {
+                self.io.clients.note_denied(connection, "request", message, now_us);
+            }
+            return Err(NotAdmitted { reason: Some(Rejection::Denied), outcome, wait: None });
+        }
+
+        // A request is charged once, however often it is tried.
+        if !attempt.is_charged {
+            if let Err(wait_us) = self.io.clients.take(connection, request.operations().len(), bytes, now_us) {
+                let outcome = Outcome::Overloaded { retry_after_us: wait_us };
+                return Err(NotAdmitted { reason: Some(Rejection::Limited), outcome, wait: Some(Wait::RateLimit) });
+            }
+            attempt.is_charged = true;
+        }
+
+        // Such a session predates access control, and another user could pose as its owner.
+        if self.is_access_enforced && can_be_guessed(request.client.to_native()) {
+            return Err(Outcome::SessionExpired.into());
+        }
+        Ok(())
+    }
+
+    /// Whether a request would overtake an earlier request of its connection, or a script that must go first.
+    #[inline]
+    fn is_behind_earlier(
+        &self,
+        connection: ConnectionId,
+        valid: ValidRequest<'_>,
+        scripts_before: u64,
+        lines: &Lines,
+    ) -> bool {
+        // Only a native connection needs this. A Redis connection starts no command while an earlier one waits.
+        if valid.class == RequestClass::Write && lines.has_native(connection, valid.group) {
+            return true;
+        }
+
+        // The request that carries the writes of a script must not wait for that script.
+        connection != ConnectionId::SCRIPTS && self.is_behind_script(valid, scripts_before)
+    }
+
+    /// Whether a request must wait for a script that *guards* its slot. A pipelined script does so until it has ended,
+    /// so that it sees nothing that arrived after it (`lanes.rs`). Only the first `scripts_before` scripts count,
+    /// because they arrived before the request.
+    #[inline]
+    fn is_behind_script(&self, valid: ValidRequest<'_>, scripts_before: u64) -> bool {
+        if self.lanes.is_empty() {
+            return false;
+        }
+
+        // A stale read need not see the script's writes.
+        let is_write = valid.class == RequestClass::Write;
+        if !is_write && valid.request.consistency.to_native() == Consistency::Stale {
+            return false;
+        }
+
+        valid.request.operations().any(|operation| match operation {
+            // A command on a whole group, such as `FLUSHALL`, names no keys. So any guard holds it up if it writes.
+            OperationRef::Command { group: Some(_), .. } => is_write && self.lanes.guards_any(scripts_before),
+            _ => operation.keys().any(|key| self.lanes.guards(slots::slot(key), scripts_before)),
+        })
+    }
+
+    /// Says where to ask for a group that has no replica in this shard.
+    fn redirect(&mut self, group: GroupId) -> Outcome {
+        // The shard is the right one, but the replicas are on other nodes.
+        if self.groups.lives_here(group) {
+            let leader = self.leaders.hint(group, self.settings, self.groups);
+            return Outcome::NotLeader { group: group.0, leader };
+        }
+
+        // The group belongs to another shard, so send the client to that shard of this node.
+        self.io.counters.moved += 1;
+        let shard = slots::shard_of_group(group.0, self.settings.shards);
+        let own_node = self.settings.topology.node(self.settings.node);
+        let address = own_node.and_then(|node| node.addresses.get(usize::from(shard))).cloned().unwrap_or_default();
+        Outcome::Moved { group: group.0, node: self.settings.node.0, shard, address }
+    }
+
+    /// Counts a rejected request for the shard, and for its group if that has a replica here.
+    fn count_rejected(&mut self, request: &[u8], reason: Rejection) {
+        if reason == Rejection::Overloaded {
+            self.io.counters.overloaded += 1;
+        }
+        self.io.metrics.tally.reject(reason);
+
+        // A malformed request may have no group.
+        if let Ok(request) = wire::view_request(request)
+            && let Ok(group) = wire::group_of_request(request, self.settings.groups)
+            && let Some(replica) = self.groups.get_mut(GroupId(group))
+        {
+            replica.stats.count_rejected(reason);
+        }
+    }
+}
+
+// Form.
+
+/// Whether an operation addresses one of the keys in which the cluster stores its own data.
+#[inline]
+fn is_reserved(operation: &OperationRef<'_>) -> bool {
+    match operation {
+        // A range that merely spans reserved keys skips them. `LEADER_CHECK` is an empty range, which every client may
+        // read to find out whether a node leads.
+        OperationRef::Range { start, end, .. } => start.starts_with(RESERVED) && (*start, *end) != LEADER_CHECK,
+        _ => operation.keys().any(|key| key.starts_with(RESERVED)),
+    }
+}
+
 fn bad_request(error: impl std::fmt::Display) -> Outcome {
     Outcome::BadRequest { message: error.to_string() }
+}
+
+/// The position in a reply for which nothing was applied or read.
+fn no_position(group: u32) -> Position {
+    Position { group, index: 0, position: u32::MAX }
+}
+
+// Role.
+
+/// The refusal of a stopping node. It redirects the client to the next leader as soon as that is known.
+fn stopping_outcome(settings: &ShardSettings, replica: &Group, speaks_redis: bool) -> Outcome {
+    let group = replica.id().0;
+    if let Some(leader) = replica.core().leader()
+        && leader != settings.node
+    {
+        return Outcome::NotLeader { group, leader: Some(leader.0) };
+    }
+
+    // For a Redis client, `NotLeader` holds the reply back until it can name the next leader (`redis/redirects.rs`).
+    let expects_other_leader = !replica.is_leader() || replica.core().transfer_target().is_some();
+    if speaks_redis && expects_other_leader {
+        return Outcome::NotLeader { group, leader: None };
+    }
+
+    Outcome::Unavailable { message: String::from("this node is stopping; ask another node") }
+}
+
+/// Refuses a request that needs the leader, unless this replica leads. Any replica serves follower and stale reads.
+#[inline]
+fn check_role<D: Disk>(
+    replica: &Group,
+    valid: ValidRequest<'_>,
+    settings: &ShardSettings,
+    io: &Io<D>,
+) -> Result<(), Outcome> {
+    let consistency = valid.request.consistency.to_native();
+    let needs_leader =
+        valid.class != RequestClass::Read || matches!(consistency, Consistency::Linearizable | Consistency::Lease);
+    if needs_leader && !replica.is_leader() {
+        return Err(not_leader_outcome(replica, settings, io));
+    }
+    Ok(())
+}
+
+/// The refusal of a replica that does not lead.
+#[cold]
+fn not_leader_outcome<D: Disk>(replica: &Group, settings: &ShardSettings, io: &Io<D>) -> Outcome {
+    let leader = replica.core().leader();
+
+    // If no leader is known and the disk is full, name that as the likely cause.
+    if leader.is_none() && is_too_full_to_lead(io) {
+        return Outcome::Unavailable { message: too_full_to_lead(settings.node) };
+    }
+
+    Outcome::NotLeader { group: replica.id().0, leader: leader.map(|node| node.0) }
+}
+
+/// Whether the log waits for disk space, or has stayed too full for this shard to lead.
+fn is_too_full_to_lead<D: Disk>(io: &Io<D>) -> bool {
+    io.storage.wal.waits_for_space() || (io.capacity.limits().is_log_stuck && !io.storage.has_space_to_lead())
+}
+
+/// Refuses a write with a command that a member's release may not know. Every replica has to execute what is logged.
+#[inline]
+fn check_members_understand<D: Disk>(valid: ValidRequest<'_>, io: &Io<D>) -> Result<(), Outcome> {
+    if valid.class != RequestClass::Write {
+        return Ok(());
+    }
+
+    // Every member speaks at least `PROTOCOL_VERSION_BEFORE`.
+    let needed_version = valid.request.since();
+    if needed_version > PROTOCOL_VERSION_BEFORE && !io.peers.all_understand(needed_version) {
+        let message =
+            String::from("a member may run an older release, which does not know this command: upgrade it first");
+        return Err(Outcome::Unavailable { message });
+    }
+    Ok(())
+}
+
+// Order.
+
+/// Whether a replica leads, but cannot take reads before an entry of its term is committed (thesis 6.4).
+#[inline]
+fn awaits_first_commit(replica: &Group) -> bool {
+    let core = replica.core();
+    replica.is_leader() && !replica.has_taken_over() && core.term_at(core.commit_index()) != Some(core.term())
+}
+
+// Load.
+
+/// Makes a request wait while its group is overloaded.
+///
+/// A resource also counts as exhausted while earlier requests stand in line for it. Otherwise new requests could take
+/// whatever becomes free, and the line would never move.
+#[inline]
+fn check_load<D: Disk>(
+    replica: &Group,
+    demand: Demand,
+    buffers: &RequestBuffers,
+    lines: &Lines,
+    settings: &ShardSettings,
+    io: &Io<D>,
+) -> Result<(), Wait> {
+    let group = replica.id();
+    let has_line = |lack| lines.has(Wait::Load(group, lack));
+
+    // The requests that wait for their replies, and a slot that the leader may have reserved for a write of its own.
+    let open_requests = replica.waiting() + usize::from(replica.writes.has_reserved_slot);
+
+    // All groups share the buffers. A group without open requests refers to none, so it still takes a write.
+    let lacks_buffers = || open_requests > 0 && buffers.held_bytes() > io.capacity.buffer_bytes_max();
+
+    let lack = if has_line(Lack::Queue) {
+        Some(Lack::Queue)
+    } else if demand.has_commands && (replica.writes.are_costly() || has_line(Lack::Time)) {
+        Some(Lack::Time)
+    } else if demand.is_write && (lacks_buffers() || has_line(Lack::Buffers)) {
+        Some(Lack::Buffers)
+    } else {
+        None
+    };
+
+    // The rule adds the bound of the queue. If nothing else is lacking, that bound is the cause.
+    if rules::is_overloaded(open_requests, settings.live.proposals_max, lack.is_some()) {
+        return Err(Wait::Load(group, lack.unwrap_or(Lack::Queue)));
+    }
+    Ok(())
+}
+
+// Capacity.
+
+/// The bytes of the entries that a new leader has yet to apply. Its free memory may be that much less than was
+/// measured.
+#[inline]
+fn backlog_bytes(replica: &Group) -> u64 {
+    if replica.has_taken_over() { 0 } else { replica.core().bytes_after(replica.state.last_applied()) }
+}
+
+/// Stops a write that the memory of a voter, the disks of a majority or the log cannot take. The write waits if the
+/// shortage is brief, and is refused otherwise.
+#[cold]
+fn check_capacity<D: Disk>(
+    request: &ArchivedRequest,
+    requester: Requester,
+    replica: &mut Group,
+    settings: &ShardSettings,
+    io: &mut Io<D>,
+) -> Result<(), NotAdmitted> {
+    let growth = replica.state.machine().growth(request);
+    let voters = replica.core().membership().voters();
+    let health_reports = voters.iter().filter_map(|node| Some((*node, io.peers.table.health(*node)?)));
+    let shortage = match io.capacity.check(growth, settings.node, voters.len(), health_reports) {
+        Ok(()) if replica.has_taken_over() => return Ok(()),
+        // Until a new leader has applied its backlog, its state cannot show how much a write adds, so the write waits.
+        Ok(()) => Shortage::Brief,
+        Err(shortage) => shortage,
+    };
+
+    let unavailable = |reason, message| NotAdmitted { reason, outcome: Outcome::Unavailable { message }, wait: None };
+    match shortage {
+        Shortage::Brief => {
+            // This shard should not lead, and can take no bytes itself. So it tries to hand the group over.
+            let health = io.capacity.health();
+            if !health.is_fit && health.credit_bytes == 0 {
+                replica.leadership.on_unfit();
+            }
+            Err(Wait::Load(replica.id(), Lack::Space).into())
+        }
+        Shortage::Memory(message) => {
+            io.counters.out_of_memory += 1;
+            Err(unavailable(None, message))
+        }
+        Shortage::OwnDisk => {
+            // Try to hand the group over: under another leader, a majority may do without this disk.
+            replica.leadership.on_unfit();
+            let message = own_disk_message(requester.connection, settings.node, io);
+            Err(unavailable(Some(Rejection::DiskFull), message))
+        }
+        Shortage::PeerDisk(NodeId(node)) => {
+            let message =
+                format!("{} (here not its own, but that of node {node}, which a majority needs)", wire::DISK_FULL);
+            Err(unavailable(Some(Rejection::DiskFull), message))
+        }
+    }
+}
+
+/// The message for a write that the disk of this node cannot take.
+fn own_disk_message<D: Disk>(connection: ConnectionId, NodeId(node): NodeId, io: &Io<D>) -> String {
+    let detail = if io.capacity.limits().is_held_by_backup {
+        format!(" (node {node}, where a backup still reads a snapshot whose space the next one needs)")
+    } else if io.clients.speaks_redis(connection) {
+        format!(" (node {node})")
+    } else {
+        // Native clients of older releases match the whole text, and newer ones add the node themselves.
+        String::new()
+    };
+    format!("{}{detail}", wire::DISK_FULL)
+}
+
+// Into the queue.
+
+/// Queues a write. Returns the bytes that its commands may scan or write, in addition to the size of the request.
+#[inline]
+fn queue_write(proposal: Proposal, has_commands: bool, replica: &mut Group) -> u64 {
+    let cost_before = replica.writes.cost_bytes();
+    if has_commands {
+        replica.writes.push_commands(proposal, replica.state.machine());
+    } else {
+        replica.writes.push(proposal);
+    }
+    replica.writes.cost_bytes() - cost_before
+}
+
+/// Builds the proposal that opens a session. The leader encodes it anew with the salt, so only the group comes from the
+/// client (`opening.rs`).
+fn session_proposal<D: Disk>(group: GroupId, salt: u64, requester: Requester, io: &Io<D>) -> Proposal {
+    let mut bytes = Vec::new();
+    append_open_session(group.0, salt, &mut bytes);
+
+    let mut buffer = ReceiveBuffer::new();
+    buffer.extend(&bytes);
+    let arrived_us = io.rounds.unread_since_us(io.now_us);
+    Proposal::new(Rc::new(buffer), 0, bytes.len(), requester, arrived_us)
 }

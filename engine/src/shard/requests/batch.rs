@@ -1,4 +1,29 @@
-//! The requests that the shard has made of a client's commands, and estimates of their replies.
+//! The requests that the shard has made of a Redis client's commands, and estimates of their replies.
+//!
+//! # The problem
+//!
+//! The Redis front end reads a whole pipeline at once, but cannot reach the groups' queues itself. So it encodes each
+//! command as the request that a native client would send, and returns them together as a [`RequestBatch`].
+//! `waiting.rs` admits the batch, and explains *early reads*, *fences* and *shares*.
+//!
+//! A short command can have a long reply. Some replies are made before they can be sent, so their size must be known
+//! before the request is admitted. This file estimates it from the lengths of the stored values.
+//!
+//! # An example
+//!
+//! ```text
+//!   commands   SET a 1        EVAL ...   MGET {b}1 {b}2
+//!   steps      Request        Script     Request
+//!   bytes      [ put a 1 ]               [ get {b}1, get {b}2 ]
+//! ```
+//!
+//! If both values of the `MGET` have 100 bytes, its reply is estimated at 2 * (100 + 32) = 264 bytes. If writes that
+//! come before it can add 1,000 bytes to a value, the worst case is 2,264 bytes.
+//!
+//! # Invariants
+//!
+//! - The steps are in the order of their commands.
+//! - An estimate changes nothing, and holds only for the state from which it was made.
 
 use std::collections::VecDeque;
 use std::ops::Range;
@@ -13,11 +38,20 @@ use crate::ports::clients::{Path, ReplySize};
 use crate::ports::io::Now;
 use crate::state_machine::StateMachine;
 
+/// The room that a batch reserves with its first request, so that a short pipeline needs no reallocation.
+const INITIAL_BYTES: usize = 4 << 10;
+const INITIAL_STEPS: usize = 32;
+
+/// The bytes that the Redis protocol adds around a value, or sends instead of one.
+const FRAMING_BYTES: usize = 32;
+
 /// One encoded request of a batch.
 pub(super) struct Encoded {
     /// The request's bytes in the batch.
     pub(super) range: Range<usize>,
+    /// The number by which the reply finds its command.
     pub(super) correlation: u32,
+    /// How the front end has planned to execute the request.
     pub(super) path: Path,
     /// The request goes into the log, and has reserved a share of its connection's budget for replies.
     pub(super) has_share: bool,
@@ -26,6 +60,7 @@ pub(super) struct Encoded {
 /// One step of a batch.
 pub(super) enum Step {
     Request(Encoded),
+    /// A script has no request yet. It first waits in its lane, and its writes become a batch of their own.
     Script(Box<ScriptCall>),
 }
 
@@ -36,7 +71,7 @@ pub(in crate::shard) struct RequestBatch {
     pub(super) steps: VecDeque<Step>,
     /// How many bytes these requests may write in addition to their own size.
     pub(in crate::shard) growth_bytes: u64,
-    /// The estimated size of the replies to the batch's early reads, which are computed on arrival.
+    /// The estimated size of the replies to the batch's early reads. They must all fit into the reply queue.
     pub(in crate::shard) early_bytes: usize,
     /// The groups that get a fence after these requests, so that later reads wait for them (`group/writes.rs`).
     pub(in crate::shard) fences: Vec<GroupId>,
@@ -45,7 +80,7 @@ pub(in crate::shard) struct RequestBatch {
 }
 
 impl RequestBatch {
-    /// Adds a request outside any session. `correlation` is called with its encoded length, and returns its correlation
+    /// Adds a request outside any session. `register` is called with its encoded length, and returns its correlation
     /// number.
     pub(in crate::shard) fn push(
         &mut self,
@@ -53,17 +88,20 @@ impl RequestBatch {
         consistency: Consistency,
         path: Path,
         has_share: bool,
-        correlation: impl FnOnce(usize) -> u32,
+        register: impl FnOnce(usize) -> u32,
     ) {
         let start = self.bytes.len();
         if start == 0 {
-            // A short pipeline then needs no reallocation.
-            self.bytes.reserve(4 << 10);
-            self.steps.reserve(32);
+            self.bytes.reserve(INITIAL_BYTES);
+            self.steps.reserve(INITIAL_STEPS);
         }
-        RequestRef { client: 0, sequence: 0, acknowledged: 0, consistency, operations }.append_to(&mut self.bytes);
+
+        let request = RequestRef { client: 0, sequence: 0, acknowledged: 0, consistency, operations };
+        request.append_to(&mut self.bytes);
         let range = start..self.bytes.len();
-        let correlation = correlation(range.len());
+
+        // The caller counts the bytes that are in flight, and these are known only after the encoding.
+        let correlation = register(range.len());
         self.steps.push_back(Step::Request(Encoded { range, correlation, path, has_share }));
     }
 
@@ -87,10 +125,20 @@ pub(in crate::shard) fn early_reply_bytes<'a>(
     replica: &Group,
     now: Now,
 ) -> Option<usize> {
-    if !replica.has_taken_over() || replica.state.last_applied() < replica.core().read_floor() {
+    // Only a leader that has applied the entries of earlier terms has all acknowledged writes in its state.
+    if !replica.has_taken_over() {
         return None;
     }
-    Some(reply_size(operations, replica.state.machine(), replica.state.clock_ms(now), 0)?.bytes)
+
+    // The *read floor* is the index that every read must see. A fence raises it above what is applied.
+    if replica.state.last_applied() < replica.core().read_floor() {
+        return None;
+    }
+
+    // No write comes between admission and an early reply, so the values cannot grow.
+    let growth_bytes = 0;
+    let size = reply_size(operations, replica.state.machine(), replica.state.clock_ms(now), growth_bytes)?;
+    Some(size.bytes)
 }
 
 /// Estimates the size of the reply to these operations, both for the current state of `machine` and for the case that
@@ -102,29 +150,40 @@ pub(in crate::shard) fn reply_size<'a>(
     clock_ms: u64,
     growth_bytes: usize,
 ) -> Option<ReplySize> {
-    /// The bytes that the protocol adds around a value, or sends instead of one.
-    const FRAMING_BYTES: usize = 32;
     let mut size = ReplySize::default();
     for operation in operations {
-        let copies = if let OperationRef::Command { text, .. } = operation { copies_in_reply(text)? } else { 1 };
+        let copies = match operation {
+            OperationRef::Command { text, .. } => copies_in_reply(text)?,
+            _ => 1,
+        };
+
+        // A hash, list or set is stored as one value, so the length of that value bounds each of its members.
         for key in operation.keys() {
-            let bytes = copies * machine.value_bytes_at(key, clock_ms)? + FRAMING_BYTES;
+            let value_bytes = machine.value_bytes_at(key, clock_ms)?;
+            let bytes = copies * value_bytes + FRAMING_BYTES;
             size.bytes += bytes;
             size.bytes_max += bytes + copies * growth_bytes;
         }
+
+        // Each further copy has a framing of its own.
         size.bytes += copies.saturating_sub(1) * FRAMING_BYTES;
     }
     Some(size)
 }
 
-/// An upper bound on how often a value can appear in the reply to a command: each argument may name the same member.
-/// `None` for commands that draw random members, which may repeat any number of times.
+/// An upper bound on how often a value can appear in the reply to a command; `None` if there is no bound, or the
+/// command is unknown.
 fn copies_in_reply(text: &[u8]) -> Option<usize> {
     let (command, words) = commands::parse(text)?;
     match command.name {
+        // These draw random members, which may repeat any number of times.
         "hrandfield" | "srandmember" | "zrandmember" => None,
+
+        // These return a number or a word, and so does a command that only writes.
         "exists" | "type" | "ttl" | "pttl" | "strlen" | "hlen" | "llen" | "scard" | "zcard" => Some(0),
         _ if command.class(words.clone()) == Class::Write => Some(0),
+
+        // Each argument may name the same member, as in `HMGET key field field field`.
         _ => Some(words.len()),
     }
 }

@@ -1,11 +1,44 @@
 //! Keeps the requests that cannot be admitted yet, and tries them again in each turn, oldest first.
 //!
-//! A Redis client has no session that would restore the order of a repeated command. So under load its commands are
-//! delayed rather than refused. Native requests wait only where Redis clients would otherwise starve them (`lines.rs`).
+//! # The problem
 //!
-//! `ports/clients/reply_queue.rs` explains *early reads*, *fences* and the *shares* of the budget for replies.
+//! A native client that is refused under load repeats its request, and its session keeps the order. A Redis client has
+//! no session. If one command of its pipeline were refused, the later ones would take effect before the repeated one.
+//! So under load its commands are delayed rather than refused. Native requests wait only where Redis clients would
+//! otherwise starve them, or behind a script or a waiting request of their own connection (`lines.rs`).
 //!
-//! Invariants:
+//! Waiting has a difficulty of its own. The Redis front end turns a pipeline into a *batch* of *steps* (`batch.rs`),
+//! and plans by the state of that moment how they stay in order (`ports/clients/reply_queue.rs`). It has three means:
+//!
+//! - An *early read* takes effect on admission: its reply is computed at once, and sent when a quorum has confirmed the
+//!   leader. So the next step need not wait for it.
+//! - A read behind a write goes through the log. A *fence* in each group concerned makes later reads wait for the
+//!   writes before it, so that no client can see which group commits first.
+//! - A reply from the log cannot be delayed. So such a read reserves *shares* of its connection's budget for replies.
+//!
+//! After a wait, the plan may be out of date. So each remaining step is checked against the present state.
+//!
+//! # An example
+//!
+//! A client sends four commands together. Their keys are in groups 1 to 4, and the queue of group 2 is full.
+//!
+//! ```text
+//!   step     GET a        GET b            SET c      GET d
+//!   plan     early read   early read       logged     logged, 16 shares        fences in groups 3 and 4
+//!
+//!   try 1    admitted     waits for room                                       both fences are set
+//!   try 2                 admitted, late   waits                               both fences are set
+//!   try 3                                  admitted   admitted, 1,004 shares   both fences are set
+//! ```
+//!
+//! 1. `GET b` finds the queue full, and the steps behind it wait with it.
+//! 2. Group 2 has room, but another client has set a fence there, so the reply cannot be computed at once. `GET b`
+//!    becomes a *late read*: an ordinary read that was planned as early. `SET c` waits for the reply to that read.
+//! 3. The value of `d` has meanwhile grown from 100 to 8,000 bytes, so its reply needs more shares. They fit into the
+//!    budget of 65,536, and the batch is finished.
+//!
+//! # Invariants
+//!
 //! - The requests of a batch are admitted in order. A Redis connection with a waiting batch starts no further command.
 //! - A wait for a group lasts while that group works on admitted requests. A leader that cannot do so steps down.
 //! - A wait for space has a deadline. After it, the rest of the pipeline is refused too.
@@ -24,7 +57,7 @@ use super::admission::{Admission, Attempt, NotAdmitted};
 use super::batch::{Encoded, RequestBatch, Step, early_reply_bytes, reply_size};
 use super::lines::{Lack, Lines, Wait};
 use crate::group::Group;
-use crate::ports::clients::{ConnectionId, Path, Requester, SHARE_MAX, SHARES};
+use crate::ports::clients::{ConnectionId, Path, ReplyQueue, ReplySize, Requester, SHARE_MAX, SHARES};
 use crate::shard::rules;
 
 /// Further native requests are refused while the waiting ones take this many bytes.
@@ -36,30 +69,12 @@ const NATIVE_OVERHEAD_BYTES: usize = 1 << 10;
 /// The requests of a shard that wait for admission.
 #[derive(Default)]
 pub(in crate::shard) struct WaitingRequests {
-    /// In order of arrival.
+    /// In order of arrival. A native request is a batch of one step.
     batches: Vec<OpenBatch>,
+    /// What the batches wait for. Admission consults it, so that a new request overtakes none of them.
     lines: Lines,
+    /// The bytes that count against [`NATIVE_BYTES_MAX`].
     native_bytes: usize,
-}
-
-/// The part of a batch that is not admitted yet.
-struct OpenBatch {
-    connection: ConnectionId,
-    is_native: bool,
-    buffer: Rc<ReceiveBuffer>,
-    steps: VecDeque<Step>,
-    fences: Vec<GroupId>,
-    /// The admission state of the first step.
-    attempt: Attempt,
-    /// Why the batch last had to wait; `None` if it has not waited yet.
-    wait: Option<Wait>,
-    /// The tick at which that wait began, or at which the batch or its line last made progress.
-    since_tick: u64,
-    /// The correlations and reply shares of the requests that were admitted after a wait, until their replies leave.
-    shares: VecDeque<(u32, usize)>,
-    /// The correlation of a read that was planned as early, but was admitted as an ordinary read. The next step waits
-    /// for its reply.
-    late_read: Option<u32>,
 }
 
 impl WaitingRequests {
@@ -67,19 +82,23 @@ impl WaitingRequests {
         self.batches.is_empty()
     }
 
-    /// Admits the requests of Redis clients as far as possible, and keeps the rest.
+    /// Admits a batch of the Redis front end as far as possible, and keeps the rest.
     pub(super) fn submit<D: Disk>(
         &mut self,
         connection: ConnectionId,
         batch: RequestBatch,
         shard: &mut Admission<'_, D>,
     ) {
+        // A queued write refers to its bytes in a receive buffer, as if a native client had sent them.
         let mut buffer = shard.buffers.take(&mut shard.io.counters);
         Rc::get_mut(&mut buffer).expect("a spare buffer is not shared").extend(&batch.bytes);
+
         let attempt = Attempt { is_repeated: batch.is_repeated, ..shard.first_attempt() };
-        let mut open = OpenBatch { fences: batch.fences, ..OpenBatch::new(connection, buffer, batch.steps, attempt) };
+        let mut open = OpenBatch::new(connection, buffer, batch.steps, attempt);
+        open.fences = batch.fences;
+
         open.advance(&self.lines, shard);
-        self.keep(open, shard);
+        self.keep_or_release(open, shard);
     }
 
     /// Admits a native request, refuses it, or keeps a copy of it.
@@ -91,57 +110,139 @@ impl WaitingRequests {
         parsed: &Frame<'_>,
         shard: &mut Admission<'_, D>,
     ) {
-        let correlation = parsed.correlation;
-        let requester = Requester { connection, correlation };
+        let requester = Requester { connection, correlation: parsed.correlation };
         let mut attempt = shard.first_attempt();
         let Err(refusal) = shard.admit(requester, buffer, parsed, &mut attempt, &self.lines) else { return };
-        let wait = refusal.wait.filter(|wait| self.lines.holds_native(*wait));
-        if wait.is_none() || self.native_bytes >= NATIVE_BYTES_MAX {
-            return shard.refuse(requester, parsed.head, refusal);
+
+        // An overloaded group refuses a native request, unless a Redis client waits for that group. However often the
+        // request were repeated, it would then never get past the line, so it joins the line.
+        let should_wait = refusal.wait.is_some_and(|wait| self.lines.holds_native(wait));
+        if !should_wait || self.native_bytes >= NATIVE_BYTES_MAX {
+            shard.refuse(requester, parsed.head, refusal);
+            return;
         }
-        let mut copy = ReceiveBuffer::new();
-        copy.extend(parsed.head);
-        let request = Encoded { range: 0..parsed.head.len(), correlation, path: Path::Direct, has_share: false };
-        let open = OpenBatch::new(connection, Rc::new(copy), [Step::Request(request)].into(), attempt);
-        self.keep(OpenBatch { is_native: true, wait, since_tick: shard.ticks, ..open }, shard);
+
+        let mut open = OpenBatch::of_native(connection, parsed, attempt);
+        open.wait = refusal.wait;
+        open.since_tick = shard.ticks;
+        self.keep_or_release(open, shard);
     }
 
-    /// Tries the waiting requests again. Returns whether any was admitted or refused.
+    /// Tries the waiting requests again. Returns whether any has stopped waiting.
     pub(super) fn retry<D: Disk>(&mut self, shard: &mut Admission<'_, D>) -> bool {
+        // Begin with empty lines, which each batch joins again if it still waits. So only older batches hold it up.
+        let batches = std::mem::take(self).batches;
+
         let mut has_moved = false;
         let mut has_found_space = false;
-        for mut open in std::mem::take(self).batches {
+        for mut open in batches {
             let steps_before = open.steps.len();
-            let wants_space = matches!(open.wait, Some(Wait::Load(_, Lack::Space)));
-            let admitted_before = shard.admitted_writes;
-            if wants_space && has_found_space {
+            let writes_before = shard.admitted_writes;
+
+            // An older batch has just got space, so the line moves. The deadline is only for a line that is stuck.
+            let waits_for_space = matches!(open.wait, Some(Wait::Load(_, Lack::Space)));
+            if waits_for_space && has_found_space {
                 open.since_tick = shard.ticks;
             }
-            if open.connection != ConnectionId::SCRIPTS && !shard.io.clients.is_open(open.connection) {
+
+            // The writes of scripts come from an internal connection, which does not count as open.
+            let is_client_gone = open.connection != ConnectionId::SCRIPTS && !shard.io.clients.is_open(open.connection);
+            if is_client_gone {
                 open.steps.clear();
-            } else if !open.wait.is_some_and(|wait| self.lines.has(wait)) {
+            } else if !open.is_behind_older(&self.lines) {
                 open.advance(&self.lines, shard);
             }
-            has_found_space |= wants_space && shard.admitted_writes > admitted_before;
-            has_moved |= open.steps.len() < steps_before;
-            self.keep(open, shard);
+
+            if waits_for_space && shard.admitted_writes > writes_before {
+                has_found_space = true;
+            }
+            if open.steps.len() < steps_before {
+                has_moved = true;
+            }
+            self.keep_or_release(open, shard);
         }
         has_moved
     }
 
-    /// Puts a batch at the end of the line, unless nothing is left of it.
-    fn keep<D: Disk>(&mut self, open: OpenBatch, shard: &mut Admission<'_, D>) {
-        let wait = open.wait.filter(|_| !open.steps.is_empty());
+    /// Puts a batch at the end of the line. If no step of it is left, gives its buffer back instead.
+    fn keep_or_release<D: Disk>(&mut self, open: OpenBatch, shard: &mut Admission<'_, D>) {
+        // A finished batch still remembers its last wait.
+        let wait = if open.steps.is_empty() { None } else { open.wait };
+
+        // While this is set, a Redis connection starts no command, and the batch counts as its memory.
         if let Some(queue) = shard.io.clients.queue(open.connection) {
             queue.delayed_bytes = wait.map(|_| open.buffer.filled().len());
         }
-        let Some(wait) = wait else { return shard.buffers.hold(open.buffer) };
+
+        let Some(wait) = wait else {
+            shard.buffers.hold(open.buffer);
+            return;
+        };
+
         if open.is_native {
             self.native_bytes += open.buffer.capacity() + NATIVE_OVERHEAD_BYTES;
+            self.lines.join(wait, Some(open.connection));
+        } else {
+            self.lines.join(wait, None);
         }
-        self.lines.join(wait, open.is_native.then_some(open.connection));
         self.batches.push(open);
     }
+}
+
+/// The shares that the requests of one batch have reserved since its plan became out of date, oldest first.
+///
+/// The reply queue counts the shares that were estimated on arrival. The values may have grown since, so the batch
+/// keeps this second account, by their sizes on admission.
+#[derive(Default)]
+struct ReservedShares(VecDeque<Reservation>);
+
+struct Reservation {
+    correlation: u32,
+    shares: usize,
+}
+
+impl ReservedShares {
+    fn has_room_for(&self, shares: usize) -> bool {
+        let reserved: usize = self.0.iter().map(|reservation| reservation.shares).sum();
+        reserved + shares <= SHARES
+    }
+
+    fn reserve(&mut self, correlation: u32, shares: usize) {
+        self.0.push_back(Reservation { correlation, shares });
+    }
+
+    /// Frees the shares of the replies that have left `queue`. Replies leave in order, so these are the oldest.
+    fn release_answered(&mut self, queue: &ReplyQueue) {
+        while let Some(oldest) = self.0.front()
+            && !queue.owes(oldest.correlation)
+        {
+            self.0.pop_front();
+        }
+    }
+}
+
+/// The part of a batch that is not admitted yet.
+struct OpenBatch {
+    connection: ConnectionId,
+    is_native: bool,
+    /// The encoded requests, including those that are admitted already.
+    buffer: Rc<ReceiveBuffer>,
+    steps: VecDeque<Step>,
+    /// The groups that get a fence behind the admitted steps.
+    fences: Vec<GroupId>,
+
+    // The wait.
+    /// The admission state of the first step.
+    attempt: Attempt,
+    /// Why the batch last had to wait; `None` if it has not waited yet. It stays set when that wait ends.
+    wait: Option<Wait>,
+    /// The tick at which that wait began, or at which the batch or its line last made progress.
+    since_tick: u64,
+
+    // Where the batch has left its plan.
+    shares: ReservedShares,
+    /// The correlation number of the latest late read. The next step waits for its reply.
+    late_read: Option<u32>,
 }
 
 impl OpenBatch {
@@ -155,114 +256,197 @@ impl OpenBatch {
             attempt,
             wait: None,
             since_tick: 0,
-            shares: VecDeque::new(),
+            shares: ReservedShares::default(),
             late_read: None,
         }
+    }
+
+    /// A batch of one native request. It has a copy of the request, so it does not hold the whole receive buffer.
+    fn of_native(connection: ConnectionId, parsed: &Frame<'_>, attempt: Attempt) -> Self {
+        let mut copy = ReceiveBuffer::new();
+        copy.extend(parsed.head);
+
+        let range = 0..parsed.head.len();
+        let request = Encoded { range, correlation: parsed.correlation, path: Path::Direct, has_share: false };
+        let steps = VecDeque::from([Step::Request(request)]);
+        Self { is_native: true, ..Self::new(connection, Rc::new(copy), steps, attempt) }
+    }
+
+    /// Whether an older batch still waits for the same resource, so that this one has no turn yet.
+    fn is_behind_older(&self, lines: &Lines) -> bool {
+        self.wait.is_some_and(|wait| lines.has(wait))
+    }
+
+    /// Whether the plan of the front end may no longer hold: the batch has waited, or one of its reads was late.
+    fn is_plan_outdated(&self) -> bool {
+        self.wait.is_some() || self.late_read.is_some()
     }
 
     /// Admits or refuses steps until one must wait.
     fn advance<D: Disk>(&mut self, lines: &Lines, shard: &mut Admission<'_, D>) {
         let steps_before = self.steps.len();
+
         while let Some(step) = self.steps.pop_front() {
-            let keeps_turn = self.wait.is_some() && self.shares_slot_with_next(&step, shard);
-            match self.try_step(&step, lines, shard) {
-                Ok(()) => {
-                    if let Step::Script(call) = step {
-                        shard.lanes.push(*call);
-                        shard.io.more_work = true;
+            // Ask before the try, because the reply queue forgets the slot of a request that is answered.
+            let next_keeps_turn = self.wait.is_some() && self.has_slot_of_next(&step, shard);
+
+            if let Err(refusal) = self.try_step(&step, lines, shard) {
+                if let Some(wait) = refusal.wait {
+                    self.note_wait(wait, shard.ticks);
+                    if self.may_keep_waiting(wait, shard) {
+                        self.steps.push_front(step);
+                        break;
                     }
                 }
-                Err(NotAdmitted { wait: Some(wait), .. }) if self.goes_on_waiting(wait, shard) => {
-                    self.steps.push_front(step);
-                    break;
-                }
-                Err(refusal) => self.refuse(&step, refusal, shard),
+                self.refuse(&step, refusal, shard);
+            } else if let Step::Script(call) = step {
+                shard.lanes.push(*call);
+                shard.io.more_work = true; // scripts run at the start of a turn
             }
-            let fresh = shard.first_attempt();
-            let scripts_before = if keeps_turn { self.attempt.scripts_before } else { fresh.scripts_before };
-            self.attempt = Attempt { arrived_us: self.attempt.arrived_us, scripts_before, ..fresh };
-            self.since_tick = shard.ticks;
+
+            self.begin_next_step(next_keeps_turn, shard);
         }
+
+        // Any of the admitted requests may rely on the fences, and the batch does not record which. So if a batch is
+        // admitted in parts, all its fences follow each part.
         if self.steps.len() < steps_before {
-            // Any of the admitted requests may rely on the fences, so each part of the batch gets all of them.
             for group in &self.fences {
-                shard.groups.get_mut(*group).into_iter().for_each(Group::fence);
+                if let Some(replica) = shard.groups.get_mut(*group) {
+                    replica.fence();
+                }
             }
         }
     }
 
-    /// Whether `step` and the next step are requests to the same slot. If so, the next step does not wait for scripts
-    /// that arrived while `step` waited.
-    fn shares_slot_with_next<D: Disk>(&self, step: &Step, shard: &mut Admission<'_, D>) -> bool {
+    /// Gives the next step an attempt and a deadline of its own. It has arrived together with the step before it.
+    ///
+    /// The step waits for the scripts that are in the lanes by this time, such as the earlier ones of its batch.
+    /// With `keeps_turn`, it waits for no later script than the step before it did. Without that exception, each
+    /// request of a pipeline to one slot could wait anew for the scripts of other clients.
+    fn begin_next_step<D: Disk>(&mut self, keeps_turn: bool, shard: &Admission<'_, D>) {
+        let mut next = shard.first_attempt();
+        next.arrived_us = self.attempt.arrived_us;
+        if keeps_turn {
+            next.scripts_before = self.attempt.scripts_before;
+        }
+
+        self.attempt = next;
+        self.since_tick = shard.ticks;
+    }
+
+    /// Whether `step` and the next step are requests to the same hash slot.
+    fn has_slot_of_next<D: Disk>(&self, step: &Step, shard: &mut Admission<'_, D>) -> bool {
         let Some(queue) = shard.io.clients.queue(self.connection) else { return false };
         let slot_of = |step: &Step| match step {
             Step::Request(request) => queue.open_request(request.correlation)?.slot,
             Step::Script(_) => None,
         };
-        slot_of(step).is_some_and(|slot| self.steps.front().and_then(slot_of) == Some(slot))
+
+        let Some(slot) = slot_of(step) else { return false };
+        self.steps.front().and_then(slot_of) == Some(slot)
     }
 
-    /// Notes why the first step cannot be admitted. Returns `false` if it has waited long enough.
-    fn goes_on_waiting<D: Disk>(&mut self, wait: Wait, shard: &mut Admission<'_, D>) -> bool {
-        if self.wait.replace(wait) != Some(wait) {
-            self.since_tick = shard.ticks;
+    // A step that is not admitted.
+
+    /// Notes why the first step cannot be admitted. A wait for something else counts from its own beginning.
+    fn note_wait(&mut self, wait: Wait, ticks: u64) {
+        if self.wait != Some(wait) {
+            self.wait = Some(wait);
+            self.since_tick = ticks;
         }
-        let ticks = shard.ticks - self.since_tick;
+    }
+
+    /// Whether the first step may wait any longer. Every deadline of a wait is decided here.
+    fn may_keep_waiting<D: Disk>(&self, wait: Wait, shard: &mut Admission<'_, D>) -> bool {
+        let waited_ticks = shard.ticks - self.since_tick;
         match wait {
+            // Only a wait for `Lack::Space`, the memory or disk space of the voters, times out. It gets four election
+            // timeouts, which is enough for another node to take over.
             Wait::Load(_, lack) => {
-                rules::waits_under_load(lack == Lack::Space, ticks, shard.settings.consensus.election_ticks_max)
+                let election_ticks = shard.settings.consensus.election_ticks_max;
+                rules::waits_under_load(lack == Lack::Space, waited_ticks, election_ticks)
             }
-            // A client that does not pipeline gets an error instead of waiting beyond this tick.
-            Wait::RateLimit => ticks == 0 || shard.io.clients.has_pipelined(self.connection),
-            _ => true,
+
+            // A client that does not pipeline gets an error instead of waiting beyond this tick. It has no later
+            // commands that the refusal could put out of order.
+            Wait::RateLimit => waited_ticks == 0 || shard.io.clients.has_pipelined(self.connection),
+
+            Wait::Order(_) | Wait::Leader | Wait::Lanes | Wait::Replies => true,
         }
     }
 
     fn refuse<D: Disk>(&self, step: &Step, refusal: NotAdmitted, shard: &mut Admission<'_, D>) {
+        // The step has waited in vain, and its client may repeat it. The later commands of the pipeline must be refused
+        // too, or they would take effect first.
+        if refusal.wait.is_some() {
+            shard.io.clients.fail_pipeline(self.connection, shard.ticks);
+        }
+
         let (correlation, bytes) = match step {
             Step::Request(request) => (request.correlation, &self.buffer.filled()[request.range.clone()]),
             Step::Script(call) => (call.requester.correlation, &[][..]),
         };
-        if refusal.wait.is_some() {
-            shard.io.clients.fail_pipeline(self.connection, shard.ticks);
-        }
         shard.refuse(Requester { connection: self.connection, correlation }, bytes, refusal);
     }
 
-    /// Admits a request, or checks that a script may enter its lane.
+    // One try of a step.
+
+    /// Admits a request, or checks that a script may enter its lane, the queue of scripts for its hash slot.
     fn try_step<D: Disk>(
         &mut self,
         step: &Step,
         lines: &Lines,
         shard: &mut Admission<'_, D>,
     ) -> Result<(), NotAdmitted> {
-        let has_waited = self.wait.is_some() || self.late_read.is_some();
-        if has_waited && let Some(queue) = shard.io.clients.queue(self.connection) {
+        if self.is_plan_outdated()
+            && let Some(queue) = shard.io.clients.queue(self.connection)
+        {
+            // An earlier command of the pipeline has been refused since this one was planned.
             if queue.is_failing() {
                 return Err(NotAdmitted::overloaded());
             }
+
+            // This step was planned on the assumption that the read before it takes effect on admission. A late read
+            // does not, so the step could overtake it.
             if self.late_read.is_some_and(|read| queue.owes(read)) {
                 return Err(Wait::Replies.into());
             }
-            while self.shares.pop_front_if(|(request, _)| !queue.owes(*request)).is_some() {}
+
+            self.shares.release_answered(queue);
         }
-        let request = match step {
-            Step::Script(_) if shard.lanes.is_full() || lines.has(Wait::Lanes) => return Err(Wait::Lanes.into()),
-            Step::Script(_) => return Ok(()),
-            Step::Request(request) => request,
-        };
+
+        match step {
+            Step::Request(request) => self.try_request(request, lines, shard),
+            Step::Script(_) if shard.lanes.is_full() || lines.has(Wait::Lanes) => Err(Wait::Lanes.into()),
+            Step::Script(_) => Ok(()),
+        }
+    }
+
+    /// Admits a request. Its path and its shares were chosen on arrival, so they are first checked again.
+    fn try_request<D: Disk>(
+        &mut self,
+        request: &Encoded,
+        lines: &Lines,
+        shard: &mut Admission<'_, D>,
+    ) -> Result<(), NotAdmitted> {
         let correlation = request.correlation;
-        let requester = Requester { connection: self.connection, correlation };
         let head = &self.buffer.filled()[request.range.clone()];
-        // The path and the share were chosen when the request arrived, so check them again against the current state.
-        let is_late = request.path == Path::Early
-            && (shard.io.clients.ended_slice() || has_waited && !self.is_still_early(head, shard));
-        let share = if has_waited && request.has_share { Some(self.share_now(head, shard)?) } else { None };
+
+        let is_late = request.path == Path::Early && !self.is_still_early(head, shard);
+        let shares = if request.has_share && self.is_plan_outdated() {
+            Some(self.check_reply_budget(head, shard)?)
+        } else {
+            None
+        };
+
         self.attempt.path = if is_late { Path::Direct } else { request.path };
+        let requester = Requester { connection: self.connection, correlation };
         let parsed = Frame { kind: FrameKind::Request, correlation, head, tail: &[], total_bytes: head.len() };
         shard.admit(requester, &self.buffer, &parsed, &mut self.attempt, lines)?;
-        if let Some(share) = share {
-            self.shares.push_back((correlation, share));
+
+        // Record the changes of plan only after admission. A request that has to wait is judged anew at its next try.
+        if let Some(shares) = shares {
+            self.shares.reserve(correlation, shares);
         }
         if is_late && let Some(queue) = shard.io.clients.queue(self.connection) {
             queue.make_direct(correlation);
@@ -271,39 +455,65 @@ impl OpenBatch {
         Ok(())
     }
 
-    /// Whether a read can take effect at once, and its reply has space to wait.
+    /// Whether a read that was planned as early can take effect at once, and its reply has space to wait.
     fn is_still_early<D: Disk>(&self, head: &[u8], shard: &mut Admission<'_, D>) -> bool {
-        let now = shard.io.now();
-        let bytes = replica_of(head, shard)
-            .and_then(|(request, replica)| early_reply_bytes(request.operations(), replica, now));
+        // The turn's budget for reads is used up. This applies even without a wait, or one pipeline of reads could scan
+        // many large collections at once.
+        if shard.io.clients.ended_slice() {
+            return false;
+        }
+        if !self.is_plan_outdated() {
+            return true;
+        }
+
+        let Some((request, replica)) = request_and_replica(head, shard) else { return false };
+        let Some(reply_bytes) = early_reply_bytes(request.operations(), replica, shard.io.now()) else { return false };
+
+        // The reply stays in the reply queue until the leader is confirmed.
         let clients = &mut shard.io.clients;
         let space_bytes = clients.queue(self.connection).map_or(0, |queue| queue.parking_space());
-        bytes.is_some_and(|bytes| bytes <= space_bytes) && !clients.is_backlogged(self.connection)
+        reply_bytes <= space_bytes && !clients.is_backlogged(self.connection)
     }
 
-    /// The shares that a logged request's reply needs in the current state. Fails if the budget for replies is
-    /// exhausted.
-    fn share_now<D: Disk>(&self, head: &[u8], shard: &Admission<'_, D>) -> Result<usize, Wait> {
-        let size = replica_of(head, shard).and_then(|(request, replica)| {
-            let machine = replica.state.machine();
-            let own_bytes: usize = request.operations().map(|operation| machine.cost_of(&operation)).sum();
-            let growth_bytes = replica.open_bytes() as usize + own_bytes + head.len();
-            reply_size(request.operations(), machine, replica.state.clock_ms(shard.io.now()), growth_bytes)
-        });
-        let bytes_max = shard.io.clients.outgoing_bytes_max();
-        let share = size.and_then(|size| size.share(bytes_max)).unwrap_or(SHARE_MAX);
-        let used: usize = self.shares.iter().map(|(_, share)| share).sum();
-        let fits = used + share <= SHARES && shard.io.clients.unsent_bytes(self.connection) < bytes_max;
-        if fits { Ok(share) } else { Err(Wait::Replies) }
+    /// Returns the shares that the reply to a logged request needs in the present state.
+    ///
+    /// # Errors
+    /// The connection's budget for replies is exhausted, so earlier replies must leave first.
+    fn check_reply_budget<D: Disk>(&self, head: &[u8], shard: &Admission<'_, D>) -> Result<usize, Wait> {
+        let outgoing_bytes_max = shard.io.clients.outgoing_bytes_max();
+
+        // A reply that is long, or whose length is unknown, reserves the most that one reply can.
+        let size = logged_reply_size(head, shard);
+        let shares = size.and_then(|size| size.share(outgoing_bytes_max)).unwrap_or(SHARE_MAX);
+
+        // A reply frees its shares when it leaves the reply queue, but it takes memory until the client has read it.
+        if !self.shares.has_room_for(shares) || shard.io.clients.unsent_bytes(self.connection) >= outgoing_bytes_max {
+            return Err(Wait::Replies);
+        }
+        Ok(shares)
     }
 }
 
-/// An encoded request and the replica of its group.
-fn replica_of<'a, D: Disk>(
+/// Estimates the reply to an encoded request that is about to go into the log; `None` if there is no estimate.
+fn logged_reply_size<D: Disk>(head: &[u8], shard: &Admission<'_, D>) -> Option<ReplySize> {
+    let (request, replica) = request_and_replica(head, shard)?;
+    let machine = replica.state.machine();
+
+    // Before the reply is made, the open writes of the group and the request itself may lengthen the values.
+    let cost_bytes: usize = request.operations().map(|operation| machine.cost_of(&operation)).sum();
+    let growth_bytes = replica.open_bytes() as usize + cost_bytes + head.len();
+
+    let clock_ms = replica.state.clock_ms(shard.io.now());
+    reply_size(request.operations(), machine, clock_ms, growth_bytes)
+}
+
+/// Views an encoded request, and finds the replica of its group; `None` if it is malformed or has no replica here.
+fn request_and_replica<'a, D: Disk>(
     head: &'a [u8],
     shard: &'a Admission<'_, D>,
 ) -> Option<(&'a wire::ArchivedRequest, &'a Group)> {
     let request = wire::view_request(head).ok()?;
     let group = wire::group_of_request(request, shard.settings.groups).ok()?;
-    Some((request, shard.groups.get(GroupId(group))?))
+    let replica = shard.groups.get(GroupId(group))?;
+    Some((request, replica))
 }

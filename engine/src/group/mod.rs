@@ -1,19 +1,44 @@
 //! One replica of one Raft group.
 //!
-//! Data path 4/9 to 9/9.
-//! [`Group`] is made of parts. Each part owns its state, and gets only the ports that it needs (`ports/io.rs`). This file
-//! routes each event to its part. `ordering.rs` decides in which order the parts run.
+//! # The problem
 //!
-//! The *core* is the Raft state machine, `RaftCore`. A *turn* is one pass of the shard's event loop, and a *tick* is
-//! one step of Raft's timer. A write is *open* from its admission until its entry is applied.
+//! A replica hears from clients, peers, the disk, a timer and operators. Almost any of these events can make Raft ask
+//! for something to be persisted, sent, applied or answered, and that is safe only in one order. If each handler did
+//! this itself, each would have to get the order right.
 //!
-//! Invariants:
+//! So [`Group`] is made of parts. Each part owns its state, and gets only the ports that it needs (`ports/io.rs`). This
+//! file routes each event to its part. A handler that may have given the *core*, the Raft state machine `RaftCore`,
+//! something to do then ends with [`Group::advance`], unless it leaves that to the next turn. That function is in
+//! `ordering.rs`, which decides in which order the parts run.
+//!
+//! # An example
+//!
+//! A put becomes entry 41 in a group of three. The drawing shows one of the two followers.
+//!
+//! ```text
+//!   leader                                                 follower
+//!   writes.push   the shard queues the put
+//!   turn          41 is appended and sent  ──────────────> on_append    41 is appended
+//!   on_durable    the leader's own copy counts             on_durable   the acknowledgement leaves
+//!   on_message    two of three have 41     <────────────────────┘
+//!     └ advance   41 is applied, and the client gets its reply
+//! ```
+//!
+//! # Words
+//!
+//! A *turn* is one pass of the shard's event loop, and a *tick* is one step of Raft's timer. A write is *open* from its
+//! admission until its entry is applied. All groups of a shard keep their Raft logs in one write-ahead log (WAL). A
+//! *full log* is a WAL without space.
+//!
+//! # Invariants
+//!
 //! - `last_applied <= commit_index <= last index`.
 //! - A request is answered at most once.
 //! - A part never calls `Group`. It returns what has to happen next.
 //! - The replica owns no socket and no file, and never reads a clock.
 
 pub(crate) mod apply;
+mod catch_up;
 mod command_rules;
 pub(crate) mod digests;
 pub(crate) mod leadership;
@@ -44,8 +69,8 @@ use self::memory::{BeforeStart, Footprint};
 use self::ordering::Input;
 use self::reads::serve::ReadServer;
 use self::reads::{CommitQuery, NoReadIndex, ReadIndexId, Reads};
-use self::replication::Replication;
-use self::snapshots::Snapshots;
+use self::replication::{RefusedAppend, Replication};
+use self::snapshots::{ReceivedChunk, Snapshots};
 use self::stats::ReplicaStats;
 use self::status::Inspector;
 use self::tail::TailMover;
@@ -58,7 +83,6 @@ use crate::ports::convert::Append;
 use crate::ports::io::{Handled, Io};
 use crate::ports::peers::Peers;
 use crate::ports::protocol_error::PeerError;
-
 use crate::ports::settings::LiveSettings;
 use crate::ports::storage::{FileOwner, ReadOwner};
 use crate::rounds::RoundEvent;
@@ -80,29 +104,40 @@ pub(crate) struct GroupSettings<'a> {
 
 /// One replica of one group. The shard may call a part directly for anything that needs no [`Group::advance`].
 pub(crate) struct Group {
-    pub(crate) replication: Replication,
-    pub(crate) state: AppliedState,
+    // The path of a write.
+    /// The open writes, and their requesters.
     pub(crate) writes: Writes,
+    /// The core, its records in the log, and its messages.
+    pub(crate) replication: Replication,
+    /// The output of the core. Its vectors are reused.
+    ready: Ready,
+    /// The state machine, and the loop that applies entries to it.
+    pub(crate) state: AppliedState,
+
+    // The other parts.
     reads: Reads,
     pub(crate) watches: Watches,
     pub(crate) snapshots: Snapshots,
     pub(crate) members: MembershipDriver,
     pub(crate) leadership: Leadership,
     pub(crate) stats: ReplicaStats,
+    /// Moves uncommitted entries to the end of the log, so that its oldest segment can be freed.
     tail: TailMover,
-    /// The output of the core. Its vectors are reused.
-    ready: Ready,
+
+    // What belongs to no part.
     /// Nothing has happened since the last full tick, and only the core counts ticks.
     idle: bool,
     /// The applied index when this leader last asked for the removal of expired keys. Each tick resets it.
     expired_at: Option<Index>,
     /// When another member last sent a vote request, a pre-vote message, or entries for which the log had no space.
-    asked_us: Option<u64>,
+    /// Such an attempt shows that the group [could commit](Group::could_commit).
+    peer_attempt_us: Option<u64>,
 }
 
+/// The replica as a whole: its start, and what the shard asks about it.
 impl Group {
-    /// Builds a replica from a core and a state machine that were loaded from the same log. `files` holds the indexes of
-    /// its finished snapshot files.
+    /// Builds a replica from a core and a state machine that were loaded from the same log. `files` holds the indexes
+    /// of its finished snapshot files.
     pub(crate) fn new(
         id: GroupId,
         mut core: RaftCore,
@@ -110,8 +145,10 @@ impl Group {
         files: Vec<Index>,
         settings: &GroupSettings<'_>,
     ) -> Self {
+        // If the keys did not fit into memory at the start, they are still in their snapshot file.
         let mut snapshots = Snapshots::new(id, settings.live.snapshots, settings.limits, files);
         snapshots.load_later(&machine);
+
         core.set_read_timeout(reads::TIMEOUT_US);
         Self {
             replication: Replication::new(id, core),
@@ -124,10 +161,10 @@ impl Group {
             leadership: Leadership::new(id),
             stats: ReplicaStats::default(),
             ready: Ready::default(),
-            idle: false,
             tail: TailMover::default(),
+            idle: false,
             expired_at: None,
-            asked_us: None,
+            peer_attempt_us: None,
         }
     }
 
@@ -149,17 +186,45 @@ impl Group {
         self.is_leader() && self.state.has_caught_up()
     }
 
+    /// Whether this replica has contact with a leader, and has the memory to apply committed entries.
+    pub(crate) fn is_current(&self) -> bool {
+        self.core().has_live_leader() && !self.is_starved()
+    }
+
     /// Whether this replica has recovered from a loss of its log: it serves, and its disk again holds every entry that
     /// it may have acknowledged before the loss.
     pub(crate) fn is_whole(&self) -> bool {
-        let (core, index) = (self.core(), self.replication.durable_index());
-        self.state.is_serving()
-            && core.term_at(index).is_some_and(|term| EntryId { term, index } >= core.votes_withheld_until())
+        if !self.state.is_serving() {
+            return false;
+        }
+
+        // The core knows the last such entry, because it votes for no candidate whose log ends before it.
+        let acknowledged = self.core().votes_withheld_until();
+        let index = self.replication.durable_index();
+        self.core().term_at(index).is_some_and(|term| EntryId { term, index } >= acknowledged)
+    }
+
+    /// Whether this replica is *starved*: it waits for memory to apply an entry or to load its snapshot.
+    pub(crate) fn is_starved(&self) -> bool {
+        self.state.memory.is_closed() || self.snapshots.are_starved()
+    }
+
+    /// The memory of this replica's state machine, and of any state that is being built from a snapshot.
+    pub(crate) fn footprint(&self) -> Footprint {
+        self.snapshots.footprint(self.state.machine())
     }
 
     /// The number of writes and reads that wait for a reply.
     pub(crate) fn waiting(&self) -> usize {
         self.writes.len() + self.reads.len()
+    }
+
+    /// The most bytes that the open writes can add to a value.
+    pub(crate) fn open_bytes(&self) -> u64 {
+        let unapplied_bytes = self.core().bytes_after(self.state.last_applied());
+
+        // A short Redis command can write a long value, so the cost of the commands counts as well as their size.
+        unapplied_bytes + self.writes.queued_bytes() + self.writes.cost_bytes()
     }
 
     /// The view from which status and metrics are built.
@@ -175,22 +240,41 @@ impl Group {
             waiting: self.waiting(),
         }
     }
+}
 
-    /// Borrows the waiting reads together with the parts that are needed to answer them.
-    pub(crate) fn read_server<'a, D: Disk>(&'a mut self, io: &'a mut Io<D>) -> ReadServer<'a> {
-        let (arrived_us, replies) = (io.now_us, io.replies(&mut self.stats.tally));
-        ReadServer {
-            reads: &mut self.reads,
-            core: &mut self.replication.core,
-            state: &mut self.state,
-            replies,
-            arrived_us,
+/// Turns and idleness. A shard may have a thousand groups, so it visits only those that have work.
+impl Group {
+    /// Whether a turn has work to do here.
+    pub(crate) fn wants_turn(&self) -> bool {
+        if self.idle {
+            return false;
         }
+
+        // Work for clients.
+        self.writes.has_queued()
+            || self.reads.want_turn()
+            || self.watches.want_turn(self.state.last_applied())
+            || self.state.can_apply(self.core())
+            // Followers that were left out of a commit round still lack its entries.
+            || self.core().leaves_out_any()
+            // Long tasks, which run in slices: snapshots, and freeing, sorting and expiring keys.
+            || self.snapshots.want_turn()
+            || self.state.machine.has_leftovers()
+            || self.state.machine.unsorted_spans() > 0
+            || self.may_expire()
     }
 
-    /// The stand-in that handles ticks and heartbeats, if this replica is idle.
-    pub(crate) fn quiesce(&self) -> Option<Quiesced> {
-        self.idle.then(|| self.core().quiesce()).flatten()
+    /// Whether this leader has expired keys to remove, and no entry that does so is on its way.
+    fn may_expire(&self) -> bool {
+        // Keys are removed by an entry that sets the log time. Only a leader that counts that time may write one.
+        if !self.state.machine.has_expired_keys() || !self.state.log_time.is_counting(self.core()) {
+            return false;
+        }
+
+        let applied = self.state.last_applied();
+        let is_removal_proposed = self.writes.clock_index() > applied;
+        let has_just_asked = self.expired_at == Some(applied);
+        !is_removal_proposed && !has_just_asked
     }
 
     /// Notes that an event arrives, so that the next tick and the next turn visit all parts.
@@ -198,99 +282,63 @@ impl Group {
         self.idle = false;
     }
 
-    /// Whether this replica has contact with a leader, and has the memory to apply committed entries.
-    pub(crate) fn is_current(&self) -> bool {
-        self.core().has_live_leader() && !self.is_starved()
+    /// The stand-in that handles ticks and heartbeats, if this replica is idle.
+    pub(crate) fn quiesce(&self) -> Option<Quiesced> {
+        if self.idle { self.core().quiesce() } else { None }
     }
+}
 
-    /// The time at which the read round in flight becomes overdue, if a client or a follower waits for that round.
-    pub(crate) fn read_deadline_us(&self) -> Option<u64> {
-        self.reads.need_quorum().then(|| self.core().read_deadline_us())?
-    }
-
-    /// Sets a fence: every linearizable read that arrives from now on waits for the writes that are open now.
-    pub(crate) fn fence(&mut self) {
-        self.writes.fence(&mut self.replication.core);
-    }
-
-    /// Whether a fence would hold up reads for no more than the next commit round.
-    pub(crate) fn may_fence(&self) -> bool {
-        self.has_taken_over() && self.core().transfer_target().is_none() && !self.writes.are_held_up()
-    }
-
-    /// The most bytes that the open writes can add to a value.
-    pub(crate) fn open_bytes(&self) -> u64 {
-        self.core().bytes_after(self.state.last_applied()) + self.writes.queued_bytes() + self.writes.cost_bytes()
-    }
-
-    /// Whether the group might commit if this replica's log had space: the replica is the only voter, or another member
-    /// has tried to hold an election or to send entries within the last election timeout.
-    pub(crate) fn could_commit(&self, now_us: u64) -> bool {
-        let config = self.core().config();
-        let recent_us = u64::from(config.election_ticks_max) * config.tick_us;
-        self.core().membership().voters() == [config.id]
-            || self.asked_us.is_some_and(|at_us| now_us <= at_us + recent_us)
-    }
-
-    /// The size of its leader's latest entries if the log had no space for them, and otherwise 0.
-    pub(crate) fn refused_bytes(&self) -> usize {
-        self.replication.refused.map_or(0, |refused| refused.bytes)
-    }
-
-    /// Whether a turn has work to do here.
-    pub(crate) fn wants_turn(&self) -> bool {
-        !self.idle
-            && (self.writes.has_queued()
-                || self.reads.want_turn()
-                || self.watches.want_turn(self.state.last_applied())
-                || self.state.can_apply(self.core())
-                || self.snapshots.want_turn()
-                || self.core().leaves_out_any()
-                || self.state.machine.has_leftovers()
-                || self.state.machine.unsorted_spans() > 0
-                || self.may_expire())
-    }
-
-    /// Whether this leader has expired keys to remove, and no entry that does so is on its way.
-    fn may_expire(&self) -> bool {
-        let applied = self.state.last_applied();
-        self.state.machine.has_expired_keys()
-            && self.state.log_time.is_counting(self.core())
-            && self.writes.clock_index() <= applied
-            && self.expired_at != Some(applied)
-    }
-
-    /// Takes a peer's message that carries no entries. A message that needs log space which is not there is dropped, as if
-    /// the network had lost it.
+/// Raft messages from peers.
+impl Group {
+    /// Takes a peer's message that carries no entries. A message that needs log space which is not there is dropped, as
+    /// if the network had lost it.
     pub(crate) fn on_message<D: Disk>(&mut self, from: NodeId, message: Message, io: &mut Io<D>) {
-        // A pre-vote without the vote would make the candidate fill its own log with new terms.
-        let votes = matches!(message, Message::RequestVote { .. } | Message::PreVote { .. });
-        if votes || matches!(message, Message::PreVoteResponse { .. }) {
-            self.asked_us = Some(io.now_us);
+        // Note the attempt even if the message is dropped below: it lets a full log borrow space for the next one.
+        if matches!(message, Message::RequestVote { .. } | Message::PreVote { .. } | Message::PreVoteResponse { .. }) {
+            self.peer_attempt_us = Some(io.now_us);
         }
-        let changes_term = message.term() > self.core().term();
-        let is_of_leader = matches!(message, Message::Heartbeat { .. } | Message::AppendEntries { .. });
-        if (votes || changes_term)
-            && !io.storage.wal.has_room_for_hard_state()
-            && !(is_of_leader && self.replication.make_space_for_term(&mut io.storage))
-        {
+
+        // The core must not change its term or its vote unless the log can store them, or the node would have to stop.
+        if !self.try_make_space_for(&message, io) {
             io.counters.messages_refused_full += 1;
             return;
         }
+
+        // This log is too full to lead, and the old leader can at least serve reads.
         if matches!(message, Message::TimeoutNow { .. }) && !self.has_space_to_take_over(io) {
-            return; // this log is too full to lead, and the old leader can at least serve reads
+            return;
         }
+
+        // A heartbeat names no higher commit index than this replica has acknowledged. An append names the real one.
         let core = &self.replication.core;
+        let catch_up = &mut self.state.catch_up;
         match message {
-            Message::Heartbeat { term, leader_commit, .. } => self.state.note_leader_commit(term, leader_commit, core),
-            Message::AppendEntries { term, leader_commit, .. } => {
-                self.state.note_commit_index(term, leader_commit, core);
-            }
+            Message::Heartbeat { term, leader_commit, .. } => catch_up.on_any_commit(term, leader_commit, core),
+            Message::AppendEntries { term, leader_commit, .. } => catch_up.on_real_commit(term, leader_commit, core),
             _ => {}
         }
+
+        // The message may be the deciding vote. A candidate that could not append its first entry must withdraw first.
         self.replication.withdraw_if_full(&io.storage);
+
         self.replication.core.step(from, message);
         self.advance(Input::Nothing, io);
+    }
+
+    /// Returns whether the log can store the term or the vote that `message` may lead to. It may use up the log's last
+    /// reserve for that.
+    fn try_make_space_for<D: Disk>(&self, message: &Message, io: &mut Io<D>) -> bool {
+        // A pre-vote stores nothing. But if the real vote could not follow it, the candidate would fill its own log
+        // with new terms.
+        let asks_for_vote = matches!(message, Message::RequestVote { .. } | Message::PreVote { .. });
+        let needs_space = asks_for_vote || message.term() > self.core().term();
+        if !needs_space || io.storage.wal.has_room_for_hard_state() {
+            return true;
+        }
+
+        // The reserve is only for a leader, which can commit or replace the entries that keep the log full.
+        let is_of_leader = matches!(message, Message::Heartbeat { .. } | Message::AppendEntries { .. });
+        is_of_leader && self.replication.make_space_for_term(&mut io.storage)
     }
 
     /// Takes a leader's entries. `records` are WAL records, as they came off the wire.
@@ -305,27 +353,38 @@ impl Group {
         io: &mut Io<D>,
     ) -> Result<(), PeerError> {
         let requests = self.replication.check_records(append, records)?;
+
+        // A full log refuses the entries, and the leader sends them again. The refusal is remembered, so that a tick
+        // can ask for them as soon as there is space.
         if !io.storage.has_space_to_follow(self.id(), records.len()) {
             io.counters.appends_refused_full += 1;
-            self.asked_us = Some(io.now_us);
-            self.replication.refused = Some(replication::RefusedAppend::new(from, append, records.len()));
+            self.peer_attempt_us = Some(io.now_us);
+            self.replication.refused = Some(RefusedAppend::new(from, append, records.len()));
             self.free_full_log(from, append, records, io);
-            return Ok(()); // the leader sends them again
+            return Ok(());
         }
         self.replication.refused = None;
+
         if self.stays_behind(append) {
             return Ok(());
         }
-        self.state.note_commit_index(append.term, append.leader_commit, &self.replication.core);
+
+        self.state.catch_up.on_real_commit(append.term, append.leader_commit, &self.replication.core);
         match self.replication.step_append(from, append) {
+            // The log holds the records before `start` already.
             Ok(Some(start)) => {
-                io.rounds.note(RoundEvent::Received(records.len() - start), io.now_us);
+                let new_records = &records[start..];
+                io.rounds.note(RoundEvent::Received(new_records.len()), io.now_us);
+
+                // An entry without requests, such as the first of a term, is no load and cannot set the log time.
                 if requests > 0 {
                     io.background.followed_requests += requests as u64;
                     self.state.log_time.on_append(append.term, append.prev.index, io.now_us);
                 }
-                self.advance(Input::Records(&records[start..]), io);
+                self.advance(Input::Records(new_records), io);
             }
+
+            // No record is new, or the core has rejected them. It may still have an answer or a new commit index.
             Ok(None) => self.advance(Input::Nothing, io),
             Err(fatal) => io.storage.fail(fatal),
         }
@@ -333,155 +392,77 @@ impl Group {
     }
 
     /// Takes the part of a refused append that lets the full log free its oldest segment, if there is such a part.
+    ///
+    /// Only a leader can commit or replace the uncommitted entries in that segment. If the log refused all that the
+    /// leader sends, it would stay full for ever (`replication/full_log.rs`).
     fn free_full_log<D: Disk>(&mut self, from: NodeId, append: &Append, records: &[u8], io: &mut Io<D>) {
-        let Some((relief, bytes)) = self.replication.shorten_for_full_log(append, &mut io.storage) else { return };
-
-        self.state.note_commit_index(append.term, append.leader_commit, &self.replication.core);
-        let new_records = match self.replication.step_append(from, append) {
-            Ok(start) => start.map(|start| &records[start..bytes]),
-            Err(fatal) => return io.storage.fail(fatal),
+        let Some((relief, taken_bytes)) = self.replication.shorten_for_full_log(append, &mut io.storage) else {
+            return;
         };
 
-        // The conflict proves something only if the core has accepted the sender as its leader. Only a faulty leader
-        // commits the very entry that it contradicts.
-        let follows = self.core().leader() == Some(from) && self.core().term() == append.term;
-        if let Some(noop) = relief.cuts_after.filter(|noop| follows && noop.index > self.core().commit_index()) {
+        // The core sees only the shortened append.
+        self.state.catch_up.on_real_commit(append.term, append.leader_commit, &self.replication.core);
+        let input = match self.replication.step_append(from, append) {
+            Ok(Some(start)) => Input::Records(&records[start..taken_bytes]),
+            Ok(None) => Input::Nothing,
+            Err(fatal) => {
+                io.storage.fail(fatal);
+                return;
+            }
+        };
+
+        // If the first entry of one of this log's terms, a no-op, conflicts with the leader's log, all entries after it
+        // can go. The conflict proves something only if the core has accepted the sender as its leader. Only a faulty
+        // leader commits the very entry that it contradicts.
+        let follows_sender = self.core().leader() == Some(from) && self.core().term() == append.term;
+        if let Some(noop) = relief.cuts_after
+            && follows_sender
+            && noop.index > self.core().commit_index()
+        {
             self.replication.cut_after(noop, &mut io.storage);
         }
-        self.advance(new_records.map_or(Input::Nothing, Input::Records), io);
+
+        self.advance(input, io);
     }
 
-    /// Whether to ignore `append`, because this replica has lacked the memory to apply its log for more than an
-    /// election timeout, and the group has committed the new entries without it. They would only fill a log that cannot
-    /// be compacted. An append is still accepted if it tells the replica that earlier entries are committed.
+    /// Whether to ignore `append`, because this replica lacks the memory to apply its log. The new entries would only
+    /// fill a log that cannot be compacted. The replica gets a snapshot instead, once its leader has compacted them.
     #[inline]
     fn stays_behind(&self, append: &Append) -> bool {
-        refuses_entries(self.state.memory.starved_ticks(), self.core().config().election_ticks_max)
-            && self.is_starved()
-            && append.prev.index < append.leader_commit
-            && append.prev.index <= self.core().commit_index()
-    }
-
-    /// Whether this replica is *starved*: it waits for memory to apply an entry or to load its snapshot.
-    pub(crate) fn is_starved(&self) -> bool {
-        self.state.memory.is_closed() || self.snapshots.are_starved()
-    }
-
-    /// The memory of this replica's state machine, and of any state that is being built from a snapshot.
-    pub(crate) fn footprint(&self) -> Footprint {
-        self.snapshots.footprint(self.state.machine())
-    }
-
-    /// Takes another replica's reading of the log time.
-    pub(crate) fn on_log_time<D: Disk>(&mut self, from: NodeId, reading: &LogTimeReading, io: &mut Io<D>) {
-        self.state.log_time.on_reading(from, reading, &self.replication.core, &io.peers, io.now_us);
-        if reading.is_question {
-            self.send_log_time(from, &mut io.peers, io.now_us);
+        // A shortage of up to an election timeout changes nothing.
+        let has_starved_long =
+            refuses_entries(self.state.memory.starved_ticks(), self.core().config().election_ticks_max);
+        if !has_starved_long || !self.is_starved() {
+            return false;
         }
-        self.advance(Input::Nothing, io);
-    }
 
-    /// Sends this replica's reading of the log time to `to`.
-    pub(crate) fn send_log_time(&self, to: NodeId, peers: &mut Peers, now_us: u64) {
-        let reading = self.state.log_time.reading(self.id(), self.core(), now_us);
-        peers.send_since(STANDING_SINCE, to, |out| reading.append_frame(out));
+        // The append is still taken if the group may need this copy to commit its first entry, or if it tells this
+        // replica that earlier entries are committed.
+        let is_committed_without_it = append.prev.index < append.leader_commit;
+        let commits_earlier_entries = append.prev.index > self.core().commit_index();
+        is_committed_without_it && !commits_earlier_entries
     }
+}
 
-    /// Once a second: a leader whose keys expire sends the log time to all members.
-    pub(crate) fn repeat_log_time(&self, peers: &mut Peers, now_us: u64) {
-        if self.state.machine.next_due_ms().is_some() && self.state.log_time.is_counting(self.core()) {
-            self.state.log_time.broadcast(self.id(), self.core(), peers, now_us);
-        }
-    }
-
-    /// Takes a follower's ReadIndex request.
-    pub(crate) fn on_read_index<D: Disk>(&mut self, from: NodeId, id: ReadIndexId, io: &mut Io<D>) {
-        io.rounds.note(RoundEvent::ReadIndex, io.now_us);
-        self.reads.on_request(from, id, &mut self.replication.core, &mut io.peers);
-    }
-
-    /// Takes the leader's response to a ReadIndex request. `index` is `None` for a refusal.
-    pub(crate) fn on_read_index_response<D: Disk>(
-        &mut self,
-        from: NodeId,
-        id: ReadIndexId,
-        index: Option<Index>,
-        io: &mut Io<D>,
-    ) {
-        match self.reads.on_response(from, id, index, self.state.last_applied()) {
-            Ok(true) => {
-                let core = &self.replication.core;
-                index.into_iter().for_each(|index| self.state.note_commit_index(core.term(), index, core));
-                self.advance(Input::Nothing, io);
-            }
-            Ok(false) => {}
-            Err(NoReadIndex) => self.read_server(io).fail_unconfirmed_follower_reads(),
-        }
-    }
-
-    /// Takes a chunk of a leader's snapshot.
-    pub(crate) fn on_snapshot_piece<D: Disk>(
-        &mut self,
-        from: NodeId,
-        piece: &SnapshotPiece,
-        chunk: &[u8],
-        io: &mut Io<D>,
-    ) {
-        let last = EntryId { term: piece.last_term, index: piece.last_index };
-        if let Err(fatal) = self.replication.check_committed(from, piece.term, [last]) {
-            return io.storage.fail(fatal);
-        }
-        let (core, received) = (&mut self.replication.core, snapshots::ReceivedChunk { from, piece, chunk });
-        if let Some(installed) = self.snapshots.on_chunk(&received, core, &self.state, &mut io.snapshot_port()) {
-            self.finish_install(installed, io);
-        }
-    }
-
-    /// Takes a follower's answer to a chunk of a snapshot.
-    pub(crate) fn on_snapshot_answer<D: Disk>(&mut self, from: NodeId, answer: &SnapshotAnswer, io: &mut Io<D>) {
-        if self.snapshots.on_answer(from, answer, &mut self.replication.core, &mut io.snapshot_port()) {
-            self.advance(Input::Nothing, io);
-        }
-    }
-
-    /// Handles a link to `peer` that broke or lost messages.
-    pub(crate) fn on_unreachable<D: Disk>(&mut self, peer: NodeId, io: &mut Io<D>) {
-        self.replication.on_unreachable(peer);
-        self.snapshots.stop_sending(|node| node == peer, &mut io.snapshots);
-        if self.reads.wait_for(peer) {
-            self.read_server(io).fail_unconfirmed_follower_reads();
-        }
-        self.advance(Input::Nothing, io);
-    }
-
-    /// Handles a heartbeat interval in which the messages of `peer` have waited behind a long frame.
-    pub(crate) fn excuse_silence<D: Disk>(&mut self, peer: NodeId, io: &mut Io<D>) {
-        self.replication.core.excuse_silence(peer);
-        self.advance(Input::Nothing, io);
-    }
-
-    /// Delays the next resend of entries to `peer` by one tick, because the link is full and they may not have left
-    /// yet.
-    pub(crate) fn put_off_resend(&mut self, peer: NodeId) {
-        self.replication.core.put_off_resend(peer);
-    }
-
-    /// Handles a peer that has discarded its log.
-    pub(crate) fn on_log_discarded<D: Disk>(&mut self, peer: NodeId, io: &mut Io<D>) {
-        self.on_unreachable(peer, io);
-        self.replication.core.forget_log_of(peer);
-    }
-
+/// Completions of the disk.
+impl Group {
     /// Handles the flush of a WAL batch that holds records of this group.
     pub(crate) fn on_durable<D: Disk>(&mut self, durable: &Durable, io: &mut Io<D>) {
-        if !self.replication.on_durable(durable, &io.storage) {
+        // The records may be those of an earlier replica of this group, which the shard has dropped.
+        let is_own = self.replication.on_durable(durable, &io.storage);
+        if !is_own {
             return;
         }
+
+        // The batch holds a *mark*, the record that names a snapshot file. A restart would begin at that snapshot, so
+        // older peaks of memory stop counting, and the log can be compacted.
         if let Some(index) = durable.snapshot {
             self.state.memory.on_snapshot_durable(index);
             let applied = self.state.last_applied();
             self.snapshots.on_mark_durable(index, &mut self.replication, applied, &mut io.snapshot_port());
         }
+
+        // Votes and acknowledgements have waited for this flush. On a leader, its own copy may complete a majority.
         self.replication.send_flushed(&mut io.storage, &mut io.peers);
         self.advance(Input::Nothing, io);
     }
@@ -498,29 +479,27 @@ impl Group {
             ReadOwner::Follower(node) => {
                 self.replication.on_read(node, ticket, records, &mut io.storage, &mut io.peers);
             }
-            ReadOwner::Apply if self.state.end_fetch(ticket) => {
-                let (core, port) = (&self.replication.core, &mut io.apply_port(&mut self.stats.tally));
-                if let Err(fatal) = self.state.apply_fetched(records, core, &mut self.writes.waiters, port) {
-                    io.storage.fail(fatal);
-                }
-                self.advance(Input::Nothing, io);
-            }
-            ReadOwner::Apply => {}
+            ReadOwner::Apply => self.on_entries_fetched(ticket, records, io),
             ReadOwner::Tail => self.tail.on_read(ticket, records, &self.replication.core, &mut io.storage),
         }
     }
 
-    /// Frees the WAL segment that this replica's entries before `end` keep in use. Entries that were committed before
-    /// this process started are applied without waiting for a leader, so that a snapshot can free them. The uncommitted
-    /// entries are rewritten at the end of the WAL.
-    pub(crate) fn move_tail<D: Disk>(&mut self, end: Index, io: &mut Io<D>) {
-        self.replication.core.recall_commit(self.replication.committed_before);
-        self.tail.begin(self.id(), end, &self.replication.core, &mut io.storage);
-    }
+    /// Applies committed entries that had left the WAL's cache.
+    fn on_entries_fetched<D: Disk>(&mut self, ticket: ReadTicket, records: &[u8], io: &mut Io<D>) {
+        // A snapshot may have replaced the state while the disk was read.
+        let is_awaited = self.state.end_fetch(ticket);
+        if !is_awaited {
+            return;
+        }
 
-    /// Whether [`Self::move_tail`] needs nothing but space.
-    pub(crate) fn has_movable_tail<D: Disk>(&self, io: &Io<D>) -> bool {
-        tail::is_movable(self.core(), &io.storage)
+        let core = &self.replication.core;
+        let mut port = io.apply_port(&mut self.stats.tally);
+        if let Err(fatal) = self.state.apply_fetched(records, core, &mut self.writes.waiters, &mut port) {
+            io.storage.fail(fatal);
+        }
+
+        // This goes on with the next entries, and answers the reads that have waited for these.
+        self.advance(Input::Nothing, io);
     }
 
     /// Gives a completed operation on a snapshot file to the part that has started it.
@@ -528,49 +507,178 @@ impl Group {
         let Self { snapshots, replication, state, stats, .. } = self;
         match owner {
             FileOwner::Taker => snapshots.on_taker_done(done, replication, state, &mut io.snapshot_port()),
-            FileOwner::Loader => {
-                if snapshots.on_loader_done(done, state, &mut io.snapshot_port()) {
-                    self.advance(Input::Nothing, io);
-                }
-            }
-            FileOwner::Scrub => {}
             FileOwner::Backup => snapshots.on_backup_done(done, &mut io.replies(&mut stats.tally)),
-            FileOwner::Sender => {
-                if snapshots.on_sender_done(done, &mut replication.core, &mut io.snapshot_port()) {
+            FileOwner::Scrub => {} // the scrub is a part of the shard, which has given it the completion
+
+            // No entry is applied while the keys of the state are only in their file.
+            FileOwner::Loader => {
+                let has_all_keys = snapshots.on_loader_done(done, state, &mut io.snapshot_port());
+                if has_all_keys {
                     self.advance(Input::Nothing, io);
                 }
             }
+
+            // The core hears only of the end of a transfer.
+            FileOwner::Sender => {
+                let has_ended = snapshots.on_sender_done(done, &mut replication.core, &mut io.snapshot_port());
+                if has_ended {
+                    self.advance(Input::Nothing, io);
+                }
+            }
+
+            // If the log has no space to record the snapshot, a later tick installs it.
             FileOwner::Receiver => {
-                if snapshots.on_receiver_done(done, &replication.core, &mut io.snapshot_port())
-                    && let Some(installed) = snapshots.install(replication, state, &mut io.snapshot_port())
-                {
+                let is_complete = snapshots.on_receiver_done(done, &replication.core, &mut io.snapshot_port());
+                if is_complete && let Some(installed) = snapshots.install(replication, state, &mut io.snapshot_port()) {
                     self.finish_install(installed, io);
                 }
             }
         }
     }
+}
 
-    /// Starts a change of the leader, if it is possible.
-    pub(crate) fn change_leader<D: Disk>(&mut self, change: LeaderChange, io: &mut Io<D>) {
-        if self.leadership.start(change, &mut self.replication.core, &io.peers) {
-            self.advance(Input::Nothing, io);
+/// Reads. A *read round* is an exchange of heartbeats by which a quorum confirms that the leader still leads. A
+/// follower gets the outcome, the index up to which it must apply, with a ReadIndex request (thesis 6.4).
+impl Group {
+    /// Borrows the waiting reads together with the parts that are needed to answer them.
+    pub(crate) fn read_server<'a, D: Disk>(&'a mut self, io: &'a mut Io<D>) -> ReadServer<'a> {
+        let arrived_us = io.now_us;
+        let replies = io.replies(&mut self.stats.tally);
+        ReadServer {
+            reads: &mut self.reads,
+            core: &mut self.replication.core,
+            state: &mut self.state,
+            replies,
+            arrived_us,
         }
     }
 
-    /// Transfers leadership to the node `to` for an operator, or to the best voter if `to` is 0.
-    pub(crate) fn transfer<D: Disk>(&mut self, to: u64, requester: Requester, io: &mut Io<D>) -> Handled {
-        if to == self.core().config().id.0 {
-            return Handled::Now(self.leadership.set_pinned(true, &self.replication.core));
+    /// The time at which the read round in flight becomes overdue, if a client or a follower waits for that round.
+    pub(crate) fn read_deadline_us(&self) -> Option<u64> {
+        if self.reads.need_quorum() { self.core().read_deadline_us() } else { None }
+    }
+
+    /// Sets a fence: every linearizable read that arrives from now on waits for the writes that are open now.
+    pub(crate) fn fence(&mut self) {
+        self.writes.fence(&mut self.replication.core);
+    }
+
+    /// Whether a fence would hold up reads for no more than the next commit round.
+    pub(crate) fn may_fence(&self) -> bool {
+        self.has_taken_over() && self.core().transfer_target().is_none() && !self.writes.are_held_up()
+    }
+
+    /// Takes a follower's ReadIndex request. It joins the clients' reads, whose next round a turn begins.
+    pub(crate) fn on_read_index<D: Disk>(&mut self, from: NodeId, id: ReadIndexId, io: &mut Io<D>) {
+        io.rounds.note(RoundEvent::ReadIndex, io.now_us);
+        self.reads.on_request(from, id, &mut self.replication.core, &mut io.peers);
+    }
+
+    /// Takes the leader's response to a ReadIndex request. `index` is `None` for a refusal.
+    pub(crate) fn on_read_index_response<D: Disk>(
+        &mut self,
+        from: NodeId,
+        id: ReadIndexId,
+        index: Option<Index>,
+        io: &mut Io<D>,
+    ) {
+        match self.reads.on_response(from, id, index, self.state.last_applied()) {
+            Ok(true) => {
+                // A read index also tells a restarted follower how far it must apply before it serves.
+                if let Some(index) = index {
+                    let core = &self.replication.core;
+                    self.state.catch_up.on_real_commit(core.term(), index, core);
+                }
+                self.advance(Input::Nothing, io);
+            }
+            Ok(false) => {} // the response is not for the request in flight
+            Err(NoReadIndex) => self.read_server(io).fail_unconfirmed_follower_reads(),
         }
-        let successor = match self.leadership.start_transfer(to, requester, &mut self.replication.core, &io.peers) {
-            Ok(successor) => successor,
-            Err(refusal) => return Handled::Now(refusal),
-        };
-        // The pin arrives before the group does, so the cluster has no moment in which to undo the transfer.
-        let pin = Pins { node: successor.0, groups: vec![self.id().0] };
-        io.peers.send_since(PINS_SINCE, successor, |out| pin.append_frame(out));
+    }
+
+    /// Runs a linearizable read for the shard itself, which calls it until it returns `true`. It does so once a quorum
+    /// has confirmed `round`, and the state at the index `seen` is current as of that round. `round` is `None` at
+    /// first.
+    pub(crate) fn confirm_state<D: Disk>(
+        &mut self,
+        round: &mut Option<ReadContext>,
+        seen: Index,
+        io: &mut Io<D>,
+    ) -> bool {
+        // A round is confirmed only within its term. A replica that does not lead gets none, and tries again later.
+        let needs_round = round.is_none_or(|round| round.term != self.core().term());
+        if needs_round {
+            *round = self.replication.core.read_index().ok();
+            self.advance(Input::Nothing, io);
+        }
+
+        round.is_some_and(|round| self.reads.is_confirmed(round, seen))
+    }
+}
+
+/// The *log time*, by which keys expire (`log_time.rs`). One leader at a time *counts* it, and writes it into entries.
+/// Replicas exchange their estimates, the *readings*, so that the next leader can continue from the best one.
+impl Group {
+    /// Takes another replica's reading of the log time.
+    pub(crate) fn on_log_time<D: Disk>(&mut self, from: NodeId, reading: &LogTimeReading, io: &mut Io<D>) {
+        self.state.log_time.on_reading(from, reading, &self.replication.core, &io.peers, io.now_us);
+        if reading.is_question {
+            self.send_log_time(from, &mut io.peers, io.now_us);
+        }
+
+        // A new leader may have waited for this reading before it counts the time.
         self.advance(Input::Nothing, io);
-        Handled::Later
+    }
+
+    /// Sends this replica's reading of the log time to `to`.
+    pub(crate) fn send_log_time(&self, to: NodeId, peers: &mut Peers, now_us: u64) {
+        let reading = self.state.log_time.reading(self.id(), self.core(), now_us);
+        peers.send_since(STANDING_SINCE, to, |out| reading.append_frame(out));
+    }
+
+    /// Sends the log time to all members, so that their estimates do not drift away, if this replica leads and has keys
+    /// that will expire. The shard calls it once a second.
+    pub(crate) fn repeat_log_time(&self, peers: &mut Peers, now_us: u64) {
+        let keys_will_expire = self.state.machine.next_due_ms().is_some();
+        if keys_will_expire && self.state.log_time.is_counting(self.core()) {
+            self.state.log_time.broadcast(self.id(), self.core(), peers, now_us);
+        }
+    }
+}
+
+/// Snapshots that a peer sends or an operator asks for.
+impl Group {
+    /// Takes a chunk of a leader's snapshot.
+    pub(crate) fn on_snapshot_piece<D: Disk>(
+        &mut self,
+        from: NodeId,
+        piece: &SnapshotPiece,
+        chunk: &[u8],
+        io: &mut Io<D>,
+    ) {
+        // A snapshot that contradicts a committed entry stops the node, before it can replace the log.
+        let last = EntryId { term: piece.last_term, index: piece.last_index };
+        if let Err(fatal) = self.replication.check_committed(from, piece.term, [last]) {
+            io.storage.fail(fatal);
+            return;
+        }
+
+        // The transfer ends here only if the log holds the snapshot's last entry already. Otherwise the file must be
+        // written first, and `on_file_done` or a tick installs it.
+        let received = ReceivedChunk { from, piece, chunk };
+        let core = &mut self.replication.core;
+        if let Some(installed) = self.snapshots.on_chunk(&received, core, &self.state, &mut io.snapshot_port()) {
+            self.finish_install(installed, io);
+        }
+    }
+
+    /// Takes a follower's answer to a chunk of a snapshot.
+    pub(crate) fn on_snapshot_answer<D: Disk>(&mut self, from: NodeId, answer: &SnapshotAnswer, io: &mut Io<D>) {
+        // The core hears only of the end of a transfer.
+        let has_ended = self.snapshots.on_answer(from, answer, &mut self.replication.core, &mut io.snapshot_port());
+        if has_ended {
+            self.advance(Input::Nothing, io);
+        }
     }
 
     /// Takes an operator's request for a snapshot that covers everything which the group has committed by now.
@@ -580,9 +688,115 @@ impl Group {
         timeout_ms: u64,
         io: &mut Io<D>,
     ) -> Handled {
+        // This replica may lag without knowing it, so it asks for the commit index as a linearizable read does.
         let query = self.reads.pursue(CommitQuery::Unasked, &mut self.replication.core, &mut io.peers, io.now_us);
         self.advance(Input::Nothing, io); // sends the heartbeats of a leader's round
+
         self.snapshots.request_current(requester, query, timeout_ms)
+    }
+}
+
+/// Trouble with a peer or its link.
+impl Group {
+    /// Handles a link to `peer` that broke or lost messages.
+    pub(crate) fn on_unreachable<D: Disk>(&mut self, peer: NodeId, io: &mut Io<D>) {
+        self.replication.on_unreachable(peer);
+        self.snapshots.stop_sending(|node| node == peer, &mut io.snapshots);
+
+        // The ReadIndex request or its response may be lost, so the reads that depend on it would wait in vain.
+        if self.reads.wait_for(peer) {
+            self.read_server(io).fail_unconfirmed_follower_reads();
+        }
+
+        self.advance(Input::Nothing, io);
+    }
+
+    /// Handles a heartbeat interval in which the messages of `peer` have waited behind a long frame. That interval does
+    /// not count as silence.
+    pub(crate) fn excuse_silence<D: Disk>(&mut self, peer: NodeId, io: &mut Io<D>) {
+        self.replication.core.excuse_silence(peer);
+        self.advance(Input::Nothing, io); // a follower sends its leader a sign of life
+    }
+
+    /// Delays the next resend of entries to `peer` by one tick, because the link is full and they may not have left
+    /// yet.
+    pub(crate) fn put_off_resend(&mut self, peer: NodeId) {
+        self.replication.core.put_off_resend(peer);
+    }
+
+    /// Handles a peer that has discarded its log. A leader stops counting on what that peer has acknowledged.
+    pub(crate) fn on_log_discarded<D: Disk>(&mut self, peer: NodeId, io: &mut Io<D>) {
+        self.on_unreachable(peer, io);
+        self.replication.core.forget_log_of(peer);
+    }
+}
+
+/// A log that is short of space. It frees its segments oldest first, so one replica can keep it full for all groups.
+impl Group {
+    /// Whether the group might commit if this replica's log had space: the replica is the only voter, or another member
+    /// has tried to hold an election or to send entries within the last election timeout. A full log borrows space for
+    /// a commit only then.
+    pub(crate) fn could_commit(&self, now_us: u64) -> bool {
+        let config = self.core().config();
+        let is_only_voter = self.core().membership().voters() == [config.id];
+        let election_timeout_us = u64::from(config.election_ticks_max) * config.tick_us;
+        is_only_voter || self.peer_attempt_us.is_some_and(|at_us| now_us <= at_us + election_timeout_us)
+    }
+
+    /// The size of the leader's latest entries if the log had no space for them, and otherwise 0.
+    pub(crate) fn refused_bytes(&self) -> usize {
+        self.replication.refused.map_or(0, |refused| refused.bytes)
+    }
+
+    /// Frees the WAL segment that this replica's entries before `end` keep in use.
+    pub(crate) fn move_tail<D: Disk>(&mut self, end: Index, io: &mut Io<D>) {
+        // Entries that were committed before this process started are applied without waiting for a leader, so that a
+        // snapshot can free them.
+        self.replication.core.recall_commit(self.replication.committed_before);
+
+        // No snapshot frees the *tail*, the uncommitted entries. They are rewritten at the end of the WAL.
+        self.tail.begin(self.id(), end, &self.replication.core, &mut io.storage);
+    }
+
+    /// Whether [`Self::move_tail`] needs nothing but space.
+    pub(crate) fn has_movable_tail<D: Disk>(&self, io: &Io<D>) -> bool {
+        tail::is_movable(self.core(), &io.storage)
+    }
+
+    /// Whether the log has space for the largest entry, so that this replica would accept the leadership.
+    pub(crate) fn has_space_to_take_over<D: Disk>(&self, io: &Io<D>) -> bool {
+        io.storage.wal.has_room(self.writes.entry_bytes_max)
+    }
+}
+
+/// Changes of the leader. A leader that an operator has chosen is *pinned*: the cluster does not move its group to
+/// balance the load.
+impl Group {
+    /// Starts a change of the leader, if it is possible.
+    pub(crate) fn change_leader<D: Disk>(&mut self, change: LeaderChange, io: &mut Io<D>) {
+        let has_started = self.leadership.start(change, &mut self.replication.core, &io.peers);
+        if has_started {
+            self.advance(Input::Nothing, io);
+        }
+    }
+
+    /// Transfers leadership to the node `to` for an operator, or to the best voter if `to` is 0.
+    pub(crate) fn transfer<D: Disk>(&mut self, to: u64, requester: Requester, io: &mut Io<D>) -> Handled {
+        // The operator wants the group where it is, so only the pin is missing.
+        if to == self.core().config().id.0 {
+            return Handled::Now(self.leadership.set_pinned(true, &self.replication.core));
+        }
+
+        let successor = match self.leadership.start_transfer(to, requester, &mut self.replication.core, &io.peers) {
+            Ok(successor) => successor,
+            Err(refusal) => return Handled::Now(refusal),
+        };
+
+        // The pin arrives before the group does, so the cluster has no moment in which to undo the transfer.
+        let pin = Pins { node: successor.0, groups: vec![self.id().0] };
+        io.peers.send_since(PINS_SINCE, successor, |out| pin.append_frame(out));
+        self.advance(Input::Nothing, io);
+        Handled::Later
     }
 
     /// Notes that an operator has chosen this replica as the next leader, so that it is pinned if it wins the election.
@@ -590,33 +804,14 @@ impl Group {
         self.leadership.expect_pin(&self.replication.core);
     }
 
-    /// Whether the log has space for the largest entry, so that this replica would accept the leadership.
-    pub(crate) fn has_space_to_take_over<D: Disk>(&self, io: &Io<D>) -> bool {
-        io.storage.wal.has_room(self.writes.entry_bytes_max)
-    }
-
-    /// Notes that this replica has asked for the leadership on behalf of the stranded replica on `node`.
-    pub(crate) fn expect_rescue(&mut self, node: NodeId) {
-        self.leadership.expect_rescue(node, &self.replication.core);
-    }
-
     /// Lets the cluster move this group's leadership again, and returns the reply for the operator.
     pub(crate) fn unpin(&mut self) -> AdminReply {
         self.leadership.set_pinned(false, &self.replication.core)
     }
 
-    /// A linearizable read for the shard itself. Returns whether a quorum has confirmed `round`, and the state at the index
-    /// `seen` is current as of that round. Starts a new round if `round` is `None` or belongs to another term.
-    pub(crate) fn confirm_state<D: Disk>(
-        &mut self,
-        round: &mut Option<ReadContext>,
-        seen: Index,
-        io: &mut Io<D>,
-    ) -> bool {
-        if round.is_none_or(|round| round.term != self.core().term()) {
-            *round = self.replication.core.read_index().ok();
-            self.advance(Input::Nothing, io);
-        }
-        round.is_some_and(|round| self.reads.is_confirmed(round, seen))
+    /// Notes that this replica has asked for the leadership on behalf of the replica on `node`. That one is *stranded*:
+    /// it cannot reach the present leader, and its uncommitted entries keep its log from shrinking.
+    pub(crate) fn expect_rescue(&mut self, node: NodeId) {
+        self.leadership.expect_rescue(node, &self.replication.core);
     }
 }

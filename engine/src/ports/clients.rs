@@ -1,17 +1,42 @@
-//! The client connections of one shard and their outgoing buffers. There are no sockets here.
+//! The client connections of one shard, and the replies that wait to be sent to them. There are no sockets here.
 //!
-//! Data path 9/9: a turn's replies are encoded directly into the connection's buffer and leave in one send.
+//! Step 9 of a write: the reply.
 //!
-//! ```text
-//!   replies ──▶ outgoing ──▶ socket        below `outgoing_bytes_max`: everything is answered
-//!                  │                       above: no new requests, reads wait, writes with long replies must be retried
-//!                  └─ twice that bound plus one reply: the connection is closed
-//! ```
-//! Invariants:
-//! - The `ConnectionId` of a closed connection never matches a later connection (generation).
+//! # The problem
+//!
+//! A *turn* is one pass of the shard over all events that are ready. Its replies are encoded directly into each
+//! connection's outgoing buffer, and the host then takes the whole buffer for one send.
+//!
+//! But a request of a few bytes can have a reply of a megabyte, and a client may ask faster than it reads. If the shard
+//! answered everything at once, such a client would fill its memory, and one long turn would stall all other clients.
+//!
+//! So a connection is slowed down in stages. *The bound* is the setting `reply_bytes_max`, here `outgoing_bytes_max`.
+//!
+//! | the connection is | by its unsent bytes | what happens |
+//! |---|---|---|
+//! | *backlogged* | from 2 MiB, or from the bound if lower | reads are *held*: kept as requests, and answered later |
+//! | *full* | from the bound | no requests are processed, and writes with long replies must be retried |
+//! | *overflowed* | above twice the bound plus 4 MiB | replies are discarded, and the host closes it |
+//!
+//! A connection is also full while its held reads take 64 KiB, while a delayed refusal waits, or while its queue of
+//! Redis replies is full (`clients/reply_queue.rs`).
+//!
+//! Besides, each turn has a budget of 4 MiB for the replies to the reads of all connections, its *slice*. Reads beyond
+//! it are held too.
+//!
+//! # An example
+//!
+//! The bound is 16 MiB, the default. A native client pipelines 100 gets of values of 1 MiB. Two are answered at once,
+//! which makes the connection backlogged. The other 98 are held, and take about 10 KiB instead of 98 MiB. Each time the
+//! host takes the buffer, two more are answered. If the client stops reading, the rest just stays held: the connection
+//! is not full, and it is not closed.
+//!
+//! # Invariants
+//!
+//! - The `ConnectionId` of a closed connection never matches a later connection, because the generation differs.
 //! - Outgoing bytes and held reads are bounded per connection.
 //! - A client that does not read its replies delays no other client.
-//! - Neither do many long replies: a turn produces `SLICE_BYTES` of them, and connections are served round-robin.
+//! - Neither do many long replies: a turn produces one slice of them, and held reads are served round-robin.
 
 mod audit;
 mod permissions;
@@ -39,15 +64,15 @@ pub(crate) use self::reply_queue::{
 /// Slots reserved for operators and gateways on the cluster's machines, but at most a quarter of all slots.
 const RESERVED_SLOTS: usize = 64;
 /// A write's reply up to this size is sent even to a full connection: replacing it would save little.
-const SHORT_BYTES: usize = 1 << 10;
+const SHORT_REPLY_BYTES: usize = 1 << 10;
 /// Bytes of read replies per turn. Further reads wait for the next turn.
 const SLICE_BYTES: usize = 4 << 20;
-/// Reads wait while their connection has this many unsent bytes. More would use memory without arriving sooner.
-const AHEAD_BYTES: usize = 2 << 20;
+/// Reads are held while their connection has this many unsent bytes. More would use memory without arriving sooner.
+const BACKLOG_BYTES: usize = 2 << 20;
 /// No requests are accepted from a connection while its held reads take this many bytes.
 const HELD_BYTES_MAX: usize = 64 << 10;
 /// Overhead of a held read, in addition to its request.
-const HELD_BYTES: usize = 64;
+const HELD_OVERHEAD_BYTES: usize = 64;
 
 /// Identifies one client connection of a shard.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -96,58 +121,122 @@ impl Requester {
     pub(crate) const RULES: Self = Self { correlation: 6, ..Self::NOBODY };
 }
 
-/// A read that is ready to be answered, but is held until its connection has space.
+/// A read that is ready to be answered, but is held until its connection and a turn have space for the reply.
 #[derive(Debug)]
 pub(crate) struct HeldRead {
     pub(crate) group: GroupId,
     pub(crate) requester: Requester,
     pub(crate) request: Vec<u8>,
-    /// The applied index when the read became ready. A replica that was recreated since may have a lower one.
+    /// The applied index when the read became ready. A replica that was recreated since may have a lower one, and must
+    /// then not answer.
     pub(crate) applied: u64,
     pub(crate) arrived_us: u64,
 }
 
+/// The held reads of one connection, oldest first, and the memory that they take.
+#[derive(Debug, Default)]
+struct HeldReads {
+    reads: VecDeque<HeldRead>,
+    bytes: usize,
+}
+
+impl HeldReads {
+    /// The memory that a held read with this request counts for.
+    fn bytes_of(request: &[u8]) -> usize {
+        request.len() + HELD_OVERHEAD_BYTES
+    }
+
+    fn is_empty(&self) -> bool {
+        self.reads.is_empty()
+    }
+
+    fn push(&mut self, read: HeldRead) {
+        self.bytes += Self::bytes_of(&read.request);
+        self.reads.push_back(read);
+    }
+
+    fn pop(&mut self) -> Option<HeldRead> {
+        let read = self.reads.pop_front()?;
+        self.bytes -= Self::bytes_of(&read.request);
+        Some(read)
+    }
+}
+
+/// A buffer whose bytes nobody reads. It stands in for the buffer of a closed or overflowed connection, so that the
+/// code that encodes a reply needs no case for that.
+#[derive(Debug, Default)]
+struct Sink(Vec<u8>);
+
+impl Sink {
+    /// Discards the previous bytes, and lends the buffer.
+    fn buffer(&mut self) -> &mut Vec<u8> {
+        self.0.clear();
+        &mut self.0
+    }
+}
+
+/// One slot of the connection table: an open connection, or what is left of the last one.
 #[derive(Debug, Default)]
 struct ClientState {
     generation: u32,
     open: bool,
-    /// The names in the client's certificate. `caller` holds its permissions.
+
+    // Who the client is.
+    /// The names that the client has proved. `caller` holds its permissions.
     names: Arc<[String]>,
     caller: Caller,
     /// The client's address.
     from: Option<IpAddr>,
-    /// Whether the connection is in the `dirty` queue.
-    dirty: bool,
-    /// Too many replies have piled up: further replies are discarded, and the host must close the connection.
-    overflowed: bool,
-    /// Whether the connection is in the `relieved` queue.
-    relieved: bool,
-    outgoing: Vec<u8>,
-    held: VecDeque<HeldRead>,
-    held_bytes: usize,
-    watches: usize,
-    /// Refusals to send at the next tick. Until then, nothing more is read from a client that exceeded its limits: a
-    /// refusal must not cost more than a reply.
-    late: Vec<u8>,
-    /// Present if the client speaks the Redis protocol.
+    /// The reply queue of an open Redis connection, except while the code that works on it has taken it out.
     redis: Option<Box<ReplyQueue>>,
     /// Whether the connection speaks the Redis protocol. Unlike `redis`, this flag outlasts the connection.
     is_redis: bool,
+
+    // What waits to be sent.
+    /// The replies that the host has not taken yet.
+    outgoing: Vec<u8>,
+    /// Whether the connection is in the `dirty` queue.
+    is_dirty: bool,
+    /// Too many replies have piled up: further replies are discarded, and the host must close the connection.
+    is_overflowed: bool,
+    /// The encoded refusals that join `outgoing` at the next tick. See [`Clients::delay_refusal`].
+    delayed_refusals: Vec<u8>,
+
+    // What waits to be answered.
+    held: HeldReads,
+    /// Whether the connection is in the `answerable` queue.
+    is_answerable: bool,
+    watches: usize,
 }
 
 /// All client connections of a shard.
 #[derive(Debug)]
 pub struct Clients {
+    // The connection table.
     slots: Vec<ClientState>,
+    /// The slots whose connections have closed.
     free: Vec<u32>,
+    connections_max: usize,
+    /// The number of connections that were opened since a client last reset the statistics.
+    pub(crate) opened: u64,
+
+    // Replies.
+    outgoing_bytes_max: usize,
     /// Connections with new bytes to send.
     dirty: VecDeque<ConnectionId>,
-    /// Connections whose held reads can be answered, in round-robin order.
-    relieved: VecDeque<ConnectionId>,
     /// Connections with refusals for the next tick.
-    late: Vec<ConnectionId>,
-    /// Bytes of read replies in this turn.
+    with_delayed_refusals: Vec<ConnectionId>,
+    /// The number of connections that have overflowed.
+    overflowed: u64,
+    sink: Sink,
+
+    // Held reads.
+    /// Connections that had held reads and space for a reply when they were queued, in round-robin order.
+    answerable: VecDeque<ConnectionId>,
+    /// How much of this turn's slice is used up.
     slice_bytes: usize,
+
+    // Redis.
     /// The replies to the requests of [`ConnectionId::SCRIPTS`], each with its hash slot. They have the format of a
     /// transaction's reply.
     pub(crate) script_results: Vec<(u16, Vec<u8>)>,
@@ -155,19 +244,15 @@ pub struct Clients {
     pub(crate) leaderless: Vec<(GroupId, Requester)>,
     /// Before this tick, Redis pipelines assume that other connections have set fences (see `clients/reply_queue.rs`).
     pub(crate) fenced_until_tick: u64,
-    /// The number of connections that were opened since a client last reset the statistics.
-    pub(crate) opened: u64,
-    /// The number of connections closed because the client did not read its replies.
-    overflowed: u64,
-    outgoing_bytes_max: usize,
-    connections_max: usize,
-    /// Receives the bytes that are to be discarded, such as replies to closed connections.
-    scratch: Vec<u8>,
+
+    // Users.
     /// Usage of this shard by rate-limited users.
     usages: Usages,
-    /// The empty permissions that apply to closed connections.
+    /// The empty permissions of an id that matches no slot, such as a closed connection whose slot was reused.
     nobody: Caller,
     audit: Audit,
+
+    // Watches.
     /// The number of watches on all connections.
     watches: usize,
     watches_max: usize,
@@ -181,58 +266,24 @@ impl Clients {
         Self {
             slots: Vec::new(),
             free: Vec::new(),
+            connections_max,
+            opened: 0,
+            outgoing_bytes_max,
             dirty: VecDeque::new(),
-            relieved: VecDeque::new(),
-            late: Vec::new(),
+            with_delayed_refusals: Vec::new(),
+            overflowed: 0,
+            sink: Sink::default(),
+            answerable: VecDeque::new(),
             slice_bytes: 0,
             script_results: Vec::new(),
             leaderless: Vec::new(),
             fenced_until_tick: 0,
-            opened: 0,
-            overflowed: 0,
-            outgoing_bytes_max,
-            connections_max,
-            scratch: Vec::new(),
             usages: Usages::default(),
             nobody: Caller::nobody(),
             audit: Audit::default(),
             watches: 0,
             watches_max,
         }
-    }
-
-    /// Registers a connection with unrestricted permissions; `None` if the connection limit is reached.
-    pub fn open(&mut self) -> Option<ConnectionId> {
-        self.open_for(Arc::default(), Caller::UNBOUND)
-    }
-
-    /// Like `open`, for a client with these certificate names and the permissions of `caller`.
-    pub fn open_for(&mut self, names: Arc<[String]>, caller: Caller) -> Option<ConnectionId> {
-        if self.open_count() >= self.connections_max {
-            return None;
-        }
-        let slot = self.free.pop().unwrap_or_else(|| {
-            self.slots.push(ClientState::default());
-            (self.slots.len() - 1) as u32
-        });
-        self.opened += 1;
-        let client = &mut self.slots[slot as usize];
-        client.generation = client.generation.wrapping_add(1);
-        client.open = true;
-        client.overflowed = false;
-        client.redis = None;
-        client.is_redis = false;
-        client.names = names;
-        client.caller = caller;
-        client.from = None;
-        Some(ConnectionId { slot, generation: client.generation })
-    }
-
-    /// Whether a slot is free. Some slots are reserved for connections from the cluster's machines.
-    #[must_use]
-    pub fn has_room(&self, is_of_cluster: bool) -> bool {
-        let reserved = if is_of_cluster { 0 } else { RESERVED_SLOTS.min(self.connections_max / 4) };
-        self.open_count() + reserved < self.connections_max
     }
 
     /// The limit on open connections.
@@ -252,118 +303,74 @@ impl Clients {
         self.outgoing_bytes_max = outgoing_bytes_max;
     }
 
+    // The connection table.
+
+    /// Whether a slot is free. Some slots are reserved for connections from the cluster's machines.
+    #[must_use]
+    pub fn has_room(&self, is_of_cluster: bool) -> bool {
+        let reserved = if is_of_cluster { 0 } else { RESERVED_SLOTS.min(self.connections_max / 4) };
+        self.open_count() + reserved < self.connections_max
+    }
+
+    /// Registers a connection with unrestricted permissions; `None` if the connection limit is reached.
+    pub fn open(&mut self) -> Option<ConnectionId> {
+        self.open_for(Arc::default(), Caller::UNBOUND)
+    }
+
+    /// Like `open`, for a client with these certificate names and the permissions of `caller`.
+    pub fn open_for(&mut self, names: Arc<[String]>, caller: Caller) -> Option<ConnectionId> {
+        // A free slot is not enough, because the limit may have been lowered since the table grew.
+        if self.open_count() >= self.connections_max {
+            return None;
+        }
+
+        let slot = if let Some(slot) = self.free.pop() {
+            slot
+        } else {
+            self.slots.push(ClientState::default());
+            (self.slots.len() - 1) as u32
+        };
+        self.opened += 1;
+
+        // Requests of the slot's previous connection may still be in flight. Their replies must not reach this one.
+        let client = &mut self.slots[slot as usize];
+        client.generation = client.generation.wrapping_add(1);
+        client.open = true;
+
+        // `close` has emptied the buffers, but has left who the previous client was, and whether it overflowed.
+        client.names = names;
+        client.caller = caller;
+        client.from = None;
+        client.redis = None;
+        client.is_redis = false;
+        client.is_overflowed = false;
+        Some(ConnectionId { slot, generation: client.generation })
+    }
+
     /// Forgets a connection. Later replies to it are discarded.
     pub fn close(&mut self, id: ConnectionId) {
-        if let Some(client) = self.find(id) {
-            client.open = false;
-            client.dirty = false;
-            client.relieved = false;
-            client.outgoing = Vec::new();
-            (client.held, client.held_bytes) = (VecDeque::new(), 0);
-            client.late = Vec::new();
-            client.redis = None;
-            let watches = std::mem::take(&mut client.watches);
-            self.watches -= watches;
-            self.free.push(id.slot);
-        }
+        let Some(client) = self.find(id) else { return };
+        client.open = false;
+
+        // The id may stay in the queues of connections. It is skipped when it comes up, because `find` fails for it.
+        client.is_dirty = false;
+        client.is_answerable = false;
+
+        // Replacing the buffers frees their memory, which clearing them would keep.
+        client.outgoing = Vec::new();
+        client.held = HeldReads::default();
+        client.delayed_refusals = Vec::new();
+        client.redis = None;
+
+        let watches = std::mem::take(&mut client.watches);
+        self.watches -= watches;
+        self.free.push(id.slot);
     }
 
-    /// Counts a new watch. Returns `false` if the connection is closed, or the user's or the shard's limit is reached.
-    pub(crate) fn begin_watch(&mut self, id: ConnectionId) -> bool {
-        let allowed = self.watches < self.watches_max && !self.has_many_watches(id);
-        let Some(client) = self.find(id).filter(|_| allowed) else { return false };
-        client.watches += 1;
-        self.watches += 1;
-        true
-    }
-
-    /// Releases a watch. Closing a connection has already released all of its watches.
-    pub(crate) fn end_watch(&mut self, id: ConnectionId) {
-        if let Some(client) = self.find(id).filter(|client| client.watches > 0) {
-            client.watches -= 1;
-            self.watches -= 1;
-        }
-    }
-
-    /// Watches of all connections.
-    #[must_use]
-    pub fn watches(&self) -> usize {
-        self.watches
-    }
-
-    /// Whether a connection's unsent bytes are below both `bytes_max` and its bound; `None` if it is closed or closing.
-    pub(crate) fn takes_more(&mut self, id: ConnectionId, bytes_max: usize) -> Option<bool> {
-        let bytes_max = bytes_max.min(self.outgoing_bytes_max);
-        self.find(id).filter(|client| !client.overflowed).map(|client| client.outgoing.len() < bytes_max)
-    }
-
-    /// Whether the connection is under back-pressure, so that no more of its requests are processed.
-    #[must_use]
-    pub fn is_full(&self, id: ConnectionId) -> bool {
-        self.is_full_with(id, self.slots.get(id.slot as usize).and_then(|client| client.redis.as_deref()))
-    }
-
-    /// Like [`Self::is_full`], for a caller that may have borrowed the connection's queue of Redis replies.
-    pub(crate) fn is_full_with(&self, id: ConnectionId, queue: Option<&ReplyQueue>) -> bool {
-        let client = self.slots.get(id.slot as usize).filter(|client| client.generation == id.generation);
-        client.is_some_and(|client| {
-            let is_full = client.outgoing.len() >= self.outgoing_bytes_max
-                || client.held_bytes >= HELD_BYTES_MAX
-                || !client.late.is_empty()
-                || queue.is_some_and(ReplyQueue::is_full);
-            client.open && !client.overflowed && is_full
-        })
-    }
-
-    /// The buffer for refusals that are sent at the next tick.
-    pub(crate) fn late(&mut self, id: ConnectionId) -> &mut Vec<u8> {
-        if self.find(id).is_none() {
-            self.scratch.clear();
-            return &mut self.scratch;
-        }
-        if self.slots[id.slot as usize].late.is_empty() {
-            self.late.push(id);
-        }
-        &mut self.slots[id.slot as usize].late
-    }
-
-    /// Answers a native request with the next tick.
-    pub(crate) fn delay_refusal(&mut self, requester: Requester, reply: ReplyRef<'_>) {
-        reply.append_frame(self.late(requester.connection), requester.correlation);
-    }
-
-    /// Sends the delayed refusals. Called once per tick.
-    pub(crate) fn send_delayed_refusals(&mut self) {
-        for id in std::mem::take(&mut self.late) {
-            let late = self.find(id).map(|client| std::mem::take(&mut client.late)).unwrap_or_default();
-            self.outgoing(id).extend_from_slice(&late);
-        }
-    }
-
-    /// Whether reads must be held because the connection has enough unsent bytes.
-    pub(crate) fn is_backlogged(&self, id: ConnectionId) -> bool {
-        self.unsent_bytes(id) >= AHEAD_BYTES.min(self.outgoing_bytes_max)
-    }
-
-    /// Resets the budget for read replies at the start of a turn.
-    pub(crate) fn begin_slice(&mut self) {
-        self.slice_bytes = 0;
-    }
-
-    /// Whether this turn's budget for read replies is used up.
-    pub(crate) fn ended_slice(&self) -> bool {
-        self.slice_bytes >= SLICE_BYTES
-    }
-
-    /// Charges extra work, expressed in bytes, to this turn's budget.
-    pub(crate) fn note_work(&mut self, bytes: usize) {
-        self.slice_bytes += bytes;
-    }
-
-    /// The protocol of a client; `None` for a requester within the node.
-    #[inline]
-    pub(crate) fn protocol(&self, id: ConnectionId) -> Option<RequestProtocol> {
-        Some(if self.slots.get(id.slot as usize)?.is_redis { RequestProtocol::Redis } else { RequestProtocol::Native })
+    /// The state of a connection; `None` if it is closed, also if its slot has a new connection.
+    fn find(&mut self, id: ConnectionId) -> Option<&mut ClientState> {
+        let client = self.slots.get_mut(id.slot as usize)?;
+        (client.open && client.generation == id.generation).then_some(client)
     }
 
     /// Whether the connection is still open.
@@ -371,9 +378,174 @@ impl Clients {
         self.slots.get(id.slot as usize).is_some_and(|client| client.open && client.generation == id.generation)
     }
 
-    /// Unsent bytes of a connection.
+    /// The number of open connections.
+    #[must_use]
+    pub fn open_count(&self) -> usize {
+        self.slots.len() - self.free.len()
+    }
+
+    /// The protocol of the latest connection in this slot, even if it is closed; `None` for a requester within the
+    /// node, which has no slot.
+    #[inline]
+    pub(crate) fn protocol(&self, id: ConnectionId) -> Option<RequestProtocol> {
+        let client = self.slots.get(id.slot as usize)?;
+        Some(if client.is_redis { RequestProtocol::Redis } else { RequestProtocol::Native })
+    }
+
+    // Replies, from the shard to the host.
+
+    /// Answers a request in the protocol of its connection.
+    #[inline]
+    pub(crate) fn answer(&mut self, requester: Requester, reply: ReplyRef<'_>) {
+        let is_answered = self.answer_redis(requester, &reply.outcome);
+        if !is_answered {
+            reply.append_frame(self.outgoing(requester.connection), requester.correlation);
+        }
+    }
+
+    /// Answers a write. It cannot be held like a read, which is executed later: the write is applied already.
+    ///
+    /// If a native connection has reached its bound, a long reply is replaced by "outcome unknown" and the result is
+    /// `false`. The client then retries in its session, which returns the reply without applying the write again.
+    #[inline]
+    pub(crate) fn answer_write(&mut self, requester: Requester, reply: ReplyRef<'_>) -> bool {
+        // A Redis client has no session to retry in. Its command has reserved space for the reply in advance.
+        let is_answered = self.answer_redis(requester, &reply.outcome);
+        if is_answered {
+            return true;
+        }
+
+        // Encode the reply in place first, which shows how long it is.
+        let bytes_max = self.outgoing_bytes_max;
+        let out = self.outgoing(requester.connection);
+        let unsent_before = out.len();
+        reply.append_frame(out, requester.correlation);
+
+        let reply_bytes = out.len() - unsent_before;
+        if unsent_before < bytes_max || reply_bytes <= SHORT_REPLY_BYTES {
+            return true;
+        }
+
+        out.truncate(unsent_before);
+        let unknown = ReplyRef { outcome: OutcomeRef::OutcomeUnknown, ..reply };
+        unknown.append_frame(out, requester.correlation);
+        false
+    }
+
+    /// Replies to an operator.
+    pub(crate) fn reply_admin(&mut self, requester: Requester, reply: &AdminReply, counters: &mut ShardCounters) {
+        counters.replies += 1;
+        reply.append_frame(self.outgoing(requester.connection), requester.correlation);
+    }
+
+    /// The buffer for a connection's replies. Bytes for a closed or overflowed connection are discarded.
+    ///
+    /// The call marks the connection as *dirty*, so that [`Self::next_dirty`] names it to the host. If it has far too
+    /// many unsent bytes, the call marks it as overflowed instead.
+    pub fn outgoing(&mut self, id: ConnectionId) -> &mut Vec<u8> {
+        if !self.is_open(id) {
+            return self.sink.buffer();
+        }
+        let client = &mut self.slots[id.slot as usize];
+
+        // One reply, as long as the longest frame, may cross the bound. The replies after it still need space.
+        let overflow_bytes = self.outgoing_bytes_max.saturating_mul(2).saturating_add(CLIENT_FRAME_BYTES_MAX);
+        if client.outgoing.len() > overflow_bytes && !client.is_overflowed {
+            client.is_overflowed = true;
+            self.overflowed += 1;
+        }
+        if client.is_overflowed {
+            return self.sink.buffer();
+        }
+
+        if !client.is_dirty {
+            client.is_dirty = true;
+            self.dirty.push_back(id);
+        }
+        &mut client.outgoing
+    }
+
+    /// Takes the next connection that has got new bytes to send. Connections come in the order in which they got them.
+    pub fn next_dirty(&mut self) -> Option<ConnectionId> {
+        while let Some(id) = self.dirty.pop_front() {
+            if let Some(client) = self.find(id)
+                && client.is_dirty
+            {
+                client.is_dirty = false;
+                return Some(id);
+            }
+        }
+        None
+    }
+
+    /// Swaps the outgoing buffer with `empty`. Returns `false` if the connection must be closed.
+    pub fn take_outgoing(&mut self, id: ConnectionId, empty: &mut Vec<u8>) -> bool {
+        debug_assert!(empty.is_empty());
+        let Some(client) = self.find(id) else { return false };
+        if client.is_overflowed {
+            return false;
+        }
+
+        std::mem::swap(&mut client.outgoing, empty);
+
+        // The bytes that the host has taken no longer count as unsent, so the connection is not backlogged any more.
+        if !client.held.is_empty() {
+            self.mark_answerable(id);
+        }
+        true
+    }
+
+    // Back-pressure.
+
+    /// The bytes that the host has yet to take from the latest connection in this slot.
     pub(crate) fn unsent_bytes(&self, id: ConnectionId) -> usize {
         self.slots.get(id.slot as usize).map_or(0, |client| client.outgoing.len())
+    }
+
+    /// The largest number of unsent bytes on any connection.
+    #[must_use]
+    pub fn longest_outgoing_bytes(&self) -> usize {
+        self.slots.iter().map(|client| client.outgoing.len()).max().unwrap_or(0)
+    }
+
+    /// Whether the connection has so many unsent bytes that its reads must be held.
+    pub(crate) fn is_backlogged(&self, id: ConnectionId) -> bool {
+        self.unsent_bytes(id) >= BACKLOG_BYTES.min(self.outgoing_bytes_max)
+    }
+
+    /// Whether the connection is under back-pressure, so that no more of its requests are processed.
+    #[must_use]
+    pub fn is_full(&self, id: ConnectionId) -> bool {
+        let queue = self.slots.get(id.slot as usize).and_then(|client| client.redis.as_deref());
+        self.is_full_with(id, queue)
+    }
+
+    /// Like [`Self::is_full`], for a caller that may have taken out the connection's queue of Redis replies.
+    pub(crate) fn is_full_with(&self, id: ConnectionId, queue: Option<&ReplyQueue>) -> bool {
+        // The host waits for a full connection until some replies are sent. A closed or overflowed one sends none.
+        if !self.is_open(id) {
+            return false;
+        }
+        let client = &self.slots[id.slot as usize];
+        if client.is_overflowed {
+            return false;
+        }
+
+        client.outgoing.len() >= self.outgoing_bytes_max
+            || client.held.bytes >= HELD_BYTES_MAX
+            || !client.delayed_refusals.is_empty()
+            || queue.is_some_and(ReplyQueue::is_full)
+    }
+
+    /// Whether a connection's unsent bytes are below both `bytes_max` and its bound; `None` if it is closed or
+    /// overflowed.
+    pub(crate) fn takes_more(&mut self, id: ConnectionId, bytes_max: usize) -> Option<bool> {
+        let bytes_max = bytes_max.min(self.outgoing_bytes_max);
+        let client = self.find(id)?;
+        if client.is_overflowed {
+            return None;
+        }
+        Some(client.outgoing.len() < bytes_max)
     }
 
     /// The capacity of a connection's outgoing buffer, in bytes. With `frees`, the buffer is first shrunk to fit.
@@ -385,29 +557,90 @@ impl Clients {
         client.outgoing.capacity()
     }
 
-    /// Discards the unsent replies of a connection that is about to be closed, and all later replies to it.
+    /// Discards the unsent replies of a connection that is about to be closed for lack of memory, and all later replies
+    /// to it.
     pub(crate) fn overflow(&mut self, id: ConnectionId) {
-        if let Some(client) = self.find(id).filter(|client| !client.overflowed) {
-            client.overflowed = true;
+        if let Some(client) = self.find(id)
+            && !client.is_overflowed
+        {
+            client.is_overflowed = true;
             client.outgoing = Vec::new();
             self.overflowed += 1;
         }
     }
 
-    /// The bytes of the replies to reads in this turn.
+    /// The number of connections closed because too many bytes waited in them: too many for one connection, or for a
+    /// node that was short of memory.
+    #[must_use]
+    pub fn overflowed(&self) -> u64 {
+        self.overflowed
+    }
+
+    // Delayed refusals.
+
+    /// Refuses a native request at the next tick. This is for a client that has exceeded its rate limit.
+    ///
+    /// If it were refused at once, it could ask again at once, and keep the shard busy with refusals. So its connection
+    /// counts as full until the tick, and its further requests wait.
+    pub(crate) fn delay_refusal(&mut self, requester: Requester, reply: ReplyRef<'_>) {
+        let id = requester.connection;
+        if !self.is_open(id) {
+            return;
+        }
+
+        let refusals = &mut self.slots[id.slot as usize].delayed_refusals;
+        if refusals.is_empty() {
+            self.with_delayed_refusals.push(id);
+        }
+        reply.append_frame(refusals, requester.correlation);
+    }
+
+    /// Moves the delayed refusals to the outgoing buffers. Called once per tick.
+    pub(crate) fn send_delayed_refusals(&mut self) {
+        for id in std::mem::take(&mut self.with_delayed_refusals) {
+            if let Some(client) = self.find(id) {
+                let refusals = std::mem::take(&mut client.delayed_refusals);
+                self.outgoing(id).extend_from_slice(&refusals);
+            }
+        }
+    }
+
+    // The slice: a turn's budget for the replies to reads.
+
+    /// Resets the budget at the start of a turn.
+    pub(crate) fn begin_slice(&mut self) {
+        self.slice_bytes = 0;
+    }
+
+    /// Whether this turn's budget is used up.
+    pub(crate) fn ended_slice(&self) -> bool {
+        self.slice_bytes >= SLICE_BYTES
+    }
+
+    /// The bytes that were charged to this turn's budget: replies to reads, and extra work.
     pub(crate) fn slice_bytes(&self) -> usize {
         self.slice_bytes
     }
 
-    /// Charges the reply to a read to this turn's budget and to the user's rate limit. `before` is the connection's
-    /// number of unsent bytes before the reply was added.
-    pub(crate) fn note_answer(&mut self, id: ConnectionId, before: usize, now_us: u64) {
-        let bytes = self.unsent_redis_bytes(id).saturating_sub(before);
+    /// Charges extra work, expressed in bytes, to this turn's budget.
+    pub(crate) fn note_work(&mut self, bytes: usize) {
         self.slice_bytes += bytes;
-        self.note_bytes(id, bytes, now_us);
     }
 
-    /// Holds a read until the next turn in which its connection has space. Returns `false` if too many are held already.
+    /// Charges the reply to a read to this turn's budget and to the user's rate limit. `unsent_before` is the value of
+    /// [`Self::unsent_redis_bytes`] before the reply was added.
+    pub(crate) fn note_answer(&mut self, id: ConnectionId, unsent_before: usize, now_us: u64) {
+        // A Redis reply may wait for earlier ones outside the outgoing buffer, so that buffer alone would miss it.
+        let reply_bytes = self.unsent_redis_bytes(id).saturating_sub(unsent_before);
+
+        self.slice_bytes += reply_bytes;
+        self.note_bytes(id, reply_bytes, now_us);
+    }
+
+    // Held reads.
+
+    /// Holds a read until the next turn in which its connection has space. Returns `false` if too many are held
+    /// already, and the caller must refuse the read.
     pub(crate) fn hold(
         &mut self,
         group: GroupId,
@@ -416,158 +649,93 @@ impl Clients {
         request: &[u8],
         arrived_us: u64,
     ) -> bool {
+        let id = requester.connection;
         let bytes_max = self.outgoing_bytes_max;
-        let Some(client) = self.find(requester.connection) else { return true };
-        let bytes = client.held_bytes + request.len() + HELD_BYTES;
+
+        // The read of a closed connection needs neither a reply nor a refusal.
+        let Some(client) = self.find(id) else { return true };
+
+        // A connection is full much earlier, at `HELD_BYTES_MAX`, but reads that were admitted before that still come.
         // The reply queue bounds the reads of a Redis connection, and a refusal would leave a hole in its pipeline.
-        if bytes > bytes_max && !client.is_redis {
+        let exceeds_bound = client.held.bytes + HeldReads::bytes_of(request) > bytes_max;
+        if exceeds_bound && !client.is_redis {
             return false;
         }
-        client.held_bytes = bytes;
-        client.held.push_back(HeldRead { group, requester, request: request.to_vec(), applied, arrived_us });
-        if !self.is_backlogged(requester.connection) {
-            self.relieve(requester.connection);
+        client.held.push(HeldRead { group, requester, request: request.to_vec(), applied, arrived_us });
+
+        // A backlogged connection is queued when the host takes its bytes. Any other one only waits for a turn.
+        if !self.is_backlogged(id) {
+            self.mark_answerable(id);
         }
         true
     }
 
-    /// Queues a connection whose held reads can be answered.
-    fn relieve(&mut self, id: ConnectionId) {
-        if let Some(client) = self.find(id).filter(|client| !client.relieved) {
-            client.relieved = true;
-            self.relieved.push_back(id);
+    /// Queues a connection whose held reads can be answered, unless it is queued already.
+    fn mark_answerable(&mut self, id: ConnectionId) {
+        if let Some(client) = self.find(id)
+            && !client.is_answerable
+        {
+            client.is_answerable = true;
+            self.answerable.push_back(id);
         }
     }
 
-    /// The next held read whose connection has space for the reply; `None` once the turn's budget is used up.
+    /// Takes the next held read whose connection has space for the reply; `None` if there is none, or if the turn's
+    /// budget is used up. The caller answers it before it asks again, so that the reply counts against both.
     pub(crate) fn next_held(&mut self) -> Option<HeldRead> {
         while !self.ended_slice() {
-            let id = self.relieved.pop_front()?;
+            let id = self.answerable.pop_front()?;
+
+            // Since the connection was queued, it may have got further replies, or it may have closed.
             let is_backlogged = self.is_backlogged(id);
             let Some(client) = self.find(id) else { continue };
-            if let Some(held) = client.held.pop_front_if(|_| !is_backlogged) {
-                client.held_bytes -= held.request.len() + HELD_BYTES;
-                self.relieved.push_back(id);
-                return Some(held);
+
+            // After one read the connection goes to the back, so that a busy reader cannot keep a modest one waiting.
+            if !is_backlogged && let Some(read) = client.held.pop() {
+                self.answerable.push_back(id);
+                return Some(read);
             }
-            client.relieved = false;
+
+            // It is backlogged, or has no reads left. `take_outgoing` or `hold` queues it again.
+            client.is_answerable = false;
         }
         None
     }
 
-    /// Whether any held read can be answered.
+    /// Whether a held read may be ready to be answered, so that the shard needs another turn. Only `next_held` finds
+    /// out that a queued connection has none.
     #[must_use]
     pub(crate) fn has_answerable_reads(&self) -> bool {
-        !self.relieved.is_empty()
+        !self.answerable.is_empty()
     }
 
-    /// The number of connections closed because the client did not read its replies.
+    // Watches. They are only counted here; the groups keep them.
+
+    /// Counts a new watch. Returns `false` if the connection is closed, or the user's or the shard's limit is reached.
+    pub(crate) fn begin_watch(&mut self, id: ConnectionId) -> bool {
+        if self.watches >= self.watches_max || self.has_many_watches(id) {
+            return false;
+        }
+        let Some(client) = self.find(id) else { return false };
+
+        client.watches += 1;
+        self.watches += 1;
+        true
+    }
+
+    /// Releases a watch. Closing a connection has already released all of its watches.
+    pub(crate) fn end_watch(&mut self, id: ConnectionId) {
+        if let Some(client) = self.find(id)
+            && client.watches > 0
+        {
+            client.watches -= 1;
+            self.watches -= 1;
+        }
+    }
+
+    /// The number of watches on all connections.
     #[must_use]
-    pub fn overflowed(&self) -> u64 {
-        self.overflowed
-    }
-
-    fn find(&mut self, id: ConnectionId) -> Option<&mut ClientState> {
-        let client = self.slots.get_mut(id.slot as usize)?;
-        (client.open && client.generation == id.generation).then_some(client)
-    }
-
-    /// Answers a request in the protocol of its connection.
-    #[inline]
-    pub(crate) fn answer(&mut self, requester: Requester, reply: ReplyRef<'_>) {
-        if !self.answer_redis(requester, &reply.outcome) {
-            reply.append_frame(self.outgoing(requester.connection), requester.correlation);
-        }
-    }
-
-    /// Answers a write, which cannot be held like a read. If the connection is full, a long reply is replaced by
-    /// "outcome unknown" and the result is `false`. The client then retries in its session to get the reply.
-    #[inline]
-    pub(crate) fn answer_write(&mut self, requester: Requester, reply: ReplyRef<'_>) -> bool {
-        if self.answer_redis(requester, &reply.outcome) {
-            return true;
-        }
-        let bytes_max = self.outgoing_bytes_max;
-        let out = self.outgoing(requester.connection);
-        let start = out.len();
-        reply.append_frame(out, requester.correlation);
-        let fits = start < bytes_max || out.len() - start <= SHORT_BYTES;
-        if !fits {
-            out.truncate(start);
-            ReplyRef { outcome: OutcomeRef::OutcomeUnknown, ..reply }.append_frame(out, requester.correlation);
-        }
-        fits
-    }
-
-    /// Replies to an operator.
-    pub(crate) fn reply_admin(&mut self, requester: Requester, reply: &AdminReply, counters: &mut ShardCounters) {
-        counters.replies += 1;
-        reply.append_frame(self.outgoing(requester.connection), requester.correlation);
-    }
-
-    /// The buffer for a connection's replies. Bytes for a closed or overflowed connection are discarded.
-    pub fn outgoing(&mut self, id: ConnectionId) -> &mut Vec<u8> {
-        // One reply of any length may cross the bound, and the replies after it still need space.
-        let bytes_max = self.outgoing_bytes_max.saturating_mul(2).saturating_add(CLIENT_FRAME_BYTES_MAX);
-        let usable = match self.find(id) {
-            Some(client) if client.outgoing.len() > bytes_max => {
-                let is_new = !std::mem::replace(&mut client.overflowed, true);
-                self.overflowed += u64::from(is_new);
-                false
-            }
-            Some(client) => !client.overflowed,
-            None => false,
-        };
-        if !usable {
-            self.scratch.clear();
-            return &mut self.scratch;
-        }
-        let client = &mut self.slots[id.slot as usize];
-        if !client.dirty {
-            client.dirty = true;
-            self.dirty.push_back(id);
-        }
-        &mut client.outgoing
-    }
-
-    /// The next connection that has got new bytes to send. Connections are returned in the order in which they got
-    /// them.
-    pub fn next_dirty(&mut self) -> Option<ConnectionId> {
-        while let Some(id) = self.dirty.pop_front() {
-            if let Some(client) = self.find(id)
-                && client.dirty
-            {
-                client.dirty = false;
-                return Some(id);
-            }
-        }
-        None
-    }
-
-    /// Swaps the outgoing buffer with `empty`. Returns `false` if the connection must be closed.
-    pub fn take_outgoing(&mut self, id: ConnectionId, empty: &mut Vec<u8>) -> bool {
-        debug_assert!(empty.is_empty());
-        match self.find(id) {
-            Some(client) if !client.overflowed => {
-                std::mem::swap(&mut client.outgoing, empty);
-                if !client.held.is_empty() {
-                    self.relieve(id);
-                }
-                true
-            }
-            _ => false,
-        }
-    }
-
-    /// The largest number of unsent bytes on any connection.
-    #[must_use]
-    pub fn longest_outgoing_bytes(&self) -> usize {
-        self.slots.iter().map(|client| client.outgoing.len()).max().unwrap_or(0)
-    }
-
-    /// Open connections.
-    #[must_use]
-    pub fn open_count(&self) -> usize {
-        self.slots.len() - self.free.len()
+    pub fn watches(&self) -> usize {
+        self.watches
     }
 }

@@ -8,6 +8,7 @@
 //! A client is *deferred* while its requests are left in its socket until the shard's next *poll* of its clients.
 
 mod accept;
+mod handshake;
 mod peer;
 
 use std::cell::{Cell, RefCell};

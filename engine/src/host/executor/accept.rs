@@ -1,65 +1,85 @@
-//! Reads from accepted connections and hands the bytes to the [`ShardServer`](crate::server::ShardServer), which decides
-//! what to do next.
+//! Accepts connections, reads from them, and hands the bytes to the [`ShardServer`](crate::server::ShardServer).
 //!
-//! Data path 1/9.
-//! Invariants: a handshake has a deadline. The server is notified of the end of every connection, whatever the cause.
+//! Step 1 of a write: receiving.
+//!
+//! # The problem
+//!
+//! All connections of a shard share one thread, and its tasks are not preempted. Reading each socket as fast as it
+//! delivers would let one client take all of the shard's time or memory. So after each read the server says how to go
+//! on, and the connection's task does as it is told ([`Reading`]).
+//!
+//! ```text
+//!   accept ──> handshake ──> pass the bytes to the server ──> Over ──> linger ──> close
+//!             handshake.rs     ^       │
+//!                              │       ├─ Peer      read as soon as bytes come
+//!                              │       ├─ Prompt    the same, for a client
+//!                              │       ├─ Deferred  leave the bytes in the socket until the next commit round is due
+//!                              │       ├─ Blocked   a Redis command waits: try it again at the next tick
+//!                              │       └─ Full      read nothing until replies were sent
+//!                              └────────────┘
+//! ```
+//!
+//! # An example
+//!
+//! A client sends 1 MiB at once, and each read returns 32 KiB. It is `Prompt`, and since the reads are long, each
+//! follows the last without waiting. After every ninth read, more than 256 KiB have come, and the other tasks get to
+//! run. If the client lets its replies pile up, it becomes `Full`, and its further requests stay in the kernel.
+//!
+//! # Invariants
+//!
+//! - The server is notified of the end of every connection that it knows, whatever the cause.
+//! - The socket of a client is in an epoll set ([`SocketSet`]) only while it is `Prompt` or `Deferred`. The sets are
+//!   level-triggered, so they would report input that nobody reads again and again.
 
+use std::future::pending;
 use std::io;
 use std::net::TcpListener;
 use std::rc::Rc;
 use std::time::{Duration, SystemTime};
 
-use futures_lite::future::{or, zip};
+use futures_lite::future::{or, yield_now, zip};
 use ringraft_net::buffer::ReceiveBuffer;
-use ringraft_net::internal::{Connection, Opening};
-use ringraft_net::redis;
+use ringraft_net::internal::Connection;
 use ringraft_net::socket::{self, SocketOptions};
-use ringraft_net::tls::{FIRST_BYTE, Mode, Token};
 use tracing::{debug, warn};
 
+use super::handshake::{Greeted, Handshake, discard_input};
 use super::{ConnectionHandle, ShardHost};
 use crate::host::machine::clock::{now, now_us};
-use crate::host::waiting::{Member, sleep, socket_ready, spawn};
-use crate::server::{AcceptedConnection, AfterReceive, Greeting, Proof, READ_BYTES_MIN, To};
+use crate::host::waiting::{Member, SocketSet, sleep, socket_ready, spawn};
+use crate::server::{AcceptedConnection, AfterReceive, READ_BYTES_MIN, To};
 
-/// Polling interval while waiting for an introduction to become durable.
-const HOUSEKEEPING_PAUSE: Duration = Duration::from_millis(5);
 /// Polling interval while waiting for space for another connection.
 const FULL_PAUSE: Duration = Duration::from_millis(10);
 /// Time for connections that were closed to release their slots.
 const CLOSING_PAUSE: Duration = Duration::from_millis(1);
 /// Pause after a failed `accept`.
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
-/// Time that a refused client gets to finish sending.
-const LAST_WORDS: Duration = Duration::from_millis(100);
-/// How long to wait for the first bytes of a client that is refused at once. They show in which protocol to refuse it.
-const FIRST_WORDS: Duration = Duration::from_millis(20);
-/// Timeout of a handshake, unless [`TLS_TIMEOUT`] applies.
-const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(3);
-/// Timeout of the handshake of an accepted connection, if this node accepts TLS. It is long because a client that is
-/// short of CPU and opens many connections works on all of them at once. If slots are short, a slow handshake is closed
-/// earlier.
-const TLS_TIMEOUT: Duration = Duration::from_secs(30);
+
 /// How long a client may read nothing, or acknowledge nothing, before the kernel ends its connection. It is far above
 /// the limit between nodes, because a program may stand still in a debugger or while its machine swaps.
 const CLIENT_TIMEOUT: Duration = Duration::from_secs(600);
 /// The most unsent bytes that the kernel buffers for a client, beyond the bytes in flight. This is enough to keep a
 /// fast link busy between two turns.
 const UNSENT_BYTES_MAX: u32 = 128 << 10;
-/// The reader of a connection that sends without a pause yields to the other tasks after this many bytes.
-const UNBROKEN_BYTES_MAX: usize = 256 << 10;
-pub(super) const HANDSHAKE_READ_BYTES: usize = 4 << 10;
 
-/// Accepts connections while the node runs. Connections beyond the limit wait in the kernel's backlog, until the server
-/// has made space by closing silent connections.
+/// A read of at least this many bytes is *long*. More bytes usually follow it.
+const LONG_READ_BYTES: usize = READ_BYTES_MIN / 2;
+/// A reader yields to the other tasks once a run of long reads has brought more than this many bytes.
+const UNBROKEN_BYTES_MAX: usize = 256 << 10;
+
+/// Accepts connections while the node runs, and starts a task for each.
 pub(in crate::host) async fn accept_forever(host: Rc<ShardHost>, listener: TcpListener) {
     loop {
+        // Connections beyond the limit wait in the kernel's backlog. Silent connections must not keep them out, so the
+        // server closes some whose handshake is overdue.
         if !host.server.borrow_mut().has_place() {
             let has_closed = host.server.borrow_mut().make_room(now_us());
             host.obey();
             sleep(if has_closed { CLOSING_PAUSE } else { FULL_PAUSE }).await;
             continue;
         }
+
         let stream = match Connection::accept(&listener, &SocketOptions::default(), socket_ready).await {
             Ok(stream) => stream,
             Err(error) => {
@@ -68,292 +88,240 @@ pub(in crate::host) async fn accept_forever(host: Rc<ShardHost>, listener: TcpLi
                 continue;
             }
         };
-        let (Ok(from), Ok(to)) = (stream.peer_address(), stream.local_address()) else { continue }; // already closed
+
+        // A socket without addresses is already closed.
+        let Ok(from) = stream.peer_address() else { continue };
+        let Ok(to) = stream.local_address() else { continue };
+
         let link = ConnectionHandle::new(stream);
         let connection = host.server.borrow_mut().accepted(link.clone(), from.ip(), to.ip());
-        spawn(welcome(Rc::clone(&host), link, connection));
+        spawn(run_connection(Rc::clone(&host), link, connection));
     }
 }
 
-/// Serves a connection from its first frame to its end.
-async fn welcome(host: Rc<ShardHost>, link: ConnectionHandle, mut connection: AcceptedConnection<ConnectionHandle>) {
+/// The task of one connection, from its first byte to its end.
+async fn run_connection(
+    host: Rc<ShardHost>,
+    link: ConnectionHandle,
+    mut connection: AcceptedConnection<ConnectionHandle>,
+) {
     let mut received = ReceiveBuffer::new();
-    let (timeout, mut is_late) =
-        (if host.node.tls.mode() == Mode::Off { HANDSHAKE_TIMEOUT } else { TLS_TIMEOUT }, false);
-    let late = async {
-        sleep(timeout).await;
-        is_late = true;
-        Ok(Greeted::Refused)
-    };
-    let greeted = or(greet(&host, &link, &mut connection, &mut received), late).await;
-    if is_late {
-        host.server.borrow_mut().refused(&connection, format!("it has not finished its handshake within {timeout:?}"));
-    }
+    let handshake = Handshake { host: &host, link: &link, connection: &mut connection, received: &mut received };
+    let greeted = handshake.run().await;
+
     let client = connection.client();
     let reading = async {
         match greeted {
             Ok(Greeted::Stays) => {
-                let _plain = (!link.stream().has_tls()).then(|| host.node.tls.count_plain());
+                // This guard counts the connection as one without TLS, until serving ends.
+                let _plain = if link.stream().has_tls() { None } else { Some(host.node.tls.count_plain()) };
+
+                // A connection must not outlive the identity that it has proved.
                 let time_left = connection.proven().and_then(|proven| proven.time_left(SystemTime::now()));
-                or(host.serve(&link, &mut connection, received), sleep(time_left.unwrap_or(Duration::MAX))).await;
+                let expiry = sleep(time_left.unwrap_or(Duration::MAX));
+                or(serve(&host, &link, &mut connection, received), expiry).await;
             }
-            Ok(Greeted::HandedOver) => return host.server.borrow_mut().left(connection),
+            Ok(Greeted::HandedOver) => {
+                // Do not hang up. The gateway has a duplicate of this socket, and a shutdown would end that too.
+                host.server.borrow_mut().left(connection);
+                return;
+            }
             Ok(Greeted::Refused) => {} // the server has reported the reason
             Err(reason) => debug!(reason, "a connection ended during its handshake"),
         }
+
         host.server.borrow_mut().left(connection);
-        link.hang_up();
+        link.hang_up(); // this also ends the writer
     };
-    match client {
-        Some(client) => _ = zip(reading, host.write_forever(&link, client)).await,
-        None => reading.await,
+
+    // Only a client needs a writer. Messages to a peer go over the link that this node has dialed (`peer.rs`).
+    if let Some(client) = client {
+        zip(reading, host.write_forever(&link, client)).await;
+    } else {
+        reading.await;
     }
 }
 
-/// Runs a handshake with a timeout.
-pub(super) async fn in_time<T>(handshake: impl Future<Output = Result<T, String>>) -> Result<T, String> {
-    let timeout = async {
-        sleep(HANDSHAKE_TIMEOUT).await;
-        Err(format!("no handshake within {HANDSHAKE_TIMEOUT:?}"))
-    };
-    or(handshake, timeout).await
-}
-
-/// How a handshake has ended.
-enum Greeted {
-    Stays,
-    Refused,
-    /// The gateway has the socket now, so it must not be shut down.
-    HandedOver,
-}
-
-/// Gives a connection to the gateway, if that shares this port and the client speaks HTTP. The first bytes are only
-/// peeked at. If the gateway is full, the connection is refused, because while it waited here it would occupy one of
-/// the shard's connection slots.
-async fn hand_over(
+/// Serves a connection from its handshake to its end. `received` holds the bytes that followed the handshake.
+async fn serve(
     host: &ShardHost,
     link: &ConnectionHandle,
     connection: &mut AcceptedConnection<ConnectionHandle>,
-) -> io::Result<bool> {
-    if host.repair.shard != 0 {
-        return Ok(false);
+    received: ReceiveBuffer,
+) {
+    // The socket has the options of a peer so far, because only the handshake shows that it is a client's.
+    if connection.client().is_some() && set_client_options(link.stream()).is_err() {
+        return;
     }
-    let Some(to_gateway) = host.node.to_gateway.as_ref() else { return Ok(false) };
-    let mut first = [0; 128];
-    let count = link.stream().peek(&mut first).await?;
-    if !Opening::of(&first[..count]).is_http() {
-        return Ok(false);
-    }
-    let is_taken = to_gateway(link.stream().with_descriptor(|socket| socket.try_clone_to_owned())?.into());
-    connection.finds_gateway_full = !is_taken;
-    Ok(is_taken)
-}
 
-/// Reads the first frames and answers them.
-async fn greet(
-    host: &ShardHost,
-    link: &ConnectionHandle,
-    connection: &mut AcceptedConnection<ConnectionHandle>,
-    received: &mut ReceiveBuffer,
-) -> Result<Greeted, String> {
-    let (mut answer, mut is_begun) = (Vec::new(), false);
-    loop {
-        let greeting = host.server.borrow_mut().greet(connection, received, &mut &*host.node, now_us(), &mut answer);
-        match greeting {
-            Greeting::Read
-                if !is_begun && hand_over(host, link, connection).await.map_err(|error| error.to_string())? =>
-            {
-                return Ok(Greeted::HandedOver);
-            }
-            Greeting::Read => {
-                read_first(link, received).await?;
-                if !std::mem::replace(&mut is_begun, true) {
-                    let proof = prove(host, link, connection, received).await?;
-                    connection.prove(proof);
-                }
-            }
-            Greeting::Wait => {
-                host.node.wake_housekeeping();
-                sleep(HOUSEKEEPING_PAUSE).await;
-            }
-            // Send no refusal: a client that is about to start TLS could not read it.
-            Greeting::Refused if !is_begun && host.node.tls.mode() != Mode::Off => return Ok(Greeted::Refused),
-            // The first bytes show in which protocol to refuse.
-            Greeting::Refused if !is_begun && has_spoken(link, received).await => is_begun = true,
-            Greeting::Stays | Greeting::Refused => {
-                link.stream().write_all(&answer).await.map_err(|error| error.to_string())?;
-                if greeting == Greeting::Stays {
-                    return Ok(Greeted::Stays);
-                }
-                let opening = Opening::of(received.filled());
-                if link.stream().has_tls() || opening.is_http() || opening.is_redis() {
-                    // Closing a socket with unread bytes resets it and discards the refusal. A body, or the bytes that follow
-                    // a token, may still be in flight.
-                    or(discard(link), sleep(LAST_WORDS)).await;
-                }
-                return Ok(Greeted::Refused);
-            }
-        }
+    // The reader is gone before the lingering, and with it its buffer and its place in an epoll set.
+    let reader = Reader { host, link, connection, received, member: None, last_read_bytes: 0, unbroken_bytes: 0 };
+    reader.run().await;
+
+    let stays_for = connection.stays_for();
+    if !stays_for.is_zero() {
+        linger(link, stays_for).await;
     }
 }
 
-async fn has_spoken(link: &ConnectionHandle, received: &mut ReceiveBuffer) -> bool {
-    or(async { _ = read_first(link, received).await }, sleep(FIRST_WORDS)).await;
-    !received.filled().is_empty()
+fn set_client_options(stream: &Connection) -> io::Result<()> {
+    let bounded = stream.with_descriptor(|socket| socket::bound_unsent(&socket, UNSENT_BYTES_MAX));
+    let options = SocketOptions { user_timeout: Some(CLIENT_TIMEOUT), ..SocketOptions::default() };
+    stream.configure(&options).and(bounded)
 }
 
-/// Authenticates the other side from its first bytes. Switches to TLS if they start a TLS handshake.
-async fn prove(
-    host: &ShardHost,
-    link: &ConnectionHandle,
-    connection: &AcceptedConnection<ConnectionHandle>,
-    received: &mut ReceiveBuffer,
-) -> Result<Proof, String> {
-    let tls = &host.node.tls;
-    if received.filled().first() != Some(&FIRST_BYTE) {
-        return Ok(if tls.mode() == Mode::Require { Proof::Missing } else { Proof::NotAsked });
-    }
-    let pause = host.server.borrow_mut().handshake_pause(connection, now_us());
-    match pause {
-        Some(pause) if pause.is_zero() => {}
-        Some(pause) => sleep(pause).await,
-        None => return Err(String::from("too many TLS handshakes from one address")),
-    }
-    let Some(session) = tls.accepting().map_err(|error| error.to_string())? else { return Ok(Proof::NotAsked) };
-    if let Err(error) = link.stream().secure(session, received).await {
-        let reason = format!("TLS: {error}");
-        host.server.borrow_mut().refused(connection, reason.clone());
-        return Err(reason);
-    }
-    if let Some(proven) = link.stream().proven() {
-        return Ok(Proof::Given(proven));
-    }
-    loop {
-        let (bytes, now) = (received.filled(), SystemTime::now());
-        let first = if Opening::of(bytes).is_redis() {
-            let token = redis::first_token(bytes);
-            token.and_then(|token| token.map(|token| Ok((token.proven(now)?, 0))).transpose()) // the shard answers it
-        } else {
-            Token::first_of(bytes, now)
-        };
-        match first {
-            Ok(Some((proven, taken))) => {
-                received.consume(taken);
-                return Ok(Proof::Given(proven));
-            }
-            Ok(None) => read_first(link, received).await?,
-            Err(error) => return Ok(Proof::Wrong(error)),
-        }
-    }
+/// Keeps a connection open after reading has ended, so that its last replies go out: for example, those to the requests
+/// before a bad frame.
+async fn linger(link: &ConnectionHandle, time: Duration) {
+    let discarding = async {
+        // Closing a socket with unread bytes would reset it, and discard the replies.
+        discard_input(link).await;
+
+        // A client that has closed its side may still read, so the end of its input does not shorten the time.
+        pending::<()>().await;
+    };
+    or(discarding, sleep(time)).await;
 }
 
-/// Reads more of a handshake.
-pub(super) async fn read_first(link: &ConnectionHandle, received: &mut ReceiveBuffer) -> Result<(), String> {
-    match link.stream().read_some(received, HANDSHAKE_READ_BYTES).await {
-        Ok(0) => Err(String::from("the other side closed the connection during the handshake")),
-        Ok(_) => Ok(()),
-        Err(error) => Err(error.to_string()),
-    }
+/// How a reader goes on after the server has seen its bytes.
+#[derive(Clone, Copy)]
+enum Reading {
+    /// The other side is a peer. The reader waits for the socket itself.
+    Peer,
+    /// The client in this connection slot is read as soon as it sends.
+    Prompt { slot: u32 },
+    /// The client has just written, and its next write would wait for a commit round anyway. Its bytes stay in the
+    /// socket until the shard polls its clients. The head of `executor.rs` follows such a read.
+    Deferred { slot: u32 },
+    /// The buffer holds Redis commands that cannot run yet, for example behind a blocking one. The server must see them
+    /// again, even if no more bytes come.
+    Blocked,
+    /// Back-pressure: the server takes no more requests until some replies were sent.
+    Full,
+    /// Nothing more is read.
+    Over,
 }
 
-impl ShardHost {
-    /// Serves a connection from its handshake to its end. `received` holds the bytes that followed the handshake.
-    async fn serve(
-        &self,
-        link: &ConnectionHandle,
-        connection: &mut AcceptedConnection<ConnectionHandle>,
-        mut received: ReceiveBuffer,
-    ) {
-        if connection.client().is_some() {
-            let options = SocketOptions { user_timeout: Some(CLIENT_TIMEOUT), ..SocketOptions::default() };
-            let bounded = link.stream().with_descriptor(|socket| socket::bound_unsent(&socket, UNSENT_BYTES_MAX));
-            if link.stream().configure(&options).and(bounded).is_err() {
-                return;
-            }
-        }
-        let (mut count, mut member) = (0, None::<Member<'_>>);
-        let mut unbroken_bytes = 0;
+/// Reads one connection after its handshake.
+struct Reader<'a> {
+    host: &'a ShardHost,
+    link: &'a ConnectionHandle,
+    connection: &'a mut AcceptedConnection<ConnectionHandle>,
+    /// The bytes that were read, and that the server has not consumed yet.
+    received: ReceiveBuffer,
+    /// `Some` while the socket is in an epoll set. Dropping it takes the socket out.
+    member: Option<Member<'a>>,
+    /// The bytes that the last read returned.
+    last_read_bytes: usize,
+    /// The bytes of the current run of long reads, since the reader last yielded.
+    unbroken_bytes: usize,
+}
+
+impl<'a> Reader<'a> {
+    /// Reads until the stream ends or fails, or the server wants no more.
+    async fn run(mut self) {
+        let host = self.host;
+        let link = self.link;
         loop {
-            // Yield now and then during a run of large reads, because a read that finds bytes at once lets no other
-            // task run.
-            unbroken_bytes = if count >= READ_BYTES_MIN / 2 { unbroken_bytes + count } else { 0 };
-            if unbroken_bytes > UNBROKEN_BYTES_MAX {
-                unbroken_bytes = 0;
-                futures_lite::future::yield_now().await;
+            // A read that finds bytes at once does not suspend the task, so a fast sender would let no other task run.
+            self.unbroken_bytes = if self.was_read_long() { self.unbroken_bytes + self.last_read_bytes } else { 0 };
+            if self.unbroken_bytes > UNBROKEN_BYTES_MAX {
+                self.unbroken_bytes = 0;
+                yield_now().await;
             }
-            let now = now(); // read the clock after the bytes arrive: lease checks use this time
-            let taken = self.server.borrow_mut().received(connection, &mut received, count, now);
-            self.work.raise();
-            let read = match taken {
-                // Keep reading a blocked client once per tick, to notice when it closes the connection.
-                AfterReceive::Read if connection.has_deferred && !link.has_ended() => {
-                    member = None;
-                    let Some(read) = link.stream().read_now(&mut received, READ_BYTES_MIN).transpose() else {
-                        link.relieved().await;
-                        count = 0;
+
+            // The server comes before the read, because requests may have arrived together with the handshake.
+            let read = match self.pass_to_server() {
+                Reading::Peer => link.stream().read_some(&mut self.received, READ_BYTES_MIN).await,
+                Reading::Prompt { slot } => {
+                    let tries_at_once = self.was_read_long();
+                    self.read_client(&host.prompt, slot, tries_at_once).await
+                }
+                Reading::Deferred { slot } => {
+                    host.is_deferring.set(true);
+                    self.read_client(&host.deferred, slot, false).await
+                }
+                Reading::Blocked => {
+                    self.member = None;
+
+                    // Keep reading, to notice when the client closes the connection. But do not wait for bytes: the
+                    // client may send none until it has the replies to the commands in the buffer.
+                    let read = link.stream().read_now(&mut self.received, READ_BYTES_MIN);
+                    let Some(read) = read.transpose() else {
+                        link.relieved().await; // at the next tick, at the latest
+                        self.last_read_bytes = 0;
                         continue;
                     };
                     read
                 }
-                AfterReceive::Read | AfterReceive::Rest => match connection.client() {
-                    Some(To::Client(id)) => {
-                        let is_deferred = taken == AfterReceive::Rest;
-                        self.is_deferring.set(self.is_deferring.get() || is_deferred);
-                        let set = if is_deferred { &self.deferred } else { &self.prompt };
-                        if !member.as_ref().is_some_and(|member| member.is_of(set)) {
-                            match set.add(link.stream(), id.slot, &link.0.readable) {
-                                Ok(added) => member = Some(added),
-                                Err(error) => {
-                                    break self.server.borrow_mut().refused(connection, format!("epoll: {error}"));
-                                }
-                            }
-                        }
-                        read_client(link, &mut received, !is_deferred && count >= READ_BYTES_MIN / 2).await
-                    }
-                    _ => link.stream().read_some(&mut received, READ_BYTES_MIN).await,
-                },
-                AfterReceive::Full if !link.has_ended() => {
-                    // Back-pressure: read no more requests until the client reads its replies. If it never does, the
-                    // kernel ends the connection.
-                    member = None;
+                Reading::Full => {
+                    self.member = None;
+
+                    // If the client never reads its replies, the kernel ends the connection after `CLIENT_TIMEOUT`.
                     link.relieved().await;
                     continue;
                 }
-                AfterReceive::Full | AfterReceive::Over => break,
+                Reading::Over => return,
             };
+
             match read {
-                Ok(0) | Err(_) => break,
-                Ok(read) => count = read,
+                Ok(0) | Err(_) => return,
+                Ok(count) => self.last_read_bytes = count,
             }
         }
-        drop((received, member));
-        let stays_for = connection.stays_for();
-        if !stays_for.is_zero() {
-            // Let replies that precede a bad frame go out. Closing a socket with unread bytes would discard them.
-            or(async { _ = zip(discard(link), std::future::pending::<()>()).await }, sleep(stays_for)).await;
+    }
+
+    fn was_read_long(&self) -> bool {
+        self.last_read_bytes >= LONG_READ_BYTES
+    }
+
+    /// Lets the server consume the buffer, and asks for a turn of the shard. Returns how to go on.
+    fn pass_to_server(&mut self) -> Reading {
+        // Read the clock after the bytes have arrived, because lease checks use this time.
+        let now = now();
+        let next =
+            self.host.server.borrow_mut().received(self.connection, &mut self.received, self.last_read_bytes, now);
+        self.host.work.raise();
+
+        // A connection that was hung up has no more replies to wait for, so it is never `Blocked` or `Full`.
+        match next {
+            AfterReceive::Read if self.connection.has_deferred && !self.link.has_ended() => Reading::Blocked,
+            AfterReceive::Read | AfterReceive::Rest => match self.connection.client() {
+                Some(To::Client(id)) if next == AfterReceive::Rest => Reading::Deferred { slot: id.slot },
+                Some(To::Client(id)) => Reading::Prompt { slot: id.slot },
+                _ => Reading::Peer,
+            },
+            AfterReceive::Full if !self.link.has_ended() => Reading::Full,
+            AfterReceive::Full | AfterReceive::Over => Reading::Over,
         }
     }
-}
 
-/// Reads and discards all input.
-async fn discard(link: &ConnectionHandle) {
-    let mut received = ReceiveBuffer::new();
-    while let Ok(1..) = link.stream().read_some(&mut received, READ_BYTES_MIN).await {
-        received.clear();
-        futures_lite::future::yield_now().await;
-    }
-}
+    /// Moves a client's socket into `set`, and reads once the set reports input. With `tries_at_once`, the first try
+    /// does not wait for the set.
+    async fn read_client(&mut self, set: &'a SocketSet, slot: u32, tries_at_once: bool) -> io::Result<usize> {
+        let stream = self.link.stream();
+        let readable = &self.link.0.readable;
 
-/// Reads from a client once its epoll set reports input. If the previous read `was_long`, tries at once, because more
-/// bytes usually follow.
-async fn read_client(link: &ConnectionHandle, received: &mut ReceiveBuffer, was_long: bool) -> io::Result<usize> {
-    if was_long {
-        link.0.readable.raise();
-    }
-    loop {
-        link.0.readable.wait().await;
-        if let Some(count) = link.stream().read_now(received, READ_BYTES_MIN)? {
-            return Ok(count);
+        // The socket stays in its set between reads, because a move costs two system calls.
+        let is_in_set = self.member.as_ref().is_some_and(|member| member.is_of(set));
+        if !is_in_set {
+            match set.add(stream, slot, readable) {
+                Ok(member) => self.member = Some(member),
+                Err(error) => {
+                    self.host.server.borrow_mut().refused(self.connection, format!("epoll: {error}"));
+                    return Err(error);
+                }
+            }
+        }
+
+        if tries_at_once {
+            readable.raise();
+        }
+        loop {
+            readable.wait().await;
+            if let Some(count) = stream.read_now(&mut self.received, READ_BYTES_MIN)? {
+                return Ok(count);
+            }
         }
     }
 }

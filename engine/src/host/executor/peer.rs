@@ -13,7 +13,7 @@ use ringraft_net::buffer::ReceiveBuffer;
 use ringraft_net::internal::Connection;
 use ringraft_net::socket::{SocketOptions, bound_unsent};
 
-use super::accept::{in_time, read_first};
+use super::handshake::{in_time, read_more};
 use super::{ConnectionHandle, ShardHost};
 use crate::host::lookup::Lookup;
 use crate::host::waiting::{sleep, socket_ready};
@@ -94,7 +94,7 @@ async fn greet(host: &ShardHost, sender: SenderId, link: &ConnectionHandle) -> R
     }
     link.stream().write_all(&hello).await.map_err(|error| error.to_string())?;
     loop {
-        read_first(link, &mut received).await?;
+        read_more(link, &mut received).await?;
         let answered = host.server.borrow_mut().answered(sender, received.filled(), &mut host.node.board());
         match answered {
             AfterGreeting::Read => {}

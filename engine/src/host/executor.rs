@@ -1,11 +1,44 @@
-//! The executor of one shard: tasks that move bytes between sockets, the disk and the [`ShardServer`], and decide nothing.
+//! The executor of one shard: tasks that move bytes between sockets, the disk and the [`ShardServer`].
 //!
-//! Data path 1/9 and 9/9 (sockets), 6a/9 (disk completions).
-//! Tasks: one for each connection and each link to a peer, one for each of the two sets of client sockets, the acceptor, the
-//! ticker, and the one that runs the turns.
-//! Invariant: the server is borrowed for one call at a time, never across an await.
+//! Steps 1, 6a and 9 of a write: receiving, the completions of the group commit, and the reply.
 //!
-//! A client is *deferred* while its requests are left in its socket until the shard's next *poll* of its clients.
+//! # The problem
+//!
+//! The server decides everything, but does no I/O and reads no clock. Tasks on one thread do that for it. They bring it
+//! input and raise the signal `work`. One *turn* of the shard then handles all input that has come, and its output goes
+//! to the sockets.
+//!
+//! | task | how many | waits for |
+//! |---|---|---|
+//! | [`ShardHost::turn_forever`] | one | `work`, or the time that the last turn has named |
+//! | [`ShardHost::tick_forever`] | one | the next tick |
+//! | [`accept_forever`] | one | a new connection |
+//! | a reader (`accept.rs`), and for a client a writer | one for each connection | its socket or its signals |
+//! | a link (`peer.rs`), with a writer | one for each peer | its socket or its signals |
+//! | a watcher | one for each of the two sets of client sockets | input on any socket of its set |
+//!
+//! Under a steady stream of writes, waking up for each request is wasted, because the request waits for the next commit
+//! round anyway. So the server may *defer* a client that has just written: its requests stay in its socket until the
+//! shard *polls* its clients, when the round is due. All other clients are *prompt*, and are read as soon as they send.
+//!
+//! # One deferred read
+//!
+//! A round begins every 900 us.
+//!
+//! ```text
+//!     0 us  reader     passes a put to the server, which defers the client; its socket joins the deferred set
+//!           turn task  runs a turn, which begins a round and names 900 us as the time of the next poll
+//!   300 us  client     sends another put
+//!           watcher    wakes, sees that clients are deferred, and waits for the poll; further puts wake nobody
+//!   900 us  turn task  polls: wakes the readers of the deferred sockets that have input, and yields to them
+//!           reader     passes the put to the server, which defers the client again
+//!           turn task  runs a turn, whose round includes the put
+//! ```
+//!
+//! # Invariants
+//!
+//! - The tasks decide only when things happen, never what happens.
+//! - The server is never borrowed across an await, because the other tasks borrow it too.
 
 mod accept;
 mod handshake;
@@ -18,7 +51,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use futures_lite::future::or;
+use futures_lite::future::{or, yield_now};
 use ringraft_net::internal::Connection;
 use ringraft_wal::glommio::{DiskCompletions, GlommioDisk};
 use tracing::{error, info, warn};
@@ -36,7 +69,7 @@ use crate::server::{HostCommand, Notice, OutgoingBuffer, ShardServer, SocketProb
 use crate::shard::lifecycle::shutdown::End;
 use crate::shard::observe::changes::GroupChange;
 
-/// One connection and the signals between its reader and its writer.
+/// One connection, and the signals that wake its reader and its writer.
 #[derive(Clone)]
 pub(super) struct ConnectionHandle(Rc<ConnectionEnds>);
 
@@ -44,8 +77,8 @@ struct ConnectionEnds {
     stream: Connection,
     /// Raised when the writer has bytes to send.
     writable: Signal,
-    /// Raised when queued output was sent, so that requests held by back-pressure may proceed.
-    relieved: Signal,
+    /// Raised when a reader whose requests the server did not take should offer them again.
+    resumed: Signal,
     /// Raised when a client has sent something that may be read now.
     readable: Signal,
     ended: Cell<bool>,
@@ -53,8 +86,13 @@ struct ConnectionEnds {
 
 impl ConnectionHandle {
     pub(super) fn new(stream: Connection) -> Self {
-        let (writable, relieved, readable) = (Signal::default(), Signal::default(), Signal::default());
-        Self(Rc::new(ConnectionEnds { stream, writable, relieved, readable, ended: Cell::new(false) }))
+        Self(Rc::new(ConnectionEnds {
+            stream,
+            writable: Signal::default(),
+            resumed: Signal::default(),
+            readable: Signal::default(),
+            ended: Cell::new(false),
+        }))
     }
 
     pub(super) fn stream(&self) -> &Connection {
@@ -65,7 +103,7 @@ impl ConnectionHandle {
     pub(super) fn hang_up(&self) {
         self.0.ended.set(true);
         self.0.stream.close();
-        for signal in [&self.0.writable, &self.0.relieved, &self.0.readable] {
+        for signal in [&self.0.writable, &self.0.resumed, &self.0.readable] {
             signal.raise();
         }
     }
@@ -74,37 +112,112 @@ impl ConnectionHandle {
         self.0.ended.get()
     }
 
-    /// Waits until some queued output was sent or the connection is closed.
-    pub(super) async fn relieved(&self) {
-        self.0.relieved.wait().await;
+    /// Wakes the reader if back-pressure or a waiting Redis command has stopped it. The reader asks the server again,
+    /// so a needless call does no harm.
+    fn resume_reading(&self) {
+        self.0.resumed.raise();
     }
+
+    /// Waits until some output was sent, the server asks for the input again, or the connection is closed.
+    async fn wait_until_resumed(&self) {
+        self.0.resumed.wait().await;
+    }
+}
+
+/// The clients that the server has [deferred](crate::server::AfterReceive::Rest) after their last read.
+///
+/// They are held back all together, or not at all. A client that had sent nothing at a poll stays in the set. It is
+/// then read as soon as it sends, unless the server has deferred any client since that poll.
+struct DeferredClients {
+    sockets: SocketSet,
+    /// Whether the server has deferred a client since the last poll. If so, none of the sockets is read.
+    is_deferring: Cell<bool>,
+    /// Raised when a poll has cleared `is_deferring`.
+    has_polled: Signal,
+}
+
+impl DeferredClients {
+    fn new() -> io::Result<Self> {
+        Ok(Self { sockets: SocketSet::new()?, is_deferring: Cell::new(false), has_polled: Signal::default() })
+    }
+
+    /// Leaves the input of all sockets of the set unread until the next poll.
+    fn defer(&self) {
+        self.is_deferring.set(true);
+    }
+
+    /// Ends the deferring, and wakes the readers whose sockets have input. Returns whether there are any.
+    fn poll(&self) -> bool {
+        self.is_deferring.set(false);
+        let has_woken = self.sockets.wake_readers();
+        self.has_polled.raise();
+        has_woken
+    }
+
+    /// Wakes the readers whose sockets get input while the server is not deferring.
+    async fn watch_forever(&self) {
+        loop {
+            self.sockets.readable().await;
+
+            if !self.is_deferring.get() {
+                let has_woken = self.sockets.wake_readers();
+                if has_woken {
+                    yield_now().await; // let the readers run: the server may defer them again
+                }
+            }
+
+            // The set stays readable while input lies in it, so watching it before the poll would be a busy loop.
+            while self.is_deferring.get() {
+                self.has_polled.wait().await;
+            }
+        }
+    }
+}
+
+/// What is wrong with the shard's disk. The log gets a line whenever that changes.
+#[derive(Clone, Copy, Default)]
+struct DiskTrouble {
+    is_full: bool,
+    is_stalled: bool,
 }
 
 /// State shared by the tasks of one executor.
 pub(super) struct ShardHost {
     pub(super) server: RefCell<ShardServer<GlommioDisk, ConnectionHandle>>,
+
+    // The input of a turn.
+    /// Raised when a turn is needed. However often that happens before the turn, there is only one.
     pub(super) work: Signal,
+    /// The disk operations that have ended since the last turn. Each raises `work`.
     completions: DiskCompletions,
     /// The sockets of the clients that are read as soon as they send.
     prompt: SocketSet,
-    /// The sockets of the clients that were [deferred](crate::server::AfterReceive::Rest) after their last read.
-    deferred: SocketSet,
-    /// Whether the server has deferred a client since the last poll. If so, no socket in `deferred` is read.
-    is_deferring: Cell<bool>,
-    /// Raised when a poll has cleared `is_deferring`.
-    has_polled: Signal,
+    deferred: DeferredClients,
+
+    // What a tick looks after.
     repair: HostRepair,
-    pub(super) failed: RefCell<Option<HostError>>,
-    pub(super) finished: Signal,
-    counter: Arc<AtomicU64>,
-    /// Whether the disk was full, and whether it was stalled, at the last tick.
-    disk: Cell<(bool, bool)>,
+    /// The state of the disk at the last tick.
+    disk_trouble: Cell<DiskTrouble>,
     /// Reads the resident memory of the process. Only the first shard does that.
     resident: Option<ResidentMemory>,
+
+    // The end of the shard.
+    /// Counts turns and ticks. The watchdog ends the process if this stands still.
+    counter: Arc<AtomicU64>,
+    /// The first error that has stopped the shard.
+    pub(super) failed: RefCell<Option<HostError>>,
+    /// Raised when the shard has stopped, with or without an error.
+    pub(super) finished: Signal,
+
+    /// What all shards of the node share.
     pub(super) node: Arc<NodeContext>,
 }
 
 impl ShardHost {
+    /// Makes the state. The caller starts the tasks.
+    ///
+    /// # Errors
+    /// An epoll set cannot be created.
     pub(super) fn new(
         mut server: ShardServer<GlommioDisk, ConnectionHandle>,
         repair: HostRepair,
@@ -113,130 +226,132 @@ impl ShardHost {
         counter: Arc<AtomicU64>,
         node: Arc<NodeContext>,
     ) -> io::Result<Rc<Self>> {
-        let resident = (repair.shard == 0).then(ResidentMemory::open).flatten();
+        let resident = if repair.shard == 0 { ResidentMemory::open() } else { None };
         server.probe_sockets(SocketProbe {
             queued_bytes: |link| link.stream().queued_bytes(),
             discard: |link| link.stream().discard_at_close(),
         });
+
         Ok(Rc::new(Self {
             server: RefCell::new(server),
             work,
             completions,
             prompt: SocketSet::new()?,
-            deferred: SocketSet::new()?,
-            is_deferring: Cell::new(false),
-            has_polled: Signal::default(),
+            deferred: DeferredClients::new()?,
             repair,
+            disk_trouble: Cell::default(),
+            resident,
+            counter,
             failed: RefCell::new(None),
             finished: Signal::default(),
-            counter,
-            disk: Cell::default(),
-            resident,
             node,
         }))
     }
 
-    /// Exchanges state with the node's other shards through the board.
-    pub(super) fn exchange(self: &Rc<Self>) {
-        let resident_bytes = self.resident.as_ref().and_then(ResidentMemory::bytes);
-        let is_ending = {
-            let mut board = self.node.board();
-            if let Some(bytes) = resident_bytes {
-                board.resources_mut().resident_bytes = bytes;
-            }
-            board.is_stopping = self.node.stopping.load(Ordering::Relaxed);
-            if self.node.stop.load(Ordering::Relaxed) {
-                board.life_mut().end_as(End::Asked);
-            }
-            self.server.borrow_mut().exchange(&mut board);
-            self.node.follow_access(board.access());
-            board.life().end().is_some()
-        };
-        if resident_bytes.is_some() {
-            ringraft_heap::purge_at_once(self.server.borrow().shard().is_short_of_memory());
-        }
-        if is_ending {
-            self.node.stop.store(true, Ordering::Relaxed); // for shards that are still starting
-        }
-        self.obey();
-    }
-
-    /// Executes the server's pending commands.
-    fn obey(self: &Rc<Self>) {
-        loop {
-            let next = self.server.borrow_mut().next_command();
-            match next {
-                Some(HostCommand::Close(link)) => link.hang_up(),
-                Some(HostCommand::LookAgain(link)) => link.0.relieved.raise(),
-                Some(HostCommand::Link(sender)) => {
-                    spawn(peer::link_forever(Rc::clone(self), sender));
-                }
-                Some(HostCommand::Tell(Notice::Audited(event))) => self.node.audit.note(&event),
-                Some(HostCommand::Tell(notice)) => log_notice(notice),
-                None => return,
-            }
-        }
-    }
+    // Turns
 
     /// Runs turns for as long as the node lives: completions in, one turn, bytes out.
     pub(super) async fn turn_forever(self: Rc<Self>) {
-        let mut due_us: Option<u64> = None;
+        // When the next turn is due even without input, for example to begin a round or to poll the clients.
+        let mut alarm_us: Option<u64> = None;
         loop {
-            match due_us {
-                Some(due_us) => {
-                    or(self.work.wait(), sleep(Duration::from_micros(due_us.saturating_sub(now_us())))).await;
-                }
-                None => self.work.wait().await,
+            if let Some(alarm_us) = alarm_us {
+                let time_left = Duration::from_micros(alarm_us.saturating_sub(now_us()));
+                or(self.work.wait(), sleep(time_left)).await;
+            } else {
+                self.work.wait().await;
             }
             self.counter.fetch_add(1, Ordering::Relaxed);
+
             let now = self.poll_clients().await;
             let done = std::iter::from_fn(|| self.completions.pop());
             let turned = self.server.borrow_mut().turn(now, done);
             match turned {
-                Ok(until_us) => due_us = until_us,
-                Err(fatal) => return self.fail(HostError::Fatal { shard: self.repair.shard, fatal }),
+                Ok(next_us) => alarm_us = next_us,
+                Err(fatal) => {
+                    // The shard cannot continue safely, so nothing of this turn may be sent.
+                    self.fail(HostError::Fatal { shard: self.repair.shard, fatal });
+                    return;
+                }
             }
-            self.wake_deferred(now.clock_us);
+
+            // The turn may have ended the deferring, for example because the stream of writes is over. No alarm is set
+            // for a poll then, so the deferred clients must be woken here.
+            self.poll_if_due(now.clock_us);
+
+            // Commands come last, because sending can add some, such as closing a client that reads no replies.
             self.send_all();
-            self.obey();
+            self.run_commands();
+
+            // The other nodes can serve without this shard, so its replay may leave the core to other processes.
             if self.server.borrow().shard().replays_in_background() {
                 give_way();
             }
+
+            // Even the shortest sleep lets sockets and the disk come before the next slice of long work. A mere yield
+            // would not, because it lets only those tasks run that are awake already.
             if self.server.borrow().wants_turn() {
-                sleep(Duration::ZERO).await; // sockets and the disk come before the next slice of long work
+                sleep(Duration::ZERO).await;
                 self.work.raise();
             }
         }
     }
 
+    /// Stops the shard with an error.
     fn fail(&self, error: HostError) {
         self.failed.borrow_mut().get_or_insert(error);
         self.finished.raise();
     }
 
+    /// Executes the server's pending commands.
+    fn run_commands(self: &Rc<Self>) {
+        loop {
+            // In a `while let`, the server would stay borrowed throughout the body.
+            let next = self.server.borrow_mut().next_command();
+            let Some(command) = next else { return };
+
+            match command {
+                HostCommand::Close(link) => link.hang_up(),
+                HostCommand::LookAgain(link) => link.resume_reading(),
+                HostCommand::Link(sender) => spawn(peer::link_forever(Rc::clone(self), sender)),
+                HostCommand::Tell(Notice::Audited(event)) => self.node.audit.note(&event),
+                HostCommand::Tell(notice) => log_notice(notice),
+            }
+        }
+    }
+
+    // Waking the readers of clients
+
     /// If a poll of the clients is due, runs their deferred reads before the turn. Returns the time for that turn.
     async fn poll_clients(&self) -> Now {
         let before = now();
-        if !self.wake_deferred(before.clock_us) {
+        let has_woken = self.poll_if_due(before.clock_us);
+        if !has_woken {
             return before;
         }
-        futures_lite::future::yield_now().await; // the readers have their turn first
+
+        // Tasks run in the order in which they were woken. So the readers run before this task goes on, and their
+        // requests join the round that the turn begins.
+        yield_now().await;
+
+        // Each reader has asked for a turn. The one that follows serves them all, so a second would find nothing.
         self.work.lower();
+
+        // The readers have told the server later times than `before`.
         now()
     }
 
-    /// Wakes the deferred readers if a poll is due. Returns whether it woke any.
-    fn wake_deferred(&self, now_us: u64) -> bool {
-        if self.server.borrow_mut().clients_to_read(now_us).is_empty() {
+    /// Polls the deferred clients if the server says that it is time. Returns whether that has woken a reader.
+    fn poll_if_due(&self, now_us: u64) -> bool {
+        // Which clients the server names does not matter, because one system call finds all that have input.
+        let is_due = !self.server.borrow_mut().clients_to_read(now_us).is_empty();
+        if !is_due {
             return false;
         }
-        self.is_deferring.set(false);
-        let has_woken = self.deferred.wake_readers();
-        self.has_polled.raise();
-        has_woken
+        self.deferred.poll()
     }
 
-    /// Wakes the readers of the clients that are read at once, for as long as the node lives.
+    /// Wakes the readers of the prompt clients, for as long as the node lives.
     pub(super) async fn watch_prompt_forever(self: Rc<Self>) {
         loop {
             self.prompt.readable().await;
@@ -244,107 +359,178 @@ impl ShardHost {
         }
     }
 
-    /// Wakes the readers of the clients that can be deferred, whenever the server is not deferring them.
+    /// Wakes the readers of the deferred set whenever the server is not deferring, for as long as the node lives.
     pub(super) async fn watch_deferred_forever(self: Rc<Self>) {
-        loop {
-            self.deferred.readable().await;
-            if !self.is_deferring.get() && self.deferred.wake_readers() {
-                futures_lite::future::yield_now().await; // let the readers run: the server may defer them again
-            }
-            while self.is_deferring.get() {
-                self.has_polled.wait().await;
-            }
-        }
+        self.deferred.watch_forever().await;
     }
 
-    /// Starts the sends of this turn: one write for each connection.
+    // Sending
+
+    /// Starts the sends of this turn: one write for each connection. It never waits for a socket, so that a slow
+    /// connection holds up no other.
     fn send_all(&self) {
         loop {
+            // This borrow must end before the body borrows the server again.
             let next = self.server.borrow_mut().next_outgoing();
             let Some(buffer) = next else { return };
             let link = buffer.link.clone();
+
             match link.stream().try_write(buffer.unsent()) {
                 Ok(count) => {
-                    if !self.server.borrow_mut().sent(buffer, count) {
-                        link.0.writable.raise();
+                    let is_all_sent = self.server.borrow_mut().sent(buffer, count);
+                    if !is_all_sent {
+                        link.0.writable.raise(); // the connection's writer sends the rest
                     }
                 }
                 Err(_) => self.not_sent(buffer),
             }
-            link.0.relieved.raise();
+
+            // Fewer replies wait in the shard, so the server may take more requests.
+            link.resume_reading();
         }
     }
 
-    fn not_sent(&self, buffer: OutgoingBuffer<ConnectionHandle>) {
-        buffer.link.hang_up();
-        self.server.borrow_mut().not_sent(buffer);
-    }
-
-    /// Writes the bytes that the socket did not accept immediately. Runs until the connection is closed.
+    /// The *writer* of a connection: sends the bytes that the socket did not accept in a turn, and waits for the socket
+    /// as long as that takes. Runs until the connection is closed.
     pub(super) async fn write_forever(&self, link: &ConnectionHandle, to: To) {
         loop {
             link.0.writable.wait().await;
             if link.has_ended() {
                 return;
             }
+
+            // Until this loop has found nothing more, the server gives the output of later turns to it, and not to
+            // `send_all`. So the bytes of a connection stay in order.
             loop {
                 let next = self.server.borrow_mut().next_unsent(to);
                 let Some(buffer) = next else { break };
+
                 let count = buffer.unsent().len();
                 match link.stream().write_all(buffer.unsent()).await {
                     Ok(()) => _ = self.server.borrow_mut().sent(buffer, count),
                     Err(_) => self.not_sent(buffer),
                 }
-                link.0.relieved.raise();
-                self.work.raise(); // send waiting replies, and notify the cores of dropped messages
+                link.resume_reading();
+
+                // A turn sends the replies that waited for space, and notifies the Raft cores of dropped messages.
+                self.work.raise();
             }
         }
     }
 
-    /// Ticks until the node may end.
-    pub(super) async fn tick_forever(self: Rc<Self>, tick: Duration) {
+    /// Closes a connection on which a write has failed, and gives the buffer back to the server.
+    fn not_sent(&self, buffer: OutgoingBuffer<ConnectionHandle>) {
+        buffer.link.hang_up();
+        self.server.borrow_mut().not_sent(buffer);
+    }
+
+    // Ticks
+
+    /// Ticks until the node may end. A tick that comes late is not made up for.
+    pub(super) async fn tick_forever(self: Rc<Self>, interval: Duration) {
         loop {
-            sleep(tick).await;
+            sleep(interval).await;
             self.counter.fetch_add(1, Ordering::Relaxed);
-            {
-                let mut server = self.server.borrow_mut();
-                server.tick(now());
-                let shard = server.shard_mut();
-                take_retry().inspect(|cause| shard.on_disk_retry(cause));
-                shard.take_losses().for_each(|loss| error!("{loss}"));
-                for WarningLine { topic, text } in shard.take_warnings() {
-                    text.map_or_else(|| info!(topic, "the warning has ended"), |text| warn!(topic, "{text}"));
-                }
-                self.log_disk_changes(shard.is_disk_full(), shard.is_disk_stalled());
-                if let Err(error) = self.repair.follow(shard) {
-                    return self.fail(error);
-                }
+
+            if let Err(error) = self.tick() {
+                self.fail(error);
+                return;
             }
             self.exchange();
+
+            // The next turn sends what the tick has caused, such as heartbeats.
             self.work.raise();
+
             if self.server.borrow().may_end() {
-                return self.finished.raise();
+                self.finished.raise();
+                return;
             }
         }
     }
 
-    fn log_disk_changes(&self, is_full: bool, is_stalled: bool) {
-        let (was_full, was_stalled) = self.disk.replace((is_full, is_stalled));
-        match (was_stalled, is_stalled) {
-            (false, true) => {
-                warn!("the disk does not finish what the log needs: this node leads no group until it does");
+    /// Runs one tick of the server, logs what the shard has to report, and does the file work that a repair asks for.
+    ///
+    /// # Errors
+    /// The repair has failed, and the node must stop.
+    fn tick(&self) -> Result<(), HostError> {
+        let mut server = self.server.borrow_mut();
+        server.tick(now());
+
+        // The disk repeats some reads and writes by itself, so the shard learns of that only here.
+        let shard = server.shard_mut();
+        if let Some(cause) = take_retry() {
+            shard.on_disk_retry(&cause);
+        }
+
+        for loss in shard.take_losses() {
+            error!("{loss}");
+        }
+        for WarningLine { topic, text } in shard.take_warnings() {
+            match text {
+                Some(text) => warn!(topic, "{text}"),
+                None => info!(topic, "the warning has ended"),
             }
-            (true, false) => info!("the disk works again"),
-            _ => {}
         }
-        match (was_full, is_full) {
-            (false, true) => warn!(
-                "the disk, or the quota, has no space for the log: free some space. Until then this node takes no new writes \
-                 when the files it has are full, and cannot become a leader"
-            ),
-            (true, false) => info!("the disk has space for the log again"),
-            _ => {}
+        let trouble = DiskTrouble { is_full: shard.is_disk_full(), is_stalled: shard.is_disk_stalled() };
+        let before = self.disk_trouble.replace(trouble);
+        log_disk_change(before, trouble);
+
+        self.repair.follow(shard)
+    }
+
+    /// Exchanges state with the node's other shards through the *board*, which they share under a lock. This is also
+    /// how the shard learns that the node stops.
+    pub(super) fn exchange(self: &Rc<Self>) {
+        // Measuring is a system call, so it comes before the lock, for which the other shards may wait.
+        let resident_bytes = self.resident.as_ref().and_then(ResidentMemory::bytes);
+
+        let is_ending = {
+            let mut board = self.node.board();
+            if let Some(bytes) = resident_bytes {
+                board.resources_mut().resident_bytes = bytes;
+            }
+
+            // A signal sets `stopping` at once, and `stop` after `stop_delay_ms`. Both go onto the board before the
+            // server reads it, so that a graceful stop begins in this very exchange.
+            board.is_stopping = self.node.stopping.load(Ordering::Relaxed);
+            if self.node.stop.load(Ordering::Relaxed) {
+                board.life_mut().end_as(End::Asked);
+            }
+
+            self.server.borrow_mut().exchange(&mut board);
+            self.node.follow_access(board.access());
+            board.life().end().is_some()
+        };
+
+        // The allocator serves the whole process, so only the shard that measures tells it to return free pages.
+        if resident_bytes.is_some() {
+            ringraft_heap::purge_at_once(self.server.borrow().shard().is_short_of_memory());
         }
+
+        // Shards that are still starting do not exchange yet. They watch only this flag.
+        if is_ending {
+            self.node.stop.store(true, Ordering::Relaxed);
+        }
+
+        self.run_commands();
+    }
+}
+
+/// Logs each trouble of the disk that has begun or ended.
+fn log_disk_change(before: DiskTrouble, now: DiskTrouble) {
+    match (before.is_stalled, now.is_stalled) {
+        (false, true) => warn!("the disk does not finish what the log needs: this node leads no group until it does"),
+        (true, false) => info!("the disk works again"),
+        _ => {}
+    }
+
+    match (before.is_full, now.is_full) {
+        (false, true) => warn!(
+            "the disk, or the quota, has no space for the log: free some space. Until then this node takes no new \
+             writes when the files it has are full, and cannot become a leader"
+        ),
+        (true, false) => info!("the disk has space for the log again"),
+        _ => {}
     }
 }
 

@@ -114,7 +114,7 @@ impl World {
         }
         self.poll_clients(node, shard)?;
         self.send_all(node, shard)?;
-        self.obey(node, shard)?;
+        self.run_commands(node, shard)?;
         if self.nodes[node].is_tripped() {
             return self.spring(node);
         }

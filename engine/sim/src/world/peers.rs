@@ -101,7 +101,7 @@ impl World {
                 return self.end_dialed(node, shard, link, "closed by the other side");
             }
         }
-        self.obey(node, shard)
+        self.run_commands(node, shard)
     }
 
     /// Ends a connection or connection attempt to a peer. Its sender then takes the next steps.
@@ -120,6 +120,6 @@ impl World {
         self.take_steps(node, shard, dialed.sender);
         self.hand_to_disk(node, shard);
         self.raise(node, shard);
-        self.obey(node, shard)
+        self.run_commands(node, shard)
     }
 }

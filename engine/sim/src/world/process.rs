@@ -335,7 +335,7 @@ impl World {
         host.server.exchange(board);
         before.check(host.server.shard())?;
         self.statistics.topologies = self.statistics.topologies.max(board.topology().epoch());
-        self.obey(node, shard)
+        self.run_commands(node, shard)
     }
 
     /// Handles a start that failed with a transient error.

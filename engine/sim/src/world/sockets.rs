@@ -59,7 +59,7 @@ impl World {
         match event {
             Event::Link { shard, sender, .. } => {
                 self.take_steps(node, shard, sender);
-                return self.obey(node, shard);
+                return self.run_commands(node, shard);
             }
             Event::Greet { shard, link, .. } => return self.read(node, shard, link),
             Event::LinkTimeout { shard, link, .. } => return self.handshake_took_too_long(node, shard, link),
@@ -83,7 +83,7 @@ impl World {
     }
 
     /// Executes the commands of a shard's server.
-    pub(crate) fn obey(&mut self, node: usize, shard: usize) -> Checked {
+    pub(crate) fn run_commands(&mut self, node: usize, shard: usize) -> Checked {
         let incarnation = self.nodes[node].incarnation;
         loop {
             let host = self.nodes[node].host(incarnation, shard);
@@ -93,7 +93,7 @@ impl World {
                     self.end_dialed(node, shard, link, "closed")?;
                     self.end_accepted(node, shard, link)?;
                 }
-                HostCommand::LookAgain(link) => self.relieve(node, shard, link)?,
+                HostCommand::LookAgain(link) => self.resume_reading(node, shard, link)?,
                 HostCommand::Link(sender) => {
                     let delay_us = self.streams.host.below(LINK_US);
                     self.events.after(delay_us, Event::Link { node, incarnation, shard, sender });
@@ -163,7 +163,7 @@ impl World {
             Greeting::Refused => self.forget_accepted(node, shard, link),
             Greeting::Read | Greeting::Stays => {}
         }
-        self.obey(node, shard)
+        self.run_commands(node, shard)
     }
 
     /// Passes the input of an accepted connection to the server, unless its reader is suspended.
@@ -208,7 +208,7 @@ impl World {
         }
         self.hand_to_disk(node, shard);
         self.raise(node, shard);
-        self.obey(node, shard)
+        self.run_commands(node, shard)
     }
 
     /// If a poll is due, reads the input of deferred clients before the turn.
@@ -297,7 +297,7 @@ impl World {
         if !host.server.sent(buffer, count) {
             host.writers.insert(link, Writer::default());
         }
-        self.relieve(node, shard, link)
+        self.resume_reading(node, shard, link)
     }
 
     /// Writes a buffer from offset `start`. Returns the number of bytes that the socket accepted.
@@ -333,7 +333,7 @@ impl World {
     }
 
     /// Resumes reading a client's requests after some of its replies have drained.
-    fn relieve(&mut self, node: usize, shard: usize, link: LinkId) -> Checked {
+    fn resume_reading(&mut self, node: usize, shard: usize, link: LinkId) -> Checked {
         let incarnation = self.nodes[node].incarnation;
         let Some(host) = self.nodes[node].host(incarnation, shard) else { return Ok(()) };
         match host.accepted.get_mut(&link) {
@@ -392,7 +392,7 @@ impl World {
                 return Ok(());
             }
             host.server.sent(buffer, length);
-            self.relieve(node, shard, link)?;
+            self.resume_reading(node, shard, link)?;
         }
         self.raise(node, shard); // send waiting replies, and report dropped messages to the cores
         Ok(())

@@ -75,7 +75,7 @@ pub(in crate::host) async fn accept_forever(host: Rc<ShardHost>, listener: TcpLi
         // server closes some whose handshake is overdue.
         if !host.server.borrow_mut().has_place() {
             let has_closed = host.server.borrow_mut().make_room(now_us());
-            host.obey();
+            host.run_commands();
             sleep(if has_closed { CLOSING_PAUSE } else { FULL_PAUSE }).await;
             continue;
         }
@@ -238,8 +238,8 @@ impl<'a> Reader<'a> {
                     self.read_client(&host.prompt, slot, tries_at_once).await
                 }
                 Reading::Deferred { slot } => {
-                    host.is_deferring.set(true);
-                    self.read_client(&host.deferred, slot, false).await
+                    host.deferred.defer();
+                    self.read_client(&host.deferred.sockets, slot, false).await
                 }
                 Reading::Blocked => {
                     self.member = None;
@@ -248,7 +248,7 @@ impl<'a> Reader<'a> {
                     // client may send none until it has the replies to the commands in the buffer.
                     let read = link.stream().read_now(&mut self.received, READ_BYTES_MIN);
                     let Some(read) = read.transpose() else {
-                        link.relieved().await; // at the next tick, at the latest
+                        link.wait_until_resumed().await; // at the next tick, at the latest
                         self.last_read_bytes = 0;
                         continue;
                     };
@@ -258,7 +258,7 @@ impl<'a> Reader<'a> {
                     self.member = None;
 
                     // If the client never reads its replies, the kernel ends the connection after `CLIENT_TIMEOUT`.
-                    link.relieved().await;
+                    link.wait_until_resumed().await;
                     continue;
                 }
                 Reading::Over => return,

@@ -1,16 +1,33 @@
-//! Starts a shard: opens it (`open.rs`), listens, and spawns the tasks.
+//! Starts a shard, and runs it to its end: opens it, listens, and spawns its tasks.
 //!
-//! Invariants:
-//! - A shard does not listen before its recovery is done.
-//! - If one shard fails, the others stop too.
+//! # The problem
+//!
+//! Each shard of a node starts on a thread of its own, and a start can be long, because it reads the shard's log and
+//! snapshots. Meanwhile the other shards may already serve, one of them may fail, or the node may be asked to stop. No
+//! thread may wake another shard, so they all watch one flag, `NodeContext::stop`.
+//!
+//! ```text
+//!   open (open.rs) ──────> listen ───────────> spawn the tasks, and accept connections
+//!     │ an error, or the     │ an error, or the    │ an error, or a graceful stop has ended;
+//!     │ flag, which is read  │ port is still       │ each tick reads the flag
+//!     │ every 50 ms          │ taken after 2 s     │
+//!     └──────────────────────┴─────────────────────┴──> set the flag, so that the other shards stop too
+//! ```
+//!
+//! # Invariants
+//!
+//! - A shard does not listen before its recovery is done. Until then, its port refuses connections.
+//! - If one shard ends, for whatever reason, the others stop too.
 
+use std::io::ErrorKind;
 use std::net::TcpListener;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use ringraft_wal::glommio::DiskCompletions;
+use futures_lite::future::or;
+use ringraft_wal::glommio::{DiskCompletions, GlommioDisk};
 use tracing::{error, info, warn};
 
 use super::open::Opening;
@@ -18,119 +35,174 @@ use crate::config::ValidNodeConfig;
 use crate::exit;
 use crate::host::executor::{ShardHost, accept_forever};
 use crate::host::lookup::Lookup;
-use crate::host::machine::{environment, resources};
+use crate::host::machine::{clock, environment, resources};
 use crate::host::maintenance::repair::HostRepair;
 use crate::host::supervision::watchdog::TurnCounter;
 use crate::host::waiting::{Signal, ThisThread, in_glommio, sleep, spawn};
 use crate::host::{HostError, NodeContext};
 use crate::server::{Local, ShardServer};
+use crate::shard::Shard;
 use crate::shard::lifecycle::shutdown::End;
 
-/// Polling interval for the stop flag during startup.
+/// Polling interval for the stop flag while a shard is being opened.
 const STOP_PAUSE: Duration = Duration::from_millis(50);
+/// Time limit for a graceful stop.
+const STOP_MS: u64 = 3_000;
 
-/// Runs one shard to its end, and then stops the node. `fallback` says why it has no io_uring.
+/// Retries for a port that is in use. The kernel takes a while to release the sockets of a killed node.
+const LISTEN_RETRIES: u32 = 20;
+/// The pause before each of the [`LISTEN_RETRIES`].
+const LISTEN_PAUSE: Duration = Duration::from_millis(100);
+/// Timeout for resolving the node's own name.
+const LISTEN_LOOKUP_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Runs the shard with this `number` to its end, and then stops the node. `fallback` says why it has no io_uring.
+///
+/// # Errors
+/// The shard could not start, or could not continue safely. A stop during the start is not an error.
 pub(in crate::host) async fn run(
-    shard: u16,
+    number: u16,
     fallback: Option<String>,
     config: Arc<ValidNodeConfig>,
     counter: TurnCounter,
     node: Arc<NodeContext>,
 ) -> Result<(), HostError> {
-    let result = run_shard(shard, fallback, &config, counter, Arc::clone(&node)).await;
+    let result = run_shard(number, fallback, &config, counter, Arc::clone(&node)).await;
+
+    // The flag only says that the node stops. The board, which the shards share, records why.
     if let Err(error) = &result {
-        error!(shard, %error, "the shard failed, so the node stops");
+        error!(shard = number, %error, "the shard failed, so the node stops");
         node.board().life_mut().end_as(End::Failed);
     }
     node.stop.store(true, Ordering::Relaxed);
+
     result
 }
 
 async fn run_shard(
-    shard: u16,
+    number: u16,
     fallback: Option<String>,
     config: &ValidNodeConfig,
     counter: TurnCounter,
     node: Arc<NodeContext>,
 ) -> Result<(), HostError> {
-    let start_error = |reason: String| HostError::Start { shard, reason, exit_code: exit::CANNOT_START };
+    let cannot_start = |reason: String| HostError::Start { shard: number, reason, exit_code: exit::CANNOT_START };
+
+    // Each disk operation that ends asks for a turn of the shard. The disk is opened before the `ShardHost` exists, so
+    // that signal is made here.
     let work = Signal::default();
-    let notify = work.clone();
-    let completions = DiskCompletions::of_host(move || notify.raise(), &ThisThread);
-    let repair = HostRepair::new(shard, config);
-    let opening = Opening { shard, config, node: &node, completions: &completions, counter: &counter };
-    let built = unless_stopped(&node, in_glommio(opening.build(&repair))).await.transpose()?.flatten();
-    let Some(mut machine) = built else { return Ok(()) };
-    machine.scrub_every(config.scrub_interval_ms.div_ceil(config.tick_ms));
-    machine.tune(config.tuning());
-    machine.cpu_clock = Some(crate::host::machine::clock::cpu_us);
-    machine.io_backend = if fallback.is_some() { "epoll" } else { "io_uring" };
-    machine.listen_address = config.listen_address(0);
-    machine.caveats = environment::caveats(config, shard, fallback.as_deref());
-    machine.caveats.iter().for_each(|caveat| warn!(shard, "{caveat}"));
+    let work_of_disk = work.clone();
+    let completions = DiskCompletions::of_host(move || work_of_disk.raise(), &ThisThread);
+
+    // Open.
+    let repair = HostRepair::new(number, config);
+    let opening = Opening { shard: number, config, node: &node, completions: &completions, counter: &counter };
+    let Some(mut shard) = open(&opening, &repair).await? else { return Ok(()) };
+    configure(&mut shard, number, config, fallback.as_deref());
+
+    // A quick start can be ahead of the thread that measures the volume. The log would then grow without a limit.
     resources::measure_volume_if_unknown(&node, config);
-    let listener = listen(shard, config).await.map_err(start_error)?;
+
+    // Listen.
+    let listener = listen(number, config).await.map_err(cannot_start)?;
+
+    // Spawn.
     let local = Local {
         cluster: config.cluster_id.0,
         node: config.id,
-        shard,
+        shard: number,
         config_digest: node.config_digest,
         instance: node.instance,
         connections_per_address_max: config.connections_per_address_max as usize,
         stop_ticks_max: config.ticks(STOP_MS),
     };
-    let host = ShardHost::new(ShardServer::new(machine, local), repair, work, completions, counter, node)
-        .map_err(|error| start_error(format!("cannot create an epoll set: {error}")))?;
-    host.exchange(); // starts the links to the peers, and gives the log its space limit
-    spawn(Rc::clone(&host).tick_forever(Duration::from_millis(config.tick_ms)));
-    spawn(Rc::clone(&host).turn_forever());
-    spawn(Rc::clone(&host).watch_prompt_forever());
-    spawn(Rc::clone(&host).watch_deferred_forever());
+    let server = ShardServer::new(shard, local);
+    let host = ShardHost::new(server, repair, work, completions, counter, node)
+        .map_err(|error| cannot_start(format!("cannot create an epoll set: {error}")))?;
+    spawn_tasks(&host, config);
+
+    // The service manager is told that the node is ready once this count is 0.
     host.node.shards_to_listen.fetch_sub(1, Ordering::Relaxed);
-    info!(node = config.id, shard, "serving");
-    futures_lite::future::or(host.finished.wait(), accept_forever(Rc::clone(&host), listener)).await;
+    info!(node = config.id, shard = number, "serving");
+
+    // Nothing cancels a spawned task. The acceptor runs in this one, so it and its listener end with the shard.
+    or(host.finished.wait(), accept_forever(Rc::clone(&host), listener)).await;
+
     let failed = host.failed.borrow_mut().take();
-    failed.map_or(Ok(()), Err)
+    match failed {
+        Some(error) => Err(error),
+        None => Ok(()),
+    }
 }
 
-/// Awaits `starting`, or returns `None` if the node is asked to stop first. Startup can wait a long time for a slow disk
-/// or for writes of the previous process.
-async fn unless_stopped<T>(node: &NodeContext, starting: impl Future<Output = T>) -> Option<T> {
+/// Builds the shard from its directory. Returns `None` if the node is asked to stop first.
+async fn open(opening: &Opening<'_>, repair: &HostRepair) -> Result<Option<Shard<GlommioDisk>>, HostError> {
+    // Opening can wait a long time for a slow disk or for writes of the previous process, so a stop abandons it.
     let stopped = async {
-        while !node.stop.load(Ordering::Relaxed) {
+        while !opening.node.stop.load(Ordering::Relaxed) {
             sleep(STOP_PAUSE).await;
         }
-        None
+        Ok(None)
     };
-    futures_lite::future::or(async { Some(starting.await) }, stopped).await
+
+    // glommio does the work on files, and runs only while a task asks for it.
+    or(in_glommio(opening.build(repair)), stopped).await
 }
 
-/// Time limit for a graceful stop.
-const STOP_MS: u64 = 3_000;
+/// Gives a shard that was just opened its remaining settings, and tells it about the machine that it runs on.
+fn configure(shard: &mut Shard<GlommioDisk>, number: u16, config: &ValidNodeConfig, fallback: Option<&str>) {
+    let scrub_ticks = config.scrub_interval_ms.div_ceil(config.tick_ms);
+    shard.scrub_every(scrub_ticks);
+    shard.tune(config.tuning());
 
-/// Retries for a port that is in use, and the pause between them. The kernel takes a while to release the sockets of a
-/// killed node.
-const LISTEN_RETRIES: u32 = 20;
-const LISTEN_PAUSE: Duration = Duration::from_millis(100);
-/// Timeout for resolving the node's own name.
-const LISTEN_LOOKUP_TIMEOUT: Duration = Duration::from_secs(5);
+    // The shard decides nothing by these. It shows them in its status and in the texts of refusals.
+    shard.cpu_clock = Some(clock::cpu_us);
+    shard.io_backend = if fallback.is_some() { "epoll" } else { "io_uring" };
+    shard.listen_address = config.listen_address(0); // every shard names the address of the first
+    shard.caveats = environment::caveats(config, number, fallback);
 
-async fn listen(shard: u16, config: &ValidNodeConfig) -> Result<TcpListener, String> {
-    let address = config.listen_address(shard);
-    let found = Lookup::begin(&address).answer(LISTEN_LOOKUP_TIMEOUT).await;
-    let found = found.ok_or_else(|| {
-        format!("cannot resolve {address}: no name server answers. Use a numeric address for --listen")
-    })?;
-    let resolved = found?[0];
-    let mut retries = LISTEN_RETRIES;
+    for caveat in &shard.caveats {
+        warn!(shard = number, "{caveat}");
+    }
+}
+
+/// Listens on the address of the shard with this `number`.
+///
+/// # Errors
+/// The message for the operator, if the address cannot be resolved or bound.
+async fn listen(number: u16, config: &ValidNodeConfig) -> Result<TcpListener, String> {
+    // Resolving a name blocks, so `Lookup` does it on another thread.
+    let address = config.listen_address(number);
+    let answer = Lookup::begin(&address).answer(LISTEN_LOOKUP_TIMEOUT).await;
+    let Some(found) = answer else {
+        return Err(format!("cannot resolve {address}: no name server answers. Use a numeric address for --listen"));
+    };
+    let resolved = found?[0]; // a lookup that finds no address is an error
+
+    let mut retries_left = LISTEN_RETRIES;
     loop {
-        match ringraft_net::internal::listener(resolved) {
-            Err(error) if error.kind() == std::io::ErrorKind::AddrInUse && retries > 0 => retries -= 1,
-            Err(error) => {
-                return Err(format!("cannot listen on {address}: {error}; is another process using the port?"));
-            }
+        let error = match ringraft_net::internal::listener(resolved) {
             Ok(listener) => return Ok(listener),
+            Err(error) => error,
+        };
+
+        let may_retry = error.kind() == ErrorKind::AddrInUse && retries_left > 0;
+        if !may_retry {
+            return Err(format!("cannot listen on {address}: {error}; is another process using the port?"));
         }
+        retries_left -= 1;
         sleep(LISTEN_PAUSE).await;
     }
+}
+
+/// Starts the tasks that run for as long as the shard does.
+fn spawn_tasks(host: &Rc<ShardHost>, config: &ValidNodeConfig) {
+    // The first exchange with the other shards does not wait for a tick. It starts the links to the peers, and gives
+    // the log its space limit before the first turn.
+    host.exchange();
+
+    spawn(Rc::clone(host).tick_forever(Duration::from_millis(config.tick_ms)));
+    spawn(Rc::clone(host).turn_forever());
+    spawn(Rc::clone(host).watch_prompt_forever());
+    spawn(Rc::clone(host).watch_deferred_forever());
 }

@@ -319,7 +319,7 @@ impl Group {
     /// Proposes the queued writes if a commit round begins. Otherwise it may send the latest entries to the followers
     /// that were left out when those entries went to only a quorum.
     fn replicate<D: Disk>(&mut self, plan: TurnPlan, io: &mut Io<D>) {
-        if plan.may_propose && self.writes.has_queued() && !self.writes.is_paused() {
+        if plan.may_propose && self.writes.has_queued() && !self.writes.are_blocked() {
             self.advance(Input::Proposals(plan.quorum), io);
         } else if (plan.is_late || plan.may_propose) && self.core().leaves_out_any() {
             self.replication.core.send_to_all();

@@ -19,7 +19,7 @@
 //! 1. recover ([`recovery::Recovery`], or [`glommio::open`] which does it), then [`Wal::new`];
 //! 2. append, and [`Wal::submit`] at the end of each turn;
 //! 3. give every [`DiskCompletion`] to [`Wal::complete`] and pass on what became [`Durable`];
-//! 4. call [`Wal::tick`] regularly: it retries creating segments after the disk was full;
+//! 4. call [`Wal::tick`] regularly: it retries what found the disk full, and confirms the end of an idle log;
 //! 5. on [`WalError::Poisoned`] end the process at once; retry nothing.
 //!
 //! The WAL deliberately does not order entries of different groups, interpret terms, repair from peers or keep time.

@@ -7,15 +7,22 @@
 //!     AppendEntries after 10     ---------------------->  refuses             match_index = 0: resend the entries
 //! ```
 //!
-//! Relations: the `leader_commit` of a heartbeat is never above what this member acknowledged to this leader in this
-//! term, and within a term acknowledged entries are never truncated. So a member that lacks an entry at or below that
-//! index, or holds a different one, has lost it: its disk reported a flush that did not survive a power failure. A log
-//! at least as up to date as (that leader's term, `leader_commit`) holds all these entries: by log matching if its last
-//! entry is of that term (Raft 5.3), by leader completeness if it is of a later one (Raft 5.4). "Protocol-Aware
-//! Recovery for Consensus-Based Storage" (FAST '18) keeps a damaged replica's promises in the same way. Before the
-//! leader lowers `match_index`, it sends the member how far it committed with the member's acknowledgements; afterwards
-//! only the member remembers them. Once the link to a member breaks, its earlier acknowledgements count for no new
-//! commit until it repeats them.
+//! The first refusal proves nothing, because it may be older than the acknowledgement. The second one follows a
+//! heartbeat that the member has answered, so it is new.
+//!
+//! **How the member knows.** The `leader_commit` of a heartbeat is never above what this member acknowledged to this
+//! leader in this term, and within a term acknowledged entries are never truncated. So a member that lacks an entry at
+//! or below that index, or holds a different one, has lost it: its disk reported a flush that did not survive a power
+//! failure.
+//!
+//! **Whom it still votes for.** A log at least as up to date as (that leader's term, `leader_commit`) holds all these
+//! entries: by log matching if its last entry is of that term (Raft 5.3), by leader completeness if it is of a later
+//! one (Raft 5.4). "Protocol-Aware Recovery for Consensus-Based Storage" (FAST '18) keeps a damaged replica's promises
+//! in the same way.
+//!
+//! **Why the heartbeat comes first.** By lowering `match_index`, the leader forgets which commits rest on this member.
+//! So the member must have learned that before. Once the link to a member breaks, its earlier acknowledgements count
+//! for no new commit until it repeats them.
 //!
 //! Not covered: a leader that is gone before its first heartbeat arrives (a restarted voter waits for one for
 //! `election_ticks_min`); entries that were acknowledged to earlier leaders only; a vote that was lost with the same
@@ -31,14 +38,15 @@ use crate::{
 };
 
 impl RaftCore {
-    /// Records a loss and restricts this replica's votes, if it once acknowledged the leader's entry `lacking`, which
-    /// it does not hold. Returns whether it has recorded a new loss. If so, no response is sent until
+    /// Records a loss and restricts this replica's votes, if a heartbeat has shown that it once acknowledged the
+    /// leader's entry `lacking`, which it does not hold. Returns whether it has recorded a new loss. If so, the caller
+    /// sends no response, and the host holds back all later ones until
     /// [`Ready::votes_from`](crate::Ready::votes_from) is durable.
     pub(crate) fn record_new_loss(&mut self, lacking: Index) -> bool {
         let RoleState::Follower(Follower { acknowledged, .. }) = self.role else { return false };
         let votes_from = EntryId { term: self.hard_state.current_term, index: acknowledged };
 
-        // A loss counts only once. Afterwards the replica must answer again, or the leader would never resend.
+        // The same restriction is recorded only once. Afterwards the replica must answer again, or the leader would never resend.
         let was_acknowledged = lacking <= acknowledged;
         let is_recorded = votes_from <= self.votes_from;
         if !was_acknowledged || is_recorded {

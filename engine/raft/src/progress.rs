@@ -129,7 +129,7 @@ impl Progress {
     }
 
     /// Whether the member needs compacted entries and must be sent a snapshot. Returns true once per attempt.
-    pub(crate) fn needs_snapshot(&mut self, log: &LogTerms) -> bool {
+    pub(crate) fn begin_snapshot_if_needed(&mut self, log: &LogTerms) -> bool {
         let needs = self.state == ProgressState::Probe && !self.waiting && self.next_index <= log.base().index;
         if needs {
             self.state = ProgressState::Snapshot;

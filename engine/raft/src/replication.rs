@@ -114,7 +114,7 @@ impl RaftCore {
         for peer in &mut leader.peers {
             // The peer's next entry may be compacted. The call then also stops its entries, while the host sends it a
             // snapshot.
-            if peer.needs_snapshot(&self.log) {
+            if peer.begin_snapshot_if_needed(&self.log) {
                 self.outbox.snapshots.push(peer.id);
             }
 

@@ -143,7 +143,7 @@ pub(super) struct LogTime {
     /// The last term in which this replica counted.
     counts_in: Option<Term>,
     question: Option<Box<Question>>,
-    /// The second of the monotonic clock in which `records_alone` last ran.
+    /// The second of the monotonic clock in which `try_record_alone` last ran.
     recorded_s: u64,
 }
 
@@ -317,7 +317,7 @@ impl LogTime {
             let resumed = |ms: u64| ms.saturating_add_signed(machine.offsets().resume_ms);
             // If the wall clocks agree with this replica's estimate, the leader need not ask the other voters.
             let is_in_step = clocks.is_some_and(|clocks| resumed(clocks.latest_ms).abs_diff(now_ms) <= LOSS_MS);
-            if !(self.has_run && is_in_step) && self.asks(group, core, clocks.is_some(), peers, now.clock_us) {
+            if !(self.has_run && is_in_step) && self.ask_voters(group, core, clocks.is_some(), peers, now.clock_us) {
                 return false;
             }
             let heard_ms = self.heard_ms(now.clock_us);
@@ -338,7 +338,14 @@ impl LogTime {
     }
 
     /// Asks the voters for their readings. Returns whether the leader must still wait.
-    fn asks(&mut self, group: GroupId, core: &RaftCore, has_clocks: bool, peers: &mut Peers, clock_us: u64) -> bool {
+    fn ask_voters(
+        &mut self,
+        group: GroupId,
+        core: &RaftCore,
+        has_clocks: bool,
+        peers: &mut Peers,
+        clock_us: u64,
+    ) -> bool {
         let reading = LogTimeReading { is_question: true, ..self.reading(group, core, clock_us) };
         self.question.take_if(|question| question.term != core.term());
         let question = self.question.get_or_insert_with(|| {
@@ -368,7 +375,7 @@ impl LogTime {
 
     /// Whether to write new offsets to the log although no command needs them. A large change of `resume_ms` is written
     /// at once. Any other change, as from a slewed clock, is written by the first call in each second.
-    pub(super) fn records_alone(&mut self, recorded: Offsets, new: Offsets, clock_us: u64) -> bool {
+    pub(super) fn try_record_alone(&mut self, recorded: Offsets, new: Offsets, clock_us: u64) -> bool {
         let second = clock_us / 1_000_000;
         let is_new_second = second != self.recorded_s;
         self.recorded_s = second;

@@ -400,7 +400,7 @@ impl Group {
             return;
         };
 
-        // The core sees only the shortened append.
+        // `step_append` gives the core the checked records that `Replication` keeps, which were just shortened.
         self.state.catch_up.on_real_commit(append.term, append.leader_commit, &self.replication.core);
         let input = match self.replication.step_append(from, append) {
             Ok(Some(start)) => Input::Records(&records[start..taken_bytes]),
@@ -436,8 +436,8 @@ impl Group {
             return false;
         }
 
-        // The append is still taken if the group may need this copy to commit its first entry, or if it tells this
-        // replica that earlier entries are committed.
+        // It ignores an append whose first entry the group has committed without it, so that nobody needs this copy.
+        // But it takes even that one if it has earlier entries, which the append's commit index lets it commit.
         let is_committed_without_it = append.prev.index < append.leader_commit;
         let commits_earlier_entries = append.prev.index > self.core().commit_index();
         is_committed_without_it && !commits_earlier_entries

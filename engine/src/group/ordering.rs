@@ -91,7 +91,8 @@ impl Group {
     /// Carries out the output of the core: persist, send, apply, reply, in this order.
     pub(super) fn advance<D: Disk>(&mut self, input: Input<'_>, io: &mut Io<D>) {
         // Give the core everything before asking for its output. The new entries may hold the last writes before a
-        // fence (`writes.rs`), and placing that fence lets the reads behind it go on.
+        // fence (`writes.rs`), and placing that fence lets the reads behind it go on. Only a leader proposes, and its
+        // term was persisted before it won, so its entries may precede step 1.
         self.propose(input, io);
         self.writes.place_fence(&mut self.replication.core);
         self.replication.core.observe_time(io.now_us);
@@ -168,7 +169,7 @@ impl Group {
         let membership_due = ready.membership_due.take();
         self.ready = ready;
         if let Some(membership) = membership_due {
-            self.advance(Input::Membership(&membership), io); // if this fails, the core asks again at the next tick
+            self.advance(Input::Membership(&membership), io); // if the log is full, the core asks again at a tick
         }
     }
 
@@ -225,8 +226,9 @@ impl Group {
 
     /// Answers the reads whose wait is over.
     fn serve_reads<D: Disk>(&mut self, ready: &mut Ready, io: &mut Io<D>) {
-        // A read that `ready` confirms is valid even if `ready` also ends the leadership. So the confirmed reads are
-        // answered first, and only the rest fails: here the requests of followers, and below the reads of clients.
+        // A read that `ready` confirms is valid even if `ready` also ends the leadership. So the confirmed reads whose
+        // index is applied are answered first. The rest fails: here the requests of followers, and below the reads of
+        // clients.
         let term = self.core().term();
         for read in ready.reads.drain(..) {
             self.reads.confirm(read.context, read.index, term, &mut io.peers);
@@ -359,8 +361,8 @@ impl Group {
         let Some(offsets) = new_offsets(recorded, clock_ms, clocks, has_commands, may_be_behind) else { return };
 
         // Commands need the offsets before them. Without commands the write costs an entry of its own, so
-        // `records_alone` limits how often that happens. It remembers each call, so it is asked only then.
-        if has_commands || self.state.log_time.records_alone(recorded, offsets, io.now_us) {
+        // `try_record_alone` limits how often that happens. It remembers each call, so it is asked only then.
+        if has_commands || self.state.log_time.try_record_alone(recorded, offsets, io.now_us) {
             self.writes.queue_offsets(offsets, io.now_us);
         }
     }
@@ -552,7 +554,7 @@ impl Group {
     /// Whether no part needs the next tick. The parts of an idle replica get no ticks, so each one that counts a
     /// timeout or retries something must have a condition here.
     fn may_become_idle<D: Disk>(&self, has_unleased: bool, io: &Io<D>) -> bool {
-        // No event announces that a key is due. Only the leader's ticks find it.
+        // No event announces that a key is due. In a group without writes, only the leader's ticks find it.
         let keys_will_expire = self.is_leader() && (has_unleased || self.state.machine.next_due_ms().is_some());
 
         self.replication.is_idle(&io.storage)

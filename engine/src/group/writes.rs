@@ -353,8 +353,8 @@ impl Writes {
         self.pause.request();
     }
 
-    /// Whether no write waits to be applied and no fence is queued. A [preferred](Self::prefer) write then runs on the
-    /// present state, and overtakes no fence.
+    /// Whether no write, other than a clock operation, waits to be applied, and no fence is queued. A
+    /// [preferred](Self::prefer) write then runs on the present values, and overtakes no fence.
     pub(crate) fn are_settled(&self) -> bool {
         self.waiters.len() == 0 && !self.fence.is_queued()
     }

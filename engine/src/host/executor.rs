@@ -37,7 +37,7 @@
 //!
 //! # Invariants
 //!
-//! - The tasks decide only when things happen, never what happens.
+//! - The tasks decide when things happen, and end what has failed. The server decides all that concerns the data.
 //! - The server is never borrowed across an await, because the other tasks borrow it too.
 
 mod accept;

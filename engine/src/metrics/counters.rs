@@ -35,7 +35,7 @@ pub struct Counters {
     pub losses_of_followers: u64,
     /// Replies deferred because their client had not read earlier ones.
     pub replies_put_off: u64,
-    /// Client connections closed because the client did not read its replies.
+    /// Client connections closed because the client did not read its replies, or the node lacked memory for them.
     pub clients_overflowed: u64,
     /// Client frames that were refused as malformed.
     pub bad_frames: u64,

@@ -15,11 +15,12 @@
 //! | the connection is | by its unsent bytes | what happens |
 //! |---|---|---|
 //! | *backlogged* | from 2 MiB, or from the bound if lower | reads are *held*: kept as requests, and answered later |
-//! | *full* | from the bound | no requests are processed, and writes with long replies must be retried |
+//! | *full* | from the bound | no requests are processed; a native client must retry a write with a long reply |
 //! | *overflowed* | above twice the bound plus 4 MiB | replies are discarded, and the host closes it |
 //!
-//! A connection is also full while its held reads take 64 KiB, while a delayed refusal waits, or while its queue of
-//! Redis replies is full (`clients/reply_queue.rs`).
+//! *Unsent* bytes are those that the host has not taken yet. It takes the next buffer when the last one is sent.
+//! A connection's requests also stop while its held reads take 64 KiB, while a delayed refusal waits, or while its
+//! queue of Redis replies is full (`clients/reply_queue.rs`).
 //!
 //! Besides, each turn has a budget of 4 MiB for the replies to the reads of all connections, its *slice*. Reads beyond
 //! it are held too.
@@ -613,7 +614,7 @@ impl Clients {
     }
 
     /// Whether this turn's budget is used up.
-    pub(crate) fn ended_slice(&self) -> bool {
+    pub(crate) fn is_slice_used_up(&self) -> bool {
         self.slice_bytes >= SLICE_BYTES
     }
 
@@ -683,7 +684,7 @@ impl Clients {
     /// Takes the next held read whose connection has space for the reply; `None` if there is none, or if the turn's
     /// budget is used up. The caller answers it before it asks again, so that the reply counts against both.
     pub(crate) fn next_held(&mut self) -> Option<HeldRead> {
-        while !self.ended_slice() {
+        while !self.is_slice_used_up() {
             let id = self.answerable.pop_front()?;
 
             // Since the connection was queued, it may have got further replies, or it may have closed.

@@ -60,7 +60,7 @@ use ringraft_wal::Disk;
 use super::connection_limits::{HANDSHAKES_MAX, PartialFrameId};
 use super::refusal::ConnectionRefusal;
 use super::send_buffers::{ClientSender, To};
-use super::{HostCommand, Notice, ShardServer, known_otherwise};
+use super::{HostCommand, Notice, ShardServer, on_known_otherwise};
 use crate::ports::clients::{ConnectionId, Resume};
 use crate::ports::io::Now;
 use crate::shard::board::{Board, NodeBoard};
@@ -93,15 +93,15 @@ pub struct AcceptedConnection<L> {
     /// The protocol that the first bytes look like.
     opening: Opening,
     proof: Proof,
-    /// The address had too many connections. This one stays refused while the host waits for its first bytes, even if
-    /// others close meanwhile.
+    /// The address had too many connections. After a silent connection is refused, the host may wait briefly for its
+    /// first bytes and greet it again, to refuse it in its own protocol. It stays refused even if others close meanwhile.
     is_surplus: bool,
     /// The client speaks HTTP, and the gateway that shares this port takes no more connections.
     pub(crate) finds_gateway_full: bool,
 
     // Only for a client.
     /// Commands wait behind a blocking command. The host must pass the buffer in again, even if no more bytes arrive.
-    pub(crate) has_deferred: bool,
+    pub(crate) has_blocked_commands: bool,
 
     // Only for a peer.
     /// When the receive buffer was last freed.
@@ -184,8 +184,8 @@ pub enum AfterReceive {
     /// Read more bytes.
     Read,
     /// The client is *deferred*: leave new bytes in the socket until [`ShardServer::clients_to_read`] returns this
-    /// connection. If it has sent nothing by then, the host may go on leaving its bytes there whenever another client
-    /// is deferred.
+    /// connection. The host may treat all deferred clients as one set: a client stays in that set until its next
+    /// input, and is not read while any client of the set is deferred.
     Rest,
     /// Back-pressure: read nothing until some replies were sent, then call again.
     Full,
@@ -242,7 +242,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
             proof: Proof::NotAsked,
             is_surplus: false,
             finds_gateway_full: false,
-            has_deferred: false,
+            has_blocked_commands: false,
             freed_us: 0,
             has_reported_double: false,
         }
@@ -380,7 +380,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
             Err(error) => {
                 // A peer knows this node with another data directory, so this node may have been wiped.
                 if let HandshakeError::WantsOther { .. } = &error {
-                    board.with(known_otherwise);
+                    board.with(on_known_otherwise);
                 }
 
                 let known_peer = acceptor.acquaintance(received.filled());
@@ -626,7 +626,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
 
         // A Redis client in a blocking command is still read, so that its disconnect is noticed. It may send nothing
         // more, so the host must offer the commands behind the blocking one again by itself.
-        connection.has_deferred =
+        connection.has_blocked_commands =
             leftover_bytes > 0 && self.shard.clients().queue(id).is_some_and(|queue| queue.resume == Resume::AtTick);
 
         // A queued write keeps the buffer in which it arrived, so the memory of such buffers has grown.

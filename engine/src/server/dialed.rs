@@ -28,7 +28,7 @@ use ringraft_raft::NodeId;
 use ringraft_wal::Disk;
 
 use super::send_buffers::Unsent;
-use super::{HostCommand, Notice, SenderId, ShardServer, known_otherwise};
+use super::{HostCommand, Notice, SenderId, ShardServer, on_known_otherwise};
 use crate::shard::board::NodeBoard;
 use crate::shard::control::Contact;
 
@@ -424,7 +424,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         }
         match why.code.filter(|_| is_known) {
             Some(RefusalCode::Removed) => self.shard.refused_as_removed(id.node),
-            Some(RefusalCode::OtherDirectory) => known_otherwise(board),
+            Some(RefusalCode::OtherDirectory) => on_known_otherwise(board),
             _ => {}
         }
         if is_news {

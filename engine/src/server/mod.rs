@@ -334,7 +334,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
 /// Handles a peer that knows this node with a different data directory. A node with data continues with the peers that
 /// accept it. A newcomer must stop. So must a node without other members: it was wiped and then founded a cluster
 /// alone.
-fn known_otherwise(board: &mut NodeBoard) {
+fn on_known_otherwise(board: &mut NodeBoard) {
     if board.introductions().is_newcomer() || board.topology().nodes().len() == 1 {
         board.life_mut().end_as(End::Wiped);
     }

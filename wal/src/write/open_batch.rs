@@ -1,7 +1,7 @@
 //! The batch that gathers records until it can be written.
 //!
-//! Records are built in place: the caller's bytes are copied once, into the buffer that is written to disk and kept as
-//! the entry cache.
+//! Records are built in place: the caller's bytes go straight into the buffer that is written to disk and kept as the
+//! entry cache.
 //! Invariants: a batch's position in the segment is fixed when it is opened, so locations are final at once; a batch
 //! holds one hard state per group, and closing it adds a second copy of each in different blocks. It does not touch the
 //! disk.

@@ -174,7 +174,7 @@ impl ReadServer<'_> {
             return false;
         }
         let is_full = clients.is_backlogged(connection) || clients.holds_earlier(connection);
-        if !is_full && !clients.ended_slice() {
+        if !is_full && !clients.is_slice_used_up() {
             return true;
         }
         self.replies.counters.replies_put_off += u64::from(is_full);

@@ -285,7 +285,7 @@ impl<'a> Reader<'a> {
 
         // A connection that was hung up has no more replies to wait for, so it is never `Blocked` or `Full`.
         match next {
-            AfterReceive::Read if self.connection.has_deferred && !self.link.has_ended() => Reading::Blocked,
+            AfterReceive::Read if self.connection.has_blocked_commands && !self.link.has_ended() => Reading::Blocked,
             AfterReceive::Read | AfterReceive::Rest => match self.connection.client() {
                 Some(To::Client(id)) if next == AfterReceive::Rest => Reading::Deferred { slot: id.slot },
                 Some(To::Client(id)) => Reading::Prompt { slot: id.slot },

@@ -175,8 +175,8 @@ impl Handshake<'_> {
         let duplicate = self.link.stream().with_descriptor(|socket| socket.try_clone_to_owned())?;
         let is_taken = to_gateway(duplicate.into());
 
-        // If the gateway is full, the server refuses the connection. While it waited here, it would occupy one of the
-        // shard's connection slots.
+        // If the gateway is full, the server refuses the connection. It does not wait for room, because it would hold
+        // one of the shard's connection slots meanwhile.
         self.connection.finds_gateway_full = !is_taken;
         Ok(is_taken)
     }

@@ -17,7 +17,7 @@
 //! # Invariants
 //!
 //! - A shard does not listen before its recovery is done. Until then, its port refuses connections.
-//! - If one shard ends, for whatever reason, the others stop too.
+//! - If one shard ends, with or without an error, the others stop too.
 
 use std::io::ErrorKind;
 use std::net::TcpListener;
@@ -59,7 +59,7 @@ const LISTEN_LOOKUP_TIMEOUT: Duration = Duration::from_secs(5);
 /// Runs the shard with this `number` to its end, and then stops the node. `fallback` says why it has no io_uring.
 ///
 /// # Errors
-/// The shard could not start, or could not continue safely. A stop during the start is not an error.
+/// The shard could not start, or could not continue safely. A stop while it opens its log is not an error.
 pub(in crate::host) async fn run(
     number: u16,
     fallback: Option<String>,

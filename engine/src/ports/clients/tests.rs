@@ -23,7 +23,7 @@ fn long_answers_are_spread_over_turns() {
     let mut clients = Clients::new(2, 64 << 20, 1);
     let (greedy, other) = (clients.open().expect("space"), clients.open().expect("space"));
     answer(&mut clients, greedy, SLICE_BYTES);
-    assert!(clients.ended_slice() && clients.is_backlogged(greedy) && !clients.is_full(greedy));
+    assert!(clients.is_slice_used_up() && clients.is_backlogged(greedy) && !clients.is_full(greedy));
     for connection in [greedy, other] {
         assert!(clients.hold(GroupId(0), 1, Requester { connection, correlation: 7 }, b"read", 0));
     }

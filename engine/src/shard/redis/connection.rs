@@ -265,7 +265,7 @@ impl Connection<'_> {
         if !self.queue.reads_early
             || asked.class != Class::Read
             || self.shard.clients.is_backlogged(self.id)
-            || self.shard.clients.ended_slice()
+            || self.shard.clients.is_slice_used_up()
         {
             return None;
         }

@@ -23,10 +23,18 @@
 //! | load | fewer than `proposals_max` requests are open in group 4, and the buffers have room | it waits |
 //! | capacity | the voters have memory and disk space for it | it waits, or `Unavailable` |
 //!
+//! A write also fails if its session has expired, or if a member runs a release that cannot apply it.
+//!
 //! The put then joins the queue of group 4 (`group/writes.rs`). Its bytes stay in the receive buffer.
 //!
 //! This file only says what a request could wait for. The caller (`waiting.rs`) decides whether it does wait, or is
 //! refused with `Overloaded`. Each further try passes through the checks from the top.
+//!
+//! A check for a further resource belongs in `check_load`: after role and order, and before anything is queued. It
+//! returns a `Wait` with a new kind of `Lack`.
+//!
+//! A new leader *has taken over* once it has applied the first entry of its term, and with it all earlier ones. Its
+//! *backlog* is what it must apply until then.
 //!
 //! # Invariants
 //!
@@ -190,7 +198,7 @@ impl<'a, D: Disk> Admission<'a, D> {
     ) -> Result<(), NotAdmitted> {
         let connection = requester.connection;
 
-        // Form and user. They precede the route, so that a user without permission learns nothing about the groups.
+        // Form and user. They precede the route, so that a user without permission learns of no shard or leader.
         let valid = self.validate(parsed, attempt.path)?;
         let ValidRequest { request, class, group } = valid;
         self.authorize(connection, request, parsed.total_bytes, attempt)?;
@@ -227,7 +235,7 @@ impl<'a, D: Disk> Admission<'a, D> {
         match class {
             RequestClass::Write => {
                 // Capacity. The *credit* is the bytes that all voters can take in this tick, whatever the writes do.
-                // Only a write beyond it needs the full check of memory and disk.
+                // A write needs the full check of memory and disk only once the earlier ones have used the credit up.
                 if !self.io.capacity.has_credit(backlog_bytes(replica)) {
                     check_capacity(request, requester, replica, self.settings, self.io)?;
                 }
@@ -537,6 +545,14 @@ fn awaits_first_commit(replica: &Group) -> bool {
 ///
 /// A resource also counts as exhausted while earlier requests stand in line for it. Otherwise new requests could take
 /// whatever becomes free, and the line would never move.
+///
+/// | exhausted | who waits | who passes |
+/// |---|---|---|
+/// | the group's queue | all requests | nobody |
+/// | the time to apply commands | writes with commands | all others |
+/// | the shard's receive buffers | writes | reads and new sessions; a write to a group without open requests or a line |
+///
+/// A repeated request of a script skips this function, so it always passes.
 #[inline]
 fn check_load<D: Disk>(
     replica: &Group,
@@ -549,10 +565,12 @@ fn check_load<D: Disk>(
     let group = replica.id();
     let has_line = |lack| lines.has(Wait::Load(group, lack));
 
-    // The requests that wait for their replies, and a slot that the leader may have reserved for a write of its own.
+    // The requests that wait for their replies, and a place that the leader may have reserved to delete the key of an
+    // expired lease.
     let open_requests = replica.waiting() + usize::from(replica.writes.has_reserved_slot);
 
-    // All groups share the buffers. A group without open requests refers to none, so it still takes a write.
+    // All groups share the buffers. A group without open requests refers to none, so it still takes a write, unless
+    // earlier writes stand in line for buffers.
     let lacks_buffers = || open_requests > 0 && buffers.held_bytes() > io.capacity.buffer_bytes_max();
 
     let lack = if has_line(Lack::Queue) {
@@ -565,7 +583,7 @@ fn check_load<D: Disk>(
         None
     };
 
-    // The rule adds the bound of the queue. If nothing else is lacking, that bound is the cause.
+    // The request also waits if the group has `proposals_max` open requests. Then nothing else need be lacking.
     if rules::is_overloaded(open_requests, settings.live.proposals_max, lack.is_some()) {
         return Err(Wait::Load(group, lack.unwrap_or(Lack::Queue)));
     }
@@ -604,7 +622,7 @@ fn check_capacity<D: Disk>(
     let unavailable = |reason, message| NotAdmitted { reason, outcome: Outcome::Unavailable { message }, wait: None };
     match shortage {
         Shortage::Brief => {
-            // This shard should not lead, and can take no bytes itself. So it tries to hand the group over.
+            // If this shard is unfit to lead (`fitness.rs`) and can take no bytes itself, it tries to hand the group over.
             let health = io.capacity.health();
             if !health.is_fit && health.credit_bytes == 0 {
                 replica.leadership.on_unfit();

@@ -356,11 +356,12 @@ impl OpenBatch {
         }
     }
 
-    /// Whether the first step may wait any longer. Every deadline of a wait is decided here.
+    /// Whether the first step may wait any longer. Every deadline of a wait is decided here. Only the first batch of a
+    /// line is tried, so only it can time out.
     fn may_keep_waiting<D: Disk>(&self, wait: Wait, shard: &mut Admission<'_, D>) -> bool {
         let waited_ticks = shard.ticks - self.since_tick;
         match wait {
-            // Only a wait for `Lack::Space`, the memory or disk space of the voters, times out. It gets four election
+            // Of the waits under load, only that for the voters' memory or disk space times out. It gets four election
             // timeouts, which is enough for another node to take over.
             Wait::Load(_, lack) => {
                 let election_ticks = shard.settings.consensus.election_ticks_max;
@@ -459,7 +460,7 @@ impl OpenBatch {
     fn is_still_early<D: Disk>(&self, head: &[u8], shard: &mut Admission<'_, D>) -> bool {
         // The turn's budget for reads is used up. This applies even without a wait, or one pipeline of reads could scan
         // many large collections at once.
-        if shard.io.clients.ended_slice() {
+        if shard.io.clients.is_slice_used_up() {
             return false;
         }
         if !self.is_plan_outdated() {

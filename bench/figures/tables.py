@@ -103,7 +103,7 @@ def measure(lab: Lab) -> dict[str, str]:
     p50, p99, p99_range, *_ = latencies(main)
     blocks["headline-latency"] = (
         f"At 10,000 puts/s, three nodes reply in {p50} ms (median), and 99% within {p99} ms. "
-        f"That is the median run; in single runs the p99 was {p99_range} ms."
+        f"Those are medians of the runs; in single runs the p99 was {p99_range} ms."
     )
     lab.say("done")
     return blocks

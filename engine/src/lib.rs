@@ -25,7 +25,7 @@
 //!
 //! | step | begins at | then read |
 //! |---|---|---|
-//! | 1 receiving | [`Shard::client_bytes`](shard::Shard::client_bytes), called by `host/executor/accept.rs` | [`ringraft_net::frame`] |
+//! | 1 receiving | [`Shard::client_bytes`](shard::Shard::client_bytes), called by `server/accepted.rs` | [`ringraft_net::frame`] |
 //! | 2 routing | [`ringraft_net::slots`] | `shard/requests/admission.rs` |
 //! | 3 admission | `shard/requests/admission.rs` | `group/writes.rs`, where the request is queued |
 //! | 4 batching | [`Shard::turn`](shard::Shard::turn) | `rounds/mod.rs` for when, `group/ordering.rs` for how |

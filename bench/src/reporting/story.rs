@@ -43,7 +43,8 @@
 //! | background work | half of the tail ended during it | the tail is twice as frequent then as otherwise |
 //!
 //! There are two exceptions, where times are not known. `--steal` is taken to act during the whole run. And if the
-//! intervals are too long to compare times, the story says only that the machine "may have a part" in the tail.
+//! intervals are too long to compare times, the story says only that the machine "may have a part" in the tail, unless
+//! stalls made that tail.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;

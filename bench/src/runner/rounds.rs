@@ -371,7 +371,7 @@ impl<'a> SystemRounds<'a> {
             let common = Mutex::new(CommonWindow { observer, collector: sender, running: workers.len(), completed: 0 });
             let (outcome, busiest) = team.run(workers, &mut journals, &common)?;
 
-            // The read-back is not measured, so the watcher and the poller end before it.
+            // The read-back is not measured, so the watcher and the poller are told to end before it.
             let CommonWindow { observer, collector: sender, .. } =
                 common.into_inner().unwrap_or_else(PoisonError::into_inner);
             drop(sender);

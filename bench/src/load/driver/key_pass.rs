@@ -28,7 +28,8 @@ const FAILURES_MAX: usize = 100;
 #[derive(Default)]
 pub(super) struct Failures {
     count: u64,
-    /// The first [`FAILURES_MAX`] errors. A read-back keeps none.
+    /// The first [`FAILURES_MAX`] errors. A read-back repeats its failed keys, and keeps only the timeout of a pass that
+    /// got stuck.
     first_errors: Vec<ErrorKind>,
     /// `Some` in a read-back: the keys whose read has failed and must be repeated.
     keys_to_repeat: Option<Vec<u64>>,

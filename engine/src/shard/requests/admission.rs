@@ -23,7 +23,7 @@
 //! | load | fewer than `proposals_max` requests are open in group 4, and the buffers have room | it waits |
 //! | capacity | the voters have memory and disk space for it | it waits, or `Unavailable` |
 //!
-//! A write also fails if its session has expired, or if a member runs a release that cannot apply it.
+//! A write also fails if a member runs a release that cannot apply it.
 //!
 //! The put then joins the queue of group 4 (`group/writes.rs`). Its bytes stay in the receive buffer.
 //!

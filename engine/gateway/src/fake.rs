@@ -39,6 +39,8 @@ const CLUSTER: [u8; 16] = [7; 16];
 pub(crate) struct Script {
     /// The leader that it reports.
     pub(crate) leader: u64,
+    /// It reports no leader in this many first status replies.
+    pub(crate) leaderless_statuses: usize,
     /// Whether it answers status requests.
     pub(crate) answers: bool,
     /// Status requests received.
@@ -104,7 +106,8 @@ pub(crate) struct Fake {
 impl Fake {
     pub(crate) async fn start() -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let script = Script { leader: NODE, answers: true, statuses: 0, requests: 0, refusal: None };
+        let script =
+            Script { leader: NODE, leaderless_statuses: 0, answers: true, statuses: 0, requests: 0, refusal: None };
         let fake = Self { address: listener.local_addr().unwrap(), script: Arc::new(Mutex::new(script)) };
         let accepting = fake.clone();
         tokio::spawn(async move {
@@ -170,7 +173,8 @@ impl Fake {
             FrameKind::Status => {
                 script.statuses += 1;
                 if script.answers {
-                    wire::append_status_reply(out, correlation, &status(script.leader));
+                    let leader = (script.statuses > script.leaderless_statuses).then_some(script.leader);
+                    wire::append_status_reply(out, correlation, &status(leader));
                 }
             }
             _ => {
@@ -189,8 +193,8 @@ impl Fake {
     }
 }
 
-fn status(leader: u64) -> String {
-    let role = if leader == NODE { "leader" } else { "follower" };
+fn status(leader: Option<u64>) -> String {
+    let role = if leader == Some(NODE) { "leader" } else { "follower" };
     let text = json!({
         "node": NODE,
         "now_us": 1,

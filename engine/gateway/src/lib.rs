@@ -34,6 +34,7 @@ mod listen;
 mod once;
 mod operator;
 mod pacing;
+mod readiness;
 mod request_head;
 mod running;
 mod settings;

@@ -473,6 +473,11 @@ impl GatewayState {
         self.inner.views.now().await
     }
 
+    /// Like `view`, but no older than `wanted` if fetches are cheap, and never older than `age_max`.
+    pub(crate) async fn view_within(&self, wanted: Duration, age_max: Duration) -> Option<Arc<ClusterView>> {
+        self.inner.views.within(wanted, age_max).await
+    }
+
     /// Converts a reading of the node's clock to wall-clock time, if the offset is known.
     #[must_use]
     pub fn time_of(&self, clock_us: u64) -> Option<SystemTime> {

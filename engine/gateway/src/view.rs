@@ -192,9 +192,16 @@ impl Views {
     /// A view no older than `age_max` or twenty times the fetch time, whichever is longer. So fetches stay a small part
     /// of the shards' work, however many callers there are.
     pub(crate) async fn confirmed(self: &Arc<Self>, age_max: Duration) -> Option<Arc<ClusterView>> {
+        self.within(age_max, Duration::MAX).await
+    }
+
+    /// Like `confirmed` with the age `wanted`, but never older than `age_max`, however long a fetch takes.
+    pub(crate) async fn within(self: &Arc<Self>, wanted: Duration, age_max: Duration) -> Option<Arc<ClusterView>> {
         let took = self.newest().map_or(Duration::ZERO, |taken| taken.took);
+        let age = (took * AGE_FACTOR).clamp(wanted, age_max);
+
         let now = Instant::now();
-        self.since(now.checked_sub(age_max.max(took * AGE_FACTOR)).unwrap_or(now)).await
+        self.since(now.checked_sub(age).unwrap_or(now)).await
     }
 
     /// A view whose fetch started at `earliest` or later.

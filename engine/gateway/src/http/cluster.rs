@@ -19,6 +19,7 @@ use super::answer::{HandlerResult, json_ok, json_with};
 use super::query::Query;
 use crate::auth::callers::CallerState;
 use crate::errors::{Code, Failure};
+use crate::readiness;
 use crate::state::GatewayState;
 use crate::view::{ClusterView, FollowerView, ReplicaView, ShardReport};
 
@@ -30,43 +31,14 @@ pub(super) async fn livez() -> Response<Body> {
 }
 
 /// The node is ready if it has applied what it knew to be committed, its disk works, all its groups have a known
-/// leader, and it is not stopping.
+/// leader, and it is not stopping. It stays ready while a group is handed over.
 pub(super) async fn readyz(Shared(state): Shared<GatewayState>) -> Response<Body> {
     let node = state.settings().node;
-    let reasons = if state.is_stopping() {
-        vec![String::from("this node is stopping")]
-    } else {
-        let silent = || vec![String::from("the shards of this node do not answer")];
-        state.view().await.map_or_else(silent, |view| unready(&view))
-    };
+    let reasons = readiness::reasons(&state).await;
     if reasons.is_empty() {
         return json_ok(&json!({ "status": "ok", "id": node }));
     }
     json_with(StatusCode::SERVICE_UNAVAILABLE, &json!({ "status": "not ready", "id": node, "reasons": reasons }))
-}
-
-fn unready(view: &ClusterView) -> Vec<String> {
-    let mut reasons = Vec::new();
-    if view.disk_stalled {
-        reasons.push(String::from("flushes have stopped"));
-    }
-    if view.disk_slow {
-        reasons.push(String::from("flushes are far slower than on the other nodes"));
-    }
-    if view.repairing {
-        reasons.push(String::from("a shard repairs its damaged log"));
-    }
-    for replica in view.replicas.values() {
-        if !replica.serving {
-            reasons.push(format!("group {} has not applied what was committed", replica.group));
-        } else if replica.leader.is_none() {
-            reasons.push(format!("group {} has no leader", replica.group));
-        }
-    }
-    if view.replicas.is_empty() {
-        reasons.push(String::from("this node has no replicas"));
-    }
-    reasons
 }
 
 pub(super) async fn status(CallerState(state): CallerState, uri: Uri) -> HandlerResult {
@@ -225,15 +197,6 @@ mod tests {
     fn view(replicas: Vec<ReplicaView>) -> ClusterView {
         let replicas: BTreeMap<_, _> = replicas.into_iter().map(|replica| (replica.group, replica)).collect();
         ClusterView { node: 1, groups: 2, shards: 1, replicas, ..ClusterView::default() }
-    }
-
-    #[test]
-    fn a_node_is_ready_when_it_serves_and_knows_the_leaders() {
-        assert_eq!(unready(&view(vec![replica(0, true, Some(2))])), Vec::<String>::new());
-        assert_eq!(unready(&view(vec![replica(0, false, None), replica(1, true, None)])).len(), 2);
-        assert_eq!(unready(&ClusterView { repairing: true, ..view(vec![]) }).len(), 2);
-        assert_eq!(unready(&ClusterView { disk_stalled: true, ..view(vec![]) }).len(), 2);
-        assert_eq!(unready(&ClusterView { disk_slow: true, ..view(vec![]) }).len(), 2);
     }
 
     #[test]

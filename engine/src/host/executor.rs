@@ -61,7 +61,8 @@ use super::machine::clock::{now, now_us};
 use super::machine::resources::ResidentMemory;
 use super::machine::sharing::give_way;
 use super::maintenance::repair::HostRepair;
-use super::waiting::{Signal, SocketSet, sleep, spawn, take_retry};
+use super::sockets::{ListedConnection, ShardSockets};
+use super::waiting::{Signal, SocketSet, ThisThread, sleep, spawn, take_retry};
 use super::{HostError, NodeContext};
 use crate::ports::io::Now;
 use crate::ports::warnings::WarningLine;
@@ -74,7 +75,7 @@ use crate::shard::observe::changes::GroupChange;
 pub(super) struct ConnectionHandle(Rc<ConnectionEnds>);
 
 struct ConnectionEnds {
-    stream: Connection,
+    socket: ListedConnection,
     /// Raised when the writer has bytes to send.
     writable: Signal,
     /// Raised when a reader whose requests the server did not take should offer them again.
@@ -85,9 +86,9 @@ struct ConnectionEnds {
 }
 
 impl ConnectionHandle {
-    pub(super) fn new(stream: Connection) -> Self {
+    pub(super) fn new(socket: ListedConnection) -> Self {
         Self(Rc::new(ConnectionEnds {
-            stream,
+            socket,
             writable: Signal::default(),
             resumed: Signal::default(),
             readable: Signal::default(),
@@ -96,13 +97,13 @@ impl ConnectionHandle {
     }
 
     pub(super) fn stream(&self) -> &Connection {
-        &self.0.stream
+        self.0.socket.stream()
     }
 
     /// Closes the connection and wakes its reader and its writer so that they end.
     pub(super) fn hang_up(&self) {
         self.0.ended.set(true);
-        self.0.stream.close();
+        self.stream().close();
         for signal in [&self.0.writable, &self.0.resumed, &self.0.readable] {
             signal.raise();
         }
@@ -181,6 +182,21 @@ struct DiskTrouble {
     is_stalled: bool,
 }
 
+/// How the disk asks for a turn. The disk is opened before the [`ShardHost`] exists, so this is made first.
+pub(super) struct DiskSignals {
+    work: Signal,
+    /// Each operation that ends raises `work`.
+    pub(super) completions: DiskCompletions,
+}
+
+impl DiskSignals {
+    pub(super) fn new() -> Self {
+        let work = Signal::default();
+        let work_of_disk = work.clone();
+        Self { work, completions: DiskCompletions::of_host(move || work_of_disk.raise(), &ThisThread) }
+    }
+}
+
 /// State shared by the tasks of one executor.
 pub(super) struct ShardHost {
     pub(super) server: RefCell<ShardServer<GlommioDisk, ConnectionHandle>>,
@@ -208,6 +224,8 @@ pub(super) struct ShardHost {
     pub(super) failed: RefCell<Option<HostError>>,
     /// Raised when the shard has stopped, with or without an error.
     pub(super) finished: Signal,
+    /// The listener and all connections, which are closed first when the shard or the process ends.
+    pub(super) sockets: ShardSockets,
 
     /// What all shards of the node share.
     pub(super) node: Arc<NodeContext>,
@@ -221,8 +239,8 @@ impl ShardHost {
     pub(super) fn new(
         mut server: ShardServer<GlommioDisk, ConnectionHandle>,
         repair: HostRepair,
-        work: Signal,
-        completions: DiskCompletions,
+        disk: DiskSignals,
+        sockets: ShardSockets,
         counter: Arc<AtomicU64>,
         node: Arc<NodeContext>,
     ) -> io::Result<Rc<Self>> {
@@ -234,8 +252,8 @@ impl ShardHost {
 
         Ok(Rc::new(Self {
             server: RefCell::new(server),
-            work,
-            completions,
+            work: disk.work,
+            completions: disk.completions,
             prompt: SocketSet::new()?,
             deferred: DeferredClients::new()?,
             repair,
@@ -244,6 +262,7 @@ impl ShardHost {
             counter,
             failed: RefCell::new(None),
             finished: Signal::default(),
+            sockets,
             node,
         }))
     }

@@ -13,6 +13,7 @@ pub(crate) mod machine;
 pub(crate) mod maintenance;
 mod observer;
 pub mod reload;
+mod sockets;
 mod startup;
 mod supervision;
 mod threads;
@@ -450,6 +451,9 @@ fn warn_of_other_addresses(config: &ValidNodeConfig, topology: &Topology) {
 /// Makes any panic end the process at once, so that no thread continues with inconsistent state.
 fn end_on_panic() {
     std::panic::set_hook(Box::new(|panic| {
+        // The report can take seconds, and neither peers nor clients should wait for it.
+        sockets::close_all();
+
         let thread = std::thread::current().name().unwrap_or("without a name").to_owned();
         let backtrace = Backtrace::capture();
         let frames = if backtrace.status() == BacktraceStatus::Captured { "stack backtrace:\n" } else { "" };
@@ -478,6 +482,8 @@ impl fmt::Display for PanicReport {
 
 /// Ends the process because a shard is stalled, which only a restart can fix.
 fn hang(shard: usize, limit: Duration) {
+    sockets::close_all();
+
     let code = exit::SHARD_STALLED;
     let words = format!(
         "ringraft: shard {shard} made no progress for {limit:?}: the node stops (exit code {code}); restart it, and \

@@ -14,6 +14,7 @@ mod client;
 mod closed_pipe;
 mod command_line;
 mod data_dir;
+mod ending;
 mod endpoints;
 mod environment;
 mod failover;

@@ -20,12 +20,13 @@ use std::sync::LazyLock;
 use source::SourceFile;
 
 /// Files that may hold `unsafe` code; each documents why.
-const UNSAFE_FILES: [&str; 13] = [
+const UNSAFE_FILES: [&str; 14] = [
     "bench/src/watch/real_time.rs",
     "engine/heap/src/lib.rs",
     "engine/heap/src/names.rs",
     "engine/heap/src/purge.rs",
     "engine/src/host/machine/quota.rs",
+    "engine/src/host/sockets.rs",
     "engine/src/host/waiting/epoll.rs",
     "engine/src/host/waiting/ring.rs",
     "net/src/checksum.rs",

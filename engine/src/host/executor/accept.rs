@@ -69,7 +69,7 @@ const LONG_READ_BYTES: usize = READ_BYTES_MIN / 2;
 const UNBROKEN_BYTES_MAX: usize = 256 << 10;
 
 /// Accepts connections while the node runs, and starts a task for each.
-pub(in crate::host) async fn accept_forever(host: Rc<ShardHost>, listener: TcpListener) {
+pub(in crate::host) async fn accept_forever(host: Rc<ShardHost>, listener: &TcpListener) {
     loop {
         // Connections beyond the limit wait in the kernel's backlog. Silent connections must not keep them out, so the
         // server closes some whose handshake is overdue.
@@ -80,8 +80,10 @@ pub(in crate::host) async fn accept_forever(host: Rc<ShardHost>, listener: TcpLi
             continue;
         }
 
-        let stream = match Connection::accept(&listener, &SocketOptions::default(), socket_ready).await {
+        let stream = match Connection::accept(listener, &SocketOptions::default(), socket_ready).await {
             Ok(stream) => stream,
+            // Another thread is ending the process, and says why.
+            Err(_) if host.sockets.are_closed() => return pending().await,
             Err(error) => {
                 warn!(%error, "cannot accept a connection; trying again");
                 sleep(RETRY_PAUSE).await;
@@ -93,7 +95,7 @@ pub(in crate::host) async fn accept_forever(host: Rc<ShardHost>, listener: TcpLi
         let Ok(from) = stream.peer_address() else { continue };
         let Ok(to) = stream.local_address() else { continue };
 
-        let link = ConnectionHandle::new(stream);
+        let link = ConnectionHandle::new(host.sockets.add(stream));
         let connection = host.server.borrow_mut().accepted(link.clone(), from.ip(), to.ip());
         spawn(run_connection(Rc::clone(&host), link, connection));
     }

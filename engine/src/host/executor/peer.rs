@@ -59,7 +59,7 @@ async fn connect(host: &ShardHost, sender: SenderId, address: SocketAddr) -> Opt
         Err(io::ErrorKind::TimedOut.into())
     };
     let link = match or(Connection::connect(address, &SocketOptions::default(), socket_ready), timeout).await {
-        Ok(stream) => ConnectionHandle::new(stream),
+        Ok(stream) => ConnectionHandle::new(host.sockets.add(stream)),
         Err(error) => {
             if error.kind() == io::ErrorKind::ConnectionRefused {
                 host.server.borrow_mut().port_is_closed(sender);

@@ -17,6 +17,7 @@
 //! # Invariants
 //!
 //! - A shard does not listen before its recovery is done. Until then, its port refuses connections.
+//! - A shard that ends closes its connections and its port before it frees anything (`sockets.rs`).
 //! - If one shard ends, with or without an error, the others stop too.
 
 use std::io::ErrorKind;
@@ -27,18 +28,19 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use futures_lite::future::or;
-use ringraft_wal::glommio::{DiskCompletions, GlommioDisk};
+use ringraft_wal::glommio::GlommioDisk;
 use tracing::{error, info, warn};
 
 use super::open::Opening;
 use crate::config::ValidNodeConfig;
 use crate::exit;
-use crate::host::executor::{ShardHost, accept_forever};
+use crate::host::executor::{DiskSignals, ShardHost, accept_forever};
 use crate::host::lookup::Lookup;
 use crate::host::machine::{clock, environment, resources};
 use crate::host::maintenance::repair::HostRepair;
+use crate::host::sockets::ShardSockets;
 use crate::host::supervision::watchdog::TurnCounter;
-use crate::host::waiting::{Signal, ThisThread, in_glommio, sleep, spawn};
+use crate::host::waiting::{in_glommio, sleep, spawn};
 use crate::host::{HostError, NodeContext};
 use crate::server::{Local, ShardServer};
 use crate::shard::Shard;
@@ -88,15 +90,10 @@ async fn run_shard(
 ) -> Result<(), HostError> {
     let cannot_start = |reason: String| HostError::Start { shard: number, reason, exit_code: exit::CANNOT_START };
 
-    // Each disk operation that ends asks for a turn of the shard. The disk is opened before the `ShardHost` exists, so
-    // that signal is made here.
-    let work = Signal::default();
-    let work_of_disk = work.clone();
-    let completions = DiskCompletions::of_host(move || work_of_disk.raise(), &ThisThread);
-
     // Open.
+    let disk = DiskSignals::new();
     let repair = HostRepair::new(number, config);
-    let opening = Opening { shard: number, config, node: &node, completions: &completions, counter: &counter };
+    let opening = Opening { shard: number, config, node: &node, completions: &disk.completions, counter: &counter };
     let Some(mut shard) = open(&opening, &repair).await? else { return Ok(()) };
     configure(&mut shard, number, config, fallback.as_deref());
 
@@ -104,7 +101,8 @@ async fn run_shard(
     resources::measure_volume_if_unknown(&node, config);
 
     // Listen.
-    let listener = listen(number, config).await.map_err(cannot_start)?;
+    let listener = Arc::new(listen(number, config).await.map_err(cannot_start)?);
+    let sockets = ShardSockets::new(Arc::clone(&listener));
 
     // Spawn.
     let local = Local {
@@ -117,7 +115,8 @@ async fn run_shard(
         stop_ticks_max: config.ticks(STOP_MS),
     };
     let server = ShardServer::new(shard, local);
-    let host = ShardHost::new(server, repair, work, completions, counter, node)
+    let host = ShardHost::new(server, repair, disk, sockets.clone(), counter, node)
+        .inspect_err(|_| sockets.close())
         .map_err(|error| cannot_start(format!("cannot create an epoll set: {error}")))?;
     spawn_tasks(&host, config);
 
@@ -125,8 +124,11 @@ async fn run_shard(
     host.node.shards_to_listen.fetch_sub(1, Ordering::Relaxed);
     info!(node = config.id, shard = number, "serving");
 
-    // Nothing cancels a spawned task. The acceptor runs in this one, so it and its listener end with the shard.
-    or(host.finished.wait(), accept_forever(Rc::clone(&host), listener)).await;
+    // Nothing cancels a spawned task. The acceptor runs in this one, so it ends with the shard.
+    or(host.finished.wait(), accept_forever(Rc::clone(&host), &listener)).await;
+
+    // Peers and clients must not wait until the other shards have stopped, and the memory is freed.
+    sockets.close();
 
     let failed = host.failed.borrow_mut().take();
     match failed {

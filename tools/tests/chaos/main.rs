@@ -69,6 +69,14 @@ fn a_loss_of_power_loses_sectors_and_no_promise() {
 
 #[test]
 #[ignore = "needs root and /dev/fuse"]
+fn a_loss_of_power_while_the_leaders_disk_pauses_loses_no_write() {
+    for scenario in ["power-loss-paused", "power-loss-paused-snapshots", "power-loss-paused-majority"] {
+        run(scenario);
+    }
+}
+
+#[test]
+#[ignore = "needs root and /dev/fuse"]
 fn writes_that_are_lost_are_found() {
     let run = run("lying-disks");
     let steps = run["steps"].to_string();

@@ -219,7 +219,7 @@ fn lose_all_at(stage: &mut ChaosStage<'_>, time: Duration, round: u64) -> Result
 }
 
 /// The kind of power loss for a round: the first round loses all unflushed data, and later rounds lose random sectors.
-fn loss_of(stage: &ChaosStage<'_>, round: u64, id: u64) -> Loss {
+pub(super) fn loss_of(stage: &ChaosStage<'_>, round: u64, id: u64) -> Loss {
     if round == 1 { Loss::All } else { Loss::SomeSectors(stage.seed() ^ (round << 8) ^ id) }
 }
 

@@ -13,6 +13,7 @@ mod members;
 mod nemesis;
 mod partition;
 mod pause;
+mod paused_disk;
 mod space;
 
 use anyhow::Result;
@@ -206,6 +207,19 @@ pub const SCENARIOS: &[ChaosScenario] = &[
         .node_arguments(FLUSH_METHODS),
     scenario("power-loss-growing", "all nodes lose power while their logs grow by new files, four times", disk::growing)
         .needs(DISK)
+        .node_arguments(FLUSH_METHODS),
+    scenario("power-loss-paused", "all nodes lose power while the leader commits past its paused disk, twice", paused_disk::plain)
+        .needs(DISK)
+        .arguments(paused_disk::PATIENT)
+        .node_arguments(FLUSH_METHODS)
+        .short(),
+    scenario("power-loss-paused-snapshots", "the same while all nodes take snapshots", paused_disk::with_snapshots)
+        .needs(DISK)
+        .arguments(paused_disk::SNAPSHOTS)
+        .node_arguments(FLUSH_METHODS),
+    scenario("power-loss-paused-majority", "the same, and the old leader comes back with only one follower", paused_disk::bare_majority)
+        .needs(DISK)
+        .arguments(paused_disk::PATIENT)
         .node_arguments(FLUSH_METHODS),
     ChaosScenario {
         loses_writes: true,

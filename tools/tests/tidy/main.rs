@@ -178,6 +178,11 @@ fn one_door_to_the_timers_of_glommio() {
 }
 
 #[test]
+fn one_door_to_the_file_system() {
+    check(rules::one_door_to_the_file_system);
+}
+
+#[test]
 fn no_part_of_a_group_sees_everything() {
     check(rules::parts_see_only_their_ports);
 }

@@ -130,6 +130,22 @@ pub(crate) fn one_door_to_timers(files: &[SourceFile]) -> Vec<String> {
     })
 }
 
+/// The operations of the production disk make no blocking calls themselves, because they run on a shard's thread.
+pub(crate) fn one_door_to_the_file_system(files: &[SourceFile]) -> Vec<String> {
+    // The first two hand such calls to other threads. The others make them before the shard has a replica.
+    let may_block = ["files.rs", "plain.rs", "measure.rs", "mod.rs", "opening.rs"];
+    let methods = ["canonicalize", "exists", "is_dir", "is_file", "metadata", "read_dir", "try_exists"];
+    let is_call_of_rustix = |path: &ItemPath| {
+        path.contains("rustix::fs") && path.segments.last().is_some_and(|name| name.starts_with(char::is_lowercase))
+    };
+
+    each(files, "may sleep in the file system; call a method of `Backend`", |file| {
+        let serves = file.is_under(&["wal/src/disks/device/"]) && !may_block.iter().any(|name| file.is_named(name));
+        let has_call = file.product_paths().any(|path| path.contains("std::fs") || is_call_of_rustix(path));
+        serves && (has_call || methods.iter().any(|method| file.words.contains(*method)))
+    })
+}
+
 /// Only the file `door` accesses rkyv archives; other files call it as `archive::...`.
 pub(crate) fn one_door_to_archives(files: &[SourceFile], door: &str) -> Vec<String> {
     let ways_in = [
@@ -262,6 +278,17 @@ mod tests {
         assert_eq!(broken_by(rule, "net/src/wire/request.rs", "fn f() { rkyv::access(bytes) }"), 1);
         assert_eq!(broken_by(rule, "net/src/wire/request.rs", "use rkyv::{access, Archive};"), 1);
         assert_eq!(broken_by(rule, "net/src/client.rs", "fn access() {}"), 0);
+    }
+
+    #[test]
+    fn a_blocking_call_of_a_disk_operation_is_found() {
+        let broken =
+            |name: &str, text| broken_by(one_door_to_the_file_system, &format!("wal/src/disks/device/{name}"), text);
+        for text in ["use std::fs;", "use rustix::fs::{OFlags, statvfs};", "fn f() { path.try_exists() }"] {
+            assert_eq!(broken("snapshots.rs", text), 1, "{text}");
+            assert_eq!(broken("files.rs", text), 0, "{text}");
+        }
+        assert_eq!(broken("snapshots.rs", "use rustix::fs::OFlags;"), 0);
     }
 
     #[test]

@@ -12,7 +12,7 @@ use ringraft_wal::{
 };
 
 use crate::common::files::{run, temp_dir};
-use crate::common::host::{queue, sleep};
+use crate::common::host::{delay_next_call, queue, run_plain, sleep};
 use crate::common::identity;
 
 const BLOCK: usize = 4096;
@@ -252,6 +252,49 @@ fn the_space_of_a_large_file_that_goes_is_taken_by_the_next_one() {
         host.disk.close().await;
         let _host = Host::open(&directory).await.unwrap();
         assert_eq!(files(), [format!("{NAME}.part"), next.to_string()], "also after a restart");
+    });
+}
+
+/// Opens a log whose spare is the part file of [`NAME`].
+async fn with_spare(directory: &Path) -> Host {
+    let mut host = Host::open(directory).await.unwrap();
+    fs::write(directory.join(NAME.to_string()), content(2_200)).unwrap();
+    host.remove(false).await.unwrap();
+    assert!(directory.join(format!("{NAME}.part")).exists());
+    host
+}
+
+#[test]
+fn the_name_of_the_spare_is_not_used_before_its_late_rename_has_ended() {
+    let dir = temp_dir();
+    run_plain(async {
+        let mut host = with_spare(dir.path()).await;
+        let next = SnapshotName { group: 2, index: 7 };
+
+        delay_next_call();
+        host.wal.write_snapshot(next, 0, &[1; BLOCK], &mut host.disk).unwrap();
+        host.wal.write_snapshot(NAME, 0, &[2; BLOCK], &mut host.disk).unwrap();
+        host.disk.close().await;
+
+        for (name, byte) in [(next, 1), (NAME, 2)] {
+            assert_eq!(fs::read(dir.path().join(format!("{name}.part"))).unwrap()[..BLOCK], [byte; BLOCK]);
+        }
+    });
+}
+
+#[test]
+fn no_snapshot_takes_a_spare_that_is_being_removed() {
+    let dir = temp_dir();
+    run_plain(async {
+        let mut host = with_spare(dir.path()).await;
+        let next = SnapshotName { group: 2, index: 7 };
+
+        host.wal.remove_snapshot(NAME, true, &mut host.disk).unwrap();
+        host.wal.write_snapshot(next, 0, &[1; BLOCK], &mut host.disk).unwrap();
+        host.disk.close().await;
+
+        assert_eq!(fs::read(dir.path().join(format!("{next}.part"))).unwrap(), [1; BLOCK]);
+        assert!(!dir.path().join(format!("{NAME}.part")).exists());
     });
 }
 

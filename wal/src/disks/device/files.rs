@@ -17,7 +17,7 @@ use rustix::fs::{FallocateFlags, OFlags};
 
 use super::errors::{Short, from_glommio};
 use super::host::{DiskHost, Lane};
-use super::plain::PlainFile;
+use super::plain::{PlainFile, on_thread};
 use crate::directory::checks::{OpenError, check_direct_io, is_polled, lacks_direct_io};
 use crate::directory::lock::try_lock;
 use crate::directory::opening::{OnProgress, OpenProgress};
@@ -97,6 +97,49 @@ impl Backend {
         }
     }
 
+    /// Makes a call that may sleep in the file system, while the shard goes on. So other operations run meanwhile.
+    async fn blocking<T: Send + 'static>(self, path: &Path, call: impl FnOnce(&Path) -> T + Send + 'static) -> T {
+        let path = path.to_owned();
+        let call = move || call(&path);
+
+        match self.host {
+            // glommio can lose the wake-up from its helper thread. The host bounds each sleep, so that only delays.
+            Some(host) if host.has_io_uring() => ::glommio::executor().spawn_blocking(call).await,
+            Some(host) => on_thread(host, Lane::Background, call).await,
+            // A bare executor runs no shard, and nothing would wake it after such a loss.
+            None => call(),
+        }
+    }
+
+    pub(crate) async fn rename(self, from: &Path, to: &Path) -> io::Result<()> {
+        let to = to.to_owned();
+        self.blocking(from, |from| fs::rename(from, to)).await
+    }
+
+    /// Removes a file. Close it first: otherwise the last close frees its space, on the shard's thread.
+    pub(crate) async fn remove(self, path: &Path) -> io::Result<()> {
+        self.blocking(path, |path| fs::remove_file(path)).await
+    }
+
+    /// Truncates a file to nothing.
+    pub(crate) async fn empty(self, path: &Path) -> io::Result<()> {
+        self.blocking(path, |path| File::options().write(true).open(path)?.set_len(0)).await
+    }
+
+    pub(crate) async fn has(self, path: &Path) -> io::Result<bool> {
+        self.blocking(path, Path::try_exists).await
+    }
+
+    pub(crate) async fn size_of(self, path: &Path) -> io::Result<u64> {
+        self.blocking(path, |path| Ok(fs::metadata(path)?.len())).await
+    }
+
+    /// The bytes that this process may still use on the volume of `path`.
+    pub(crate) async fn free_bytes(self, path: &Path) -> io::Result<u64> {
+        let volume = self.blocking(path, |path| rustix::fs::statvfs(path)).await?;
+        Ok(volume.f_bavail * volume.f_frsize)
+    }
+
     pub(crate) async fn open(self, path: &Path, flags: OFlags) -> io::Result<DiskFile> {
         if let Some(host) = self.threads() {
             return Ok(DiskFile { handle: Handle::Plain(PlainFile::open(host, path, flags).await?), backend: self });
@@ -109,7 +152,7 @@ impl Backend {
 
     /// Creates a new file. An existing one is unlinked first, because a dead process may still have writes in flight to it.
     pub(crate) async fn create_anew(self, path: &Path) -> io::Result<DiskFile> {
-        match fs::remove_file(path) {
+        match self.remove(path).await {
             Err(error) if error.kind() != ErrorKind::NotFound => Err(error),
             _ => self.open(path, OFlags::WRONLY | OFlags::CREATE | OFlags::TRUNC).await,
         }
@@ -254,8 +297,7 @@ impl DiskFile {
         }
     }
 
-    /// Truncates the file to `bytes`. glommio does this on its helper thread; if the wake-up from that thread is lost,
-    /// the next tick wakes the executor.
+    /// Truncates the file to `bytes`. glommio does this on its helper thread, like a call of [`Backend::blocking`].
     pub(crate) async fn truncate(&self, bytes: u64) -> io::Result<()> {
         match &self.handle {
             Handle::Glommio(file) => file.truncate(bytes).await.map_err(from_glommio),

@@ -4,8 +4,8 @@
 //! `wal.meta` only when it is whole, durable and locked.
 
 use std::cell::{Cell, RefCell};
-use std::fs::{self, File};
 use std::io;
+use std::os::fd::OwnedFd;
 use std::path::PathBuf;
 use std::rc::Rc;
 
@@ -54,7 +54,7 @@ pub(crate) struct LogDirectory {
     /// Bytes of the log written since it was opened.
     pub(crate) logged: Cell<u64>,
     /// Held, not read: two processes must not write one WAL.
-    pub(crate) _lock: File,
+    pub(crate) _lock: OwnedFd,
 }
 
 impl LogDirectory {
@@ -74,7 +74,9 @@ impl LogDirectory {
             .await?;
         file.flush(Lane::Background).await?;
         file.close().await?;
-        fs::rename(&aside, self.path.join(meta::FILE_NAME))?;
+
+        self.backend.rename(&aside, &self.path.join(meta::FILE_NAME)).await?;
+
         // The file is counted now. Hide the error kind, so that no caller assumes a full disk and recreates the file.
         let flushed = self.handle.sync().await;
         flushed.map_err(|error| io::Error::other(format!("cannot flush the directory: {error}")))
@@ -117,7 +119,7 @@ impl LogDirectory {
         let filled = zeroing.fill(file, &path, &self.logged, self.config.is_hurried(), on_progress).await;
         if filled.is_err() {
             // Gives back the space of a half-made file; it is not counted yet, so nothing is lost.
-            File::options().write(true).open(&path).and_then(|made| made.set_len(0)).ok();
+            self.backend.empty(&path).await.ok();
         }
         filled?;
         self.handle.sync().await.map_err(|error| disk_error("flush the directory of", file, error))?;
@@ -138,12 +140,13 @@ impl LogDirectory {
         let block_bytes = self.config.block_bytes;
         self.write(file, 0, Rc::new(Buffer::Write(padded(&[], block_bytes))), block_bytes).await?;
         self.write_meta(file.0).await.map_err(|error| disk_error("write wal.meta without", file, error))?;
+
         // Errors can be ignored: `wal.meta` no longer counts the file, and a later file with this number replaces it.
-        fs::remove_file(self.segment_path(file)).ok();
         let removed = self.files.borrow_mut().pop();
         if let Some(removed) = removed {
             removed.close().await.ok();
         }
+        self.backend.remove(&self.segment_path(file)).await.ok();
         Ok(())
     }
 

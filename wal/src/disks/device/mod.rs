@@ -6,9 +6,9 @@
 //!   GlommioDisk -------+
 //! ```
 //!
-//! Each operation runs as a task on the shard's thread and puts its result into [`DiskCompletions`]. No other thread wakes
-//! an executor of glommio. Invariants: a write completes only when its bytes are durable; the directory stays locked while the
-//! disk exists.
+//! Each operation runs as a task on the shard's thread and puts its result into [`DiskCompletions`].
+//! Invariants: a write completes only when its bytes are durable; the directory stays locked while the disk exists; an
+//! operation reaches the file system only through `files`, which keeps the shard's thread from sleeping there.
 //! This module decides nothing: [`Wal`](crate::Wal) says what to write and where.
 
 mod errors;
@@ -163,7 +163,7 @@ pub async fn open_with(
         files: RefCell::default(),
         reach: RefCell::default(),
         logged: Cell::new(0),
-        _lock: lock,
+        _lock: lock.into(),
     };
     let recovered = opened.recover(first_segments, on_progress).await;
     let disk = GlommioDisk { dir: Rc::new(opened), completions };

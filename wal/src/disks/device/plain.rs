@@ -28,7 +28,12 @@ pub(crate) struct PlainFile {
     is_direct: bool,
 }
 
-async fn on_thread<T: Send + 'static>(host: &dyn DiskHost, lane: Lane, call: impl FnOnce() -> T + Send + 'static) -> T {
+/// Runs a blocking call on a thread of the host, and returns its result.
+pub(crate) async fn on_thread<T: Send + 'static>(
+    host: &dyn DiskHost,
+    lane: Lane,
+    call: impl FnOnce() -> T + Send + 'static,
+) -> T {
     let (sender, result) = mpsc::sync_channel(1);
     host.on_thread(lane, Box::new(move || _ = sender.send(call()))).await;
     result.try_recv().expect("the call has ended")

@@ -9,13 +9,13 @@
 //! a second. This module makes no decisions and does not interpret snapshots.
 
 use std::cell::Cell;
-use std::fs;
 use std::io;
 use std::path::PathBuf;
 use std::rc::Rc;
 use std::time::{Duration, Instant};
 
-use rustix::fs::{OFlags, statvfs};
+use ::glommio::sync::{Permit, Semaphore};
+use rustix::fs::OFlags;
 
 use super::errors::disk_error;
 use super::files::{Backend, Buffer, DirectoryHandle, DiskFile};
@@ -49,6 +49,8 @@ pub(crate) struct SnapshotDirectory {
     backend: Backend,
     /// An unused part file whose space the next snapshot reuses.
     spare: Cell<Option<SnapshotName>>,
+    /// Held while a file becomes the spare or ceases to be it.
+    spare_lock: Semaphore,
     /// The size of the latest snapshot. A file of more than twice that size is not worth its space as a spare.
     finished_bytes: Cell<u64>,
     /// The number of files that are being freed in steps.
@@ -69,6 +71,7 @@ impl SnapshotDirectory {
             handle,
             backend,
             spare: Cell::new(None),
+            spare_lock: Semaphore::new(1),
             finished_bytes: Cell::new(u64::MAX),
             freeing: Cell::new(0),
         }
@@ -112,19 +115,32 @@ impl SnapshotDirectory {
         Ok(file)
     }
 
+    /// Waits until no other operation moves the spare.
+    ///
+    /// The WAL never lets two operations change one snapshot at once. But the spare has the name of an old snapshot,
+    /// and a new one renames it. An operation on the old snapshot must not use that name until the rename has ended.
+    async fn lock_spare(&self) -> Permit<'_> {
+        self.spare_lock.acquire_permit(1).await.expect("the semaphore is never closed")
+    }
+
+    /// Makes the spare, if there is one, the part file of a snapshot that begins.
+    async fn reuse_spare(&self, part: FileName) -> Result<(), DiskError> {
+        let _lock = self.lock_spare().await;
+        let Some(spare) = self.spare.take().map(FileName::Part) else { return Ok(()) };
+
+        match self.backend.rename(&self.path_of(spare), &self.path_of(part)).await {
+            Err(error) if error.kind() != io::ErrorKind::NotFound => Err(disk_error("reuse", spare, error)),
+            _ => Ok(()),
+        }
+    }
+
     pub(crate) async fn write(&self, snapshot: SnapshotName, offset: u64, buffer: Rc<Buffer>) -> Result<(), DiskError> {
         let part = FileName::Part(snapshot);
         let Buffer::Write(bytes) = &*buffer else { unreachable!("the WAL writes buffers it allocated") };
-        if offset == 0
-            && let Some(spare) = self.spare.take()
-        {
-            match fs::rename(self.path_of(FileName::Part(spare)), self.path_of(part)) {
-                Err(error) if error.kind() != io::ErrorKind::NotFound => {
-                    return Err(disk_error("reuse", FileName::Part(spare), error));
-                }
-                _ => {}
-            }
+        if offset == 0 {
+            self.reuse_spare(part).await?;
         }
+
         let file = self.open_part(part, if offset == 0 { OFlags::CREATE } else { OFlags::empty() }).await?;
         let written = file.write(Lane::Background, bytes, offset).await;
         close(file, written).await.map_err(|error| disk_error("write", part, error))
@@ -139,14 +155,14 @@ impl SnapshotDirectory {
             return Err(DiskError::Short { operation: "finish", file: part, done: size, expected: bytes });
         }
         self.finished_bytes.set(bytes);
-        let renamed = fs::rename(self.path_of(part), self.path_of(finished));
+        let renamed = self.backend.rename(&self.path_of(part), &self.path_of(finished)).await;
         renamed.map_err(|error| disk_error("rename", part, error))?;
         self.handle.sync().await.map_err(|error| disk_error("flush the directory of", finished, error))
     }
 
     /// Truncates a reused file to the snapshot's `bytes`, flushes it and returns its size.
     async fn flush_to(&self, file: &DiskFile, bytes: u64) -> io::Result<u64> {
-        self.shrink_to(file, bytes, || false, &|_| {}).await?;
+        self.shrink_to(file, bytes, async || false, &|_| {}).await?;
         file.flush(Lane::Background).await?;
         file.size().await
     }
@@ -156,7 +172,7 @@ impl SnapshotDirectory {
         &self,
         file: &DiskFile,
         bytes: u64,
-        has_time: impl Fn() -> bool,
+        has_time: impl AsyncFn() -> bool,
         on_progress: OnProgress<'_>,
     ) -> io::Result<()> {
         let mut size = file.size().await?;
@@ -164,8 +180,10 @@ impl SnapshotDirectory {
             size = bytes.max(size.saturating_sub(FREE_BYTES));
             let began = Instant::now();
             file.truncate(size).await?;
-            let pause_max = if has_time() { PAUSE_MAX } else { PAUSE_MIN };
-            let pause = (PAUSE_FACTOR * began.elapsed()).clamp(PAUSE_MIN, pause_max);
+            let step_time = began.elapsed();
+
+            let pause_max = if has_time().await { PAUSE_MAX } else { PAUSE_MIN };
+            let pause = (PAUSE_FACTOR * step_time).clamp(PAUSE_MIN, pause_max);
             on_progress(OpenProgress::Step);
             self.backend.sleep(pause).await;
         }
@@ -182,29 +200,42 @@ impl SnapshotDirectory {
 
     /// Deletes the file, or keeps it as the spare.
     async fn free(&self, name: FileName, snapshot: SnapshotName, on_progress: OnProgress<'_>) -> io::Result<()> {
-        let (path, part) = (self.path_of(name), self.path_of(FileName::Part(snapshot)));
-        // The same snapshot may be being written again. The rename below would replace its part file.
-        let has_other_part = path != part && part.try_exists()?;
-        let bytes = fs::metadata(&path)?.len();
-        if bytes < SPARE_BYTES_MIN || has_other_part {
-            return fs::remove_file(path);
-        }
+        let path = self.path_of(name);
+        let part = self.path_of(FileName::Part(snapshot));
         let is_finished = path != part;
-        let has_space =
-            || statvfs(&self.path).is_ok_and(|volume| volume.f_bavail * volume.f_frsize / UNHURRIED_FILES > bytes);
-        let has_time = || is_finished && self.freeing.get() <= UNHURRIED_FILES && has_space();
-        fs::rename(path, &part)?;
-        if self.spare.get().is_none() && bytes / 2 <= self.finished_bytes.get() {
+
+        // If the spare itself is to go, no snapshot may take it while it shrinks.
+        let lock = self.lock_spare().await;
+        let was_spare = !is_finished && self.spare.get() == Some(snapshot);
+        if was_spare {
+            self.spare.set(None);
+        }
+
+        // The same snapshot may be being written again. The rename below would replace its part file.
+        let bytes = self.backend.size_of(&path).await?;
+        if bytes < SPARE_BYTES_MIN || (is_finished && self.backend.has(&part).await?) {
+            drop(lock);
+            return self.backend.remove(&path).await;
+        }
+
+        self.backend.rename(&path, &part).await?;
+        if !was_spare && self.spare.get().is_none() && bytes / 2 <= self.finished_bytes.get() {
             self.spare.set(Some(snapshot));
             return Ok(());
         }
+        drop(lock);
+
+        let has_space =
+            async || self.backend.free_bytes(&self.path).await.is_ok_and(|free| free / UNHURRIED_FILES > bytes);
+        let has_time = async || is_finished && self.freeing.get() <= UNHURRIED_FILES && has_space().await;
+
         self.handle.sync().await?; // make the rename durable before truncating
         let file = self.backend.open(&part, OFlags::WRONLY).await?;
         self.freeing.update(|count| count + 1);
         let freed = self.shrink_to(&file, 0, has_time, on_progress).await;
         self.freeing.update(|count| count - 1);
         close(file, freed).await?;
-        fs::remove_file(part)
+        self.backend.remove(&part).await
     }
 
     pub(crate) async fn remove(

@@ -16,6 +16,8 @@ type Task<T> = Pin<Box<dyn Future<Output = T>>>;
 
 thread_local! {
     static IS_PLAIN: Cell<bool> = const { Cell::new(false) };
+    /// How often the next blocking call is polled before it runs.
+    static CALL_DELAY: Cell<u32> = const { Cell::new(0) };
     static TASKS: RefCell<Vec<Task<()>>> = RefCell::default();
 }
 
@@ -39,6 +41,11 @@ pub(crate) fn run_plain<T>(future: impl Future<Output = T>) -> T {
         TASKS.with_borrow_mut(|tasks| tasks.retain_mut(|task| task.as_mut().poll(&mut context).is_pending()));
         std::thread::sleep(Duration::from_micros(10));
     }
+}
+
+/// Lets the next blocking call of [`run_plain`] run late, after all other tasks have had many turns.
+pub(crate) fn delay_next_call() {
+    CALL_DELAY.set(1_000);
 }
 
 pub(crate) fn host() -> Option<&'static dyn DiskHost> {
@@ -90,7 +97,13 @@ impl DiskHost for PlainHost {
     }
 
     fn on_thread(&self, _: Lane, call: Box<dyn FnOnce() + Send>) -> Task<()> {
-        call();
-        self.sleep(Duration::from_micros(10))
+        let delay = CALL_DELAY.take();
+        Box::pin(async move {
+            for _ in 0..delay {
+                Self.sleep(Duration::from_micros(10)).await;
+            }
+            call();
+            Self.sleep(Duration::from_micros(10)).await;
+        })
     }
 }

@@ -1,8 +1,12 @@
 //! The host's part of a repair: it decides whether a damaged log is discarded, and carries out the steps of `data_dir`.
+//!
+//! The steps flush directories, and freeing a damaged log takes a second per gigabyte. So a running shard leaves them to
+//! a thread, and looks for its end at each tick. It blocks only to put a new log in place, before it has any replica,
+//! and to give up.
 
 use std::cell::{Cell, RefCell};
 use std::io;
-use std::path::PathBuf;
+use std::path::Path;
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
@@ -21,17 +25,32 @@ pub(in crate::host) struct HostRepair {
     pub(in crate::host) shard: u16,
     layout: Layout,
     pub(in crate::host) dirs: ShardDirectories,
-    /// The thread that removes the damaged log.
-    removal: RefCell<Option<JoinHandle<io::Result<()>>>>,
+    /// There is at most one, so that no two steps change the directories at once.
+    worker: RefCell<Option<Worker>>,
     /// Whether removing the damaged log has failed, and the operator was notified.
     is_stuck: Cell<bool>,
+}
+
+/// A thread that does the step for which the shard has `asked`.
+struct Worker {
+    asked: RepairStep,
+    thread: JoinHandle<io::Result<Outcome>>,
+}
+
+/// How far a worker has come.
+enum Outcome {
+    Done,
+    /// The open log must be renamed, which only the shard's disk can do.
+    NeedsDisk,
+    /// The damaged log cannot be removed. That need not stop the node.
+    NotRemoved(io::Error),
 }
 
 impl HostRepair {
     pub(in crate::host) fn new(shard: u16, config: &ValidNodeConfig) -> Self {
         let layout = config.layout();
         let dirs = layout.shard(shard, &OnDisk);
-        Self { shard, layout, dirs, removal: RefCell::default(), is_stuck: Cell::new(false) }
+        Self { shard, layout, dirs, worker: RefCell::default(), is_stuck: Cell::new(false) }
     }
 
     /// Does all steps of a task for this shard.
@@ -87,73 +106,142 @@ impl HostRepair {
         HostError::Start { shard: self.shard, reason, exit_code: exit::CANNOT_START }
     }
 
-    /// Does the step that the shard waits for, if there is one.
+    /// Goes on with the step that the shard waits for, if there is one.
     ///
     /// # Errors
     /// The node must stop.
     pub(in crate::host) fn follow(&self, machine: &mut Shard<GlommioDisk>) -> Result<(), HostError> {
-        let (shard, dirs) = (self.shard, &self.dirs);
         let Some(asked) = machine.repair_step() else { return Ok(()) };
-        if asked != RepairStep::ReplaceLog && self.is_removing() {
+        if self.worker.borrow().as_ref().is_some_and(|worker| !worker.thread.is_finished()) {
             return Ok(());
         }
-        for step in next_steps(asked.task(shard), &self.layout, &OnDisk) {
-            let is_done = match &step {
-                // Rename the open log through the shard's disk, which must learn the new path. It returns `false` while
-                // an operation is in flight.
-                Step::Rename(from, to) if *from != dirs.log => machine.disk().rename(to),
-                Step::Remove(path) if !matches!(asked, RepairStep::GiveUp(_)) => {
-                    self.start_removal(path.clone(), asked)
-                }
-                step => disk::perform(step).map(|()| true),
-            };
-            if !is_done.map_err(|error| self.failed(&error))? {
-                return Ok(());
-            }
+        if let RepairStep::GiveUp(group) = asked {
+            return Err(self.give_up(group));
         }
-        match asked {
-            RepairStep::ReplaceLog => {
-                let kept = dirs.damaged.display();
-                info!(shard, %kept, "all nodes have answered: the leaders fill the new log, and the damaged one is kept");
-            }
-            RepairStep::DiscardDamaged => info!(shard, "the repair is complete"),
-            RepairStep::FreeSpace => return Ok(()),
-            RepairStep::GiveUp(group) => {
-                let kept = if dirs.log.exists() { "The log is unchanged" } else { "The damaged log was removed" };
-                return Err(self.failed(&io::Error::other(format!(
-                    "no other node has all of group {group}. {kept}: restore a backup, or see `ringraft recover`"
-                ))));
-            }
+
+        let is_done = self.try_step(asked, machine.disk()).map_err(|error| self.failed(&error))?;
+        if !is_done || asked == RepairStep::FreeSpace {
+            return Ok(());
+        }
+
+        if asked == RepairStep::ReplaceLog {
+            let kept = self.dirs.damaged.display();
+            info!(shard = self.shard, %kept, "all nodes have answered: the leaders fill the new log, and the damaged one is kept");
+        } else {
+            info!(shard = self.shard, "the repair is complete");
         }
         machine.advance_repair();
         Ok(())
     }
 
-    /// Starts a thread that removes a damaged log, and returns `false`. If an earlier removal has failed, returns
-    /// `true` instead, so that the repair goes on without it.
-    fn start_removal(&self, path: PathBuf, asked: RepairStep) -> io::Result<bool> {
-        let shard = self.shard;
-        let remove = move || {
-            disk::free_slowly(&path).ok(); // another shard may remove the same old logs
-            disk::remove(&path)?;
-            if asked == RepairStep::FreeSpace {
-                info!(shard, "the damaged log was removed, because the repair needs its space");
-            }
-            Ok(())
+    /// Starts a worker, or takes the outcome of the one that has ended. Returns whether the step is done.
+    fn try_step(&self, asked: RepairStep, open_log: &mut GlommioDisk) -> io::Result<bool> {
+        let Some(worker) = self.worker.take() else {
+            let (shard, layout, may_remove) = (self.shard, self.layout.clone(), !self.is_stuck.get());
+            let builder = thread::Builder::new().name(String::from("repair"));
+            let thread = builder.spawn(move || work(asked, shard, &layout, may_remove))?;
+            self.worker.replace(Some(Worker { asked, thread }));
+            return Ok(false);
         };
-        if !self.is_stuck.get() {
-            self.removal.replace(Some(thread::Builder::new().name(String::from("discard")).spawn(remove)?));
+
+        match worker.thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))? {
+            Outcome::NotRemoved(error) => {
+                let dir = self.dirs.damaged.display();
+                warn!(shard = self.shard, %error, folder = %dir, "cannot remove the damaged log: remove it yourself");
+                self.is_stuck.set(true);
+                Ok(false)
+            }
+            // The shard has asked for something else meanwhile.
+            _ if worker.asked != asked => Ok(false),
+            Outcome::NeedsDisk => self.replace_log(open_log),
+            Outcome::Done => Ok(true),
         }
-        Ok(self.is_stuck.get())
     }
 
-    fn is_removing(&self) -> bool {
-        let mut removal = self.removal.borrow_mut();
-        if let Some(Ok(Err(error))) = removal.take_if(|thread| thread.is_finished()).map(JoinHandle::join) {
-            let dir = self.dirs.damaged.display();
-            warn!(shard = self.shard, %error, folder = %dir, "cannot remove the damaged log: remove it yourself");
-            self.is_stuck.set(true);
+    /// Puts the new log in the place of the damaged one. Returns `false` while an operation on it is in flight.
+    fn replace_log(&self, open_log: &mut GlommioDisk) -> io::Result<bool> {
+        for step in next_steps(Task::ReplaceLog(self.shard), &self.layout, &OnDisk) {
+            if let Some(to) = new_path_of_open_log(&step, &self.dirs) {
+                if !open_log.rename(to)? {
+                    return Ok(false);
+                }
+            } else {
+                disk::perform(&step)?;
+            }
         }
-        removal.is_some()
+        Ok(true)
+    }
+
+    /// Removes what the repair has made, and returns the error with which the node stops.
+    fn give_up(&self, group: u32) -> HostError {
+        if let Err(error) = self.carry_out(Task::AbandonRepair) {
+            return error;
+        }
+
+        let kept = if self.dirs.log.exists() { "The log is unchanged" } else { "The damaged log was removed" };
+        self.failed(&io::Error::other(format!(
+            "no other node has all of group {group}. {kept}: restore a backup, or see `ringraft recover`"
+        )))
+    }
+}
+
+/// Where a step moves the log that the shard has open. A repair renames only that log and the damaged one.
+fn new_path_of_open_log<'a>(step: &'a Step, dirs: &ShardDirectories) -> Option<&'a Path> {
+    match step {
+        Step::Rename(from, to) if *from != dirs.log => Some(to),
+        _ => None,
+    }
+}
+
+/// What a worker does. Unless it `may_remove`, the repair goes on without removing the damaged log.
+fn work(asked: RepairStep, shard: u16, layout: &Layout, may_remove: bool) -> io::Result<Outcome> {
+    let dirs = layout.shard(shard, &OnDisk);
+    for step in next_steps(asked.task(shard), layout, &OnDisk) {
+        if new_path_of_open_log(&step, &dirs).is_some() {
+            return Ok(Outcome::NeedsDisk);
+        }
+
+        match step {
+            Step::Remove(_) if !may_remove => {}
+            Step::Remove(path) => {
+                disk::free_slowly(&path).ok(); // another shard may remove the same old logs
+                if let Err(error) = disk::remove(&path) {
+                    return Ok(Outcome::NotRemoved(error));
+                }
+                if asked == RepairStep::FreeSpace {
+                    info!(shard, "the damaged log was removed, because the repair needs its space");
+                }
+            }
+            step => disk::perform(&step)?,
+        }
+    }
+    Ok(Outcome::Done)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use super::*;
+
+    #[test]
+    fn a_worker_does_every_step_but_the_rename_of_the_open_log() {
+        let dir = tempfile::tempdir().unwrap();
+        let layout = Layout { data: dir.path().to_owned(), wal: dir.path().join("wal") };
+        let dirs = layout.shard(0, &OnDisk);
+        fs::create_dir_all(&dirs.log).unwrap();
+        fs::create_dir_all(&dirs.new).unwrap();
+        let run = |asked, may_remove| work(asked, 0, &layout, may_remove).unwrap();
+
+        assert!(matches!(run(RepairStep::ReplaceLog, true), Outcome::NeedsDisk));
+        assert!(dirs.log.exists() && dirs.new.exists());
+
+        assert!(matches!(run(RepairStep::FreeSpace, true), Outcome::Done));
+        assert!(!dirs.log.exists() && dirs.damaged.exists());
+
+        for may_remove in [false, true] {
+            assert!(matches!(run(RepairStep::DiscardDamaged, may_remove), Outcome::Done));
+            assert_eq!(dirs.damaged.exists(), !may_remove);
+        }
     }
 }

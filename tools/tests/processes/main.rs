@@ -56,6 +56,7 @@ mod scripts;
 mod second_day;
 mod secured;
 mod service;
+mod shard_thread;
 mod silent_connections;
 mod space;
 mod stale_leader;

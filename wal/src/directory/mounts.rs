@@ -17,6 +17,35 @@ pub struct Mount {
     pub device: String,
     /// It is an overlay that is configured to skip flushes.
     is_volatile: bool,
+    /// It has the option `lazytime`, which keeps the new time of a file in memory.
+    is_lazy: bool,
+}
+
+impl Mount {
+    /// Whether a write that changes the time of its file must put that time into a journal; `None` if that is unknown.
+    /// `read` returns the text of a file in `/sys`.
+    #[must_use]
+    pub fn journals_times(&self, read: impl Fn(&str) -> Option<String>) -> Option<bool> {
+        match self.kind.as_str() {
+            "ext4" | "xfs" if self.is_lazy => Some(false),
+            "xfs" => Some(true),
+            "ext4" => {
+                let device = read(&format!("/sys/dev/block/{}/uevent", self.device))?;
+                let name = device.lines().find_map(|line| line.strip_prefix("DEVNAME="))?;
+                let journal_task = read(&format!("/sys/fs/ext4/{name}/journal_task"))?;
+                Some(journal_task.trim() != "<none>")
+            }
+            _ => None,
+        }
+    }
+
+    /// Whether the thread that submits a direct overwrite to io_uring may sleep in it.
+    ///
+    /// io_uring first tries a write on that thread, and asks the file system not to wait. XFS then declines a write that
+    /// needs its journal, and a kernel worker repeats it. ext4 goes ahead, and waits for a commit that the disk holds up.
+    fn write_may_sleep(&self, read: impl Fn(&str) -> Option<String>) -> bool {
+        self.kind != "xfs" && self.journals_times(read) != Some(false)
+    }
 }
 
 /// The innermost mount that holds `dir`, by the text of `/proc/self/mountinfo`.
@@ -32,9 +61,12 @@ fn mount(line: &str) -> Option<Mount> {
     let mut fields = before.split(' ').skip(2);
     let device = fields.next()?.to_owned();
     let at = fields.nth(1)?.replace("\\040", " ");
-    let mut options = after.rsplit(' ').next()?.split(',');
-    let is_volatile = options.any(|option| ["volatile", "fsync=volatile"].contains(&option));
-    Some(Mount { kind: after.split(' ').next()?.to_owned(), at, device, is_volatile })
+
+    let options: Vec<&str> = after.rsplit(' ').next()?.split(',').collect();
+    let is_volatile = options.contains(&"volatile") || options.contains(&"fsync=volatile");
+    let is_lazy = options.contains(&"lazytime");
+
+    Some(Mount { kind: after.split(' ').next()?.to_owned(), at, device, is_volatile, is_lazy })
 }
 
 fn own_mount(directory: &Path) -> Option<Mount> {
@@ -46,6 +78,11 @@ fn own_mount(directory: &Path) -> Option<Mount> {
 #[must_use]
 pub fn file_system_of(directory: &Path) -> String {
     own_mount(directory).map_or_else(|| String::from("unknown"), |mount| mount.kind)
+}
+
+/// Whether a direct overwrite in a directory may put the thread to sleep that submits it. In doubt, it may.
+pub(crate) fn write_may_sleep(directory: &Path) -> bool {
+    own_mount(directory).is_none_or(|mount| mount.write_may_sleep(|path| fs::read_to_string(path).ok()))
 }
 
 /// Describes the file system of an existing directory if it accepts a log but ignores flushes; otherwise `None`.
@@ -76,6 +113,26 @@ mod tests {
             for (end, _) in line.char_indices() {
                 assert_eq!(mount(&line[..end]).is_some(), line[..end].contains(" - "));
             }
+        }
+    }
+
+    #[test]
+    fn a_write_may_sleep_unless_the_mount_is_known_to_be_safe() {
+        for (described, journal_task, may_sleep) in [
+            ("ext4 /dev/mapper/data rw", Some("412\n"), true),
+            ("ext4 /dev/mapper/data rw", None, true),
+            ("ext4 /dev/mapper/data rw", Some("<none>\n"), false),
+            ("ext4 /dev/mapper/data rw,lazytime,discard", Some("412\n"), false),
+            ("xfs /dev/mapper/data rw", None, false),
+            ("overlay overlay rw,lazytime", None, true),
+        ] {
+            let read = |path: &str| match path {
+                "/sys/dev/block/253:1/uevent" => Some(String::from("MAJOR=253\nMINOR=1\nDEVNAME=dm-1\n")),
+                "/sys/fs/ext4/dm-1/journal_task" => journal_task.map(String::from),
+                _ => None,
+            };
+            let found = mount(&format!("1 0 253:1 / / rw - {described}")).unwrap();
+            assert_eq!(found.write_may_sleep(read), may_sleep, "{described} with {journal_task:?}");
         }
     }
 

@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
-use std::time::Duration;
+use std::time::{Duration, UNIX_EPOCH};
 
 use ringraft_wal::glommio::{Buffer, DiskCompletions, FlushMethod, GlommioDisk, OpenError, open};
 use ringraft_wal::{
@@ -252,6 +252,24 @@ fn the_space_of_a_large_file_that_goes_is_taken_by_the_next_one() {
         host.disk.close().await;
         let _host = Host::open(&directory).await.unwrap();
         assert_eq!(files(), [format!("{NAME}.part"), next.to_string()], "also after a restart");
+    });
+}
+
+#[test]
+#[ignore = "needs io_uring"]
+fn a_read_through_io_uring_leaves_the_time_of_access_alone() {
+    let dir = temp_dir();
+    run(async {
+        let mut host = Host::open(dir.path()).await.unwrap();
+        host.piece(0, &content(1)).await.unwrap();
+        host.finish().await.unwrap();
+
+        // Even `relatime` renews a time that is this old.
+        let file = fs::File::open(dir.path().join(NAME.to_string())).unwrap();
+        file.set_times(fs::FileTimes::new().set_accessed(UNIX_EPOCH)).unwrap();
+        host.read(0, BLOCK).await.unwrap();
+
+        assert_eq!(file.metadata().unwrap().accessed().unwrap(), UNIX_EPOCH);
     });
 }
 

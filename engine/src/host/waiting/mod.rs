@@ -1,12 +1,12 @@
-//! Everything that a shard waits for: sockets, the log's writes and time, in one io_uring that it sleeps in.
+//! Everything that a shard waits for: sockets, writes and time, in one io_uring that it sleeps in.
 //!
 //! ```text
 //!   one task of glommio:  ┌─> run the shard's tasks until none can go on, or 1 ms             mod.rs
 //!                         │   submit what they began, and sleep until the next deadline       ring.rs, one system call
 //!                         └── wake the tasks whose operation has ended or whose time has come  timers.rs
 //! ```
-//! glommio keeps the files: it opens, reads and removes them, and writes snapshots and zeros. While such work is under way
-//! ([`in_glommio`]), glommio does the sleeping, and watches this ring too.
+//! glommio keeps the files: it opens and reads them, and its helper thread renames and removes them. While such work is
+//! under way ([`in_glommio`]), glommio does the sleeping, and watches this ring too.
 //!
 //! Without io_uring the same loop runs on a plain thread, and sleeps in `epoll.rs`.
 //!
@@ -212,8 +212,14 @@ impl DiskHost for ThisThread {
         Box::pin(epoll::on_thread(lane, call))
     }
 
-    fn write(&self, file: Rc<DmaFile>, bytes: Rc<DmaBuffer>, offset: u64) -> BoxedLocal<io::Result<usize>> {
-        Box::pin(ring::write(file, bytes, offset))
+    fn write(
+        &self,
+        file: Rc<DmaFile>,
+        bytes: Rc<DmaBuffer>,
+        offset: u64,
+        may_sleep: bool,
+    ) -> BoxedLocal<io::Result<usize>> {
+        Box::pin(ring::write(file, bytes, offset, may_sleep))
     }
 
     fn flush(&self, file: Rc<DmaFile>) -> BoxedLocal<io::Result<usize>> {

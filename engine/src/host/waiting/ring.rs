@@ -1,4 +1,4 @@
-//! The io_uring of a shard: polls of sockets, and writes and flushes of the log.
+//! The io_uring of a shard: polls of sockets, and writes and flushes of files.
 //!
 //! Invariant: the ring owns the file and the buffer of an operation until the kernel has completed it, also if its task is
 //! gone. That makes the one `unsafe` block sound, which hands pointers to the kernel.
@@ -212,11 +212,12 @@ pub(super) async fn ready(descriptor: RawFd, direction: Direction) {
     complete(opcode::PollAdd::new(Fd(descriptor), events.cast_unsigned().into()).build(), ()).await.ok();
 }
 
-/// Writes to a file, and returns the number of bytes written.
-pub(super) async fn write(file: Rc<DmaFile>, bytes: Rc<DmaBuffer>, offset: u64) -> io::Result<usize> {
+/// Writes to a file, and returns the number of bytes written. If the write `may_sleep`, a kernel worker makes it.
+pub(super) async fn write(file: Rc<DmaFile>, bytes: Rc<DmaBuffer>, offset: u64, may_sleep: bool) -> io::Result<usize> {
     let length = u32::try_from(bytes.len()).unwrap_or(u32::MAX);
     let entry = opcode::Write::new(Fd(file.as_raw_fd()), bytes.as_ptr(), length).offset(offset).build();
-    complete(entry, (file, bytes)).await
+    let flags = if may_sleep { squeue::Flags::ASYNC } else { squeue::Flags::empty() };
+    complete(entry.flags(flags), (file, bytes)).await
 }
 
 /// `fdatasync`.

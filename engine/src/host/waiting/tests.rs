@@ -171,16 +171,16 @@ fn an_io_uring_write_keeps_its_buffer_until_it_has_ended_and_reports_its_error()
         let mut bytes = glommio::allocate_dma_buffer_global(4_096);
         bytes.as_bytes_mut().fill(7);
         let bytes = Rc::new(bytes);
-        assert!(poll_once(ThisThread.write(Rc::clone(&file), Rc::clone(&bytes), 0)).await.is_none());
+        assert!(poll_once(ThisThread.write(Rc::clone(&file), Rc::clone(&bytes), 0, false)).await.is_none());
         assert_eq!(Rc::strong_count(&bytes), 2, "its task is gone, but the kernel may read it");
         while Rc::strong_count(&bytes) > 1 {
             sleep(SHORT).await;
         }
-        assert_eq!(ThisThread.write(Rc::clone(&file), Rc::clone(&bytes), 0).await.unwrap(), 4_096);
+        assert_eq!(ThisThread.write(Rc::clone(&file), Rc::clone(&bytes), 0, true).await.unwrap(), 4_096);
         ThisThread.flush(file).await.unwrap();
         assert_eq!(std::fs::read(&path).unwrap(), [7; 4_096]);
         let read_only = Rc::new(in_glommio(DmaFile::open(&path)).await.unwrap());
-        assert_eq!(ThisThread.write(read_only, bytes, 0).await.unwrap_err().raw_os_error(), Some(libc::EBADF));
+        assert_eq!(ThisThread.write(read_only, bytes, 0, false).await.unwrap_err().raw_os_error(), Some(libc::EBADF));
     });
 }
 
@@ -233,7 +233,7 @@ async fn mixed_work(step: mpsc::Sender<()>) {
         let file = Rc::new(in_glommio(DmaFile::create(dir.path().join("log"))).await.unwrap());
         let bytes = Rc::new(glommio::allocate_dma_buffer_global(4_096));
         for round in 0..300 {
-            ThisThread.write(Rc::clone(&file), Rc::clone(&bytes), 0).await.unwrap();
+            ThisThread.write(Rc::clone(&file), Rc::clone(&bytes), 0, round % 2 == 0).await.unwrap();
             ThisThread.flush(Rc::clone(&file)).await.unwrap();
             in_glommio(file.rename(dir.path().join(round.to_string()))).await.unwrap(); // on another thread
             sleep(SHORT).await;

@@ -1,5 +1,9 @@
 //! The files of the production disk, through io_uring or through threads. No other part knows the difference.
 //!
+//! A disk that pauses for 100 ms also holds up the commit of its file system's journal. A rename waits for that commit,
+//! and so can a read or write that changes the time of its file. On the shard's thread, that would stop all its groups.
+//! So calls by name go to a helper thread, writes that may sleep go to a kernel worker, and reads change no time.
+//!
 //! Invariants: a file that this process did not make is written to only when its lock is held. A read or write is whole,
 //! or an error. A flush is never tried again: after its failure, the kernel may have dropped the bytes.
 //! This module knows nothing of logs or snapshots.
@@ -20,6 +24,7 @@ use super::host::{DiskHost, Lane};
 use super::plain::{PlainFile, on_thread};
 use crate::directory::checks::{OpenError, check_direct_io, is_polled, lacks_direct_io};
 use crate::directory::lock::try_lock;
+use crate::directory::mounts::write_may_sleep;
 use crate::directory::opening::{OnProgress, OpenProgress};
 
 /// Aligned memory for direct I/O.
@@ -66,15 +71,16 @@ pub(crate) fn padded(start: &[u8], length: usize) -> Rc<DmaBuffer> {
 pub(crate) struct Backend {
     /// `None` on a bare executor of glommio.
     pub(crate) host: Option<&'static dyn DiskHost>,
-    /// Whether the disk has poll queues. The log is then written through glommio, because only glommio has a ring that
-    /// polls.
+    /// Whether the disk has poll queues. Only glommio has a ring that polls.
     is_polled: bool,
+    /// Whether even an overwrite of a segment may sleep on this mount.
+    log_may_sleep: bool,
 }
 
 impl Backend {
     /// Checks that a log with such blocks can be written in the directory.
     pub(crate) fn new(host: Option<&'static dyn DiskHost>, dir: &Path, block_bytes: usize) -> Result<Self, OpenError> {
-        let backend = Self { host, is_polled: is_polled(dir) };
+        let backend = Self { host, is_polled: is_polled(dir), log_may_sleep: write_may_sleep(dir) };
         if backend.threads().is_none() || !lacks_direct_io(dir) {
             check_direct_io(dir, block_bytes)?;
         }
@@ -85,9 +91,15 @@ impl Backend {
         self.host.filter(|host| !host.has_io_uring())
     }
 
+    /// Whether the writes of this lane go to a kernel worker. That costs a wake-up, which only the log has to avoid.
+    fn may_sleep(self, lane: Lane) -> bool {
+        lane == Lane::Background || self.log_may_sleep
+    }
+
     /// The host, if it performs the writes and flushes of this lane itself; `None` if glommio does.
     pub(crate) fn host_of(self, lane: Lane) -> Option<&'static dyn DiskHost> {
-        self.host.filter(|_| lane == Lane::Log && !self.is_polled)
+        // glommio tries each write on this thread, so it only gets those that are safe and gain by its polling.
+        self.host.filter(|_| self.may_sleep(lane) || !self.is_polled)
     }
 
     pub(crate) async fn sleep(self, time: Duration) {
@@ -144,6 +156,18 @@ impl Backend {
         if let Some(host) = self.threads() {
             return Ok(DiskFile { handle: Handle::Plain(PlainFile::open(host, path, flags).await?), backend: self });
         }
+
+        // A read would put its time of access into the journal. Only the owner of a file may turn that off.
+        if !flags.contains(OFlags::WRONLY) {
+            match self.open_in_glommio(path, flags | OFlags::NOATIME).await {
+                Err(error) if error.raw_os_error() == Some(libc::EPERM) => {}
+                opened => return opened,
+            }
+        }
+        self.open_in_glommio(path, flags).await
+    }
+
+    async fn open_in_glommio(self, path: &Path, flags: OFlags) -> io::Result<DiskFile> {
         let mut options = OpenOptions::new();
         options.read(!flags.contains(OFlags::WRONLY)).write(flags.intersects(OFlags::WRONLY | OFlags::RDWR));
         let opened = options.custom_flags(flags.bits().cast_signed()).dma_open(path).await;
@@ -237,7 +261,9 @@ impl DiskFile {
 
     async fn write_once(&self, lane: Lane, bytes: Rc<DmaBuffer>, offset: u64) -> io::Result<usize> {
         match (&self.handle, self.backend.host_of(lane)) {
-            (Handle::Glommio(file), Some(host)) => host.write(Rc::clone(file), bytes, offset).await,
+            (Handle::Glommio(file), Some(host)) => {
+                host.write(Rc::clone(file), bytes, offset, self.backend.may_sleep(lane)).await
+            }
             (Handle::Glommio(file), None) => file.write_rc_at(bytes, offset).await.map_err(from_glommio),
             (Handle::Plain(file), _) => file.write(lane, bytes.as_bytes(), offset).await,
         }

@@ -38,8 +38,9 @@ pub trait DiskHost {
     fn has_io_uring(&self) -> bool;
 
     /// Writes to `file`, and returns the number of bytes written. The write must use this very handle: if the process
-    /// dies, a write in flight then keeps the handle's lock held.
-    fn write(&self, file: Rc<DmaFile>, bytes: Rc<DmaBuffer>, offset: u64) -> Task<io::Result<usize>>;
+    /// dies, a write in flight then keeps the handle's lock held. A write that `may_sleep` must not be tried on the
+    /// calling thread.
+    fn write(&self, file: Rc<DmaFile>, bytes: Rc<DmaBuffer>, offset: u64, may_sleep: bool) -> Task<io::Result<usize>>;
 
     /// `fdatasync`.
     fn flush(&self, file: Rc<DmaFile>) -> Task<io::Result<usize>>;

@@ -88,7 +88,7 @@ impl DiskHost for PlainHost {
         false
     }
 
-    fn write(&self, _: Rc<DmaFile>, _: Rc<DmaBuffer>, _: u64) -> Task<io::Result<usize>> {
+    fn write(&self, _: Rc<DmaFile>, _: Rc<DmaBuffer>, _: u64, _: bool) -> Task<io::Result<usize>> {
         unreachable!("it has no ring")
     }
 

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use ringraft_wal::internal::mount_of;
+use ringraft_wal::internal::{Mount, mount_of};
 
 use super::devices::{Interrupt, interrupts, node_of};
 use super::setting::Setting;
@@ -18,6 +18,16 @@ pub(super) struct Disks {
     pub(super) found: Vec<Disk>,
     /// Directories on file systems without a visible disk, such as container and network file systems.
     pub(super) hidden: Vec<PathBuf>,
+    /// The mount that holds the log, if the machine shows how it treats the times of files.
+    pub(super) log_mount: Option<LogMount>,
+}
+
+/// The mount that holds the log.
+#[derive(Debug)]
+pub(super) struct LogMount {
+    pub(super) mount: Mount,
+    /// A write that changes the time of its file must put that time into a journal.
+    pub(super) journals_times: bool,
 }
 
 /// A disk.
@@ -39,7 +49,7 @@ pub(super) struct Disk {
 }
 
 impl Disks {
-    /// Finds the disks under these directories, which need not exist.
+    /// Finds the disks under these directories, which need not exist. The first is that of the log.
     pub(super) fn read(tree: &Tree, dirs: &[PathBuf]) -> Self {
         let mounts = tree.text("/proc/self/mountinfo").unwrap_or_default();
         let (mut devices, mut hidden) = (Vec::new(), Vec::<PathBuf>::new());
@@ -56,8 +66,19 @@ impl Disks {
                 }
             }
         }
+
         let has_host = has_host(tree);
-        Self { found: devices.iter().filter_map(|device| Disk::read(tree, device, has_host)).collect(), hidden }
+        let found = devices.iter().filter_map(|device| Disk::read(tree, device, has_host)).collect();
+        let log_mount = dirs.first().and_then(|dir| LogMount::read(tree, &mounts, dir));
+        Self { found, hidden, log_mount }
+    }
+}
+
+impl LogMount {
+    fn read(tree: &Tree, mounts: &str, dir: &Path) -> Option<Self> {
+        let mount = mount_of(mounts, &tree.resolved(dir))?;
+        let journals_times = mount.journals_times(|path| tree.text(path))?;
+        Some(Self { mount, journals_times })
     }
 }
 

@@ -152,6 +152,7 @@ pub(super) fn advise(machine: &Machine, node: &TunedNode) -> Vec<Advice> {
         interrupts::of_disks(machine, node),
         governor(machine),
         storage::scheduler(&machine.disks),
+        storage::file_times(&machine.disks),
         storage::write_cache(&machine.disks),
         storage::power_loss(&machine.disks),
         clock(machine),

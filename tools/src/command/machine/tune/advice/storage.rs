@@ -1,6 +1,6 @@
 //! Advice on the disks of the data directory and of the log.
 
-use super::super::disks::{Disk, Disks};
+use super::super::disks::{Disk, Disks, LogMount};
 use super::super::setting::TuningChange;
 use super::{Advice, Remedy};
 
@@ -37,6 +37,24 @@ pub(super) fn scheduler(disks: &Disks) -> Advice {
     let files: Vec<&str> = changes.iter().map(|change| change.path.as_str()).collect();
     let command = format!("echo {DIRECT} | tee {}", files.join(" "));
     Advice::costly(CHECK, now, Remedy::new(DIRECT, why, command).with(changes))
+}
+
+/// `lazytime` holds for all programs on a file system, and a crash can set their files' times back. So an operator decides.
+pub(super) fn file_times(disks: &Disks) -> Advice {
+    const CHECK: &str = "file times";
+    let Some(LogMount { mount, journals_times }) = &disks.log_mount else {
+        return Advice::not_measured(CHECK, "the machine does not show whether the log's file system has a journal");
+    };
+
+    let place = format!("{} at {}", mount.kind, mount.at);
+    if !journals_times {
+        return Advice::good(CHECK, format!("{place}: no write waits for a journal"));
+    }
+
+    let why =
+        "a write of the log puts the time of its file into the journal, so it takes a detour through a kernel thread";
+    let command = format!("mount -o remount,lazytime {}; add lazytime in /etc/fstab, and restart the node", mount.at);
+    Advice::costly(CHECK, format!("{place}, without lazytime"), Remedy::new("lazytime", why, command))
 }
 
 const WRITE_BACK: &str = "write back";

@@ -43,7 +43,10 @@ impl MadeUp {
             ("/sys/devices/system/clocksource/clocksource0/available_clocksource", "tsc hpet acpi_pm"),
             ("/sys/kernel/mm/transparent_hugepage/enabled", "[always] madvise never"),
             ("/proc/self/status", "Name:\tringraft\nCpus_allowed_list:\t0-15\n"),
-            ("/proc/self/mountinfo", "1 0 259:1 / / rw - ext4 /dev/x rw\n2 1 8:0 / /log rw - xfs /dev/sda rw\n"),
+            (
+                "/proc/self/mountinfo",
+                "1 0 259:1 / / rw - ext4 /dev/x rw\n2 1 8:0 / /log rw - xfs /dev/sda rw,lazytime\n",
+            ),
             ("/proc/interrupts", "     CPU0\n 50:  1 eth0-0\n 51:  1 eth0-1\n 60: 1 ahci\n 70: 1 nvme0q0\nNMI: 0\n"),
             ("/proc/swaps", "Filename\tType\tSize\n/dev/sdz2  partition 100\n"),
             ("/proc/sys/vm/swappiness", "60"),

@@ -172,6 +172,26 @@ fn each_kind_of_directory_leads_to_its_disks() {
 }
 
 #[test]
+fn lazytime_is_advised_where_the_log_has_a_journal() {
+    let machine = MadeUp::server();
+    let verdict = |dirs: &[&str]| now("file times", &machine, &node(dirs, &[])).0;
+    assert_eq!(verdict(&["/data"]), SettingVerdict::NotMeasured);
+
+    machine.file("/sys/dev/block/259:1/uevent", "MAJOR=259\nDEVNAME=nvme0n1p1\n");
+    machine.file("/sys/fs/ext4/nvme0n1p1/journal_task", "<none>\n");
+    assert_eq!(verdict(&["/data"]), SettingVerdict::Good);
+    machine.file("/sys/fs/ext4/nvme0n1p1/journal_task", "412\n");
+    assert_eq!(verdict(&["/data"]), SettingVerdict::Costly);
+    assert_eq!(verdict(&["/log/wal", "/data"]), SettingVerdict::Good, "only the log counts, and it has lazytime");
+
+    machine.file("/proc/self/mountinfo", "2 1 8:0 / /log rw - xfs /dev/sda rw\n");
+    let advice = machine.advise(&node(&["/log/wal"], &[]));
+    let remedy = remedy("file times", &advice);
+    assert!(remedy.command.starts_with("mount -o remount,lazytime /log;"), "{remedy:?}");
+    assert_eq!(remedy.takes, Requires::Operator);
+}
+
+#[test]
 fn caches_are_named_and_a_host_is_not_trusted() {
     let machine = MadeUp::server();
     let (ssd, sata) = (node(&["/data"], &[]), node(&["/log"], &[]));

@@ -17,7 +17,7 @@ import sys
 import tempfile
 from pathlib import Path
 
-from figures import comparison, failover, matrix, pages, size, tables
+from figures import comparison, failover, faults, matrix, pages, size, tables
 from figures.lab import CHECKOUT, WAL_BENCH, WAL_RIVAL, Failure, Lab
 from figures.quiet import disk_gate
 
@@ -53,11 +53,13 @@ def main() -> None:
     )
     parser.add_argument("--capacity", action="store_true", help="only the highest rate within 10 ms, in 3 minutes")
     parser.add_argument("--failover", action="store_true", help="only the time without a leader, in 3 minutes")
+    parser.add_argument("--large-failover", action="store_true", help="only a kill of a leader with 3 GiB, in a minute or two; needs 12 GiB")
+    parser.add_argument("--faults", action="store_true", help="only the p99 with a bad disk or link, in 5 minutes; needs root")
     parser.add_argument("--binary", type=Path, help="measure this binary in place of the release build")
     parser.add_argument("--size", action="store_true", help="only the figures for millions of keys, which are left out otherwise")
     parser.add_argument("--release", type=Path, help="with --size or --gateway: the binary of a release to compare with; the comparison is only printed")
     arguments = parser.parse_args()
-    parts = (arguments.comparison, arguments.gateway, arguments.capacity, arguments.failover, arguments.size)
+    parts = (arguments.comparison, arguments.gateway, arguments.capacity, arguments.failover, arguments.large_failover, arguments.faults, arguments.size)
     is_part = any(parts) or arguments.matrix is not None
     try:
         re.compile(arguments.matrix or "")
@@ -74,6 +76,8 @@ def main() -> None:
         measure = comparison.measure_alone if arguments.comparison else tables.measure
         measure = tables.measure_capacity if arguments.capacity else measure
         measure = failover.measure if arguments.failover else measure
+        measure = failover.measure_large if arguments.large_failover else measure
+        measure = faults.measure if arguments.faults else measure
         lab = Lab(binary, directory, arguments.check, () if arguments.check else when_quiet)
         if arguments.gateway:
             print("\n\n".join(tables.measure_gateway(lab, arguments.release).values()))
@@ -83,6 +87,8 @@ def main() -> None:
                 print(matrix.as_table(matrix.measure(lab, rivals.get("valkey"), arguments.matrix)))
             return
         blocks = size.measure(lab, arguments.release) if arguments.size else measure(lab)
+        if not blocks:  # a warning has said why
+            return
         texts = pages.filled(blocks, are_all=not is_part)
         if arguments.check or arguments.comparison:
             print("\n\n".join(blocks.values()))

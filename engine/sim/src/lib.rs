@@ -9,7 +9,7 @@
 //! |---|---|
 //! | process | killed or without power at any event, even during a write or a segment creation; paused; stopped |
 //! | disk | slow, stalled briefly or forever, failing, small, full; unfinished blocks partly survive a crash; damage, wipe |
-//! | network | streams that break and lose a suffix, late, blocked one or both ways, flipped bits; loose frames; far or lossy nodes |
+//! | network | streams that break and lose a suffix, late, blocked one or both ways, flipped bits; loose frames; far or lossy nodes; narrow network cards |
 //! | clock | ticks up to 10% too long or too short; none while paused; any wall clocks set wrongly and back, by up to a day |
 //! | memory | budgets that the clients exceed, smaller followers, other parts of the process that take it |
 //! | clients | reads, writes, compare-and-set, several at once, retries, overload, restarts |

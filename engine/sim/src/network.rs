@@ -129,7 +129,14 @@ struct NetworkPath {
 pub(crate) struct Uplink {
     pub(crate) one_way_us: u64,
     pub(crate) lost_per_million: u32,
+    /// What the node's network card sends, to peers and clients together; `None` if that is no limit.
+    pub(crate) bytes_per_second: Option<u64>,
+    /// When that card has sent all that it was given.
+    idle_at_us: u64,
 }
+
+/// The size of a packet that a narrow network card sends.
+const CARD_PACKET_BYTES: usize = 1_400;
 
 /// The size of a packet on a narrow link. It is small, so that one arrives in every heartbeat interval.
 const PACKET_BYTES: usize = 64;
@@ -244,6 +251,12 @@ impl Network {
         if bytes.is_empty() {
             return None;
         }
+        if let Some(Party::Shard { node, .. }) = self.links.get(&link).map(|link| link.party(from))
+            && self.uplinks.get(node).is_some_and(|uplink| uplink.bytes_per_second.is_some())
+        {
+            return self.send_through_card(node, link, from, &bytes, now_us);
+        }
+
         let is_of_nodes = self.links.get(&link).is_some_and(|link| matches!(link.dialer, Party::Shard { .. }));
         let Some(bytes_per_second) = self.bytes_per_second.filter(|_| is_of_nodes) else {
             return self.push(link, from.other(), Delivery::Bytes(bytes), now_us);
@@ -255,6 +268,19 @@ impl Network {
             let stream = self.links.get_mut(&link)?.stream(from.other());
             stream.last_us = stream.last_us.max(now_us) + packet.len() as u64 * 1_000_000 / bytes_per_second;
             due = due.or(self.push(link, from.other(), Delivery::Bytes(packet.to_vec()), now_us));
+        }
+        due
+    }
+
+    /// Sends through a narrow network card, in which the packets of all connections of `node` wait in one queue.
+    fn send_through_card(&mut self, node: usize, link: LinkId, from: Side, bytes: &[u8], now_us: u64) -> Option<Due> {
+        let mut due = None;
+        for packet in bytes.chunks(CARD_PACKET_BYTES) {
+            let card = &mut self.uplinks[node];
+            card.idle_at_us = card.idle_at_us.max(now_us) + packet.len() as u64 * 1_000_000 / card.bytes_per_second?;
+
+            let leaves_us = card.idle_at_us;
+            due = due.or(self.push(link, from.other(), Delivery::Bytes(packet.to_vec()), leaves_us));
         }
         due
     }

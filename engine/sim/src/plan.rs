@@ -25,6 +25,7 @@ mod growth;
 mod handicap;
 mod members;
 mod shortage;
+mod single_fault;
 mod tenants;
 
 pub(crate) use calendar::Calendar;
@@ -33,6 +34,7 @@ pub(crate) use growth::SHARDS_MAX;
 pub(crate) use handicap::{FarNode, Handicap, Handicapped};
 pub(crate) use members::MembershipChurn;
 pub(crate) use shortage::{Desertion, Resources, Sequel, Shortage};
+pub(crate) use single_fault::{SingleFault, Struck};
 pub(crate) use tenants::Tenancy;
 
 /// The address clients and peers know a shard by.
@@ -138,6 +140,8 @@ pub(crate) struct RunPlan {
     pub(crate) resources: Resources,
     pub(crate) handicapped: Option<Handicapped>,
     pub(crate) far: Option<FarNode>,
+    /// The only fault of the run, under which the latency of the clients is judged.
+    pub(crate) single_fault: Option<Struck>,
     /// How many requests per million are followed by a command.
     pub(crate) commands_per_million: u32,
     /// Clients send `FLUSHALL`, at most once to each group.
@@ -165,6 +169,11 @@ const MANY_GROUPS: u32 = 40;
 impl RunPlan {
     /// The plan of a seed.
     pub(crate) fn draw(seed: u64) -> Self {
+        single_fault::draw(seed).unwrap_or_else(|| Self::with_random_faults(seed))
+    }
+
+    /// The plan of a seed in which faults of many kinds meet.
+    fn with_random_faults(seed: u64) -> Self {
         let random = &mut Random::stream(seed, "plan");
         let shards = if random.chance(700_000) { 1 } else { 2 };
         let groups = random.between(u64::from(shards), 4) as u32;
@@ -285,6 +294,7 @@ impl RunPlan {
             calendar: Calendar::default(),
             handicapped: None,
             far: None,
+            single_fault: None,
             resources: Resources::default(),
             commands_per_million: 0,
             flushes: false,

@@ -85,6 +85,7 @@ pub(crate) fn run(plan: RunPlan, script: &[(u64, FaultAction)], mode: TraceMode,
 
 fn phases(world: &mut World, script: &[(u64, FaultAction)]) -> Checked {
     begin(world, script);
+    world.judge_single_fault()?;
     world.run_until(world.plan.faults_until_us)?;
     judge_deposed(world)?;
     world.events.after(0, Event::Probes);

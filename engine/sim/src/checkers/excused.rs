@@ -12,6 +12,8 @@
 //! - `wait`, the stop of a node that `ringraft wait` allows, is excused during a change of shards, and while a member's
 //!   disk is damaged or dead. Faults that `wait` has not seen because no write has met them, such as a full disk, end
 //!   before the stop.
+//! - `latency` judges only the runs with a single fault. Where that fault keeps a leader from running or sending, or the
+//!   nodes must first compare their disks, it is excused for the time that `plan/single_fault.rs` allows for that.
 //! - `users` is excused while only a majority is healed, if group 0 has no healthy majority. At other times it is
 //!   excused until group 0 has had a leader for 4 s without a network fault.
 //! - `locks` is excused, within the bounds in `locks.rs`, for an election during a fault of the network or of a disk, a

@@ -31,6 +31,7 @@
 //! | every node goes by the present users | `users` | every second |
 //! | no zone holds a majority, if there are three | `zones` | after the faults |
 //! | a healthy majority serves its clients, also after a stop that `wait` allows | `service` | after the faults |
+//! | under one fault that is no crash, clients see the latency of the healthy majority | `latency` | during that fault |
 //! | stale reads go on without a majority | `stale_reads` | every second |
 //! | a slow, distant, flapping or drained node does not lead | `leaders` | after the faults |
 //! | every replica catches up while the load goes on | `catch_up` | after the faults |
@@ -69,6 +70,7 @@ mod election_safety;
 pub(crate) mod excused;
 pub(crate) mod full_links;
 pub(crate) mod holders;
+pub(crate) mod latency;
 mod leader_completeness;
 pub(crate) mod leaders;
 mod leases;

@@ -16,7 +16,7 @@ use crate::checkers::Violation;
 use crate::checkers::excused::Excused;
 use crate::disk::{BlockDamage, ProcessEnding};
 use crate::nemesis::{Cut, FaultAction, FaultTarget, Hazard, OperatorTask, Trap, failover_in_a_pause};
-use crate::plan::{Handicap, RunPlan, Sequel, Tenancy};
+use crate::plan::{Handicap, RunPlan, Sequel, SingleFault, Struck, Tenancy};
 use crate::run::{self, RunOutcome};
 use crate::runner::caught;
 use crate::trace::TraceMode;
@@ -271,6 +271,10 @@ fn restarts_of_the_only_successor() -> Vec<(u64, FaultAction)> {
     script
 }
 
+fn with_struck_leader(seed: u64, fault: SingleFault) -> RunPlan {
+    RunPlan::with_single_fault(seed, Struck { fault, is_of_leader: true })
+}
+
 fn damaged_bytes() -> Vec<(u64, FaultAction)> {
     vec![at(2, FaultAction::CorruptBytes { per_million: 20_000, for_us: 8 * SECOND_US })]
 }
@@ -520,6 +524,21 @@ pub const SCENARIOS: &[Scenario] = &[
         with_scripts,
         crash_leaders_inside_writes,
         "Lua scripts and plain commands change the same keys, while leaders lose their power",
+    ),
+    drawn(
+        "leader-disk-pauses",
+        |seed| with_struck_leader(seed, SingleFault::DiskPauses { pause_us: 200 * MILLISECOND_US }),
+        "a leader's disk stands still for 200 ms in every second; clients may not notice",
+    ),
+    drawn(
+        "narrow-leader-link",
+        |seed| with_struck_leader(seed, SingleFault::NarrowLink),
+        "a leader's network card is too slow for the load; another node must take over",
+    ),
+    drawn(
+        "evenly-narrow",
+        |seed| with_struck_leader(seed, SingleFault::NarrowLinks),
+        "the network cards of all nodes are too slow for the load; none may hand its groups over",
     ),
     drawn("short-of-memory", short_of_memory, "clients write more than the budgets of the nodes hold"),
     drawn("shared-volume", shards_on_a_full_volume, "shards with unequal data fill their volume"),

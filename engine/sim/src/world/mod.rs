@@ -33,6 +33,7 @@ mod process;
 mod scripts;
 mod settle;
 mod shard_changes;
+mod single_fault;
 mod sockets;
 mod tenant;
 mod users;

@@ -265,7 +265,7 @@ impl<D: Disk> Wal<D> {
     /// Whether [`Wal::submit`] would hand a batch to the disk if there is one.
     #[must_use]
     pub fn can_submit(&self) -> bool {
-        self.poison.is_none() && self.in_flight() < self.config.flushes_in_flight_max
+        self.poison.is_none() && self.in_flight() < self.config.flushes_in_flight_max && !self.is_next_batch_held()
     }
 
     /// Whether a write failed.

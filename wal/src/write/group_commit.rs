@@ -139,6 +139,12 @@ impl<D: Disk> Wal<D> {
         self.submitted_sequence + 1 != first_unclosed
     }
 
+    /// Whether the oldest waiting batch begins a reused file that may not be written yet; see [`Self::try_submit_next`].
+    pub(crate) fn is_next_batch_held(&self) -> bool {
+        let next = self.batches.get(self.position_of(self.submitted_sequence + 1));
+        next.is_some_and(|batch| batch.closed.placement.submit_after > self.durable_sequence)
+    }
+
     /// Submits the oldest waiting batch and returns `true`, unless its segment may not be written yet.
     fn try_submit_next(&mut self, disk: &mut D) -> bool {
         let sequence = self.submitted_sequence + 1;

@@ -295,7 +295,9 @@ fn a_reused_file_waits_for_the_batch_that_released_it_but_not_for_the_seal() {
     log.entry(1, 1, last + 1, 5 * BLOCK);
     log.submit();
     assert_eq!(files(&log), [2, 2], "the mark and the seal");
+    assert!(!log.wal.can_submit());
     log.finish(0);
+    assert!(log.wal.can_submit());
     log.submit();
     assert_eq!(files(&log), [2, 0]);
     log.finish(1);

@@ -21,7 +21,7 @@ use crate::{
     prng::Prng,
     progress::{HeartbeatAck, Progress},
     ready::{AppendOutcome, Loss, ProgressState, ProposeError, ReadReady, Ready, Role},
-    role::{Follower, RoleState, Succession},
+    role::{Follower, Reluctance, RoleState, Succession},
 };
 use alloc::vec::Vec;
 use core::mem;
@@ -56,6 +56,8 @@ pub struct RaftCore {
     pub(crate) election_timeout: u32,
     /// `None` if every election timeout is random.
     pub(crate) succession: Option<Succession>,
+    /// The nodes that campaign after the others.
+    pub(crate) reluctant: Vec<(NodeId, Reluctance)>,
     pub(crate) outbox: Outbox,
     pub(crate) refused_conflicts: u64,
     /// This node votes only for candidates whose log reaches this entry.
@@ -142,6 +144,7 @@ impl RaftCore {
             asked_for_vote: false,
             election_timeout: 0,
             succession: None,
+            reluctant: Vec::new(),
             outbox: Outbox {
                 reported_hard_state: recovered,
                 reported_commit_index,

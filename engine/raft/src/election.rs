@@ -14,7 +14,8 @@
 //! of a later term (thesis 4.2.3, 9.6). Leases rely on this. Only a transfer by the leader overrides it, or
 //! the end of a leader that was promised no lease (`succession.rs`).
 //!
-//! Deliberately absent: priorities. Leadership transfer is in `transfer.rs`.
+//! Deliberately absent: priorities in votes. `succession.rs` only lets some nodes ask later, and leadership transfer is
+//! in `transfer.rs`.
 
 use crate::{
     core::{NOOP_LENGTH, RaftCore},
@@ -55,7 +56,16 @@ impl RaftCore {
 
     pub(crate) fn reset_election_timer(&mut self) {
         self.election_elapsed = 0;
-        self.election_timeout = self.prng.range(self.config.election_ticks_min, self.config.election_ticks_max);
+        self.draw_election_timeout();
+    }
+
+    pub(crate) fn draw_election_timeout(&mut self) {
+        // A follower that should not lead draws from the end of the range. Once it has campaigned, the better voters have
+        // had their chance, and it needs the whole range so that it does not split the votes again and again.
+        let (shortest, longest) = (self.config.election_ticks_min, self.config.election_ticks_max);
+        let gives_way = matches!(self.role, RoleState::Follower(_)) && self.has_better_voter();
+        let from = if gives_way { shortest.max(longest.saturating_sub(2)) } else { shortest };
+        self.election_timeout = self.prng.range(from, longest);
     }
 
     /// Starts the pre-vote round (thesis 9.6), unless the disk is behind: a node cannot win a term that it cannot
@@ -188,6 +198,8 @@ impl RaftCore {
         if let RoleState::PreCandidate(tally) = &mut self.role
             && term == asked
         {
+            // A voter that has refused while its leader seemed alive may grant the same request later (`succession.rs`).
+            tally.retain(|(voter, _)| !granted || *voter != from);
             record_vote(tally, from, granted);
             self.count_votes();
         }

@@ -199,6 +199,8 @@ mod snapshot;
 mod succession;
 mod transfer;
 
+#[doc(hidden)]
+pub use crate::role::Reluctance;
 pub use crate::{
     config::{Config, ConfigError, ValidConfig},
     core::{NOOP_LENGTH, RaftCore},

@@ -13,18 +13,33 @@
 //! A host with a timer can save work ([`RaftCore::set_read_timeout`]). The first round of each tick goes to all members, and
 //! the others go only to the quorum that answered first, one at a time. Both limits end for a round that is late.
 //!
+//! Under a stream of writes, a round needs no heartbeats at all: the acknowledgements of the next entry, its *carrier*,
+//! confirm it ([`RaftCore::confirm_reads_by_next_entry`]).
+//!
 //! Deliberately absent: leases (`lease.rs`), and the reads themselves.
 
 use crate::{
     core::RaftCore,
     ids::{Index, NodeId},
     ready::{ReadContext, ReadError, ReadReady},
-    role::{ReadRound, RoleState},
+    role::{ReadRound, ReadRounds, RoleState},
     rules,
 };
 
 /// Maximum number of rounds in flight.
 pub(crate) const READ_ROUNDS_MAX: usize = 4;
+
+impl ReadRounds {
+    /// Closes the open round. Its reads may be served once it is confirmed and `index` is applied.
+    fn close(&mut self, index: Index, carrier: Option<Index>) {
+        self.open = false;
+        self.is_needed = false;
+        self.is_held = false;
+
+        self.closed_sequence = rules::next_read_round(self.closed_sequence);
+        self.waiting.push_back(ReadRound { sequence: self.closed_sequence, index, carrier });
+    }
+}
 
 impl RaftCore {
     /// Starts a linearizable read. It may be served once `Ready::reads` has its context and the host has applied the
@@ -67,6 +82,33 @@ impl RaftCore {
         }
     }
 
+    /// Closes the open round without sending heartbeats, because the host is about to propose an entry. If a quorum has
+    /// not acknowledged one after twice the [read timeout](Self::set_read_timeout), all members get a heartbeat.
+    #[doc(hidden)]
+    pub fn confirm_reads_by_next_entry(&mut self) {
+        let index = self.read_floor();
+        let last_index = self.log.last().index;
+        let RoleState::Leader(leader) = &mut self.role else { return };
+        let reads = &mut leader.reads;
+
+        // The core's own rounds and the reads of followers wait for the heartbeats themselves.
+        let needs_heartbeats = reads.is_needed || leader.peers.iter().any(|peer| peer.is_reading);
+        let has_timer = self.read_timeout_us > 0 && self.observed_us > 0;
+        let may_close = reads.open && index <= last_index && reads.waiting.len() < READ_ROUNDS_MAX;
+        if needs_heartbeats || !has_timer || !may_close {
+            return;
+        }
+
+        // An acknowledgement takes a flush longer than the answer to a heartbeat.
+        reads.deadline_us = Some(self.observed_us + 2 * self.read_timeout_us);
+
+        // Only an entry that does not exist yet proves anything. A peer may have acknowledged any other one before the
+        // reads arrived, and have voted for another leader since.
+        reads.close(index, Some(last_index + 1));
+
+        self.confirm_reads(); // a group of one voter has its quorum already
+    }
+
     /// When the round in flight is late, unless it is already.
     #[doc(hidden)]
     #[must_use]
@@ -100,7 +142,7 @@ impl RaftCore {
         let (index, now_us) = (self.read_floor(), self.observed_us);
         let RoleState::Leader(leader) = &mut self.role else { return };
         if leader.reads.deadline_us.take_if(|deadline_us| *deadline_us <= now_us).is_some() {
-            leader.heartbeat_due |= leader.reads.raced_at.take().is_some();
+            leader.heartbeat_due |= leader.reads.raced_at.take().is_some() || leader.reads.is_newest_carried();
         }
         if !leader.reads.open || leader.reads.deadline_us.is_some() {
             return;
@@ -129,12 +171,7 @@ impl RaftCore {
                 peer.awaited_commit = Some(index);
             }
         }
-        leader.reads.open = false;
-        leader.reads.is_needed = false;
-        leader.reads.is_held = false;
-        leader.reads.closed_sequence = rules::next_read_round(leader.reads.closed_sequence);
-        let round = ReadRound { sequence: leader.reads.closed_sequence, index };
-        leader.reads.waiting.push_back(round);
+        leader.reads.close(index, None);
         self.confirm_reads(); // a group of one voter has its quorum already
     }
 
@@ -147,10 +184,14 @@ impl RaftCore {
         }
         let confirmed = rules::confirmed_read_round(leader, id, self.memberships.current());
         let reads = &mut leader.reads;
-        if confirmed >= reads.closed_sequence && reads.deadline_us.take().is_some() && reads.raced_at.is_none() {
+
+        // The first answers to heartbeats in a tick show which peers are the fastest. Entries show nothing of that.
+        let has_ended_in_time = confirmed >= reads.closed_sequence && reads.deadline_us.take().is_some();
+        if has_ended_in_time && reads.raced_at.is_none() && !reads.is_newest_carried() {
             reads.raced_at = Some(self.now);
             leader.peers.iter_mut().for_each(|peer| peer.is_fast = peer.read_sequence >= confirmed);
         }
+
         let is_over = |round: &mut ReadRound| round.sequence <= confirmed && round.index <= self.commit_index;
         while let Some(round) = reads.waiting.pop_front_if(is_over) {
             let context = ReadContext { term, sequence: round.sequence };

@@ -170,6 +170,9 @@ impl RaftCore {
             // Commit first, because a transfer of leadership waits until every entry is committed.
             self.advance_commit();
             self.hand_over();
+
+            // The entry may carry reads, which need not wait for this leader's own flush.
+            self.confirm_reads();
         }
     }
 

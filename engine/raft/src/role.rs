@@ -6,7 +6,7 @@
 
 use crate::{
     config::Config,
-    ids::{Index, NodeId, Term},
+    ids::{EntryId, Index, NodeId, Term},
     log::LogTerms,
     pace::Pace,
     progress::Progress,
@@ -38,8 +38,29 @@ pub(crate) struct Succession {
     pub(crate) is_descending: bool,
     /// The latest term in which this replica has followed a leader; `None` once it has yielded to a rival.
     pub(crate) followed_term: Option<Term>,
-    /// The tick at which it last refused a pre-vote because its leader seemed alive.
-    pub(crate) refused_tick: Option<u64>,
+    /// The last pre-vote that it has refused because its leader seemed alive.
+    pub(crate) refused: Option<RefusedPreVote>,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct RefusedPreVote {
+    pub(crate) tick: u64,
+    pub(crate) candidate: NodeId,
+    /// The end of the candidate's log.
+    pub(crate) last: EntryId,
+}
+
+/// How much a node should avoid leading. A greater one campaigns later.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Reluctance {
+    /// Nothing speaks against the node.
+    None,
+    /// The node has had trouble lately. The nodes may disagree about that.
+    Slight,
+    /// The operator wants the node to lead only if no other can.
+    LastResort,
+    /// The node would serve its clients badly, or not at all.
+    Unfit,
 }
 
 /// Votes by voter.
@@ -106,6 +127,11 @@ pub(crate) struct ReadRounds {
 }
 
 impl ReadRounds {
+    /// Whether the newest round is in flight, and only the acknowledgements of an entry will confirm it.
+    pub(crate) fn is_newest_carried(&self) -> bool {
+        self.waiting.back().is_some_and(|round| round.carrier.is_some())
+    }
+
     /// Opens a round for the core itself.
     pub(crate) fn need(&mut self) {
         self.open = true;
@@ -118,6 +144,8 @@ impl ReadRounds {
 pub(crate) struct ReadRound {
     pub(crate) sequence: u64,
     pub(crate) index: Index,
+    /// `Some` if no heartbeats were sent for the round: the first entry that was made after it closed.
+    pub(crate) carrier: Option<Index>,
 }
 
 /// A transfer under way.

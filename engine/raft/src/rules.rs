@@ -11,7 +11,7 @@ use crate::{
     membership::{Membership, Memberships},
     message::{EntryMeta, Message, VoteRequest},
     progress::Progress,
-    role::{Leader, RoleState, record_vote},
+    role::{Leader, ReadRound, RoleState, record_vote},
 };
 
 // Elections
@@ -242,7 +242,13 @@ pub(crate) fn answered_read_round(named_round: u64, last_round: u64) -> Option<u
 #[inline]
 pub(crate) fn confirmed_read_round(leader: &Leader, own_id: NodeId, membership: &Membership) -> u64 {
     membership.quorum_value(|node| match leader.peers.iter().find(|peer| peer.id == node) {
-        Some(peer) => peer.read_sequence,
+        Some(peer) => {
+            // An entry that was made after a round closed proves as much as a heartbeat does: the peer that has
+            // acknowledged it was still in this term after the round's reads had arrived.
+            let is_acknowledged = |round: &&ReadRound| round.carrier.is_some_and(|index| index <= peer.match_index);
+            let carried = leader.reads.waiting.iter().rfind(is_acknowledged).map_or(0, |round| round.sequence);
+            peer.read_sequence.max(carried)
+        }
         None if node == own_id => leader.reads.closed_sequence,
         None => 0,
     })

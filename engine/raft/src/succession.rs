@@ -8,13 +8,14 @@
 //!   its process has ended    node 3 ─ step ─ node 1
 //! ```
 //! The order begins behind the lost leader. So two nodes that cannot lead for long do not pass a group back and forth.
+//! Nodes that should not lead, the *reluctant* ones, go after all others. They win only if no other does.
 //!
 //! Relations: the order only decides when a node asks for votes. Who gets them is decided in `election.rs`.
 
 use crate::{
     core::RaftCore,
     ids::{EntryId, NodeId},
-    role::{RoleState, Succession},
+    role::{RefusedPreVote, Reluctance, RoleState, Succession},
 };
 
 impl RaftCore {
@@ -25,6 +26,45 @@ impl RaftCore {
         self.succession = Some(Succession { is_descending, ..Succession::default() });
     }
 
+    /// Lets these nodes campaign after the others. It may name this node too. All replicas should get the same list.
+    #[doc(hidden)]
+    pub fn set_reluctant(&mut self, reluctant: &[(NodeId, Reluctance)]) {
+        let had_better_voter = self.has_better_voter();
+        self.reluctant = reluctant.to_vec();
+
+        // A timeout that is running was chosen by the old list. Without a leader it may be about to end, so it changes
+        // only if this node must give way.
+        let RoleState::Follower(follower) = &self.role else { return };
+        match follower.leader {
+            Some(leader) => self.line_up_behind(leader),
+            None if self.has_better_voter() && !had_better_voter => self.draw_election_timeout(),
+            None => {}
+        }
+    }
+
+    /// The list that [`Self::set_reluctant`] has set.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn reluctant(&self) -> &[(NodeId, Reluctance)] {
+        &self.reluctant
+    }
+
+    fn reluctance(&self, node: NodeId) -> Reluctance {
+        let listed = self.reluctant.iter().find(|(listed, _)| *listed == node);
+        listed.map_or(Reluctance::None, |(_, reluctance)| *reluctance)
+    }
+
+    /// Whether `one` should lead rather than `other`, for a reason that both know of. Slight reluctance does not count:
+    /// after a partition each node may find it only in itself, and all would give way to each other.
+    fn is_better(&self, one: NodeId, other: NodeId) -> bool {
+        self.reluctance(one).max(Reluctance::Slight) < self.reluctance(other)
+    }
+
+    /// Whether another voter should lead rather than this node.
+    pub(crate) fn has_better_voter(&self) -> bool {
+        self.membership().voters().iter().any(|voter| self.is_better(*voter, self.config.id))
+    }
+
     /// Reports that the process of this follower's leader seems to have ended. The follower grants votes from now on, and
     /// campaigns when it is its turn. The host must not call this while the leader may hold a lease by this node's promise.
     #[doc(hidden)]
@@ -32,9 +72,21 @@ impl RaftCore {
         let RoleState::Follower(follower) = &mut self.role else { return };
         let Some(leader) = follower.leader.take() else { return };
         let contact_tick = self.contact_tick.take();
-        // A node that has noticed it earlier has had its turn already.
-        let has_refused = self.succession.is_some_and(|succession| succession.refused_tick >= contact_tick);
-        let rank = if has_refused { 0 } else { self.rank_behind(leader) };
+        let mut rank = self.rank_behind(leader);
+
+        // Another node has noticed the loss earlier, and this one has refused it.
+        let refused = self.succession.and_then(|succession| succession.refused);
+        if let Some(RefusedPreVote { tick, candidate, last }) = refused
+            && Some(tick) >= contact_tick
+        {
+            if self.is_better(candidate, self.config.id) {
+                // That node should lead rather than this one, so it gets a second answer.
+                self.step_pre_vote(candidate, self.hard_state.current_term + 1, last);
+            } else {
+                rank = 0; // it has had its turn
+            }
+        }
+
         self.campaign_within(1 + rank * self.succession_step());
         self.check();
     }
@@ -54,15 +106,18 @@ impl RaftCore {
     pub(crate) fn note_rival(&mut self, candidate: NodeId, last: EntryId) {
         let term = self.hard_state.current_term;
         let has_live_leader = self.has_live_leader();
+        let own_id = self.config.id;
+        let goes_first =
+            self.is_better(candidate, own_id) || (candidate < own_id && !self.is_better(own_id, candidate));
         let Some(succession) = self.succession.as_mut().filter(|known| known.followed_term == Some(term)) else {
             return;
         };
         let is_asking = matches!(self.role, RoleState::PreCandidate(_));
         if has_live_leader {
-            succession.refused_tick = Some(self.now);
+            succession.refused = Some(RefusedPreVote { tick: self.now, candidate, last });
         } else if last < self.log.last() {
             self.campaign_within(1); // the candidate will not get this vote
-        } else if is_asking && (last > self.log.last() || candidate < self.config.id) {
+        } else if is_asking && (last > self.log.last() || goes_first) {
             // Two candidates at once would split the votes. It yields only once, because the other may reach no majority.
             succession.followed_term = None;
             self.become_follower(term, None);
@@ -74,8 +129,10 @@ impl RaftCore {
         let is_descending = self.succession.is_some_and(|succession| succession.is_descending);
         let distance =
             |node: NodeId| if is_descending { leader.0.wrapping_sub(node.0) } else { node.0.wrapping_sub(leader.0) };
-        let before = 1..distance(self.config.id);
-        self.membership().voters().iter().filter(|voter| before.contains(&distance(**voter))).count() as u32
+        let place = |node: NodeId| (self.reluctance(node), distance(node));
+
+        let others = self.membership().voters().iter().filter(|voter| **voter != leader);
+        others.filter(|voter| place(**voter) < place(self.config.id)).count() as u32
     }
 
     /// The ticks between two nodes: one heartbeat, or less if the last voter would otherwise exceed the longest timeout.

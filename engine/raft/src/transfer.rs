@@ -5,13 +5,14 @@
 //! ```text
 //!   transfer_leadership(to): no more proposals --all committed, to has all--> TimeoutNow --> RequestVote { forced }
 //!                                   +--to declines, or an election timeout passes: leads on
+//!   nominate(to):            the same, but TimeoutNow at once: for a leader that hears too little of `to`
 //!   step_down_for(to):       TimeoutNow, and follows nobody at once: for a leader that can do nothing more
 //! ```
 //!
 //! Relations: in a transfer the leader stays leader, with all its duties, until it sees a higher term. Only one
 //! transfer runs at a time. There is no lease during a transfer, nor for the rest of a term in which `TimeoutNow` was
-//! sent. All of this leader's proposals are committed before it hands over, so no request is left with an unknown
-//! outcome. `TimeoutNow` promises nothing: its receiver needs the votes of a quorum like any candidate.
+//! sent. With `transfer_leadership`, all proposals are committed before the leader hands over, so no request is left with
+//! an unknown outcome. `TimeoutNow` promises nothing: its receiver needs the votes of a quorum like any candidate.
 //!
 //! The host may let each commit restart that election timeout, so that a leader with a long backlog can hand over.
 //!
@@ -67,6 +68,25 @@ impl RaftCore {
         self.step_down();
     }
 
+    /// Like [`Self::transfer_leadership`], but asks `to` to campaign at once. Meant for a leader that cannot learn in time
+    /// whether `to` has every entry, because it receives nothing or its link is too slow. It replaces any other transfer.
+    #[doc(hidden)]
+    pub fn nominate(&mut self, to: NodeId) {
+        let is_other_voter = to != self.config.id && self.membership().is_voter(to);
+        let RoleState::Leader(leader) = &mut self.role else { return };
+        if !is_other_voter {
+            return;
+        }
+
+        // Proposals stop, because a voter that got a later entry than `to` would refuse its vote.
+        let ticks_left = self.config.election_ticks_max;
+        leader.transfer = Some(Transfer { to, ticks_left, waits_for_backlog: false, sent_before: None });
+        self.send_to_all();
+
+        self.send_timeout_now();
+        self.check();
+    }
+
     /// The node that leadership is being handed to.
     #[must_use]
     pub fn transfer_target(&self) -> Option<NodeId> {
@@ -82,18 +102,25 @@ impl RaftCore {
 
     /// Asks the target to campaign as soon as it has everything and everything is committed.
     pub(crate) fn hand_over(&mut self) {
-        let (term, last_index) = (self.hard_state.current_term, self.log.last().index);
-        if self.commit_index < last_index {
-            return;
+        let RoleState::Leader(leader) = &self.role else { return };
+        let Some(transfer) = leader.transfer.as_ref().filter(|transfer| transfer.sent_before.is_none()) else { return };
+
+        let last_index = self.log.last().index;
+        let has_everything = leader.peers.iter().any(|peer| peer.id == transfer.to && peer.counted(0) == last_index);
+        if has_everything && self.commit_index >= last_index {
+            self.send_timeout_now();
         }
+    }
+
+    /// Asks the target of the transfer to campaign, and sends a heartbeat behind that to learn whether it declines.
+    fn send_timeout_now(&mut self) {
         let RoleState::Leader(leader) = &mut self.role else { return };
-        let Some(transfer) = leader.transfer.as_mut().filter(|transfer| transfer.sent_before.is_none()) else { return };
-        if leader.peers.iter().any(|peer| peer.id == transfer.to && peer.counted(0) == last_index) {
-            transfer.sent_before = Some(leader.reads.closed_sequence + 1);
-            leader.reads.need();
-            leader.timeout_now_sent = true;
-            self.outbox.messages.push((transfer.to, Message::TimeoutNow { term }));
-        }
+        let Some(transfer) = &mut leader.transfer else { return };
+
+        transfer.sent_before = Some(leader.reads.closed_sequence + 1);
+        leader.reads.need();
+        leader.timeout_now_sent = true; // the voters will not honour this leader's lease
+        self.outbox.messages.push((transfer.to, Message::TimeoutNow { term: self.hard_state.current_term }));
     }
 
     /// Aborts a transfer whose target has answered the read round `round` in this term, if that round followed `TimeoutNow`.

@@ -129,3 +129,44 @@ fn rounds_that_wait_for_a_floor_do_not_hide_that_a_voter_has_lost_entries() {
         assert_eq!(solo.ready().reads.last().map(|read| (read.context.sequence, read.index)), Some((last + 1, index)));
     }
 }
+
+/// Begins a read that the next entry is to confirm, and proposes that entry. Returns its index.
+fn carried_read(solo: &mut Solo) -> u64 {
+    solo.core.read_index().expect("a leader");
+    solo.core.confirm_reads_by_next_entry();
+    let index = solo.core.propose(100).expect("a leader").index;
+    assert_eq!(asked(solo), [0; 0], "no heartbeats");
+    index
+}
+
+#[test]
+fn the_acknowledgements_of_the_next_entry_confirm_a_read_and_no_earlier_ones() {
+    let mut solo = after_race(&[2, 3, 4, 5]);
+    let earlier = solo.core.propose(100).expect("a leader").index;
+    solo.ready();
+    let carriers = [carried_read(&mut solo), carried_read(&mut solo)];
+
+    (2..=5).for_each(|node| solo.accepted(node, earlier));
+    assert_eq!(solo.ready().reads.len(), 0, "they may have been sent before the reads arrived");
+
+    solo.accepted(2, carriers[1]);
+    assert_eq!(solo.ready().reads.len(), 0, "two of five are no quorum");
+    for carrier in carriers {
+        solo.accepted(3, carrier);
+        assert_eq!(solo.ready().reads.len(), 1);
+    }
+    assert_eq!(solo.core.read_deadline_us(), None);
+}
+
+#[test]
+fn a_read_whose_entry_is_late_is_confirmed_by_heartbeats() {
+    let mut solo = Solo::settled_leader(3, 5, &[]);
+    solo.core.set_read_timeout(TIMEOUT_US);
+    solo.core.observe_time(1_000);
+    carried_read(&mut solo);
+
+    solo.core.observe_time(solo.core.read_deadline_us().expect("a deadline"));
+    assert_eq!(asked(&mut solo), [2, 3]);
+    answer(&mut solo, 2, 1);
+    assert_eq!(solo.ready().reads.len(), 1);
+}

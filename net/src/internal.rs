@@ -15,6 +15,7 @@ pub use crate::wire::admin::{admin_timeout_ms, append_admin_request};
 pub use crate::wire::bulletin::{BULLETIN_SINCE, Bulletin};
 pub use crate::wire::command::{AdminCommand, FOLLOWS_SHARDS, drain_reply, shard_addresses, wildcard_problem};
 pub use crate::wire::health::{HealthReport, STATE_BYTES_MAX, StateSize, StateSizes};
+pub use crate::wire::link_test::{LINK_TEST_SINCE, LinkTest, LinkTestStep, PADDING_BYTES_MAX};
 pub use crate::wire::oldest::{OLDEST_PROTOCOL_SINCE, OldestProtocol};
 pub use crate::wire::pins::{PINS_SINCE, Pins};
 pub use crate::wire::standing::{LogTimeReading, SNAPSHOT_WINDOW_BYTES, STANDING_SINCE, Standing};

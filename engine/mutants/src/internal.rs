@@ -164,6 +164,9 @@ mutants! {
     ScriptUnchecked, "script-unchecked", "the effect of a script is applied although its keys have changed since it ran";
     ScriptDrawsAgain, "script-draws-again", "a script's `SPOP` is logged as it is, and removes another member than it has returned";
     FailedScriptLogged, "failed-script-logged", "the commands of a script that has failed are logged";
+    LeaderWaitsForOwnDisk, "leader-waits-for-own-disk", "no commit round begins while the leader's own disk pauses";
+    FullLinkExcusesLeader, "full-link-excuses-leader", "a leader behind a slow link stays, because a link that is full is not judged";
+    IdleLinksCompared, "idle-links-compared", "a leader hands over to peers whose links are as slow, because theirs are idle";
 }
 
 const NONE: u32 = u32::MAX;

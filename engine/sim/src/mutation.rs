@@ -39,7 +39,11 @@ const SOUGHT_IN_SCENARIOS: &[(&str, &[Listed])] = &[
     ("one-wrong-clock", &[Listed::OwnClockBelieved]),
     ("failovers-in-pauses", &[Listed::TimeCountsFromArrival]),
     ("restart-after-a-correction", &[Listed::SmallCorrectionIgnored]),
-    // Random plans have no narrow links, and run no scripts.
+    // Only a few plans in a hundred have one of these as their only fault.
+    ("leader-disk-pauses", &[Listed::LeaderWaitsForOwnDisk]),
+    ("narrow-leader-link", &[Listed::FullLinkExcusesLeader]),
+    ("evenly-narrow", &[Listed::IdleLinksCompared]),
+    // Random plans have no links that are this narrow, and run no scripts.
     ("full-links", &[Listed::FullLinkIsSilence]),
     ("silence-on-a-full-link", &[Listed::SilenceExcusedForEver]),
     ("scripts", &[Listed::ScriptUnchecked, Listed::ScriptDrawsAgain, Listed::FailedScriptLogged]),

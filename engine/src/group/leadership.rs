@@ -40,6 +40,9 @@ pub(crate) enum LeaderChange {
     /// Step down at once, because the disk has stalled (etcd #15247), or this leader cannot commit.
     /// A reachable voter is asked to start an election.
     StepDown,
+    /// Ask the best voter to start an election at once, because this node receives nothing, or its round trips are longer
+    /// than an election. Writes that are not committed get an unknown outcome. If that fails, keep leading.
+    Nominate,
     /// Hand over to the node that the cluster prefers, if that node keeps up.
     Prefer(NodeId),
     /// Hand over to this voter, because this node has no memory to apply the log.
@@ -75,8 +78,8 @@ pub(crate) struct Leadership {
     pending: Option<PendingTransfer>,
     /// Whether this replica led at its last change of role.
     leads: bool,
-    /// Since the last tick, the shard was found to be full, slow or drained.
-    is_unfit: bool,
+    /// How to hand over, if the shard was found to be full, slow or drained since the last tick.
+    relief: Option<LeaderChange>,
     /// The ticks until being unfit may cause the next handover.
     unfit_pause_ticks: u32,
     /// The ticks until this leader follows a preference again.
@@ -94,7 +97,7 @@ impl Leadership {
             asked: Vec::new(),
             pending: None,
             leads: false,
-            is_unfit: false,
+            relief: None,
             unfit_pause_ticks: 0,
             prefer_pause_ticks: 0,
             is_pinned: false,
@@ -145,7 +148,13 @@ impl Leadership {
 
     /// Notes that the shard is slow or drained, or that a write was refused because its disk is full.
     pub(crate) fn on_unfit(&mut self) {
-        self.is_unfit = true;
+        self.relief.get_or_insert(LeaderChange::Relieve);
+        self.is_pinned = false;
+    }
+
+    /// Notes that the shard's link is so slow that an election takes less time than committing the entries that wait.
+    pub(crate) fn on_far_too_slow(&mut self) {
+        self.relief = Some(LeaderChange::Nominate);
         self.is_pinned = false;
     }
 
@@ -157,7 +166,7 @@ impl Leadership {
     /// Whether no transfer is in progress or planned.
     pub(super) fn is_idle(&self, core: &RaftCore) -> bool {
         let pauses = self.unfit_pause_ticks > 0 || (self.prefer_pause_ticks > 0 && core.role() == Role::Leader);
-        !self.is_unfit
+        self.relief.is_none()
             && !pauses
             && self.chosen_ticks == 0
             && self.rescue.is_none()
@@ -165,9 +174,9 @@ impl Leadership {
             && core.transfer_target().is_none()
     }
 
-    /// Counts one tick. Returns whether to hand over because the shard is unfit. Writes wait during a handover,
+    /// Counts one tick. Returns how to hand over, if the shard is unfit. Writes wait during a handover,
     /// so it is tried only now and then.
-    pub(super) fn tick(&mut self, core: &RaftCore) -> bool {
+    pub(super) fn tick(&mut self, core: &RaftCore) -> Option<LeaderChange> {
         if let Some(pending) = &mut self.pending {
             pending.ticks_left = pending.ticks_left.saturating_sub(1);
         }
@@ -182,7 +191,7 @@ impl Leadership {
                 self.rescue = None;
             }
         }
-        std::mem::take(&mut self.is_unfit) && self.unfit_pause_ticks == 0
+        self.relief.take().filter(|_| self.unfit_pause_ticks == 0)
     }
 
     /// Asks the core for a change. Returns whether the core has started it.
@@ -200,13 +209,20 @@ impl Leadership {
                 Some(successor) => core.step_down_for(*successor),
                 None => core.step_down(),
             },
+            LeaderChange::Nominate => {
+                // An election is of use only if the others can hold it among themselves.
+                let have_quorum = core.membership().has_quorum(|voter| successors.contains(&voter));
+                let able = successors.into_iter().filter(|node| peers.table.may_lead(*node).if_needed);
+                let Some(to) = self.next_to_ask(able).filter(|_| have_quorum) else { return false };
+                core.nominate(to);
+                self.note_asked(to, core);
+            }
             LeaderChange::HandOver | LeaderChange::Relieve => {
                 let stops = matches!(change, LeaderChange::HandOver);
                 let able = |node: &NodeId| {
                     if stops { !self.asked.contains(node) } else { peers.table.may_lead(*node).if_needed }
                 };
-                let asked_at = |node: &NodeId| self.asked.iter().position(|asked| asked == node);
-                let Some(to) = successors.into_iter().filter(able).min_by_key(asked_at) else { return false };
+                let Some(to) = self.next_to_ask(successors.into_iter().filter(able)) else { return false };
                 if core.transfer_leadership(to).is_err() {
                     return false;
                 }
@@ -246,6 +262,11 @@ impl Leadership {
             }
         }
         true
+    }
+
+    /// The first of these voters that was not asked to take over yet, or else the one that was asked longest ago.
+    fn next_to_ask(&self, voters: impl Iterator<Item = NodeId>) -> Option<NodeId> {
+        voters.min_by_key(|voter| self.asked.iter().position(|asked| asked == voter))
     }
 
     /// Notes that `voter` was asked to take over, and begins the pause before the next attempt.
@@ -339,13 +360,13 @@ fn under_way(group: u32) -> AdminReply {
     AdminReply::Refused { code: AdminRefusal::Pending, message }
 }
 
-/// The other voters that have a link: fit ones first, then those not on probation, then by the length of their logs.
+/// The other voters that have a link: the least reluctant first, and among equals the longest log.
 /// The list is empty unless this replica leads.
 pub(super) fn successors(core: &RaftCore, peers: &Peers) -> Vec<NodeId> {
     let voters = core.progress().filter(|(node, ..)| core.membership().is_voter(*node));
     let mut reachable: Vec<_> = voters.filter(|(node, ..)| peers.is_connected(*node)).collect();
     reachable.sort_unstable_by_key(|(node, match_index, ..)| {
-        (std::cmp::Reverse(peers.table.may_lead(*node)), std::cmp::Reverse(*match_index), *node)
+        (peers.table.reluctance(*node), std::cmp::Reverse(*match_index), *node)
     });
     reachable.into_iter().map(|(node, ..)| node).collect()
 }

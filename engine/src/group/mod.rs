@@ -59,7 +59,9 @@ pub(crate) mod writes;
 
 use ringraft_net::internal::{LogTimeReading, PINS_SINCE, Pins, STANDING_SINCE};
 use ringraft_net::wire::{AdminReply, SnapshotAnswer, SnapshotPiece};
-use ringraft_raft::{EntryId, GroupId, Index, Message, NodeId, Quiesced, RaftCore, ReadContext, Ready, Role};
+use ringraft_raft::{
+    EntryId, GroupId, Index, Message, NodeId, Quiesced, RaftCore, ReadContext, Ready, Reluctance, Role,
+};
 use ringraft_wal::{Disk, Durable, ReadTicket, SnapshotDone};
 
 use self::apply::AppliedState;
@@ -778,6 +780,11 @@ impl Group {
         if has_started {
             self.advance(Input::Nothing, io);
         }
+    }
+
+    /// Sets the nodes that campaign last if the leader is lost.
+    pub(crate) fn set_reluctant(&mut self, reluctant: &[(NodeId, Reluctance)]) {
+        self.replication.core.set_reluctant(reluctant);
     }
 
     /// Transfers leadership to the node `to` for an operator, or to the best voter if `to` is 0.

@@ -45,7 +45,6 @@ use ringraft_wal::{Disk, SnapshotMark};
 use super::Group;
 use super::apply::AppliedState;
 use super::command_rules::RulesChange;
-use super::leadership::LeaderChange;
 use super::log_time::{new_offsets, voter_clocks};
 use super::membership::driver::{MembershipAction, epoch_write};
 use super::replication::EntrySize;
@@ -67,8 +66,8 @@ pub(super) enum Input<'a> {
     Nothing,
     /// A leader's records that the core has just accepted.
     Records(&'a [u8]),
-    /// The queued writes. With `Some`, their entries go to only a quorum, which the number selects.
-    Proposals(Option<usize>),
+    /// The queued writes, for the commit round of this plan.
+    Proposals(TurnPlan),
     /// A leader's snapshot has just replaced the state. This is its *mark*, the WAL record that names its file.
     Installed(&'a SnapshotMark),
     /// A configuration that this leader proposes.
@@ -176,7 +175,7 @@ impl Group {
     /// Proposes and appends the entries that `input` asks for, so that the next output of the core sends them.
     fn propose<D: Disk>(&mut self, input: Input<'_>, io: &mut Io<D>) {
         match input {
-            Input::Proposals(quorum) if self.is_leader() => self.propose_writes(quorum, io),
+            Input::Proposals(plan) if self.is_leader() => self.propose_writes(plan, io),
             Input::Proposals(_) => self.abandon_writes(WriteStage::Queued, io),
             Input::Membership(membership) => {
                 let port = &mut io.append_port(&mut self.stats.tally);
@@ -189,7 +188,7 @@ impl Group {
     }
 
     /// Turns a leader's queued writes into entries.
-    fn propose_writes<D: Disk>(&mut self, quorum: Option<usize>, io: &mut Io<D>) {
+    fn propose_writes<D: Disk>(&mut self, plan: TurnPlan, io: &mut Io<D>) {
         // Commands need their rules and the log time before them. The time is taken at the last moment, because times
         // to live count from it.
         if self.writes.has_queued_commands() {
@@ -197,9 +196,15 @@ impl Group {
         }
         self.queue_clock(ClockPurpose::SetTime, io);
 
+        // Only an entry that is made after a read has arrived can confirm that read, so this precedes the proposals.
+        if plan.carries_reads {
+            self.replication.core.observe_time(io.now_us);
+            self.replication.core.confirm_reads_by_next_entry();
+        }
+
         let Self { replication, writes, stats, .. } = self;
         if let Err(full) = writes.propose(replication, &mut io.append_port(&mut stats.tally)) {
-            writes.refuse_full(full, self.state.position(), &mut io.replies(&mut stats.tally));
+            writes.refuse_full(full, plan.passes_disk, self.state.position(), &mut io.replies(&mut stats.tally));
 
             // Another voter may have space, so a tick will try to hand the group over.
             if full == LogFull::DiskFull {
@@ -208,7 +213,7 @@ impl Group {
         }
 
         // This comes last, because each proposal makes the core send to all followers again.
-        if let Some(choice) = quorum {
+        if let Some(choice) = plan.quorum {
             replication.core.send_to_quorum(choice);
         }
     }
@@ -265,6 +270,7 @@ impl Group {
         if self.is_leader() {
             self.leadership.on_elected();
             self.members.on_elected();
+            io.has_new_leader = true;
             return;
         }
 
@@ -421,8 +427,10 @@ impl Group {
     /// Proposes the queued writes if a commit round begins. Otherwise it may send the latest entries to the followers
     /// that were left out when those entries went to only a quorum.
     fn replicate<D: Disk>(&mut self, plan: TurnPlan, io: &mut Io<D>) {
-        if plan.may_propose && self.writes.has_queued() && !self.writes.are_blocked() {
-            self.advance(Input::Proposals(plan.quorum), io);
+        // A group whose last entries are not committed may need the late disk, so more entries would gain nothing.
+        let waits_for_disk = plan.passes_disk && self.writes.has_proposed();
+        if plan.may_propose && !waits_for_disk && self.writes.has_queued() && !self.writes.are_blocked() {
+            self.advance(Input::Proposals(plan), io);
             return;
         }
 
@@ -595,9 +603,8 @@ impl Group {
         self.replication.withdraw_if_full(&io.storage);
 
         // A leader whose shard is full, slow or drained tries now and then to hand the group over.
-        let should_hand_over = self.leadership.tick(&self.replication.core);
-        if should_hand_over {
-            self.change_leader(LeaderChange::Relieve, io);
+        if let Some(change) = self.leadership.tick(&self.replication.core) {
+            self.change_leader(change, io);
         }
 
         // This ticks the core, which may begin an election or make heartbeats.

@@ -194,13 +194,22 @@ impl Writes {
     // Writes end without being applied.
 
     /// Refuses all queued writes because the log has no space, or keeps them all if they had better wait for it.
-    pub(super) fn refuse_full(&mut self, full: LogFull, position: Position, replies: &mut Replies<'_>) {
+    pub(super) fn refuse_full(
+        &mut self,
+        full: LogFull,
+        passes_disk: bool,
+        position: Position,
+        replies: &mut Replies<'_>,
+    ) {
         // A Redis client would not retry its commands in their original order. So a brief shortage refuses nothing if
         // one of the writes is from such a client, or from a script.
         let is_redis = |requester: Requester| {
             requester.connection == ConnectionId::SCRIPTS || replies.clients.speaks_redis(requester.connection)
         };
-        if full == LogFull::Briefly && self.proposals.requesters().any(is_redis) {
+
+        // Nor does it if the round passes a late disk, which also holds up the next segment. Without that round, the
+        // writes would simply have waited for the disk.
+        if full == LogFull::Briefly && (passes_disk || self.proposals.requesters().any(is_redis)) {
             self.is_backed_up = true;
             return;
         }
@@ -378,9 +387,17 @@ impl Writes {
 
         // The shard begins its commit rounds by these numbers, and a round is of no use to blocked writes.
         if self.are_blocked() {
-            return Open { queued: 0, queued_bytes: 0, proposed };
+            return Open { proposed, ..Open::NONE };
         }
-        Open { queued: self.proposals.len(), queued_bytes: self.proposals.payload_bytes(), proposed }
+
+        let queued_bytes = self.proposals.payload_bytes();
+        let unhindered_bytes = if self.has_proposed() { 0 } else { queued_bytes };
+        Open { queued: self.proposals.len(), queued_bytes, proposed, unhindered_bytes }
+    }
+
+    /// Whether a write, other than a clock operation, is in an entry that is not applied yet.
+    pub(super) fn has_proposed(&self) -> bool {
+        self.waiters.len() > 0
     }
 
     /// The number of open writes, without clock operations.

@@ -111,6 +111,8 @@ pub(crate) struct Io<D: Disk> {
     pub(crate) unix_ms: u64,
     /// While read rounds are in flight: the time at which the first of them counts as late.
     pub(crate) read_deadline_us: Option<u64>,
+    /// A replica has won an election since the last tick. The other nodes should learn that at once.
+    pub(crate) has_new_leader: bool,
     /// Some work did not fit into this turn, so the host must give another turn soon.
     pub(crate) more_work: bool,
 }

@@ -209,6 +209,12 @@ impl Peers {
         self.peers.iter().filter(|peer| peer.outgoing.bytes() >= FULL_BYTES).map(|peer| peer.node)
     }
 
+    /// The bytes that wait for the link to `node` if that link is full, and otherwise 0.
+    pub(crate) fn backlog_bytes(&self, node: NodeId) -> usize {
+        let bytes = self.peers.iter().find(|peer| peer.node == node).map(|peer| peer.outgoing.bytes());
+        bytes.filter(|bytes| *bytes >= FULL_BYTES).unwrap_or(0)
+    }
+
     /// Messages dropped because a queue was at its bound or a link broke.
     #[must_use]
     pub fn dropped(&self) -> u64 {

@@ -13,6 +13,10 @@ pub(crate) fn hold_requests(now_us: u64, deadline_us: u64, wake_at_us: &mut Opti
     is_active(Mutant::HeldForEver) || sound::hold_requests(now_us, deadline_us, wake_at_us)
 }
 
+pub(crate) fn is_disk_late(now_us: u64, late_at_us: u64) -> bool {
+    !is_active(Mutant::LeaderWaitsForOwnDisk) && sound::is_disk_late(now_us, late_at_us)
+}
+
 pub(crate) fn flush_starts(bytes: usize) -> bool {
     if is_active(Mutant::FlushHeldForEver) { bytes == 0 || bytes >= 256 } else { sound::flush_starts(bytes) }
 }

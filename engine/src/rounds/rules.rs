@@ -13,6 +13,13 @@ pub(crate) fn hold_requests(now_us: u64, deadline_us: u64, wake_at_us: &mut Opti
     wake_at_us.is_some()
 }
 
+/// Clients wait for a majority, never for one particular disk. So from `late_at_us` on, rounds do not wait for the
+/// leader's own flush (thesis 10.2.1).
+#[inline]
+pub(crate) fn is_disk_late(now_us: u64, late_at_us: u64) -> bool {
+    now_us >= late_at_us
+}
+
 /// Whether a flush starts at the end of a turn. It always does, however few `bytes` there are: only requests are held
 /// back for batching, never records.
 #[inline]

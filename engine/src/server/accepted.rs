@@ -73,6 +73,9 @@ const LAST_REPLIES: Duration = Duration::from_millis(20);
 const PERMISSIONS_WAIT_TICKS: u64 = 50;
 /// Extra connections per address that may handshake, so that peers are not refused because of clients on their machine.
 const HANDSHAKES_PER_ADDRESS_MAX: usize = 64;
+/// A client counts as one that writes until this many of its inputs in a row have had no write. With half reads and half
+/// writes, that happens once in 256 inputs.
+const WRITER_INPUTS: u8 = 8;
 /// Limit on the unfinished handshakes that one call of `make_room` closes.
 const DISPLACED_MAX: usize = HANDSHAKES_MAX / 2;
 
@@ -102,6 +105,8 @@ pub struct AcceptedConnection<L> {
     // Only for a client.
     /// Commands wait behind a blocking command. The host must pass the buffer in again, even if no more bytes arrive.
     pub(crate) has_blocked_commands: bool,
+    /// For this many further inputs without a write, the client still counts as one that writes.
+    writer_inputs_left: u8,
 
     // Only for a peer.
     /// When the receive buffer was last freed.
@@ -243,6 +248,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
             is_surplus: false,
             finds_gateway_full: false,
             has_blocked_commands: false,
+            writer_inputs_left: 0,
             freed_us: 0,
             has_reported_double: false,
         }
@@ -631,13 +637,16 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
 
         // A queued write keeps the buffer in which it arrived, so the memory of such buffers has grown.
         let has_written = self.shard.write_buffer_bytes() > write_bytes_before;
+        connection.writer_inputs_left =
+            if has_written { WRITER_INPUTS } else { connection.writer_inputs_left.saturating_sub(1) };
+
         // A read that may have filled the buffer may also have left bytes in the socket.
         let may_have_more = leftover_bytes > 0 || count >= READ_BYTES_MIN;
 
-        // A client that has just written will probably write again, and that write would wait for the next commit round
-        // anyway. So defer reading from it, except within a large request, which must not wait a round for each part.
-        // The shard names a time for the next poll only under a steady stream of writes (`rounds/mod.rs`).
-        if has_written && !may_have_more && self.shard.next_poll_us().is_some() {
+        // A client that has written lately will probably write again, and that write would wait for the next commit
+        // round anyway. So defer reading from it, except within a large request, which must not wait a round for each
+        // part. The shard names a time for the next poll only under a steady stream of writes (`rounds/mod.rs`).
+        if connection.writer_inputs_left > 0 && !may_have_more && self.shard.next_poll_us().is_some() {
             self.deferred.push(connection.link.clone());
             return AfterReceive::Rest;
         }

@@ -138,6 +138,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
     /// Records that `count` bytes of a buffer were sent. Returns `false` if the connection's writer must send the rest,
     /// which it gets from [`ShardServer::next_unsent`].
     pub fn sent(&mut self, mut buffer: OutgoingBuffer<L>, count: usize) -> bool {
+        self.shard.note_sent(count);
         buffer.rest.start += count;
         if buffer.rest.start >= buffer.rest.bytes.len() {
             self.take_back(buffer);

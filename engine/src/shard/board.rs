@@ -125,6 +125,8 @@ struct ShardPost {
     led: Vec<LedGroup>,
     pinned: Vec<u32>,
     requests: u64,
+    /// What the shard sends to peers and clients in a report interval.
+    sent_bytes: u64,
     transfer_requests: Vec<(GroupId, NodeId)>,
     sample: Option<Arc<ShardSample>>,
     readings: Option<ShardReadings>,
@@ -182,6 +184,10 @@ struct NodeAccess {
 pub struct NodeBoard {
     topology: Arc<Topology>,
     known: Arc<KnownGroups>,
+    /// A shard has published a group that it has just won. Shard 0 then reports at once.
+    pub(super) has_new_leader: bool,
+    /// The other nodes whose `leader_priority` is 0.
+    pub(super) last_resorts: Arc<[NodeId]>,
     posts: Vec<ShardPost>,
     services: Arc<Services>,
     protection: Protection,
@@ -227,6 +233,8 @@ impl NodeBoard {
             saved: Saved::at_start(&topology),
             topology,
             known: Arc::default(),
+            has_new_leader: false,
+            last_resorts: Arc::default(),
             posts,
             services: Arc::default(),
             protection: Protection::default(),
@@ -398,12 +406,26 @@ impl NodeBoard {
         self.known = Arc::new(known);
     }
 
-    /// Publishes the groups that a shard leads, and its request count since the previous call.
-    pub(super) fn publish(&mut self, shard: u16, led: Vec<LedGroup>, pinned: Vec<u32>, requests: u64) {
+    /// Publishes the groups that a shard leads.
+    pub(super) fn publish_groups(&mut self, shard: u16, led: Vec<LedGroup>, pinned: Vec<u32>) {
         if let Some(post) = self.posts.get_mut(usize::from(shard)) {
-            (post.led, post.requests) = (led, requests);
+            post.led = led;
             post.pinned = pinned;
         }
+    }
+
+    /// Publishes the requests that a shard has taken in a report interval.
+    pub(super) fn publish_requests(&mut self, shard: u16, requests: u64) {
+        if let Some(post) = self.posts.get_mut(usize::from(shard)) {
+            post.requests = requests;
+        }
+    }
+
+    /// Publishes what a shard sends in a report interval, and returns what the other shards send.
+    pub(super) fn exchange_sent_bytes(&mut self, shard: u16, sent_bytes: u64) -> u64 {
+        let Some(post) = self.posts.get_mut(usize::from(shard)) else { return 0 };
+        post.sent_bytes = sent_bytes;
+        self.posts.iter().map(|post| post.sent_bytes).sum::<u64>() - sent_bytes
     }
 
     /// Queues the transitions of a shard's replicas.

@@ -25,6 +25,7 @@ impl<D: Disk> Shard<D> {
         self.control.read_board(board);
         board.is_drained = self.control.drain_request.take().unwrap_or(board.is_drained);
         self.fitness.is_drained = board.is_drained;
+        self.io.peers.table.last_resorts = Arc::clone(&board.last_resorts);
         if is_source {
             let topology = match self.repair.lacks(CONTROL_GROUP) {
                 false => self.control.lead.read_topology(&mut port!(self)),
@@ -62,8 +63,10 @@ impl<D: Disk> Shard<D> {
             self.fitness.on_full();
         }
         self.resources.enforce(&pressure, &self.fitness, board, &mut port!(self));
+        self.control.gossip.publish(board, &mut port!(self));
         if self.settings.is_report_due(self.ticks) {
-            self.control.gossip.publish(board, &port!(self));
+            let link_tests = &mut self.fitness.link_tests;
+            link_tests.others_bytes = board.exchange_sent_bytes(self.settings.shard, link_tests.own_bytes());
             self.io.metrics.end_second();
             board.publish_sample(self.settings.shard, self.sample(), self.readings());
             board.note_transitions(self.io.metrics.take_transitions());

@@ -6,6 +6,9 @@
 //! ```text
 //!   fit ── far slower than two peers for three seconds, drained, or a stuck log ──> it hands its groups over, and gets none
 //! ```
+//! A shard that sends much has slow round trips on any link that it fills. So a peer that seems faster must first show
+//! that it could send as much (`link_test.rs`).
+//!
 //! Invariant: only a comparison makes a shard slow. So a cluster that is evenly slow, evenly distant or merely busy keeps
 //! its leaders. `ports/peer_table/standings.rs` withholds groups from a node for a while after its trouble has ended.
 //!
@@ -17,9 +20,11 @@ use ringraft_net::internal::{HealthReport, STANDING_SINCE, Standing};
 use ringraft_raft::{GroupId, Index, NodeId, RaftCore};
 use ringraft_wal::Disk;
 
+use super::link_test::{LinkTests, peers_needed};
 use super::port::FitnessPort;
 use super::rules::{self, WriteCost};
 use crate::group::Group;
+use crate::ports::peers::Peers;
 
 /// A shard counts as slow after it has been slower than its peers for this many consecutive report intervals.
 const SLOW_REPORTS: u32 = 3;
@@ -27,7 +32,8 @@ const SLOW_REPORTS: u32 = 3;
 const FULL_REPORTS: u32 = 5;
 /// The round trips that are measured in a report interval.
 const TRIPS_PER_REPORT: u64 = 4;
-/// A shard that logs this many bytes in a report interval may saturate its own links, so its round trips are ignored.
+/// The round trips of a shard that logs this many bytes in a report interval are ignored. They may be long for the work
+/// that all nodes have with these bytes, which no test of a link can show.
 const BUSY_BYTES: u64 = 8 << 20;
 
 /// The speed of a shard's disk and network.
@@ -45,8 +51,7 @@ pub(super) struct Fitness {
     slow_reports: u32,
     /// The remaining report intervals for which this shard stays unfit after it was full.
     full_reports: u32,
-    /// Round trips are ignored until this tick, because this shard has saturated a link itself.
-    busy_until: u64,
+    pub(super) link_tests: LinkTests,
     /// For each blocked leader, by group and commit index: the consecutive report intervals in which it was blocked.
     blocked_reports: BTreeMap<(GroupId, Index), u32>,
     /// Whether the shard should be given groups to lead.
@@ -83,6 +88,10 @@ impl Fitness {
         report.is_fit = self.is_fit;
     }
 
+    pub(super) fn is_fit(&self) -> bool {
+        self.is_fit
+    }
+
     pub(super) fn is_slow(&self) -> bool {
         self.slow_reports >= SLOW_REPORTS
     }
@@ -105,9 +114,6 @@ impl Fitness {
 
     /// On each tick: now and then asks all peers for their standing, and notes those that are absent.
     pub(super) fn ask_peers<D: Disk>(&mut self, has_log: bool, shard: &mut FitnessPort<'_, D>) {
-        if shard.peers.with_full_links().any(|node| shard.peers.table.standing(node).is_some()) {
-            self.busy_until = shard.ticks + shard.settings.reports(SLOW_REPORTS.into());
-        }
         let consensus = &shard.settings.consensus;
         // Ask in the same ticks as the heartbeats, so that an idle shard causes no extra wake-ups on its peers.
         let heartbeat_ticks = u64::from(consensus.heartbeat_ticks);
@@ -145,29 +151,51 @@ impl Fitness {
             total_us.checked_div(count).unwrap_or_else(|| self.timed.map_or(0, |(_, began_us)| now_us - began_us));
         let written_bytes = shard.storage.wal.stats().bytes_written;
         let flushed_bytes = written_bytes - std::mem::replace(&mut self.written_bytes, written_bytes);
+
+        // The messages that measure a round trip overtake the entries in a full link's queue, but a new entry cannot.
         let is_older = |node| peers.protocol(node).is_some_and(|spoken| spoken < STANDING_SINCE);
-        let mut trips_us: Vec<u64> =
-            shard.settings.others().map(|node| if is_older(node) { 0 } else { peers.table.trip_us(node) }).collect();
+        let queueing_us = |node| self.link_tests.queueing_us(peers.backlog_bytes(node), shard.settings);
+        let trip_us = |node| if is_older(node) { 0 } else { peers.table.trip_us(node) + queueing_us(node) };
+        let mut trips_us: Vec<u64> = shard.settings.others().map(trip_us).collect();
         trips_us.sort_unstable();
-        // The number of peers that form a majority together with this node.
-        let needed = trips_us.len().div_ceil(2);
-        let is_busy = flushed_bytes >= BUSY_BYTES || shard.ticks < self.busy_until;
+
+        let needed = peers_needed(shard.settings);
+        let is_busy = flushed_bytes >= BUSY_BYTES;
         let quorum_us = trips_us[..needed].last().copied().filter(|_| !is_busy).map_or(0, |us| us.max(1));
         WriteCost { quorum_us, flush_us, flushed_bytes }
     }
 
+    /// Returns whether two peers are clearly faster, also under this shard's load. Those that seem so are asked to show
+    /// it, for a later call.
+    fn compare_with_peers<D: Disk>(&self, shard: &mut FitnessPort<'_, D>) -> bool {
+        let own = self.cost;
+        let mut seeming = Vec::new();
+        let mut proven_count = 0;
+        for node in shard.peers.nodes() {
+            let Some(idle) = cost_of_peer(node, own, shard.peers) else { continue };
+            if !rules::is_clearly_faster(&idle, &own) {
+                continue;
+            }
+            seeming.push(node);
+
+            // Without a result, the peer's network counts as no better than this one. Its disk may still be.
+            let loaded_us = self.link_tests.loaded_trip_us(node, idle.quorum_us, own.quorum_us, shard.settings);
+            let loaded = WriteCost { quorum_us: loaded_us.unwrap_or(own.quorum_us), ..idle };
+            proven_count += usize::from(rules::is_clearly_faster(&loaded, &own));
+        }
+
+        // With one faster peer, the fault may as well lie with the third node.
+        if seeming.len() >= 2 {
+            self.link_tests.ask(&seeming, own.quorum_us, shard);
+        }
+        proven_count >= 2
+    }
+
     /// Once a second: finds out whether this shard should lead, and hands its groups over if not.
     pub(super) fn update<D: Disk>(&mut self, stalled: bool, is_log_stuck: bool, shard: &mut FitnessPort<'_, D>) {
+        self.link_tests.end_interval(shard.ticks, shard.settings);
         self.cost = self.measure(shard);
-        let (peers, own) = (&*shard.peers, self.cost);
-        let costs = peers.nodes().filter_map(|node| {
-            let (report, standing) = (peers.table.health(node)?, peers.table.standing(node));
-            // A peer that is busy or older has not measured its round trips.
-            let quorum_us =
-                standing.filter(|standing| standing.quorum_us > 0).map_or(own.quorum_us, |standing| standing.quorum_us);
-            Some(WriteCost { quorum_us, flush_us: report.flush_us, flushed_bytes: report.flushed_bytes })
-        });
-        let is_slower = costs.filter(|peer| rules::is_clearly_faster(peer, &own)).nth(1).is_some();
+        let is_slower = self.compare_with_peers(shard);
         self.slow_reports = if is_slower { self.slow_reports.saturating_add(1) } else { 0 };
         self.full_reports = self.full_reports.saturating_sub(1);
 
@@ -179,11 +207,17 @@ impl Fitness {
         let must_step_down = self.is_slow() || self.is_drained || is_log_stuck;
         self.is_fit = !must_step_down && self.full_reports == 0 && !applies && !stalled;
         self.warn(shard);
+
+        // An orderly handover first commits all entries, which takes several round trips.
+        let consensus = &shard.settings.consensus;
+        let election_us = u64::from(consensus.election_ticks_min) * consensus.tick_us;
+        let is_far_too_slow = self.is_slow() && self.cost.quorum_us >= election_us;
+
         if must_step_down && shard.groups.iter().any(Group::is_leader) {
-            shard.groups.for_each(|group| {
-                if group.is_leader() {
-                    group.leadership.on_unfit();
-                }
+            shard.groups.for_each(|group| match (group.is_leader(), is_far_too_slow) {
+                (true, true) => group.leadership.on_far_too_slow(),
+                (true, false) => group.leadership.on_unfit(),
+                (false, _) => {}
             });
         }
     }
@@ -213,6 +247,30 @@ impl Fitness {
             shard.warnings.state("the speed of the network", text);
         }
     }
+}
+
+/// What a write costs on `node` by its own reports; `None` if it is silent. `own` is the cost on this shard.
+fn cost_of_peer(node: NodeId, own: WriteCost, peers: &Peers) -> Option<WriteCost> {
+    // A health report proves its age by a timestamp of this shard, which a slow link delays on its way out. A recent
+    // standing shows that the peer's reports arrive all the same.
+    let standing = peers.table.standing(node);
+    let report = if standing.is_some() { peers.table.last_health(node) } else { peers.table.health(node) }?;
+
+    // A peer that is busy or older has not measured its round trips.
+    let measured_us = standing.map(|standing| standing.quorum_us).filter(|quorum_us| *quorum_us > 0);
+    let quorum_us = measured_us.unwrap_or(own.quorum_us);
+    Some(WriteCost { quorum_us, flush_us: report.flush_us, flushed_bytes: report.flushed_bytes })
+}
+
+/// The time in which the two fastest peers receive and flush an entry; `None` unless two have flushed lately.
+pub(super) fn followers_us(peers: &Peers) -> Option<u64> {
+    let time_us = |node| {
+        let report = peers.table.health(node).filter(|report| report.flushed_bytes > 0)?;
+        Some(peers.table.trip_us(node).saturating_add(report.flush_us))
+    };
+    let mut times_us: Vec<u64> = peers.nodes().filter_map(time_us).collect();
+    times_us.sort_unstable();
+    times_us.get(1).copied()
 }
 
 /// Whether a leader is *blocked*: it could commit only with voters that it cannot reach, because other voters are full,

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | the peer's process has ended | its followers elect at once, unless they have promised a lease |
 //! | a long frame is arriving, and no heartbeat gets past it | that time does not count as silence |
+//! | nothing arrives from any peer | leaders ask a follower to take over, in case their heartbeats still arrive |
 //! | entries wait for a full link | leaders are slow to send them again |
 //! | a peer runs an older release, or none does any more | leaders may have to change the rules of commands |
 //!
@@ -30,9 +31,16 @@ pub(super) struct LinkWatch {
     sending: Vec<NodeId>,
     /// The peers that have sent heartbeats.
     heard: Vec<NodeId>,
+    /// The ticks since any byte has come from any peer.
+    deaf_ticks: u32,
 }
 
 impl LinkWatch {
+    #[inline]
+    pub(super) fn on_bytes(&mut self) {
+        self.deaf_ticks = 0;
+    }
+
     /// The bytes that have just come from `node` end within a frame.
     pub(super) fn on_partial_frame(&mut self, node: NodeId) {
         if !self.sending.contains(&node) {
@@ -57,6 +65,18 @@ impl LinkWatch {
             }
             self.heard.clear();
         }
+
+        // If this node can still send, its heartbeats keep the followers from electing another leader. They would only
+        // begin to wait once it has stepped down. If it cannot send, they are about to campaign anyway.
+        self.deaf_ticks = self.deaf_ticks.saturating_add(1);
+        if self.deaf_ticks == shard.settings.consensus.election_ticks_min {
+            for id in led_by(shard.settings.node, shard) {
+                if let Some(group) = shard.groups.get_mut(id) {
+                    group.change_leader(LeaderChange::Nominate, shard.io);
+                }
+            }
+        }
+
         // Over a full link, only every `RESEND_FACTOR`-th tick counts toward resending entries.
         if !shard.ticks.is_multiple_of(RESEND_FACTOR) {
             for node in shard.io.peers.with_full_links() {

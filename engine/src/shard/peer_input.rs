@@ -30,6 +30,10 @@ impl<D: Disk> Shard<D> {
         if self.settings.topology.removed().binary_search(&from.0).is_ok() {
             return Err(PeerError::Removed(from));
         }
+        if !bytes.is_empty() {
+            self.links.on_bytes();
+        }
+
         let limits = Limits { frame_bytes_max: Limits::PEER.frame_bytes_max, ..self.settings.limits.client() };
         let mut start = 0;
         while let Some(parsed) = frame::parse(&bytes[start..], &limits)? {
@@ -86,6 +90,7 @@ impl<D: Disk> Shard<D> {
             Tagged::Standing(standing) => {
                 self.fitness.on_standing(from, standing, self.repair.has_log(), &mut port!(self).for_fitness());
             }
+            Tagged::LinkTest(test) => self.fitness.link_tests.on_message(from, test, &mut port!(self).for_fitness()),
             Tagged::LogTime(reading) => {
                 shard
                     .groups

@@ -64,6 +64,16 @@ pub(crate) fn is_clearly_faster(peer: &WriteCost, own: &WriteCost) -> bool {
     !is_active(Mutant::SlowLeaderStays) && sound::is_clearly_faster(peer, &own)
 }
 
+pub(crate) fn trip_under_load(idle_us: u64, sending_us: u64, padding_bytes: u64, load_bytes: u64) -> u64 {
+    if is_active(Mutant::FullLinkExcusesLeader) && load_bytes >= 64 << 10 {
+        u64::MAX
+    } else if is_active(Mutant::IdleLinksCompared) {
+        idle_us
+    } else {
+        sound::trip_under_load(idle_us, sending_us, padding_bytes, load_bytes)
+    }
+}
+
 pub(crate) fn round_is_complete(answered: usize, others: usize) -> bool {
     sound::round_is_complete(answered, others) || is_active(Mutant::RepairByMajority) && 2 * (answered + 1) > others + 1
 }

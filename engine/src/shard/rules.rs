@@ -81,6 +81,13 @@ pub(crate) fn is_clearly_faster(peer: &WriteCost, own: &WriteCost) -> bool {
     write_us(own) > write_us(peer).saturating_mul(4).saturating_add(25_000)
 }
 
+/// The round trip of a peer if it sent `load_bytes` in that time. An idle one takes `idle_us`, and `padding_bytes` have
+/// added `sending_us` to it.
+#[inline]
+pub(crate) fn trip_under_load(idle_us: u64, sending_us: u64, padding_bytes: u64, load_bytes: u64) -> u64 {
+    idle_us.saturating_add(sending_us.saturating_mul(load_bytes) / padding_bytes.max(1))
+}
+
 /// A repair needs the answers of all other nodes. A majority need not know of a vote that this node has granted.
 pub(crate) fn round_is_complete(answered: usize, others: usize) -> bool {
     answered == others

@@ -121,3 +121,39 @@ fn a_link_that_is_too_slow_for_an_election_is_reported_as_silent() {
         assert_eq!(ShardReport::parse(&cluster.nodes[1].shard.status_json()).unwrap().silent_peers, expected);
     }
 }
+
+#[test]
+fn a_leader_that_receives_nothing_is_replaced_as_soon_as_a_silent_one() {
+    for nodes in [3, 5] {
+        let mut cluster = led_by_node_1(nodes, &[1], |_| {});
+        cluster.cut.extend((2..=nodes).map(|node| (node, 1)));
+        cluster.tick(12);
+        assert_led_by(&cluster, 2);
+    }
+}
+
+#[test]
+fn a_leader_that_receives_nothing_sends_no_entry_behind_its_nomination() {
+    let mut cluster = led_by_node_1(3, &[], |_| {});
+    cluster.cut.extend([(2, 1), (3, 1)]);
+
+    // Node 2 campaigns, but cannot ask for votes before its disk has its own.
+    cluster.nodes[1].flushing = false;
+    cluster.tick(12);
+    assert_eq!(cluster.ask(1, &put("a", "1")), None);
+
+    cluster.nodes[1].flushing = true;
+    cluster.settle();
+    assert_led_by(&cluster, 2);
+}
+
+#[test]
+fn a_leader_whose_only_follower_pauses_nominates_nobody() {
+    let mut cluster = led_by_node_1(3, &[], |_| {});
+    cluster.crash(3);
+    cluster.nodes[1].paused = true;
+    cluster.tick(15);
+    cluster.resume(2);
+    cluster.tick(30);
+    assert_led_by(&cluster, 1);
+}

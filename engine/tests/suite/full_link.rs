@@ -1,4 +1,5 @@
-//! A link that carries fewer bytes than the clients write slows them down, and deposes nobody.
+//! A link that carries fewer bytes than the clients write slows them down. It deposes a leader only if the other
+//! nodes have faster links.
 
 use std::sync::Arc;
 
@@ -11,9 +12,11 @@ use crate::cluster::{Cluster, TICK_US, put, settings_of, with};
 
 const GROUPS: u32 = 6;
 
-/// The link from node 1 to a follower.
+/// A link in one direction.
 #[derive(Default)]
 struct NarrowLink {
+    from: u64,
+    to: u64,
     /// The buffer that is being sent, and how much of it has left.
     sending: Option<(Vec<u8>, usize)>,
     received: Vec<u8>,
@@ -21,8 +24,16 @@ struct NarrowLink {
 }
 
 impl NarrowLink {
-    fn carry(&mut self, cluster: &mut Cluster, to: u64, mut bytes: usize) {
-        let peers = cluster.nodes[0].shard.peers();
+    /// All links on which these nodes send.
+    fn all_from(senders: &[u64]) -> Vec<Self> {
+        let of = |from: u64| (1..=3).filter(move |to| *to != from).map(move |to| Self { from, to, ..Self::default() });
+        senders.iter().copied().flat_map(of).collect()
+    }
+
+    fn carry(&mut self, cluster: &mut Cluster, mut bytes: usize) {
+        let (from, to) = (self.from, self.to);
+        let bytes_before = self.total_bytes;
+        let peers = cluster.nodes[from as usize - 1].shard.peers();
         while bytes > 0
             && let Some((buffer, start)) = self.sending.take().or_else(|| Some((peers.take_outgoing(NodeId(to))?, 0)))
         {
@@ -36,22 +47,47 @@ impl NarrowLink {
                 peers.give_back(NodeId(to), buffer);
             }
         }
-        let taken = cluster.nodes[to as usize - 1].shard.peer_bytes(NodeId(1), &self.received).unwrap();
+        cluster.nodes[from as usize - 1].shard.note_sent(self.total_bytes - bytes_before);
+
+        let taken = cluster.nodes[to as usize - 1].shard.peer_bytes(NodeId(from), &self.received).unwrap();
         self.received.drain(..taken);
     }
 }
 
-/// One tick, in which node 1 gets 30,000 bytes to each of the others.
-fn tick(cluster: &mut Cluster, links: &mut [NarrowLink; 2]) {
+/// One tick, in which each of these links carries 30,000 bytes.
+fn tick(cluster: &mut Cluster, links: &mut [NarrowLink]) {
     for node in &mut cluster.nodes {
         node.clock_us += TICK_US;
         node.show_clock();
         node.shard.tick();
     }
-    while cluster.nodes[0].turn().unwrap() {}
-    for (to, link) in (2..).zip(links) {
-        link.carry(cluster, to, 30_000);
-        while cluster.turn(to as usize - 1) {}
+
+    for node in 1..=3 {
+        let mut own_links = links.iter_mut().filter(|link| link.from == node).peekable();
+        let index = node as usize - 1;
+        if own_links.peek().is_none() {
+            while cluster.turn(index) {}
+        } else {
+            while cluster.nodes[index].turn().unwrap() {}
+            own_links.for_each(|link| link.carry(cluster, 30_000));
+        }
+    }
+}
+
+#[test]
+fn a_leader_hands_over_if_only_its_links_are_narrow() {
+    for (senders, stays) in [(&[1][..], false), (&[1, 2, 3][..], true)] {
+        let mut cluster = Cluster::with_groups(3, 1);
+        cluster.tick(40);
+        assert_eq!(cluster.find_leader(0), Some(1));
+
+        let mut links = NarrowLink::all_from(senders);
+        let request = put("key", &"x".repeat(50_000));
+        for _ in 0..400 {
+            cluster.send(1, &request);
+            tick(&mut cluster, &mut links);
+        }
+        assert_eq!(cluster.status(2, 0).term == 1, stays, "the links of {senders:?} are narrow");
     }
 }
 
@@ -64,7 +100,7 @@ fn a_drained_leader_hands_over_although_its_backlog_outlasts_an_election_timeout
     let mut board = NodeBoard::new(Arc::clone(cluster.nodes[0].shard.topology()));
     cluster.nodes[0].shard.exchange(&mut board);
 
-    let mut links = [NarrowLink::default(), NarrowLink::default()];
+    let mut links = NarrowLink::all_from(&[1]);
     let request = put("key", &"x".repeat(50_000));
     for _ in 0..30 {
         cluster.send(1, &request);
@@ -88,10 +124,10 @@ fn entries_that_take_many_election_timeouts_cause_no_election_and_are_sent_once(
         let value = "x".repeat(value_bytes);
         let requests: Vec<_> = (0..count).map(|key| cluster.send(1, &put(&key.to_string(), &value))).collect();
 
-        let mut links = [NarrowLink::default(), NarrowLink::default()];
+        let mut links = NarrowLink::all_from(&[1, 2, 3]);
         for _ in 0..300 {
             tick(&mut cluster, &mut links);
-            assert!(!cluster.nodes[0].shard.is_slow(), "its own entries delay the round trips");
+            assert!(!cluster.nodes[0].shard.is_slow(), "the other nodes could send these entries no faster");
         }
         cluster.settle();
         assert!((0..GROUPS).all(|group| cluster.status(2, group).term == 1));

@@ -16,6 +16,7 @@ mod membership_random;
 mod metrics;
 mod nodes;
 mod overload;
+mod own_disk;
 mod quiet;
 mod ranges;
 mod reads;

@@ -37,6 +37,7 @@ mod condition;
 pub(crate) mod health;
 mod heartbeat;
 pub mod items;
+pub(crate) mod link_test;
 #[cfg(test)]
 mod mirror_tests;
 pub(crate) mod oldest;

@@ -8,6 +8,7 @@ use super::archive::WireError;
 use super::bulletin::{BULLETIN, Bulletin, view_bulletin};
 use super::condition::{CONDITION, Condition, view_condition};
 use super::health::{HEALTH, HealthReport, STATE_SIZES, StateSizes, view_health, view_state_sizes};
+use super::link_test::{LINK_TEST, LinkTest, view_link_test};
 use super::oldest::{OLDEST_PROTOCOL, OldestProtocol, view_oldest_protocol};
 use super::pins::{PINS, Pins, view_pins};
 use super::repair::{
@@ -75,6 +76,8 @@ pub enum Tagged {
     Stranded(Stranded),
     /// What a shard knows of the oldest protocol that any member speaks.
     OldestProtocol(OldestProtocol),
+    /// A step of a test of how fast the links between other nodes are.
+    LinkTest(LinkTest),
 }
 
 impl Tagged {
@@ -98,6 +101,7 @@ impl Tagged {
             NO_LEASES if frame.head.is_empty() => Ok(Self::NoLeases),
             STRANDED => view_stranded(frame.head).map(Self::Stranded),
             OLDEST_PROTOCOL => view_oldest_protocol(frame.head).map(Self::OldestProtocol),
+            LINK_TEST => view_link_test(frame.head).map(Self::LinkTest),
             ZONE => view_zone(frame.head).map(Self::Zone),
             _ => Err(WireError { type_name: "report of a known kind", bytes: frame.head.len() }),
         }

@@ -7,9 +7,10 @@ mod clocks;
 mod standings;
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use ringraft_net::internal::{HealthReport, StateSize, StateSizes};
-use ringraft_raft::{GroupId, NodeId};
+use ringraft_raft::{GroupId, NodeId, Reluctance};
 
 use self::clocks::OwnClocks;
 pub(crate) use self::clocks::{SLOWER_PPM_MAX, VoterClocks};
@@ -54,8 +55,8 @@ struct PeerRow {
     standing: Option<PeerStanding>,
 }
 
-/// Whether a peer may lead. Greater is better.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+/// Whether a peer may lead.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct MayLead {
     /// The peer may take over from a leader that must step down: it is not slow, full, drained or still applying.
     pub(crate) if_needed: bool,
@@ -70,6 +71,8 @@ pub(crate) struct PeerTable {
     now_us: u64,
     clocks: OwnClocks,
     own: OwnStanding,
+    /// The peers whose `leader_priority` is 0.
+    pub(crate) last_resorts: Arc<[NodeId]>,
 }
 
 impl PeerTable {
@@ -78,6 +81,20 @@ impl PeerTable {
     pub(crate) fn may_lead(&self, node: NodeId) -> MayLead {
         let is_fit = self.health(node).is_none_or(|report| report.is_fit);
         MayLead { if_needed: is_fit, for_balance: rules::may_get_groups(is_fit, self.is_on_probation(node)) }
+    }
+
+    /// How much `node` should avoid leading. Elections and handovers both go by this.
+    pub(crate) fn reluctance(&self, node: NodeId) -> Reluctance {
+        let may_lead = self.may_lead(node);
+        if !may_lead.if_needed {
+            Reluctance::Unfit
+        } else if self.last_resorts.contains(&node) {
+            Reluctance::LastResort
+        } else if !may_lead.for_balance {
+            Reluctance::Slight
+        } else {
+            Reluctance::None
+        }
     }
 
     /// The latest reading of the monotonic clock.

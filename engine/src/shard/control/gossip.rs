@@ -1,5 +1,8 @@
 //! Soft state: once a second, shard 0 of each node reports the groups that the node leads to all other nodes.
 //!
+//! A node that has won an election reports at its next tick too. So a node without a replica of that group can name its
+//! leader within two ticks, or within four if the nodes have several shards.
+//!
 //! Invariants:
 //! - Of two reports on a group, the one with the higher term wins. Within a term, the later one wins.
 //! - A report expires after five intervals. A node that is silent for three does not count as alive.
@@ -51,6 +54,8 @@ pub(in crate::shard) struct Gossip {
     pub(super) topologies: PeerTopologies,
     /// The request count at the last report.
     requests_reported: u64,
+    /// Since the last tick, a report has named a later term of a group.
+    has_heard_of_election: bool,
 }
 
 /// Another node's latest report about itself.
@@ -106,7 +111,9 @@ impl Gossip {
         for group in report.groups {
             let led = led_group(leader, group)?;
             let is_newer = |(_, before): &(u64, LedGroup)| before.view.term <= led.view.term;
-            if self.groups.get(&led.view.group).is_none_or(is_newer) {
+            let before = self.groups.get(&led.view.group);
+            self.has_heard_of_election |= before.is_none_or(|(_, before)| before.view.term < led.view.term);
+            if before.is_none_or(is_newer) {
                 self.groups.insert(led.view.group, (tick, led));
             }
         }
@@ -128,18 +135,29 @@ impl Gossip {
         self.topologies.forget(before);
     }
 
-    /// Publishes the groups that this shard leads on the board.
-    pub(in crate::shard) fn publish<D: Disk>(&mut self, board: &mut NodeBoard, shard: &ShardPort<'_, D>) {
+    /// Publishes the groups that this shard leads on the board: once a second, and after it has won an election.
+    pub(in crate::shard) fn publish<D: Disk>(&mut self, board: &mut NodeBoard, shard: &mut ShardPort<'_, D>) {
+        let has_new_leader = std::mem::take(&mut shard.io.has_new_leader);
+        let is_due = shard.settings.is_report_due(shard.ticks);
+        if !has_new_leader && !is_due {
+            return;
+        }
+
         let leader = shard.settings.node;
         let leaders = shard.groups.iter().filter(|group| group.is_leader());
         let led = leaders.map(|group| {
             let epoch = logged_epoch(&group.state).unwrap_or(0);
             LedGroup { leader, epoch, view: group.inspect().membership(), behind: group.members.lagging(group.core()) }
         });
-        let led: Vec<LedGroup> = led.collect();
-        let requests = shard.io.counters.requests_proposed + shard.io.counters.reads;
-        let since = requests - std::mem::replace(&mut self.requests_reported, requests);
-        board.publish(shard.settings.shard, led, shard.groups.pinned(), since);
+        board.publish_groups(shard.settings.shard, led.collect(), shard.groups.pinned());
+        board.has_new_leader |= has_new_leader;
+
+        // The count stands for a rate, so it needs a whole interval.
+        if is_due {
+            let requests = shard.io.counters.requests_proposed + shard.io.counters.reads;
+            board.publish_requests(shard.settings.shard, requests - self.requests_reported);
+            self.requests_reported = requests;
+        }
     }
 
     /// On shard 0: sends this node's report, expires old reports, and puts the received ones on the board.
@@ -147,11 +165,23 @@ impl Gossip {
         for (group, to) in std::mem::take(&mut self.transfer_requests) {
             board.request_transfer(group, to);
         }
-        if !settings.is_report_due(ticks) {
-            return;
+
+        // Clients wait for the name of a new leader, so that does not wait for the next interval.
+        let must_report = std::mem::take(&mut board.has_new_leader) || settings.is_report_due(ticks);
+        let has_heard_of_election = std::mem::take(&mut self.has_heard_of_election);
+
+        if must_report || has_heard_of_election {
+            self.forget(ticks.saturating_sub(settings.reports(EXPIRY_REPORTS)));
+            debug_assert!(self.groups.len().max(self.pins.len()) <= settings.groups as usize, "groups bound the state");
+            self.post(board);
         }
-        self.forget(ticks.saturating_sub(settings.reports(EXPIRY_REPORTS)));
-        debug_assert!(self.groups.len().max(self.pins.len()) <= settings.groups as usize, "the groups bound the state");
+        if must_report {
+            self.report(board, settings, peers);
+        }
+    }
+
+    /// Puts what the reports say on the board, for all shards of this node.
+    fn post(&self, board: &mut NodeBoard) {
         let mut known: KnownGroups = self.groups.iter().map(|(group, (_, led))| (*group, led.clone())).collect();
         for led in board.led() {
             let group = led.view.group;
@@ -160,7 +190,9 @@ impl Gossip {
             }
         }
         board.set_known(known);
-        self.report(board, settings, peers);
+
+        let last_resorts = self.reports.iter().filter(|(_, peer)| peer.leader_priority == 0);
+        board.last_resorts = last_resorts.map(|(node, _)| *node).collect();
     }
 
     /// Reports the groups that this node leads to every peer. Peers that may lack the current topology get it too: they

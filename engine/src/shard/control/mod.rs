@@ -105,6 +105,7 @@ impl Control {
     /// On each tick of shard 0: reports to the other nodes, and does the work of the leader of group 0.
     pub(super) fn tick<D: Disk>(&mut self, board: &mut NodeBoard, shard: &mut ShardPort<'_, D>) {
         self.gossip.exchange(board, shard.ticks, shard.settings, &mut shard.io.peers);
+        self.leaders.known = Arc::clone(board.known()); // a new leader need not wait for the next tick
         self.lead.tick(board, &self.gossip, &self.leaders, shard);
         self.users.settle(&mut shard.for_users());
     }

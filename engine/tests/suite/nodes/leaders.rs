@@ -139,3 +139,88 @@ fn a_pin_ends_when_it_is_lifted_or_its_node_fails_is_drained_or_leaves() {
         gather(&mut cluster);
     }
 }
+
+/// Three nodes, of which node 2 has priority 0.
+fn with_a_last_resort() -> TestCluster {
+    let mut cluster = cluster(3);
+    cluster.crash(2);
+    cluster.node(2).leader_priority = 0;
+    cluster.start(2);
+    cluster.tick(300);
+    assert!((0..GROUPS).all(|group| cluster.leader(group) != 2));
+    cluster
+}
+
+/// Ticks until all groups have a leader other than `gone`, and asserts that `avoided` leads none meanwhile.
+fn assert_replaced_without(cluster: &mut TestCluster, gone: u64, avoided: u64) {
+    for _ in 0..40 {
+        cluster.tick(1);
+        assert!((0..GROUPS).all(|group| cluster.find_leader(group) != Some(avoided)));
+    }
+    assert!((0..GROUPS).all(|group| cluster.find_leader(group).is_some_and(|leader| leader != gone)));
+}
+
+#[test]
+fn a_node_with_priority_0_wins_no_election_and_gets_no_handover() {
+    for gone in [1, 3] {
+        let mut cluster = with_a_last_resort();
+        cluster.crash(gone);
+        assert_replaced_without(&mut cluster, gone, 2);
+
+        let mut cluster = with_a_last_resort();
+        (0..usize::from(SHARDS)).for_each(|shard| cluster.node(gone).shard(shard).begin_stop());
+        assert_replaced_without(&mut cluster, gone, 2);
+    }
+}
+
+#[test]
+fn a_drained_node_wins_no_election() {
+    for gone in [1, 3] {
+        let mut cluster = cluster(3);
+        let process = cluster.node(2).shard(0);
+        let operator = process.clients().open().expect("space");
+        let (mut frame, mut received) = (Vec::new(), ringraft_net::buffer::ReceiveBuffer::new());
+        AdminCommand::Drain.request().append_frame(&mut frame, 1);
+        received.extend(&frame);
+        process.client_bytes(operator, &mut received).expect("a good frame");
+        process.clients().close(operator);
+        cluster.tick(100);
+
+        cluster.crash(gone);
+        assert_replaced_without(&mut cluster, gone, 2);
+    }
+}
+
+#[test]
+fn a_node_with_priority_0_leads_if_no_other_can() {
+    let mut cluster = with_a_last_resort();
+    cluster.crash(3);
+    cluster.tick(40);
+    cluster.write(2);
+
+    // Only node 2 has the last writes.
+    cluster.crash(1);
+    cluster.start(3);
+    (0..GROUPS).for_each(|group| _ = cluster.leader(group));
+    cluster.read_all();
+}
+
+#[test]
+fn every_node_names_a_new_leader_within_four_ticks() {
+    for delay_ticks in 0..10 {
+        let mut cluster = cluster(5);
+        cluster.tick(delay_ticks);
+        let group = GROUPS - 1;
+        let old = cluster.leader(group);
+        cluster.crash(old);
+        let new = cluster.leader(group);
+
+        cluster.tick(4);
+        for node in (1..=5).filter(|node| *node != old) {
+            for shard in 0..usize::from(SHARDS) {
+                let named = cluster.node(node).shard(shard).client_topology().leaders[group as usize];
+                assert_eq!(named, Some(new), "shard {shard} of node {node}");
+            }
+        }
+    }
+}

@@ -56,6 +56,8 @@ pub(super) struct Fitness {
     blocked_reports: BTreeMap<(GroupId, Index), u32>,
     /// Whether the shard should be given groups to lead.
     is_fit: bool,
+    /// It has been fit at some time since its start.
+    was_fit: bool,
     /// An operator has asked the node to lead no group.
     pub(super) is_drained: bool,
 }
@@ -198,14 +200,7 @@ impl Fitness {
         let is_slower = self.compare_with_peers(shard);
         self.slow_reports = if is_slower { self.slow_reports.saturating_add(1) } else { 0 };
         self.full_reports = self.full_reports.saturating_sub(1);
-
-        // A replica that is still applying its backlog makes the shard unfit. Except just after the start, a replica
-        // without a leader does not count.
-        let is_young = shard.ticks <= u64::from(SLOW_REPORTS * shard.settings.report_ticks);
-        let applies =
-            shard.groups.iter().any(|group| !group.state.is_serving() && (is_young || group.core().leader().is_some()));
-        let must_step_down = self.is_slow() || self.is_drained || is_log_stuck;
-        self.is_fit = !must_step_down && self.full_reports == 0 && !applies && !stalled;
+        let must_step_down = self.judge(stalled, is_log_stuck, shard);
         self.warn(shard);
 
         // An orderly handover first commits all entries, which takes several round trips.
@@ -220,6 +215,36 @@ impl Fitness {
                 (false, _) => {}
             });
         }
+    }
+
+    /// On each tick: returns whether the shard has just become fit for the first time. The peers should hear that at
+    /// once, because in a rolling restart the next node stops as soon as this one has caught up.
+    pub(super) fn becomes_fit<D: Disk>(
+        &mut self,
+        stalled: bool,
+        is_log_stuck: bool,
+        shard: &FitnessPort<'_, D>,
+    ) -> bool {
+        // A shard learns only after its first tick whether the node is drained.
+        if self.was_fit || shard.ticks < 2 {
+            return false;
+        }
+        self.judge(stalled, is_log_stuck, shard);
+        self.is_fit
+    }
+
+    /// Decides whether the shard is fit. Returns whether it must also give up the groups that it leads.
+    fn judge<D: Disk>(&mut self, stalled: bool, is_log_stuck: bool, shard: &FitnessPort<'_, D>) -> bool {
+        // A replica that is still applying its backlog makes the shard unfit. Except just after the start, a replica
+        // without a leader does not count.
+        let is_young = shard.ticks <= u64::from(SLOW_REPORTS * shard.settings.report_ticks);
+        let applies =
+            shard.groups.iter().any(|group| !group.state.is_serving() && (is_young || group.core().leader().is_some()));
+
+        let must_step_down = self.is_slow() || self.is_drained || is_log_stuck;
+        self.is_fit = !must_step_down && self.full_reports == 0 && !applies && !stalled;
+        self.was_fit |= self.is_fit;
+        must_step_down
     }
 
     /// Once a second: returns the groups whose leader here has been [blocked](is_blocked) at one commit index for seconds.

@@ -174,6 +174,19 @@ fn a_node_with_priority_0_wins_no_election_and_gets_no_handover() {
 }
 
 #[test]
+fn a_node_that_has_just_restarted_takes_over_before_one_with_priority_0() {
+    let mut cluster = with_a_last_resort();
+    cluster.crash(3);
+    cluster.tick(40);
+    cluster.start(3);
+
+    // It has caught up, but its first regular report is not due yet.
+    cluster.tick(8);
+    (0..usize::from(SHARDS)).for_each(|shard| cluster.node(1).shard(shard).begin_stop());
+    assert_replaced_without(&mut cluster, 1, 2);
+}
+
+#[test]
 fn a_drained_node_wins_no_election() {
     for gone in [1, 3] {
         let mut cluster = cluster(3);

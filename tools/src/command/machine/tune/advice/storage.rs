@@ -53,7 +53,7 @@ pub(super) fn file_times(disks: &Disks) -> Advice {
 
     let why =
         "a write of the log puts the time of its file into the journal, so it takes a detour through a kernel thread";
-    let command = format!("mount -o remount,lazytime {}; add lazytime in /etc/fstab, and restart the node", mount.at);
+    let command = format!("mount -o remount,lazytime {}  # also add it in /etc/fstab, and restart the node", mount.at);
     Advice::costly(CHECK, format!("{place}, without lazytime"), Remedy::new("lazytime", why, command))
 }
 

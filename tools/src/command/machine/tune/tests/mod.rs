@@ -187,7 +187,7 @@ fn lazytime_is_advised_where_the_log_has_a_journal() {
     machine.file("/proc/self/mountinfo", "2 1 8:0 / /log rw - xfs /dev/sda rw\n");
     let advice = machine.advise(&node(&["/log/wal"], &[]));
     let remedy = remedy("file times", &advice);
-    assert!(remedy.command.starts_with("mount -o remount,lazytime /log;"), "{remedy:?}");
+    assert!(remedy.command.starts_with("mount -o remount,lazytime /log  #"), "{remedy:?}");
     assert_eq!(remedy.takes, Requires::Operator);
 }
 

@@ -54,6 +54,7 @@ use self::proposals::Proposals;
 pub(super) use self::waiters::{Waited, Waiters};
 use super::replication::{EntrySize, Replication};
 use super::rules::{self, WriteStage};
+use crate::capacity::TickLimits;
 use crate::metrics::record::Rejection;
 use crate::payload::request_prefix;
 use crate::ports::clients::{ConnectionId, Requester};
@@ -156,7 +157,7 @@ impl Writes {
             let record_bytes = record::padded_length(size.payload_bytes);
 
             // Ask the log before the core: once the core has given the entry an index, its record must be appended.
-            check_space(&port.storage.wal, record_bytes)?;
+            check_space(&port.storage.wal, port.capacity.limits(), record_bytes)?;
 
             // The core refuses while too many bytes are uncommitted, or while it hands the leadership over.
             let Ok(id) = replication.core.propose(record_bytes as u32) else { break };
@@ -440,14 +441,14 @@ impl Writes {
 /// The reason why the log has no space for an entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum LogFull {
-    /// A flush or a new segment is in progress and will make space.
+    /// A flush, a new segment or a snapshot is in progress and will make space.
     Briefly,
     /// The disk is full, or nothing is in progress that would make space.
     DiskFull,
 }
 
 /// Checks that the log takes an entry whose record has `record_bytes`.
-fn check_space<D: Disk>(wal: &Wal<D>, record_bytes: usize) -> Result<(), LogFull> {
+fn check_space<D: Disk>(wal: &Wal<D>, limits: &TickLimits, record_bytes: usize) -> Result<(), LogFull> {
     if wal.has_room(record_bytes) && !wal.waits_for_space() {
         return Ok(());
     }
@@ -455,7 +456,12 @@ fn check_space<D: Disk>(wal: &Wal<D>, record_bytes: usize) -> Result<(), LogFull
     if wal.stats().disk_full {
         return Err(LogFull::DiskFull);
     }
-    let is_making_space = wal.is_making_segment() || wal.in_flight() > 0;
+
+    // A burst can fill the log before the snapshots that free it are done. As in the admission of writes, that counts as
+    // a full disk only once it lasts.
+    let has_only_reserve = wal.spare_bytes().cast_signed() <= limits.disk.log_reserve_bytes;
+    let awaits_snapshots = has_only_reserve && !limits.is_log_stuck;
+    let is_making_space = awaits_snapshots || wal.is_making_segment() || wal.in_flight() > 0;
     Err(if is_making_space { LogFull::Briefly } else { LogFull::DiskFull })
 }
 
@@ -621,8 +627,27 @@ impl Pause {
 
 #[cfg(test)]
 mod tests {
+    use ringraft_wal::mem::MemDisk;
+    use ringraft_wal::{WalConfig, WalIdentity};
+
     use super::proposals::tests::proposal;
     use super::*;
+    use crate::capacity::Capacity;
+
+    #[test]
+    fn a_log_that_waits_for_snapshots_is_no_full_disk_until_that_lasts() {
+        let config = WalConfig::default().validate(WalIdentity::default()).unwrap();
+        let mut disk = MemDisk::new(&config, 1);
+        let wal = Wal::new(config.clone(), disk.recover(&config).unwrap(), &mut disk);
+
+        let mut limits = *Capacity::default().limits();
+        limits.disk.log_reserve_bytes = wal.spare_bytes().cast_signed();
+        let too_many_bytes = config.backlog_bytes_max + 1;
+        assert_eq!(check_space(&wal, &limits, too_many_bytes), Err(LogFull::Briefly));
+
+        limits.is_log_stuck = true;
+        assert_eq!(check_space(&wal, &limits, too_many_bytes), Err(LogFull::DiskFull));
+    }
 
     #[test]
     fn a_command_is_preceded_by_one_clock_operation_with_the_latest_time() {

@@ -153,8 +153,8 @@ impl<D: Disk> Io<D> {
 
     /// The port for appending entries. `tally` holds the counts of the replica.
     pub(crate) fn append_port<'a>(&'a mut self, tally: &'a mut Tally) -> AppendPort<'a, D> {
-        let Self { storage, counters, metrics, now_us, .. } = self;
-        AppendPort { storage, counters, metrics, tally, now_us: *now_us }
+        let Self { storage, capacity, counters, metrics, now_us, .. } = self;
+        AppendPort { storage, capacity, counters, metrics, tally, now_us: *now_us }
     }
 
     /// The port for taking, sending and receiving snapshots.
@@ -186,6 +186,7 @@ pub(crate) struct ApplyPort<'a, D: Disk> {
 /// Lets a replica append entries to the log and count them.
 pub(crate) struct AppendPort<'a, D: Disk> {
     pub(crate) storage: &'a mut Storage<D>,
+    pub(crate) capacity: &'a Capacity,
     pub(crate) counters: &'a mut ShardCounters,
     pub(crate) metrics: &'a mut Recorder,
     tally: &'a mut Tally,

@@ -180,8 +180,8 @@ impl Capacity {
         self.admitted_bytes += bytes;
     }
 
-    /// Decides whether to admit a write that exceeds the credit. `me` is this node, `voters` is the number of voters of
-    /// the write's group, and `others` are the other voters that have sent a health report.
+    /// Decides whether to admit a write that exceeds the credit. `me` is this node, `others` are the other voters of the
+    /// write's group that have sent a health report, and a commit can do without `spare_voters` of those with a full disk.
     ///
     /// # Errors
     /// The shortage that keeps the write out.
@@ -189,7 +189,7 @@ impl Capacity {
         &'a self,
         growth: Growth,
         me: NodeId,
-        voters: usize,
+        spare_voters: usize,
         others: impl Iterator<Item = (NodeId, &'a HealthReport)> + Clone,
     ) -> Result<(), Shortage> {
         let log_bytes = self.limits.log_bytes.saturating_sub_unsigned(self.admitted_bytes);
@@ -213,7 +213,7 @@ impl Capacity {
         let mut full = others.filter(|(_, voter)| voter.free_space_bytes <= 0).map(|(node, _)| node);
         if self.health().free_space_bytes <= 0 {
             return Err(Shortage::OwnDisk);
-        } else if let Some(node) = full.nth(voters.saturating_sub(1) / 2) {
+        } else if let Some(node) = full.nth(spare_voters) {
             return Err(Shortage::PeerDisk(node));
         }
         let credit_bytes = known.filter(|(_, voter)| is_open(voter)).map(|(_, voter)| voter.credit_bytes).min();
@@ -330,7 +330,7 @@ mod tests {
             let reports = nodes.map(health);
             let capacity = Capacity::new(TickLimits { health: reports[0], ..Capacity::default().limits });
             let others = [2, 3].map(NodeId).into_iter().zip(&reports[1..]);
-            assert_eq!(capacity.check(growth, NodeId(1), 3, others), expected, "{growth:?} with {nodes:?}");
+            assert_eq!(capacity.check(growth, NodeId(1), 1, others), expected, "{growth:?} with {nodes:?}");
         }
     }
 

@@ -131,6 +131,11 @@ impl Peers {
         self.peers.iter().any(|peer| peer.node == node && peer.connected)
     }
 
+    /// Whether the link to `node` is up, and that node has not fallen silent.
+    pub(crate) fn is_reached(&self, node: NodeId) -> bool {
+        self.is_connected(node) && self.table.silent().all(|silent| silent != node)
+    }
+
     /// Whether a link to `node` has been up since this shard started.
     pub(crate) fn was_linked(&self, node: NodeId) -> bool {
         self.peers.iter().any(|peer| peer.node == node && peer.protocol != 0)

@@ -311,7 +311,7 @@ fn is_blocked<D: Disk>(core: &RaftCore, shard: &FitnessPort<'_, D>) -> bool {
         true => !shard.storage.wal.waits_for_space(),
         false => peers.table.health(node).is_none_or(is_writing) && !peers.table.lacks_log(node),
     };
-    let is_reached = |node| node == me || peers.is_connected(node) && peers.table.silent().all(|silent| silent != node);
+    let is_reached = |node| node == me || peers.is_reached(node);
     let helps = |node| can_append(node) && is_reached(node);
     core.commit_index() < core.last().index
         && !members.has_quorum(helps)

@@ -65,6 +65,7 @@ use crate::metrics::record::Rejection;
 use crate::opening::{append_open_session, can_be_guessed};
 use crate::ports::clients::{ConnectionId, HeldRead, Path, Requester};
 use crate::ports::io::{Io, RETRY_AFTER_US};
+use crate::ports::peers::Peers;
 use crate::rounds::RoundEvent;
 use crate::shard::control::{Control, Leaders};
 use crate::shard::groups::Groups;
@@ -612,12 +613,13 @@ fn check_capacity<D: Disk>(
     let growth = replica.state.machine().growth(request);
     let voters = replica.core().membership().voters();
     let health_reports = voters.iter().filter_map(|node| Some((*node, io.peers.table.health(*node)?)));
-    let shortage = match io.capacity.check(growth, settings.node, voters.len(), health_reports) {
-        Ok(()) if replica.has_taken_over() => return Ok(()),
-        // Until a new leader has applied its backlog, its state cannot show how much a write adds, so the write waits.
-        Ok(()) => Shortage::Brief,
-        Err(shortage) => shortage,
-    };
+    let shortage =
+        match io.capacity.check(growth, settings.node, spare_voters(voters, settings, &io.peers), health_reports) {
+            Ok(()) if replica.has_taken_over() => return Ok(()),
+            // Until a new leader has applied its backlog, its state cannot show how much a write adds, so the write waits.
+            Ok(()) => Shortage::Brief,
+            Err(shortage) => shortage,
+        };
 
     let unavailable = |reason, message| NotAdmitted { reason, outcome: Outcome::Unavailable { message }, wait: None };
     match shortage {
@@ -645,6 +647,21 @@ fn check_capacity<D: Disk>(
             Err(unavailable(Some(Rejection::DiskFull), message))
         }
     }
+}
+
+/// How many voters with a full disk a commit can do without, beside those that are absent or stalled.
+///
+/// A full voter that every commit needs must not be given more data. It would lose the space for its next snapshot, and
+/// could then not even take deletes.
+fn spare_voters(voters: &[NodeId], settings: &ShardSettings, peers: &Peers) -> usize {
+    let stall_us = u64::from(settings.live.disk_stall_ticks) * settings.consensus.tick_us;
+    let is_missing = |node: &&NodeId| match peers.table.health(**node) {
+        Some(report) if report.free_space_bytes <= 0 => false, // it counts as full
+        report => !peers.is_reached(**node) || report.is_some_and(|report| report.flush_us >= stall_us),
+    };
+
+    let missing = voters.iter().filter(|node| **node != settings.node).filter(is_missing).count();
+    (voters.len().saturating_sub(1) / 2).saturating_sub(missing)
 }
 
 /// The message for a write that the disk of this node cannot take.

@@ -338,3 +338,35 @@ fn a_leader_whose_majority_includes_a_full_disk_makes_way_for_one_that_reaches_m
     assert_eq!(cluster.leader(0), sound);
     assert!(matches!(cluster.ask(sound, &large), Some(Outcome::Done(_))));
 }
+
+#[test]
+fn a_full_follower_is_given_no_more_data_once_every_commit_needs_it() {
+    for is_stalled in [false, true] {
+        let mut cluster = with_a_small_log(3, &[&[1, 2, 3]]);
+        hand_over(&mut cluster, 0, 2);
+
+        // The log of node 1 takes all of its volume, which leaves nothing for data.
+        let run = |cluster: &mut Cluster| {
+            run_with(cluster, 100, |id, board| {
+                if id == 1 {
+                    board.resources_mut().volume_bytes = vec![u64::from(FILES) * SEGMENT_BYTES];
+                }
+            });
+        };
+        run(&mut cluster);
+        assert!(matches!(cluster.ask(2, &put("a", "1")), Some(Outcome::Done(_))), "nodes 2 and 3 are a majority");
+
+        if is_stalled {
+            cluster.nodes[2].flushing = false;
+            cluster.ask(2, &put("a", "2"));
+        } else {
+            cluster.crash(3);
+        }
+        run(&mut cluster);
+
+        let refusal = cluster.ask(2, &put("b", "1"));
+        let names_node_1 = matches!(&refusal, Some(Outcome::Unavailable { message }) if message.contains("of node 1"));
+        assert!(names_node_1, "{refusal:?}");
+        assert!(matches!(cluster.ask(2, &put("a", "3")), Some(Outcome::Done(_))), "this one adds nothing");
+    }
+}

@@ -636,9 +636,11 @@ mod tests {
 
     #[test]
     fn a_log_that_waits_for_snapshots_is_no_full_disk_until_that_lasts() {
-        let config = WalConfig::default().validate(WalIdentity::default()).unwrap();
-        let mut disk = MemDisk::new(&config, 1);
-        let wal = Wal::new(config.clone(), disk.recover(&config).unwrap(), &mut disk);
+        let config = WalConfig { segment_bytes: 16 << 20, ..WalConfig::default() };
+        let config = config.validate(WalIdentity::default()).unwrap();
+        let mut disk = MemDisk::new(&config, config.segments_ready + 1);
+        let mut wal = Wal::new(config.clone(), disk.recover(&config).unwrap(), &mut disk);
+        disk.run(&mut wal, &mut Vec::new()).unwrap();
 
         let mut limits = *Capacity::default().limits();
         limits.disk.log_reserve_bytes = wal.spare_bytes().cast_signed();

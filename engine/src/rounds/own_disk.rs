@@ -1,12 +1,10 @@
-//! Notices when the shard's own disk is late, so that commit rounds can go on without it.
+//! Decides when a commit round waits for the shard's own disk: not if the disk is late, and longer if it has a queue.
 //!
-//! # The problem
+//! # A disk that is late
 //!
 //! A round normally waits until the log can start another flush: requests that wait form a larger batch. But an SSD may
 //! pause for 100 ms, and two followers can commit without the leader's copy (thesis 10.2.1). Its clients should not
 //! wait for that one disk.
-//!
-//! # An example
 //!
 //! Flushes usually take 100 us, so one is *late* after 3 x 100 + 500 = 800 us.
 //!
@@ -18,8 +16,17 @@
 //!
 //! These rounds *pass* the disk. Their entries go to all followers, and gather in the log's memory.
 //!
+//! # A disk with a queue
+//!
+//! The shards of a node share its disk, and each flushes its own log. If the disk does 3,000 flushes per second, and 7
+//! shards keep two in flight each, a flush waits behind 13 others and takes 4.7 ms. A shard's second flush then gains
+//! it nothing, and delays all others. So while flushes are *queued*, a round waits for the flush of the round before it.
+//! That halves the queue, and the batches grow instead.
+//!
 //! # Invariants
 //!
+//! - Only a batch that is not full waits for a queue, and only for one flush. So the queue never limits the throughput,
+//!   and the flushes of a follower on the same shard cannot starve a leader.
 //! - A group passes the disk only if all its earlier entries are applied, which shows that its followers commit without
 //!   this disk. So if all nodes share the disk that pauses, requests wait and form one batch.
 //! - The entries that have passed the disk take at most half of `backlog_bytes_max`. Beyond that, writers wait. The
@@ -35,6 +42,11 @@ const LATE_FACTOR: u64 = 3;
 /// The time of a fast flush varies by more than its mean, because it includes a wake-up of the shard.
 const LATE_MARGIN_US: u64 = 500;
 
+/// Flushes count as queued if they usually take this multiple of the fastest one, and at least [`QUEUED_US_MIN`].
+const QUEUED_FACTOR: u64 = 2;
+/// Below this time a queue costs clients little, and cannot be told from the wake-ups of a busy machine.
+const QUEUED_US_MIN: u64 = 1_000;
+
 /// What the shard's log can take in this turn.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct LogState {
@@ -42,15 +54,27 @@ pub(crate) struct LogState {
     pub(crate) can_flush: bool,
     /// The bytes of entries that may still pass the disk.
     pub(crate) passable_bytes: usize,
+    /// The number of the last batch whose flush has begun.
+    pub(crate) submitted_sequence: u64,
+    /// The number of the last batch whose flush has ended.
+    pub(crate) durable_sequence: u64,
+    /// Other shards flush to the same disk.
+    pub(crate) shares_disk: bool,
 }
 
 impl LogState {
     #[inline]
-    pub(crate) fn of<D: Disk>(wal: &Wal<D>) -> Self {
+    pub(crate) fn of<D: Disk>(wal: &Wal<D>, shards: u16) -> Self {
         // A disk that has failed, or has refused a write, is not merely late. Nothing may pile up for it.
         let is_sound = !wal.is_poisoned() && !wal.waits_for_space();
         let passable_bytes = (wal.config().backlog_bytes_max / 2).saturating_sub(wal.backlog_bytes());
-        Self { can_flush: wal.can_submit(), passable_bytes: if is_sound { passable_bytes } else { 0 } }
+        Self {
+            can_flush: wal.can_submit(),
+            passable_bytes: if is_sound { passable_bytes } else { 0 },
+            submitted_sequence: wal.submitted_sequence(),
+            durable_sequence: wal.durable_sequence(),
+            shares_disk: shards > 1,
+        }
     }
 }
 
@@ -62,6 +86,10 @@ pub(super) struct OwnDisk {
     pub(super) followers_us: Option<u64>,
     /// When the flush began that is being timed. One flush is timed at a time.
     began_us: Option<u64>,
+    /// The time of the fastest flush so far, which has probably waited for no other.
+    fastest_us: Option<u64>,
+    /// The number of the batch that takes the entries of the last round.
+    round_sequence: u64,
 }
 
 impl OwnDisk {
@@ -72,6 +100,25 @@ impl OwnDisk {
     pub(super) fn on_flushed(&mut self, took_us: u64) {
         self.flush_time.add(took_us);
         self.began_us = None;
+        self.fastest_us = Some(self.fastest_us.unwrap_or(took_us).min(took_us));
+    }
+
+    pub(super) fn on_round_begun(&mut self, log: LogState) {
+        self.round_sequence = log.submitted_sequence + 1;
+    }
+
+    /// Whether flushes spend most of their time waiting. A disk that is merely far away is as slow for one flush as for
+    /// many, and there a second one in flight does help.
+    pub(super) fn are_flushes_queued(&self) -> bool {
+        let mean_us = self.flush_time.mean_us;
+        mean_us >= QUEUED_US_MIN && self.fastest_us.is_some_and(|fastest_us| mean_us >= QUEUED_FACTOR * fastest_us)
+    }
+
+    /// Whether the flush of the last round still stands in a queue with those of other shards.
+    pub(super) fn is_last_round_queued(&self, log: LogState) -> bool {
+        // A round that appended nothing has no batch, and its number may never become durable.
+        let is_in_flight = log.durable_sequence < self.round_sequence.min(log.submitted_sequence);
+        is_in_flight && log.shares_disk && self.are_flushes_queued()
     }
 
     /// When the flush in flight is late.

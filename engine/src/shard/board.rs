@@ -26,6 +26,7 @@ use ringraft_raft::{GroupId, NodeId};
 use self::saving::Saved;
 use super::lifecycle::introductions::Introductions;
 use super::lifecycle::shutdown::NodeLife;
+use super::observe::disk_queue::Flushes;
 use crate::background::Activity;
 use crate::capacity::disk::{ShardFiles, VolumeShare};
 use crate::capacity::memory::{MemoryUse, loadable_bytes};
@@ -127,6 +128,7 @@ struct ShardPost {
     requests: u64,
     /// What the shard sends to peers and clients in a report interval.
     sent_bytes: u64,
+    flushes: Flushes,
     transfer_requests: Vec<(GroupId, NodeId)>,
     sample: Option<Arc<ShardSample>>,
     readings: Option<ShardReadings>,
@@ -426,6 +428,17 @@ impl NodeBoard {
         let Some(post) = self.posts.get_mut(usize::from(shard)) else { return 0 };
         post.sent_bytes = sent_bytes;
         self.posts.iter().map(|post| post.sent_bytes).sum::<u64>() - sent_bytes
+    }
+
+    pub(super) fn post_flushes(&mut self, shard: u16, flushes: Flushes) {
+        if let Some(post) = self.posts.get_mut(usize::from(shard)) {
+            post.flushes = flushes;
+        }
+    }
+
+    /// The flushes of each shard in its last report interval.
+    pub(super) fn flushes(&self) -> impl Iterator<Item = Flushes> {
+        self.posts.iter().map(|post| post.flushes)
     }
 
     /// Queues the transitions of a shard's replicas.

@@ -12,6 +12,7 @@ use ringraft_wal::Disk;
 use super::board::{NodeBoard, Services};
 use super::control::Contact;
 use super::lifecycle::replicas::ReplicaError;
+use super::observe::disk_queue::Flushes;
 use super::port::port;
 use super::{Shard, Target, links};
 use crate::group::leadership::LeaderChange;
@@ -67,6 +68,7 @@ impl<D: Disk> Shard<D> {
         if self.settings.is_report_due(self.ticks) {
             let link_tests = &mut self.fitness.link_tests;
             link_tests.others_bytes = board.exchange_sent_bytes(self.settings.shard, link_tests.own_bytes());
+            self.watch_disk_queue(board);
             self.io.metrics.end_second();
             board.publish_sample(self.settings.shard, self.sample(), self.readings());
             board.note_transitions(self.io.metrics.take_transitions());
@@ -79,6 +81,20 @@ impl<D: Disk> Shard<D> {
         if is_source {
             self.control.tick(board, &mut port!(self));
             board.restart_if_left_behind();
+        }
+    }
+
+    /// Once a second: posts how long this shard's flushes take. Shard 0 judges those of the whole node.
+    fn watch_disk_queue(&mut self, board: &mut NodeBoard) {
+        let cost = self.fitness.cost();
+        let are_queued = self.io.rounds.are_flushes_queued();
+        board.post_flushes(
+            self.settings.shard,
+            Flushes { mean_us: cost.flush_us, bytes: cost.flushed_bytes, are_queued },
+        );
+
+        if self.settings.shard == 0 {
+            self.disk_queue.warn(board.flushes(), &mut self.io.warnings);
         }
     }
 

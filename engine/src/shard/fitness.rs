@@ -90,6 +90,11 @@ impl Fitness {
         report.is_fit = self.is_fit;
     }
 
+    /// The cost of a write in the last report interval.
+    pub(super) fn cost(&self) -> WriteCost {
+        self.cost
+    }
+
     pub(super) fn is_fit(&self) -> bool {
         self.is_fit
     }

@@ -2,6 +2,7 @@
 
 pub mod changes;
 pub(super) mod clocks;
+pub(super) mod disk_queue;
 pub mod inspect;
 pub(super) mod metrics;
 pub(super) mod report;

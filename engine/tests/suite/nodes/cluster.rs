@@ -386,6 +386,10 @@ impl TestCluster {
         }
     }
 
+    pub(crate) fn machines(&mut self) -> impl Iterator<Item = &mut TestShard> {
+        self.nodes.iter_mut().filter_map(|node| node.process.as_mut()).flat_map(|process| &mut process.shards)
+    }
+
     /// Reads every acknowledged write back from the leaders.
     pub(crate) fn read_all(&mut self) {
         for (key, value) in self.acknowledged.clone() {

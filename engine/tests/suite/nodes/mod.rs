@@ -3,6 +3,7 @@
 //! Invariants: see the name of each test; nothing acknowledged is ever lost.
 
 mod cluster;
+mod disk_queue;
 mod leaders;
 
 use ringraft_engine::ports::settings::{LargeRound, LiveSettings, SnapshotSettings};

@@ -1,5 +1,6 @@
 //! What only the other crates of this repository use. It is no part of the promise.
 
+pub use crate::background::CopyLimits;
 pub use crate::capacity::disk::ShardFiles;
 pub use crate::cluster_health::{ClusterReport, Resharding};
 pub use crate::config::local::{IoBackend, LocalSettings};

@@ -10,13 +10,14 @@
 //!
 //! The shards of a node share its disk and its network. So shards that run the same disk or network task divide its
 //! pace among them, and one shard with clients slows that task on all shards. A pace that a deadline or a growing log
-//! requires is not divided.
+//! requires is not divided. Copies, such as backups, run faster where clients leave room (`copies.rs`).
 //!
 //! Invariants:
 //! - A turn begins no slice after [`TURN_BYTES`], however many groups and keys there are.
 //! - Nothing starves: kinds take turns, and so do the groups within a kind. Each kind is due at least once per tick,
 //!   or per as many ticks as shards share it.
 
+mod copies;
 #[cfg_attr(feature = "mutants", path = "planted.rs")]
 mod rules;
 pub(crate) mod stagger;
@@ -25,6 +26,8 @@ mod tests;
 
 use ringraft_raft::GroupId;
 
+pub use self::copies::CopyLimits;
+use self::copies::{CopyPace, NodeLoad, SLOW_WRITE_US};
 use crate::state_machine::{Leftovers, SLICE_BYTES};
 
 /// The bytes of work after which a turn begins no further slice. They take about a millisecond.
@@ -86,13 +89,28 @@ pub(crate) struct Activity {
     /// By kind of task: the number of shards that run it.
     running: [u16; Task::ALL.len()],
     is_loaded: bool,
+    /// The requests per second of the busiest shard.
+    requests_per_second: u64,
+    /// A flush or a commit was slow in the last tick.
+    has_slow_write: bool,
 }
 
 impl Activity {
     /// The activity of both sets of shards.
     pub(crate) fn with(self, other: Self) -> Self {
-        let running = std::array::from_fn(|task| self.running[task] + other.running[task]);
-        Self { running, is_loaded: self.is_loaded || other.is_loaded }
+        Self {
+            running: std::array::from_fn(|task| self.running[task] + other.running[task]),
+            is_loaded: self.is_loaded || other.is_loaded,
+            requests_per_second: self.requests_per_second.max(other.requests_per_second),
+            has_slow_write: self.has_slow_write || other.has_slow_write,
+        }
+    }
+
+    /// What the pace of copies follows, if this is the activity of a whole node.
+    fn node_load(self) -> NodeLoad {
+        let steps_of_copies = [Task::Snapshot, Task::Send, Task::Load, Task::Backup];
+        let is_copying = steps_of_copies.into_iter().any(|task| self.running[task as usize] > 0);
+        NodeLoad { requests_per_second: self.requests_per_second, has_slow_write: self.has_slow_write, is_copying }
     }
 }
 
@@ -109,7 +127,7 @@ impl Pace {
     pub(crate) const RELAXED: Self = Self(16 << 20);
     /// 32 MiB/s, for work that an operator waits for without a close deadline.
     pub(crate) const STEADY: Self = Self(32 << 20);
-    /// 64 MiB/s, for work that restores a missing copy of the data, or frees memory.
+    /// 64 MiB/s, for work that frees memory, and for copies under a full load.
     pub(crate) const BRISK: Self = Self(64 << 20);
     /// 96 MiB/s, for work that a client's read waits for.
     /// The first listing of a prefix then searches about 1.8 million keys per second, or sorts about 300,000.
@@ -152,11 +170,13 @@ pub(crate) struct Slice {
     pace: Pace,
 }
 
-/// What a shard has done for clients since it started.
+/// What a shard has done for clients. The counts run since its start.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Served {
     pub(crate) requests: u64,
     pub(crate) log_bytes: u64,
+    /// The longest flush or commit since the last tick, in microseconds.
+    pub(crate) slowest_write_us: u64,
 }
 
 /// The scheduler of a shard.
@@ -180,8 +200,13 @@ pub(crate) struct Background {
     own_requests: u64,
     /// The shard has had at least one request per tick, on average over the last [`LOAD_TICKS`] ticks.
     is_loaded: bool,
+    /// The load over those ticks.
+    requests_per_second: u64,
+    /// A flush or a commit was slow in the last tick.
+    has_slow_write: bool,
     /// The activity of the node's other shards.
     pub(crate) others: Activity,
+    copies: CopyPace,
     /// A read has waited for a sort since the last tick.
     is_read_waiting: bool,
     /// For how long reads have waited for sorts without a break.
@@ -200,14 +225,10 @@ pub(crate) struct Background {
 
 impl Background {
     /// Counts one tick, and measures the load.
-    pub(crate) fn tick(&mut self, mut served: Served, tick_us: u64, now_us: u64) {
-        served.requests = (served.requests + self.followed_requests).saturating_sub(self.own_requests);
-        let before = std::mem::replace(&mut self.served[0], served);
-        self.served.rotate_left(1);
+    pub(crate) fn tick(&mut self, served: Served, limits: CopyLimits, tick_us: u64, now_us: u64) {
+        self.measure_load(served, tick_us, now_us);
         self.read_waited_us = if std::mem::take(&mut self.is_read_waiting) { self.read_waited_us + tick_us } else { 0 };
-        self.is_loaded = served.requests >= before.requests + LOAD_TICKS && now_us > 0;
-        let log_bytes = served.log_bytes.saturating_sub(before.log_bytes);
-        self.log_pace = Pace::within(LOG_FACTOR * log_bytes, LOAD_TICKS * tick_us / 1_000);
+
         for (task, _) in Task::ALL {
             let latest_us = now_us + (self.sharers(task) - 1) * tick_us;
             let lane = &mut self.lanes[task as usize];
@@ -218,11 +239,33 @@ impl Background {
                 lane.running_ticks = LOAD_TICKS;
             }
         }
+
+        self.copies.tick(self.activity().with(self.others).node_load(), limits, tick_us);
+    }
+
+    /// Compares the totals with those of [`LOAD_TICKS`] ticks ago.
+    fn measure_load(&mut self, mut served: Served, tick_us: u64, now_us: u64) {
+        served.requests = (served.requests + self.followed_requests).saturating_sub(self.own_requests);
+        let before = std::mem::replace(&mut self.served[0], served);
+        self.served.rotate_left(1);
+
+        let requests = served.requests.saturating_sub(before.requests);
+        self.is_loaded = requests >= LOAD_TICKS && now_us > 0;
+        self.requests_per_second = requests * 1_000_000 / (LOAD_TICKS * tick_us).max(1);
+        self.has_slow_write = served.slowest_write_us >= SLOW_WRITE_US;
+
+        let log_bytes = served.log_bytes.saturating_sub(before.log_bytes);
+        self.log_pace = Pace::within(LOG_FACTOR * log_bytes, LOAD_TICKS * tick_us / 1_000);
     }
 
     /// This shard's activity, for the node's other shards.
     pub(crate) fn activity(&self) -> Activity {
-        Activity { running: self.lanes.map(|lane| u16::from(lane.running_ticks > 0)), is_loaded: self.is_loaded }
+        Activity {
+            running: self.lanes.map(|lane| u16::from(lane.running_ticks > 0)),
+            is_loaded: self.is_loaded,
+            requests_per_second: self.requests_per_second,
+            has_slow_write: self.has_slow_write,
+        }
     }
 
     /// The number of shards, this one included, among which the pace of a task is divided.
@@ -233,6 +276,16 @@ impl Background {
     /// This shard's share of a pace that applies to the whole node.
     pub(crate) fn share(&self, task: Task, pace: Pace) -> Pace {
         Pace(pace.0 / self.sharers(task))
+    }
+
+    /// The node's pace for a step of a copy, given the pace that the step has under a full load.
+    pub(crate) fn copy_pace(&self, under_full_load: Pace) -> Pace {
+        self.copies.of_step(under_full_load)
+    }
+
+    /// This shard's share of [`Self::copy_pace`].
+    pub(crate) fn copy_share(&self, task: Task, under_full_load: Pace) -> Pace {
+        self.share(task, self.copy_pace(under_full_load))
     }
 
     /// The name and the total time of each task that has ever been under way.

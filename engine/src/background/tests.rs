@@ -10,7 +10,7 @@ fn slices(offers: &[(Task, u32, Pace)], per_tick: Served, turn_us: usize, is_pre
     for now_us in (0..2_000_000_u64).step_by(turn_us) {
         if now_us.is_multiple_of(25_000) {
             let [requests, log_bytes] = [per_tick.requests, per_tick.log_bytes].map(|count| count * now_us / 25_000);
-            background.tick(Served { requests, log_bytes }, 25_000, now_us);
+            background.tick(Served { requests, log_bytes, ..per_tick }, CopyLimits::default(), 25_000, now_us);
         }
         offers.iter().for_each(|&(task, group, pace)| background.offer(task, GroupId(group), pace));
         while let Some(slice) = background.next(now_us) {
@@ -24,7 +24,7 @@ fn slices(offers: &[(Task, u32, Pace)], per_tick: Served, turn_us: usize, is_pre
     offers.iter().map(|&(task, group, _)| counts[&(task as usize, group)]).collect()
 }
 
-const LOAD: Served = Served { requests: 250, log_bytes: 50_000 };
+const LOAD: Served = Served { requests: 250, log_bytes: 50_000, slowest_write_us: 500 };
 
 #[test]
 fn a_task_runs_only_as_fast_as_it_must() {
@@ -65,7 +65,8 @@ fn a_sort_hurries_before_its_read_times_out() {
     let mut pace_after = |ticks: std::ops::Range<u64>, pace| {
         for tick in ticks {
             background.end_turn(tick * 25_000);
-            background.tick(Served { requests: 250 * tick, log_bytes: 0 }, 25_000, tick * 25_000);
+            let served = Served { requests: 250 * tick, ..Served::default() };
+            background.tick(served, CopyLimits::default(), 25_000, tick * 25_000);
             background.offer(Task::Sort, GroupId(0), pace);
         }
         background.next(u64::MAX).unwrap().pace
@@ -75,19 +76,22 @@ fn a_sort_hurries_before_its_read_times_out() {
     assert_eq!(pace_after(140..400, Pace::RELAXED), Pace::RELAXED);
 }
 
-/// The MiB that the shards of a node get through in ten seconds, if all run a task in slices of 1 MiB. Only one has clients.
-fn mib_of_node(shards: usize, task: Task) -> u64 {
+/// The MiB that the shards of a node get through in ten seconds, if all run a task in slices of 1 MiB. Only one has clients,
+/// and `per_tick` is their load.
+fn mib_of_node(shards: usize, task: Task, per_tick: Served) -> u64 {
     let mut all: Vec<_> = (0..shards).map(|_| Background::default()).collect();
     let mut mib = 0;
     for now_us in (0..12_000_000_u64).step_by(1_000) {
         for shard in 0..shards {
             if now_us.is_multiple_of(25_000) {
-                all[shard].tick(Served { requests: if shard == 0 { now_us } else { 0 }, log_bytes: 0 }, 25_000, now_us);
+                let served = Served { requests: per_tick.requests * now_us / 25_000, log_bytes: 0, ..per_tick };
+                let served = if shard == 0 { served } else { Served::default() };
+                all[shard].tick(served, CopyLimits::default(), 25_000, now_us);
                 let others = (0..shards).filter(|other| *other != shard).map(|other| all[other].activity());
                 all[shard].others = others.fold(Activity::default(), Activity::with);
             }
             let background = &mut all[shard];
-            background.offer(task, GroupId(0), background.share(task, Pace::BRISK));
+            background.offer(task, GroupId(0), background.copy_share(task, Pace::BRISK));
             if let Some(slice) = background.next(now_us) {
                 background.charge(slice, 1 << 20, now_us);
                 mib += u64::from(now_us >= 2_000_000);
@@ -102,9 +106,21 @@ fn mib_of_node(shards: usize, task: Task) -> u64 {
 fn the_shards_of_a_node_share_the_pace_of_its_disk_and_network_but_not_that_of_their_cores() {
     for task in [Task::Snapshot, Task::Send, Task::Backup, Task::Scrub] {
         for shards in [6, 28] {
-            let mib = mib_of_node(shards, task);
+            let mib = mib_of_node(shards, task, LOAD);
             assert!((600..=680).contains(&mib), "{task:?} on {shards} shards: {mib}");
         }
     }
-    assert!(mib_of_node(6, Task::Free) > 6 * 640);
+    assert!(mib_of_node(6, Task::Free, LOAD) > 6 * 640);
+}
+
+#[test]
+fn all_shards_copy_faster_beside_a_light_load_unless_its_writes_are_slow() {
+    let light = Served { requests: 10, ..LOAD };
+    for task in [Task::Snapshot, Task::Send, Task::Backup] {
+        let mib = mib_of_node(6, task, light);
+        assert!((3_200..=3_700).contains(&mib), "{task:?}: {mib}");
+
+        let mib = mib_of_node(6, task, Served { slowest_write_us: SLOW_WRITE_US, ..light });
+        assert!((600..=680).contains(&mib), "{task:?} beside slow writes: {mib}");
+    }
 }

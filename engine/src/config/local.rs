@@ -18,6 +18,12 @@ settings! {
         /// After SIGTERM or SIGINT, the node keeps serving for this long while /readyz returns 503. Give a load
         /// balancer the time that it needs to notice.
         stop_delay_ms: u64 = 0, 0..=30_000, "ms", "RINGRAFT_STOP_DELAY_MS", own;
+        /// Speed of backups, and of snapshots for other nodes, while clients keep the node busy or its writes are slow.
+        /// It is in bytes per second, for the whole node. Under a lighter load these copies speed up by themselves.
+        copy_bytes_per_second_min: u64 = 67_108_864, 16_777_216..=1_099_511_627_776, "bytes", "RINGRAFT_COPY_BYTES_PER_SECOND_MIN", own + reload;
+        /// Speed up to which those copies rise beside a light load, in bytes per second for the whole node. A node
+        /// without clients obeys only snapshot_send_bytes_per_second and snapshot_write_bytes_per_second.
+        copy_bytes_per_second_max: u64 = 1_073_741_824, 16_777_216..=1_099_511_627_776, "bytes", "RINGRAFT_COPY_BYTES_PER_SECOND_MAX", own + reload;
     }
     texts {
         /// How leaders are distributed. off: if possible, one node leads all groups of a shard, which needs the least

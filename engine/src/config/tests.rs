@@ -475,3 +475,13 @@ fn a_local_setting_is_read_shown_and_handed_on_like_the_others() {
     );
     assert!(error(&["--redis-keys-max=100001"]).contains("above 100000"));
 }
+
+#[test]
+fn the_bounds_of_copies_are_handed_on_and_must_be_in_order() {
+    let config = loaded(&with_required(&["--copy-bytes-per-second-min=100MiB", "--copy-bytes-per-second-max=2GiB"]));
+    let copies = config.tuning().copies;
+    assert_eq!((copies.bytes_per_second_min, copies.bytes_per_second_max), (100 << 20, 2 << 30));
+
+    let said = error(&["--copy-bytes-per-second-max=32MiB"]);
+    assert!(said.contains("copy_bytes_per_second_min = 67108864 is above copy_bytes_per_second_max"), "{said}");
+}

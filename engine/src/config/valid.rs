@@ -15,6 +15,7 @@ use super::local::LocalSettings;
 use super::memory::BUDGET_BYTES_MIN;
 use super::{NodeConfig, NodeConfigError, Resolved, SETTINGS, Switch};
 use crate::address::Address;
+use crate::background::CopyLimits;
 use crate::limits::Limits;
 use crate::ports::settings::{LargeRound, LiveSettings, SnapshotSettings, Tuning};
 use crate::shard::board::{Reloaded, Services};
@@ -86,6 +87,13 @@ impl NodeConfig {
         self.check_required()?;
         self.check_addresses()?;
         self.check_relations()?;
+        let (copy_min, copy_max) = (local.copy_bytes_per_second_min, local.copy_bytes_per_second_max);
+        relation(copy_min <= copy_max, || {
+            format!(
+                "copy_bytes_per_second_min = {copy_min} is above copy_bytes_per_second_max = {copy_max}: lower the \
+                 first or raise the second"
+            )
+        })?;
         let config = ValidNodeConfig(self, local, Vec::new());
         let moved = config.moved_addresses();
         relation(!moved.values().any(|new| moved.contains_key(new)), || {
@@ -449,6 +457,10 @@ impl ValidNodeConfig {
             redis_keys_max: local.redis_keys_max as usize,
             spreads_leaders: local.spread_leaders == Switch::On,
             script_time: None,
+            copies: CopyLimits {
+                bytes_per_second_min: local.copy_bytes_per_second_min,
+                bytes_per_second_max: local.copy_bytes_per_second_max,
+            },
         }
     }
 

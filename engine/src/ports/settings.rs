@@ -2,6 +2,7 @@
 //!
 //! The `config` module defines the allowed values.
 
+use crate::background::CopyLimits;
 pub use crate::rounds::LargeRound;
 use crate::snapshot::ChunkBytes;
 
@@ -103,11 +104,13 @@ pub struct Tuning {
     pub spreads_leaders: bool,
     /// Each script is charged this time, and not its CPU time. The simulator sets it, so that a run repeats exactly.
     pub script_time: Option<std::time::Duration>,
+    /// The bounds of the pace of backups, and of snapshots for other nodes.
+    pub copies: CopyLimits,
 }
 
 impl Default for Tuning {
     /// The defaults of the node configuration.
     fn default() -> Self {
-        Self { redis_keys_max: 100_000, spreads_leaders: false, script_time: None }
+        Self { redis_keys_max: 100_000, spreads_leaders: false, script_time: None, copies: CopyLimits::default() }
     }
 }

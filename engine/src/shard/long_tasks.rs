@@ -20,8 +20,9 @@ impl<D: Disk> Shard<D> {
             io.background.note(Task::Zero);
         }
         let requests = io.counters.requests_proposed + io.counters.reads;
-        let served = Served { requests, log_bytes: io.storage.wal.stats().bytes_written };
-        io.background.tick(served, self.settings.consensus.tick_us, io.now_us);
+        let log_bytes = io.storage.wal.stats().bytes_written;
+        let served = Served { requests, log_bytes, slowest_write_us: io.rounds.take_slowest_write_us() };
+        io.background.tick(served, io.tuning.copies, self.settings.consensus.tick_us, io.now_us);
         if io.snapshots.stagger.tick(io.snapshots.taking.is_some()) {
             for node in io.peers.nodes().collect::<Vec<_>>() {
                 io.peers.send_since(WRITING_SINCE, node, append_writing);

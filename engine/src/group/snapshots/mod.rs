@@ -285,11 +285,12 @@ impl Snapshots {
         if may_start && self.catalog.is_due(state) && !self.catalog.postpones(&replication.core, state, port) {
             self.taker.start(&mut self.catalog, &replication.core, state, port);
         }
+
         let is_needed = self.catalog.wanted || (self.catalog.was_wanted && self.taker.index().is_some());
-        let share = |pace| port.background.share(Task::Snapshot, pace);
         let bytes = state.machine().snapshot_bytes();
-        let asked = self.requests.pace(self.taker.index(), bytes, replication.core.config().tick_us, share);
-        let unasked = share(if is_needed { Pace::BRISK } else { Pace::RELAXED });
+        let asked = self.requests.pace(self.taker.index(), bytes, replication.core.config().tick_us, port.background);
+        let unasked = if is_needed { port.background.copy_pace(Pace::BRISK).max(Pace::BRISK) } else { Pace::RELAXED };
+        let unasked = port.background.share(Task::Snapshot, unasked);
         port.budget.pace = port.budget.pace.max(asked.unwrap_or(unasked));
     }
 
@@ -304,9 +305,10 @@ impl Snapshots {
         let loads = self.receiver.has_chunk() || self.loader.as_ref().is_some_and(|loader| loader.may_read());
         for (task, pace) in [
             (Task::Snapshot, self.taker.pace(&state.machine, port)),
-            (Task::Send, self.sender.ready(port).map(|_| port.background.share(Task::Send, Pace::BRISK))),
-            (Task::Backup, self.backups.ready(port).map(|_| port.background.share(Task::Backup, Pace::BRISK))),
-            (Task::Load, loads.then_some(Pace::AWAITED)),
+            (Task::Send, self.sender.ready(port).map(|_| port.background.copy_share(Task::Send, Pace::BRISK))),
+            (Task::Backup, self.backups.ready(port).map(|_| port.background.copy_share(Task::Backup, Pace::BRISK))),
+            // The receiver must keep up with a sender that has room.
+            (Task::Load, loads.then(|| port.background.copy_pace(Pace::BRISK).max(Pace::AWAITED))),
         ] {
             pace.into_iter().for_each(|pace| port.background.offer(task, self.catalog.group, pace));
         }

@@ -6,7 +6,7 @@ use ringraft_net::wire::{AdminRefusal, AdminReply};
 use ringraft_raft::Index;
 
 use super::catalog::Catalog;
-use crate::background::Pace;
+use crate::background::{Background, Pace, Task};
 use crate::ports::clients::Requester;
 use crate::ports::io::{Handled, Replies};
 
@@ -64,22 +64,22 @@ impl SnapshotRequests {
     }
 
     /// Returns the pace that the waiting requests need, if there are any. Called once per tick. `taking` is the index
-    /// of the snapshot under way, and `bytes` is its size. `share` gives this shard's part of a node-wide pace.
+    /// of the snapshot under way, and `bytes` is its size.
     pub(super) fn pace(
         &mut self,
         taking: Option<Index>,
         bytes: u64,
         tick_us: u64,
-        share: impl Fn(Pace) -> Pace,
+        background: &Background,
     ) -> Option<Pace> {
         let pace = |request: &mut SnapshotRequest| {
             request.left_us = if taking < Some(request.index) { 0 } else { request.left_us.saturating_sub(tick_us) };
             let pace = Pace::within(bytes, request.purpose.within_ms());
             match (request.purpose, request.left_us) {
                 (Purpose::Operator { .. }, 0) => Pace::FULL,
-                (Purpose::Operator { .. }, _) => pace.max(share(Pace::STEADY)),
-                (Purpose::Backup { .. }, 0) => pace.max(share(Pace::BRISK)),
-                (Purpose::Backup { .. }, _) => pace.max(share(Pace::RELAXED)),
+                (Purpose::Operator { .. }, _) => pace.max(background.share(Task::Snapshot, Pace::STEADY)),
+                (Purpose::Backup { .. }, 0) => pace.max(background.copy_share(Task::Snapshot, Pace::BRISK)),
+                (Purpose::Backup { .. }, _) => pace.max(background.copy_share(Task::Snapshot, Pace::RELAXED)),
             }
         };
         self.waiting.iter_mut().map(pace).max()
@@ -156,7 +156,9 @@ mod tests {
             let purpose = Purpose::Operator { timeout_ms: admin_timeout_ms(parsed.tail) };
             let left_us = purpose.within_ms() * 1_000;
             let request = SnapshotRequest { requester: Requester::EPOCH, index: 1, purpose, left_us, ticks_left: 9 };
-            SnapshotRequests { waiting: vec![request] }.pace(Some(1), 100 << 20, 25_000, |pace| pace).unwrap()
+            SnapshotRequests { waiting: vec![request] }
+                .pace(Some(1), 100 << 20, 25_000, &Background::default())
+                .unwrap()
         };
         assert_eq!([None, Some(1), Some(u64::MAX)].map(pace), [Pace::FULL, Pace::within(100 << 20, 700), Pace::STEADY]);
     }

@@ -10,22 +10,54 @@ const SPIN_US: u64 = 100;
 /// The highest acceptable steal time, in thousandths. More means that the hypervisor shares the CPU with other work.
 const STEAL_PERMILLE_MAX: u64 = 10;
 
-/// Proposes one physical core per shard, assuming one node per machine. The error says why not to pin.
+/// Proposes a core for each shard, assuming one node per machine. The error says why not to pin.
+///
+/// A shard gets a physical core of its own if there are enough. But `cluster prepare` counts threads, as `nproc` does,
+/// and chooses 28 shards for 16 cores with two threads each. Those shards get a thread each.
 fn proposal(machine: &Machine, node: &TunedNode) -> Result<Vec<u16>, String> {
     let count = usize::from(node.shards);
-    let isolated = physical(machine, &(&machine.usable & &machine.isolated));
+    let isolated_threads = &machine.usable & &machine.isolated;
+    let shared_threads = &machine.usable - &machine.isolated;
+
+    let isolated = physical(machine, &isolated_threads);
     if isolated.len() >= count {
         return Ok(near(machine, &isolated, count));
     }
-    let shared = physical(machine, &(&machine.usable - &machine.isolated));
-    if shared.len() < PINNED_CORES_MIN.max(count + 1) {
-        let cores = shared.len();
-        return Err(format!(
-            "{count} shard(s) on {cores} core(s) do best if the kernel moves them to one that is idle"
-        ));
-    }
+
     // Skip the first core, which does most of the kernel's work.
-    Ok(near(machine, &shared[1..], count))
+    let shared = physical(machine, &shared_threads);
+    if shared.len() >= PINNED_CORES_MIN.max(count + 1) {
+        return Ok(near(machine, &shared[1..], count));
+    }
+
+    // Use threads only if the shards are too many for the physical cores, and not if the machine is merely small. Take
+    // the isolated ones first, because nothing else would run there, and leave the kernel its first thread. No NUMA
+    // node is preferred now: shards would share its cores while those of another node are idle.
+    let mut threads = spread(machine, &isolated_threads);
+    threads.extend(spread(machine, &shared_threads).into_iter().skip(1));
+    if count >= shared.len() && count <= threads.len() && machine.usable.len() >= PINNED_CORES_MIN {
+        threads.truncate(count);
+        threads.sort_unstable();
+        return Ok(threads);
+    }
+
+    let cores = shared_threads.len();
+    Err(format!("{count} shard(s) on {cores} core(s) do best if the kernel moves them to one that is idle"))
+}
+
+/// The logical cores in the order that shares the fewest physical ones: the first thread of each, then the second.
+fn spread(machine: &Machine, cores: &Cores) -> Vec<u16> {
+    let earlier_siblings = |core: &u16| {
+        machine.siblings.get(core).map_or(0, |all| all.range(..core).filter(|other| cores.contains(other)).count())
+    };
+    let mut ordered: Vec<u16> = cores.iter().copied().collect();
+    ordered.sort_by_key(earlier_siblings);
+    ordered
+}
+
+/// Whether two of these logical cores are threads of one physical core.
+fn share_a_core(machine: &Machine, cores: &[u16]) -> bool {
+    physical(machine, &cores.iter().copied().collect()).len() < cores.len()
 }
 
 /// One logical core of each physical one.
@@ -75,7 +107,8 @@ pub(super) fn cpus(machine: &Machine, node: &TunedNode) -> Advice {
         return Advice::costly(CHECK, listed(&node.cpus), remedy);
     }
     if let Ok(cores) = &proposed
-        && physical(machine, &node.cores()).len() < node.cpus.len()
+        && share_a_core(machine, &node.cpus)
+        && !share_a_core(machine, cores)
     {
         let why = "some shards share a physical core (SMT) while another one is free";
         return Advice::costly(CHECK, listed(&node.cpus), bind(listed(cores), why, cores));
@@ -85,7 +118,7 @@ pub(super) fn cpus(machine: &Machine, node: &TunedNode) -> Advice {
     }
     match proposed {
         Err(reason) => Advice::good(CHECK, format!("none: {reason}")),
-        Ok(cores) if machine.isolated.contains(&cores[0]) => {
+        Ok(cores) if cores.iter().any(|core| machine.isolated.contains(core)) => {
             let why = "the kernel runs no shard on the isolated cores unless it is bound to one";
             Advice::costly(CHECK, "none", bind(listed(&cores), why, &cores))
         }

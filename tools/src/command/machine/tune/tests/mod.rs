@@ -8,6 +8,8 @@ use std::path::PathBuf;
 use self::made_up::{CARD_INTERRUPTS, MadeUp, SATA_INTERRUPT};
 use super::advice::{Advice, Remedy, Requires, SettingVerdict, TunedNode};
 use super::apply::{apply, lines};
+use super::cores::show;
+use crate::command::machine::cores::shards_for;
 use crate::command::machine::place::read;
 
 /// A node with a shard on each of these cores.
@@ -261,7 +263,6 @@ fn shards_get_cores_that_suit_them() {
     assert_eq!(cpus(3, "/data").as_deref(), Some("1,2,3"), "one thread of each core, and not the first core");
     assert_eq!(cpus(3, "/log").as_deref(), Some("8,9,10"), "where the disk is");
     assert_eq!(cpus(5, "/data").as_deref(), Some("1,2,3,8,9"));
-    assert_eq!(cpus(8, "/data"), None, "no core would be left for the kernel");
 
     let far = machine.advise(&node(&["/data"], &[8, 9]));
     assert_eq!(
@@ -276,6 +277,72 @@ fn shards_get_cores_that_suit_them() {
     machine.file("/proc/self/status", "Cpus_allowed_list:\t4-7\n");
     let advice = machine.advise(&node(&["/data"], &[1, 4]));
     assert!(remedy("cpus", &advice).why.ends_with("may not use core 1"), "a container with four cores");
+}
+
+/// The `cpus` that are proposed for this many shards. Once they are set, no other ones may be proposed.
+#[track_caller]
+fn proposed_cpus(machine: &MadeUp, shards: u16) -> Option<String> {
+    let advice = machine.advise(&TunedNode { shards, ..node(&["/data"], &[]) });
+    let proposed = on("cpus", &advice).remedy.as_ref()?;
+    let cpus: Vec<u16> = proposed.better.split(',').map(|core| core.parse().expect("a number")).collect();
+    assert_eq!(cpus.len(), usize::from(shards));
+
+    for check in ["cpus", "NUMA"] {
+        assert_eq!(now(check, machine, &node(&["/data"], &cpus)).0, SettingVerdict::Good, "{check} with {cpus:?}");
+    }
+    Some(show(&cpus.into_iter().collect()))
+}
+
+#[test]
+fn more_shards_than_physical_cores_get_a_thread_each() {
+    let machine = MadeUp::server();
+    let cpus = |shards| proposed_cpus(&machine, shards);
+    assert_eq!(cpus(shards_for(16)).as_deref(), Some("1-14"), "what `cluster prepare` chooses");
+    assert_eq!(cpus(8).as_deref(), Some("1-4,8-11"), "a thread of every core, on both sockets");
+    assert_eq!(cpus(15).as_deref(), Some("1-15"));
+    assert_eq!(cpus(16), None, "no thread would be left for the kernel");
+    assert_eq!(cpus(28), None);
+
+    machine.file("/proc/self/status", "Cpus_allowed_list:\t0-7\n");
+    assert_eq!(cpus(shards_for(8)).as_deref(), Some("1-7"), "one socket");
+    machine.file("/proc/self/status", "Cpus_allowed_list:\t0-1,4-5\n");
+    assert_eq!((cpus(1), cpus(shards_for(4)).as_deref()), (None, Some("1,4-5")), "two cores");
+    machine.file("/proc/self/status", "Cpus_allowed_list:\t0,4\n");
+    assert_eq!(cpus(1), None, "one core");
+}
+
+#[test]
+fn threads_are_chosen_by_their_cores_and_not_by_their_numbers() {
+    let machine = MadeUp::server();
+    let set_siblings = |siblings: fn(u16) -> String| {
+        for core in 0..16 {
+            machine.file(&format!("/sys/devices/system/cpu/cpu{core}/topology/thread_siblings_list"), siblings(core));
+        }
+    };
+
+    set_siblings(|core| format!("{}-{}", core & !1, core | 1));
+    assert_eq!(proposed_cpus(&machine, 9).as_deref(), Some("1-4,6,8,10,12,14"), "neighbours share a core");
+
+    set_siblings(|core| core.to_string());
+    assert_eq!(proposed_cpus(&machine, 14).as_deref(), Some("1-14"), "no SMT");
+    assert_eq!(proposed_cpus(&machine, 16), None);
+}
+
+#[test]
+fn isolated_threads_are_used_first() {
+    let machine = MadeUp::server();
+    machine.file("/sys/devices/system/cpu/isolated", "1-3,5-15");
+    assert_eq!(proposed_cpus(&machine, 14).as_deref(), Some("1-3,5-15"));
+
+    machine.file("/sys/devices/system/cpu/isolated", "8-15");
+    assert_eq!(proposed_cpus(&machine, 11).as_deref(), Some("1-3,8-15"), "too few are isolated");
+    let unpinned = TunedNode { shards: 11, ..node(&["/data"], &[]) };
+    assert_eq!(now("cpus", &machine, &unpinned).0, SettingVerdict::Costly, "half of the machine would be idle");
+}
+
+#[test]
+fn shards_should_share_no_core_while_another_is_free() {
+    assert_eq!(now("cpus", &MadeUp::server(), &node(&["/data"], &[1, 5])).0, SettingVerdict::Costly);
 }
 
 #[test]

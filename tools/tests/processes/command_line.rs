@@ -303,11 +303,13 @@ fn the_doctor_finds_this_machine_fit() {
         "direct I/O",
         "flush: write, fdatasync",
         "flush: O_DSYNC write",
+        "shards on this disk",
         "loopback",
         "election timeout",
     ] {
         assert!(findings.iter().any(|finding| finding["check"] == check), "no finding on {check}: {report}");
     }
+    assert!(report["disk_shards"].is_u64(), "{report}");
     for finding in findings {
         assert!(finding["level"] == "ok" || finding["remedy"].is_string(), "no remedy: {finding}");
     }

@@ -172,11 +172,49 @@ fn a_mask_of_cores_is_no_limit_for_pinned_shards() {
     let remedy = |further| entry(&ask(&["doctor", "--seconds=1"], further), "findings", "cores")["remedy"].to_string();
     assert!(!remedy(&pinned).contains("at most as many"), "{}", remedy(&pinned));
     assert!(remedy("shards = 2").contains("set cpus"));
-    assert!(remedy("").contains("cores stay unused"));
+    let one_shard = ask(&["doctor", "--seconds=1"], "");
+    let holds_two = entry(&one_shard, "findings", "shards on this disk")["values"]["disk_shards"].as_u64() > Some(1);
+    assert_eq!(entry(&one_shard, "findings", "cores")["remedy"].to_string().contains("cores stay unused"), holds_two);
     let formatted =
         ringraft(&["format", "--config", &configure(directory.path(), &data, "spin_before_park_us = 50").0]);
     let said = String::from_utf8_lossy(&formatted.stderr);
     assert!(said.contains("cores stay unused") && said.contains("spin_before_park_us has no effect"), "{said}");
+}
+
+#[test]
+fn no_warning_proposes_more_shards_than_there_are_groups() {
+    let (_place, directory) = (place(), temp_dir());
+    let data = directory.path().join("data");
+    let (config, _) = configure(directory.path(), &data, "groups = 1");
+    let formatted = ringraft(&["format", "--config", &config]);
+    assert!(
+        formatted.status.success() && !String::from_utf8_lossy(&formatted.stderr).contains("unused"),
+        "{formatted:?}"
+    );
+
+    // Without the configuration, the data directory tells the number of groups.
+    for node in [["--config", &config], ["--data-dir", &data.to_string_lossy()]] {
+        let doctor = ringraft(&[&["doctor", "--seconds=1", "--json"], &node[..]].concat());
+        assert_eq!(entry(&doctor, "findings", "cores")["level"], "ok", "{node:?}");
+    }
+}
+
+#[test]
+fn prepare_warns_of_more_shards_than_the_disks_hold() {
+    let directory = temp_dir();
+    let prepare = |flags: &[&str]| {
+        let output = ringraft(&[&["cluster", "prepare", "--dir", &directory.path().to_string_lossy()], flags].concat());
+        assert!(output.status.success(), "{output:?}");
+        (text(&output), String::from_utf8_lossy(&output.stderr).into_owned())
+    };
+
+    let (steps, warnings) = prepare(&["--open", "--disk-shards=3", "a=32", "b=32", "c=32"]);
+    assert!(steps.contains("with 3 shard(s) each") && steps.contains("9000 flushes a second"), "{steps}");
+    assert_eq!(warnings, "");
+
+    // An added node must have the shards of the others, whatever its disk holds.
+    let (_, warnings) = prepare(&["--add", "--disk-shards=2", "d=32"]);
+    assert!(warnings.contains("every node has 3 shards, but the disks hold only 2"), "{warnings}");
 }
 
 #[test]

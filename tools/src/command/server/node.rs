@@ -135,7 +135,8 @@ pub(super) fn is_new(config: &ValidNodeConfig) -> bool {
 
 /// Warns if a new cluster has too few shards to use the cores of this machine.
 pub(super) fn warn_of_unused_cores(config: &ValidNodeConfig) {
-    if let Some(warning) = cores::unused(config.shards, host::usable_cores()) {
+    let bounds = cores::ShardBounds { cores: host::usable_cores(), groups: Some(config.groups), disk_shards: None };
+    if let Some(warning) = bounds.unused(config.shards) {
         eprintln!("ringraft: warning: {warning}");
     }
 }

@@ -9,6 +9,7 @@
 //! Invariants: it connects to nothing, looks up no name and overwrites nothing. It checks every configuration before it
 //! writes the first file.
 
+mod disk;
 mod files;
 mod host;
 mod insert;
@@ -41,6 +42,7 @@ use crate::command::shared::permissions::keep_files_private;
 const EXAMPLES: &str = "\
 Examples:
   ringraft cluster prepare --dir ./prod --cores 32 10.0.0.1 10.0.0.2 10.0.0.3
+  ringraft cluster prepare --dir ./prod --cores 32 --disk-shards 4 10.0.0.1 10.0.0.2 10.0.0.3
   ringraft cluster prepare --dir ./prod db1.example=32 db2.example=32 db3.example=16
   ringraft cluster prepare --dir ./prod --cores 8 10.0.0.1 10.0.0.2 10.0.0.3 -- --wal-dir /mnt/nvme/ringraft
   ringraft cluster prepare --dir ./prod --cores 8 a1@rack-a a2@rack-a b1@rack-b b2@rack-b c1@rack-c c2@rack-c
@@ -48,7 +50,8 @@ Examples:
   ringraft cluster prepare --dir ./next --restore today.backup --authority ./prod/operator --cores 32 10.0.0.1 10.0.0.2 10.0.0.3
 
 Every node gets as many shards as the smallest machine can run. With four cores or more, one in eight stays free for \
-the kernel and HTTP. `ringraft node shards` changes the number later.
+the kernel and HTTP. A slow disk holds fewer shards: run `ringraft doctor` on the machines first, and give its number as \
+--disk-shards. `ringraft node shards` changes the number later.
 
 HOST@ZONE puts a machine into a zone, such as a rack. With three zones or more, every group survives the loss of one.";
 
@@ -79,6 +82,9 @@ pub(crate) struct Prepare {
     /// Shards of each node [default: as many as the smallest machine can run].
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..=256))]
     shards: Option<u16>,
+    /// The most shards that the disks hold, as `ringraft doctor` names it; of several machines, the lowest number.
+    #[arg(long, value_name = "SHARDS", value_parser = clap::value_parser!(u16).range(0..=256))]
+    disk_shards: Option<u16>,
     /// Port of the first shard of each node; the other shards use the next ports.
     #[arg(long, default_value_t = 7_100, value_parser = clap::value_parser!(u16).range(1..))]
     port: u16,
@@ -147,7 +153,7 @@ fn found(arguments: &Prepare, hosts: Vec<Host>) -> Result<String> {
     }
     let plan = Plan::new(arguments, &hosts, old_groups).map_err(Usage::of)?;
     let nodes = plan.nodes(hosts, 1).map_err(Usage::of)?;
-    warn(&[], &nodes);
+    warn(arguments, &[], &nodes);
     let preface = match (&old, old_groups) {
         (_, None) => "",
         (Some(_), _) => steps::UNDER_OLD_AUTHORITY,
@@ -186,6 +192,7 @@ fn add(arguments: &Prepare, hosts: Vec<Host>) -> Result<String> {
     }
     let first_id = ids_in(dir)?.chain(ids_in(&dir.join("operator"))?).fold(plan.endpoints.len() as u64, u64::max) + 1;
     let present = present_nodes(dir, hosts.iter().map(|host| host.at(plan.port)))?;
+    plan.disk_shards = arguments.disk_shards;
     plan.shards = arguments.shards.or_else(|| present::common(&present, "shards")?.parse().ok()).unwrap_or(plan.shards);
     let configure = |(host, id): (Host, u64)| {
         let with = |flags: &[String]| plan.node(host.clone(), id, &[flags, &arguments.node_arguments].concat());
@@ -201,7 +208,7 @@ fn add(arguments: &Prepare, hosts: Vec<Host>) -> Result<String> {
     };
     let nodes =
         hosts.into_iter().zip(first_id..).map(configure).collect::<Result<Vec<_>, String>>().map_err(Usage::of)?;
-    warn(&present, &nodes);
+    warn(arguments, &present, &nodes);
     let signer = (!plan.open).then(|| Authority::open(&dir.join("operator"))).transpose()?;
     for node in &nodes {
         write_node(dir, signer.as_ref(), node)?;
@@ -231,10 +238,13 @@ fn present_nodes(dir: &Path, mut new: impl Iterator<Item = String>) -> Result<Ve
 }
 
 /// Prints what looks like a mistake in the new nodes.
-fn warn(present: &[PresentNode], nodes: &[PreparedNode]) {
+fn warn(arguments: &Prepare, present: &[PresentNode], nodes: &[PreparedNode]) {
     let new = nodes.iter().map(|node| (node.config.id, node.config.local().zone.0.as_str()));
     let zones: Vec<_> = present.iter().map(|node| (node.id, node.values["zone"].as_str())).chain(new).collect();
     zone_doubts(&zones).for_each(|doubt| eprintln!("ringraft: warning: {doubt}"));
+    if let Some(doubt) = disk::doubt(nodes[0].config.shards, arguments.disk_shards) {
+        eprintln!("ringraft: warning: {doubt}");
+    }
     for node in nodes {
         for warning in node.warnings.iter().chain(&node.host.login_doubt()) {
             eprintln!("ringraft: warning: node {}: {warning}", node.config.id);
@@ -340,12 +350,21 @@ mod tests {
     }
 
     #[test]
-    fn the_steps_state_each_nodes_share_of_the_keys() {
+    fn the_disk_bounds_the_shards_that_are_not_given() {
+        for (flags, shards) in [("4", 4), ("256", 28), ("0", 1), ("4 --shards 2", 2), ("4 --shards 9", 9)] {
+            let (_, nodes) = configure(&arguments(&format!("--cores 32 --disk-shards {flags} a b c"))).unwrap();
+            assert_eq!((nodes[0].config.shards, nodes[0].config.groups), (shards, 6 * u32::from(shards)), "{flags}");
+        }
+    }
+
+    #[test]
+    fn the_steps_state_each_nodes_load_and_share_of_the_keys() {
         let printed = |line: &str| {
             let given = arguments(line);
             let (plan, nodes) = configure(&given).unwrap();
             steps(&given.dir, &plan, &[], &nodes)
         };
+        assert!(printed("--cores 32 a b c").contains("10000 flushes a second"));
         assert!(printed("--cores 1 a b c").contains("\nEvery node holds all the keys.\n"));
         let six = printed("--cores 1 a b c d e f");
         assert!(

@@ -4,8 +4,11 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use ringraft_engine::config::NodeConfig;
+use ringraft_engine::internal::layout;
+use ringraft_net::text;
 use ringraft_wal::glommio::file_system_of;
 use rustix::fs::{Access, access};
+use serde_json::Value;
 
 use super::{Finding, Level};
 use crate::command::machine::place::nearest_dir;
@@ -22,7 +25,6 @@ pub(super) fn examine(node: &NodeConfig) -> (Vec<PathBuf>, Vec<Finding>) {
             return (Vec::new(), vec![Finding::bad(CHECK, problem, "mount its disk, or name another directory")]);
         }
     };
-    let device = |dir: &Path| dir.metadata().map(|found| found.dev()).ok();
     logs.sort_by_key(|log| device(log));
     logs.dedup_by_key(|log| device(log));
     let shown = data.display();
@@ -39,4 +41,21 @@ pub(super) fn examine(node: &NodeConfig) -> (Vec<PathBuf>, Vec<Finding>) {
         (is_lost && is_apart).then(|| Finding::new(CHECK, Level::Warn, text, "put data_dir on a disk"))
     };
     (logs, finding.into_iter().collect())
+}
+
+/// The number of the node's shards whose log is on the disk of `dir`.
+pub(super) fn shards_on(node: &NodeConfig, dir: &Path) -> u16 {
+    let logs = (0..node.shards).filter_map(|shard| nearest_dir(&node.layout().log(shard)).ok());
+    logs.filter(|log| device(log) == device(dir)).count() as u16
+}
+
+/// The number of groups of the node in `data_dir`; `None` if there is no node yet, or this user cannot read its files.
+pub(super) fn stored_groups(data_dir: &Path) -> Option<u32> {
+    let identity = text::read(&data_dir.join(layout::IDENTITY), text::FILE_BYTES_MAX).ok()?;
+    let identity: Value = serde_json::from_str(&identity).ok()?;
+    identity["shared"]["groups"].as_str()?.parse().ok()
+}
+
+fn device(dir: &Path) -> Option<u64> {
+    dir.metadata().map(|found| found.dev()).ok()
 }

@@ -1,4 +1,4 @@
-//! A disk of the log: file system, space, direct I/O, flush latency.
+//! A disk of the log: file system, space, direct I/O, flush latency, and the shards that it holds.
 
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -8,12 +8,14 @@ use std::time::{Duration, Instant};
 use anyhow::Result;
 use hdrhistogram::Histogram;
 use ringraft_bench::scratch::Scratch;
-use ringraft_engine::internal::IoBackend;
-use ringraft_wal::glommio::{OpenError, check_direct_io, is_polled};
+use ringraft_engine::config::{FlushMethod as FlushSetting, NodeConfig};
+use ringraft_engine::internal::{IoBackend, layout};
+use ringraft_wal::glommio::{FlushMethod, Measured, OpenError, check_direct_io, is_polled};
 use ringraft_wal::internal::{DSYNC, Mount, ignored_flushes, lacks_direct_io, mount_of};
 use rustix::fs::{AtFlags, CWD, OFlags, StatxFlags, statvfs, statx};
 
-use super::{Finding, Level};
+use super::{Finding, Level, directories, shards};
+use crate::command::machine::cores::log_bytes_min;
 
 /// The size of each file that is written for a measurement, in blocks.
 const FILE_BLOCKS: u64 = 4096;
@@ -21,26 +23,45 @@ const FILE_BLOCKS: u64 = 4096;
 const WRITES_MAX: u32 = 5_000;
 /// With fewer free bytes than this, the check of the disk space fails.
 const SPACE_BYTES_MIN: u64 = 256 << 20;
-/// With fewer free bytes than this, the check of the disk space warns.
+/// With fewer free bytes than this, the check of the disk space warns. The logs of a new node may need more.
 const SPACE_BYTES_GOOD: u64 = 2 << 30;
 /// A 99th percentile of the flush time above this many microseconds gets a warning.
 const FLUSH_P99_WARN_US: u64 = 20_000;
 
-pub(super) fn examine(dir: &Path, backend: IoBackend, block_bytes: usize, seconds: u64) -> Vec<Finding> {
-    let mut findings = vec![file_system(dir), free_space(dir)];
-    let (direct, usable) = direct_io(dir, backend, block_bytes);
+pub(super) fn examine(dir: &Path, node: &NodeConfig, backend: IoBackend, timeout: Duration) -> Vec<Finding> {
+    let shards = directories::shards_on(node, dir);
+    let is_new = !node.data_dir.join(layout::IDENTITY).exists();
+    let new_log_bytes = if is_new { u64::from(shards) * log_bytes_min(node) } else { 0 };
+    let mut findings = vec![file_system(dir), free_space(dir, new_log_bytes)];
+
+    let (direct, usable) = direct_io(dir, backend, node.block_bytes as usize);
     findings.push(direct);
     if is_polled(dir) {
         let text = "the disk has poll queues, so a shard spins during each of its reads and writes";
         let remedy = "give each shard a core of its own, or start the machine with nvme.poll_queues=0";
         findings.push(Finding::new("polled I/O", Level::Warn, text, remedy));
     }
-    if usable {
-        let timeout = Duration::from_secs(seconds);
-        findings.push(flushes(dir, Method::WriteThenSync, timeout));
-        findings.push(flushes(dir, Method::SyncedWrite, timeout));
+    if !usable {
+        return findings;
     }
+
+    let of_fdatasync = flushes(dir, Method::WriteThenSync, timeout);
+    let of_dsync = flushes(dir, Method::SyncedWrite, timeout);
+    let method = method_of_node(node.flush_method, &of_fdatasync, &of_dsync);
+    findings.extend([of_fdatasync, of_dsync]);
+    findings.extend(method.map(|method| shards::examine(dir, node, shards, method, timeout)));
     findings
+}
+
+/// The flush method that a node would use, given the findings on both. `None` if one of them has failed.
+fn method_of_node(setting: FlushSetting, of_fdatasync: &Finding, of_dsync: &Finding) -> Option<FlushMethod> {
+    let median = |finding: &Finding| Some(vec![Duration::from_micros(finding.values.get("p50_us")?.as_u64()?)]);
+    let measured = Measured { fdatasync: median(of_fdatasync)?, dsync_write: median(of_dsync)? };
+    Some(match setting {
+        FlushSetting::Auto => measured.better(),
+        FlushSetting::Fdatasync => FlushMethod::Fdatasync,
+        FlushSetting::Dsync => FlushMethod::DsyncWrite,
+    })
 }
 
 fn file_system(dir: &Path) -> Finding {
@@ -61,18 +82,26 @@ fn file_system(dir: &Path) -> Finding {
     Finding::new(CHECK, level, format!("{text}{loses}"), remedy).with("type", kind)
 }
 
-fn free_space(dir: &Path) -> Finding {
+/// Checks the free space. `new_log_bytes` is what the node's logs will take when it is created.
+fn free_space(dir: &Path, new_log_bytes: u64) -> Finding {
     const CHECK: &str = "free space";
     let remedy = "free some space; writes are refused (not lost) while the log cannot grow";
     match statvfs(dir) {
         Ok(space) => {
             let bytes = space.f_bavail * space.f_frsize;
+            let needed_bytes = SPACE_BYTES_GOOD.max(new_log_bytes);
             let level = match bytes {
-                SPACE_BYTES_GOOD.. => Level::Ok,
-                SPACE_BYTES_MIN.. => Level::Warn,
-                _ => Level::Bad,
+                ..SPACE_BYTES_MIN => Level::Bad,
+                _ if bytes < needed_bytes => Level::Warn,
+                _ => Level::Ok,
             };
-            Finding::new(CHECK, level, format!("{} MiB", bytes >> 20), remedy).with("bytes", bytes)
+
+            let (free_mib, needed_mib) = (bytes >> 20, needed_bytes >> 20);
+            let text = format!(
+                "{free_mib} MiB for {}; this node should have {needed_mib} MiB, plus twice its data",
+                dir.display()
+            );
+            Finding::new(CHECK, level, text, remedy).with("bytes", bytes).with("needed_bytes", needed_bytes)
         }
         Err(error) => Finding::bad(CHECK, format!("unknown: {error}"), "make the directory readable"),
     }
@@ -233,4 +262,29 @@ fn measure(dir: &Path, method: Method, timeout: Duration) -> Result<(Histogram<u
     }
     let rate = histogram.len() as f64 / start.elapsed().as_secs_f64();
     Ok((histogram, rate))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn trials_flush_as_the_node_would() {
+        let [fast, slow] = [100, 900].map(|us| Finding::ok("flush", "").with("p50_us", us));
+        assert_eq!(method_of_node(FlushSetting::Auto, &fast, &slow), Some(FlushMethod::Fdatasync));
+        assert_eq!(method_of_node(FlushSetting::Auto, &fast, &fast), Some(FlushMethod::DsyncWrite));
+        assert_eq!(method_of_node(FlushSetting::Dsync, &fast, &slow), Some(FlushMethod::DsyncWrite));
+        assert_eq!(method_of_node(FlushSetting::Fdatasync, &slow, &fast), Some(FlushMethod::Fdatasync));
+        assert_eq!(method_of_node(FlushSetting::Auto, &fast, &Finding::bad("flush", "", "")), None);
+    }
+
+    #[test]
+    fn free_space_is_compared_with_what_the_node_needs() {
+        let dir = tempfile::tempdir().unwrap();
+        let small = free_space(dir.path(), 192 << 20).finding;
+        assert!(small.contains(&format!("for {}; this node should have 2048 MiB", dir.path().display())), "{small}");
+
+        let huge = free_space(dir.path(), 1 << 60);
+        assert_eq!((huge.level, &huge.values["needed_bytes"]), (Level::Warn, &(1_u64 << 60).into()));
+    }
 }

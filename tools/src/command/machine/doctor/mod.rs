@@ -8,7 +8,9 @@ mod disk;
 mod glommio;
 mod network;
 mod security;
+mod shards;
 mod system;
+mod trial;
 mod tuning;
 
 use std::fmt;
@@ -32,8 +34,13 @@ Examples:
   ringraft doctor --data-dir /var/lib/ringraft
   ringraft doctor --config /etc/ringraft/node.toml       also: who can get at its data
   ringraft doctor --data-dir /var/lib/ringraft --shards 8 --json | jq .findings
+  ringraft doctor --data-dir /var/lib/ringraft --json | jq .disk_shards
 
-Settings of the machine that make a node slower are warnings; `ringraft tune` shows the better ones and can set them.
+It loads the disk for some seconds, to find the most shards with which it holds 10,000 puts/s below 10 ms. Give that \
+number to `ringraft cluster prepare --disk-shards`.
+
+Settings of the machine that make a node slower are warnings; `ringraft tune` shows the better ones and can set them. A `?` \
+marks one that the machine does not show.
 
 Exit code 0: a node can run here, perhaps with warnings. Exit code 1: something must change first.";
 
@@ -49,14 +56,14 @@ pub(crate) fn floor(dir: &Path, nodes: u64) -> Result<Floor> {
 /// The time allowed for each flush measurement of the latency floor.
 const FLOOR_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// Checks whether this machine can run a node: kernel, io_uring, limits, direct I/O, flush latency, loopback, settings
-/// that slow it down, and what is open.
+/// Checks whether this machine can run a node: kernel, io_uring, limits, direct I/O, flush latency, the shards that
+/// its disk holds, loopback, settings that slow it down, and what is open.
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Doctor {
     #[command(flatten)]
     location: NodeLocation,
-    /// Time limit of each flush measurement, in seconds.
+    /// Time limit of each flush measurement, in seconds. The search for the disk's shards takes up to 2.4 times as long.
     #[arg(long, default_value_t = 2, value_parser = clap::value_parser!(u64).range(1..=60))]
     seconds: u64,
     /// Print one JSON object instead of a table.
@@ -88,6 +95,10 @@ impl fmt::Display for Level {
         })
     }
 }
+
+/// The value that marks a check whose subject the machine does not show. Its level is `Ok`, since nothing is known to
+/// be wrong.
+const NOT_MEASURED: &str = "not_measured";
 
 /// The result of one check.
 #[derive(Debug, Serialize)]
@@ -124,6 +135,11 @@ impl Finding {
         self
     }
 
+    /// The first column of the table.
+    fn mark(&self) -> String {
+        if self.values.contains_key(NOT_MEASURED) { String::from("?") } else { self.level.to_string() }
+    }
+
     fn with(mut self, name: &str, value: impl Into<Value>) -> Self {
         self.values.insert(name.to_owned(), value.into());
         self
@@ -139,23 +155,32 @@ pub(crate) fn run(arguments: &Doctor) -> Result<CommandOutcome> {
         self::glommio::probe(&node, &logs)?;
         return Ok(SUCCESS);
     }
+
     let backend = config.as_ref().map_or(IoBackend::Auto, |config| config.local().io_backend);
     let of_io_uring = [system::kernel(), system::io_uring_allowed()];
     let mut findings = Vec::from(of_io_uring.map(|finding| finding.with_fallback(backend)));
     findings.push(system::executor(&node, backend, &logs));
-    findings.extend([system::memlock(&node), system::open_files(), system::cores(&node, config.is_some())]);
-    findings
-        .extend(logs.iter().flat_map(|log| disk::examine(log, backend, node.block_bytes as usize, arguments.seconds)));
+    findings.extend([system::memlock(&node), system::open_files()]);
+
+    // Measure the disks before the cores are judged, because the disks bound the advice on shards.
+    let timeout = Duration::from_secs(arguments.seconds);
+    let of_disks: Vec<Finding> = logs.iter().flat_map(|log| disk::examine(log, &node, backend, timeout)).collect();
+    let disk_shards = shards::of_slowest_disk(&of_disks);
+    findings.push(system::cores(&node, config.is_some(), disk_shards));
+    findings.extend(of_disks);
     findings.extend(of_dirs);
+
     findings.push(network::loopback());
     findings.extend(config.iter().flat_map(network::missing_addresses));
     findings.push(election_timeout(&findings));
     findings.extend(tune::advise(&TunedNode::of(location, config.as_ref())).into_iter().map(tuning::finding));
     findings.extend(config.iter().flat_map(security::examine));
+
     let worst = findings.iter().map(|finding| finding.level).max().unwrap_or(Level::Ok);
     if arguments.json {
         let dir = nearest_dir(&node.data_dir).unwrap_or(node.data_dir);
-        let report = json!({ "worst": worst, "data_dir": dir, "findings": findings });
+        let report =
+            json!({ "worst": worst, "data_dir": dir, (shards::DISK_SHARDS): disk_shards, "findings": findings });
         println!("{}", serde_json::to_string_pretty(&report)?);
     } else {
         println!("{}", table(&findings));
@@ -199,7 +224,7 @@ fn table(findings: &[Finding]) -> Table {
     table.load_preset(presets::NOTHING).set_content_arrangement(ContentArrangement::Dynamic);
     for finding in findings {
         let remedy = finding.remedy.as_ref().map(|remedy| format!("\n-> {remedy}")).unwrap_or_default();
-        table.add_row([finding.level.to_string(), finding.check.to_owned(), format!("{}{remedy}", finding.finding)]);
+        table.add_row([finding.mark(), finding.check.to_owned(), format!("{}{remedy}", finding.finding)]);
     }
     table
 }

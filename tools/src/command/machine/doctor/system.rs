@@ -10,8 +10,8 @@ use ringraft_engine::internal::{IoBackend, check_cores};
 use ringraft_wal::internal::lacks_direct_io;
 use rustix::process::Resource;
 
-use super::{Finding, Level};
-use crate::command::machine::cores::unused;
+use super::{Finding, Level, directories};
+use crate::command::machine::cores::ShardBounds;
 
 /// The executor needs the io_uring of Linux 5.8.
 const KERNEL_MIN: (u32, u32) = (5, 8);
@@ -105,18 +105,22 @@ pub(super) fn open_files() -> Finding {
     Finding::new("open files", level, text, remedy).with("limit", limit)
 }
 
-/// Checks that the number of shards suits the cores. `is_configured` means that `cpus` is known from a configuration
-/// file.
-pub(super) fn cores(node: &NodeConfig, is_configured: bool) -> Finding {
+/// Checks that the number of shards suits the cores. `is_configured` means that `cpus` and `groups` are known from a
+/// configuration file. `disk_shards` is the most that the disk holds, if that could be measured.
+pub(super) fn cores(node: &NodeConfig, is_configured: bool, disk_shards: Option<u16>) -> Finding {
     let (cores, shards) = (usable_cores(), node.shards);
     let unpinned = thread::available_parallelism().map_or(1, std::num::NonZero::get);
+    let groups = if is_configured { Some(node.groups) } else { directories::stored_groups(&node.data_dir) };
+    let bounds = ShardBounds { cores, groups, disk_shards };
+
     let remedy = if usize::from(shards) > cores {
-        Some(String::from("have at most as many shards as cores"))
+        Some(String::from("have at most as many shards as cores, and no more than the disk holds"))
     } else if is_configured && node.cpus.0.is_empty() && usize::from(shards) > unpinned {
         Some(format!("set cpus: without it the shards share {unpinned} core(s), because of isolcpus or taskset"))
     } else {
-        unused(shards, cores)
+        bounds.unused(shards)
     };
+
     let level = if remedy.is_some() { Level::Warn } else { Level::Ok };
     Finding::new("cores", level, format!("{cores} for {shards} shard(s)"), remedy.unwrap_or_default())
         .with("cores", cores)

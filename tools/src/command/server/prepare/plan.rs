@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::host::Host;
 use super::{Prepare, on_a_machine};
-use crate::command::machine::cores::shards_for;
+use crate::command::machine::cores::ShardBounds;
 
 /// The choices of the first `cluster prepare`. They are kept, so that `--add` makes nodes like the first ones.
 #[derive(Debug, Serialize, Deserialize)]
@@ -28,6 +28,9 @@ pub(super) struct Plan {
     /// The backups from which the first node is made.
     #[serde(skip)]
     pub(super) backups: Vec<PathBuf>,
+    /// The most shards that the disks of the new nodes hold, if the operator has said so.
+    #[serde(skip)]
+    pub(super) disk_shards: Option<u16>,
 }
 
 /// The command that creates the data directory of a node.
@@ -52,7 +55,9 @@ impl Plan {
     /// Plans a new cluster. `old_groups` is the number of groups in the backup that it is restored from.
     pub(super) fn new(arguments: &Prepare, hosts: &[Host], old_groups: Option<u32>) -> Result<Self, String> {
         let cores = hosts.iter().map(|host| host.cores).min().unwrap_or(1);
-        let shards = arguments.shards.unwrap_or_else(|| shards_for(cores.into()));
+        let bounds = ShardBounds { cores: cores.into(), groups: None, disk_shards: arguments.disk_shards };
+        let shards = arguments.shards.unwrap_or_else(|| bounds.best());
+
         // Choose enough groups for every shard of every node to lead one.
         let usual_groups = u32::from(shards) * NodeConfig::default().groups.max(hosts.len() as u32);
         Ok(Self {
@@ -72,6 +77,7 @@ impl Plan {
                 .map(std::path::absolute)
                 .collect::<Result<_, _>>()
                 .map_err(|error| format!("--restore: {error}"))?,
+            disk_shards: arguments.disk_shards,
         })
     }
 

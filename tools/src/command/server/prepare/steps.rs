@@ -9,7 +9,7 @@ use ringraft_tools::authority::SCRAPER;
 use super::files::scrapes_with_tls;
 use super::plan::{Creation, Plan, PreparedNode};
 use super::present::PresentNode;
-use super::{ADMIN, CONFIG_DIR, INVENTORY, SCRAPE, shares};
+use super::{ADMIN, CONFIG_DIR, INVENTORY, SCRAPE, disk, shares};
 
 /// The usual limit of locked memory in a login session, in bytes.
 const LOGIN_LOCKED_BYTES: u64 = 8 << 20;
@@ -52,6 +52,8 @@ pub(super) fn steps(dir: &Path, plan: &Plan, present: &[PresentNode], nodes: &[P
         format!("{count} node(s) with {shards} shard(s) each, and {groups} groups.\n")
     };
     text.push_str(&shares::describe(present, nodes));
+    text.push_str(&disk::describe(first, plan.disk_shards));
+
     let last = plan.port + (shards - 1);
     let native = if shards == 1 { last.to_string() } else { format!("{}-{last}", plan.port) };
     let _ = write!(text, "\n1. In the firewalls, open TCP {native} to the other nodes and to native and Redis clients");

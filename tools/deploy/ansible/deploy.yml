@@ -70,9 +70,26 @@
         # The service has no limit of locked memory, but a login has one.
         cmd: >-
           sh -c 'ulimit -l unlimited 2>/dev/null; ulimit -n "$(ulimit -Hn)"; exec "$@"' sh
-          {{ ringraft_as_service | join(' ') }} ringraft doctor --config {{ ringraft_config | quote }}
+          {{ ringraft_as_service | join(' ') }} ringraft doctor --json --config {{ ringraft_config | quote }}
+      register: ringraft_doctor
       changed_when: false
+      failed_when: ringraft_doctor.stdout == '' # otherwise the next two tasks show the findings and fail
       when: not ringraft_has_run
+
+    - name: Show what is wrong with it, such as more shards than the disk holds
+      vars:
+        findings: "{{ (ringraft_doctor.stdout | default('{}', true) | from_json).findings | default([]) }}"
+      ansible.builtin.debug:
+        msg: "{{ item.finding }} -> {{ item.remedy }}"
+      loop: "{{ findings | rejectattr('level', 'eq', 'ok') | list }}"
+      loop_control:
+        label: "{{ item.level }}: {{ item.check }}"
+
+    - name: Require a machine that can run the node
+      ansible.builtin.assert:
+        that: ringraft_doctor.rc | default(0) == 0
+        fail_msg: Node {{ ringraft_id }} would not start. The findings above that are marked `bad` say why.
+        quiet: true
 
     - name: Let a running node read its files # noqa: command-instead-of-module
       ansible.builtin.command: systemctl try-reload-or-restart ringraft

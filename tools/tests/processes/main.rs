@@ -61,6 +61,7 @@ mod silent_connections;
 mod space;
 mod stale_leader;
 mod starts;
+mod status_views;
 mod storage_faults;
 mod suite;
 mod supervised;

@@ -21,6 +21,7 @@ use super::relocate::{self, Move};
 use super::shards::{self, Shards};
 use crate::command::shared::client::{ClusterArgs, or_own_node};
 use crate::command::shared::outcome::{CommandOutcome, FAILURE, SUCCESS};
+use crate::command::shared::shard_list::shard_list;
 use crate::command::shared::table;
 
 const LIST_EXAMPLES: &str = "\
@@ -207,7 +208,7 @@ fn list(target: &ClusterArgs) -> Result<CommandOutcome> {
         let groups = admin::groups_of(topology, id).to_string();
         let votes = if topology.replicas(CONTROL_GROUP).contains(&node.id) { "yes" } else { "no" };
         let zone = has_zones.then(|| topology.zone(node.id).unwrap_or("-").to_owned());
-        let row = [id.to_string(), state, node.addresses.join(","), groups, votes.to_owned()];
+        let row = [id.to_string(), state, shard_list(&node.addresses), groups, votes.to_owned()];
         let restart =
             needs_restart(&reports, id).map(|names| if names.is_empty() { "no".into() } else { names.join(", ") });
         let running = [version(&reports, id), restart].map(|known| known.unwrap_or_else(|| "?".into()));

@@ -1,5 +1,6 @@
 //! `ringraft tls`: issues certificates from a cluster's own authority, and shows the cluster's TLS status.
 
+use std::io::{self, IsTerminal};
 use std::path::PathBuf;
 use std::time::{SystemTime, UNIX_EPOCH};
 
@@ -11,6 +12,8 @@ use ringraft_tools::protection::{self, NodeProtection, Recommendation};
 use ringraft_tools::status::{self, ClusterStatus};
 use serde_json::json;
 
+use super::status::roster::Roster;
+use super::status::troubles::silent_nodes;
 use crate::command::shared::client::ClusterArgs;
 use crate::command::shared::outcome::{CommandOutcome, SUCCESS};
 use crate::command::shared::permissions::keep_files_private;
@@ -162,8 +165,14 @@ fn show(arguments: &Status) -> Result<CommandOutcome> {
         println!("{}", serde_json::to_string_pretty(&report)?);
     } else {
         println!("{}", table(&nodes));
-        for silent in &status.unreachable {
-            println!("{}: {}", silent.address, silent.error);
+        if io::stdout().is_terminal() && !status.unreachable.is_empty() {
+            for line in silent_nodes(&status, &Roster::of(&arguments.target)?) {
+                println!("{line}");
+            }
+        } else {
+            for silent in &status.unreachable {
+                println!("{}: {}", silent.address, silent.error);
+            }
         }
         println!("next: {}", next_step.as_deref().unwrap_or("nothing; the cluster is secured"));
     }

@@ -1,5 +1,6 @@
 //! `ringraft cluster`: a cluster of node processes on this machine, and the way to `prepare`.
 
+use std::io::{self, IsTerminal};
 use std::path::{Path, PathBuf};
 use std::thread;
 use std::time::{Duration, Instant};
@@ -14,9 +15,10 @@ use serde_json::json;
 
 use super::prepare::{self, Prepare};
 use crate::command::admin::settle::{LEADER_WAIT_MAX, settled_status};
-use crate::command::admin::status as status_command;
+use crate::command::admin::status::{self as status_command, Roster, ViewArgs};
 use crate::command::shared::outcome::{CommandOutcome, FAILURE, SUCCESS, Usage};
 use crate::command::shared::permissions::keep_files_private;
+use crate::command::shared::shard_list::shard_list;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -41,6 +43,7 @@ Examples:
 const STATUS_EXAMPLES: &str = "\
 Examples:
   ringraft cluster status --dir ./cluster
+  ringraft cluster status --dir ./cluster --groups
   ringraft cluster status --dir ./cluster --json | jq '.shards[].groups[] | {group, role, term}'
 
 Exit code 1: a node does not reply, a group has no leader that serves requests, or any other cause that `ringraft status \
@@ -146,7 +149,7 @@ pub(crate) struct Start {
     node_arguments: Vec<String>,
 }
 
-/// Shows every replica: role, term, progress, state hash.
+/// Shows the nodes and whatever is wrong; on request, or in a pipe, every replica.
 #[derive(Debug, Args)]
 #[command(after_help = STATUS_EXAMPLES)]
 pub(crate) struct ShowReplicas {
@@ -156,6 +159,8 @@ pub(crate) struct ShowReplicas {
     /// Print one JSON object instead of a table.
     #[arg(long)]
     json: bool,
+    #[command(flatten)]
+    view: ViewArgs,
 }
 
 /// Prints the leader of every group.
@@ -226,8 +231,9 @@ pub(crate) fn run(arguments: ClusterCommand) -> Result<CommandOutcome> {
         ClusterCommand::Prepare(arguments) => prepare::run(&arguments),
         ClusterCommand::Start(arguments) => start(&arguments),
         ClusterCommand::Status(arguments) => {
-            let addresses = ClusterFile::read(&arguments.dir)?.addresses();
-            status_command::print(&settled_status(&addresses, LEADER_WAIT_MAX), arguments.json)
+            let file = ClusterFile::read(&arguments.dir)?;
+            let status = settled_status(&file.addresses(), LEADER_WAIT_MAX);
+            status_command::print(&status, &Roster::from(file), arguments.view, arguments.json)
         }
         ClusterCommand::Leader(arguments) => leader(&arguments),
         ClusterCommand::Add(arguments) => add(&arguments),
@@ -324,7 +330,12 @@ fn start(arguments: &Start) -> Result<CommandOutcome> {
     for node in &cluster.file().nodes {
         let note = if started.contains(&node.id) { "started" } else { "ran already" };
         let http = node.http.as_deref().unwrap_or("off");
-        println!("node {}  {}  http {http}  pid {}  {note}", node.id, node.addresses.join(","), node.pid.unwrap_or(0));
+        println!(
+            "node {}  {}  http {http}  pid {}  {note}",
+            node.id,
+            shard_list(&node.addresses),
+            node.pid.unwrap_or(0)
+        );
     }
     println!("serving: {} group(s) have leaders; endpoints: {}", leaders.len(), cluster.file().endpoints().join(","));
     Ok(SUCCESS)
@@ -462,7 +473,16 @@ fn leader(arguments: &ShowLeaders) -> Result<CommandOutcome> {
     if unserved.is_empty() {
         return Ok(SUCCESS);
     }
-    eprintln!("ringraft: {}", status.why_not_serving(&unserved));
+
+    // A node that is down has a silent address for each shard. A person needs only one line for it.
+    if io::stderr().is_terminal() {
+        eprintln!("ringraft: no leader serves {}", status_command::named(&unserved));
+        for line in status_command::silent_nodes(&status, &Roster::from(file)) {
+            eprintln!("ringraft: {line}");
+        }
+    } else {
+        eprintln!("ringraft: {}", status.why_not_serving(&unserved));
+    }
     Ok(FAILURE)
 }
 

@@ -7,6 +7,7 @@ pub(super) mod own_addresses;
 pub(super) mod permissions;
 pub(super) mod removal;
 pub(super) mod settings;
+pub(super) mod shard_list;
 pub(super) mod signals;
 pub(super) mod table;
 pub(crate) mod variables;

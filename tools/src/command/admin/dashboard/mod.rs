@@ -86,7 +86,7 @@ fn once(arguments: &Dashboard, addresses: &[String]) -> Result<CommandOutcome> {
     let settled = || settled_status(addresses, arguments.target.timeout());
     let sample = |status| StatusSample { at: started.elapsed(), status, members: Vec::new() };
     if arguments.target.json {
-        return super::status::print(&settled(), true);
+        return super::status::print_json(&settled());
     }
     let nodes = arguments.target.topology().map(|topology| topology.nodes).unwrap_or_default();
     let before = sample(status::cluster(addresses));

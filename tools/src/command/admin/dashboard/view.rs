@@ -14,6 +14,9 @@ use super::model::{GroupRow, LatencyFigures, Model, NodeRow};
 /// The terminal width that fits all columns.
 pub(super) const WIDTH: u16 = 142;
 
+/// The most silent addresses that the title names. A node that is down has one for each shard.
+const SILENT_NAMED_MAX: usize = 2;
+
 /// The terminal height that fits the whole model.
 pub(super) fn height(model: &Model) -> u16 {
     let rows = model.nodes.len() + model.groups.len();
@@ -61,7 +64,11 @@ fn title_line(model: &Model) -> Line<'static> {
         text.push_str(&format!(", {unled} WITHOUT A LEADER"));
     }
     if !model.silent.is_empty() {
-        text.push_str(&format!(", no answer: {}", model.silent.join(" ")));
+        let (named, rest) = model.silent.split_at(model.silent.len().min(SILENT_NAMED_MAX));
+        text.push_str(&format!(", no answer: {}", named.join(" ")));
+        if !rest.is_empty() {
+            text.push_str(&format!(" and {} more", rest.len()));
+        }
     }
     let bad = unled > 0 || !model.silent.is_empty();
     Line::styled(text, if bad { Style::new().fg(Color::Red) } else { Style::new() })
@@ -208,6 +215,14 @@ mod tests {
             assert!(lines.iter().any(|line| line == row), "{row} is not in\n{text}");
         }
         assert_eq!(lines.len(), usize::from(height(&model)));
+    }
+
+    #[test]
+    fn the_title_counts_the_silent_shards_that_it_has_no_space_for() {
+        let mut model = Model::new(None, &sample(1, 1));
+        model.silent = (7_100..7_128).map(|port| format!("10.0.0.4:{port}")).collect();
+        let title = title_line(&model).to_string();
+        assert!(title.ends_with("no answer: 10.0.0.4:7100 10.0.0.4:7101 and 26 more"), "{title}");
     }
 
     #[test]

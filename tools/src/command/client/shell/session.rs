@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 use super::line::{self, ShellCommand};
 use crate::command::admin::change::{refused, shard_addresses};
 use crate::command::admin::settle::settled_status;
-use crate::command::admin::status as status_command;
+use crate::command::admin::status::{self as status_command, Roster, ViewArgs};
 use crate::command::client::list::{self, Listing};
 use crate::command::shared::bytes::put_bytes;
 use crate::command::shared::client::{self, ClusterArgs, OperationAnswer};
@@ -105,7 +105,9 @@ impl<'a> ShellSession<'a> {
             ShellCommand::RemoveServer { node } => self.change(&AdminRequest::RemoveNode { node }),
             ShellCommand::Status => {
                 let addresses = self.target.all_addresses()?;
-                status_command::print(&settled_status(&addresses, self.target.timeout()), self.target.json)
+                let roster = Roster::of(self.target)?;
+                let status = settled_status(&addresses, self.target.timeout());
+                status_command::print(&status, &roster, ViewArgs::default(), self.target.json)
             }
             ShellCommand::Help { command } => match line::help(command.as_deref()) {
                 Ok(text) => {

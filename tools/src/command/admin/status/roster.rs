@@ -1,0 +1,42 @@
+//! What a cluster should consist of. The answers of its shards cannot tell: a silent address names no node.
+
+use anyhow::Result;
+use ringraft_net::wire::{NodeInfo, Topology};
+use ringraft_tools::local_cluster::ClusterFile;
+
+use crate::command::shared::client::ClusterArgs;
+
+/// The nodes of a cluster and its number of groups.
+#[derive(Debug)]
+pub(crate) struct Roster {
+    pub(super) nodes: Vec<NodeInfo>,
+    pub(super) groups: u32,
+}
+
+impl Roster {
+    /// Reads the roster from the cluster's directory, or asks one of its nodes.
+    pub(crate) fn of(target: &ClusterArgs) -> Result<Self> {
+        Ok(match &target.dir {
+            Some(directory) => ClusterFile::read(directory)?.into(),
+            None => target.topology()?.into(),
+        })
+    }
+
+    /// The addresses of a node, by shard. A node that is not a member has none.
+    pub(super) fn addresses(&self, node: u64) -> &[String] {
+        self.nodes.iter().find(|member| member.node == node).map_or(&[], |member| &member.addresses)
+    }
+}
+
+impl From<Topology> for Roster {
+    fn from(topology: Topology) -> Self {
+        Self { nodes: topology.nodes, groups: topology.groups }
+    }
+}
+
+impl From<ClusterFile> for Roster {
+    fn from(file: ClusterFile) -> Self {
+        let nodes = file.nodes.into_iter().map(|node| NodeInfo { node: node.id, addresses: node.addresses });
+        Self { nodes: nodes.collect(), groups: file.groups }
+    }
+}

@@ -1,0 +1,184 @@
+//! The views of a cluster of three nodes with 28 shards and 168 groups, healthy and in trouble.
+
+use ringraft_net::wire::NodeInfo;
+use ringraft_tools::status::{ShardStatus, Unreachable};
+use serde_json::{Value, json};
+
+use super::*;
+
+const SHARDS: u16 = 28;
+const GROUPS: u32 = 168;
+
+fn addresses(node: u64) -> Vec<String> {
+    (0..SHARDS).map(|shard| format!("10.0.0.{node}:{}", 7_100 + shard)).collect()
+}
+
+/// Node 1 leads the even groups, and node 2 the odd ones.
+fn healthy() -> ClusterStatus {
+    let replica = |node: u64, group: u32| {
+        let leader = u64::from(group % 2 + 1);
+        json!({
+            "group": group, "role": if node == leader { "leader" } else { "follower" }, "term": 2, "leader": leader,
+            "serving": true, "commit_index": 9, "last_applied": 9, "last_index": 9, "state_hash": "5c0b", "keys": 10,
+            "voters": [1, 2, 3], "change": "idle",
+        })
+    };
+    let shard = |node: u64, shard: u16| {
+        let groups = (u32::from(shard)..GROUPS).step_by(SHARDS.into()).map(|group| replica(node, group));
+        json!({ "node": node, "shard": shard, "groups": groups.collect::<Vec<_>>(), "release": "0.1.4", "cluster_id": "a" })
+    };
+    let shards: Vec<Value> = (1..=3).flat_map(|node| (0..SHARDS).map(move |number| shard(node, number))).collect();
+    serde_json::from_value(json!({ "shards": shards, "unreachable": [] })).unwrap()
+}
+
+fn shards_of(status: &mut ClusterStatus, node: u64) -> impl Iterator<Item = &mut ShardStatus> {
+    status.shards.iter_mut().filter(move |shard| shard.node == node)
+}
+
+fn silence(status: &mut ClusterStatus, node: u64, shards: std::ops::Range<u16>) {
+    status.shards.retain(|shard| shard.node != node || !shards.contains(&shard.shard));
+    for shard in shards {
+        let address = addresses(node).remove(shard.into());
+        status.unreachable.push(Unreachable { address, error: String::from("refused") });
+    }
+}
+
+/// The lines of a view, with one blank between words.
+fn shown(status: &ClusterStatus, view: View) -> Vec<String> {
+    let nodes = (1..=3).map(|node| NodeInfo { node, addresses: addresses(node) }).collect();
+    let text = text(status, &Roster { nodes, groups: GROUPS }, view);
+    text.lines().map(|line| line.split_whitespace().collect::<Vec<_>>().join(" ")).collect()
+}
+
+/// The lines of the short view below the nodes and the count of leaders.
+fn troubles(status: &ClusterStatus) -> Vec<String> {
+    shown(status, View::Nodes).split_off(5)
+}
+
+#[test]
+fn a_healthy_cluster_takes_a_line_for_each_node() {
+    let expected = [
+        "node address state release shards replicas leads keys",
+        "1 10.0.0.1:7100 up 0.1.4 28 168 84 1680",
+        "2 10.0.0.2:7100 up 0.1.4 28 168 84 1680",
+        "3 10.0.0.3:7100 up 0.1.4 28 168 0 1680",
+        "168 of 168 group(s) have a leader; `ringraft status --groups` shows every replica",
+    ];
+    assert_eq!(shown(&healthy(), View::Nodes), expected);
+
+    let with_replicas = shown(&healthy(), View::ReplicasAndNodes);
+    assert_eq!(with_replicas[..505], shown(&healthy(), View::ForScripts));
+    assert_eq!(with_replicas[506..510], expected[..4]);
+}
+
+#[test]
+fn only_a_flag_changes_what_a_pipe_gets() {
+    let view = |groups, short, is_terminal| ViewArgs { groups, short }.view(is_terminal);
+    assert_eq!([view(false, false, false), view(true, false, false)], [View::ForScripts; 2]);
+    assert_eq!([view(false, false, true), view(false, true, true), view(false, true, false)], [View::Nodes; 3]);
+    assert_eq!(view(true, false, true), View::ReplicasAndNodes);
+}
+
+#[test]
+fn a_node_that_is_down_is_named_once_and_scripts_get_each_address() {
+    let mut status = healthy();
+    silence(&mut status, 3, 0..SHARDS);
+
+    assert_eq!(shown(&status, View::Nodes)[3], "3 10.0.0.3:7100 no answer - 0 of 28 - - -");
+    let expected = [
+        "node 3: no answer at 10.0.0.3:7100: refused",
+        "groups 0, 1, 2, 3, 4, 5 and 162 more: the replica on node 3 does not answer",
+    ];
+    assert_eq!(troubles(&status), expected);
+
+    let each_address: Vec<String> = addresses(3).iter().map(|address| format!("{address}: refused")).collect();
+    assert_eq!(shown(&status, View::ForScripts)[337..], each_address);
+}
+
+#[test]
+fn a_shard_that_is_silent_on_all_nodes_leaves_its_groups_without_a_leader() {
+    let mut status = healthy();
+    (1..=3).for_each(|node| silence(&mut status, node, 5..6));
+    status.unreachable.push(Unreachable { address: String::from("stranger:1"), error: String::from("timed out") });
+
+    let lines = shown(&status, View::Nodes);
+    assert_eq!(lines[1], "1 10.0.0.1:7100 partly up 0.1.4 27 of 28 162 84 1620");
+    assert!(lines[4].starts_with("162 of 168 group(s) have a leader"), "{lines:#?}");
+    assert_eq!(lines[5], "node 1, shard 5: no answer at 10.0.0.1:7105: refused");
+    assert_eq!(lines[8], "no answer at stranger:1: timed out");
+    assert!(lines[9].starts_with("no leader serves groups 5, 33, 61, 89, 117, 145: start"), "{lines:#?}");
+}
+
+#[test]
+fn only_the_groups_and_shards_in_trouble_are_named() {
+    let mut status = healthy();
+    let mut of_third: Vec<_> = shards_of(&mut status, 3).collect();
+    of_third[1].groups[0].leader = None;
+    of_third[2].groups[0].serving = false;
+    of_third[2].groups[1].serving = false;
+    of_third[4].groups[0].last_applied = 7; // normal under load
+    of_third[9].rest.insert("disk_stalled".into(), json!(true));
+    status.shards[6].groups[0].rest.insert("outgoing".into(), json!([1, 2, 4]));
+
+    let expected = [
+        "group 6: the members are being changed",
+        "groups 2, 30: the replica on node 3 has not caught up",
+        "group 1: the replica on node 3 knows no leader",
+        "node 3, shard 9: the disk does not finish what the log needs: see tools/docs/troubleshoot.md, Writes time out",
+    ];
+    assert_eq!(troubles(&status), expected);
+    assert!(shown(&status, View::Nodes)[3].contains(" disk stalled "));
+}
+
+#[test]
+fn a_warning_of_all_shards_takes_one_line_whatever_its_figures() {
+    let mut status = healthy();
+    for shard in shards_of(&mut status, 1) {
+        let flush = format!("a flush takes {} ms: check the disk", 90 + shard.shard);
+        shard.rest.insert("warnings".into(), json!([flush, "the same words"]));
+    }
+    for shard in shards_of(&mut status, 2).skip(20) {
+        let lag = format!("node {} has lagged in group {}", if shard.shard == 27 { 1 } else { 3 }, shard.shard);
+        shard.rest.insert("warnings".into(), json!([lag]));
+    }
+
+    let expected = [
+        "node 1: a flush takes 90 ms: check the disk (figures of shard 0)",
+        "node 1: the same words",
+        "node 2, shard 27: node 1 has lagged in group 27",
+        "node 2, shards 20, 21, 22, 23, 24, 25 and 1 more: node 3 has lagged in group 20 (figures of shard 20)",
+    ];
+    assert_eq!(troubles(&status), expected);
+    assert_eq!(shown(&status, View::ForScripts).len(), 505 + 28 + 1 + 8, "scripts get every text");
+}
+
+#[test]
+fn many_different_troubles_are_counted_and_the_pressing_one_is_shown() {
+    let mut status = healthy();
+    for shard in shards_of(&mut status, 2) {
+        let warning = "x".repeat(usize::from(shard.shard) + 1);
+        let loss = json!({ "node": 2, "group": shard.shard, "first_index": 3, "last_index": 4 });
+        shard.rest.insert("warnings".into(), json!([warning]));
+        shard.rest.insert("needs_operator".into(), json!(shard.shard == 20));
+        shard.rest.insert("losses".into(), json!([loss]));
+    }
+
+    let lines = troubles(&status);
+    assert_eq!(lines.len(), 12, "{lines:#?}");
+    assert!(lines[0].starts_with("node 2, shard 20: x"), "{lines:#?}");
+    assert_eq!(lines[5], "23 more warnings of node 2: `ringraft status --json` has all");
+    assert_eq!(lines[11], "23 more losses of entries: `ringraft status --json` has all");
+}
+
+#[test]
+fn nodes_of_two_clusters_with_one_id_have_a_row_each() {
+    let mut status = healthy();
+    let mut other = status.shards[0].clone();
+    other.rest.insert("cluster_id".into(), json!("b"));
+    other.rest.insert("shard_addresses".into(), json!(["10.9.9.9:7100"]));
+    status.shards.insert(1, other);
+
+    let lines = shown(&status, View::Nodes);
+    assert_eq!(lines[1..3], ["1 10.0.0.1:7100 up 0.1.4 28 168 84 1680", "1 10.9.9.9:7100 up 0.1.4 1 6 6 60"]);
+    assert!(lines[6].starts_with("these nodes belong to 2 clusters"), "{lines:#?}");
+}

@@ -57,7 +57,7 @@ use ringraft_wal::glommio::{DiskCompletions, GlommioDisk};
 use tracing::{error, info, warn};
 
 pub(super) use self::accept::accept_forever;
-use super::machine::clock::{now, now_us};
+use super::machine::clock::{now, now_us, thread_cpu_us};
 use super::machine::resources::ResidentMemory;
 use super::machine::sharing::give_way;
 use super::maintenance::repair::HostRepair;
@@ -479,6 +479,11 @@ impl ShardHost {
         let shard = server.shard_mut();
         if let Some(cause) = take_retry() {
             shard.on_disk_retry(&cause);
+        }
+
+        // Measuring is a system call, so it is done only for the sample of each second.
+        if shard.is_sample_due() {
+            shard.observe_cpu_time(thread_cpu_us());
         }
 
         for loss in shard.take_losses() {

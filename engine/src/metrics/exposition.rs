@@ -10,6 +10,7 @@ use prometheus_client::encoding::{DescriptorEncoder, EncodeLabelSet, MetricEncod
 use prometheus_client::metrics::MetricType;
 use prometheus_client::registry::{Registry, Unit};
 
+use super::group_requests::RequestKind;
 use super::histogram::Histogram;
 use super::list::{METRICS, Metric, MetricKind, Values};
 use super::readings::NodeReadings;
@@ -87,12 +88,22 @@ impl Family<'_, '_> {
                 let mut shards = node.shards.iter();
                 shards.try_for_each(|shard| self.labelled(&[("shard", shard.shard)], number(shard)))
             }
+            Values::ShardsReadings(number) => node.shards.iter().enumerate().try_for_each(|(position, shard)| {
+                self.labelled(&[("shard", shard.shard)], node.readings.get(position).map_or(0, number))
+            }),
             Values::Reasons(tally) => {
                 by_reason(tally(node)).try_for_each(|(reason, count)| self.labelled(&[("reason", reason)], count))
             }
             Values::GroupReasons => node.groups().into_iter().try_for_each(|group| {
                 by_reason(&group.tally).try_for_each(|(reason, count)| {
                     self.labelled(&[("group", group.group.to_string()), ("reason", reason.to_owned())], count)
+                })
+            }),
+            Values::GroupRequests => node.groups().into_iter().try_for_each(|group| {
+                let counts = node.requests_of(group.group);
+                RequestKind::ALL.into_iter().try_for_each(|(kind, name)| {
+                    let labels = [("group", group.group.to_string()), ("kind", name.to_owned())];
+                    self.labelled(&labels, counts[kind as usize])
                 })
             }),
             Values::States => ReplicaState::ALL

@@ -5,7 +5,7 @@
 //! Names that begin with `raft_` are those of common Raft dashboards. Our own begin with `ringraft_`.
 
 use super::histogram::Histogram;
-use super::readings::NodeReadings;
+use super::readings::{NodeReadings, ShardReadings};
 use super::record::Tally;
 use super::sample::{FollowerSample, GroupSample, NodeSample, ShardSample};
 
@@ -27,10 +27,14 @@ pub(super) enum Values {
     Followers(fn(&FollowerSample) -> u64),
     /// One per `shard`.
     Shards(fn(&ShardSample) -> u64),
+    /// One per `shard`, from its readings.
+    ShardsReadings(fn(&ShardReadings) -> u64),
     /// Counts by `reason`.
     Reasons(fn(&NodeReadings) -> &Tally),
     /// Counts by `group` and `reason`.
     GroupReasons,
+    /// Requests by `group` and `kind`.
+    GroupRequests,
     /// The time of background work by `task`.
     Tasks,
     /// Replicas by `state`.
@@ -93,9 +97,10 @@ impl Metric {
             Values::NodeAndGroups(..) => "none; `group`",
             Values::Groups(_) => "`group`",
             Values::Followers(_) => "`group`, `follower`",
-            Values::Shards(_) => "`shard`",
+            Values::Shards(_) | Values::ShardsReadings(_) => "`shard`",
             Values::Reasons(_) => "`reason`",
             Values::GroupReasons => "`group`, `reason`",
+            Values::GroupRequests => "`group`, `kind`",
             Values::Requests => "`protocol`, `outcome`",
             Values::RequestLatencies(..) => "`protocol`, `kind`, `le`",
             Values::Tasks => "`task`",
@@ -291,6 +296,8 @@ pub const METRICS: &[Metric] = &[
     metric("ringraft_watch_bytes_total", Node(|node| node.sum(|shard| shard.counters.watch_bytes)),
         "The work for watches: the bytes of changes that were sent, plus 128 each time the node checks a watch."),
 
+    metric("ringraft_shard_cpu_seconds_total", Values::ShardsReadings(|shard| shard.cpu_us),
+        "CPU time of a shard's thread. At a rate of 1, the shard uses a whole core and can do no more."),
     metric("ringraft_shard_turns_total", Shards(|shard| shard.counters.turns), "Turns of a shard's event loop. At 0 per second the shard makes no progress."),
     metric("ringraft_shard_replies_total", Shards(|shard| shard.counters.replies), "Replies that a shard sent to clients."),
     metric("ringraft_shard_waiting_requests", Shards(|shard| shard.sums.waiting), "Requests that wait for a reply in a shard."),
@@ -312,6 +319,8 @@ pub const METRICS: &[Metric] = &[
         "What the replica does: 0 nothing, 1 take a snapshot, 2 send one, 3 receive one, 4 install one."),
     metric("ringraft_group_waiting_requests", Groups(|group| group.waiting), "Requests that wait for a reply."),
     metric("ringraft_group_keys", Groups(|group| group.keys), "Number of keys, not counting keys that the cluster uses itself."),
+    metric("ringraft_group_requests_total", Values::GroupRequests,
+        "Reads and writes of clients that this node has accepted for the group, in any protocol. The sum over the nodes is the load of the group."),
     metric("ringraft_group_requests_rejected_total", GroupReasons, "Requests that were refused, by reason."),
     metric("ringraft_group_requests_outcome_unknown_total", Groups(|group| group.tally.unknown),
         "Requests whose outcome is unknown."),

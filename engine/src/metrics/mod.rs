@@ -1,6 +1,6 @@
 //! The metrics of a node: recorded by its shards, published once a second, shown as Prometheus text.
 //!
-//! `record.rs` and `timeline.rs` are on the data path.
+//! `record.rs`, `group_requests.rs` and `timeline.rs` are on the data path.
 //!
 //! ```text
 //!   shard: Recorder, Tally of each group   plain numbers, no atomics, no locks
@@ -15,6 +15,7 @@
 
 pub mod counters;
 pub mod exposition;
+pub(crate) mod group_requests;
 pub mod histogram;
 pub mod list;
 pub(crate) mod readings;

@@ -1,9 +1,11 @@
 //! The open home of what a shard measures. [`Counters`] and the samples are frozen, so every new value is a field here.
 
+use std::collections::BTreeMap;
 use std::ops::{Deref, DerefMut};
 use std::sync::Arc;
 
 use super::counters::Counters;
+use super::group_requests::RequestCounts;
 use super::requests::RequestStats;
 use super::sample::NodeSample;
 use crate::background::TaskTimes;
@@ -32,7 +34,7 @@ impl DerefMut for ShardCounters {
 }
 
 /// What a shard publishes beside its `ShardSample`: its counters, and every new gauge or histogram.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct ShardReadings {
     pub(crate) counters: ShardCounters,
     /// How far the time of a log is behind the clocks, at most.
@@ -46,13 +48,17 @@ pub(crate) struct ShardReadings {
     pub(crate) backup_ms: u64,
     pub(crate) background_us: TaskTimes,
     pub(crate) requests: Arc<RequestStats>,
+    /// The requests of each group that has a `GroupSample`.
+    pub(crate) group_requests: Arc<BTreeMap<u32, RequestCounts>>,
+    /// The CPU time of the shard's thread. It is 0 if the host measures none.
+    pub(crate) cpu_us: u64,
 }
 
 /// Everything that the metrics of a node are made of.
 #[derive(Debug, Default)]
 pub(crate) struct NodeReadings {
     pub(crate) sample: NodeSample,
-    /// One for each shard.
+    /// One for each shard of `sample`, in the same order.
     pub(crate) readings: Vec<ShardReadings>,
     /// The request statistics of the shards and of the gateway.
     pub(crate) requests: RequestStats,
@@ -67,6 +73,11 @@ impl NodeReadings {
     /// The sum of a reading over all shards.
     pub(super) fn sum_readings(&self, number: impl Fn(&ShardReadings) -> u64) -> u64 {
         self.readings.iter().map(number).sum()
+    }
+
+    /// The requests that a group has accepted on this node.
+    pub(super) fn requests_of(&self, group: u32) -> RequestCounts {
+        self.readings.iter().find_map(|shard| shard.group_requests.get(&group)).copied().unwrap_or_default()
     }
 }
 

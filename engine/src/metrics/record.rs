@@ -11,6 +11,7 @@ use std::collections::VecDeque;
 use ringraft_net::wire::Outcome;
 use ringraft_wal::BatchSize;
 
+use super::group_requests::GroupRequests;
 use super::histogram::{Histogram, Maximum};
 use super::requests::RequestStats;
 use super::timeline::Timeline;
@@ -218,6 +219,9 @@ pub(crate) struct Recorder {
     pub(crate) tally: Tally,
     pub(crate) latencies: Latencies,
     pub(crate) requests: RequestStats,
+    pub(crate) group_requests: GroupRequests,
+    /// The CPU time of the shard's thread, as the host last told it.
+    pub(crate) cpu_us: u64,
     /// The most requests that waited in a single group.
     pub(crate) waiting: Maximum,
     pub(crate) timeline: Timeline,

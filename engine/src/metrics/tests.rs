@@ -5,7 +5,9 @@ use std::path::Path;
 use std::sync::Arc;
 
 use super::counters::{Counters, LatencyStatus, WalStatus};
+use super::exposition::render_readings;
 use super::list::{METRICS, MetricKind};
+use super::readings::{NodeReadings, ShardReadings};
 use super::record::{Recorder, Rejection, ReplicaState, Tally};
 use super::sample::{FollowerSample, GROUPS_MAX, GroupSample, GroupSums, NodeSample, ProcessSample, ShardSample};
 use super::{Metric, render};
@@ -138,6 +140,29 @@ fn the_text_has_the_node_and_each_group() {
         has(&text, line);
     }
     assert!(text.ends_with("# EOF\n"));
+}
+
+#[test]
+fn each_shard_shows_its_cpu_time_and_each_group_its_requests() {
+    let of_shard = |cpu_us, group, counts| ShardReadings {
+        cpu_us,
+        group_requests: Arc::new([(group, counts)].into()),
+        ..ShardReadings::default()
+    };
+    let readings = vec![of_shard(250_000, 0, [0, 3]), of_shard(7_500_000, 1, [50_000, 1])];
+
+    let text = render_readings(NodeReadings { sample: node(), readings, ..NodeReadings::default() });
+    for line in [
+        "# TYPE ringraft_shard_cpu_seconds counter",
+        "ringraft_shard_cpu_seconds_total{shard=\"0\"} 0.25",
+        "ringraft_shard_cpu_seconds_total{shard=\"1\"} 7.5",
+        "ringraft_group_requests_total{group=\"0\",kind=\"read\"} 0",
+        "ringraft_group_requests_total{group=\"0\",kind=\"write\"} 3",
+        "ringraft_group_requests_total{group=\"1\",kind=\"read\"} 50000",
+        "ringraft_group_requests_total{group=\"1\",kind=\"write\"} 1",
+    ] {
+        has(&text, line);
+    }
 }
 
 #[test]

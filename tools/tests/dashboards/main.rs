@@ -75,6 +75,9 @@ fn dashboards_ask_only_for_metrics_that_there_are() {
     for name in ["raft_term_current", "raft_state", "raft_log_entries_total", "raft_commits_total"] {
         assert!(asked.contains(name), "no panel shows {name}");
     }
+    for name in ["ringraft_shard_cpu_seconds_total", "ringraft_group_requests_total"] {
+        assert!(asked.contains(name), "no panel shows a hot spot by {name}");
+    }
 }
 
 #[test]
@@ -189,4 +192,6 @@ fn every_panel_shows_something_of_a_live_cluster() {
         "one leader per group"
     );
     assert_eq!(prometheus.ask("count(raft_state{group=\"\"})").expect("an answer"), [3.0], "the view of each node");
+    let busy_shards = prometheus.ask("count(ringraft_shard_cpu_seconds_total > 0)");
+    assert_eq!(busy_shards.expect("an answer"), [3.0], "the CPU time of each shard");
 }

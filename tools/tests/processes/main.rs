@@ -23,6 +23,7 @@ mod founders;
 mod full_disks;
 mod grpc;
 mod harness;
+mod hot_spots;
 mod http;
 mod input;
 mod insiders;

@@ -20,6 +20,11 @@ pub(in crate::host) fn cpu_us() -> u64 {
     read_us(ClockId::ProcessCPUTime)
 }
 
+/// The CPU time that the calling thread has used, in microseconds. Reading it takes a system call.
+pub(in crate::host) fn thread_cpu_us() -> u64 {
+    read_us(ClockId::ThreadCPUTime)
+}
+
 fn read_us(clock: ClockId) -> u64 {
     let now = clock_gettime(clock);
     let (seconds, nanoseconds) = (now.tv_sec.unsigned_abs(), now.tv_nsec.unsigned_abs());

@@ -11,6 +11,7 @@ use ringraft_wal::Disk;
 
 use super::cluster;
 use crate::group::Group;
+use crate::metrics::group_requests::{GroupRequests, RequestKind};
 use crate::metrics::readings::ShardCounters;
 use crate::metrics::record::Tally;
 use crate::metrics::requests::RequestStats;
@@ -50,6 +51,7 @@ pub(in crate::shard) struct RedisPort<'a> {
     pub(super) counters: &'a mut ShardCounters,
     pub(super) tally: &'a mut Tally,
     requests: &'a mut RequestStats,
+    group_requests: &'a mut GroupRequests,
     pub(super) more_work: &'a mut bool,
 }
 
@@ -80,6 +82,7 @@ impl<'a> RedisPort<'a> {
             counters,
             tally,
             requests: &mut io.metrics.requests,
+            group_requests: &mut io.metrics.group_requests,
             more_work: &mut io.more_work,
         }
     }
@@ -87,6 +90,12 @@ impl<'a> RedisPort<'a> {
     /// Counts a command that no group answers.
     pub(super) fn count(&mut self, end: RequestEnd, time: Option<RequestTime>) {
         self.requests.record(RequestProtocol::Redis, end, time);
+    }
+
+    /// Counts a script for the group of its slot.
+    pub(super) fn count_script(&mut self, slot: u16, is_read_only: bool) {
+        let kind = if is_read_only { RequestKind::Read } else { RequestKind::Write };
+        self.group_requests.count(self.group_of(slot), kind);
     }
 
     pub(super) fn limits(&self) -> Limits {

@@ -253,6 +253,9 @@ impl ScriptRunner {
                 if matches!(result, Value::Null | Value::Error(_)) { RequestEnd::Failed } else { RequestEnd::Done };
             let kind = if call.is_read_only { RequestTime::Read } else { RequestTime::Write };
             shard.count(end, Some(kind(shard.now.clock_us.saturating_sub(call.arrived_us))));
+            if let Some(slot) = lane {
+                shard.count_script(slot, call.is_read_only);
+            }
             shard.clients.answer_script(call.requester, &final_reply);
         }
         self.lanes.release(lane, again);

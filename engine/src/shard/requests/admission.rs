@@ -61,6 +61,7 @@ use super::lines::{Lack, Lines, Wait};
 use crate::capacity::{Shortage, too_full_to_lead};
 use crate::group::Group;
 use crate::group::writes::Proposal;
+use crate::metrics::group_requests::RequestKind;
 use crate::metrics::record::Rejection;
 use crate::opening::{append_open_session, can_be_guessed};
 use crate::ports::clients::{ConnectionId, HeldRead, Path, Requester};
@@ -130,6 +131,8 @@ struct ValidRequest<'a> {
     request: &'a ArchivedRequest,
     /// A read that goes through the log counts as a write.
     class: RequestClass,
+    /// What the metrics of the group count it as. Opening a session does not count.
+    kind: Option<RequestKind>,
     group: GroupId,
 }
 
@@ -201,7 +204,7 @@ impl<'a, D: Disk> Admission<'a, D> {
 
         // Form and user. They precede the route, so that a user without permission learns of no shard or leader.
         let valid = self.validate(parsed, attempt.path)?;
-        let ValidRequest { request, class, group } = valid;
+        let ValidRequest { request, class, kind, group } = valid;
         self.authorize(connection, request, parsed.total_bytes, attempt)?;
 
         // This belongs to the order below. It is computed here because `replica` borrows a part of `self`.
@@ -264,6 +267,11 @@ impl<'a, D: Disk> Admission<'a, D> {
                 replica.writes.push(session_proposal(group, salt, requester, self.io));
             }
         }
+
+        // One request carries the effects of many scripts, so those are counted when they end (`script_runs.rs`).
+        if let Some(kind) = kind.filter(|_| connection != ConnectionId::SCRIPTS) {
+            self.io.metrics.group_requests.count(group, kind);
+        }
         Ok(())
     }
 
@@ -322,9 +330,14 @@ impl<'a, D: Disk> Admission<'a, D> {
             return Err(Outcome::BadRequest { message: String::from(RESERVED_MESSAGE) }.into());
         }
 
+        let kind = match class {
+            RequestClass::Read => Some(RequestKind::Read),
+            RequestClass::Write => Some(RequestKind::Write),
+            RequestClass::OpenSession => None,
+        };
         let is_logged_read = path == Path::Log && class == RequestClass::Read;
         let class = if is_logged_read { RequestClass::Write } else { class };
-        Ok(ValidRequest { request, class, group })
+        Ok(ValidRequest { request, class, kind, group })
     }
 
     /// Checks the permissions and the session of the connection's user, and charges the request to the user's rate

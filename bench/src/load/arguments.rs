@@ -136,7 +136,7 @@ pub struct BenchArgs {
     #[arg(long, help_heading = "Load")]
     pub closed: bool,
 
-    /// Closed loop: number of clients
+    /// Closed loop: number of clients. Without this flag, a cluster gets at least the default for each of its shards
     #[arg(long, value_name = "N", default_value_t = 256, help_heading = "Load",
           value_parser = clap::value_parser!(u32).range(1..=100_000))]
     pub clients: u32,
@@ -147,7 +147,8 @@ pub struct BenchArgs {
     pub pipeline: u32,
 
     /// Number of connections that the clients share: per leader (ringraft native and redis, Redis, Valkey), or in total
-    /// (ringraft http and grpc, etcd). Without this flag, http has a pool with one request per connection at a time
+    /// (ringraft http and grpc, etcd). Without this flag, http has a pool with one request per connection at a time,
+    /// and a cluster with several shards may get fewer for each
     #[arg(long, value_name = "N", default_value_t = 8, help_heading = "Load",
           value_parser = clap::value_parser!(u32).range(1..=1_000))]
     pub connections: u32,

@@ -118,7 +118,7 @@ pub struct Preload {
     pub failures: Vec<ErrorKind>,
 }
 
-/// Maximum submissions between two turns. The loop then collects answers, even if more operations are due.
+/// Maximum submissions between two turns, for each shard. The loop then collects answers, even if more operations are due.
 const BURST: usize = 512;
 /// The servers are sampled this long before the window, so that sampling falls into the warm-up.
 const EARLY_NS: u64 = 3_000_000;
@@ -156,6 +156,8 @@ pub struct Driver<'a, T: ?Sized, C> {
 
     // Sending
     flights: Flights,
+    /// The most submissions between two turns.
+    burst: usize,
     /// Whether the workload's current operation still waits to be accepted by the target. It is then *held*: the next
     /// attempt sends it, and does not draw a new one.
     is_holding: bool,
@@ -201,6 +203,7 @@ impl<'a, T: LoadTarget + ?Sized, C: Clock> Driver<'a, T, C> {
             share: Share::WHOLE,
             start_ns,
             flights: Flights::new(slots, start_ns, 0),
+            burst: BURST,
             is_holding: false,
             backlog: 0,
             completions: Vec::with_capacity(slots.min(BURST * 8)),
@@ -223,6 +226,12 @@ impl<'a, T: LoadTarget + ?Sized, C: Clock> Driver<'a, T, C> {
         // The slots must count as free from the new start on, because a closed loop measures from that time.
         let flights = Flights::new(self.flights.capacity(), start_ns, 0);
         Self { start_ns, share, journal: Some(journal), flights, ..self }
+    }
+
+    /// Lets a burst grow with the `shards` among which the target divides it. A turn sends to each of them, so otherwise
+    /// its system calls would carry fewer requests.
+    pub(crate) fn spread_over(self, shards: usize) -> Self {
+        Self { burst: BURST * shards, ..self }
     }
 
     // Before and after the measurement
@@ -337,7 +346,7 @@ impl<'a, T: LoadTarget + ?Sized, C: Clock> Driver<'a, T, C> {
             }
 
             let next = match &mut schedule {
-                Some(schedule) => self.send_due(schedule, now_ns, BURST),
+                Some(schedule) => self.send_due(schedule, now_ns, self.burst),
                 None => self.fill_free_slots(now_ns),
             };
             if let Some(schedule) = &schedule {
@@ -460,11 +469,11 @@ impl<'a, T: LoadTarget + ?Sized, C: Clock> Driver<'a, T, C> {
         Next::Again
     }
 
-    /// Closed loop: sends an operation in each free slot, up to [`BURST`] in all.
+    /// Closed loop: sends an operation in each free slot, up to a burst in all.
     fn fill_free_slots(&mut self, now_ns: u64) -> Next {
         let mut passed_over = 0;
 
-        for _ in 0..BURST {
+        for _ in 0..self.burst {
             if self.send(None, now_ns, &mut passed_over).is_err() {
                 return Next::Blocked;
             }

@@ -2,6 +2,9 @@
 
 use std::ops::Range;
 
+/// The most threads without `--threads`. Each has a socket to every shard, and one collector keeps the books of all.
+pub(crate) const THREADS_MAX: u32 = 16;
+
 /// Thread `number` of `threads`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Share {

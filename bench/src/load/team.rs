@@ -53,6 +53,8 @@ pub(crate) struct Worker {
     pub(crate) share: Share,
     pub(crate) target: Box<dyn LoadTarget + Send>,
     pub(crate) workload: Workload,
+    /// The number of shards among which the target divides the requests of a burst.
+    pub(crate) spread: usize,
 }
 
 impl Worker {
@@ -68,7 +70,7 @@ impl Worker {
             Pacing::Closed { outstanding } => Pacing::Closed { outstanding: part(outstanding) },
         };
         let load = LoadSpec { pace, operations_max: self.share.of(load.operations_max), ..load };
-        Driver::new(self.target.as_mut(), clock, &mut self.workload, load)
+        Driver::new(self.target.as_mut(), clock, &mut self.workload, load).spread_over(self.spread)
     }
 }
 

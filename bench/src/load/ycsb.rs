@@ -68,6 +68,11 @@ impl WorkloadFile {
         Ok(Self(properties.iter().map(|(name, value)| (name.clone(), expanded(value, &properties))).collect()))
     }
 
+    /// Whether the file says how many clients there are. Ask before [`apply`](Self::apply), which takes that property.
+    pub(crate) fn has_clients(&self) -> bool {
+        self.0.contains_key("threadcount")
+    }
+
     /// Sets the flags that the file has values for, except those that the user has `given`. Returns its operations.
     pub(crate) fn apply(&mut self, args: &mut BenchArgs, given: &dyn Fn(&str) -> bool) -> Result<Blend, String> {
         let names = ["workload", "recordcount"].into_iter().chain(PROPORTIONS.map(|proportion| proportion.0));

@@ -15,6 +15,14 @@ use crate::load::workload::Mix;
 use crate::load::ycsb::WorkloadFile;
 use crate::runner::run_arguments::RunArgs;
 
+/// The flags that the user has left to the generator. A program that fills in the arguments itself leaves none.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Unset {
+    pub(crate) threads: bool,
+    pub(crate) clients: bool,
+    pub(crate) connections: bool,
+}
+
 /// All that describes a run. Call [`prepare`](Self::prepare) after parsing.
 #[derive(Clone, Debug)]
 pub struct Arguments {
@@ -28,8 +36,8 @@ pub struct Arguments {
     pub warnings: Vec<String>,
     /// The flags that a workload file does not replace.
     pub given: BTreeSet<String>,
-    /// Whether `--connections` was not given, so that HTTP may use a growing pool of connections.
-    pub(crate) may_pool: bool,
+    /// What `sizing.rs` may choose. Without `--connections`, HTTP also uses a growing pool of connections.
+    pub(crate) unset: Unset,
     file: Option<PathBuf>,
 }
 
@@ -41,9 +49,15 @@ impl Arguments {
             keeps_samples: false,
             warnings: Vec::new(),
             given: BTreeSet::new(),
-            may_pool: false,
+            unset: Unset::default(),
             file: None,
         }
+    }
+
+    /// Sets the clients as `--clients` does, so that they do not grow with the shards.
+    pub fn set_clients(&mut self, clients: u32) {
+        self.bench.clients = clients;
+        self.unset.clients = false;
     }
 
     /// Reads the workload file, if there is one, and finds contradictions.
@@ -56,6 +70,7 @@ impl Arguments {
             let names = if path.exists() { "" } else { "; give a, b, c, d, e, f, cas or a file" };
             let refused = |problem: String| format!("--workload {name}: {problem}{names}");
             let mut file = WorkloadFile::read(&path).map_err(refused)?;
+            self.unset.clients &= !file.has_clients();
             self.run.of_file = Some(file.apply(&mut self.bench, &|flag| self.given.contains(flag)).map_err(refused)?);
             let ignored = file.ignored().join(", ");
             self.warnings.extend((!ignored.is_empty()).then(|| format!("{name}: ignored properties: {ignored}")));
@@ -118,7 +133,11 @@ impl FromArgMatches for Arguments {
         let mut all = Self::of(BenchArgs::from_arg_matches(matches)?, RunArgs::from_arg_matches(matches)?);
         let given = matches.ids().filter(|id| matches.value_source(id.as_str()) == Some(ValueSource::CommandLine));
         all.given = given.map(ToString::to_string).collect();
-        all.may_pool = !all.given.contains("connections");
+        all.unset = Unset {
+            threads: !all.given.contains("threads"),
+            clients: !all.given.contains("clients"),
+            connections: !all.given.contains("connections"),
+        };
         if all.run.workload == Some(Mix::File) {
             all.file = matches.get_raw("workload").and_then(|mut values| values.next()).map(PathBuf::from);
         }

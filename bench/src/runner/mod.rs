@@ -4,3 +4,4 @@ pub(crate) mod command_line;
 pub(crate) mod rounds;
 pub mod run;
 pub mod run_arguments;
+pub(crate) mod sizing;

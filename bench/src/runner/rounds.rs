@@ -36,13 +36,14 @@ use ringraft_checker::linearizability::stream::KeyCall;
 use ringraft_client::listed;
 
 use super::command_line::Arguments;
+use super::sizing;
 use crate::clock::{Clock, MonotonicClock};
 use crate::duration::SECONDS_MAX;
 use crate::figures::rounded;
 use crate::load::arguments::{BenchArgs, Protocol, TargetName};
 use crate::load::collector::{Collected, Collector, NodeUse};
-use crate::load::driver::LoadSpec;
 use crate::load::driver::journal::{Journal, ToCollector};
+use crate::load::driver::{LoadSpec, Pacing};
 use crate::load::progress::{self, RunObserver};
 use crate::load::samples::SAMPLES_MAX;
 use crate::load::share::Share;
@@ -59,7 +60,7 @@ use crate::targets::ringraft::RingraftTarget;
 use crate::targets::ringraft_grpc::{RingraftApi, RingraftGrpcTarget};
 use crate::targets::ringraft_http::RingraftHttpTarget;
 use crate::targets::{LoadTarget, TargetError, TargetFacts};
-use crate::watch::cluster::Cluster;
+use crate::watch::cluster::{Cluster, Layout};
 use crate::watch::machine::{self, BareReport, CountFlushes};
 use crate::watch::nodes::{EVENTS_MAX, WatchNodes};
 use crate::watch::scratch::Scratch;
@@ -93,6 +94,8 @@ pub(super) struct SystemRounds<'a> {
     pub(super) name: TargetName,
     args: &'a Arguments,
     endpoints: Vec<String>,
+    /// `None` for a rival, and if no native address has answered.
+    layout: Option<Layout>,
 
     // How the servers are watched.
     /// Whether the caller named the server processes. Otherwise they are found by their listening ports.
@@ -139,6 +142,7 @@ impl<'a> SystemRounds<'a> {
         name: TargetName,
         args: &'a Arguments,
         cluster: &Cluster,
+        layout: Option<Layout>,
         asking: Asking<'a>,
     ) -> Result<Self, BenchError> {
         let endpoints = endpoints_of(name, args, cluster);
@@ -146,7 +150,7 @@ impl<'a> SystemRounds<'a> {
             return Err(BenchError::NoEndpoints);
         }
 
-        // `cluster` and `asking` describe ringraft, so they say nothing about a rival.
+        // `cluster`, `layout` and `asking` describe ringraft, so they say nothing about a rival.
         let is_ringraft = name == TargetName::Ringraft;
         let asking = if is_ringraft { asking } else { Asking::default() };
         let are_servers_given = is_ringraft && !cluster.servers.is_empty();
@@ -160,6 +164,7 @@ impl<'a> SystemRounds<'a> {
             name,
             args,
             endpoints,
+            layout: layout.filter(|_| is_ringraft),
             are_servers_given,
             sampler,
             uncounted: None,
@@ -188,7 +193,7 @@ impl<'a> SystemRounds<'a> {
 
         // Only a connection tells how many nodes there are, and so whether all their processes were found.
         if !self.are_servers_given {
-            self.stop_sampling_if_partial(workers[0].target.facts().nodes);
+            self.stop_sampling_if_partial(self.facts_of(&workers[0]).nodes);
         }
 
         if self.needs_preload() {
@@ -224,6 +229,32 @@ impl<'a> SystemRounds<'a> {
         self.args.progress || std::io::stderr().is_terminal()
     }
 
+    /// What the system has told one thread about itself.
+    fn facts_of(&self, worker: &Worker) -> TargetFacts {
+        let mut facts = worker.target.facts();
+
+        // To a Redis client, each shard is a node of its own.
+        if let Some(layout) = self.layout
+            && self.args.protocol == Protocol::Redis
+        {
+            facts.nodes = layout.nodes as usize;
+        }
+        facts
+    }
+
+    fn spread(&self) -> usize {
+        self.layout.map_or(1, |layout| sizing::spread(self.args, layout))
+    }
+
+    /// The load of a preload or a read-back, with as many operations in flight for each shard as for a single one.
+    fn key_pass_load(&self, args: &BenchArgs) -> LoadSpec {
+        let mut load = args.preload_load();
+        if let Pacing::Closed { outstanding } = &mut load.pace {
+            *outstanding *= self.spread();
+        }
+        load
+    }
+
     // Before the load
 
     /// Connects the load threads of a round. A [`Worker`] is what one of them owns.
@@ -246,7 +277,7 @@ impl<'a> SystemRounds<'a> {
 
             let connections = share.of(args.connections.into()).max(1) as usize;
             let target = connect_target(self.name, args, &endpoints, connections, clock)?;
-            Ok(Worker { share, target, workload })
+            Ok(Worker { share, target, workload, spread: self.spread() })
         });
         workers.map_err(|source| self.failed(source))
     }
@@ -271,7 +302,7 @@ impl<'a> SystemRounds<'a> {
     fn preload(&self, workers: &mut [Worker], clock: &MonotonicClock, stop: &AtomicBool) -> Result<(), BenchError> {
         // The size of the values limits the writes in flight, so the largest size must count.
         let value_size = self.recording.findings.value_bytes_max as u32;
-        let load = BenchArgs { value_size, ..self.args.bench.clone() }.preload_load();
+        let load = self.key_pass_load(&BenchArgs { value_size, ..self.args.bench.clone() });
 
         let system = self.name.name();
         let is_shown = self.shows_progress();
@@ -439,7 +470,7 @@ impl<'a> SystemRounds<'a> {
             return Ok(0);
         }
 
-        let load = self.args.preload_load();
+        let load = self.key_pass_load(self.args);
         let is_shown = self.shows_progress();
         let unread_by_thread = on_threads(workers.iter_mut().zip(journals), |(worker, mut journal)| {
             let mut observer = self.progress_observer("read back", is_shown, worker.share);
@@ -462,7 +493,7 @@ impl<'a> SystemRounds<'a> {
     /// Keeps what the system says about itself. Each thread knows only its own connections and sessions, so those two
     /// figures are corrected to cover all threads.
     fn note_facts(&mut self, workers: &[Worker]) {
-        self.facts = workers[0].target.facts();
+        self.facts = self.facts_of(&workers[0]);
         self.facts.connections = workers.iter().map(|worker| worker.target.facts().connections).sum();
         if let Some(sessions) = self.facts.settings.get_mut("sessions") {
             *sessions = format!("on, {} per group", total_connections(self.args));
@@ -677,7 +708,9 @@ fn connect_target(
         (TargetName::Ringraft, Protocol::Native) => {
             Box::new(RingraftTarget::connect(endpoints, connections, consistency, timeout, &args.tls, clock)?)
         }
-        (TargetName::Ringraft, Protocol::Http) if args.may_pool => Box::new(connect_http_pool(args, endpoints, clock)?),
+        (TargetName::Ringraft, Protocol::Http) if args.unset.connections => {
+            Box::new(connect_http_pool(args, endpoints, clock)?)
+        }
         (TargetName::Ringraft, Protocol::Http) => {
             Box::new(RingraftHttpTarget::connect(endpoints, connections, consistency, clock)?)
         }

@@ -9,6 +9,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use super::command_line::Arguments;
 use super::rounds::{Asking, SystemRounds};
+use super::sizing;
 use crate::clock::MonotonicClock;
 pub use crate::compat::{ClusterUnderLoad, Sampled, run, run_sampled, run_until, run_with};
 use crate::load::arguments::{BenchArgs, TargetName};
@@ -16,7 +17,7 @@ use crate::load::turns::in_turns;
 pub use crate::reporting::ended::{Ended, prepare_output};
 pub use crate::reporting::error::BenchError;
 use crate::reporting::report::{self, BenchReport, RunFacts, SystemReport};
-use crate::watch::cluster::{Cluster, flushes_by_node, watch};
+use crate::watch::cluster::{Cluster, Layout, flushes_by_node, watch};
 use crate::watch::machine::{self, BareReport, CountFlushes};
 use crate::watch::nodes::WatchNodes;
 use crate::watch::scratch::Scratch;
@@ -69,9 +70,15 @@ pub(crate) fn measure_asking(
     let _ = rustix::thread::set_current_timer_slack(std::num::NonZeroU64::new(1_000));
     let started_unix_s = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |elapsed| elapsed.as_secs());
     let disk = cluster.dir.as_deref().map(measure_disk).transpose().map_err(BenchError::Disk)?;
+
+    // The load is sized once, so that all rounds have the same.
+    let layout = Layout::ask(&cluster.watched, &args.tls);
+    let loads = load_of_each_system(args, layout);
+
     let mut systems = Vec::new();
-    for name in args.systems() {
-        let mut system = SystemRounds::new(name, args, cluster, asking)?;
+    for (name, load) in &loads {
+        let name = *name;
+        let mut system = SystemRounds::new(name, load, cluster, layout, asking)?;
         let is_there = |dir| name == TargetName::Ringraft || system.sampler.is_on_disk_of(dir);
         system.disk = disk.as_ref().filter(|_| cluster.dir.as_deref().is_some_and(is_there));
         systems.push(system);
@@ -108,6 +115,16 @@ pub(crate) fn measure_asking(
         devices: systems[0].sampler.devices().clone(),
         recordings: systems.into_iter().map(|system| system.recording).collect(),
     })
+}
+
+/// The systems of a run with their arguments. Without a `layout`, the flags keep their defaults.
+fn load_of_each_system(args: &Arguments, layout: Option<Layout>) -> Vec<(TargetName, Arguments)> {
+    let cores = std::thread::available_parallelism().map_or(1, |cores| cores.get() as u32);
+    let load_of = |system| match layout {
+        Some(layout) => sizing::fitted(args, system, layout, cores),
+        None => args.clone(),
+    };
+    args.systems().into_iter().map(|system| (system, load_of(system))).collect()
 }
 
 /// Probes a directory's disk while the cluster is idle.

@@ -18,7 +18,8 @@ const START_DELAY_MAX: Duration = Duration::from_secs(86_400);
 #[derive(Args, Clone, Debug)]
 #[non_exhaustive]
 pub struct RunArgs {
-    /// Threads of the generator. They divide the rate, the clients and the connections among them
+    /// Threads of the generator. They divide the rate, the clients and the connections among them. Without this
+    /// flag, a cluster with several shards gets up to one for each shard, as far as there are cores
     #[arg(long, value_name = "N", default_value_t = 1, help_heading = "Load",
           value_parser = clap::value_parser!(u32).range(1..=256))]
     pub threads: u32,
@@ -140,7 +141,7 @@ impl RunArgs {
         self.workload?.blend().or_else(|| self.of_file.clone())
     }
 
-    fn has(&self, kind: LoadKind) -> bool {
+    pub(crate) fn has(&self, kind: LoadKind) -> bool {
         self.blend().is_some_and(|blend| blend.share(kind) > 0.0)
     }
 

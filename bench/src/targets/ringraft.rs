@@ -31,7 +31,7 @@ const HANDSHAKE: Duration = Duration::from_millis(50);
 /// Maximum interval between checks of the cores' timers.
 const TICK: Duration = Duration::from_millis(5);
 /// The maximum number of requests in flight per client.
-const IN_FLIGHT_MAX: usize = 16_384;
+pub(crate) const IN_FLIGHT_MAX: usize = 16_384;
 
 struct ShardSocket {
     id: ConnectionId,

@@ -11,6 +11,7 @@ mod news;
 mod polling;
 
 use std::collections::BTreeMap;
+use std::net::{SocketAddr, ToSocketAddrs, UdpSocket};
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{self, Sender};
@@ -47,6 +48,56 @@ pub struct Cluster {
     pub watched: Vec<String>,
     /// A writable directory on its data disk, for the disk probe.
     pub dir: Option<PathBuf>,
+}
+
+/// How large a ringraft cluster is, and how much of it runs on this machine.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Layout {
+    pub(crate) nodes: u32,
+    /// The nodes that share their cores with the generator.
+    pub(crate) local_nodes: u32,
+    /// The shards of each node.
+    pub(crate) shards: u32,
+    pub(crate) groups: u32,
+}
+
+impl Layout {
+    /// Asks these native addresses, and takes the first answer. If none answers, the load will say why.
+    pub(crate) fn ask(addresses: &[String], tls: &Tls) -> Option<Self> {
+        let (sender, topologies) = mpsc::channel();
+        for address in addresses {
+            let address = address.clone();
+            let sender = sender.clone();
+            let tls = tls.clone();
+            let ask = move || {
+                if let Ok((_, welcome)) = ShardConnection::open(&address, &tls, TIMEOUT) {
+                    let _ = sender.send(welcome.topology); // nobody listens after the first answer
+                }
+            };
+            // If a thread cannot start, another address may still answer.
+            let _ = thread::Builder::new().spawn(ask);
+        }
+
+        // Each thread has a time limit, and the wait ends with the last of them.
+        drop(sender);
+        topologies.recv().ok().map(|topology| Self::of(&topology, is_local))
+    }
+
+    fn of(topology: &Topology, is_local: impl Fn(&str) -> bool) -> Self {
+        let first_addresses = topology.nodes.iter().filter_map(|node| node.addresses.first());
+        Self {
+            nodes: topology.nodes.len() as u32,
+            local_nodes: first_addresses.filter(|address| is_local(address)).count() as u32,
+            shards: topology.shards.into(),
+            groups: topology.groups,
+        }
+    }
+}
+
+/// Whether `HOST:PORT` is on this machine: only then can a socket be bound to its host. Nothing is sent.
+fn is_local(address: &str) -> bool {
+    let Ok(mut resolved) = address.to_socket_addrs() else { return false };
+    resolved.any(|found| UdpSocket::bind(SocketAddr::new(found.ip(), 0)).is_ok())
 }
 
 /// Polls the cluster at these native addresses and reports its news until `stop` is set, and once more after that.
@@ -127,5 +178,23 @@ fn follow(topology: &Topology, shards: &mut BTreeMap<ShardAddress, Sender<()>>, 
             let thread = before.remove(&target).unwrap_or_else(|| poller.ask_shard(target.clone()));
             shards.insert(target, thread);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use ringraft_net::wire::NodeInfo;
+
+    use super::*;
+
+    #[test]
+    fn a_layout_counts_the_nodes_of_this_machine() {
+        let hosts = (1..).zip(["here", "there", "here"]);
+        let nodes = hosts.map(|(node, host)| NodeInfo { node, addresses: vec![format!("{host}:7100")] }).collect();
+        let topology = Topology { groups: 6, shards: 2, nodes, ..Topology::default() };
+
+        let layout = Layout::of(&topology, |address| address == "here:7100");
+        assert_eq!(layout, Layout { nodes: 3, local_nodes: 2, shards: 2, groups: 6 });
+        assert!(is_local("127.0.0.2:7100") && !is_local("no address"));
     }
 }

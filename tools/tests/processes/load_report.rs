@@ -170,3 +170,27 @@ fn commands_take_turns_and_a_missing_figure_is_named() {
         !output.status.success() && String::from_utf8_lossy(&output.stderr).contains("no number at achieved_ops_s")
     );
 }
+
+#[test]
+fn a_closed_loop_fits_the_shards_unless_its_flags_are_given() {
+    let cluster = TestCluster::start(&Shape { groups: 3, shards: 3, ..shape(1) });
+    let address = cluster.address(1);
+    let run = |words: &str| {
+        let line =
+            format!("bench --json --closed --operations=900 --warmup=0s --keys=900 --endpoints {address} {words}");
+        let output = ringraft(&line.split(' ').collect::<Vec<_>>());
+        assert_eq!(output.status.code(), Some(0), "{words}: {output:?}");
+        serde_json::from_slice::<Value>(&output.stdout).expect("a report")
+    };
+
+    // The threads depend on this machine, but up to three of them need no more clients or connections.
+    for words in ["--verify", "--protocol=redis"] {
+        let report = run(words);
+        assert!(report["clients"] == 3 * 256 && report["connections"] == 3 * 3, "{words}: {report}");
+        assert!(report["nodes"] == 1 && report["unused_cores"].is_null(), "{words}: {report}");
+    }
+
+    let report = run("--clients=256 --connections=8 --threads=2");
+    assert!(report["clients"] == 256 && report["connections"] == 3 * 8, "{report}");
+    assert_eq!(report["generator"]["threads"], 2);
+}

@@ -15,7 +15,7 @@
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use super::{BLOCKED_WAIT, BURST, Driver, Observer, Preload, SECOND_NS};
+use super::{BLOCKED_WAIT, Driver, Observer, Preload, SECOND_NS};
 use crate::clock::Clock;
 use crate::load::recorder::ErrorKind;
 use crate::load::workload::Workload;
@@ -116,12 +116,12 @@ impl<'a, T: LoadTarget + ?Sized, C: Clock, K: Iterator<Item = u64>> KeyPass<'a, 
         Ok(Preload { written: self.succeeded, failures })
     }
 
-    /// Sends operations until the keys run out, no slot takes another, or [`BURST`] are sent.
+    /// Sends operations until the keys run out, no slot takes another, or a whole burst is sent.
     fn send_burst(&mut self, now_ns: u64) {
         let driver = &mut self.driver;
         let mut passed_over = 0;
 
-        for _ in 0..BURST {
+        for _ in 0..driver.burst {
             // A held operation goes first. Its key has left `keys`, so planning another one would lose it.
             if !driver.is_holding {
                 let Some(key) = self.keys.next().or_else(|| driver.failures.take_key_to_repeat()) else { return };

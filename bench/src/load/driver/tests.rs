@@ -36,6 +36,8 @@ struct FakeTarget {
     stored: BTreeMap<Vec<u8>, Vec<u8>>,
     submitted: u64,
     outstanding_peak: usize,
+    /// The value of `submitted` at the first poll.
+    first_burst: Option<u64>,
 }
 
 impl FakeTarget {
@@ -53,6 +55,7 @@ impl FakeTarget {
             stored: BTreeMap::new(),
             submitted: 0,
             outstanding_peak: 0,
+            first_burst: None,
         }
     }
 }
@@ -92,6 +95,7 @@ impl LoadTarget for FakeTarget {
     }
 
     fn poll(&mut self, timeout: Duration, completions: &mut Vec<Completion>) -> Result<(), TargetError> {
+        self.first_burst.get_or_insert(self.submitted);
         let mut until = self.clock.now() + timeout.as_nanos() as u64;
         if let Some((done_ns, ..)) = self.queue.front()
             && !self.silent
@@ -416,4 +420,20 @@ fn a_stopped_run_reports_what_it_measured() {
     let outcome = driver.run(&mut Counter::default(), &AtomicBool::new(true)).unwrap();
     assert!(outcome.interrupted);
     assert_eq!(outcome.window_ns, 0);
+}
+
+#[test]
+fn a_burst_grows_with_the_shards_that_divide_it() {
+    let pace = Pacing::Closed { outstanding: 4 * BURST };
+    let load = LoadSpec { pace, warmup_ns: 0, window_ns: MILLISECOND, ..open(1, 1) };
+
+    for shards in [1, 3] {
+        let clock = FakeClock::default();
+        let mut target = FakeTarget::new(&clock, MILLISECOND);
+        let mut workload = workload(0);
+        let driver = Driver::new(&mut target, &clock, &mut workload, load).spread_over(shards);
+        driver.run(&mut Counter::default(), &AtomicBool::new(false)).unwrap();
+
+        assert_eq!(target.first_burst, Some((shards * BURST) as u64));
+    }
 }

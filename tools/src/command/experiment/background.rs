@@ -68,7 +68,7 @@ impl Work {
     pub(super) fn prepare(self, load: &Arguments, testbed: &mut Testbed<'_>) -> Result<()> {
         let mut full = load.clone();
         full.bench.closed = true;
-        full.bench.clients = 1_024;
+        full.set_clients(1_024);
         full.bench.pipeline = 1;
         full.bench.warmup = Duration::ZERO;
         full.bench.read_percent = 0;

@@ -12,9 +12,11 @@ use anyhow::{Context, Result, anyhow, ensure};
 use ringraft_bench::clock::{Clock, MonotonicClock};
 use ringraft_bench::internal::{Arguments, Cluster, measure};
 use ringraft_bench::{Ended, Protocol, RunSignals, ServerProcess};
+use ringraft_engine::host::raise_limit;
 use ringraft_tools::folder::real_folder;
 use ringraft_tools::local_cluster::{ClusterFile, Lifetime, LocalCluster, Shape};
 use ringraft_tools::{credentials, status};
+use rustix::process::Resource;
 use tempfile::TempDir;
 
 pub(super) const START_TIMEOUT: Duration = Duration::from_secs(30);
@@ -177,6 +179,9 @@ pub(super) fn measure_secured(
     clock: MonotonicClock,
     signals: RunSignals<'_>,
 ) -> Result<Ended> {
+    // Each thread of the generator has a socket to every shard, which can exceed the usual 1,024 open files.
+    raise_limit(Resource::Nofile);
+
     load.bench.tls = credentials::tls_of(&cluster.endpoints);
     measure(&load, cluster, clock, signals).map_err(once)
 }

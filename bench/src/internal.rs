@@ -4,6 +4,7 @@ pub use ringraft_page::internal::{Across, Block, Chart, Grid, Line, Mark, Page, 
 
 pub use crate::load::turns::{MedianRatio, in_turns};
 pub use crate::reporting::findings::KEEPS_UP;
+pub use crate::reporting::unused_cores::{LocalRun, SHARDS_MAX};
 pub use crate::runner::command_line::Arguments;
 pub use crate::runner::run::measure;
 pub use crate::watch::cluster::{Cluster, watch};

@@ -14,6 +14,7 @@ use super::findings::{Findings, JudgedReport};
 use super::pictures::Plotted;
 use super::report::{BenchReport, SystemReport};
 use super::story::Evidence;
+use super::unused_cores::{self, LocalRun};
 use super::{hgrm, hlog, pictures, report_page, table};
 use crate::load::recorder::Recorder;
 use crate::load::samples::OperationSample;
@@ -115,6 +116,14 @@ impl Ended {
     #[must_use]
     pub fn side_by_side(runs: &[(&str, &Self)]) -> Grid {
         table::figures(&runs.iter().map(|(name, ended)| (*name, ended.judged().first)).collect::<Vec<_>>())
+    }
+
+    /// Lets the report name the cores that this temporary cluster and the generator have left unused.
+    #[doc(hidden)]
+    pub fn name_unused_cores(&mut self, run: LocalRun) {
+        let cores = self.report.host.processors as u32;
+        let findings = &mut self.recordings[0].findings;
+        findings.unused_cores = unused_cores::advice(run, findings.generator.threads, cores);
     }
 
     /// A sentence for each condition that is met.

@@ -75,6 +75,8 @@ pub(crate) struct Findings {
     /// The start and end of each stall, in seconds.
     #[serde(default)]
     pub(crate) stalls_s: Vec<[f64; 2]>,
+    /// How many cores a temporary cluster left unused, and the flags that would use more of them.
+    pub(crate) unused_cores: Option<String>,
 }
 
 impl Findings {

@@ -17,3 +17,4 @@ mod story;
 pub mod table;
 #[cfg(test)]
 mod tests;
+pub(crate) mod unused_cores;

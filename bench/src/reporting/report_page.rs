@@ -76,6 +76,7 @@ fn summary_section(report: &JudgedReport<'_>, met: &[String]) -> Vec<Block> {
     for warning in table::warnings(first) {
         blocks.push(Block::Warning(warning));
     }
+    blocks.extend(first.findings.unused_cores.clone().map(Block::Note));
     blocks
 }
 

@@ -34,6 +34,7 @@ pub(crate) fn format_judged(report: &JudgedReport<'_>) -> String {
     if is_overloaded(report.first) {
         lines.extend(named(report.first.report, [BEHIND_ADVICE.to_owned()]));
     }
+    lines.extend(named(report.first.report, report.first.findings.unused_cores.clone()));
     lines.push(report.first.goal().1);
     lines.extend(verification(report));
     printable(&lines.join("\n"))

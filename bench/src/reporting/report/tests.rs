@@ -7,7 +7,9 @@ use clap::Parser;
 use super::*;
 use crate::figures::median;
 use crate::load::workload::OperationKind;
+use crate::reporting::ended::{Ended, Recording};
 use crate::reporting::findings::{Findings, JudgedReport, JudgedSystem};
+use crate::reporting::unused_cores::LocalRun;
 use crate::watch::nodes::{EventKind, RunEvent};
 use crate::watch::system::DeviceCounters;
 
@@ -194,6 +196,23 @@ fn a_rate_beyond_the_system_names_the_flags_that_measure_it() {
         let text = text_with(&report, &Findings { asked_ops_s: Some(asked_ops_s), ..Findings::default() });
         assert_eq!(text.contains("--closed") && text.contains("sweep --search"), is_advised, "{text}");
     }
+}
+
+#[test]
+fn unused_cores_are_named_before_the_verdict_and_in_json() {
+    let mut report = report();
+    report.host.processors = 32;
+    let mut recordings: Vec<Recording> = (0..=report.rivals.len()).map(|_| Recording::default()).collect();
+    recordings[0].findings.generator.threads = 1;
+    let (devices, conditions, samples) = Default::default();
+    let mut ended = Ended { report, recordings, keys_written: 0, devices, conditions, samples, window_start_ns: 0 };
+
+    ended.name_unused_cores(LocalRun { nodes: 3, shards: 1, groups: None, has_default_rate: true });
+
+    let text = text_with(&ended.report, &ended.recordings[0].findings);
+    let advice = text.lines().nth_back(1).unwrap().strip_prefix("ringraft: ").unwrap();
+    assert!(advice.contains("28 of 32 cores") && advice.contains("--shards 8"), "{text}");
+    assert_eq!(ended.figures()["unused_cores"], advice);
 }
 
 #[test]

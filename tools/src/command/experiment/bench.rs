@@ -12,7 +12,7 @@ use anyhow::{Context, Error, Result, ensure};
 use clap::{Args, Subcommand};
 use ringraft_bench::clock::MonotonicClock;
 use ringraft_bench::conditions::FailCondition;
-use ringraft_bench::internal::{Arguments, Cluster};
+use ringraft_bench::internal::{Arguments, Cluster, LocalRun, SHARDS_MAX};
 use ringraft_bench::workload::{KEY_PREFIX, KEYS_MAX, number_of};
 use ringraft_bench::{Ended, Floor, Protocol, RunSignals, TargetName};
 use ringraft_client::tokio::Client;
@@ -54,7 +54,7 @@ pub(crate) struct Bench {
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..=16_384), help_heading = "Local cluster")]
     groups: Option<u32>,
     /// Shards of each node of the temporary cluster, one core each
-    #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..=64), help_heading = "Local cluster")]
+    #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..=i64::from(SHARDS_MAX)), help_heading = "Local cluster")]
     shards: u16,
     /// Secure the temporary cluster: all connections use TLS
     #[arg(long, help_heading = "Local cluster", conflicts_with_all = ["endpoints", "protocol"])]
@@ -132,6 +132,19 @@ impl Bench {
             secure: self.secure,
         })
     }
+
+    /// What decides how many cores a load on the temporary cluster uses.
+    fn local_run(&self, load: &Arguments) -> Result<LocalRun> {
+        // The prepared load differs from the flags if a workload file has set its rate.
+        let has_own_rate = load.given.contains("rate") || load.rate != self.load.rate;
+
+        Ok(LocalRun {
+            nodes: self.nodes.parse()?,
+            shards: self.shards.into(),
+            groups: self.groups,
+            has_default_rate: !load.closed && !has_own_rate,
+        })
+    }
 }
 
 pub(crate) fn run(arguments: &Bench) -> Result<CommandOutcome> {
@@ -181,8 +194,13 @@ pub(crate) fn run(arguments: &Bench) -> Result<CommandOutcome> {
     if let Some(dir) = &load.output {
         ringraft_bench::prepare_output(dir).map_err(once)?;
     }
-    let (ended, trouble) =
+    let (mut ended, trouble) =
         if load.needs_cluster() { in_own_cluster(load, start()?)? } else { in_cluster_of_others(load, &stop)? };
+
+    // One request at a time gains nothing from more cores.
+    if load.needs_cluster() && !load.is_one_at_a_time() {
+        ended.name_unused_cores(arguments.local_run(load)?);
+    }
     Ok(save_and_print(&ended, load.output.as_deref(), load.json, trouble.as_ref()))
 }
 

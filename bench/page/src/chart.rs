@@ -22,6 +22,8 @@ pub enum Across {
     Rate,
     /// The number of a round.
     Round,
+    /// A whole number of what [`Chart::x`] names.
+    Count,
 }
 
 /// One line of a chart.
@@ -125,6 +127,8 @@ pub struct Chart {
     pub caption: String,
     /// The x axis.
     pub across: Across,
+    /// The label of the x axis for [`Across::Count`]. The others have their own.
+    pub x: String,
     /// The label of the y axis, with its unit. A page shows `, ms` as times.
     pub y: String,
     /// Whether y is logarithmic; else it begins at zero.
@@ -146,6 +150,7 @@ impl Chart {
             title,
             caption: String::new(),
             across,
+            x: String::new(),
             y,
             logarithmic: true,
             lines: Vec::new(),

@@ -102,6 +102,7 @@ impl Chart {
         let (across, x_label): (_, fn(&f64) -> String) = match self.across {
             Across::Time => ("seconds since the warm-up ended", |seconds| number(*seconds)),
             Across::Round => ("round", |round| number(*round)),
+            Across::Count => (self.x.as_str(), whole),
             Across::Percentile => ("percentile", |inverse| percentile(*inverse)),
             Across::Rate => ("operations per second", logarithmic),
         };
@@ -153,6 +154,11 @@ fn logarithmic(value: &f64) -> String {
     let leading = value / 10_f64.powf(value.log10().floor());
     let is_named = [1.0, 2.0, 5.0, 10.0].iter().any(|name: &f64| (leading - name).abs() < 0.01);
     if is_named { number(*value) } else { String::new() }
+}
+
+/// Labels an axis only at whole numbers.
+fn whole(value: &f64) -> String {
+    if (value - value.round()).abs() < 1e-6 { number(value.round()) } else { String::new() }
 }
 
 /// Formats a number with three significant digits and no trailing zeros, or from 1,000 on with separators.

@@ -172,6 +172,25 @@ fn commands_take_turns_and_a_missing_figure_is_named() {
 }
 
 #[test]
+fn turns_are_drawn_over_the_number_that_differs() {
+    let dir = temp_dir();
+    let output = dir.path().to_str().expect("UTF-8");
+    let commands = [r#"echo '{"achieved_ops_s": 2}'"#, r#"echo '{"achieved_ops_s": 5}'"#];
+    let draw = |over| ringraft(&[&["bench", "turns", "--over", over, "--output", output][..], &commands].concat());
+
+    let refused = draw("shards=1,2,4");
+    let said = String::from_utf8_lossy(&refused.stderr);
+    assert!(refused.status.code() == Some(2) && said.contains("one for each"), "{said}");
+
+    let drawn = draw("shards=1,2");
+    assert!(drawn.status.success(), "{drawn:?}");
+    let picture = std::fs::read_to_string(dir.path().join("achieved_ops_s.svg")).expect("a picture");
+    assert!(picture.contains("operations per second, by shards"), "{picture}");
+
+    assert!(String::from_utf8_lossy(&draw("shards=1,2").stderr).contains("exists already"));
+}
+
+#[test]
 fn a_closed_loop_fits_the_shards_unless_its_flags_are_given() {
     let cluster = TestCluster::start(&Shape { groups: 3, shards: 3, ..shape(1) });
     let address = cluster.address(1);

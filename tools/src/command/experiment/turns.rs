@@ -1,6 +1,9 @@
 //! `ringraft bench turns`: compares any commands that print figures, as `compare` does with two builds.
 
+mod plot;
+
 use std::collections::BTreeSet;
+use std::path::PathBuf;
 use std::process::{Command, Output};
 use std::sync::atomic::AtomicBool;
 
@@ -10,6 +13,7 @@ use ringraft_bench::figures::median;
 use ringraft_bench::internal::{Grid, MedianRatio};
 use serde_json::{Value, json};
 
+use self::plot::Axis;
 use super::reports;
 use crate::command::shared::outcome::Usage;
 
@@ -25,6 +29,8 @@ Examples:
       what two more nodes cost in throughput
   ringraft bench turns --figure latency_us.p99 'ringraft bench --json' 'ringraft bench --json --secure'
       what TLS does to the p99
+  ringraft bench turns --over shards=1,2 --output plots 'ringraft bench --json --closed' 'ringraft bench --json --closed --shards 2'
+      draws the rate over the shards, as plots/achieved_ops_s.svg
 
 A command is split into words as by a shell, but no shell runs it. Its last line must be a JSON object.";
 
@@ -41,6 +47,12 @@ pub(crate) struct Turns {
     /// The path of a number in their JSON. May be given several times
     #[arg(long, value_name = "PATH", default_value = "achieved_ops_s")]
     figure: Vec<String>,
+    /// What the commands differ in, and a number for each, such as shards=1,2,4. It is the x axis of the plots
+    #[arg(long, value_name = "NAME=N,..", requires = "output")]
+    over: Option<Axis>,
+    /// Draw each --figure over the numbers of --over, and write it to this directory as PATH.svg
+    #[arg(long, value_name = "DIR", requires = "over")]
+    output: Option<PathBuf>,
     /// Print one JSON object, with all reports and the ratios of every pair
     #[arg(long)]
     json: bool,
@@ -61,12 +73,47 @@ fn report_of(output: &Output, figures: &[String]) -> Result<Value> {
     Ok(report)
 }
 
+/// Checks before the first round that the plots can be drawn, and that they replace no file.
+fn prepare_plots(turns: &Turns) -> Result<()> {
+    let (Some(axis), Some(dir)) = (&turns.over, &turns.output) else { return Ok(()) };
+
+    let numbers = axis.numbers.len();
+    let commands = turns.commands.len();
+    if numbers != commands {
+        let problem = format!("--over has {numbers} number(s) for {commands} command(s): expected one for each");
+        return Err(Usage::of(problem).into());
+    }
+
+    for path in &turns.figure {
+        reports::prepare_dir(dir, &plot::file_name(path))?;
+    }
+    Ok(())
+}
+
+/// The values of one figure: for each command, those of its rounds.
+fn values_of(reports: &[Vec<Value>], path: &str) -> Vec<Vec<f64>> {
+    let of_command = |rounds: &Vec<Value>| rounds.iter().filter_map(|report| figure(report, path)).collect();
+    reports.iter().map(of_command).collect()
+}
+
+fn write_plots(turns: &Turns, reports: &[Vec<Value>]) -> Result<()> {
+    let (Some(axis), Some(dir)) = (&turns.over, &turns.output) else { return Ok(()) };
+
+    for path in &turns.figure {
+        let chart = plot::chart(axis, path, &values_of(reports, path));
+        reports::write(dir, &plot::file_name(path), &chart.svg()?)?;
+    }
+    Ok(())
+}
+
 pub(super) fn run(turns: &Turns, stop: &AtomicBool) -> Result<()> {
     let split = |command: &String| {
         let words = shlex::split(command).filter(|words| !words.is_empty());
         words.ok_or_else(|| Usage::of(format!("the command `{command}` is empty, or has a quote that is not closed")))
     };
     let commands = turns.commands.iter().map(split).collect::<Result<Vec<_>, _>>()?;
+    prepare_plots(turns)?;
+
     let reports = reports::whole_rounds(commands.len(), turns.rounds, |round, index| {
         let turn = format!("round {} of {}: {}", round + 1, turns.rounds, turns.commands[index]);
         eprintln!("{turn}");
@@ -76,8 +123,7 @@ pub(super) fn run(turns: &Turns, stop: &AtomicBool) -> Result<()> {
     let rounds = reports[0].len() as u32;
     let (mut figures, mut text) = (json!({}), Vec::new());
     for path in &turns.figure {
-        let of = |reports: &Vec<Value>| reports.iter().filter_map(|report| figure(report, path)).collect();
-        let values: Vec<Vec<f64>> = reports.iter().map(of).collect();
+        let values = values_of(&reports, path);
         let interval = if rounds < ROUNDS_MIN { "range" } else { "95% interval" };
         let (mut grid, mut each) = (Grid::new([path, "median", "/ the first", interval]), Vec::new());
         for (command, own) in turns.commands.iter().zip(&values) {
@@ -96,8 +142,11 @@ pub(super) fn run(turns: &Turns, stop: &AtomicBool) -> Result<()> {
         let warnings: BTreeSet<String> = reports.iter().flat_map(reports::caveats).collect();
         text.extend(warnings.iter().map(|warning| format!("warning: {command}: {warning}")));
     }
+
+    // The figures are printed even if their plots cannot be written.
+    let written = write_plots(turns, &reports);
     let all = json!({ "commands": turns.commands, "figures": figures, "reports": reports });
     println!("{}", if turns.json { all.to_string() } else { text.join("\n") });
     ensure!(rounds == turns.rounds, "stopped after {rounds} of {} rounds", turns.rounds);
-    Ok(())
+    written
 }

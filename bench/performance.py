@@ -10,18 +10,18 @@ The main tables are in tools/docs/performance.md and the README, and the others 
 import argparse
 import os
 import re
-import shutil
 import signal
 import subprocess
 import sys
 import tempfile
 from pathlib import Path
 
-from figures import comparison, failover, faults, matrix, pages, size, tables
+from figures import comparison, cores, failover, faults, matrix, pages, size, tables
 from figures.lab import CHECKOUT, WAL_BENCH, WAL_RIVAL, Failure, Lab
 from figures.quiet import disk_gate
 
-PLOTS = ("sweep/latency.svg", "sweep/cpu.svg", "main/latency-over-time.svg")
+# The plots that only a whole run draws, and their names in the manual.
+PLOTS = {"sweep/latency.svg": "latency.svg", "sweep/cpu.svg": "cpu.svg", "main/latency-over-time.svg": "latency-over-time.svg"}
 STOPS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 
 
@@ -52,6 +52,7 @@ def main() -> None:
         help="only print many loads beside Valkey, the worst first, in 10 minutes; or those that match a regular expression",
     )
     parser.add_argument("--capacity", action="store_true", help="only the highest rate within 10 ms, in 3 minutes")
+    parser.add_argument("--cores", action="store_true", help="only the rate, the p99 and the costs by the number of shards, in 4 minutes")
     parser.add_argument("--failover", action="store_true", help="only the time without a leader, in 3 minutes")
     parser.add_argument("--large-failover", action="store_true", help="only a kill of a leader with 3 GiB, in a minute or two; needs 12 GiB")
     parser.add_argument("--faults", action="store_true", help="only the p99 with a bad disk or link, in 5 minutes; needs root")
@@ -59,7 +60,10 @@ def main() -> None:
     parser.add_argument("--size", action="store_true", help="only the figures for millions of keys, which are left out otherwise")
     parser.add_argument("--release", type=Path, help="with --size or --gateway: the binary of a release to compare with; the comparison is only printed")
     arguments = parser.parse_args()
-    parts = (arguments.comparison, arguments.gateway, arguments.capacity, arguments.failover, arguments.large_failover, arguments.faults, arguments.size)
+    parts = (
+        arguments.comparison, arguments.gateway, arguments.capacity, arguments.cores,
+        arguments.failover, arguments.large_failover, arguments.faults, arguments.size,
+    )
     is_part = any(parts) or arguments.matrix is not None
     try:
         re.compile(arguments.matrix or "")
@@ -75,6 +79,7 @@ def main() -> None:
         directory = Path(name)
         measure = comparison.measure_alone if arguments.comparison else tables.measure
         measure = tables.measure_capacity if arguments.capacity else measure
+        measure = cores.measure if arguments.cores else measure
         measure = failover.measure if arguments.failover else measure
         measure = failover.measure_large if arguments.large_failover else measure
         measure = faults.measure if arguments.faults else measure
@@ -90,13 +95,16 @@ def main() -> None:
         if not blocks:  # a warning has said why
             return
         texts = pages.filled(blocks, are_all=not is_part)
+
+        # The plots are read before any page changes, so that a missing one changes none, and so that --check notices it.
+        plots = ({} if is_part else PLOTS) | (cores.PLOTS if "cores-curve" in blocks else {})
+        texts |= {pages.DOCS / name: (directory / plot).read_text(encoding="utf-8") for plot, name in plots.items()}
+
         if arguments.check or arguments.comparison:
             print("\n\n".join(blocks.values()))
             return
         for page, text in texts.items():
             page.write_text(text, encoding="utf-8")
-        for plot in () if is_part else PLOTS:
-            shutil.copyfile(directory / plot, pages.DOCS / Path(plot).name)
         print("rewritten:", *(page.relative_to(CHECKOUT) for page in texts))
 
 

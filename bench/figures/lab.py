@@ -63,7 +63,7 @@ class Runs:
     """The reports of one load on one system, one for each round."""
 
     reports: list[Report]
-    # The index of this command among those that took turns, and the ratio of its rate to each command's rate.
+    # The index of this command among those that took turns, and the ratio of its figure, by default the rate, to each command's.
     index: int
     ratios: list[Report | None]
 
@@ -156,15 +156,15 @@ class Lab:
             self.steal.append(report["steal_percent"])
         return report
 
-    def in_turns(self, loads: dict[str, str], rounds: int, program: Command = ()) -> dict[str, Runs]:
-        """Runs a program in turns with each of these arguments. By default it is `ringraft bench`."""
+    def in_turns(self, loads: dict[str, str], rounds: int, program: Command = (), flags: Command = ()) -> dict[str, Runs]:
+        """Runs a program in turns with each of these arguments. By default it is `ringraft bench`. `flags` are for `bench turns`."""
         start = shlex.join(map(str, [*self.when_quiet, *(program or [self.binary, "bench", "--json"])]))
         commands = (f"{start} {arguments}" for arguments in loads.values())
-        result = self.json([self.binary, "bench", "turns", "--json", "--rounds", str(self.size(rounds, 1)), *commands])
+        result = self.json([self.binary, "bench", "turns", "--json", "--rounds", str(self.size(rounds, 1)), *flags, *commands])
         steals = (report.get("steal_percent") for reports in result["reports"] for report in reports)
         self.steal.extend(steal for steal in steals if steal is not None)
-        rates = result["figures"]["achieved_ops_s"]
-        return {name: Runs(result["reports"][index], index, rates[index]["over"]) for index, name in enumerate(loads)}
+        (figure,) = result["figures"].values()
+        return {name: Runs(result["reports"][index], index, figure[index]["over"]) for index, name in enumerate(loads)}
 
     def warm(self, system: str, seconds: int) -> None:
         if seconds and not self.is_check:
@@ -180,11 +180,11 @@ class Lab:
                 return
 
     @contextmanager
-    def cluster(self, nodes: int, groups: int, warm_seconds: int, is_secure: bool = False) -> Iterator[Cluster]:
+    def cluster(self, nodes: int, groups: int, warm_seconds: int, is_secure: bool = False, shards: int = 1) -> Iterator[Cluster]:
         """A running cluster. With `warm_seconds` it has had full load, and its logs are aged."""
         directory = self.directory / f"cluster-{nodes}-{groups}-{time.monotonic_ns()}"
         try:
-            size = f"--nodes {nodes} --groups {groups} --shards 1 {'--secure' * is_secure}"
+            size = f"--nodes {nodes} --groups {groups} --shards {shards} {'--secure' * is_secure}"
             shape = f"--json {size} --patience-seconds 120 -- --http-proxy on".split()
             result = self.json([self.binary, "cluster", "start", "--dir", directory, *shape])
             cluster = Cluster(directory, ",".join(result["endpoints"]), ",".join(result["http"]))

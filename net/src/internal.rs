@@ -4,8 +4,10 @@
 pub use crate::connection::{Connection, Direction, Wait, listener};
 pub use crate::excerpt::{MESSAGE_CHARS_MAX, VALUE_CHARS_MAX, excerpt, shell_word};
 pub use crate::protocols::{HTTP2_BEGIN, Opening, RequestEnd, RequestProtocol, RequestTime};
+pub use crate::range_groups::{groups_of_prefix, groups_of_range};
 pub use crate::redis::custom::CustomVerb;
 pub use crate::redis::inline::{CommandError, INLINE_BYTES_MAX, read_inline};
+pub use crate::redis::pattern_prefix::matched_prefix;
 pub use crate::shared_settings::with_differences;
 pub use crate::status::caveat_lines;
 pub use crate::status_report::*;

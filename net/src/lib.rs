@@ -37,6 +37,7 @@ pub mod limits;
 pub mod link;
 pub mod pending;
 mod protocols;
+mod range_groups;
 pub mod redis;
 #[cfg_attr(feature = "mutants", path = "planted.rs")]
 mod rules;

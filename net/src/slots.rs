@@ -14,6 +14,8 @@
 //!
 //! It does not know who leads a group, nor move slots between groups.
 
+use std::ops::Range;
+
 use crc::{CRC_16_XMODEM, Crc, Table};
 
 /// Number of hash slots of a cluster.
@@ -26,12 +28,15 @@ const CRC16: Crc<u16, Table<16>> = Crc::<u16, Table<16>>::new(&CRC_16_XMODEM);
 #[must_use]
 #[inline]
 pub fn hash_tag(key: &[u8]) -> &[u8] {
-    let Some(open) = key.iter().position(|&byte| byte == b'{') else { return key };
-    let after_open = &key[open + 1..];
-    match after_open.iter().position(|&byte| byte == b'}') {
-        Some(length) if length > 0 => &after_open[..length],
-        _ => key,
-    }
+    tag_position(key).map_or(key, |tag| &key[tag])
+}
+
+/// Where the tag of a key is, without its braces. `None` if the whole key is hashed.
+#[inline]
+pub(crate) fn tag_position(key: &[u8]) -> Option<Range<usize>> {
+    let first = key.iter().position(|&byte| byte == b'{')? + 1;
+    let length = key[first..].iter().position(|&byte| byte == b'}')?;
+    (length > 0).then_some(first..first + length)
 }
 
 /// The slot of a key, `0..SLOTS`.

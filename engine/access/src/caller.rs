@@ -5,6 +5,7 @@
 
 use std::sync::Arc;
 
+use ringraft_net::internal::matched_prefix;
 use ringraft_net::keys::{LEADER_CHECK, key_behind, prefix_end};
 use ringraft_net::redis::commands::{self, Verb};
 use ringraft_net::wire::OperationRef;
@@ -217,31 +218,6 @@ fn check_command(permissions: &Permissions, text: &[u8]) -> Result<(), Denied> {
     match keys.find(|key| !needed.iter().all(|right| permissions.allow_key(*right, key))) {
         Some(key) => Err(denied(permissions, &format!("{verb} the key"), key)),
         None => Ok(()),
-    }
-}
-
-/// What every key in the reply to `SCAN` or `KEYS` begins with. It is empty for other commands.
-fn matched_prefix(text: &[u8]) -> Vec<u8> {
-    let Some((command, words)) = commands::parse(text) else { return Vec::new() };
-    let words: Vec<&[u8]> = words.collect();
-    let mut pattern = match (command.verb, &words[..]) {
-        (Verb::Keys, [_, pattern]) => *pattern,
-        // Of several patterns the last one counts.
-        (Verb::Scan, [_, _, options @ ..]) => {
-            let mut patterns = options.chunks_exact(2).filter(|option| option[0].eq_ignore_ascii_case(b"MATCH"));
-            patterns.next_back().map_or(&[][..], |option| option[1])
-        }
-        _ => &[],
-    };
-    let mut prefix = Vec::new();
-    loop {
-        pattern = match pattern {
-            [] | [b'*' | b'?' | b'[', ..] => return prefix,
-            [b'\\', byte, rest @ ..] | [byte, rest @ ..] => {
-                prefix.push(*byte);
-                rest
-            }
-        };
     }
 }
 

@@ -1,4 +1,4 @@
-//! Pages: a listing of the whole cluster, merged in key order from the answers of its groups.
+//! Pages: a listing of a range, merged in key order from the answers of the groups that can hold its keys.
 //!
 //! ```text
 //!   group 0   a  d  f ...   --.
@@ -15,6 +15,7 @@
 
 use crate::keys::{key_behind, prefix_end};
 use crate::limits::RANGE_KEYS_MAX;
+use crate::range_groups::groups_of_range;
 use crate::wire::Operation;
 use crate::wire::items::{self, ItemRef, ItemsError};
 use std::cmp::Reverse;
@@ -106,8 +107,10 @@ pub(super) struct Merge {
     limit: usize,
     /// Number of keys to request from a group at a time.
     portion: u32,
+    /// The group of the first source. The others follow in order.
+    first_group: u32,
     sources: Vec<Source>,
-    /// The smallest key of each group that has any left, with its group.
+    /// The smallest key of each group that has any left, with the position of its source.
     heads: BinaryHeap<Reverse<(KeyValue, usize)>>,
     page: Vec<KeyValue>,
     page_bytes: usize,
@@ -115,16 +118,21 @@ pub(super) struct Merge {
 }
 
 impl Merge {
-    /// Starts a page over `groups` groups.
+    /// Starts a page in a cluster that has `groups` groups.
     pub(super) fn new(query: &RangeQuery, groups: u32) -> Self {
         let limit = if query.limit == 0 { PAGE_KEYS } else { query.limit as usize };
+        let asked = groups_of_range(&query.start, &query.end, groups);
+
         // Keys are spread evenly, so request an equal share from each group, plus a margin.
-        let portion = (limit / groups.max(1) as usize * 2 + 16).min(limit).min(RANGE_KEYS_MAX) as u32;
+        let share = (limit / asked.len().max(1)).min(RANGE_KEYS_MAX);
+        let portion = (share * 2 + 16).min(limit).min(RANGE_KEYS_MAX) as u32;
+
         let source = |_| Source { items: VecDeque::new(), start: query.start.clone(), more: true, in_heap: false };
         Self {
             limit,
             portion,
-            sources: (0..groups).map(source).collect(),
+            first_group: asked.start,
+            sources: asked.map(source).collect(),
             heads: BinaryHeap::new(),
             page: Vec::new(),
             page_bytes: 0,
@@ -140,13 +148,14 @@ impl Merge {
             let (start, end, limit) = (source.start.clone(), end.clone(), self.portion);
             (group, Operation::Range { group, start, end, limit, keys_only })
         };
-        let waiting = (0..).zip(&self.sources).filter(|(_, source)| source.more && !source.in_heap);
+        let waiting = (self.first_group..).zip(&self.sources).filter(|(_, source)| source.more && !source.in_heap);
         if self.full { Vec::new() } else { waiting.map(ask).collect() }
     }
 
     /// Stores a group's reply. Merging continues once all queried groups have replied.
     pub(super) fn answer(&mut self, group: u32, bytes: &[u8], more: bool) -> Result<(), ItemsError> {
-        let Some(source) = self.sources.get_mut(group as usize) else { return Ok(()) };
+        let position = group.checked_sub(self.first_group);
+        let Some(source) = position.and_then(|at| self.sources.get_mut(at as usize)) else { return Ok(()) };
         for item in items::items(bytes) {
             source.items.push_back(item?.into());
         }
@@ -160,36 +169,36 @@ impl Merge {
 
     /// Moves keys into the page until it is full or another reply is needed.
     pub(super) fn go_on(&mut self) {
-        for group in 0..self.sources.len() {
-            self.lift(group);
+        for at in 0..self.sources.len() {
+            self.lift(at);
         }
         let mut missing = self.sources.iter().filter(|source| source.more && !source.in_heap).count();
         while missing == 0 && !self.full {
-            let Some(Reverse((item, group))) = self.heads.pop() else { return };
+            let Some(Reverse((item, at))) = self.heads.pop() else { return };
             let bytes = item.key.len() + item.value.len();
             let is_full = self.page.len() >= self.limit || self.page_bytes + bytes > PAGE_BYTES_MAX;
             if is_full && !self.page.is_empty() {
                 self.full = true;
-                self.heads.push(Reverse((item, group)));
+                self.heads.push(Reverse((item, at)));
                 return;
             }
             self.page_bytes += bytes;
             self.page.push(item);
-            self.sources[group].in_heap = false;
-            self.lift(group);
-            missing = usize::from(self.sources[group].more && !self.sources[group].in_heap);
+            self.sources[at].in_heap = false;
+            self.lift(at);
+            missing = usize::from(self.sources[at].more && !self.sources[at].in_heap);
             self.full = self.page.len() >= self.limit;
         }
     }
 
     /// Moves a group's next key into the heap, unless the group already has one there.
-    fn lift(&mut self, group: usize) {
-        let source = &mut self.sources[group];
+    fn lift(&mut self, at: usize) {
+        let source = &mut self.sources[at];
         if !source.in_heap
             && let Some(item) = source.items.pop_front()
         {
             source.in_heap = true;
-            self.heads.push(Reverse((item, group)));
+            self.heads.push(Reverse((item, at)));
         }
     }
 
@@ -261,6 +270,24 @@ mod tests {
         merge.go_on();
         assert!(merge.requests().is_empty());
         assert_eq!(merge.into_page(), RangePage::default());
+    }
+
+    #[test]
+    fn every_page_of_a_prefix_with_a_whole_tag_takes_one_request() {
+        let model: Model = (0..900).map(|number| (format!("{{user:7}}/{number:03}").into_bytes(), vec![1])).collect();
+        let mut query = RangeQuery::prefix("{user:7}/").limit(500);
+        for expected_keys in [500, 400] {
+            let mut merge = Merge::new(&query, 168);
+            let [(group, operation)] = &merge.requests()[..] else { panic!("{:?}", merge.requests()) };
+            let (bytes, more) = answer(&model, 168, operation, usize::MAX);
+            merge.answer(*group, &bytes, more).unwrap();
+            merge.go_on();
+            assert!(merge.requests().is_empty());
+
+            let page = merge.into_page();
+            assert_eq!((page.items.len(), page.next.is_some()), (expected_keys, expected_keys == 500));
+            query = query.after(page.next.unwrap_or_default());
+        }
     }
 
     #[test]

@@ -59,6 +59,9 @@ pub enum WatchMessage {
         first_index: u64,
     },
     /// The watch of a group starts at `index`. Sent once per group, before its first change.
+    ///
+    /// If the prefix has a whole tag, only the group of that tag is watched. The other groups report the index that
+    /// [`WatchFrom`] gave them, or 0.
     Started {
         /// The group.
         group: u32,

@@ -16,6 +16,7 @@ mod command;
 pub mod commands;
 pub(crate) mod custom;
 pub(crate) mod inline;
+pub(crate) mod pattern_prefix;
 pub mod reply;
 pub mod respell;
 mod value;

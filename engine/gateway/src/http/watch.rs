@@ -7,16 +7,19 @@
 //! ```
 //! Invariant: a client that reconnects with its last id misses no change of the groups in that id. It may receive the
 //! latest changes again, because one index can span several events, and with many groups not every event has an id.
+//! An id names only groups that can hold keys with the prefix. Other groups in a client's id are accepted, and left out.
 //! A watch that begins with a list has no ids: a client that reconnects gets the list again.
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
+use std::ops::Range;
 
 use axum::body::Body;
 use axum::extract::Request;
 use axum::http::header::CACHE_CONTROL;
 use axum::http::{HeaderName, HeaderValue, StatusCode};
 use ringraft_client::watch::{Change, WatchFrom, WatchMessage};
+use ringraft_net::internal::groups_of_prefix;
 use serde_json::{Map, Value};
 use tokio_stream::StreamExt;
 
@@ -61,7 +64,8 @@ pub(super) async fn watch(CallerState(state): CallerState, request: Request) -> 
     if let Some(group) = positions.iter().flatten().map(|(group, _)| *group).find(|group| *group >= groups) {
         return Err(Failure::bad_request(format!("there is no group {group}: the cluster has {groups}")));
     }
-    let mut events = EventEncoder::new(mark, is_foreign, groups as usize, positions.clone().unwrap_or_default());
+    let watched = groups_of_prefix(&prefix, groups);
+    let mut events = EventEncoder::new(mark, is_foreign, watched, positions.clone().unwrap_or_default());
     events.has_ids = !lists;
     let start =
         if lists { WatchStart::List } else { WatchStart::From(positions.map_or(WatchFrom::Now, WatchFrom::Positions)) };
@@ -97,8 +101,9 @@ struct EventEncoder {
     /// The client resumed with an id from another cluster, so it must read all keys again.
     is_foreign: bool,
     has_ids: bool,
-    groups: usize,
-    /// The resume index of each group.
+    /// The groups that can hold the watched keys.
+    groups: Range<u32>,
+    /// The resume index of each of these groups.
     positions: BTreeMap<u32, u64>,
     /// An id that lists all groups has been sent.
     has_all: bool,
@@ -108,7 +113,8 @@ struct EventEncoder {
 }
 
 impl EventEncoder {
-    fn new(mark: String, is_foreign: bool, groups: usize, positions: BTreeMap<u32, u64>) -> Self {
+    fn new(mark: String, is_foreign: bool, groups: Range<u32>, mut positions: BTreeMap<u32, u64>) -> Self {
+        positions.retain(|group, _| groups.contains(group));
         Self { mark, is_foreign, has_ids: true, groups, positions, has_all: false, since_id: 0, quiet: 0 }
     }
 
@@ -138,9 +144,9 @@ impl EventEncoder {
             }
         };
         // Send the first complete id immediately, because an id guarantees nothing for groups that it omits.
-        let is_complete = !self.has_all && self.positions.len() == self.groups;
+        let is_complete = !self.has_all && self.positions.len() == self.groups.len();
         self.has_all |= is_complete;
-        self.since_id += if is_complete { self.groups } else { GROUPS_PER_EVENT };
+        self.since_id += if is_complete { self.groups.len() } else { GROUPS_PER_EVENT };
         let id = if self.has_ids && self.since_id >= self.positions.len() { self.id() } else { String::new() };
         Some(format!("{id}event: {name}\ndata: {}\n\n", Value::Object(data)))
     }
@@ -163,7 +169,9 @@ impl EventEncoder {
                 (if value.is_some() { "put" } else { "delete" }, group, index)
             }
         };
-        self.positions.extend(self.has_ids.then_some((group, index)));
+        if self.has_ids && self.groups.contains(&group) {
+            self.positions.insert(group, index);
+        }
         data.insert("group".into(), group.into());
         data.insert("index".into(), index.into());
         name
@@ -187,7 +195,7 @@ mod tests {
 
     #[test]
     fn an_event_is_text_and_its_id_leads_back_to_it() {
-        let mut events = EventEncoder::new(String::from("c"), false, 4, BTreeMap::new());
+        let mut events = EventEncoder::new(String::from("c"), false, 0..4, BTreeMap::new());
         let text = events.text(change(0, 17)).unwrap();
         let data = r#"{"group":0,"index":17,"key":"a","value":"1\n","version":1114112}"#;
         assert_eq!(text, format!("id: c-0:17\nevent: put\ndata: {data}\n\n"));
@@ -200,7 +208,8 @@ mod tests {
 
     #[test]
     fn ids_of_many_groups_are_rare() {
-        let mut events = EventEncoder::new(String::from("c"), false, 1_000, (0..999).map(|group| (group, 1)).collect());
+        let mut events =
+            EventEncoder::new(String::from("c"), false, 0..1_000, (0..999).map(|group| (group, 1)).collect());
         assert!(events.text(change(999, 1)).unwrap().starts_with("id: c-0:1,"), "the first one with all groups");
         let ids = (0..1_000).filter(|_| events.text(change(0, 17)).unwrap().starts_with("id:")).count();
         assert_eq!(ids, 1_000 / 1_000_usize.div_ceil(GROUPS_PER_EVENT));

@@ -8,12 +8,17 @@
 //! | leads nothing | all groups that it has a replica of | the same |
 //! | leads some groups | those, and others with no leader or a recent leader change | those that it leads |
 //!
+//! A pattern that begins with a whole tag, such as `{user:7}*`, is matched in the group of that tag alone.
 //! While a group here has no leader, all these commands wait for one or answer `TRYAGAIN`.
 //! Invariant: a scan of all masters that a client knew within [`RECENT_US`] finds every key that exists throughout the
 //! scan. It may find some twice, as with Redis.
 
+use std::ops::Range;
+
+use ringraft_net::internal::{RequestEnd, groups_of_prefix, matched_prefix};
 use ringraft_net::redis::commands::{Class, Command, Verb};
 use ringraft_net::redis::{Words, reply};
+use ringraft_net::wire::OperationRef;
 use ringraft_raft::GroupId;
 
 use super::connection::{Connection, Next};
@@ -32,7 +37,19 @@ pub(super) fn ask(client: &mut Connection<'_>, command: &Command, words: &Words<
     if let Some(next) = client.follow_failure() {
         return next;
     }
-    let (shard, groups) = (&client.shard, groups_of(command.verb, &client.shard));
+
+    let matching = matching_groups(client, words);
+    let shard = &client.shard;
+    let mut groups = groups_of(command.verb, shard);
+    let covers_any = !groups.is_empty();
+    groups.retain(|group| matching.contains(&group.id().0));
+    if covers_any && command.verb == Verb::Scan {
+        return scan(client, &groups, &matching, words);
+    }
+    if covers_any && groups.is_empty() {
+        return reply_without_group(client, |out| reply::array(out, 0));
+    }
+
     let keys: usize = groups.iter().map(|group| group.state.machine().key_count()).sum();
     let is_about_led = matches!(command.verb, Verb::DbSize | Verb::FlushAll);
     if is_about_led && shard.groups.iter().any(|group| shard.reachable_leader(group.id()).is_none()) {
@@ -42,7 +59,6 @@ pub(super) fn ask(client: &mut Connection<'_>, command: &Command, words: &Words<
         return client.refuse("READONLY this address leads no keys: send the command to a master");
     };
     let merge = match command.verb {
-        Verb::Scan => return scan(client, &groups, words),
         Verb::RandomKey => return choose(client, &groups, last, keys),
         Verb::DbSize => Merge::Sum,
         Verb::Keys if keys > shard.tuning.redis_keys_max => {
@@ -64,6 +80,23 @@ pub(super) fn ask(client: &mut Connection<'_>, command: &Command, words: &Words<
     Next::Taken
 }
 
+/// The groups of the cluster that can hold a key which matches the command's pattern. Without a pattern they are all.
+fn matching_groups(client: &Connection<'_>, words: &Words<'_>) -> Range<u32> {
+    let groups = client.shard.settings.groups;
+    let text = words.text();
+
+    // A command that the user may not send has to reach a group, because it is refused and audited on the way there.
+    let is_allowed =
+        client.shard.clients.caller(client.id).check([OperationRef::Command { group: Some(0), text }]).is_ok();
+    if is_allowed { groups_of_prefix(&matched_prefix(text), groups) } else { 0..groups }
+}
+
+/// Answers a command whose pattern can match no key at this address.
+fn reply_without_group(client: &mut Connection<'_>, encode: impl FnOnce(&mut Vec<u8>)) -> Next {
+    client.shard.count(RequestEnd::Done, None);
+    client.reply(encode)
+}
+
 /// The groups that a command covers, in ascending order. Without a reachable leader, clients see another replica as a
 /// group's master (`cluster.rs`).
 fn groups_of<'a>(verb: Verb, shard: &RedisPort<'a>) -> Vec<&'a Group> {
@@ -78,13 +111,26 @@ fn groups_of<'a>(verb: Verb, shard: &RedisPort<'a>) -> Vec<&'a Group> {
     shard.groups.iter().filter(is_included).collect()
 }
 
-fn scan(client: &mut Connection<'_>, groups: &[&Group], words: &Words<'_>) -> Next {
+/// Takes one step of a scan of `groups`, which are the covered ones among `matching`.
+fn scan(client: &mut Connection<'_>, groups: &[&Group], matching: &Range<u32>, words: &Words<'_>) -> Next {
     let number = words.get(1).and_then(|word| std::str::from_utf8(word).ok()?.parse::<u64>().ok());
     let mut starts = groups.iter().map(|group| ScanCursor { group: group.id().0, position: 0 });
-    let cursor = if number == Some(0) { starts.next() } else { number.map(ScanCursor::of) };
-    let Some(cursor) = cursor.filter(|cursor| client.shard.groups.get(GroupId(cursor.group)).is_some()) else {
-        return client.refuse("ERR invalid cursor: begin the scan again, with cursor 0");
+    let cursor = match number.map(ScanCursor::of) {
+        _ if number == Some(0) => starts.next(),
+        Some(given) if client.shard.groups.get(GroupId(given.group)).is_some() => {
+            // An older release leads its cursors through all groups. Such a scan skips those that cannot match.
+            if matching.contains(&given.group) { Some(given) } else { starts.find(|start| start.group > given.group) }
+        }
+        _ => return client.refuse("ERR invalid cursor: begin the scan again, with cursor 0"),
     };
+    let Some(cursor) = cursor else {
+        return reply_without_group(client, |out| {
+            reply::array(out, 2);
+            reply::bulk(out, b"0");
+            reply::array(out, 0);
+        });
+    };
+
     let position = cursor.position.to_string();
     let all: Vec<&[u8]> = [&b"SCAN"[..], position.as_bytes()].into_iter().chain(words.from(2)).collect();
     let next = starts.find(|start| start.group > cursor.group);

@@ -15,6 +15,7 @@ mod pipelines;
 mod replies;
 mod script_pipelines;
 mod scripts;
+mod tagged_patterns;
 mod whole;
 
 use std::collections::BTreeMap;

@@ -245,7 +245,7 @@ fn calls_that_wait_for_the_cluster_are_bounded() {
 fn a_page_of_many_rounds_has_one_deadline() {
     run(async {
         let (cluster, addresses) = serve_slowly(16, Duration::from_millis(600)).await;
-        // All keys are of one group, which has to be asked four times.
+        // All keys are of one group, which has to be asked four times, because the prefix does not reveal that.
         for key in 0..100 {
             let key = format!("{{t}}{key:03}").into_bytes();
             cluster.borrow_mut().versions.insert(key.clone(), 1 << 16);
@@ -253,7 +253,7 @@ fn a_page_of_many_rounds_has_one_deadline() {
         }
         let options = Options { request_timeout: Duration::from_secs(2), ..Options::default() };
         let client = Client::connect(&addresses, options).await.unwrap();
-        let error = client.range(&RangeQuery::prefix("{t}").limit(100)).await.unwrap_err();
+        let error = client.range(&RangeQuery::prefix("{t").limit(100)).await.unwrap_err();
         assert_eq!(error, ClientError::DeadlineExceeded { outcome_unknown: false });
     });
 }

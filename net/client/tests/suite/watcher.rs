@@ -2,10 +2,11 @@
 
 use ringraft_client::core::WatchAction::{Advance, Close, Connect, Deliver, RefreshTopology, Send};
 use ringraft_client::core::{Destination, WatchAction, WatchLinkId, Watcher};
-use ringraft_client::watch::{WatchFrom, WatchMessage};
+use ringraft_client::internal::{ListStep, Listing};
+use ringraft_client::watch::{ListWatchMessage, WatchFrom, WatchMessage};
 use ringraft_client::{ClientError, ClusterInfo};
 use ringraft_net::wire::items::{ItemRef, push, version_at};
-use ringraft_net::wire::{RefusalCode, WatchEnd, WatchEvent};
+use ringraft_net::wire::{Operation, RefusalCode, WatchEnd, WatchEvent};
 
 /// Three nodes. Node 2 leads every group.
 fn info(groups: u32) -> ClusterInfo {
@@ -48,6 +49,33 @@ fn ended(end: WatchEnd, index: u64) -> WatchEvent {
 #[test]
 fn groups_on_one_shard_share_a_link() {
     assert!(matches!(tick(&mut watcher(2), 0)[..], [Connect(a, ..), Send(b, _), Send(c, _)] if a == b && b == c));
+}
+
+#[test]
+fn a_prefix_with_a_whole_tag_is_watched_in_one_group_and_starts_in_all() {
+    let own = ringraft_net::slots::group_of_key(b"{user:7}", 168);
+    let other = (own + 1) % 168;
+    let from = WatchFrom::Positions([(own, 5), (other, 9)].into());
+    let mut watcher = Watcher::new(info(168), b"{user:7}/".to_vec(), &from, 0);
+    let actions = tick(&mut watcher, 0);
+    let [Connect(link, ..), Send(_, request)] = &actions[..] else { panic!("{actions:?}") };
+    assert_eq!((request.group, request.from), (own, 5));
+
+    watcher.receive(*link, WatchEvent::Changes { group: own, next: 5, items: Vec::new() }, 0).unwrap();
+    let actions = tick(&mut watcher, 0);
+    let started = |group, index| Deliver(WatchMessage::Started { group, index }, index);
+    assert_eq!((actions.len(), actions.last()), (168, Some(&started(own, 5))));
+    assert!(actions.contains(&started(other, 9)) && actions.contains(&started((own + 2) % 168, 0)));
+}
+
+#[test]
+fn a_listing_with_a_whole_tag_reads_one_group() {
+    let group = ringraft_net::slots::group_of_key(b"{user:7}", 168);
+    let mut listing = Listing::new(b"{user:7}/".to_vec(), 168);
+    assert_eq!(listing.on_message(WatchMessage::Started { group, index: 5 }), Some(ListWatchMessage::Reset));
+    assert!(matches!(listing.step(), ListStep::Read(Operation::Range { group: read, .. }) if read == group));
+    assert!(listing.on_page(4, &[], false).unwrap().is_empty());
+    assert!(matches!(listing.step(), ListStep::Complete));
 }
 
 #[test]

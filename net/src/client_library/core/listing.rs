@@ -1,7 +1,7 @@
 //! Read, then watch: the present keys with a prefix, and then their changes, without a gap between the two.
 //!
 //! ```text
-//!   the watch has started in every group ──▶ Reset ──▶ the pages of each group ──▶ Complete ──▶ changes
+//!   the watch has started in its groups  ──▶ Reset ──▶ the pages of each group ──▶ Complete ──▶ changes
 //!                                              ▲                                                   │
 //!                                              └──────────────── changes were missed ──────────────┘
 //! ```
@@ -9,9 +9,11 @@
 //! the page of its key already shows is dropped, so no key reverts to an older value.
 
 use std::collections::{BTreeSet, VecDeque};
+use std::ops::Range;
 
 use crate::client_library::watch::{Change, ListWatchMessage, WatchMessage};
 use crate::keys::{key_behind, prefix_end};
+use crate::range_groups::groups_of_prefix;
 use crate::wire::Operation;
 use crate::wire::items::{self, ItemRef, ItemsError, index_of_version};
 
@@ -39,6 +41,8 @@ pub enum ListStep {
 #[derive(Debug)]
 pub struct Listing {
     prefix: Vec<u8>,
+    /// The groups that can hold keys with the prefix.
+    groups: Range<u32>,
     phase: ListPhase,
     /// The number of keys of the last page that were delivered to the caller.
     delivered: u32,
@@ -54,14 +58,16 @@ impl Listing {
     /// Starts a listing of `prefix` in a cluster that has `groups` groups.
     #[must_use]
     pub fn new(prefix: Vec<u8>, groups: u32) -> Self {
-        let phase = ListPhase::Starting((0..groups).collect());
-        Self { prefix, phase, delivered: 0, undelivered: 0, has_more: false, pages: vec![Vec::new(); groups as usize] }
+        let pages = vec![Vec::new(); groups as usize];
+        let groups = groups_of_prefix(&prefix, groups);
+        let phase = ListPhase::Starting(groups.clone().collect());
+        Self { prefix, groups, phase, delivered: 0, undelivered: 0, has_more: false, pages }
     }
 
     /// The next step.
     pub fn step(&mut self) -> ListStep {
         let ListPhase::Listing(group, start) = &self.phase else { return ListStep::Watch };
-        if *group as usize == self.pages.len() {
+        if *group == self.groups.end {
             self.phase = ListPhase::Watching;
             return ListStep::Complete;
         }
@@ -131,7 +137,7 @@ impl Listing {
         };
         if lists {
             self.pages.iter_mut().for_each(Vec::clear);
-            self.phase = ListPhase::Listing(0, self.prefix.clone());
+            self.phase = ListPhase::Listing(self.groups.start, self.prefix.clone());
         }
         lists.then_some(ListWatchMessage::Reset)
     }

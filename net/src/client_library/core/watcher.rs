@@ -1,6 +1,8 @@
 //! Decides which replica a watch asks for each group, and when it asks another one.
 //!
 //! A watch has a link to each shard that it asks. Requests use other connections, so a slow reader holds up none.
+//! It asks only the groups that can hold keys with its prefix. It reports the start of the others too, because a program may
+//! wait for one `Started` from every group before it writes.
 //!
 //! The nodes may have changed when a link ends, or when every known node was asked in vain. The watcher then has the client
 //! refresh its topology. It also does so periodically, so that an idle watch survives the replacement of all nodes.
@@ -17,6 +19,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use crate::link::ceiling_us;
+use crate::range_groups::groups_of_prefix;
 use crate::slots;
 use crate::wire::{WatchEnd, WatchEvent, WatchRequest};
 
@@ -33,6 +36,8 @@ const BACKOFF_MAX_US: u64 = 1_000_000;
 const REFRESH_EVERY_US: u64 = 10_000_000;
 /// After a failure, a topology younger than this is not requested again.
 const FRESH_US: u64 = 250_000;
+/// The time of the next attempt for a group that the watch does not ask.
+const NEVER_US: u64 = u64::MAX;
 
 /// Identifies a link between a watcher and its driver. Ids are never reused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -147,7 +152,7 @@ struct WatchLink {
     address: String,
 }
 
-/// One watch over all groups of a cluster.
+/// One watch over all groups that can hold keys with its prefix.
 #[derive(Debug)]
 pub struct Watcher {
     info: ClusterInfo,
@@ -156,6 +161,8 @@ pub struct Watcher {
     refresh_at_us: u64,
     prefix: Vec<u8>,
     groups: Vec<WatchedGroup>,
+    /// The groups that are not asked and whose start is not reported yet, with the index that the caller gave for each.
+    unreported_starts: Vec<(u32, u64)>,
     /// The open links, by node and shard.
     links: BTreeMap<(u64, u16), WatchLink>,
     next_link: u64,
@@ -169,12 +176,16 @@ impl Watcher {
     /// Creates a watch of the keys that begin with `prefix`. The first tick starts it.
     #[must_use]
     pub fn new(info: ClusterInfo, prefix: Vec<u8>, from: &WatchFrom, now_us: u64) -> Self {
+        let asked = groups_of_prefix(&prefix, info.groups);
+        let unasked = (0..info.groups).filter(|group| !asked.contains(group));
+        let unreported_starts = unasked.map(|group| (group, from.of_group(group))).collect();
+
         let watched = |group| {
             let progress = WatchProgress::new(from.of_group(group));
             WatchedGroup {
                 progress,
                 link: None,
-                retry_at_us: now_us,
+                retry_at_us: if asked.contains(&group) { now_us } else { NEVER_US },
                 attempts: 0,
                 failing_since_us: None,
                 skip: 0,
@@ -184,6 +195,7 @@ impl Watcher {
         };
         Self {
             groups: (0..info.groups).map(watched).collect(),
+            unreported_starts,
             info,
             info_is_old: false,
             refresh_at_us: now_us + REFRESH_EVERY_US,
@@ -206,8 +218,13 @@ impl Watcher {
     #[doc(hidden)]
     #[must_use]
     pub fn only(mut self, group: Option<u32>) -> Self {
-        let others = (0..).zip(&mut self.groups).filter(|(number, _)| group.is_some_and(|group| group != *number));
-        others.for_each(|(_, other)| other.retry_at_us = u64::MAX);
+        let Some(group) = group else { return self };
+        for (number, other) in (0..).zip(&mut self.groups) {
+            if number != group {
+                other.retry_at_us = NEVER_US;
+            }
+        }
+        self.unreported_starts.clear();
         self
     }
 
@@ -336,19 +353,34 @@ impl Watcher {
                 group.check_timeout(number, self.info.nodes.len(), self.timeout_us, now_us, &message)?;
             }
         }
-        if messages.is_empty() && group.progress.next() > 0 {
-            self.actions.push_back(WatchAction::Advance { group: number, index: group.progress.next() });
+        let next = group.progress.next();
+        self.report(number, next, messages);
+        Ok(())
+    }
+
+    /// Queues the messages that one event of `group` has caused. `next` is where the group resumes after them.
+    fn report(&mut self, group: u32, next: u64, messages: Vec<WatchMessage>) {
+        if messages.is_empty() {
+            if next > 0 {
+                self.actions.push_back(WatchAction::Advance { group, index: next });
+            }
+            return;
         }
+
+        // These wait for the first message of the asked group, so that no `Started` comes before a node serves the watch.
+        for (group, index) in std::mem::take(&mut self.unreported_starts) {
+            self.actions.push_back(WatchAction::Deliver(WatchMessage::Started { group, index }, index));
+        }
+
         let mut messages = messages.into_iter().peekable();
         while let Some(message) = messages.next() {
             // The index of the first unread change. It stays the same until all changes of an entry are read.
             let resume_at = match messages.peek() {
                 Some(WatchMessage::Change(unread)) => unread.index,
-                _ => group.progress.next(),
+                _ => next,
             };
             self.actions.push_back(WatchAction::Deliver(message, resume_at));
         }
-        Ok(())
     }
 
     /// Handles the end of a link: its groups move to other nodes. `refusal` is set if the node refused this client.

@@ -26,6 +26,7 @@ impl Client {
     /// Lists one page of keys from all groups, in key order. [`RangePage::next`] is where the next page begins.
     ///
     /// Each group is read at a different moment, so concurrent writes may be visible in one group and not in another.
+    /// A range within one tag, such as the prefix `{user:7}/`, is read from the group of that tag alone.
     ///
     /// # Errors
     /// [`ClientError`].

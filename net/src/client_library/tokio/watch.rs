@@ -112,7 +112,7 @@ impl Client {
         self.watch_groups(prefix.into(), &from, timeout, None).await
     }
 
-    /// Watches all groups, or `only` one.
+    /// Watches all groups that can hold keys with the prefix, or `only` one.
     pub(super) async fn watch_groups(
         &self,
         prefix: Vec<u8>,

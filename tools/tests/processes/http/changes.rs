@@ -154,6 +154,30 @@ fn a_watch_with_a_list_gives_the_present_keys_and_then_their_changes() {
 }
 
 #[test]
+fn the_ids_of_a_watch_with_a_whole_tag_name_one_group_and_older_ids_resume_it() {
+    let cluster = super::cluster(&Shape { groups: 6, ..shape(1) });
+    let node = http(&cluster, 1);
+    let own = ringraft_net::slots::group_of_key(b"{t}", 6);
+    let mut events = Events::open(&node, "/watch?prefix=%7Bt%7D", "");
+    let starts: Vec<_> = (0..6).map(|_| events.next()).collect();
+    assert!(starts.iter().all(|(_, name, _)| name == "started"), "{starts:?}");
+    let (id, _, data) = &starts[5];
+    let (mark, position) = id.split_once('-').expect("an id");
+    assert_eq!(position, format!("{own}:{}", data["index"]));
+    drop(events);
+    call(&node, "PUT /kv/%7Bt%7Da", &[("Content-Type", "text/plain")], b"1").ok();
+
+    let of_all_groups: Vec<_> = (0..6).map(|group| format!("{group}:{}", data["index"])).collect();
+    for id in [id.clone(), format!("{mark}-{}", of_all_groups.join(","))] {
+        let mut events = Events::open(&node, &format!("/watch?prefix=%7Bt%7D&from={id}"), "");
+        let (id, name, data) =
+            std::iter::repeat_with(|| events.next()).find(|event| event.1 != "started").expect("more");
+        assert_eq!((&name[..], &data["key"]), ("put", &json!("{t}a")));
+        assert_eq!(id, format!("{mark}-{own}:{}", data["index"]));
+    }
+}
+
+#[test]
 fn a_node_takes_watches_max_watches_and_refuses_the_next() {
     let mut shape = Shape { groups: 6, ..shape(1) };
     shape.node_arguments.push(String::from("--watches-max=300"));

@@ -16,7 +16,7 @@ use ringraft_net::wire::{self, NodeInfo, OutcomeRef, Position, ReplyRef, Topolog
 use serde_json::json;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
-use tokio::runtime::Builder;
+use tokio::runtime::{Builder, Handle};
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
@@ -26,6 +26,7 @@ use crate::listen::Listeners;
 use crate::settings::{Settings, Sources};
 use crate::state::GatewayState;
 use crate::telemetry::Spans;
+use crate::threads::Threads;
 
 /// The node.
 pub(crate) const NODE: u64 = 1;
@@ -90,8 +91,9 @@ async fn listen(settings: &Settings, entrance: Entrance) -> (String, watch::Send
     let address = listener.local_addr().unwrap().to_string();
     let (stop, stopped) = watch::channel(false);
     let slots = Arc::new(ConnectionSlots::new(settings.connections_max));
-    let mut listeners = Listeners::new(settings, Arc::default(), slots, stopped);
-    listeners.serve(crate::listen::Listener::Own(listener), entrance);
+    let threads = Arc::new(Threads::new(vec![Handle::current()]));
+    let mut listeners = Listeners::new(settings, threads, Arc::default(), slots, stopped);
+    listeners.serve(crate::listen::Listener::Own(listener), vec![entrance]);
     tokio::spawn(listeners.run(Duration::ZERO));
     (address, stop)
 }

@@ -1,17 +1,17 @@
 //! The gateway: serves HTTP/JSON and gRPC on its own threads, next to the shards of a node.
 //!
-//! The gateway is an ordinary client of the cluster, through `ringraft_client`.
+//! Each of its threads is an ordinary client of the cluster, through `ringraft_client` (`threads.rs`).
 //!
 //! ```text
 //!   http client ──┐                                            ┌─▶ shard of the leader
-//!   grpc client ──┼─▶ a tokio runtime:  axum routes ── Client ─┤
+//!   grpc client ──┼─▶ on each thread:   axum routes ── Client ─┤
 //!   prometheus  ──┘        (http/, grpc/)        local node ◀──┴─▶ status of the local node: `view.rs`
 //!                              └── telemetry/: spans ──▶ collector
 //! ```
 //!
 //! Invariants:
 //! - Nothing here runs on a shard's thread, or wakes a shard except through its socket.
-//! - [`Settings`] bounds connections, concurrent requests, bodies, responses and waits.
+//! - [`Settings`] bounds connections, concurrent requests, bodies, responses and waits, for all threads together.
 //! - A write is answered once committed, or with an error code that says whether it may have been.
 //! - [`Running::stop`] stops the gateway after the requests in flight.
 //!
@@ -41,6 +41,7 @@ mod settings;
 mod shared_port;
 mod state;
 mod telemetry;
+mod threads;
 mod view;
 mod watching;
 

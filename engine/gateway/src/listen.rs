@@ -4,14 +4,14 @@
 //! - A connection is served only while it has a slot (`slots`). One per listener waits for a slot here, further ones
 //!   in the kernel.
 //! - A connection is closed if a request head or the HTTP/2 preface does not arrive in time, even if it sent nothing.
-//! - Each connection costs two tasks: one serves it, and one watches its limits.
+//! - Each connection costs two tasks: one serves it, and one watches its limits. Both run on one thread (`threads`).
 //! - On shutdown nothing more is accepted, and each connection closes after its current request.
 //! - A client that stops reading its responses is disconnected (`answers`).
 
 use std::cell::Cell;
 use std::convert::Infallible;
 use std::io;
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::os::fd::AsFd;
 use std::sync::Arc;
 use std::time::Duration;
@@ -45,6 +45,7 @@ use crate::limits::bodies::http2_windows;
 use crate::limits::slots::{ConnectionSlot, ConnectionSlots, SlotTicket};
 use crate::settings::{OwnNode, Settings};
 use crate::state::ClientNames;
+use crate::threads::Threads;
 
 /// Pause after an accept that failed: usually file descriptors have run out.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
@@ -95,6 +96,7 @@ impl Listener {
 
 /// The listeners of a gateway and their connections.
 pub(crate) struct Listeners {
+    threads: Arc<Threads>,
     node: Arc<OwnNode>,
     slots: Arc<ConnectionSlots>,
     settings: Arc<Settings>,
@@ -106,11 +108,13 @@ pub(crate) struct Listeners {
 impl Listeners {
     pub(crate) fn new(
         settings: &Settings,
+        threads: Arc<Threads>,
         node: Arc<OwnNode>,
         slots: Arc<ConnectionSlots>,
         stopped: watch::Receiver<bool>,
     ) -> Self {
         Self {
+            threads,
             node,
             slots,
             settings: Arc::new(settings.clone()),
@@ -120,25 +124,26 @@ impl Listeners {
         }
     }
 
-    /// Serves these routes on a socket, from now on.
-    pub(crate) fn serve(&mut self, listener: Listener, routes: Entrance) {
+    /// Serves a socket from now on. `routes` has the routes of each thread.
+    pub(crate) fn serve(&mut self, listener: Listener, routes: Vec<Entrance>) {
         self.serve_with(listener, routes, self.settings.tls.clone(), false);
     }
 
     /// Serves without TLS, whatever the TLS mode. For probes and monitoring, which see no stored data.
-    pub(crate) fn serve_plain(&mut self, listener: Listener, routes: Entrance) {
+    pub(crate) fn serve_plain(&mut self, listener: Listener, routes: Vec<Entrance>) {
         self.serve_with(listener, routes, Tls::default(), true);
     }
 
-    fn serve_with(&mut self, mut listener: Listener, routes: Entrance, tls: Tls, for_watchers: bool) {
+    fn serve_with(&mut self, mut listener: Listener, routes: Vec<Entrance>, tls: Tls, for_watchers: bool) {
         let acceptor = Acceptor {
+            threads: Arc::clone(&self.threads),
             node: Arc::clone(&self.node),
             for_watchers,
             slots: Arc::clone(&self.slots),
             settings: Arc::clone(&self.settings),
             graceful: Arc::clone(&self.graceful),
             stopped: self.stopped.clone(),
-            routes: Arc::new(routes),
+            routes: routes.into_iter().map(Arc::new).collect(),
             tls,
         };
         let mut stopped = self.stopped.clone();
@@ -163,6 +168,7 @@ impl Listeners {
 }
 
 struct Acceptor {
+    threads: Arc<Threads>,
     node: Arc<OwnNode>,
     /// This listener needs no authentication, because it exposes no stored data.
     for_watchers: bool,
@@ -170,7 +176,8 @@ struct Acceptor {
     settings: Arc<Settings>,
     graceful: Arc<GracefulShutdown>,
     stopped: watch::Receiver<bool>,
-    routes: Arc<Entrance>,
+    /// By thread.
+    routes: Vec<Arc<Entrance>>,
     tls: Tls,
 }
 
@@ -185,49 +192,71 @@ impl Acceptor {
                     continue;
                 }
             };
-            let Some(mut slot) = self.slots.take(from).await else {
+            let Some(slot) = self.slots.take(from).await else {
                 refuse_surplus(&stream);
                 continue;
             };
-            // If input has already arrived, record that now. The connection's task may wait for a thread while more
+            // If input has already arrived, record that now. The connection's task may wait for its thread while more
             // connections are accepted, and the connection must not be evicted as silent in the meantime.
             if recv(&stream, &mut [0], RecvFlags::PEEK | RecvFlags::DONTWAIT).is_ok_and(|(count, _)| count > 0) {
                 slot.ticket().begin();
             }
-            let (routes, watcher) = (self.routes.clone(), self.graceful.watcher());
-            let (settings, node, tls) = (Arc::clone(&self.settings), Arc::clone(&self.node), self.tls.clone());
-            let (mut stopped, for_watchers) = (self.stopped.clone(), self.for_watchers);
-            tokio::spawn(async move {
-                let ticket = slot.ticket();
-                let begin = tokio::select! {
-                    begin = timeout(settings.head_timeout, begin(stream, &tls, &settings, &node, &ticket)) => begin,
-                    () = slot.is_displaced() => return,
-                    _ = stopped.wait_for(|stopped| *stopped) => return,
-                };
-                let admission = Admission { routes, watcher, slot };
-                let served = match begin {
-                    Ok(Ok(Begun::Plain(stream, is_http2))) => {
-                        let _plain = tls.count_plain();
-                        let names = ClientNames { from: Some(from), ..ClientNames::default() };
-                        let client = if for_watchers { ClientIdentity::Watching } else { ClientIdentity::Named(names) };
-                        connection(stream, client, is_http2, admission, &settings).await
-                    }
-                    Ok(Ok(Begun::Secured(stream, is_http2))) => {
-                        let client = match tls.proven(stream.get_ref().1) {
-                            Some(proven) => {
-                                ClientIdentity::Named(ClientNames { proven, from: Some(from), unverified: None })
-                            }
-                            None => ClientIdentity::Unnamed(UnverifiedClient::new(from)),
-                        };
-                        connection(*stream, client, is_http2, admission, &settings).await
-                    }
-                    Ok(Err(error)) => Err(error),
-                    Err(_) => return,
-                };
-                if let Err(error) = served {
-                    debug!(%error, "a connection ended");
+
+            // Take the socket from this thread's runtime, or this thread would wake for each of its requests.
+            let stream = match stream.into_std() {
+                Ok(stream) => stream,
+                Err(error) => {
+                    warn!(%error, "cannot pass a connection to its thread");
+                    continue;
                 }
+            };
+            let watcher = self.graceful.watcher();
+            self.threads.spawn_connection(|thread| {
+                let admission = Admission { routes: Arc::clone(&self.routes[thread]), watcher, slot };
+                self.serve(stream, from, admission)
             });
+        }
+    }
+
+    /// The task of a connection.
+    fn serve(
+        &self,
+        stream: std::net::TcpStream,
+        from: IpAddr,
+        mut admission: Admission,
+    ) -> impl Future<Output = ()> + use<> {
+        let (settings, node, tls) = (Arc::clone(&self.settings), Arc::clone(&self.node), self.tls.clone());
+        let (mut stopped, for_watchers) = (self.stopped.clone(), self.for_watchers);
+        async move {
+            let ticket = admission.slot.ticket();
+            let begin = tokio::select! {
+                begin = timeout(settings.head_timeout, begin(stream, &tls, &settings, &node, &ticket)) => begin,
+                () = admission.slot.is_displaced() => return,
+                _ = stopped.wait_for(|stopped| *stopped) => return,
+            };
+
+            let served = match begin {
+                Ok(Ok(Begun::Plain(stream, is_http2))) => {
+                    let _plain = tls.count_plain();
+                    let names = ClientNames { from: Some(from), ..ClientNames::default() };
+                    let client = if for_watchers { ClientIdentity::Watching } else { ClientIdentity::Named(names) };
+                    connection(stream, client, is_http2, admission, &settings).await
+                }
+                Ok(Ok(Begun::Secured(stream, is_http2))) => {
+                    let client = match tls.proven(stream.get_ref().1) {
+                        Some(proven) => {
+                            ClientIdentity::Named(ClientNames { proven, from: Some(from), unverified: None })
+                        }
+                        None => ClientIdentity::Unnamed(UnverifiedClient::new(from)),
+                    };
+                    connection(*stream, client, is_http2, admission, &settings).await
+                }
+                Ok(Err(error)) => Err(error),
+                Err(_) => return,
+            };
+            if let Err(error) = served {
+                debug!(%error, "a connection ended");
+            }
         }
     }
 }
@@ -264,12 +293,14 @@ enum Begun {
 
 /// Detects a connection's protocol, and refuses one that this listener does not serve.
 async fn begin(
-    mut stream: TcpStream,
+    stream: std::net::TcpStream,
     tls: &Tls,
     settings: &Settings,
     node: &OwnNode,
     ticket: &SlotTicket,
 ) -> Result<Begun, AnyError> {
+    let mut stream = TcpStream::from_std(stream)?;
+
     // Also let the kernel drop a client that stops reading, whatever kind of data is pending.
     let options =
         SocketOptions { keepalive: None, user_timeout: Some(settings.write_timeout), ..SocketOptions::default() };

@@ -8,7 +8,7 @@
 //! - A read ends the naps, and so do several naps that collect hardly any writes.
 //! - A nap lasts at most [`PERIOD_MAX`], and less than the usual time of a write without naps.
 //!
-//! A gateway with several threads does not nap: they pass requests to each other, and their naps would add up.
+//! Each thread decides for itself. A request stays on one thread, so the naps of several threads do not add up.
 
 use std::cell::RefCell;
 use std::time::{Duration, Instant};
@@ -75,7 +75,8 @@ pub(crate) fn begin_request(is_write: bool) -> Option<OpenWrite> {
             pacing.score = 0;
             return None;
         }
-        // Wrap, because with several threads a write may end on another thread than it began. The count is unused then.
+        // Wrap, because a program may serve these routes on a runtime of its own, where a write can end on another thread
+        // than it began. The count is unused then.
         pacing.open_writes = pacing.open_writes.wrapping_add(1);
         pacing.new_writes = pacing.new_writes.saturating_add(1);
         Some(OpenWrite { began: (pacing.score < STEADY_SCORE).then(Instant::now) })

@@ -1,10 +1,11 @@
 //! Starts and stops the gateway.
 //!
-//! Invariants: everything runs in one runtime; [`start`] returns a bind failure instead of just logging
-//! it; [`Running::stop`] waits at most [`DRAIN`] for requests in flight, then sends their spans.
+//! Invariants: each thread has its own client of the cluster; [`launch`] returns a bind failure instead of just
+//! logging it; [`Running::stop`] waits at most [`DRAIN`] for requests in flight, then sends their spans.
 
 use std::future;
 use std::io;
+use std::iter;
 use std::net::{SocketAddr, TcpStream};
 use std::num::NonZero;
 use std::sync::atomic::AtomicBool;
@@ -15,25 +16,23 @@ use std::time::Duration;
 use ringraft_client::tokio::Client;
 use ringraft_client::{Options, OptionsError};
 use tokio::net::{TcpListener, TcpSocket, lookup_host};
-use tokio::runtime::Builder;
 use tokio::sync::mpsc::Receiver;
 use tokio::sync::watch;
 
 use crate::entrance::{Entrance, Guards};
+use crate::http;
 use crate::limits::slots::ConnectionSlots;
 use crate::listen::{Listener, Listeners};
 use crate::settings::{OwnNode, Settings, Sources};
 use crate::shared_port::SharedPort;
 use crate::state::GatewayState;
 use crate::telemetry::Spans;
-use crate::{http, pacing};
+use crate::threads::{self, THREAD_NAME, Threads};
 
 /// Maximum wait for requests in flight at shutdown.
 const DRAIN: Duration = Duration::from_secs(3);
 /// How long a write is retried on a full disk. Within this time a node with free space takes over, if there is one.
 const DISK_FULL_TIMEOUT: Duration = Duration::from_secs(1);
-/// Maximum wait for blocking work at shutdown, such as a query to a name server that does not answer.
-const LEFT_BEHIND_AFTER: Duration = Duration::from_secs(1);
 /// Connections that the kernel holds until they are accepted.
 const BACKLOG: u32 = 4_096;
 
@@ -131,7 +130,7 @@ pub struct Launch {
     pub settings: Settings,
     /// What the gateway learns from its node.
     pub sources: Sources,
-    /// The connections are spread over this many threads.
+    /// The connections are spread over this many threads. Each opens its own connection to every shard that it asks.
     pub threads: NonZero<usize>,
     /// The most watches at a time.
     pub watches_max: usize,
@@ -148,29 +147,24 @@ pub struct Launch {
 /// # Errors
 /// [`StartError`].
 pub fn launch(given: Launch) -> Result<Running, StartError> {
-    let (settings, threads) = (&given.settings, given.threads);
+    let (settings, thread_count) = (&given.settings, given.threads);
     check(settings)?;
     if !settings.pprof_address.is_empty() {
         ringraft_heap::start_sampling();
     }
     let (stop, stopped) = watch::channel(false);
     let (bound, answer) = mpsc::channel();
-    // For one thread, use the current-thread runtime. A multi-thread runtime with one worker would pass tasks back and
-    // forth between that worker and the thread that calls `block_on`.
-    let mut builder = if threads.get() == 1 { Builder::new_current_thread() } else { Builder::new_multi_thread() };
-    if threads.get() == 1 {
-        builder.on_thread_park(pacing::before_park).on_thread_unpark(pacing::after_park);
-    }
     let slots = Arc::new(ConnectionSlots::new(settings.connections_max));
     let (shared_port, from_shard) = given.shares_port.then(|| SharedPort::new(&slots)).unzip();
-    let serve = move || match builder.worker_threads(threads.get()).thread_name("gateway").enable_all().build() {
-        Ok(runtime) => {
-            runtime.block_on(run(given, slots, from_shard, stopped, &bound));
-            runtime.shutdown_timeout(LEFT_BEHIND_AFTER);
+
+    let serve = move || {
+        let work = async |threads| run(given, threads, slots, from_shard, stopped, &bound).await;
+        if let Err(error) = threads::run_on(thread_count, work) {
+            _ = bound.send(Err(StartError::Thread(error)));
         }
-        Err(error) => _ = bound.send(Err(StartError::Thread(error))),
     };
-    let thread = thread::Builder::new().name(String::from("gateway")).spawn(serve).map_err(StartError::Thread)?;
+    let thread = thread::Builder::new().name(String::from(THREAD_NAME)).spawn(serve).map_err(StartError::Thread)?;
+
     let gone = || StartError::Thread(io::Error::other("it ended at once"));
     let addresses = answer.recv().map_err(|_| gone())??;
     Ok(Running { addresses, stop, thread: Some(thread), shared_port })
@@ -190,44 +184,68 @@ fn check(settings: &Settings) -> Result<(), StartError> {
     }
 }
 
-fn client(settings: &Settings) -> Result<Client, OptionsError> {
-    let defaults = Options::default();
-    Client::start(Options {
+/// The options of the client on the thread with this number.
+fn client_options(settings: &Settings, thread: usize) -> Options {
+    Options {
         endpoints: settings.endpoints.clone(),
         cluster: settings.cluster,
+        // Any one thread may get all the requests that the gateway admits.
         in_flight_max: settings.requests_max.clamp(1_024, ringraft_client::IN_FLIGHT_MAX),
         request_timeout: settings.request_timeout,
         disk_full_patience: DISK_FULL_TIMEOUT,
         near: Some(settings.node),
+        // With one seed, all threads would repeat their requests at the same moments.
+        seed: 1 + thread as u64,
         tls: settings.tls.clone(),
-        ..defaults
-    })
+        ..Options::default()
+    }
 }
 
+/// Starts a client on each thread. Returns the client of this thread, which is the first, and those of the others.
+fn start_clients(settings: &Settings, threads: &Threads) -> Result<(Client, Vec<Client>), OptionsError> {
+    let first = Client::start(client_options(settings, 0))?;
+    let mut others = Vec::new();
+    for (thread, runtime) in threads.runtimes().iter().enumerate().skip(1) {
+        let _on_that_thread = runtime.enter();
+        others.push(first.start_sibling(client_options(settings, thread))?);
+    }
+    Ok((first, others))
+}
+
+/// Serves until the gateway is stopped. Sends the addresses to `bound` as soon as it listens, or else the reason why not.
 async fn run(
     Launch { settings, sources, watches_max, stopping, node, .. }: Launch,
+    threads: Arc<Threads>,
     slots: Arc<ConnectionSlots>,
     from_shard: Option<Receiver<TcpStream>>,
     stopped: watch::Receiver<bool>,
     bound: &mpsc::Sender<Result<Addresses, StartError>>,
 ) {
-    let listeners = Bound::all(&settings, from_shard).await;
-    match listeners.and_then(|listeners| Ok((listeners, client(&settings)?, spans(&settings)?))) {
-        Ok((listeners, client, spans)) => {
-            let addresses = listeners.addresses();
-            let state = GatewayState::of_node(settings, sources.clone(), client, watches_max, stopping);
-            let guards = Arc::new(Guards { state: state.clone(), node: Arc::new(node), spans: spans.clone() });
-            let _ = bound.send(Ok(addresses));
-            tokio::select! {
-                () = end_watches(&state, stopped.clone()) => {}
-                () = serve(listeners, slots, &guards, &sources, stopped) => {}
-                () = watch_changes(spans.as_ref(), &sources) => {}
-            }
-            if let Some(spans) = spans {
-                spans.finish(&sources).await;
-            }
+    let sockets = Bound::all(&settings, from_shard).await;
+    let started = sockets.and_then(|sockets| Ok((sockets, start_clients(&settings, &threads)?, spans(&settings)?)));
+    let (sockets, (first_client, other_clients), spans) = match started {
+        Ok(started) => started,
+        Err(error) => {
+            _ = bound.send(Err(error));
+            return;
         }
-        Err(error) => _ = bound.send(Err(error)),
+    };
+
+    let node = Arc::new(node);
+    let state = GatewayState::of_node(settings, sources.clone(), first_client, watches_max, stopping);
+    let states = iter::once(state.clone()).chain(other_clients.into_iter().map(|client| state.for_thread(client)));
+    let guards: Vec<_> =
+        states.map(|state| Arc::new(Guards { state, node: Arc::clone(&node), spans: spans.clone() })).collect();
+    let listeners = Listeners::new(state.settings(), threads, node, slots, stopped.clone());
+    let _ = bound.send(Ok(sockets.addresses()));
+
+    tokio::select! {
+        () = end_watches(&state, stopped) => {}
+        () = serve(sockets, listeners, &guards, &sources) => {}
+        () = watch_changes(spans.as_ref(), &sources) => {}
+    }
+    if let Some(spans) = spans {
+        spans.finish(&sources).await;
     }
 }
 
@@ -250,26 +268,25 @@ async fn watch_changes(spans: Option<&Spans>, sources: &Sources) {
     }
 }
 
-async fn serve(
-    bound: Bound,
-    slots: Arc<ConnectionSlots>,
-    guards: &Arc<Guards>,
-    sources: &Sources,
-    stopped: watch::Receiver<bool>,
-) {
-    let mut listeners = Listeners::new(guards.state.settings(), Arc::clone(&guards.node), slots, stopped);
+/// Serves all sockets. `guards` has those of each thread.
+async fn serve(bound: Bound, mut listeners: Listeners, guards: &[Arc<Guards>], sources: &Sources) {
+    let of_each_thread = |entrance: &dyn Fn(&Arc<Guards>) -> Entrance| guards.iter().map(entrance).collect();
     if let Some(listener) = bound.http {
         // If gRPC has its own port, do not also serve it on the HTTP port.
-        listeners.serve(listener, Entrance::of_clients(guards, true, bound.grpc.is_none()));
+        let has_grpc = bound.grpc.is_none();
+        listeners.serve(listener, of_each_thread(&|guards| Entrance::of_clients(guards, true, has_grpc)));
     }
     if let Some(listener) = bound.grpc {
-        listeners.serve(listener, Entrance::of_clients(guards, false, true));
+        listeners.serve(listener, of_each_thread(&|guards| Entrance::of_clients(guards, false, true)));
     }
     if let Some(listener) = bound.metrics {
-        listeners.serve_plain(listener, Entrance::of_routes(guards, http::watchers_router(&guards.state)));
+        let entrance = |guards: &Arc<Guards>| Entrance::of_routes(guards, http::watchers_router(&guards.state));
+        listeners.serve_plain(listener, of_each_thread(&entrance));
     }
     if let Some(listener) = bound.pprof {
-        listeners.serve_plain(listener, Entrance::of_routes(guards, http::profile_router(sources.profile.clone())));
+        // All threads share this router, because it holds the locks that allow one profile at a time.
+        let routes = http::profile_router(sources.profile.clone());
+        listeners.serve_plain(listener, of_each_thread(&|guards| Entrance::of_routes(guards, routes.clone())));
     }
     listeners.run(DRAIN).await;
 }
@@ -337,3 +354,6 @@ async fn listen(address: &str) -> io::Result<TcpListener> {
     socket.bind(address)?;
     socket.listen(BACKLOG)
 }
+
+#[cfg(test)]
+mod tests;

@@ -1,6 +1,7 @@
 //! State shared by all HTTP and gRPC handlers: the client, the cluster view and the admin connections.
 //!
-//! Invariant: it is cheap to clone, and everything it holds is bounded by [`Settings`].
+//! Invariants: it is cheap to clone, and everything it holds is bounded by [`Settings`]. Each thread has its own client, and
+//! shares all the rest, so every limit holds for the whole gateway.
 //! It forwards only requests that the caller is allowed to make, and decides which node a write goes to.
 
 use std::net::IpAddr;
@@ -45,7 +46,7 @@ const CONFIRMED: Duration = Duration::from_millis(5);
 /// Shared by all handlers.
 #[derive(Clone, Debug)]
 pub struct GatewayState {
-    inner: Arc<Inner>,
+    inner: Arc<OfThread>,
     who: Who,
 }
 
@@ -75,12 +76,19 @@ impl ClientNames {
     }
 }
 
+/// The state of one thread.
 #[derive(Debug)]
-struct Inner {
-    settings: Settings,
-    sources: Sources,
+struct OfThread {
     client: Client,
     operator: Operator,
+    shared: Arc<OfGateway>,
+}
+
+/// The state of all threads.
+#[derive(Debug)]
+struct OfGateway {
+    settings: Settings,
+    sources: Sources,
     /// Limits concurrent watches.
     watches: Arc<Semaphore>,
     watches_max: usize,
@@ -167,11 +175,9 @@ impl GatewayState {
         let (groups, is_ending) = (OnceLock::new(), watch::Sender::new(false));
         let lanes = [Lane::of_clients(&settings), Lane::of_operators(&settings)];
         let (usages, refusals, started) = (Mutex::default(), Mutex::default(), Instant::now());
-        let inner = Arc::new(Inner {
+        let shared = Arc::new(OfGateway {
             settings,
             sources,
-            client,
-            operator,
             watches: Arc::new(Semaphore::new(watches_max)),
             watches_max,
             stopping,
@@ -183,7 +189,14 @@ impl GatewayState {
             refusals,
             started,
         });
-        Self { inner, who: Who::Nobody }
+        Self { inner: Arc::new(OfThread { client, operator, shared }), who: Who::Nobody }
+    }
+
+    /// The state for another thread of this gateway, whose requests go through `client`.
+    pub(crate) fn for_thread(&self, client: Client) -> Self {
+        let operator = Operator::new(client.clone(), self.settings());
+        let shared = Arc::clone(&self.inner.shared);
+        Self { inner: Arc::new(OfThread { client, operator, shared }), who: Who::Nobody }
     }
 
     /// A copy of the state with this client's permissions.
@@ -214,7 +227,7 @@ impl GatewayState {
         if !proven.names().is_empty() && proven.has_ended(SystemTime::now()) {
             return Err(self.unknown(TokenError::Ended));
         }
-        (self.inner.sources.access)().caller(proven.names()).map_err(|refusal| {
+        (self.inner.shared.sources.access)().caller(proven.names()).map_err(|refusal| {
             let code = match refusal {
                 Refusal::NotKnown(_) => Code::Unavailable,
                 Refusal::NoToken => Code::Unauthenticated,
@@ -246,12 +259,13 @@ impl GatewayState {
         if let Who::Client(names) = &self.who
             && matches!(failure.code, Code::Forbidden | Code::Unauthenticated)
         {
-            let now_us = self.inner.started.elapsed().as_micros() as u64;
+            let now_us = self.inner.shared.started.elapsed().as_micros() as u64;
             let user = identity(caller, names.proven.names());
-            let more = self.inner.refusals.lock().unwrap_or_else(PoisonError::into_inner).note(&user, action, now_us);
+            let more =
+                self.inner.shared.refusals.lock().unwrap_or_else(PoisonError::into_inner).note(&user, action, now_us);
             if let Some(more) = more {
                 let (action, refused) = (action.to_owned(), Some(failure.message.clone()));
-                (self.inner.sources.audit)(AuditEvent { from: names.from, user, action, refused, more });
+                (self.inner.shared.sources.audit)(AuditEvent { from: names.from, user, action, refused, more });
             }
         }
         failure
@@ -265,7 +279,7 @@ impl GatewayState {
         self.check(right)?;
         if let (Who::Client(names), Some(action)) = (&self.who, change(request)) {
             let user = identity(&self.caller()?, names.proven.names());
-            (self.inner.sources.audit)(AuditEvent { from: names.from, user, action, refused: None, more: 0 });
+            (self.inner.shared.sources.audit)(AuditEvent { from: names.from, user, action, refused: None, more: 0 });
         }
         Ok(&self.inner.operator)
     }
@@ -307,17 +321,17 @@ impl GatewayState {
     /// The gateway's settings.
     #[must_use]
     pub fn settings(&self) -> &Settings {
-        &self.inner.settings
+        &self.inner.shared.settings
     }
 
     /// The limits for client requests.
     pub(crate) fn clients_lane(&self) -> Arc<Lane> {
-        self.inner.lanes[0].clone()
+        self.inner.shared.lanes[0].clone()
     }
 
     /// The limits for operator requests.
     pub(crate) fn operators_lane(&self) -> Arc<Lane> {
-        self.inner.lanes[1].clone()
+        self.inner.shared.lanes[1].clone()
     }
 
     /// Authorizes operations of one group and executes them atomically; see [`Client::request_with`].
@@ -344,8 +358,8 @@ impl GatewayState {
         self.fits(&operations)?;
         // Cap a user's timeout, so that no request runs long after the user's permissions are revoked.
         let is_bound = caller.name().is_some();
-        let timeout =
-            timeout.map(|timeout| if is_bound { timeout.min(self.inner.settings.request_timeout) } else { timeout });
+        let timeout = timeout
+            .map(|timeout| if is_bound { timeout.min(self.inner.shared.settings.request_timeout) } else { timeout });
         let bytes = operations.iter().map(|operation| operation.as_operation_ref().payload_bytes()).sum();
         self.take(caller, operations.len(), bytes)?;
         let _open = pacing::begin_request(operations.iter().any(is_write));
@@ -381,8 +395,8 @@ impl GatewayState {
         if caller.limits().is_none() {
             return Ok(());
         }
-        let now_us = self.inner.started.elapsed().as_micros() as u64;
-        let mut usages = self.inner.usages.lock().unwrap_or_else(PoisonError::into_inner);
+        let now_us = self.inner.shared.started.elapsed().as_micros() as u64;
+        let mut usages = self.inner.shared.usages.lock().unwrap_or_else(PoisonError::into_inner);
         usages.forget(now_us);
         usages.take(caller, operations, bytes, now_us).map_err(|wait_us| {
             let user = caller.name().unwrap_or_default();
@@ -394,8 +408,8 @@ impl GatewayState {
     /// Charges response bytes to the caller's rate limit.
     pub(crate) fn add(&self, bytes: usize) {
         if let Some(caller) = self.caller().ok().filter(|caller| caller.limits().is_some()) {
-            let now_us = self.inner.started.elapsed().as_micros() as u64;
-            self.inner.usages.lock().unwrap_or_else(PoisonError::into_inner).add(&caller, bytes, now_us);
+            let now_us = self.inner.shared.started.elapsed().as_micros() as u64;
+            self.inner.shared.usages.lock().unwrap_or_else(PoisonError::into_inner).add(&caller, bytes, now_us);
         }
     }
 
@@ -417,23 +431,23 @@ impl GatewayState {
 
     /// Whether the node is about to stop.
     pub(crate) fn is_stopping(&self) -> bool {
-        self.inner.stopping.load(Ordering::Relaxed)
+        self.inner.shared.stopping.load(Ordering::Relaxed)
     }
 
     /// Ends all watches. Their response streams would otherwise never end.
     pub(crate) fn end_watches(&self) {
-        self.inner.is_ending.send_replace(true);
+        self.inner.shared.is_ending.send_replace(true);
     }
 
     /// Returns once `end_watches` has been called.
     pub(crate) async fn watches_end(&self) {
-        _ = self.inner.is_ending.subscribe().wait_for(|is_ending| *is_ending).await;
+        _ = self.inner.shared.is_ending.subscribe().wait_for(|is_ending| *is_ending).await;
     }
 
     /// A permit that a watch must hold while it runs.
     pub(crate) fn watch_permit(&self) -> Result<OwnedSemaphorePermit, Failure> {
-        let permit = Arc::clone(&self.inner.watches).try_acquire_owned();
-        let max = self.inner.watches_max;
+        let permit = Arc::clone(&self.inner.shared.watches).try_acquire_owned();
+        let max = self.inner.shared.watches_max;
         let message =
             || format!("this node has {max} watches: ask another, or raise watches_max and http_connections_max");
         permit.map_err(|_| Failure::new(Code::Overloaded, message()))
@@ -441,7 +455,7 @@ impl GatewayState {
 
     /// The number of running watches.
     pub(crate) fn watch_count(&self) -> usize {
-        self.inner.watches_max - self.inner.watches.available_permits()
+        self.inner.shared.watches_max - self.inner.shared.watches.available_permits()
     }
 
     /// The cluster as the client knows it.
@@ -460,28 +474,28 @@ impl GatewayState {
     /// The metrics of the node, in Prometheus' text format.
     #[must_use]
     pub fn metrics(&self) -> String {
-        (self.inner.sources.metrics)()
+        (self.inner.shared.sources.metrics)()
     }
 
     /// The local node's recent view of the cluster; `None` if the node does not answer.
     pub async fn view(&self) -> Option<Arc<ClusterView>> {
-        self.inner.views.recent().await
+        self.inner.shared.views.recent().await
     }
 
     /// Like `view`, but freshly fetched.
     pub async fn view_now(&self) -> Option<Arc<ClusterView>> {
-        self.inner.views.now().await
+        self.inner.shared.views.now().await
     }
 
     /// Like `view`, but no older than `wanted` if fetches are cheap, and never older than `age_max`.
     pub(crate) async fn view_within(&self, wanted: Duration, age_max: Duration) -> Option<Arc<ClusterView>> {
-        self.inner.views.within(wanted, age_max).await
+        self.inner.shared.views.within(wanted, age_max).await
     }
 
     /// Converts a reading of the node's clock to wall-clock time, if the offset is known.
     #[must_use]
     pub fn time_of(&self, clock_us: u64) -> Option<SystemTime> {
-        self.inner.views.time_of(clock_us)
+        self.inner.shared.views.time_of(clock_us)
     }
 
     /// Groups of the cluster.
@@ -489,14 +503,14 @@ impl GatewayState {
     /// # Errors
     /// No node answers.
     pub async fn groups(&self) -> Result<u32, Failure> {
-        if let Some(groups) = self.inner.groups.get() {
+        if let Some(groups) = self.inner.shared.groups.get() {
             return Ok(*groups);
         }
-        let deadline = Instant::now() + self.inner.settings.request_timeout;
+        let deadline = Instant::now() + self.inner.shared.settings.request_timeout;
         loop {
             let info = self.inner.client.info().await?;
             if info.groups > 0 {
-                return Ok(*self.inner.groups.get_or_init(|| info.groups));
+                return Ok(*self.inner.shared.groups.get_or_init(|| info.groups));
             }
             if Instant::now() >= deadline {
                 let problem = info.problem.unwrap_or_else(|| String::from("it starts"));
@@ -512,7 +526,7 @@ impl GatewayState {
     /// # Errors
     /// The request is too large.
     fn fits(&self, operations: &[Operation]) -> Result<(), Failure> {
-        let max = self.inner.settings.request_bytes_max;
+        let max = self.inner.shared.settings.request_bytes_max;
         let payload: usize = operations.iter().map(|operation| operation.as_operation_ref().payload_bytes()).sum();
         if payload + REQUEST_BYTES + operations.len() * OPERATION_BYTES <= max {
             return Ok(());
@@ -543,9 +557,9 @@ impl GatewayState {
     pub(crate) fn writes_here(&self, key: &[u8]) -> bool {
         // A caller with a token is never redirected, because clients drop their token when they follow a redirect to
         // another address.
-        self.inner.settings.proxy
+        self.inner.shared.settings.proxy
             || matches!(&self.who, Who::Client(names) if names.are_of_token())
-            || self.inner.views.cached().is_some_and(|view| self.route_in(&view, key) == WriteRoute::Here)
+            || self.inner.shared.views.cached().is_some_and(|view| self.route_in(&view, key) == WriteRoute::Here)
     }
 
     async fn find_route(&self, key: &[u8]) -> WriteRoute {
@@ -556,14 +570,14 @@ impl GatewayState {
         if self.route_in(&view, key) == WriteRoute::Here {
             return WriteRoute::Here;
         }
-        let confirmed = self.inner.views.confirmed(CONFIRMED).await;
+        let confirmed = self.inner.shared.views.confirmed(CONFIRMED).await;
         confirmed.map_or(WriteRoute::Here, |view| self.route_in(&view, key))
     }
 
     fn route_in(&self, view: &ClusterView, key: &[u8]) -> WriteRoute {
         let group = slots::group_of_key(key, view.groups.max(1));
         match view.leader(group) {
-            Some(leader) if leader != self.inner.settings.node => {
+            Some(leader) if leader != self.inner.shared.settings.node => {
                 let node = view.node(leader);
                 let http = node.map(|node| node.http_address.clone()).filter(|address| !address.is_empty());
                 let grpc = node.map(|node| node.grpc_address.clone()).filter(|address| !address.is_empty());

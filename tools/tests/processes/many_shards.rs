@@ -19,7 +19,7 @@ fn threads(pid: u32, name: &str) -> usize {
 fn threads_share_the_gateway_and_every_shard_takes_snapshots() {
     let mut cluster = http::cluster(&Shape { groups: 3, shards: 3, ..shape(1) });
     let (address, pid) = (http::http(&cluster, 1), cluster.running_pid(1).expect("it runs"));
-    assert!(threads(pid, "gateway") > 3);
+    assert!(threads(pid, "gateway") >= 3);
 
     thread::scope(|scope| {
         for client in 0..8 {

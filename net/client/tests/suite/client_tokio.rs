@@ -259,6 +259,30 @@ fn a_page_of_many_rounds_has_one_deadline() {
 }
 
 #[test]
+fn siblings_share_the_bound_of_bytes_in_flight() {
+    run(async {
+        let (cluster, addresses) = serve(1).await;
+        let options = Options { endpoints: addresses.clone(), pending_bytes_max: 100_000, ..Options::default() };
+        let options =
+            Options { stall_timeout: Duration::from_secs(60), request_timeout: Duration::from_secs(60), ..options };
+        let first = Client::connect(&addresses, options.clone()).await.unwrap();
+        let second = first.start_sibling(options).unwrap();
+
+        // Each client gets one request in flight, which the node never answers.
+        for (client, bytes) in [(first, 60_000), (second.clone(), 1)] {
+            cluster.borrow_mut().script.push_back(Verdict::Ignore);
+            spawn_local(async move { client.put("k", vec![0; bytes]).await });
+            while !cluster.borrow().script.is_empty() {
+                tokio::time::sleep(Duration::from_millis(1)).await;
+            }
+        }
+
+        assert_eq!(second.put("k", vec![0; 60_000]).await, Err(ClientError::Overloaded { what: "bytes in flight" }));
+        assert!(second.put("k", vec![0; 30_000]).await.is_ok());
+    });
+}
+
+#[test]
 fn the_wrong_cluster() {
     run(async {
         let (_cluster, addresses) = serve(1).await;

@@ -167,6 +167,8 @@ pub struct Core {
     slab: Slab,
     /// Number of caller submissions in the slab. The other requests there are internal.
     submitted: usize,
+    /// The bytes that other clients have in flight, and that count against this client's `pending_bytes_max` too.
+    sibling_bytes: usize,
     unrouted: SlotList,
     statuses: SlotList,
     connections: Vec<PooledConnection>,
@@ -212,6 +214,7 @@ impl Core {
             routing: Routing::default(),
             slab: Slab::new(SLAB_CAPACITY),
             submitted: 0,
+            sibling_bytes: 0,
             unrouted: SlotList::new(),
             statuses: SlotList::new(),
             connections: Vec::new(),
@@ -236,6 +239,16 @@ impl Core {
     /// Begins to look for the cluster before the first submission.
     pub fn start(&mut self, now_us: u64) {
         self.bootstrap(now_us);
+    }
+
+    /// The total frame size of the requests in flight.
+    pub(super) fn pending_bytes(&self) -> usize {
+        self.slab.pending_bytes
+    }
+
+    /// Sets how much of `pending_bytes_max` other clients use.
+    pub(super) fn set_sibling_bytes(&mut self, bytes: usize) {
+        self.sibling_bytes = bytes;
     }
 
     /// Adds to the addresses at which the client looks for the cluster.
@@ -401,7 +414,7 @@ impl Core {
             return Err(ClientError::Overloaded { what: "requests in flight" });
         }
         let payload: usize = operations.iter().map(OperationRef::payload_bytes).sum();
-        if self.submitted > 0 && self.slab.pending_bytes + payload > *pending_bytes_max {
+        if self.submitted > 0 && self.slab.pending_bytes + self.sibling_bytes + payload > *pending_bytes_max {
             return Err(ClientError::Overloaded { what: "bytes in flight" });
         }
         match (class, submission.consistency) {

@@ -15,6 +15,7 @@ use ::tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use ::tokio::sync::{mpsc, oneshot};
 use ::tokio::time::{Instant, Sleep, sleep_until, timeout};
 
+use super::pending_share::PendingShare;
 use super::stream::NodeStream;
 use super::{CallOutcome, CallReply, DriverCommand, QUEUE_MAX, READ_BYTES};
 use crate::client_library::core::{Action, ConnectionId, Core, Results, Submission, micros};
@@ -38,6 +39,7 @@ struct OpenSocket {
 #[derive(Debug)]
 pub(super) struct Driver {
     core: Core,
+    pending: PendingShare,
     commands: mpsc::Receiver<DriverCommand>,
     dialed: mpsc::Receiver<(ConnectionId, io::Result<NodeStream>)>,
     dialed_sender: mpsc::Sender<(ConnectionId, io::Result<NodeStream>)>,
@@ -55,6 +57,7 @@ pub(super) struct Driver {
 impl Driver {
     pub(super) fn new(
         mut core: Core,
+        pending: PendingShare,
         connect_timeout: Duration,
         tls: Tls,
         commands: mpsc::Receiver<DriverCommand>,
@@ -64,6 +67,7 @@ impl Driver {
         let epoch = Instant::now();
         Self {
             core,
+            pending,
             commands,
             dialed,
             dialed_sender,
@@ -256,6 +260,7 @@ impl Future for Driver {
 
     fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<()> {
         let driver = &mut *self;
+        driver.core.set_sibling_bytes(driver.pending.of_siblings());
         if driver.poll_commands(context).is_ready() {
             return Poll::Ready(());
         }
@@ -263,6 +268,7 @@ impl Future for Driver {
         driver.poll_streams(context);
         driver.complete();
         driver.act();
+        driver.pending.publish(driver.core.pending_bytes());
         if driver.poll_timer(context) {
             // Poll again to handle the work that the tick created.
             context.waker().wake_by_ref();

@@ -18,6 +18,7 @@ mod list_watch;
 pub(crate) mod lock;
 mod operations;
 mod page_space;
+mod pending_share;
 mod ranges;
 mod shard;
 mod stream;
@@ -32,15 +33,18 @@ pub use self::shard::ShardConnection;
 pub use self::watch::WatchStream;
 pub use crate::client_library::core::lock::token_key;
 
+use std::sync::atomic::AtomicUsize;
 use std::{fmt::Debug, future::poll_fn, io, net::SocketAddr, sync::Arc, task::Poll, time::Duration};
 
 use crate::tls::Tls;
 use crate::wire::{Consistency, Operation, OperationResult, Position};
 use ::tokio::net::{ToSocketAddrs, lookup_host};
+use ::tokio::runtime::Handle;
 use ::tokio::sync::{mpsc, oneshot};
 use ::tokio::time::{Instant, sleep_until, timeout, timeout_at};
 
 use self::driver::Driver;
+use self::pending_share::PendingShare;
 use self::watch_links::WatchLinks;
 use crate::client_library::address::unresolved;
 use crate::client_library::{ClientError, ClusterInfo, Core, ExplainedError, Options, OptionsError};
@@ -158,7 +162,12 @@ pub struct Client {
     request_timeout: Duration,
     connect_timeout: Duration,
     tls: Tls,
+    /// The runtime of the background task. A watch link runs there too, because it may outlive the runtime of the watch
+    /// that has opened it.
+    runtime: Handle,
     watch_links: Arc<WatchLinks>,
+    /// The bytes that this client and its siblings have in flight.
+    pending_bytes: Arc<AtomicUsize>,
 }
 
 impl Client {
@@ -211,14 +220,37 @@ impl Client {
     /// # Errors
     /// [`OptionsError`].
     pub fn start(options: Options) -> Result<Self, OptionsError> {
+        let watch_links = Arc::new(WatchLinks::new(options.tls.clone()));
+        Self::start_sharing(options, watch_links, Arc::default())
+    }
+
+    /// Starts another client of the same cluster on the current runtime, with its own task, connections and sessions.
+    ///
+    /// Siblings take no more memory than one client: `pending_bytes_max` bounds their requests together, and their watches
+    /// share their connections and their memory. So all their runtimes must run as long as one of them watches.
+    ///
+    /// # Errors
+    /// [`OptionsError`].
+    #[doc(hidden)]
+    pub fn start_sibling(&self, options: Options) -> Result<Self, OptionsError> {
+        Self::start_sharing(options, Arc::clone(&self.watch_links), Arc::clone(&self.pending_bytes))
+    }
+
+    fn start_sharing(
+        options: Options,
+        watch_links: Arc<WatchLinks>,
+        pending_bytes: Arc<AtomicUsize>,
+    ) -> Result<Self, OptionsError> {
         let request_timeout = options.request_timeout;
         let connect_timeout = options.connect_timeout;
         let tls = options.tls.clone();
         let core = Core::new(options)?;
+
         let (commands, queue) = mpsc::channel(QUEUE_MAX);
-        ::tokio::spawn(Driver::new(core, connect_timeout, tls.clone(), queue));
-        let watch_links = Arc::new(WatchLinks::new(tls.clone()));
-        Ok(Self { commands, request_timeout, connect_timeout, tls, watch_links })
+        let pending = PendingShare::new(Arc::clone(&pending_bytes));
+        let runtime = Handle::current();
+        runtime.spawn(Driver::new(core, pending, connect_timeout, tls.clone(), queue));
+        Ok(Self { commands, request_timeout, connect_timeout, tls, runtime, watch_links, pending_bytes })
     }
 
     /// Executes several operations on keys of one group atomically.

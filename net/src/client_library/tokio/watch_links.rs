@@ -22,7 +22,6 @@ use std::time::Duration;
 
 use crate::tls::Tls;
 use crate::wire::{Consistency, RefusalCode, WatchEvent, WatchRequest};
-use ::tokio::runtime::Handle;
 use ::tokio::sync::mpsc::{self, UnboundedReceiver, UnboundedSender, WeakUnboundedSender};
 use ::tokio::sync::{OwnedSemaphorePermit, Semaphore, TryAcquireError};
 use ::tokio::time::{Instant, sleep, sleep_until, timeout};
@@ -142,15 +141,13 @@ impl Drop for Subscription {
     }
 }
 
-/// All links of a client.
+/// All links of a client and its siblings.
 #[derive(Debug)]
 pub(super) struct WatchLinks {
     links: Mutex<Vec<(Address, Destination, WeakUnboundedSender<LinkCommand>)>>,
     space: Arc<Semaphore>,
     pub(super) page_space: PageSpace,
     subscriptions: AtomicU64,
-    /// The client's runtime, because a link may outlive the runtime of the watch that has opened it.
-    runtime: Handle,
     tls: Tls,
 }
 
@@ -166,7 +163,6 @@ impl WatchLinks {
             space: Arc::new(Semaphore::new(SPACE_BYTES)),
             page_space: PageSpace::new(),
             subscriptions: AtomicU64::new(0),
-            runtime: Handle::current(),
             tls,
         }
     }
@@ -186,7 +182,7 @@ impl WatchLinks {
         let commands = open.and_then(|(.., commands)| commands.upgrade()).unwrap_or_else(|| {
             let (commands, queue) = mpsc::unbounded_channel();
             links.push((address.clone(), to, commands.downgrade()));
-            self.runtime.spawn(LinkTask::new(queue, Arc::clone(&self.space)).run(
+            client.runtime.spawn(LinkTask::new(queue, Arc::clone(&self.space)).run(
                 address,
                 to,
                 self.tls.clone(),

@@ -31,8 +31,11 @@ const BODY_TIMEOUT_MAX: Duration = Duration::from_secs(10);
 /// How long the start waits for the names of other nodes to resolve. The gateway learns all nodes from the local node
 /// anyway.
 const LOOKUP_TIMEOUT: Duration = Duration::from_millis(250);
-/// The most gateway threads. They share one client of the cluster, whose single task cannot keep more threads busy.
+/// The most gateway threads. Each is a client of the cluster, with a connection to every shard and a session in every
+/// group, and more clients mean smaller batches.
 const THREADS_MAX: usize = 8;
+/// The threads of all gateways together take at most an eighth of a shard's connections.
+const CONNECTIONS_DIVISOR: usize = 8;
 /// The lowest value to which a small `http_connections_max` lowers the limit of watches.
 const GATEWAY_WATCHES_MIN: u32 = 256;
 
@@ -43,6 +46,8 @@ pub(crate) fn serve(config: &ValidNodeConfig, tls: &Tls, observer: &mut Observer
         return Ok(None);
     }
     let threads = threads(config.shards, &config.cpus.0, &sched_getaffinity(None).unwrap_or_default());
+    let threads = threads.min(threads_that_fit(config.connections_max, config.addresses().len()));
+
     // Limit watches like connections: HTTP/2 carries many watches on one connection, and each takes about as much
     // memory as a connection.
     let watches_max = config.watches_max.min(config.http_connections_max.max(GATEWAY_WATCHES_MIN)) as usize;
@@ -71,6 +76,12 @@ fn threads(shards: u16, pinned: &[u16], allowed: &CpuSet) -> NonZero<usize> {
     let free = (0..CpuSet::MAX_CPU).filter(|core| allowed.is_set(*core) && !pinned.contains(&(*core as u16))).count();
     let count = if pinned.is_empty() { usize::from(shards).max(free / 2) } else { free };
     NonZero::new(count.min(THREADS_MAX)).unwrap_or(NonZero::<usize>::MIN)
+}
+
+/// The most threads that the gateway of each of `nodes` may have, if a shard takes `connections_max` connections.
+fn threads_that_fit(connections_max: u32, nodes: usize) -> NonZero<usize> {
+    let of_all_gateways = connections_max as usize / CONNECTIONS_DIVISOR;
+    NonZero::new(of_all_gateways / nodes.max(1)).unwrap_or(NonZero::<usize>::MIN)
 }
 
 /// The gateway's data sources, backed by the node's observer.
@@ -175,5 +186,11 @@ mod tests {
         };
         assert_eq!([count(2, &[0, 1], 2), count(2, &[2, 3], 4), count(2, &[6, 7], 3)], [1, 2, 3]);
         assert_eq!([count(1, &[], 2), count(3, &[], 2), count(1, &[], 8), count(1, &[], 64)], [1, 3, 4, THREADS_MAX]);
+    }
+
+    #[test]
+    fn the_gateways_leave_a_shard_its_connections() {
+        let counts = [(4_096, 64), (64, 3), (16, 3), (1, 1)].map(|(max, nodes)| threads_that_fit(max, nodes).get());
+        assert_eq!(counts, [THREADS_MAX, 2, 1, 1]);
     }
 }

@@ -7,6 +7,7 @@ mod attacks;
 mod backends;
 mod backup;
 mod backup_faults;
+mod backup_fetches;
 mod bad_peers;
 mod between_leaders;
 mod catch_up;

@@ -118,7 +118,10 @@ impl OwnDisk {
     pub(super) fn is_last_round_queued(&self, log: LogState) -> bool {
         // A round that appended nothing has no batch, and its number may never become durable.
         let is_in_flight = log.durable_sequence < self.round_sequence.min(log.submitted_sequence);
-        is_in_flight && log.shares_disk && self.are_flushes_queued()
+
+        // Wait only for a disk that is being timed. Otherwise it could pause without ever becoming late.
+        let is_timed = self.began_us.is_some();
+        is_in_flight && is_timed && log.shares_disk && self.are_flushes_queued()
     }
 
     /// When the flush in flight is late.

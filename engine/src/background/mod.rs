@@ -93,6 +93,8 @@ pub(crate) struct Activity {
     requests_per_second: u64,
     /// A flush or a commit was slow in the last tick.
     has_slow_write: bool,
+    /// A snapshot that somebody waits for is being written. The other steps of a copy are tasks of their own.
+    writes_copy: bool,
 }
 
 impl Activity {
@@ -103,13 +105,14 @@ impl Activity {
             is_loaded: self.is_loaded || other.is_loaded,
             requests_per_second: self.requests_per_second.max(other.requests_per_second),
             has_slow_write: self.has_slow_write || other.has_slow_write,
+            writes_copy: self.writes_copy || other.writes_copy,
         }
     }
 
     /// What the pace of copies follows, if this is the activity of a whole node.
     fn node_load(self) -> NodeLoad {
-        let steps_of_copies = [Task::Snapshot, Task::Send, Task::Load, Task::Backup];
-        let is_copying = steps_of_copies.into_iter().any(|task| self.running[task as usize] > 0);
+        let is_running = |task: Task| self.running[task as usize] > 0;
+        let is_copying = self.writes_copy || [Task::Send, Task::Load, Task::Backup].into_iter().any(is_running);
         NodeLoad { requests_per_second: self.requests_per_second, has_slow_write: self.has_slow_write, is_copying }
     }
 }
@@ -175,7 +178,7 @@ pub(crate) struct Slice {
 pub(crate) struct Served {
     pub(crate) requests: u64,
     pub(crate) log_bytes: u64,
-    /// The longest flush or commit since the last tick, in microseconds.
+    /// The longest flush, commit or round trip to a majority since the last tick, in microseconds.
     pub(crate) slowest_write_us: u64,
 }
 
@@ -207,6 +210,8 @@ pub(crate) struct Background {
     /// The activity of the node's other shards.
     pub(crate) others: Activity,
     copies: CopyPace,
+    /// The number of further ticks for which the shard counts as writing the snapshot of a copy.
+    copy_snapshot_ticks: u64,
     /// A read has waited for a sort since the last tick.
     is_read_waiting: bool,
     /// For how long reads have waited for sorts without a break.
@@ -240,6 +245,7 @@ impl Background {
             }
         }
 
+        self.copy_snapshot_ticks = self.copy_snapshot_ticks.saturating_sub(1);
         self.copies.tick(self.activity().with(self.others).node_load(), limits, tick_us);
     }
 
@@ -265,6 +271,7 @@ impl Background {
             is_loaded: self.is_loaded,
             requests_per_second: self.requests_per_second,
             has_slow_write: self.has_slow_write,
+            writes_copy: self.copy_snapshot_ticks > 0,
         }
     }
 
@@ -306,6 +313,11 @@ impl Background {
     /// Records that a task is under way, so that its time is counted. Schedules no slice.
     pub(crate) fn note(&mut self, task: Task) {
         self.lanes[task as usize].is_active = true;
+    }
+
+    /// Records that a snapshot is written at the pace of copies. One that merely fell due is too slow to test that pace.
+    pub(crate) fn note_copy_snapshot(&mut self) {
+        self.copy_snapshot_ticks = LOAD_TICKS;
     }
 
     /// Records that a group could run a slice of a task now, and needs `pace`. The offer is valid for this turn.

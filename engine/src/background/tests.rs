@@ -116,11 +116,28 @@ fn the_shards_of_a_node_share_the_pace_of_its_disk_and_network_but_not_that_of_t
 #[test]
 fn all_shards_copy_faster_beside_a_light_load_unless_its_writes_are_slow() {
     let light = Served { requests: 10, ..LOAD };
-    for task in [Task::Snapshot, Task::Send, Task::Backup] {
+    for task in [Task::Send, Task::Backup] {
         let mib = mib_of_node(6, task, light);
         assert!((3_200..=3_700).contains(&mib), "{task:?}: {mib}");
 
         let mib = mib_of_node(6, task, Served { slowest_write_us: SLOW_WRITE_US, ..light });
         assert!((600..=680).contains(&mib), "{task:?} beside slow writes: {mib}");
     }
+}
+
+#[test]
+fn only_the_snapshot_of_a_copy_raises_the_pace_of_copies() {
+    let pace_after_snapshot = |is_for_copy| {
+        let mut background = Background::default();
+        for tick in 1..=400 {
+            background.note(Task::Snapshot);
+            if is_for_copy {
+                background.note_copy_snapshot();
+            }
+            let served = Served { requests: 10 * tick, ..Served::default() };
+            background.tick(served, CopyLimits::default(), 25_000, tick * 25_000);
+        }
+        background.copy_pace(Pace::BRISK).0 >> 20
+    };
+    assert_eq!([false, true].map(pace_after_snapshot), [64, 463]);
 }

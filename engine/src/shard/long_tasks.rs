@@ -21,8 +21,12 @@ impl<D: Disk> Shard<D> {
         }
         let requests = io.counters.requests_proposed + io.counters.reads;
         let log_bytes = io.storage.wal.stats().bytes_written;
-        let served = Served { requests, log_bytes, slowest_write_us: io.rounds.take_slowest_write_us() };
+
+        // If clients only read, no write shows that a copy fills the network. The round trips to the peers still do.
+        let slowest_write_us = io.rounds.take_slowest_write_us().max(self.fitness.cost().quorum_us);
+        let served = Served { requests, log_bytes, slowest_write_us };
         io.background.tick(served, io.tuning.copies, self.settings.consensus.tick_us, io.now_us);
+
         if io.snapshots.stagger.tick(io.snapshots.taking.is_some()) {
             for node in io.peers.nodes().collect::<Vec<_>>() {
                 io.peers.send_since(WRITING_SINCE, node, append_writing);

@@ -287,8 +287,13 @@ impl Snapshots {
         }
 
         let is_needed = self.catalog.wanted || (self.catalog.was_wanted && self.taker.index().is_some());
+        if is_needed {
+            port.background.note_copy_snapshot();
+        }
         let bytes = state.machine().snapshot_bytes();
         let asked = self.requests.pace(self.taker.index(), bytes, replication.core.config().tick_us, port.background);
+
+        // The log may need this snapshot to shrink, so a low limit of copies does not slow it.
         let unasked = if is_needed { port.background.copy_pace(Pace::BRISK).max(Pace::BRISK) } else { Pace::RELAXED };
         let unasked = port.background.share(Task::Snapshot, unasked);
         port.budget.pace = port.budget.pace.max(asked.unwrap_or(unasked));

@@ -253,6 +253,7 @@ fn a_group_that_no_node_can_send_leaves_no_file() {
     let output = played.back_up(Command::new(binary()), &target.path().join("backup").to_string_lossy());
     let said = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.code() == Some(1) && said.contains("no node could send all of group 2"), "{said}");
+    assert!(!played.seen().begun.contains(&(GROUPS - 1)), "its node would report a backup in the metrics");
     assert_eq!(fs::read_dir(target.path()).expect("a directory").count(), 0);
 }
 

@@ -14,6 +14,8 @@
 //! Invariants:
 //! - At most [`GROUPS_MAX`] groups are under way, and those with an extent come before all others.
 //! - If a group with an extent fails, all later groups lose theirs, because another node's snapshot has another length.
+//! - The last group begins only when all others are done. The node that sends it takes that as the end of a backup, for
+//!   `ringraft_backup_time_seconds`, and a backup that fails must not silence the alert.
 //! - A group is done only when all its bytes are checked. Damage counts as a failure of the node that sent them.
 
 use std::collections::VecDeque;
@@ -99,10 +101,14 @@ impl GroupCopy {
 
 /// Copies all groups into `out`. `needed` has, for each group, the log entry that its snapshot must cover.
 pub(super) fn copy_groups(sources: Sources, needed: &[u64], out: &mut BackupOutput, progress: &Progress) -> Result<()> {
-    let mut waiting = (0..).zip(needed).map(|(group, needed)| GroupCopy::new(group, *needed));
+    let mut waiting = (0..needed.len() as u32).zip(needed).map(|(group, needed)| GroupCopy::new(group, *needed));
+    let mut last = waiting.next_back();
     let mut copies = Copies { sources, under_way: VecDeque::new(), first_begins: out.checkpoint(), out, progress };
     loop {
         copies.under_way.extend(waiting.by_ref().take(GROUPS_MAX - copies.under_way.len()));
+        if copies.under_way.is_empty() {
+            copies.under_way.extend(last.take());
+        }
         copies.start_fetches()?;
 
         // The progress names the first group, because all others depend on it.

@@ -9,6 +9,10 @@ use crate::server::HANDSHAKES_MAX;
 const PROCESS: u64 = 32;
 /// Descriptors reserved per shard: rings, timers, epoll sets, directories, snapshots in progress.
 const SHARD: u64 = 22;
+/// The most threads that the gateway has beside its first one.
+const FURTHER_GATEWAY_THREADS: u64 = 7;
+/// Descriptors reserved for the runtime of each of them.
+const GATEWAY_RUNTIME: u64 = 3;
 /// Descriptors reserved for the log of a shard at least, because it grows with the data.
 const LOG_FILES_MIN: u32 = 64;
 
@@ -17,15 +21,24 @@ impl NodeConfig {
     fn descriptors_set_aside(&self) -> u64 {
         let files = ((2 * self.snapshot_segments).max(LOG_FILES_MIN) + self.segment_pool).min(self.segments_max);
         let links = 2 * self.peers.0.len() as u64;
-        PROCESS + u64::from(self.shards) * (SHARD + u64::from(files) + HANDSHAKES_MAX as u64 + links)
+        let of_shards = u64::from(self.shards) * (SHARD + u64::from(files) + HANDSHAKES_MAX as u64 + links);
+
+        // Each thread of the gateway is a client, with a connection to every shard of every node.
+        let of_thread = GATEWAY_RUNTIME + u64::from(self.shards) * self.peers.0.len() as u64;
+        let of_gateway = if self.has_gateway() { FURTHER_GATEWAY_THREADS * of_thread } else { 0 };
+        PROCESS + of_shards + of_gateway
+    }
+
+    fn has_gateway(&self) -> bool {
+        let addresses = [&self.http_address, &self.grpc_address, &self.metrics_address, &self.pprof_address];
+        addresses.into_iter().any(Option::is_some)
     }
 
     /// Lowers the connection limits to fit into `open_files`. Returns a warning if it lowered one.
     pub(super) fn keep_within(&mut self, open_files: u64) -> Option<String> {
         let aside = self.descriptors_set_aside();
         let space = open_files.saturating_sub(aside);
-        let addresses = [&self.http_address, &self.grpc_address, &self.metrics_address, &self.pprof_address];
-        let serves_http = addresses.into_iter().any(Option::is_some);
+        let serves_http = self.has_gateway();
         let share = if serves_http { space / 2 } else { space };
         let lower = |bound: &mut u32, share: u64| {
             let before = *bound;

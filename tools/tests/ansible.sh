@@ -121,7 +121,7 @@ refused log_levle prod deploy.yml -e ringraft_package=released.deb
 on 1 '[ ! -e /var/lib/ringraft-disk/data/identity.json ]' || fail 'a founder was created although another has failed its check'
 sed -i /log_levle/d prod/node-3/node.toml
 play prod deploy.yml -e ringraft_package=released.deb
-[ "$(nproc)" = 1 ] || grep -q 'cores stay unused' play.log || fail 'the playbook does not show the warnings of doctor'
+[ "$(nproc)" = 1 ] || grep -q 'item=warn: ' play.log || fail 'the playbook does not show the warnings of doctor'
 ringraft access user admin --role admin
 ringraft access role monitor --cluster status
 ringraft access user prometheus --role monitor

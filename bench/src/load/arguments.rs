@@ -136,7 +136,7 @@ pub struct BenchArgs {
     #[arg(long, help_heading = "Load")]
     pub closed: bool,
 
-    /// Closed loop: number of clients. Without this flag, a cluster gets at least the default for each of its shards
+    /// Closed loop: number of clients. Without this flag, a cluster with several shards may get more than the default
     #[arg(long, value_name = "N", default_value_t = 256, help_heading = "Load",
           value_parser = clap::value_parser!(u32).range(1..=100_000))]
     pub clients: u32,

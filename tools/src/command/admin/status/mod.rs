@@ -79,6 +79,9 @@ enum View {
 }
 
 impl ViewArgs {
+    /// For the shell, whose `status` takes no flags.
+    pub(crate) const WITH_GROUPS: Self = Self { groups: true, short: false };
+
     fn view(self, is_terminal: bool) -> View {
         if !is_terminal && !self.short {
             View::ForScripts

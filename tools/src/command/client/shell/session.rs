@@ -107,7 +107,7 @@ impl<'a> ShellSession<'a> {
                 let addresses = self.target.all_addresses()?;
                 let roster = Roster::of(self.target)?;
                 let status = settled_status(&addresses, self.target.timeout());
-                status_command::print(&status, &roster, ViewArgs::default(), self.target.json)
+                status_command::print(&status, &roster, ViewArgs::WITH_GROUPS, self.target.json)
             }
             ShellCommand::Help { command } => match line::help(command.as_deref()) {
                 Ok(text) => {

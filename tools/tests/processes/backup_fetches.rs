@@ -261,9 +261,7 @@ fn a_group_that_no_node_can_send_leaves_no_file() {
 #[ignore = "needs strace"]
 fn a_target_that_only_appends_gets_the_groups_in_order() {
     let played = Played::start(|played, asked, _| {
-        asked.group > 0
-            || asked.offset == 0
-            || played.hold_until(|seen| seen.begun.iter().filter(|group| **group == 1).count() > 1)
+        asked.group > 0 || asked.offset == 0 || played.hold_until(|seen| seen.begun.contains(&2))
     });
     let mut command = Command::new("strace");
     command.args(["-f", "-o", "/dev/null", "--inject=pwrite64,ftruncate:error=EOPNOTSUPP"]).arg(binary());

@@ -8,8 +8,8 @@
 //!                                      ^ checked up to here                group 4: it waits for a free shard
 //! ```
 //!
-//! A pipe takes its bytes only in order. There only the first group has an extent, while the nodes of the others take
-//! their snapshots and send the first pieces.
+//! A pipe takes its bytes only in order, and so do some file systems. There only the first group has an extent, while
+//! the nodes of the others take their snapshots and send the first pieces.
 //!
 //! Invariants:
 //! - At most [`GROUPS_MAX`] groups are under way, and those with an extent come before all others.
@@ -26,7 +26,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Error, Result, bail, ensure};
 
 use super::fetch::{Fetch, FetchOrder, NoReplica, PIECES_MAX};
-use super::output::{BackupOutput, BackupTargetError, Checkpoint, OnlyInOrder};
+use super::output::{BackupOutput, BackupTargetError, Checkpoint};
 use super::progress::Progress;
 use super::sources::{Attempts, Choice, Source, Sources};
 
@@ -34,8 +34,8 @@ use super::sources::{Attempts, Choice, Source, Sources};
 const GROUPS_MAX: usize = 8;
 /// How long the nodes together may take for the snapshot of one group.
 const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(1_800);
-/// A fetch that has waited longer for its extent begins again, which is cheap because its snapshot exists. Its node may
-/// have forgotten it, and after the first write to a pipe it would be too late to find that out.
+/// A fetch that has waited longer for its extent is dropped, so that it does not keep a snapshot on its node's disk. It
+/// begins again when it can be written, which is cheap because its node has a snapshot by then.
 const PAUSED_MAX: Duration = Duration::from_secs(2);
 /// The longest sleep. The fetches end it earlier, unless one of their threads has panicked.
 const SLEEP_MAX: Duration = Duration::from_secs(1);
@@ -50,8 +50,10 @@ struct GroupCopy {
     problems: Vec<String>,
     /// When its nodes must have taken a snapshot. `None` until it is their turn.
     deadline: Option<Instant>,
-    /// `None` while it waits for a shard.
+    /// `None` while it waits for a shard, or for its extent.
     attempt: Option<Attempt>,
+    /// Whether a fetch was dropped after [`PAUSED_MAX`].
+    has_paused_long: bool,
 }
 
 /// One try to copy a group from one shard.
@@ -66,7 +68,8 @@ struct Attempt {
 
 impl GroupCopy {
     fn new(group: u32, needed: u64) -> Self {
-        Self { group, needed, attempts: Attempts::default(), problems: Vec::new(), deadline: None, attempt: None }
+        let attempts = Attempts::default();
+        Self { group, needed, attempts, problems: Vec::new(), deadline: None, attempt: None, has_paused_long: false }
     }
 
     /// Where the next group begins, if this one has its extent.
@@ -103,7 +106,9 @@ impl GroupCopy {
 pub(super) fn copy_groups(sources: Sources, needed: &[u64], out: &mut BackupOutput, progress: &Progress) -> Result<()> {
     let mut waiting = (0..needed.len() as u32).zip(needed).map(|(group, needed)| GroupCopy::new(group, *needed));
     let mut last = waiting.next_back();
-    let mut copies = Copies { sources, under_way: VecDeque::new(), first_begins: out.checkpoint(), out, progress };
+    let can_write_ahead = out.try_writing_ahead()?;
+    let first_begins = out.checkpoint();
+    let mut copies = Copies { sources, under_way: VecDeque::new(), first_begins, out, can_write_ahead, progress };
     loop {
         copies.under_way.extend(waiting.by_ref().take(GROUPS_MAX - copies.under_way.len()));
         if copies.under_way.is_empty() {
@@ -130,6 +135,7 @@ struct Copies<'a> {
     /// The end of the groups that are done.
     first_begins: Checkpoint,
     out: &'a mut BackupOutput,
+    can_write_ahead: bool,
     progress: &'a Progress,
 }
 
@@ -138,6 +144,10 @@ impl Copies<'_> {
     fn start_fetches(&mut self) -> Result<()> {
         for at in 0..self.under_way.len() {
             let GroupCopy { group, attempts, problems, attempt: None, .. } = &self.under_way[at] else { continue };
+            if self.under_way[at].has_paused_long && self.begin_of(at).is_none() {
+                continue;
+            }
+
             let busy: Vec<_> = self.under_way.iter().filter_map(GroupCopy::busy_shard).collect();
             match self.sources.choose(*group, attempts, &busy) {
                 Choice::Free(source) => self.start_fetch(at, source)?,
@@ -146,7 +156,8 @@ impl Copies<'_> {
                     self.under_way[later_at].call_off();
                     self.start_fetch(at, source)?;
                 }
-                Choice::Wait => {}
+                // The time in which other groups use its shards does not count against this group.
+                Choice::Wait => self.under_way[at].deadline = None,
                 Choice::GiveUp if problems.is_empty() => {
                     bail!("no node has a replica of group {group} just now: try again")
                 }
@@ -196,14 +207,15 @@ impl Copies<'_> {
         let Some(snapshot_bytes) = attempt.fetch.snapshot_bytes() else { return Ok(has_ended) };
 
         if attempt.unwritten.is_none() {
+            if attempt.fetch.is_running() && attempt.paused_at.is_some_and(|at| at.elapsed() > PAUSED_MAX) {
+                copy.call_off();
+                copy.has_paused_long = true;
+                return Ok(true);
+            }
             let Some(begin) = begin else {
                 attempt.paused_at.get_or_insert_with(Instant::now);
                 return Ok(has_ended);
             };
-            if attempt.fetch.is_running() && attempt.paused_at.is_some_and(|at| at.elapsed() > PAUSED_MAX) {
-                copy.call_off();
-                return Ok(true);
-            }
             attempt.unwritten = Some(begin..begin.saturating_add(snapshot_bytes));
         }
 
@@ -220,7 +232,7 @@ impl Copies<'_> {
     fn begin_of(&self, at: usize) -> Option<u64> {
         match at {
             0 => Some(self.first_begins.bytes()),
-            _ if self.out.can_write_ahead() => self.under_way[at - 1].extent_end(),
+            _ if self.can_write_ahead => self.under_way[at - 1].extent_end(),
             _ => None,
         }
     }
@@ -229,9 +241,6 @@ impl Copies<'_> {
     fn recover(&mut self, at: usize, error: Error) -> Result<()> {
         if error.is::<BackupTargetError>() {
             return Err(error);
-        }
-        if error.is::<OnlyInOrder>() {
-            return self.undo_from(at);
         }
 
         let copy = &mut self.under_way[at];

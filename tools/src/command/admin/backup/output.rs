@@ -10,7 +10,7 @@ use std::io::{self, ErrorKind, IsTerminal, Seek, SeekFrom, Write};
 use std::os::unix::fs::{FileExt, OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Context, Result, ensure};
 use ringraft_engine::snapshot::{BackupGroup, BackupHead, BackupReader};
 use ringraft_tools::output;
 
@@ -20,11 +20,6 @@ use super::verification::verify_from;
 const SYNC_BYTES: u64 = 4 << 20;
 /// The most bytes that one step reads back and checks. It is more than a group gains between two steps.
 const CHECK_BYTES: u64 = 4 << 20;
-
-/// The target cannot write ahead. It takes the same bytes in order.
-#[derive(Debug, thiserror::Error)]
-#[error("the target writes only at the end of a file")]
-pub(super) struct OnlyInOrder;
 
 /// The target of a backup has failed. Another node would not help.
 #[derive(Debug, thiserror::Error)]
@@ -81,7 +76,6 @@ pub(crate) struct BackupOutput {
     /// The end of the furthest bytes that were written ahead.
     ahead_end: u64,
     unflushed_bytes: u64,
-    can_write_ahead: bool,
 }
 
 impl BackupOutput {
@@ -114,9 +108,8 @@ impl BackupOutput {
     }
 
     fn empty(file: Option<File>, path: PathBuf, part: PathBuf) -> Self {
-        let can_write_ahead = file.is_some();
         let checked = Checkpoint { bytes: 0, reader: BackupReader::default() };
-        Self { file, path, part, checked, ahead_end: 0, unflushed_bytes: 0, can_write_ahead }
+        Self { file, path, part, checked, ahead_end: 0, unflushed_bytes: 0 }
     }
 
     pub(super) fn checked_bytes(&self) -> u64 {
@@ -132,8 +125,14 @@ impl BackupOutput {
         self.checked.clone()
     }
 
-    pub(super) fn can_write_ahead(&self) -> bool {
-        self.can_write_ahead
+    /// Finds out whether the target takes bytes beyond its end, by writing one. A later byte replaces it.
+    pub(super) fn try_writing_ahead(&mut self) -> Result<bool> {
+        let Some(file) = &self.file else { return Ok(false) };
+        match file.write_all_at(&[0], self.checked.bytes + 1) {
+            Ok(()) => Ok(true),
+            Err(error) if is_refusal_to_skip(&error) => Ok(false),
+            Err(error) => Err(of_target(&self.part)(error).into()),
+        }
     }
 
     /// Checks these bytes, and writes them after the checked ones.
@@ -147,18 +146,11 @@ impl BackupOutput {
         self.flush_if_due(bytes.len())
     }
 
-    /// Writes bytes at an `offset` that the checked bytes have not reached yet. Fails with [`OnlyInOrder`] if the target
-    /// cannot do that.
+    /// Writes bytes at an `offset` that the checked bytes have not reached yet.
     pub(super) fn write_ahead(&mut self, offset: u64, bytes: &[u8]) -> Result<()> {
-        let Some(file) = self.file.as_ref().filter(|_| self.can_write_ahead) else { bail!(OnlyInOrder) };
-        match file.write_all_at(bytes, offset) {
-            Ok(()) => self.ahead_end = self.ahead_end.max(offset + bytes.len() as u64),
-            Err(error) if is_refusal_to_skip(&error) => {
-                self.can_write_ahead = false;
-                bail!(OnlyInOrder);
-            }
-            Err(error) => bail!(of_target(&self.part)(error)),
-        }
+        let file = self.file.as_ref().context("standard output takes its bytes only in order")?;
+        file.write_all_at(bytes, offset).map_err(of_target(&self.part))?;
+        self.ahead_end = self.ahead_end.max(offset + bytes.len() as u64);
         self.flush_if_due(bytes.len())
     }
 

@@ -13,12 +13,14 @@ const SHARD: u64 = 22;
 const FURTHER_GATEWAY_THREADS: u64 = 7;
 /// Descriptors reserved for the runtime of each of them.
 const GATEWAY_RUNTIME: u64 = 3;
+/// These threads get at most one in this many of the descriptors that the shards leave.
+const GATEWAY_SHARE: u64 = 8;
 /// Descriptors reserved for the log of a shard at least, because it grows with the data.
 const LOG_FILES_MIN: u32 = 64;
 
 impl NodeConfig {
     /// Descriptors reserved for everything except clients, assuming the usual number of open log files.
-    fn descriptors_set_aside(&self) -> u64 {
+    fn descriptors_set_aside(&self, open_files: u64) -> u64 {
         let files = ((2 * self.snapshot_segments).max(LOG_FILES_MIN) + self.segment_pool).min(self.segments_max);
         let links = 2 * self.peers.0.len() as u64;
         let of_shards = u64::from(self.shards) * (SHARD + u64::from(files) + HANDSHAKES_MAX as u64 + links);
@@ -26,7 +28,10 @@ impl NodeConfig {
         // Each thread of the gateway is a client, with a connection to every shard of every node.
         let of_thread = GATEWAY_RUNTIME + u64::from(self.shards) * self.peers.0.len() as u64;
         let of_gateway = if self.has_gateway() { FURTHER_GATEWAY_THREADS * of_thread } else { 0 };
-        PROCESS + of_shards + of_gateway
+
+        // Few connections need few threads, so a tight limit must not go to threads that never start.
+        let left = open_files.saturating_sub(PROCESS + of_shards);
+        PROCESS + of_shards + of_gateway.min(left / GATEWAY_SHARE)
     }
 
     fn has_gateway(&self) -> bool {
@@ -36,7 +41,7 @@ impl NodeConfig {
 
     /// Lowers the connection limits to fit into `open_files`. Returns a warning if it lowered one.
     pub(super) fn keep_within(&mut self, open_files: u64) -> Option<String> {
-        let aside = self.descriptors_set_aside();
+        let aside = self.descriptors_set_aside(open_files);
         let space = open_files.saturating_sub(aside);
         let serves_http = self.has_gateway();
         let share = if serves_http { space / 2 } else { space };

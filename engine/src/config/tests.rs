@@ -241,7 +241,7 @@ fn connections_leave_descriptors_to_the_log() {
     let http = ["--http-address=127.0.0.1:8000", "--shards=2", "--groups=2"];
     assert_eq!(within(1 << 20, &http), (4_096, 24_000, Vec::new()));
     let (clients, of_http, warnings) = within(500, &http);
-    assert_eq!((clients, of_http), (38, 77));
+    assert_eq!((clients, of_http), (47, 95), "the gateway's threads get only an eighth of a tight limit");
     assert!(warnings[0].contains("limit of 500 open files") && warnings[0].contains("LimitNOFILE"), "{warnings:?}");
     assert!(within(20_000, &http).2[0].contains("only 11461 HTTP connections,"), "it names only what it lowered");
     assert_eq!(within(256, &[]).0, 98, "without HTTP clients have it all");

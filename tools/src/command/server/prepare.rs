@@ -83,6 +83,7 @@ pub(crate) struct Prepare {
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..=256))]
     shards: Option<u16>,
     /// The most shards that the disks hold, as `ringraft doctor` names it; of several machines, the lowest number.
+    /// Leave it out if `doctor` names none.
     #[arg(long, value_name = "SHARDS", value_parser = clap::value_parser!(u16).range(0..=256))]
     disk_shards: Option<u16>,
     /// Port of the first shard of each node; the other shards use the next ports.

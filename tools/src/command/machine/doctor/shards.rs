@@ -90,7 +90,7 @@ impl Tried {
 impl fmt::Display for Tried {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let [took_ms, allowed_ms] = [self.p99_us, self.allowed_us()].map(|us| us as f64 / 1e3);
-        write!(formatter, "{took_ms:.1} ms with {} (at most {allowed_ms:.1})", self.shards)
+        write!(formatter, "{took_ms:.1} ms with {} ({allowed_ms:.1} allowed)", self.shards)
     }
 }
 
@@ -225,8 +225,8 @@ mod tests {
         let warning = finding(limit, 28, false);
         assert_eq!(
             warning.finding,
-            "up to 3 shard(s) hold 10,000 puts/s below 10 ms (p99). The disk alone takes 3.0 ms with 3 (at most 6.0), \
-             and 12.0 ms with 4 (at most 4.5)"
+            "up to 3 shard(s) hold 10,000 puts/s below 10 ms (p99). The disk alone takes 3.0 ms with 3 (6.0 allowed), \
+             and 12.0 ms with 4 (4.5 allowed)"
         );
         assert_eq!(warning.level, Level::Warn);
         assert!(warning.remedy.is_some_and(|remedy| remedy.contains("--disk-shards 3,")));

@@ -20,6 +20,7 @@ pub use crate::wire::health::{HealthReport, STATE_BYTES_MAX, StateSize, StateSiz
 pub use crate::wire::link_test::{LINK_TEST_SINCE, LinkTest, LinkTestStep, PADDING_BYTES_MAX};
 pub use crate::wire::oldest::{OLDEST_PROTOCOL_SINCE, OldestProtocol};
 pub use crate::wire::pins::{PINS_SINCE, Pins};
+pub use crate::wire::placement::{PLACEMENT_SINCE, append_placement};
 pub use crate::wire::standing::{LogTimeReading, SNAPSHOT_WINDOW_BYTES, STANDING_SINCE, Standing};
 pub use crate::wire::stranded::{STRANDED_SINCE, Stranded};
 pub use crate::wire::tagged::{NO_LEASES_SINCE, Tagged, WRITING_SINCE, append_no_leases, append_writing};

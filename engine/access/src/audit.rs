@@ -99,6 +99,7 @@ pub fn change(request: &AdminRequest) -> Option<String> {
         AdminCommand::Unpin(group) => format!("let the cluster choose the leader of group {group}"),
         AdminCommand::BeginResharding(shards) => format!("change the number of shards to {shards}"),
         AdminCommand::EndResharding => String::from("end the change of the number of shards"),
+        AdminCommand::ReplicationFactor(factor) => format!("change the replication factor to {factor}"),
         AdminCommand::Plain(request) => return plain_change(&request),
     })
 }

@@ -7,6 +7,7 @@
 use super::declare::{SettingInfo, help_of_text, help_text, is_reloaded, is_shared, settings, shared_note};
 use super::values::{SettingText, Zone};
 use super::{NodeConfigError, Switch, values};
+use crate::topology::Placement;
 
 settings! {
     /// Settings that each node chooses for itself, beside those of `NodeConfig`.
@@ -30,6 +31,10 @@ settings! {
         /// CPU in total. on: all nodes lead equally many groups, which takes load off a saturated core. Give all nodes
         /// the same value, because the cluster uses the value of the leader of group 0.
         spread_leaders: Switch = "off", "off or on", "RINGRAFT_SPREAD_LEADERS", own + reload;
+        /// How groups are spread over the nodes. ring: by a hash ring, or by the zones. even: the groups of each shard
+        /// are spread evenly, so that more nodes relieve the busiest core and the fullest node. Groups move for balance
+        /// only while all running nodes have the same value.
+        placement: Placement = "ring", "ring or even", "RINGRAFT_PLACEMENT", own + reload;
         /// The rack, room or site of this node. No zone gets a majority of the replicas of a group, if the nodes allow
         /// that. Zones take effect once every node has one.
         zone: Zone = "", "up to 63 letters, digits, and the signs - _ . or empty", "RINGRAFT_ZONE", own + reload;
@@ -63,6 +68,17 @@ impl SettingText for IoBackend {
             Self::IoUring => "io_uring",
             Self::Epoll => "epoll",
         })
+    }
+}
+
+impl SettingText for Placement {
+    fn read(text: &str) -> Result<Self, String> {
+        let found = [Self::Ring, Self::Even].into_iter().find(|placement| placement.name() == text);
+        found.ok_or_else(|| String::from("unknown placement"))
+    }
+
+    fn show(&self) -> String {
+        String::from(self.name())
     }
 }
 

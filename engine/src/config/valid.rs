@@ -21,7 +21,7 @@ use crate::ports::settings::{LargeRound, LiveSettings, SnapshotSettings, Tuning}
 use crate::shard::board::{Reloaded, Services};
 use crate::shard::{FIRST_ELECTION_TICKS, SecuritySettings, ShardSettings, WatchSettings};
 use crate::snapshot::ChunkBytes;
-use crate::topology::{NODES_MAX, Topology, TopologyError};
+use crate::topology::{NODES_MAX, Placement, Topology, TopologyError};
 
 /// Time between two reports to other nodes.
 const REPORT_MS: u64 = 1_000;
@@ -456,6 +456,7 @@ impl ValidNodeConfig {
         Tuning {
             redis_keys_max: local.redis_keys_max as usize,
             spreads_leaders: local.spread_leaders == Switch::On,
+            places_evenly: local.placement == Placement::Even,
             script_time: None,
             copies: CopyLimits {
                 bytes_per_second_min: local.copy_bytes_per_second_min,

@@ -102,6 +102,8 @@ pub struct Tuning {
     pub redis_keys_max: usize,
     /// Leaders are balanced group by group, not shard by shard.
     pub spreads_leaders: bool,
+    /// The setting `placement` is `even`.
+    pub places_evenly: bool,
     /// Each script is charged this time, and not its CPU time. The simulator sets it, so that a run repeats exactly.
     pub script_time: Option<std::time::Duration>,
     /// The bounds of the pace of backups, and of snapshots for other nodes.
@@ -111,6 +113,12 @@ pub struct Tuning {
 impl Default for Tuning {
     /// The defaults of the node configuration.
     fn default() -> Self {
-        Self { redis_keys_max: 100_000, spreads_leaders: false, script_time: None, copies: CopyLimits::default() }
+        Self {
+            redis_keys_max: 100_000,
+            spreads_leaders: false,
+            places_evenly: false,
+            script_time: None,
+            copies: CopyLimits::default(),
+        }
     }
 }

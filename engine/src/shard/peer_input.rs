@@ -70,6 +70,7 @@ impl<D: Disk> Shard<D> {
             Tagged::Writing => shard.io.snapshots.stagger.on_notice(from),
             Tagged::NoLeases => shard.io.peers.promise(from).into_iter().for_each(|promise| promise.waive()),
             Tagged::Zone(zone) => self.control.gossip.on_zone(from, zone, shard),
+            Tagged::Placement { is_even } => self.control.gossip.on_placement(from, is_even, shard),
             Tagged::Pins(pins) if pins.node == shard.settings.node.0 => {
                 for group in pins.groups {
                     with_replica(group, shard, |replica, _| replica.expect_pin())?;

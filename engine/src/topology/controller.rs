@@ -28,7 +28,7 @@ use ringraft_raft::{GroupId, NodeId};
 
 use super::reports::{ControllerView, GroupReport, LeaderRules, LiveNode};
 use super::transfers::{Balance, PlannedTransfer, transfers};
-use super::{CONTROL_GROUP, NodeRecord, NodeState, Topology};
+use super::{CONTROL_GROUP, NodeRecord, NodeState, Outlook, Placement, PlacementRules, Topology};
 
 /// Limits on one plan.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -52,7 +52,8 @@ pub struct ControllerPlan {
 /// Plans the next step, and balances the leaders group by group. The order of reports and of nodes alive does not matter.
 #[must_use]
 pub fn plan(topology: &Topology, reports: &[GroupReport], alive: &[LiveNode], bounds: PlanBounds) -> ControllerPlan {
-    plan_around(topology, reports, alive, (&LeaderRules::default(), Balance::Groups), bounds)
+    let placing = PlacementRules::agreed(Placement::Ring);
+    plan_around(topology, reports, alive, (&LeaderRules::default(), Balance::Groups), &placing, bounds)
 }
 
 /// Like [`plan`], but `rules` limits the choice of leaders, and `balance` says what is evened out.
@@ -61,6 +62,7 @@ pub(crate) fn plan_around(
     reports: &[GroupReport],
     alive: &[LiveNode],
     (rules, balance): (&LeaderRules, Balance),
+    _placing: &PlacementRules,
     bounds: PlanBounds,
 ) -> ControllerPlan {
     let view = ControllerView::new(topology, reports, alive, rules);
@@ -79,6 +81,31 @@ pub(crate) fn plan_around(
         debug_assert_eq!(next.validate(), Ok(()), "a plan leads to a valid topology");
     }
     ControllerPlan { next: changed.then_some(next), transfers: transfers(&view, balance, bounds.transfers_max) }
+}
+
+/// What is left to do until every group is where it should be.
+pub(crate) fn outlook(
+    topology: &Topology,
+    reports: &[GroupReport],
+    alive: &[LiveNode],
+    placing: &PlacementRules,
+) -> Outlook {
+    let rules = LeaderRules::default();
+    let view = ControllerView::new(topology, reports, alive, &rules);
+    let wanted = view.wanted();
+
+    let mut outlook =
+        Outlook { epoch: topology.epoch, placement: placing.placement, short: placing.short(), ..Outlook::default() };
+    for (group, target) in view.groups().zip(&wanted) {
+        if !view.is_settled(group) {
+            outlook.groups_moving += 1;
+        } else if target != topology.replicas(group) && view.may_place(group, target) {
+            outlook.groups_waiting += 1;
+        } else if target != topology.replicas(group) {
+            outlook.groups_held_back += 1;
+        }
+    }
+    outlook
 }
 
 /// The first reason why the cluster is not stable: a node does not answer, or a group has no leader, is moving or has a
@@ -140,12 +167,17 @@ impl ControllerView<'_> {
         !node.is_placeable() && self.groups().all(is_free_of_it)
     }
 
-    /// Moves targets toward the wanted ones, with at most `moves_max` groups moving at once. Group 0 does not count.
-    fn place(&self, next: &mut Topology, moves_max: usize) {
-        let wanted = match self.topology.zones.is_empty() {
+    /// Where each group should be.
+    fn wanted(&self) -> Vec<Vec<NodeId>> {
+        match self.topology.zones.is_empty() {
             true => self.topology.placements_of_ring(self.topology.groups()),
             false => self.topology.placements_in_zones(),
-        };
+        }
+    }
+
+    /// Moves targets toward the wanted ones, with at most `moves_max` groups moving at once. Group 0 does not count.
+    fn place(&self, next: &mut Topology, moves_max: usize) {
+        let wanted = self.wanted();
         let (draining, others): (Vec<GroupId>, Vec<GroupId>) =
             self.groups().partition(|group| self.is_draining(*group));
         let moving = || self.groups().filter(|group| *group != CONTROL_GROUP && !self.is_settled(*group));

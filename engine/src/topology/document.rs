@@ -8,7 +8,8 @@
 //! ```
 //!
 //! That is format 1. A topology with `"next_shards":2` or `"zones":{"1":"rack-a"}` at its end has format 2, which only
-//! nodes of protocol 8 read.
+//! nodes of protocol 8 read. One in which a group has more replicas than the factor has format 3, which needs
+//! protocol 11.
 //!
 //! Invariants: the encoding is canonical, as compare-and-set requires. A decoded topology is valid. Unknown fields are
 //! refused rather than ignored, because the next change would lose them.
@@ -20,7 +21,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{BYTES_MAX, NodeRecord, NodeState, Topology, TopologyError};
 
-const FORMAT_MAX: u32 = 2;
+const FORMAT_MAX: u32 = 3;
 
 /// The format version, which is parsed before the rest.
 #[derive(Deserialize)]
@@ -84,6 +85,9 @@ impl Topology {
 
     /// The lowest format that can hold this topology.
     pub(crate) fn format(&self) -> u32 {
+        if self.largest_placement() > self.replication_factor as usize {
+            return 3;
+        }
         if self.next_shards.is_none() && self.zones.is_empty() { 1 } else { 2 }
     }
 

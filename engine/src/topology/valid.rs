@@ -9,7 +9,7 @@ use ringraft_net::internal::{ZONE_BYTES_MAX, is_zone};
 use ringraft_net::slots::SLOTS;
 use ringraft_raft::{GroupId, NodeId};
 
-use super::{CONTROL_GROUP, CONTROL_VOTERS_MAX, NodeRecord, Topology};
+use super::{CONTROL_GROUP, CONTROL_VOTERS_MAX, NodeRecord, REPLICATION_FACTOR_MAX, Topology};
 use crate::address::Address;
 
 /// Highest id of a new node. JavaScript and others parse JSON numbers as floating point, and would round a higher id to
@@ -211,7 +211,9 @@ impl Topology {
     }
 
     fn replicas_max(&self, group: GroupId) -> usize {
-        if group == CONTROL_GROUP { CONTROL_VOTERS_MAX } else { self.replication_factor as usize }
+        // After the factor was lowered, a group keeps the replicas of an earlier factor until it has moved.
+        let of_any_factor = self.replication_factor.max(REPLICATION_FACTOR_MAX) as usize;
+        if group == CONTROL_GROUP { CONTROL_VOTERS_MAX } else { of_any_factor }
     }
 
     /// An upper bound on the length of the encoded topology, whatever the controller does with these nodes.
@@ -221,7 +223,8 @@ impl Topology {
         // Placements use only current ids, of which the last is the longest. Its formatted form starts with `n`, and
         // that extra byte stands for the comma in JSON.
         let last = self.nodes.last().map_or(NUMBER_BYTES, |node| node.id.to_string().len());
-        let replicas = self.nodes.len().min(self.replicas_max(GroupId(1)).max(CONTROL_VOTERS_MAX));
+        let largest = self.largest_placement().max(self.replication_factor as usize);
+        let replicas = self.nodes.len().min(largest.max(CONTROL_VOTERS_MAX));
         let zones = self.zones.len() * (NUMBER_BYTES + ZONE_BYTES_MAX + 5);
         HEAD_BYTES + nodes + zones + self.removed.len() * NUMBER_BYTES + self.placements.len() * (3 + replicas * last)
     }

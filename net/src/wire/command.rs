@@ -18,6 +18,8 @@ const UNPIN: u64 = u64::MAX;
 /// The address in an `AddNode` that encodes a change of the number of shards. Such a request names node 0, which no
 /// cluster has.
 const SHARDS: &str = "shards";
+/// The same for a change of the replication factor.
+const REPLICAS: &str = "replicas";
 
 /// An operator's command.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -32,6 +34,8 @@ pub enum AdminCommand {
     BeginResharding(u16),
     /// Ends such a change without the nodes that are down.
     EndResharding,
+    /// Gives each group this many replicas.
+    ReplicationFactor(u32),
     /// An ordinary request that encodes none of the commands above.
     Plain(AdminRequest),
 }
@@ -51,6 +55,11 @@ impl AdminCommand {
                     Self::BeginResharding(shards as u16)
                 }
             }
+            AdminRequest::AddNode { node: 0, addresses, instance: factor @ ..=0xffff_ffff }
+                if addresses == [REPLICAS] =>
+            {
+                Self::ReplicationFactor(factor as u32)
+            }
             plain => Self::Plain(plain),
         }
     }
@@ -58,13 +67,14 @@ impl AdminCommand {
     /// Encodes the command.
     #[must_use]
     pub fn request(self) -> AdminRequest {
-        let of_shards = |instance| AdminRequest::AddNode { node: 0, addresses: vec![String::from(SHARDS)], instance };
+        let of = |what: &str, instance| AdminRequest::AddNode { node: 0, addresses: vec![what.to_owned()], instance };
         match self {
             Self::Drain => AdminRequest::Transfer { group: ALL_GROUPS, to: 0 },
             Self::Undrain(to) => AdminRequest::Transfer { group: ALL_GROUPS, to },
             Self::Unpin(group) => AdminRequest::Transfer { group, to: UNPIN },
-            Self::BeginResharding(shards) => of_shards(shards.into()),
-            Self::EndResharding => of_shards(0),
+            Self::BeginResharding(shards) => of(SHARDS, shards.into()),
+            Self::EndResharding => of(SHARDS, 0),
+            Self::ReplicationFactor(factor) => of(REPLICAS, factor.into()),
             Self::Plain(request) => request,
         }
     }
@@ -119,6 +129,10 @@ mod tests {
             (AdminCommand::Unpin(3), AdminRequest::Transfer { group: 3, to: u64::MAX }),
             (AdminCommand::BeginResharding(4), of_shards(4)),
             (AdminCommand::EndResharding, of_shards(0)),
+            (
+                AdminCommand::ReplicationFactor(5),
+                AdminRequest::AddNode { node: 0, addresses: vec!["replicas".into()], instance: 5 },
+            ),
             (AdminCommand::Plain(of_shards(1 << 16)), of_shards(1 << 16)),
         ] {
             assert_eq!(command.clone().request(), request);

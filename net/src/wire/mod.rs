@@ -43,6 +43,7 @@ mod mirror_tests;
 pub(crate) mod oldest;
 mod peer;
 pub(crate) mod pins;
+pub(crate) mod placement;
 mod repair;
 mod reply;
 mod report;

@@ -11,6 +11,7 @@ use super::health::{HEALTH, HealthReport, STATE_SIZES, StateSizes, view_health, 
 use super::link_test::{LINK_TEST, LinkTest, view_link_test};
 use super::oldest::{OLDEST_PROTOCOL, OldestProtocol, view_oldest_protocol};
 use super::pins::{PINS, Pins, view_pins};
+use super::placement::{PLACEMENT, view_placement};
 use super::repair::{
     REPAIR_ANSWER, REPAIR_QUESTION, RepairAnswer, RepairQuestion, view_repair_answer, view_repair_question,
 };
@@ -78,6 +79,11 @@ pub enum Tagged {
     OldestProtocol(OldestProtocol),
     /// A step of a test of how fast the links between other nodes are.
     LinkTest(LinkTest),
+    /// The setting `placement` of a node.
+    Placement {
+        /// Whether it is `even`, and not `ring`.
+        is_even: bool,
+    },
 }
 
 impl Tagged {
@@ -102,6 +108,7 @@ impl Tagged {
             STRANDED => view_stranded(frame.head).map(Self::Stranded),
             OLDEST_PROTOCOL => view_oldest_protocol(frame.head).map(Self::OldestProtocol),
             LINK_TEST => view_link_test(frame.head).map(Self::LinkTest),
+            PLACEMENT => view_placement(frame.head).map(|is_even| Self::Placement { is_even }),
             ZONE => view_zone(frame.head).map(Self::Zone),
             _ => Err(WireError { type_name: "report of a known kind", bytes: frame.head.len() }),
         }

@@ -15,7 +15,7 @@
 
 use std::collections::BTreeMap;
 
-use ringraft_net::internal::{PINS_SINCE, Pins, STANDING_SINCE, append_zone};
+use ringraft_net::internal::{PINS_SINCE, PLACEMENT_SINCE, Pins, STANDING_SINCE, append_placement, append_zone};
 use ringraft_net::wire::{self, REPORT_GROUPS_MAX, Report, ReportedGroup, TransferWish};
 use ringraft_raft::{EntryId, GroupId, Membership, NodeId};
 use ringraft_wal::Disk;
@@ -47,6 +47,8 @@ pub(in crate::shard) struct Gossip {
     groups: BTreeMap<u32, (u64, LedGroup)>,
     /// The zone that each node has reported, and the tick of that report.
     zones: BTreeMap<NodeId, (u64, String)>,
+    /// Whether each node has reported the placement `even`, and the tick of that report.
+    placements: BTreeMap<NodeId, (u64, bool)>,
     /// For each pinned group, the tick at which its leader reported the pin, and that leader.
     pins: BTreeMap<u32, (u64, NodeId)>,
     transfer_requests: Vec<(GroupId, NodeId)>,
@@ -131,6 +133,7 @@ impl Gossip {
         self.reports.retain(|_, peer| peer.tick >= before);
         self.groups.retain(|_, (tick, _)| *tick >= before);
         self.zones.retain(|_, (tick, _)| *tick >= before);
+        self.placements.retain(|_, (tick, _)| *tick >= before);
         self.pins.retain(|_, (tick, _)| *tick >= before);
         self.topologies.forget(before);
     }
@@ -161,7 +164,8 @@ impl Gossip {
     }
 
     /// On shard 0: sends this node's report, expires old reports, and puts the received ones on the board.
-    pub(super) fn exchange(&mut self, board: &mut NodeBoard, ticks: u64, settings: &ShardSettings, peers: &mut Peers) {
+    pub(super) fn exchange<D: Disk>(&mut self, board: &mut NodeBoard, shard: &mut ShardPort<'_, D>) {
+        let (ticks, settings) = (shard.ticks, shard.settings);
         for (group, to) in std::mem::take(&mut self.transfer_requests) {
             board.request_transfer(group, to);
         }
@@ -176,7 +180,12 @@ impl Gossip {
             self.post(board);
         }
         if must_report {
-            self.report(board, settings, peers);
+            // The placement goes first: a node that reports without one counts as `ring`.
+            let is_even = shard.io.tuning.places_evenly;
+            for node in shard.io.peers.nodes().collect::<Vec<_>>() {
+                shard.io.peers.send_since(PLACEMENT_SINCE, node, |out| append_placement(out, is_even));
+            }
+            self.report(board, settings, &mut shard.io.peers);
         }
     }
 
@@ -262,6 +271,23 @@ impl Gossip {
         if shard.settings.shard == 0 && shard.settings.topology.node(from).is_some() {
             self.zones.insert(from, (shard.ticks, zone));
         }
+    }
+
+    /// Handles the placement that another node reports.
+    pub(in crate::shard) fn on_placement<D: Disk>(&mut self, from: NodeId, is_even: bool, shard: &ShardPort<'_, D>) {
+        if shard.settings.shard == 0 && shard.settings.topology.node(from).is_some() {
+            self.placements.insert(from, (shard.ticks, is_even));
+        }
+    }
+
+    /// Whether a node has recently reported the placement `even`; `None` if it has reported none.
+    pub(super) fn places_evenly(&self, node: NodeId) -> Option<bool> {
+        self.placements.get(&node).map(|(_, is_even)| *is_even)
+    }
+
+    /// Whether a report of this node has arrived, and has not expired.
+    pub(super) fn has_heard(&self, node: NodeId) -> bool {
+        self.reports.contains_key(&node)
     }
 
     /// Handles the groups that are pinned to another node.

@@ -23,6 +23,7 @@ use ringraft_wal::Disk;
 
 use super::gossip::Gossip;
 use super::leaders::Leaders;
+use super::placing::placement_rules;
 use crate::group::Group;
 use crate::group::writes::Proposal;
 use crate::ports::clients::Requester;
@@ -36,11 +37,16 @@ use crate::shard::port::ShardPort;
 use crate::shard::settings::ShardSettings;
 use crate::state_machine::TOPOLOGY_KEY;
 use crate::topology::{
-    Balance, CONTROL_GROUP, ChangeError, GroupReport, LeaderRules, LiveNode, PlanBounds, Topology, plan_around, unrest,
+    Balance, CONTROL_GROUP, ChangeError, FACTOR_CHANGE_SINCE, GroupReport, LeaderRules, LiveNode, Outlook, PlanBounds,
+    Topology, outlook, plan_around, unrest,
 };
 
-/// Limits on concurrent group moves, and on leadership transfers per plan.
-const BOUNDS: PlanBounds = PlanBounds { moves_max: 4, transfers_max: 4 };
+/// This many groups may move at once, or one for each shard if that is more. The shards of a node share one pace for
+/// their snapshots, so more moves do not load its disk or its network more.
+const MOVES_MIN: usize = 4;
+
+/// Limit on leadership transfers per plan.
+const TRANSFERS_MAX: usize = 4;
 
 /// Report intervals between two checks of a pending write.
 const WRITE_REPORTS: u64 = 4;
@@ -63,6 +69,7 @@ pub(in crate::shard) enum TopologyChange {
     Replace { old: NodeId, node: NodeId, addresses: Vec<String>, instance: u64 },
     BeginResharding { shards: u16 },
     EndResharding,
+    ReplicationFactor { factor: u32 },
 }
 
 impl TopologyChange {
@@ -84,6 +91,7 @@ impl TopologyChange {
             Self::Replace { old, node, addresses, instance } => topology.replace(*old, *node, addresses, *instance),
             Self::BeginResharding { shards } => topology.begin_resharding(*shards),
             Self::EndResharding => topology.end_resharding(),
+            Self::ReplicationFactor { factor } => topology.with_replication_factor(*factor),
         }
     }
 }
@@ -111,6 +119,8 @@ pub(in crate::shard) struct Lead {
     /// Whether the cluster was healthy enough to change the number of shards at this leader's last plan. The error says
     /// why not.
     fitness: Option<Result<(), String>>,
+    /// What was left to do at this leader's last plan.
+    pub(super) outlook: Option<Outlook>,
     /// The nodes that ran with other shared settings, such as `shards`, at the last attempt to link.
     pub(in crate::shard) differing: BTreeSet<NodeId>,
 }
@@ -140,13 +150,14 @@ impl Lead {
     }
 
     /// Takes an operator's request to change the nodes.
-    pub(super) fn change_nodes(
+    pub(super) fn change_nodes<D: Disk>(
         &mut self,
         change: TopologyChange,
         requester: Requester,
         introductions: &Introductions,
-        settings: &ShardSettings,
+        shard: &ShardPort<'_, D>,
     ) -> Handled {
+        let settings = shard.settings;
         if let Some(message) = change.contradiction(introductions) {
             return Handled::Now(AdminReply::Refused { code: AdminRefusal::NotAllowed, message });
         }
@@ -157,6 +168,13 @@ impl Lead {
             let message = format!("the number of shards changes only while all nodes are healthy, but {cause}");
             return Handled::Now(AdminReply::Refused { code: AdminRefusal::Pending, message });
         }
+        if matches!(change, TopologyChange::ReplicationFactor { .. })
+            && matches!(change.apply(&settings.topology), Ok(Some(_)))
+            && let Some(message) = too_old_for_factor(shard)
+        {
+            return Handled::Now(AdminReply::Refused { code: AdminRefusal::NotAllowed, message });
+        }
+
         if self.changes.len() >= CHANGES_MAX {
             let message = format!("{CHANGES_MAX} node changes are already in progress; try again later");
             return Handled::Now(AdminReply::Refused { code: AdminRefusal::Pending, message });
@@ -178,6 +196,7 @@ impl Lead {
         if !leads || shard.stopping {
             self.write = None;
             self.fitness = None;
+            self.outlook = None;
             let is_leader = shard.groups.get(CONTROL_GROUP).is_some_and(|replica| replica.is_leader());
             if !is_leader || shard.stopping {
                 self.abandon_changes(leaders.hint(CONTROL_GROUP, shard.settings, shard.groups), shard);
@@ -289,7 +308,13 @@ impl Lead {
         let alive = gossip.alive(shard.ticks, shard.settings);
         let balance = if shard.io.tuning.spreads_leaders { Balance::Groups } else { Balance::Shards };
         let rules = LeaderRules { unfit, pins: gossip.pins(board, shard.settings.node) };
-        let planned = plan_around(&shard.settings.topology, &reports, &alive, (&rules, balance), BOUNDS);
+        let placing = placement_rules(gossip, shard);
+
+        let moves_max = MOVES_MIN.max(shard.settings.shards.into());
+        let bounds = PlanBounds { moves_max, transfers_max: TRANSFERS_MAX };
+        let planned = plan_around(&shard.settings.topology, &reports, &alive, (&rules, balance), &placing, bounds);
+        self.outlook = Some(outlook(&shard.settings.topology, &reports, &alive, &placing));
+
         for transfer in planned.transfers {
             if transfer.from == shard.settings.node {
                 board.request_transfer(transfer.group, transfer.to);
@@ -305,12 +330,9 @@ impl Lead {
         warn_of_doubts(topology, &zones, &alive, &mut shard.io.warnings);
         // Record the first zones only when every node has reported one. With only some of them, groups would move to
         // nodes whose zone is merely not known yet.
+        let has_zones = topology.nodes().iter().any(|node| topology.zone(node.id).is_some());
         let is_whole = |next: &Topology| next.nodes().iter().all(|node| next.zone(node.id).is_some());
-        let zoned = topology
-            .with_zones(zones.into_iter())
-            .ok()
-            .flatten()
-            .filter(|next| topology.format() > 1 || is_whole(next));
+        let zoned = topology.with_zones(zones.into_iter()).ok().flatten().filter(|next| has_zones || is_whole(next));
         let older = older.map(|node| format!("node {} runs an older release", node.0));
         self.fitness = Some(unrest(topology, &reports, &alive).or(older).map_or(Ok(()), Err));
         if let Some(next) = zoned.or(planned.next) {
@@ -333,6 +355,23 @@ impl Lead {
         let ticks_left = shard.settings.reports(WRITE_REPORTS);
         self.write = Some(TopologyWrite { before, ticks_left });
     }
+}
+
+/// The refusal of another replication factor, unless every member is known to follow it, also one that is down.
+fn too_old_for_factor<D: Disk>(shard: &ShardPort<'_, D>) -> Option<String> {
+    let peers = &shard.io.peers;
+    if peers.all_understand(FACTOR_CHANGE_SINCE) {
+        return None;
+    }
+
+    // Name a node that is known to be old, rather than one that is merely down.
+    let unproven = || shard.settings.others().filter(|node| !peers.understands(*node, FACTOR_CHANGE_SINCE));
+    let cause = match (unproven().find(|node| peers.protocol(*node).is_some()), unproven().next()) {
+        (Some(old), _) => format!("node {} runs an older release: upgrade it first", old.0),
+        (None, Some(down)) => format!("node {} is down, and may run an older release: start or remove it", down.0),
+        (None, None) => String::from("the nodes have not all met since their upgrade: try again"),
+    };
+    Some(format!("the replication factor changes only if all nodes can follow, but {cause}"))
 }
 
 /// Warns of wildcard addresses and of zones that look mistaken, however they came into the cluster.

@@ -21,6 +21,7 @@
 //! |---|---|
 //! | `lead.rs` | the leader of group 0 decides which groups move, and changes the nodes for operators |
 //! | `gossip.rs`, `leaders.rs` | the reports between nodes, and from them who leads each group |
+//! | `placing.rs` | whether the nodes agree on `placement`, and how much room each has |
 //! | `contacts.rs` | whom this shard links to |
 //! | `users.rs` | users and their permissions |
 //!
@@ -30,6 +31,7 @@ mod contacts;
 mod gossip;
 mod lead;
 mod leaders;
+mod placing;
 mod users;
 
 use std::collections::BTreeSet;
@@ -51,7 +53,7 @@ use crate::group::Group;
 use crate::ports::clients::Requester;
 use crate::ports::io::Handled;
 use crate::ports::peers::Peers;
-use crate::topology::{CONTROL_GROUP, Topology};
+use crate::topology::{CONTROL_GROUP, Outlook, Topology};
 
 pub use self::contacts::Contact;
 pub use self::gossip::NodeStatus;
@@ -104,10 +106,15 @@ impl Control {
 
     /// On each tick of shard 0: reports to the other nodes, and does the work of the leader of group 0.
     pub(super) fn tick<D: Disk>(&mut self, board: &mut NodeBoard, shard: &mut ShardPort<'_, D>) {
-        self.gossip.exchange(board, shard.ticks, shard.settings, &mut shard.io.peers);
+        self.gossip.exchange(board, shard);
         self.leaders.known = Arc::clone(board.known()); // a new leader need not wait for the next tick
         self.lead.tick(board, &self.gossip, &self.leaders, shard);
         self.users.settle(&mut shard.for_users());
+    }
+
+    /// What the controller still has to do. `None` unless this shard leads group 0, and has planned since.
+    pub(super) fn outlook(&self) -> Option<&Outlook> {
+        self.lead.outlook.as_ref()
     }
 
     /// Handles a new or re-established link, before the peers know of it.
@@ -171,7 +178,7 @@ impl Control {
         if let Some(redirect) = self.redirect(Group::is_leader, shard) {
             return Handled::Now(redirect);
         }
-        self.lead.change_nodes(change, requester, introductions, shard.settings)
+        self.lead.change_nodes(change, requester, introductions, shard)
     }
 
     /// Takes an operator's request to read the users, or to replace them with `next`.

@@ -47,6 +47,7 @@ impl<D: Disk> Shard<D> {
             }
             AdminCommand::BeginResharding(shards) => TopologyChange::BeginResharding { shards },
             AdminCommand::EndResharding => TopologyChange::EndResharding,
+            AdminCommand::ReplicationFactor(factor) => TopologyChange::ReplicationFactor { factor },
             Plain(AdminRequest::Access) => return control.ask_users(None, requester, shard),
             Plain(AdminRequest::SetAccess { text }) => return control.ask_users(Some(text), requester, shard),
             Plain(AdminRequest::Transfer { group, to })

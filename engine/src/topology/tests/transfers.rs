@@ -7,7 +7,8 @@ use ringraft_raft::{GroupId, Membership, NodeId};
 
 use super::{addresses, ids};
 use crate::topology::{
-    Balance, GroupReport, LeaderRules, LiveNode, PlanBounds, PlannedTransfer, Topology, plan_around,
+    Balance, GroupReport, LeaderRules, LiveNode, Placement, PlacementRules, PlanBounds, PlannedTransfer, Topology,
+    plan_around,
 };
 
 const BOUNDS: PlanBounds = PlanBounds { moves_max: 4, transfers_max: 4 };
@@ -44,7 +45,9 @@ impl Model {
     }
 
     fn plan(&self) -> Vec<PlannedTransfer> {
-        plan_around(&self.topology, &self.reports, &self.alive, (&self.rules, Balance::Shards), BOUNDS).transfers
+        let placing = PlacementRules::agreed(Placement::Ring);
+        plan_around(&self.topology, &self.reports, &self.alive, (&self.rules, Balance::Shards), &placing, BOUNDS)
+            .transfers
     }
 
     /// Makes the planned transfers until there are none, and counts them. Those that `fails` names are not made.

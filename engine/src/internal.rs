@@ -10,4 +10,5 @@ pub use crate::host::machine::environment::check_cores;
 pub use crate::host::maintenance::reshard::change_shards;
 pub use crate::host::maintenance::restore::first_index::SinceBackup;
 pub use crate::ports::settings::Tuning;
+pub use crate::recover::all_stopped::{AllStoppedError, plan_all_stopped};
 pub use crate::shard::board::saving::Save;

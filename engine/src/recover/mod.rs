@@ -1,4 +1,5 @@
-//! Disaster recovery for groups that have permanently lost their majority: builds a backup from the surviving disks.
+//! Builds a backup from the disks of stopped nodes: after groups have permanently lost their majority, or to move a
+//! cluster with every acknowledged write.
 //!
 //! ```text
 //!   surviving directories ── inspect ──> a report each ── plan ──> a source for each group ── give ──> backups ── restore
@@ -8,6 +9,7 @@
 //! acknowledged writes.
 //! This code never runs in a live node, so it may block. `host/maintenance/restore.rs` creates a new cluster from the backups.
 
+pub(crate) mod all_stopped;
 mod plan;
 mod report;
 mod survivor;

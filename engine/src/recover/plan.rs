@@ -3,10 +3,11 @@
 //! ```text
 //!   every member is either surviving or lost ──> some group has no majority ──> per group, the most up-to-date replica
 //! ```
-//! Invariants: the same reports give the same plan, in any order. A cluster that could continue by itself gets no plan.
+//! Invariants: the same reports give the same plan, in any order. A cluster that could continue by itself gets no plan,
+//! except from `all_stopped.rs`.
 //! A group counts as complete only if its surviving replicas could elect a leader, which then has all committed entries
 //! (Raft 5.4.1).
-//! There is no I/O here. The caller must check whether a lost node still responds.
+//! There is no I/O here. The caller must check whether a node that should be off still responds.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -110,11 +111,11 @@ fn list<T: ToString>(numbers: &[T]) -> String {
     numbers.iter().map(T::to_string).collect::<Vec<_>>().join(",")
 }
 
-fn nodes(numbers: &[u64]) -> String {
+pub(super) fn nodes(numbers: &[u64]) -> String {
     format!("node{} {}", if numbers.len() == 1 { "" } else { "s" }, list(numbers).replace(',', ", "))
 }
 
-fn groups(numbers: &[u32]) -> String {
+pub(super) fn groups(numbers: &[u32]) -> String {
     format!("group{} {}", if numbers.len() == 1 { "" } else { "s" }, list(numbers).replace(',', ", "))
 }
 
@@ -127,24 +128,18 @@ impl RecoveryPlan {
     /// # Panics
     /// If there is no report.
     pub fn make(reports: &[FolderReport], lost: &BTreeSet<u64>, without: &BTreeSet<u32>) -> Result<Self, PlanError> {
-        let mut survivors = BTreeMap::new();
-        for report in reports {
-            if report.cluster_id != reports[0].cluster_id {
-                return Err(PlanError::Clusters(reports[0].cluster_id.clone(), report.cluster_id.clone()));
-            }
-            if survivors.insert(report.node, report).is_some() {
-                return Err(PlanError::Twice(report.node));
-            }
-        }
+        let survivors = by_node(reports)?;
         check_members(&survivors, lost)?;
-        let count = reports.iter().map(|report| report.groups).max().expect("there is a report");
-        let sources: Vec<Source> = (0..count).map(|group| source(&survivors, group)).collect();
+        let sources = sources(&survivors);
+        let count = sources.len() as u32;
+
         // A damaged node can supply its readable groups, but it cannot start again.
         let able: BTreeMap<u64, &FolderReport> =
             survivors.clone().into_iter().filter(|(_, report)| report.damage.is_empty()).collect();
         if !able.is_empty() && (0..count).all(|group| source(&able, group).is_complete) {
             return Err(PlanError::Alive);
         }
+
         for group in without.iter().copied() {
             match sources.get(group as usize) {
                 None => return Err(PlanError::NoGroup(group, count - 1)),
@@ -159,9 +154,20 @@ impl RecoveryPlan {
         if !missing.is_empty() {
             return Err(PlanError::NoSurvivor(missing));
         }
-        let survivors = survivors.iter().map(|(node, report)| (*node, report.state())).collect();
-        let (cluster_id, lost) = (reports[0].cluster_id.clone(), lost.iter().copied().collect());
-        Ok(Self { format: FORMAT, cluster_id, survivors, lost, groups: sources, digest: String::new() })
+        Ok(Self::new(&survivors, lost, sources))
+    }
+
+    /// The plan that takes the groups from these sources.
+    pub(super) fn new(survivors: &BTreeMap<u64, &FolderReport>, lost: &BTreeSet<u64>, groups: Vec<Source>) -> Self {
+        let first = survivors.values().next().expect("there is a report");
+        Self {
+            format: FORMAT,
+            cluster_id: first.cluster_id.clone(),
+            survivors: survivors.iter().map(|(node, report)| (*node, report.state())).collect(),
+            lost: lost.iter().copied().collect(),
+            groups,
+            digest: String::new(),
+        }
     }
 
     /// Serializes the plan as JSON, with its digest.
@@ -195,9 +201,23 @@ impl RecoveryPlan {
     }
 }
 
+/// The reports by their nodes. Checks that they are of one cluster, and of different nodes.
+pub(super) fn by_node(reports: &[FolderReport]) -> Result<BTreeMap<u64, &FolderReport>, PlanError> {
+    let mut survivors = BTreeMap::new();
+    for report in reports {
+        if report.cluster_id != reports[0].cluster_id {
+            return Err(PlanError::Clusters(reports[0].cluster_id.clone(), report.cluster_id.clone()));
+        }
+        if survivors.insert(report.node, report).is_some() {
+            return Err(PlanError::Twice(report.node));
+        }
+    }
+    Ok(survivors)
+}
+
 /// Checks that every member is either surviving or declared lost. The members are the nodes of the newest topology and
 /// of every group.
-fn check_members(survivors: &BTreeMap<u64, &FolderReport>, lost: &BTreeSet<u64>) -> Result<(), PlanError> {
+pub(super) fn check_members(survivors: &BTreeMap<u64, &FolderReport>, lost: &BTreeSet<u64>) -> Result<(), PlanError> {
     let newest = survivors.values().max_by_key(|report| report.epoch).expect("there is a report");
     let replicas = survivors.values().flat_map(|report| &report.replicas);
     let in_groups = replicas.flat_map(|replica| [&replica.voters, &replica.outgoing, &replica.learners]).flatten();
@@ -214,6 +234,12 @@ fn check_members(survivors: &BTreeMap<u64, &FolderReport>, lost: &BTreeSet<u64>)
     if members.is_empty() { Ok(()) } else { Err(PlanError::Unmentioned(members.into_iter().collect())) }
 }
 
+/// The source of each group, in order.
+pub(super) fn sources(survivors: &BTreeMap<u64, &FolderReport>) -> Vec<Source> {
+    let count = survivors.values().map(|report| report.groups).max().expect("there is a report");
+    (0..count).map(|group| source(survivors, group)).collect()
+}
+
 /// Picks the group's most up-to-date replica. The lowest node id breaks ties.
 fn source(survivors: &BTreeMap<u64, &FolderReport>, group: u32) -> Source {
     let own = |report: &FolderReport| report.replicas.iter().find(|replica| replica.group == group).cloned();
@@ -224,6 +250,8 @@ fn source(survivors: &BTreeMap<u64, &FolderReport>, group: u32) -> Source {
         let node = *survivors.keys().next().expect("there is a report");
         return Source { node, ..Source::default() };
     };
+
+    // The group's own voters count. The replication factor may have changed, or be changing.
     let members = newest.membership();
     // A replica whose log was reset votes only for a candidate with all entries that it may have acknowledged before.
     let votes = |NodeId(node)| replicas.get(&node).is_some_and(|replica| replica.before <= last(newest));

@@ -192,7 +192,8 @@ fn last_write_s(dir: &Path) -> Option<u64> {
     segments.filter_map(|path| u64::try_from(path.metadata().ok()?.mtime()).ok()).max()
 }
 
-/// The cluster's initial topology, with placeholder addresses.
+/// The cluster's initial topology, with placeholder addresses. It gives the first members of each group, so it takes
+/// the founding replication factor from the settings, whatever the factor is now.
 fn founders(config: &NodeConfig, shared: &[(String, String)]) -> Result<Topology, String> {
     let nodes = shared.iter().find(|(key, _)| key == "nodes").map_or("", |(_, nodes)| nodes);
     let nodes = nodes.split(',').map(|node| node.parse().map_err(|_| format!("it names a node `{node}`")));

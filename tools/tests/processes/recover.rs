@@ -1,4 +1,4 @@
-//! Recovers a new cluster from the surviving disks after a majority is lost for good.
+//! Recovers a new cluster from the surviving disks after a majority is lost for good, or from all disks after a stop.
 
 use std::fs;
 use std::path::Path;
@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use crate::backup::{Stopped, does, fails, listed};
 use crate::client::Session;
-use crate::harness::{START_TIMEOUT, TestCluster, shape, temp_dir};
+use crate::harness::{SMALL_LOG, START_TIMEOUT, TestCluster, shape, temp_dir};
 
 const GROUPS: u32 = 6;
 const SURVIVORS: [u64; 2] = [1, 3];
@@ -128,4 +128,69 @@ fn survivors_of_a_lost_majority_give_a_new_cluster() {
         kept.collect(),
         "every key of the groups that somebody has, with its version; groups {gone:?} are gone"
     );
+}
+
+#[test]
+fn a_stopped_cluster_gives_every_write_and_its_changed_replication_factor_counts() {
+    const NODES: [u64; 5] = [1, 2, 3, 4, 5];
+    let cluster = TestCluster::start(&Shape { groups: 3, ..shape(5) });
+    let mut old = Disaster { scratch: temp_dir(), cluster };
+    let endpoints = old.cluster.file().endpoints();
+    let cluster_flag = format!("--endpoints={}", endpoints.join(","));
+    does(&["wait", "--settled", &cluster_flag]);
+    does(&["cluster", "replicas", "5", "--timeout-ms=60000", &cluster_flag]);
+    does(&["wait", "--settled", &cluster_flag]);
+    let mut session = Session::without(&endpoints);
+    for number in 0..100 {
+        session.put(&format!("k{number}"), &format!("value {number}")).expect("it serves");
+    }
+    let before = listed(&endpoints.join(","));
+
+    let reports = NODES.map(|node| old.path(&format!("{node}.report")));
+    for node in NODES {
+        old.cluster.kill(node).expect("it runs");
+    }
+    for (node, report) in NODES.into_iter().zip(&reports) {
+        does(&["recover", "inspect", &old.data(node), "--to", report]);
+    }
+    let reports = reports.each_ref().map(String::as_str);
+    let plan = old.path("the plan");
+    let make_plan = ["recover", "plan", "--to", &plan];
+
+    // With the founding factor of three, some of these pairs would be the majority of a group.
+    for (lost, left) in [("4,5", &reports[..3]), ("1,2", &reports[2..]), ("1,5", &reports[1..4])] {
+        let (code, said) = fails(&[&make_plan[..], left, &["--lost", lost]].concat());
+        assert!(code == 1 && said.contains("every group still has a majority"), "{lost}: {said}");
+    }
+    let (code, said) = fails(&[&make_plan[..], &reports[..4], &["--all-stopped"]].concat());
+    assert!(code == 1 && said.contains("there is no report of node 5: --all-stopped needs"), "{said}");
+
+    let of_all = [&make_plan[..], &reports, &["--all-stopped"]].concat();
+    let listener = std::net::TcpListener::bind(old.cluster.address(2)).expect("the node has left its port");
+    let (code, said) = fails(&of_all);
+    assert!(code == 1 && said.contains("the address of node 2"), "{said}");
+    drop(listener);
+
+    let said = does(&of_all);
+    assert!(said.contains("3 groups, all complete") && said.contains("`-- --replication-factor 5`"), "{said}");
+    assert!(said.contains(&format!("--plan '{plan}' ")), "{said}");
+
+    let new = old.path("new");
+    let mut start = ["cluster", "start", "--dir", &new, "--nodes=1", "--groups=7"].map(String::from).to_vec();
+    for node in NODES {
+        let backup = old.path(&format!("{node}.backup"));
+        does(&["recover", "backup", &old.data(node), "--plan", &plan, "--to", &backup]);
+        start.push(format!("--restore={backup}"));
+        assert!(old.cluster.start_node(node).is_ok() && old.cluster.wait_gone(node, START_TIMEOUT));
+        assert!(fs::read_to_string(old.cluster.log_path(node)).expect("a log").contains("must not start again"));
+    }
+
+    let (code, said) = fails(&["cluster", "prepare", "--dir", &old.path("next"), "--open", "a=1", &start[6]]);
+    assert!(code == 0 && said.contains("the backup of node 2 is missing"), "{said}");
+
+    let _stopped = Stopped(&new);
+    does(&start.iter().map(String::as_str).chain(["--"]).chain(SMALL_LOG).collect::<Vec<_>>());
+    let file = fs::read_to_string(Path::new(&new).join("cluster.json")).expect("it is there");
+    let file: Value = serde_json::from_str(&file).expect("JSON");
+    assert_eq!(listed(file["nodes"][0]["addresses"][0].as_str().expect("an address")), before);
 }

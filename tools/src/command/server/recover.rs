@@ -1,6 +1,7 @@
-//! `ringraft recover`: builds a backup from the surviving disks when a majority of the nodes is lost for good.
+//! `ringraft recover`: builds a backup from the disks of stopped nodes, when a majority of the nodes is lost for good
+//! or a cluster moves to more groups.
 //!
-//! Invariants: this file decides only whether a lost node still answers. A backup gets its final name only when all of
+//! Invariants: this file decides only whether a node that should be off still answers. A backup gets its final name only when all of
 //! it can be read back.
 
 use std::collections::BTreeSet;
@@ -12,7 +13,11 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use clap::{Args, Subcommand};
+use ringraft_engine::config::NodeConfig;
+use ringraft_engine::internal::plan_all_stopped;
 use ringraft_engine::recover::{FolderReport, RecoveryPlan, Survivor};
+use ringraft_engine::topology::CONTROL_GROUP;
+use ringraft_net::internal::shell_word;
 use ringraft_net::text;
 
 use crate::command::admin::backup::{BackupOutput, print_summary};
@@ -26,7 +31,10 @@ Examples:
   ringraft recover backup /var/lib/ringraft/data --plan recovery.plan --to node-1.backup
   ringraft restore node-1.backup node-3.backup --config /etc/ringraft/node.toml
 
-Here a cluster of five nodes has lost nodes 2, 4 and 5. First try to start one of them: as soon as a majority runs, nothing is lost. tools/docs/recovery.md describes each step.";
+Here a cluster of five nodes has lost nodes 2, 4 and 5. First try to start one of them: as soon as a majority runs, nothing is lost. tools/docs/recovery.md describes each step.
+
+With `plan --all-stopped`, the same commands export a whole cluster with every acknowledged write. See \"Move to more \
+groups\" in tools/docs/operate.md.";
 
 const INSPECT_EXAMPLES: &str = "\
 Examples:
@@ -39,6 +47,7 @@ const PLAN_EXAMPLES: &str = "\
 Examples:
   ringraft recover plan node-1.report node-3.report --lost 2,4,5 --to recovery.plan
   ringraft recover plan node-1.report --lost 2,3,4,5 --without-group 7 --to recovery.plan
+  ringraft recover plan node-1.report node-2.report node-3.report --all-stopped --to move.plan
 
 The command changes nothing but the file that it writes.";
 
@@ -49,14 +58,14 @@ Examples:
 
 The node in this directory never starts again.";
 
-/// How long a lost node may take to answer.
+/// How long a node that should be off may take to answer.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(1);
 /// The most groups for which the plan prints a line each. With more groups, only the totals are printed.
 const LINES_MAX: usize = 32;
 /// The size limit for a report or a plan, in bytes. It is several times what a cluster with the most groups needs.
 const FILE_BYTES_MAX: usize = 64 << 20;
 
-/// Recovers what is left when a majority of the nodes is lost for good.
+/// Turns stopped nodes into backups: after a majority is lost for good, or to move to a new cluster.
 #[derive(Debug, Subcommand)]
 #[command(after_help = EXAMPLES)]
 pub(crate) enum Recover {
@@ -94,12 +103,16 @@ pub(crate) struct MakePlan {
     #[arg(required = true, value_name = "REPORT")]
     reports: Vec<PathBuf>,
     /// Ids of the nodes whose data is lost.
-    #[arg(long, value_name = "NODES", value_delimiter = ',', required = true)]
+    #[arg(long, value_name = "NODES", value_delimiter = ',', required_unless_present = "all_stopped")]
     lost: Vec<u64>,
+    /// No node is lost: all were stopped, to move the data to a new cluster. This needs a report of every member, and
+    /// fails unless the backups will have every acknowledged write.
+    #[arg(long, conflicts_with_all = ["lost", "without_group"])]
+    all_stopped: bool,
     /// Groups that no surviving node has. All their keys are lost.
     #[arg(long, value_name = "GROUPS", value_delimiter = ',')]
     without_group: Vec<u32>,
-    /// Do not check whether the lost nodes still reply: other programs have their addresses now.
+    /// Do not check whether the lost or stopped nodes still reply: other programs have their addresses now.
     #[arg(long)]
     addresses_reused: bool,
     /// File to write the plan to. The file must not exist.
@@ -153,25 +166,48 @@ fn inspect(arguments: &Inspect) -> Result<CommandOutcome> {
 
 fn plan(arguments: &MakePlan) -> Result<CommandOutcome> {
     let reports = arguments.reports.iter().map(|path| read(path, FolderReport::decode)).collect::<Result<Vec<_>>>()?;
-    let lost: BTreeSet<u64> = arguments.lost.iter().copied().collect();
-    let plan = RecoveryPlan::make(&reports, &lost, &arguments.without_group.iter().copied().collect())?;
-    for member in reports.iter().flat_map(|report| &report.members).filter(|member| lost.contains(&member.node)) {
-        let is_answering = |address: &&String| !arguments.addresses_reused && answers(address);
-        let (node, answering) = (member.node, member.addresses.iter().find(is_answering));
-        if let Some(address) = answering {
-            bail!(
-                "something answers at {address}, the address of node {node}: this node may not be lost. Switch it off, or remove \
-                 it from --lost. If another program uses this address now, add --addresses-reused"
-            );
-        }
+    let plan = if arguments.all_stopped {
+        plan_all_stopped(&reports)?
+    } else {
+        let lost: BTreeSet<u64> = arguments.lost.iter().copied().collect();
+        RecoveryPlan::make(&reports, &lost, &arguments.without_group.iter().copied().collect())?
+    };
+    if !arguments.addresses_reused {
+        check_silence(arguments, &reports)?;
     }
+
     write_new(&arguments.to, &plan.encode())?;
     if arguments.json {
         println!("{}", plan.encode());
     } else {
-        print(&plan, &reports, &arguments.to);
+        print_groups(&plan, &reports);
+        print_next_steps(&plan, &reports, &arguments.to);
     }
     Ok(SUCCESS)
+}
+
+/// Checks that nothing answers at the addresses of the nodes that should be off.
+fn check_silence(arguments: &MakePlan, reports: &[FolderReport]) -> Result<()> {
+    // Every report lists the members, and each try can take a second.
+    let mut addresses = BTreeSet::new();
+    for member in reports.iter().flat_map(|report| &report.members) {
+        if arguments.all_stopped || arguments.lost.contains(&member.node) {
+            addresses.extend(member.addresses.iter().map(|address| (member.node, address)));
+        }
+    }
+    let Some((node, address)) = addresses.into_iter().find(|(_, address)| answers(address)) else {
+        return Ok(());
+    };
+
+    let remedy = if arguments.all_stopped {
+        "this node may run again. Stop it, and make a new report of it"
+    } else {
+        "this node may not be lost. Switch it off, or remove it from --lost"
+    };
+    bail!(
+        "something answers at {address}, the address of node {node}: {remedy}. If another program uses this address \
+         now, add --addresses-reused"
+    )
 }
 
 fn answers(address: &str) -> bool {
@@ -179,7 +215,7 @@ fn answers(address: &str) -> bool {
     found.into_iter().any(|address| TcpStream::connect_timeout(&address, ANSWER_TIMEOUT).is_ok())
 }
 
-fn print(plan: &RecoveryPlan, reports: &[FolderReport], file: &Path) {
+fn print_groups(plan: &RecoveryPlan, reports: &[FolderReport]) {
     for (group, source) in plan.groups.iter().enumerate().take_while(|_| plan.groups.len() <= LINES_MAX) {
         let (node, keys, index) = (source.node, source.keys, source.index);
         match (source.is_lost(), source.is_complete) {
@@ -190,14 +226,20 @@ fn print(plan: &RecoveryPlan, reports: &[FolderReport], file: &Path) {
             ),
         }
     }
-    let lost = plan.groups.iter().filter(|source| source.is_lost()).count();
-    let complete = plan.groups.iter().filter(|source| source.is_complete).count();
-    println!(
-        "{} groups: {complete} complete, {lost} lost, {} that may lack acknowledged writes. These may also hold writes that \
-         were reported as failed.",
-        plan.groups.len(),
-        plan.groups.len() - complete - lost
-    );
+
+    let all = plan.groups.len();
+    if plan.lost.is_empty() {
+        println!("{all} groups, all complete: the backups will have every acknowledged write.");
+    } else {
+        let lost = plan.groups.iter().filter(|source| source.is_lost()).count();
+        let complete = plan.groups.iter().filter(|source| source.is_complete).count();
+        println!(
+            "{all} groups: {complete} complete, {lost} lost, {} that may lack acknowledged writes. These may also hold \
+             writes that were reported as failed.",
+            all - complete - lost
+        );
+    }
+
     for report in reports.iter().filter(|report| !report.damage.is_empty()) {
         println!(
             "node {}: some replicas are damaged, and are treated as lost: {}",
@@ -205,11 +247,45 @@ fn print(plan: &RecoveryPlan, reports: &[FolderReport], file: &Path) {
             report.damage.join("; ")
         );
     }
-    println!("Next, on the machine of each surviving node (DATA is its data directory):");
+}
+
+fn print_next_steps(plan: &RecoveryPlan, reports: &[FolderReport], file: &Path) {
+    // The data directory stays a placeholder. A report may be of a copy, and the command ends the node that it is given.
+    println!("Next, copy the plan to the machine of each of these nodes, and run there (DATA is its data directory):");
+    let file = shell_word(&file.to_string_lossy());
     for node in plan.survivors.keys() {
-        println!("  ringraft recover backup DATA --plan {} --to node-{node}.backup", file.display());
+        println!("  ringraft recover backup DATA --plan {file} --to node-{node}.backup");
     }
-    println!("Make sure that the lost nodes cannot start again: together they could go on as the old cluster.");
+    println!("Add --wal-dir where `ringraft recover inspect` needed it.");
+
+    // Fewer voters than the default say nothing about the factor: the cluster may only have had too few nodes.
+    let usual = NodeConfig::default().replication_factor as usize;
+    let voters = most_voters(plan, reports);
+    if voters > usual {
+        println!(
+            "The groups have up to {voters} replicas, but a restored cluster gets {usual}. To keep the number, end \
+             `ringraft cluster prepare` with `-- --replication-factor {voters}`."
+        );
+    }
+
+    if !plan.lost.is_empty() {
+        println!("Make sure that the lost nodes cannot start again: together they could go on as the old cluster.");
+    }
+}
+
+/// The most voters that a group of the plan has. That shows the present replication factor, while the settings of a
+/// node only have the founding one. Group 0 is left out, because it has up to five voters with any factor.
+fn most_voters(plan: &RecoveryPlan, reports: &[FolderReport]) -> usize {
+    let mut most = 0;
+    for report in reports {
+        for replica in report.replicas.iter().filter(|replica| replica.group != CONTROL_GROUP.0) {
+            let is_source = plan.groups.get(replica.group as usize).is_some_and(|source| source.node == report.node);
+            if is_source {
+                most = most.max(replica.voters.len());
+            }
+        }
+    }
+    most
 }
 
 fn backup(arguments: &Give) -> Result<CommandOutcome> {

@@ -22,7 +22,7 @@ Examples:
   ringraft node --config /etc/ringraft.toml
   ringraft join --data-dir /var/lib/ringraft/data --address 10.0.0.2:7100 --seed 10.0.0.1:7100
 
-Then start the node, and let others join it. The new cluster needs an id of its own. It can have other groups, shards and nodes than the old one; without --groups it has as many groups, but at least one for each shard. Keys keep their versions, and \
+Then start the node, and let others join it. The new cluster needs an id of its own. It can have other groups, shards and nodes than the old one; without --groups it has as many groups, but at least one for each shard. Its replication factor is that of its own settings, 3 by default. Keys keep their versions, and \
 new versions are higher: the more so, the older the backup is. If another backup was restored since this one was made, give \
 --versions-above. Sessions are not restored. Users and roles are; if their permissions were on, that needs \
 tls = require.

@@ -69,7 +69,8 @@ def runs(pid):
 
 def start():
     unit = next(Path(top, UNIT) for top in ("/etc", "/usr/lib") if Path(top, UNIT).exists())
-    setting = dict(re.findall(r"^(\\w+)=(.*)$", unit.read_text(), re.MULTILINE))
+    text = "".join(path.read_text() for path in [unit, *Path("/etc", UNIT + ".d").glob("*.conf")])
+    setting = dict(re.findall(r"^(\\w+)=(.*)$", text.replace("%%", "%"), re.MULTILINE))
     address = STATE / "notify"
     address.unlink(missing_ok=True)
     listener = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
@@ -91,12 +92,13 @@ def start():
 
 def stop():
     pid = int((STATE / "pid").read_text())
-    os.kill(pid, signal.SIGTERM)
+    if runs(pid):
+        os.kill(pid, signal.SIGTERM)
     while runs(pid):
         time.sleep(0.02)
 
 STATE.mkdir(exist_ok=True)
-{"start": start, "enable": start, "stop": stop, "daemon-reload": lambda: None}[sys.argv[1]]()
+{"start": start, "enable": start, "stop": stop, "disable": stop, "daemon-reload": lambda: None}[sys.argv[1]]()
 """
 
 

@@ -48,6 +48,7 @@ mod node_news;
 mod operator;
 mod other_names;
 mod prepared;
+mod printed_steps;
 mod raw;
 mod recover;
 mod redis_pipeline;

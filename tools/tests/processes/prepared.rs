@@ -1,4 +1,5 @@
-//! Clusters from `cluster prepare`: restored under their old authority, and joined with a node's own certificate.
+//! Clusters from `cluster prepare`: restored under their old authority, joined with a node's own certificate, and mended
+//! by the printed commands.
 
 use std::fs;
 use std::path::Path;
@@ -27,16 +28,54 @@ impl Prepared {
     }
 
     /// Creates a node with this command, and runs it. Its own directory stands for its machine.
-    fn start(&self, id: u64, creation: &[&str]) -> LoneNode {
-        let config = format!("{}/node-{id}/node.toml", self.dir);
+    fn launch(&self, id: u64, creation: &[&str]) -> LoneNode {
+        let config = self.config(id);
         let own = fs::read_to_string(&config).expect("a file").replace("HERE", &format!("node-{id}"));
         fs::write(&config, own).expect("a file");
         does(&[creation, &["--config", &config]].concat());
         let mut command = Command::new(binary());
         command.args(["node", "--stop-on-stdin-end", "--config", &config]).stdin(Stdio::piped()).stderr(Stdio::null());
-        let node = LoneNode(command.spawn().expect("it runs"));
-        self.does(&config, &["wait", "--healthy"]);
+        LoneNode(command.spawn().expect("it runs"))
+    }
+
+    /// Like `launch`, and waits until the cluster is healthy.
+    fn start(&self, id: u64, creation: &[&str]) -> LoneNode {
+        let node = self.launch(id, creation);
+        self.does(&self.config(id), &["wait", "--healthy"]);
         node
+    }
+
+    fn config(&self, id: u64) -> String {
+        format!("{}/node-{id}/node.toml", self.dir)
+    }
+
+    /// Prepares node `id`, and runs it by the printed `join` and `wait`. Only the path of its configuration is changed.
+    fn extend(&self, id: u64, arguments: &[&str]) -> LoneNode {
+        let data = format!("--data-dir={}/HERE/data", self.dir);
+        let steps = does(&[&["cluster", "prepare", "--dir", &self.dir], arguments, &["--", &data]].concat());
+        let commands: Vec<&str> = steps.lines().filter_map(|line| line.strip_prefix("  ")).collect();
+
+        let join = commands.iter().find_map(|command| command.strip_prefix("runuser -u ringraft -- ringraft join "));
+        let join = shlex::split(join.expect("a join")).expect("words");
+        assert_eq!(join[0], "--config");
+        let flags = join[2..].iter().map(String::as_str);
+        let node = self.launch(id, &["join"].into_iter().chain(flags).collect::<Vec<_>>());
+
+        let is_of_wait = |command: &&&str| command.starts_with("export ") || command.starts_with("ringraft wait");
+        let script = commands.iter().filter(is_of_wait).copied().collect::<Vec<_>>().join("\n");
+        let mut shell = Command::new("/bin/sh");
+        shell.args(["-ec", &script]).env("PATH", binary().parent().expect("a directory"));
+        let waited = shell.output().expect("sh runs");
+        assert!(waited.status.success() && script.contains("ringraft wait"), "{script}: {waited:?}");
+        node
+    }
+
+    /// The id and the state of each member.
+    fn members(&self) -> Vec<String> {
+        let list = self.does(&self.file("admin.json"), &["node", "list", "--json"]);
+        let list: serde_json::Value = serde_json::from_str(&list).expect("JSON");
+        let nodes = list["nodes"].as_array().expect("a list");
+        nodes.iter().map(|node| format!("{} {}", node["id"], node["state"].as_str().expect("text"))).collect()
     }
 
     fn address(&self) -> String {
@@ -127,4 +166,37 @@ fn clients_keep_their_credentials_over_restores_and_old_nodes_do_not() {
         assert_eq!(third.does(credentials, &["get", "shop/cart"]).trim(), "tea");
     }
     third.refuses(&new.file("node-2.json"), &["get", "shop/cart"], "refuses our certificate");
+}
+
+#[test]
+fn the_printed_join_replaces_a_node_and_the_printed_wait_lasts_until_that_is_done() {
+    let (_place, dir) = (place(), temp_dir());
+    let cluster = Prepared::new(dir.path(), &["127.0.0.1", "127.0.0.2", "127.0.0.3"]);
+    let admin = cluster.file("admin.json");
+    let [_first, _second, third] = [1, 2, 3].map(|id| cluster.launch(id, &["format"]));
+    cluster.does(&admin, &["wait", "--healthy"]);
+    cluster.does(&admin, &["put", "key", "value"]);
+
+    drop(third);
+    let fourth = cluster.extend(4, &["--replace=3", "127.0.0.3"]);
+    assert_eq!(cluster.members(), ["1 active", "2 active", "4 active"]);
+
+    // The operator deletes the line of a lost node, and adds its machine.
+    let delete_line = |id: u64| {
+        let inventory = dir.path().join("inventory.yml");
+        let text = fs::read_to_string(&inventory).expect("a file").replace(&format!("    node-{id}:"), "#");
+        fs::write(inventory, text).expect("a file");
+    };
+    drop(fourth);
+    delete_line(4);
+    let fifth = cluster.extend(5, &["--add", "127.0.0.3=1"]);
+    assert_eq!(cluster.members(), ["1 active", "2 active", "5 active"]);
+
+    // After a removal the files look the same, but there is no node to replace.
+    cluster.does(&admin, &["node", "remove", "5"]);
+    drop(fifth);
+    delete_line(5);
+    let _sixth = cluster.extend(6, &["--add", "127.0.0.3=1"]);
+    assert_eq!(cluster.members(), ["1 active", "2 active", "6 active"]);
+    assert_eq!(cluster.does(&admin, &["get", "key"]).trim(), "value");
 }

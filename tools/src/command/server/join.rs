@@ -27,6 +27,7 @@ use ringraft_engine::identity::NodeIdentity;
 use ringraft_engine::topology::{NodeRecord, Topology};
 use ringraft_gateway::internal::admin::GetClusterStatusRequest;
 use ringraft_gateway::internal::admin::admin_service_client::AdminServiceClient;
+use ringraft_net::internal::shell_word;
 use ringraft_net::tls::Mode;
 use ringraft_net::wire::{AdminReply, AdminRequest};
 use ringraft_tools::admin::{self, Changed, MayBeMade, TopologyPoller, TopologyView};
@@ -88,6 +89,9 @@ pub(crate) struct Join {
     /// Id of the node that this one replaces; that node leaves the cluster.
     #[arg(long, value_name = "NODE", value_parser = clap::value_parser!(u64).range(1..))]
     replace: Option<u64>,
+    /// If the cluster has already removed the node of --replace, join as a further node.
+    #[arg(long, requires = "replace")]
+    or_add: bool,
     /// Do not run the node: write its configuration to this new file, and exit when the cluster has accepted it.
     #[arg(long, value_name = "FILE")]
     prepare: Option<PathBuf>,
@@ -173,10 +177,10 @@ pub(crate) fn run(arguments: &Join) -> Result<ExitCode> {
     let written = file.map(|file| file.write(&prepared_text(&node)?)).transpose();
     let written = written.with_context(|| format!("node {id} has joined, but its configuration is missing"))?;
     if let Some(path) = written.or_else(|| arguments.config.as_ref().map(PathBuf::from)) {
-        let path = path.display();
-        println!("node {id} has joined with instance {instance}; its configuration is in {path}");
+        println!("node {id} has joined with instance {instance}; its configuration is in {}", path.display());
         println!(
-            "start it now: `systemctl start ringraft` if the service uses this file, else `ringraft node --config {path}`"
+            "start it now: `systemctl enable --now ringraft` if the service uses this file, else `ringraft node --config {}`",
+            shell_word(&path.to_string_lossy())
         );
         return Ok(ExitCode::SUCCESS);
     }
@@ -227,6 +231,9 @@ fn join(arguments: &Join, newcomer: &Newcomer, seeds: &[String]) -> Result<Resul
         until(Instant::now() + PORT_TIMEOUT, || check_addresses(&node.config, arguments.makes_a_change()))?;
         let instance = identity.instance();
         let request = match arguments.replace {
+            Some(old) if arguments.or_add && view.topology.removed().contains(&old) => {
+                AdminRequest::AddNode { node: id, addresses, instance }
+            }
             Some(old) => AdminRequest::ReplaceNode { old, node: id, addresses, instance },
             None => AdminRequest::AddNode { node: id, addresses, instance },
         };
@@ -313,7 +320,8 @@ fn check_tls(config: &ValidNodeConfig, seeds: &[String]) -> Result<()> {
     if is_secured && matches!(config.tls, Mode::Off | Mode::Accept) {
         let id = config.id;
         let problem = format!(
-            "the cluster uses TLS and this node would not: make a certificate with `ringraft tls node --id {id}`, and add \
+            "the cluster uses TLS and this node would not: make a certificate with `ringraft tls node --dir CA_DIR \
+             --id {id} --host HOST`, copy node-{id}.* and authority.pem here, and add \
              `--id {id} -- --tls=require --tls-certificate=node-{id}.pem --tls-key=node-{id}.key \
              --tls-authorities=authority.pem`"
         );

@@ -1,4 +1,4 @@
-//! `ringraft cluster prepare`: turns a list of machines into the files of a new cluster, or of more nodes for one.
+//! `ringraft cluster prepare`: turns a list of machines into the files of a new cluster, or of nodes that join one.
 //!
 //! ```text
 //! D/node-1/        node.toml, node-1.pem, node-1.key, authority.pem      for the first machine, and so on
@@ -6,36 +6,40 @@
 //! D/prometheus/    prometheus.yml, alerts.yml, a node-N.json for each target, and a certificate
 //! D/inventory.yml  for Ansible, with the operator's variables in D/group_vars
 //! ```
-//! Invariants: it connects to nothing, looks up no name and overwrites nothing. It checks every configuration before it
-//! writes the first file.
+//! Invariants: it connects to nothing and looks up no name. It overwrites no file of a node or of the operator, and
+//! changes only the lists of nodes for Ansible and Prometheus. It checks every configuration before it writes the first
+//! file.
 
+mod by_hand;
 mod disk;
 mod files;
 mod host;
 mod insert;
+mod inventory;
+mod joining;
 mod plan;
 mod present;
+mod restoring;
 mod shares;
 mod steps;
+mod survival;
 
-use std::collections::BTreeSet;
+use std::fs;
 use std::path::{Path, PathBuf};
-use std::{fs, io};
 
 use anyhow::{Context, Result};
 use clap::Args;
-use ringraft_engine::config::SETTINGS;
+use ringraft_engine::topology::REPLICATION_FACTOR_MAX;
 use ringraft_net::internal::zone_doubts;
 use ringraft_net::text;
 use ringraft_tools::authority::{self, Authority, NODE_DAYS, SCRAPER, USER_DAYS};
-use serde_json::{Value, json};
+use serde_json::json;
 
 use self::host::Host;
 use self::insert::insert;
 use self::plan::{Plan, PreparedNode};
-use self::present::{PresentNode, differences};
+use self::present::PresentNode;
 use self::steps::steps;
-use crate::command::admin::backup::verify;
 use crate::command::shared::outcome::{CommandOutcome, SUCCESS, Usage};
 use crate::command::shared::permissions::keep_files_private;
 
@@ -46,7 +50,9 @@ Examples:
   ringraft cluster prepare --dir ./prod db1.example=32 db2.example=32 db3.example=16
   ringraft cluster prepare --dir ./prod --cores 8 10.0.0.1 10.0.0.2 10.0.0.3 -- --wal-dir /mnt/nvme/ringraft
   ringraft cluster prepare --dir ./prod --cores 8 a1@rack-a a2@rack-a b1@rack-b b2@rack-b c1@rack-c c2@rack-c
+  ringraft cluster prepare --dir ./prod --cores 8 a b c d e -- --replication-factor 5
   ringraft cluster prepare --dir ./prod --add --cores 32 10.0.0.4
+  ringraft cluster prepare --dir ./prod --replace 3 10.0.0.3
   ringraft cluster prepare --dir ./next --restore today.backup --authority ./prod/operator --cores 32 10.0.0.1 10.0.0.2 10.0.0.3
 
 Every node gets as many shards as the smallest machine can run. With four cores or more, one in eight stays free for \
@@ -62,15 +68,14 @@ const ADMIN: &str = "admin";
 const INVENTORY: &str = "inventory.yml";
 const SCRAPE: &str = "prometheus/prometheus.yml";
 const PLAN: &str = "operator/plan.json";
-/// The settings that an added node does not copy from the existing nodes: the plan decides them, or they depend on the
-/// machine.
-const CHOSEN: [&str; 6] = ["cluster_id", "shards", "tls", "tls_authorities", "open_network", "cpus"];
+/// The arguments that only a new cluster can choose.
+const OF_A_NEW_CLUSTER: [&str; 6] = ["port", "http_port", "data_dir", "config_dir", "open", "restore"];
 
 /// Writes the files of a new cluster on several machines: a directory for each machine, and one for the operator.
 #[derive(Debug, Args)]
-#[command(after_help = EXAMPLES)]
+#[command(after_help = EXAMPLES, group = clap::ArgGroup::new("joining").args(["add", "replace"]))]
 pub(crate) struct Prepare {
-    /// Directory for the files; must be empty or absent, except with --add.
+    /// Directory for the files; must be empty or absent, except with --add or --replace.
     #[arg(long, value_name = "DIR")]
     dir: PathBuf,
     /// The machines, by the names or addresses at which nodes and clients reach them.
@@ -103,19 +108,37 @@ pub(crate) struct Prepare {
     open: bool,
     /// Write the files of further nodes for the cluster in --dir. They get the next ids, and the settings that
     /// all other nodes have in their node.toml there. Settings behind `--`, such as `--data-dir`, replace those.
-    #[arg(long, conflicts_with_all = ["port", "http_port", "data_dir", "config_dir", "open", "restore"])]
+    #[arg(long, conflicts_with_all = OF_A_NEW_CLUSTER)]
     add: bool,
+    /// Write the files of one node that takes the place of this node, on the same machine or on another. It gets the
+    /// next id, as with --add. The machine's cores need not be given.
+    #[arg(long, value_name = "NODE", conflicts_with_all = OF_A_NEW_CLUSTER)]
+    #[arg(value_parser = clap::value_parser!(u64).range(1..))]
+    replace: Option<u64>,
+    /// With --add or --replace: the cluster's replication factor, if `ringraft cluster replicas` has changed it. It
+    /// only corrects the shares and the failures that this command prints.
+    #[arg(long, value_name = "FACTOR", requires = "joining")]
+    #[arg(value_parser = clap::value_parser!(u32).range(1..=i64::from(REPLICATION_FACTOR_MAX)))]
+    replicas: Option<u32>,
     /// The new cluster begins with this backup: the first machine restores it, and the others join. Repeat the flag for
-    /// the backups of `ringraft recover backup`.
+    /// the backups of `ringraft recover backup`. It keeps the backup's number of groups, unless that is below its shards.
     #[arg(long, value_name = "BACKUP")]
     restore: Vec<PathBuf>,
     /// Directory of the CA of the backup's cluster. Its clients then keep their certificates and tokens, and its nodes
     /// are refused.
-    #[arg(long, value_name = "DIR", requires = "restore", conflicts_with_all = ["open", "add"])]
+    #[arg(long, value_name = "DIR", requires = "restore", conflicts_with_all = ["open", "joining"])]
     authority: Option<PathBuf>,
     /// More settings for every node; `ringraft node --help` lists them.
     #[arg(last = true, value_name = "NODE ARGUMENTS")]
     node_arguments: Vec<String>,
+}
+
+impl Prepare {
+    /// The argument behind `--` that gives the setting `key`, if there is one.
+    fn given(&self, key: &str) -> Option<&String> {
+        let key_of = |flag: &str| Some(flag.split('=').next()?.strip_prefix("--")?.replace('-', "_"));
+        self.node_arguments.iter().find(|flag| key_of(flag).as_deref() == Some(key))
+    }
 }
 
 fn on_a_machine(path: &str) -> Result<String, &'static str> {
@@ -124,10 +147,18 @@ fn on_a_machine(path: &str) -> Result<String, &'static str> {
 
 pub(super) fn run(arguments: &Prepare) -> Result<CommandOutcome> {
     keep_files_private();
-    let hosts = Host::read_all(&arguments.hosts, arguments.cores).map_err(Usage::of)?;
-    let steps = if arguments.add { add(arguments, hosts)? } else { found(arguments, hosts)? };
-    print!("{steps}");
+    print!("{}", prepare(arguments)?);
     Ok(SUCCESS)
+}
+
+/// Writes the files. Returns what remains to do.
+fn prepare(arguments: &Prepare) -> Result<String> {
+    // A replacement has the shards of the cluster, so its cores decide nothing. Without them, only the step that runs
+    // `doctor` on the machine checks that it has enough.
+    let unchecked_cores = arguments.replace.map(|_| host::CORES_MAX);
+    let hosts = Host::read_all(&arguments.hosts, arguments.cores.or(unchecked_cores)).map_err(Usage::of)?;
+
+    if arguments.add || arguments.replace.is_some() { joining::add(arguments, hosts) } else { found(arguments, hosts) }
 }
 
 /// Writes the files of a new cluster. Returns what remains to do.
@@ -139,28 +170,14 @@ fn found(arguments: &Prepare, hosts: Vec<Host>) -> Result<String> {
             Usage::of(format_args!("{} is not empty, and nothing is overwritten: {remedy}", dir.display())).into()
         );
     }
-    let old = arguments.authority.as_deref().map(old_authority).transpose()?;
-    let mut old_groups = None;
-    for path in &arguments.restore {
-        let (head, _) = verify(path)?;
-        if old.as_ref().is_some_and(|old| old.cluster_ids().all(|id| id != head.cluster_id)) {
-            let (path, id) = (path.display(), &head.cluster_id);
-            return Err(Usage::of(format_args!(
-                "{path} belongs to cluster {id}, for which --authority has never signed"
-            ))
-            .into());
-        }
-        old_groups = Some(head.groups);
-    }
+    let old = arguments.authority.as_deref().map(restoring::old_authority).transpose()?;
+    let old_groups = restoring::check_backups(&arguments.restore, old.as_ref())?;
     let plan = Plan::new(arguments, &hosts, old_groups).map_err(Usage::of)?;
     let nodes = plan.nodes(hosts, 1).map_err(Usage::of)?;
     warn(arguments, &[], &nodes);
-    let preface = match (&old, old_groups) {
-        (_, None) => "",
-        (Some(_), _) => steps::UNDER_OLD_AUTHORITY,
-        (None, _) => steps::UNDER_NEW_AUTHORITY,
-    };
-    let steps = format!("{preface}{}", steps(dir, &plan, &[], &nodes));
+
+    let preface = old_groups.map(|old_groups| restoring::preface(arguments, old_groups, &nodes)).unwrap_or_default();
+    let steps = preface + &steps(dir, &plan, &[], &nodes, None);
     let write = || {
         let signer = write_common(dir, &plan, old.as_ref(), &nodes)?;
         nodes.iter().try_for_each(|node| write_node(dir, signer.as_ref(), node))?;
@@ -168,74 +185,6 @@ fn found(arguments: &Prepare, hosts: Vec<Host>) -> Result<String> {
     };
     write().with_context(|| format!("the files in {} are incomplete", dir.display()))?;
     Ok(steps)
-}
-
-fn old_authority(directory: &Path) -> Result<Authority> {
-    let remedy = "name the directory with the old cluster's authority.json and authority.key, such as prod/operator";
-    let problem = || Usage::of(format_args!("--authority: {} has no authority: {remedy}", directory.display()));
-    if directory.join("authority.json").exists() { Authority::open(directory) } else { Err(problem().into()) }
-}
-
-/// Writes the files of further nodes. Returns what remains to do.
-fn add(arguments: &Prepare, hosts: Vec<Host>) -> Result<String> {
-    let (dir, path) = (&arguments.dir, arguments.dir.join(PLAN));
-    let read = text::read(&path, text::FILE_BYTES_MAX).with_context(|| {
-        format!(
-            "cannot read {}: give the directory of the first `cluster prepare`, or use `ringraft join`",
-            path.display()
-        )
-    })?;
-    let mut plan: Plan = serde_json::from_str(&read).with_context(|| format!("{} is damaged", path.display()))?;
-    let key_of = |flag: &str| Some(flag.split('=').next()?.strip_prefix("--")?.replace('-', "_"));
-    let given = |key: &str| arguments.node_arguments.iter().find(|flag| key_of(flag).as_deref() == Some(key));
-    if let Some(given) = SETTINGS.iter().filter(|info| info.shared).find_map(|info| given(info.key)) {
-        return Err(Usage::of(format_args!("{given} is the same on all nodes, so --add cannot change it")).into());
-    }
-    let first_id = ids_in(dir)?.chain(ids_in(&dir.join("operator"))?).fold(plan.endpoints.len() as u64, u64::max) + 1;
-    let present = present_nodes(dir, hosts.iter().map(|host| host.at(plan.port)))?;
-    plan.disk_shards = arguments.disk_shards;
-    plan.shards = arguments.shards.or_else(|| present::common(&present, "shards")?.parse().ok()).unwrap_or(plan.shards);
-    let configure = |(host, id): (Host, u64)| {
-        let with = |flags: &[String]| plan.node(host.clone(), id, &[flags, &arguments.node_arguments].concat());
-        let flag = |(key, value): (&str, Option<String>)| {
-            Some(format!("--{}={}", key.replace('_', "-"), value?)).filter(|_| !CHOSEN.contains(&key))
-        };
-        let flags: Vec<String> = differences(&present, &with(&[])?).into_iter().filter_map(flag).collect();
-        let mut node = with(&flags)?;
-        for (key, _) in differences(&present, &node).into_iter().filter(|(key, _)| given(key).is_none()) {
-            node.warnings.push(format!("other nodes have another value for {key}: check it in node-{id}/node.toml"));
-        }
-        Ok(node)
-    };
-    let nodes =
-        hosts.into_iter().zip(first_id..).map(configure).collect::<Result<Vec<_>, String>>().map_err(Usage::of)?;
-    warn(arguments, &present, &nodes);
-    let signer = (!plan.open).then(|| Authority::open(&dir.join("operator"))).transpose()?;
-    for node in &nodes {
-        write_node(dir, signer.as_ref(), node)?;
-        insert(&dir.join(INVENTORY), &files::inventory_line(&plan, node), insert::hosts);
-    }
-    let steps = steps(dir, &plan, &present, &nodes);
-    authority::write(&dir.join(format!("operator/steps-{first_id}.txt")), &steps, true)?;
-    Ok(steps)
-}
-
-/// The existing nodes: each has a directory in `dir` and has not been deleted from the inventory. Fails if the
-/// inventory already has a node at one of the `new` addresses.
-fn present_nodes(dir: &Path, mut new: impl Iterator<Item = String>) -> Result<Vec<PresentNode>> {
-    let text = text::read(&dir.join(INVENTORY), text::FILE_BYTES_MAX).unwrap_or_default();
-    let hosts = insert::parse(&text).and_then(|mut inventory| insert::hosts(&mut inventory)?.as_object().cloned());
-    let has = |key: &str, value: Value| hosts.as_ref().map(|hosts| hosts.values().any(|host| host[key] == value));
-    if let Some(at) =
-        new.find(|at| has("ringraft_address", json!(at)).unwrap_or_else(|| text.contains(&format!("\"{at}\""))))
-    {
-        let remedy = "to replace that node, delete its line there first";
-        return Err(Usage::of(format_args!("{INVENTORY} has a node at {at} already: {remedy}")).into());
-    }
-    // An inventory that keeps ids elsewhere, or as text, does not show which nodes are deleted.
-    let has_ids = hosts.iter().flatten().all(|(_, host)| host["ringraft_id"].is_u64());
-    let ids = ids_in(dir)?.filter(|id| !has_ids || has("ringraft_id", json!(id)) != Some(false));
-    Ok(ids.collect::<BTreeSet<_>>().into_iter().filter_map(|id| PresentNode::read(dir, id)).collect())
 }
 
 /// Prints what looks like a mistake in the new nodes.
@@ -251,12 +200,6 @@ fn warn(arguments: &Prepare, present: &[PresentNode], nodes: &[PreparedNode]) {
             eprintln!("ringraft: warning: node {}: {warning}", node.config.id);
         }
     }
-}
-
-/// The ids in the names `node-N` and `node-N.*` in `dir`: node directories, certificates and the playbook's notes.
-fn ids_in(dir: &Path) -> io::Result<impl Iterator<Item = u64> + use<>> {
-    let id = |entry: fs::DirEntry| entry.path().file_stem()?.to_str()?.strip_prefix("node-")?.parse::<u32>().ok();
-    Ok(fs::read_dir(dir)?.flatten().filter_map(id).map(u64::from))
 }
 
 /// Writes the files that belong to no single node. Returns the certificate authority, or `None` with `--open`.
@@ -324,9 +267,25 @@ mod tests {
         plan.nodes(hosts, 1).map(|nodes| (plan, nodes))
     }
 
-    fn arguments(line: &str) -> Prepare {
+    pub(super) fn arguments(line: &str) -> Prepare {
         let command = Prepare::augment_args(clap::Command::new("prepare")).no_binary_name(true);
         Prepare::from_arg_matches(&command.try_get_matches_from(format!("--dir d {line}").split(' ')).unwrap()).unwrap()
+    }
+
+    /// Runs the command with this directory, and returns the steps.
+    pub(super) fn prepare_in(dir: &Path, line: &str) -> Result<String> {
+        prepare(&Prepare { dir: dir.to_owned(), ..arguments(line) })
+    }
+
+    #[test]
+    fn a_new_cluster_is_placed_evenly_unless_the_operator_says_otherwise() {
+        for (flags, placement) in [("", "even"), (" -- --placement ring", "ring")] {
+            let (_, nodes) = configure(&arguments(&format!("--cores 1 a b c{flags}"))).unwrap();
+            assert!(
+                nodes.iter().all(|node| node.text.contains(&format!("\nplacement = \"{placement}\"\n"))),
+                "{flags}"
+            );
+        }
     }
 
     #[test]
@@ -343,7 +302,7 @@ mod tests {
         );
         assert_eq!([0, 1, 2].map(|index| of(index).local().zone.0.as_str()), ["", "a", "Rack-b"]);
         assert_eq!(of(2).services().http, "db3.example:8080");
-        let steps = steps(&given.dir, &plan, &[], &nodes);
+        let steps = steps(&given.dir, &plan, &[], &nodes, None);
         assert!(
             steps.contains("TCP 7100-7106") && steps.contains("8080") && steps.contains("'[fd00::2]:ringraft-node'"),
             "{steps}"
@@ -363,7 +322,7 @@ mod tests {
         let printed = |line: &str| {
             let given = arguments(line);
             let (plan, nodes) = configure(&given).unwrap();
-            steps(&given.dir, &plan, &[], &nodes)
+            steps(&given.dir, &plan, &[], &nodes, None)
         };
         assert!(printed("--cores 32 a b c").contains("10000 flushes a second"));
         assert!(printed("--cores 1 a b c").contains("\nEvery node holds all the keys.\n"));
@@ -381,11 +340,7 @@ mod tests {
     fn an_added_node_gets_an_unused_id_and_the_settings_of_the_first_ones() {
         let directory = tempfile::tempdir().unwrap();
         let dir = directory.path();
-        let prepare = |line: &str| {
-            let given = Prepare { dir: dir.to_owned(), ..arguments(line) };
-            let hosts = Host::read_all(&given.hosts, given.cores).unwrap();
-            if given.add { add(&given, hosts) } else { found(&given, hosts) }
-        };
+        let prepare = |line: &str| prepare_in(dir, line);
         assert!(prepare("--add c=8").unwrap_err().to_string().contains("plan.json"));
         prepare("--port 7200 a=8 b=8 -- --wal-dir /wal/{{x}}").unwrap();
         Authority::open(&dir.join("operator")).unwrap().node(3, &[], 1).unwrap();

@@ -28,7 +28,7 @@ fn literal<'a>(paths: impl Iterator<Item = &'a Path>) -> String {
 pub(super) fn inventory_head(plan: &Plan) -> String {
     format!(
         "# The machines of a cluster, for the playbooks of ringraft. Your own variables go to group_vars/ringraft.yml.\n\
-         # `ringraft cluster prepare --add` adds to `hosts`. Delete the line of a node that has left.\n\
+         # `ringraft cluster prepare --add` adds to `hosts`. Delete the line of a node that you have removed.\n\
          ringraft:\n  vars:\n    ringraft_config_dir: {}\n    ringraft_secured: {}\n    ringraft_backups: [{}]\n  hosts:\n",
         literal([Path::new(&plan.config_dir)].into_iter()),
         !plan.open,
@@ -43,14 +43,18 @@ pub(super) fn inventory_line(plan: &Plan, node: &PreparedNode) -> String {
         Creation::Restore => "restore",
         Creation::Join => "join",
     };
-    let others = config.wal_dir.as_deref().into_iter().chain(config.audit_file.as_deref().and_then(Path::parent));
+    let replaces = match &node.replaces {
+        Some(old) if old.may_be_removed => format!(", ringraft_replaces: {}, ringraft_or_add: true", old.id),
+        Some(old) => format!(", ringraft_replaces: {}", old.id),
+        None => String::new(),
+    };
     format!(
         "    node-{id}: {{ ansible_host: {}, ringraft_id: {id}, ringraft_address: {}, ringraft_creation: {command}, \
-         ringraft_data_dir: {}, ringraft_other_dirs: [{}] }}\n",
+         ringraft_data_dir: {}, ringraft_other_dirs: [{}]{replaces} }}\n",
         quoted(&host.name),
         quoted(&host.at(plan.port)),
         literal([config.data_dir.as_path()].into_iter()),
-        literal(others),
+        literal(node.other_directories()),
         id = config.id,
     )
 }
@@ -73,7 +77,7 @@ pub(super) fn scrape_head(with_tls: bool) -> String {
     );
     format!(
         "# Prometheus for a ringraft cluster. The dashboards and alerts select the job by its name.\n\
-         # `ringraft cluster prepare --add` writes a node-N.json beside this file. Delete that of a node that has left.\n\
+         # `ringraft cluster prepare --add` writes a node-N.json beside this file. Delete that of a node that you have removed.\n\
          global: {{ scrape_interval: 5s, evaluation_interval: 5s }}\nrule_files: [alerts.yml]\n\
          scrape_configs:\n  - job_name: ringraft\n{}    file_sd_configs:\n      - files: [{TARGETS}]\n",
         if with_tls { &tls } else { "" }

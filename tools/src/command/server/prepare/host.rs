@@ -8,6 +8,9 @@ use ringraft_net::tls;
 
 use crate::command::shared::own_addresses;
 
+/// The most cores that a machine can be said to have.
+pub(super) const CORES_MAX: u16 = 1_024;
+
 /// One machine of the list.
 #[derive(Clone)]
 pub(super) struct Host {
@@ -47,7 +50,7 @@ impl Host {
             return Err(format!("invalid zone in {text:?}: {rule}"));
         }
         let (name, cores) = match machine.split_once('=') {
-            Some((name, cores)) => (name, cores.trim().parse().ok().filter(|cores| (1..=1_024).contains(cores))),
+            Some((name, cores)) => (name, cores.trim().parse().ok().filter(|cores| (1..=CORES_MAX).contains(cores))),
             None => (machine, cores),
         };
         let name = name.trim().trim_start_matches('[').trim_end_matches([']', '.']).to_ascii_lowercase();

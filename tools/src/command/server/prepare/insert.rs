@@ -1,6 +1,6 @@
-//! Adds a line for a node to a YAML file that an operator may have edited.
+//! Adds a node to a YAML file that an operator may have edited, or turns one into a comment.
 //!
-//! Invariant: the file changes only if it then means what it meant before, with that node beside the others.
+//! Invariant: the file changes only if it then means what it meant before, but for that node.
 
 use std::fs;
 use std::path::Path;
@@ -28,21 +28,58 @@ pub(super) fn parse(text: &str) -> Option<Value> {
 
 /// Adds the line, or asks the operator to.
 pub(super) fn insert(path: &Path, line: &str, nodes_of: NodesOf) {
-    let write = || -> Result<()> {
-        let path = fs::canonicalize(path)?;
-        let text = with_line(&fs::read_to_string(&path)?, line.trim(), nodes_of)
-            .context("found no position where the line can be inserted safely")?;
-        let permissions = fs::metadata(&path)?.permissions();
-        authority::write(&path, &text, true)?;
-        Ok(fs::set_permissions(&path, permissions)?)
-    };
-    if let Err(error) = write() {
+    if let Err(error) = rewrite(path, |text| with_line(text, line.trim(), nodes_of)) {
         eprintln!(
             "ringraft: warning: {} is unchanged ({error:#}). Add this beside the other nodes: {}",
             path.display(),
             line.trim()
         );
     }
+}
+
+/// Turns the host `name` of an inventory into a comment, or asks the operator to. The text stays, because a replacement
+/// can be cancelled.
+pub(super) fn comment_out(path: &Path, name: &str) {
+    if let Err(error) = rewrite(path, |text| without_host(text, name)) {
+        eprintln!("ringraft: warning: {} still has {name} ({error:#}). Delete it there", path.display());
+    }
+}
+
+/// Replaces the text of a file, and keeps its permissions and any link to it.
+fn rewrite(path: &Path, change: impl Fn(&str) -> Option<String>) -> Result<()> {
+    let path = fs::canonicalize(path)?;
+    let text = change(&fs::read_to_string(&path)?).context("found no way to change it safely")?;
+    let permissions = fs::metadata(&path)?.permissions();
+    authority::write(&path, &text, true)?;
+    Ok(fs::set_permissions(&path, permissions)?)
+}
+
+fn depth(line: &str) -> usize {
+    line.len() - line.trim_start().len()
+}
+
+/// The number of the first line behind the entry that begins in line `first`.
+fn end_of_entry(lines: &[&str], first: usize) -> usize {
+    let is_inside = |line: &&&str| depth(line) > depth(lines[first]);
+    first + 1 + lines[first + 1..].iter().take_while(is_inside).count()
+}
+
+/// Returns `text` with the host `name` as a comment. Tries each line that mentions the name, and keeps the first result
+/// that parses as the old document without that host.
+fn without_host(text: &str, name: &str) -> Option<String> {
+    let mut wanted = parse(text)?;
+    hosts(&mut wanted)?.as_object_mut()?.remove(name)?;
+
+    let lines: Vec<&str> = text.split_inclusive('\n').collect();
+    for first in (0..lines.len()).filter(|number| lines[*number].contains(name)) {
+        let behind = end_of_entry(&lines, first);
+        let comment: String = lines[first..behind].iter().flat_map(|line| ["#", line]).collect();
+        let changed = lines[..first].concat() + &comment + &lines[behind..].concat();
+        if parse(&changed).as_ref() == Some(&wanted) {
+            return Some(changed);
+        }
+    }
+    None
 }
 
 /// Returns `text` with `line` inserted after the last node. Tries each line that mentions that node, and keeps the
@@ -64,9 +101,8 @@ fn with_line(text: &str, line: &str, nodes_of: NodesOf) -> Option<String> {
         _ => return None,
     };
     let (lines, end): (Vec<&str>, _) = (text.lines().collect(), if text.contains("\r\n") { "\r\n" } else { "\n" });
-    let depth = |line: &str| line.len() - line.trim_start().len();
     let mut tries = lines.iter().enumerate().filter(|(_, found)| found.contains(&sibling)).map(|(number, found)| {
-        let behind = number + 1 + lines[number + 1..].iter().take_while(|next| depth(next) > depth(found)).count();
+        let behind = end_of_entry(&lines, number);
         let new = format!("{}{line}", &found[..depth(found)]);
         [&lines[..behind], &[&new], &lines[behind..], &[""]].concat().join(end)
     });
@@ -76,6 +112,23 @@ fn with_line(text: &str, line: &str, nodes_of: NodesOf) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_host_becomes_a_comment_and_nothing_else_changes() {
+        let (before, after) = ("# node-1 is old\nringraft:\n  hosts:\n    node-10: {}\n", "    node-2: { a: 2 }\n");
+        for (entry, comment) in [
+            ("    node-1: { a: 1 }\n", "#    node-1: { a: 1 }\n"),
+            ("    node-1:\n      a: 1\n", "#    node-1:\n#      a: 1\n"),
+        ] {
+            for end in ["\n", "\r\n"] {
+                let text = |middle: &str| format!("{before}{middle}{after}").replace('\n', end);
+                assert_eq!(without_host(&text(entry), "node-1"), Some(text(comment)));
+            }
+        }
+        for text in ["ringraft: { hosts: { node-1: {}, node-2: {} } }", "all: {}", "ringraft: [", ""] {
+            assert_eq!(without_host(text, "node-1"), None, "{text}");
+        }
+    }
 
     #[test]
     fn a_node_goes_beside_the_others_or_nowhere() {

@@ -1,6 +1,6 @@
 //! What all nodes of a prepared cluster have in common, and the configuration that follows for each machine.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use clap::{Args, FromArgMatches};
 use ringraft_engine::config::{NodeArgs, NodeConfig, Resolved, ValidNodeConfig, complete_file};
@@ -41,14 +41,39 @@ pub(super) enum Creation {
     Join,
 }
 
+/// The node whose place a new node takes.
+#[derive(Clone)]
+pub(super) struct Predecessor {
+    pub(super) id: u64,
+    /// Its data directory and its `wal_dir`, if they are on the machine of the new node. Empty otherwise.
+    pub(super) leftovers: Vec<PathBuf>,
+    /// Whether the operator has only deleted its line from the inventory, which one also does after `node remove`.
+    pub(super) may_be_removed: bool,
+}
+
 /// A machine, with its validated configuration and the text of its `node.toml`.
+#[derive(Clone)]
 pub(super) struct PreparedNode {
     pub(super) host: Host,
     pub(super) creation: Creation,
+    pub(super) replaces: Option<Predecessor>,
     pub(super) config: ValidNodeConfig,
     pub(super) text: String,
     pub(super) warnings: Vec<String>,
     pub(super) values: Vec<(&'static str, String)>,
+}
+
+impl PreparedNode {
+    /// The directories in which the node writes, beside its data directory.
+    pub(super) fn other_directories(&self) -> impl Iterator<Item = &Path> {
+        let audit_directory = self.config.audit_file.as_deref().and_then(Path::parent);
+        self.config.wal_dir.as_deref().into_iter().chain(audit_directory)
+    }
+}
+
+/// The groups of a new cluster: enough for every shard of every node to lead one.
+pub(super) fn usual_groups(shards: u16, nodes: usize) -> u32 {
+    u32::from(shards) * NodeConfig::default().groups.max(nodes as u32)
 }
 
 impl Plan {
@@ -58,13 +83,14 @@ impl Plan {
         let bounds = ShardBounds { cores: cores.into(), groups: None, disk_shards: arguments.disk_shards };
         let shards = arguments.shards.unwrap_or_else(|| bounds.best());
 
-        // Choose enough groups for every shard of every node to lead one.
-        let usual_groups = u32::from(shards) * NodeConfig::default().groups.max(hosts.len() as u32);
+        // Keys that shared a group can only be sure to share one again if the number stays. But every shard needs a
+        // group, and if the number must change anyway, it may as well leave room to grow.
+        let kept_groups = old_groups.filter(|groups| *groups >= shards.into());
         Ok(Self {
             cluster_id: format!("{:032x}", rand::random::<u128>()),
             endpoints: hosts.iter().map(|host| host.at(arguments.port)).collect(),
             shards,
-            groups: old_groups.map_or(usual_groups, |groups| groups.max(shards.into())),
+            groups: kept_groups.unwrap_or_else(|| usual_groups(shards, hosts.len())),
             port: arguments.port,
             http_port: arguments.http_port,
             data_dir: arguments.data_dir.clone(),
@@ -94,8 +120,9 @@ impl Plan {
         }
         let own = || format!("{id}={}", host.at(self.port));
         let founders = || self.endpoints.iter().zip(1..).map(|(at, id)| format!("{id}={at}")).collect::<Vec<_>>();
+        let is_first_machine = id <= self.endpoints.len() as u64;
         let (creation, peers) = match self.backups.is_empty() {
-            true if id <= self.endpoints.len() as u64 => (Creation::Format, founders().join(",")),
+            true if is_first_machine => (Creation::Format, founders().join(",")),
             false if id == 1 => (Creation::Restore, own()),
             _ => (Creation::Join, own()),
         };
@@ -106,6 +133,10 @@ impl Plan {
             String::from("--repair=auto"),
             String::from("--io-backend=io_uring"),
         ];
+        // A later node takes the placement of the others instead, which may be too old to know the setting.
+        if is_first_machine {
+            chosen.push(String::from("--placement=even"));
+        }
         let listen = Some(host.listens_at(self.port)).filter(|listen| *listen != host.at(self.port));
         chosen.extend(listen.map(|listen| format!("--listen={listen}")));
         let mut fixed = vec![
@@ -132,6 +163,7 @@ impl Plan {
             None => host.check(&config).map(|()| PreparedNode {
                 host,
                 creation,
+                replaces: None,
                 config,
                 text,
                 values: resolved.values(),

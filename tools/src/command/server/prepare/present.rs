@@ -15,6 +15,8 @@ const OWN: [&str; 5] = ["id", "peers", "zone", "tls_certificate", "tls_key"];
 pub(super) struct PresentNode {
     pub(super) id: u64,
     pub(super) host: String,
+    /// The address of its first shard.
+    pub(super) address: String,
     pub(super) values: BTreeMap<&'static str, String>,
 }
 
@@ -24,8 +26,10 @@ impl PresentNode {
         let arguments = NodeArgs { config: Some(dir.join(format!("node-{id}/node.toml"))), ..NodeArgs::default() };
         let warn = |error: &_| eprintln!("ringraft: warning: no settings are taken from node {id}: {error}");
         let resolved = arguments.resolve_file().inspect_err(warn).ok()?;
-        let host = resolved.config.peers.0.get(&id).map(|own| own.host.clone()).unwrap_or_default();
-        Some(Self { id, host, values: resolved.values().into_iter().collect() })
+        let own = resolved.config.peers.0.get(&id);
+        let host = own.map(|own| own.host.clone()).unwrap_or_default();
+        let address = own.map(|own| own.of_shard(0)).unwrap_or_default();
+        Some(Self { id, host, address, values: resolved.values().into_iter().collect() })
     }
 
     /// This node's value of the setting `key`, with its own host replaced by that of the `new` node. `planned` is the value

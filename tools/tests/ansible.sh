@@ -173,9 +173,9 @@ refused 'Node 2 has no data' prod deploy.yml
 on 2 'systemctl disable --quiet ringraft'
 refused 'Node 2 has no data' prod deploy.yml
 on 1 'journalctl -u ringraft -p warning | grep -q WARN' || fail 'the journal has no warning of the lost node'
-sed -i '/^    node-2:/d' prod/inventory.yml
-ringraft cluster prepare --dir prod --add 10.0.0.2=1 >/dev/null
-play prod deploy.yml -e ringraft_replaces=2
+ringraft cluster prepare --dir prod --replace 2 10.0.0.2 >/dev/null
+play prod deploy.yml
+listed 4 ' active '
 
 changes_nothing prod deploy.yml -e "ringraft_package=$package"
 touch enough

@@ -1,4 +1,5 @@
-# Brings every node of the inventory to run: a new cluster, a restored one, or a further node. It restarts and upgrades none.
+# Brings every node of the inventory to run: a new cluster, a restored one, a further node or a replacement.
+# It restarts and upgrades none.
 #   ansible-playbook -i prod/inventory.yml deploy.yml -e ringraft_package=FILE.deb
 - name: Check and install
   hosts: ringraft
@@ -50,7 +51,8 @@
           or not ringraft_is_noted and not ringraft_has_run and (ringraft_creation == 'join' or sees_all and not cluster_has_run)
         fail_msg: >-
           Node {{ ringraft_id }} has no data in {{ ringraft_data_dir }}, and may have had some. Mount its disk, or let a new node
-          take its place ("Replace a node" in operate.md). The first nodes of a cluster are created together, without --limit.
+          take its place (`ringraft cluster prepare --replace {{ ringraft_id }}`).
+          The first nodes of a cluster are created together, without --limit.
         quiet: true
 
     - name: Retire the service of a former node, which would pass for a sign of the new one
@@ -158,7 +160,8 @@
           ansible.builtin.command:
             argv: >-
               {{ ringraft_as_service + ['ringraft', 'join', '--config', ringraft_config, '--seed', ringraft_endpoints]
-                 + (['--replace', ringraft_replaces | string] if ringraft_replaces is defined else []) }}
+                 + (['--replace', ringraft_replaces | string] if ringraft_replaces is defined else [])
+                 + (['--or-add'] if ringraft_or_add | default(false) else []) }}
           changed_when: true
           when: not ringraft_has_run and not ringraft_is_noted
 
@@ -170,20 +173,18 @@
 
         - name: Wait until it has its data
           ansible.builtin.command:
-            argv: "{{ ringraft_wait }}"
+            argv: "{{ ringraft_settle }}"
           changed_when: false
           when: not ringraft_has_run
 
-- name: Wait until the cluster is healthy
+- name: Wait until the cluster is healthy and no group moves
   hosts: ringraft
   become: true
   gather_facts: false
   vars_files: [vars.yml]
   tasks:
     - name: Ask from each node
-      ansible.builtin.command:
-        argv: "{{ ringraft_wait }}"
-      changed_when: false
+      ansible.builtin.import_tasks: tasks/settle.yml
 
     - name: Ask what the nodes warn of # noqa: run-once[task]
       ansible.builtin.command:

@@ -66,7 +66,5 @@
   gather_facts: false
   vars_files: [vars.yml]
   tasks:
-    - name: Wait until all nodes have caught up
-      ansible.builtin.command:
-        argv: "{{ ringraft_wait }}"
-      changed_when: false
+    - name: Wait until all nodes have caught up, and the groups are placed for the new number
+      ansible.builtin.import_tasks: tasks/settle.yml

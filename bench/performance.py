@@ -16,7 +16,7 @@ import sys
 import tempfile
 from pathlib import Path
 
-from figures import comparison, cores, failover, faults, matrix, pages, size, tables
+from figures import comparison, cores, failover, faults, matrix, move, pages, size, tables
 from figures.lab import CHECKOUT, WAL_BENCH, WAL_RIVAL, Failure, Lab
 from figures.quiet import disk_gate
 
@@ -56,13 +56,14 @@ def main() -> None:
     parser.add_argument("--failover", action="store_true", help="only the time without a leader, in 3 minutes")
     parser.add_argument("--large-failover", action="store_true", help="only a kill of a leader with 3 GiB, in a minute or two; needs 12 GiB")
     parser.add_argument("--faults", action="store_true", help="only the p99 with a bad disk or link, in 5 minutes; needs root")
+    parser.add_argument("--move", action="store_true", help="only the pause of a move to more groups, with a gigabyte; needs 8 GiB")
     parser.add_argument("--binary", type=Path, help="measure this binary in place of the release build")
     parser.add_argument("--size", action="store_true", help="only the figures for millions of keys, which are left out otherwise")
     parser.add_argument("--release", type=Path, help="with --size or --gateway: the binary of a release to compare with; the comparison is only printed")
     arguments = parser.parse_args()
     parts = (
         arguments.comparison, arguments.gateway, arguments.capacity, arguments.cores,
-        arguments.failover, arguments.large_failover, arguments.faults, arguments.size,
+        arguments.failover, arguments.large_failover, arguments.faults, arguments.move, arguments.size,
     )
     is_part = any(parts) or arguments.matrix is not None
     try:
@@ -83,6 +84,7 @@ def main() -> None:
         measure = failover.measure if arguments.failover else measure
         measure = failover.measure_large if arguments.large_failover else measure
         measure = faults.measure if arguments.faults else measure
+        measure = move.measure if arguments.move else measure
         lab = Lab(binary, directory, arguments.check, () if arguments.check else when_quiet)
         if arguments.gateway:
             print("\n\n".join(tables.measure_gateway(lab, arguments.release).values()))

@@ -11,7 +11,7 @@ from .lab import CHECKOUT, Failure
 DOCS = CHECKOUT / "tools/docs"
 PAGES = (CHECKOUT / "README.md", *(DOCS / f"{name}.md" for name in ("performance", "results", "operate", "recovery")))
 # The beginnings of the names of blocks that a whole run may leave out: they take long, or need root, much memory or much disk.
-OPTIONAL = ("size-", "faults", "headline-faults", "failover-large", "cores-")
+OPTIONAL = ("size-", "faults", "headline-faults", "failover-large", "cores-", "move")
 BLOCK = re.compile(r"(<!-- figures: ([a-z-]+) -->\n).*?(<!-- end -->)", re.DOTALL)
 
 

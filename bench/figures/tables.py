@@ -10,7 +10,7 @@ import time
 from contextlib import ExitStack
 from pathlib import Path
 
-from . import comparison, cores, failover, faults, gateway, losses, matrix, scaling
+from . import comparison, cores, failover, faults, gateway, losses, matrix, move, scaling
 from .comparison import SHAPES, WARM_SECONDS
 from .lab import (
     CHECKOUT,
@@ -101,7 +101,7 @@ def measure(lab: Lab) -> dict[str, str]:
     blocks |= {"resharding": resharding(lab)} | failover.measure(lab)
 
     # These free gigabytes, after which some hosts stall their disk, so they come last.
-    blocks |= cores.measure(lab) | faults.measure(lab) | failover.measure_large(lab)
+    blocks |= cores.measure(lab) | faults.measure(lab) | failover.measure_large(lab) | move.measure(lab)
 
     blocks["machine"] = machine(lab, main, [runs[CLOSE][name].reports[0] for name in rivals])
     p50, p99, p99_range, *_ = latencies(main)

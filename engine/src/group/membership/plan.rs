@@ -28,6 +28,8 @@ pub struct Target {
     epoch: u64,
     voters: Vec<NodeId>,
     learners: Vec<NodeId>,
+    /// A group with more voters than this has them from before the replication factor was lowered.
+    voters_max: usize,
 }
 
 /// The reason why a target is invalid.
@@ -59,13 +61,18 @@ impl Target {
         if voters.len().max(learners.len()) > TARGET_NODES_MAX {
             return Err(TargetError::TooMany);
         }
-        Ok(Self { epoch: FIRST_EPOCH, voters, learners })
+        Ok(Self { epoch: FIRST_EPOCH, voters, learners, voters_max: TARGET_NODES_MAX })
     }
 
     /// Sets the epoch of the topology that the target comes from. The default is the first epoch.
     #[must_use]
     pub fn of_epoch(self, epoch: u64) -> Self {
         Self { epoch, ..self }
+    }
+
+    /// Sets the replication factor of the topology that the target comes from.
+    pub(crate) fn of_factor(self, factor: u32) -> Self {
+        Self { voters_max: factor as usize, ..self }
     }
 
     /// The epoch of the topology that the target comes from.
@@ -134,6 +141,15 @@ pub(crate) fn next_step(
     if !new_voters_are || !Membership::new(target.voters.clone()).has_quorum(is_current) {
         return MembershipStep::CatchUp;
     }
+
+    // Nothing is urgent about a lower replication factor. So it takes no sound voter from a group while one of those
+    // that remain is away: the next failure would stop the group.
+    let is_lowered = voters.len() > target.voters_max && target.voters.len() < voters.len();
+    let drops_sound_voter = voters.iter().any(|node| !target.is_voter(*node) && is_current(*node));
+    if is_lowered && drops_sound_voter && !target.voters.iter().copied().all(is_current) {
+        return MembershipStep::CatchUp;
+    }
+
     let joint = membership.enter_joint(target.voters.clone(), learners);
     let staying: Vec<NodeId> =
         target.voters.iter().copied().filter(|node| membership.is_voter(*node) && has_caught_up(*node)).collect();
@@ -182,6 +198,19 @@ mod tests {
         assert_eq!((target.voters(), target.learners()), (&ids(&[1, 3])[..], &ids(&[2, 9])[..]));
         assert_eq!(Target::new(Vec::new(), ids(&[1])), Err(TargetError::NoVoter));
         assert_eq!(Target::new((0..65).map(NodeId).collect(), Vec::new()), Err(TargetError::TooMany));
+    }
+
+    #[test]
+    fn a_lower_factor_drops_sound_voters_only_while_all_that_remain_answer() {
+        let (me, five) = (NodeId(1), members(&[1, 2, 3, 4, 5], &[], &[]));
+        let three = target(&[1, 2, 3], &[]).of_factor(3);
+        let joint = MembershipStep::Propose(members(&[1, 2, 3], &[1, 2, 3, 4, 5], &[]));
+        assert_eq!(next_step(&five, &three, me, |node| node.0 != 3), MembershipStep::CatchUp);
+        assert_eq!(next_step(&five, &three, me, |node| node.0 <= 3), joint);
+
+        // The removal of a node does not wait for another one that is down.
+        let four = target(&[1, 2, 3, 4], &[]).of_factor(5);
+        assert!(matches!(next_step(&five, &four, me, |node| node.0 != 3), MembershipStep::Propose(_)));
     }
 
     #[test]

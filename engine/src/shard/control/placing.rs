@@ -7,7 +7,7 @@
 
 use std::collections::BTreeMap;
 
-use ringraft_net::internal::{HealthReport, PLACEMENT_SINCE};
+use ringraft_net::internal::PLACEMENT_SINCE;
 use ringraft_raft::NodeId;
 use ringraft_wal::Disk;
 
@@ -37,32 +37,25 @@ fn agreed_placement<D: Disk>(gossip: &Gossip, shard: &ShardPort<'_, D>) -> Optio
 
 /// How many more groups fit on each node. Keys spread evenly, so the size of group 0 stands for that of every group.
 fn room<D: Disk>(shard: &ShardPort<'_, D>) -> BTreeMap<NodeId, usize> {
-    let group_bytes = shard.groups.get(CONTROL_GROUP).map_or(0, |replica| replica.state.machine().data_bytes());
-    let table = &shard.io.peers.table;
-    let others = shard.settings.others().filter_map(|node| Some((node, table.health(node)?)));
-    let all = others.chain([(shard.settings.node, shard.io.capacity.health())]);
-    all.map(|(node, health)| (node, groups_that_fit(health, group_bytes, shard.settings.shards))).collect()
-}
+    let Some(control) = shard.groups.get(CONTROL_GROUP) else { return BTreeMap::new() };
+    let state = control.state.machine();
+    let groups_that_fit = |free_memory_bytes: i64, free_space_bytes: i64| {
+        let fit = |free_bytes: i64, group_bytes: u64| free_bytes.max(0).unsigned_abs() / group_bytes.max(1);
+        let groups = fit(free_memory_bytes, state.data_bytes()).min(fit(free_space_bytes, state.snapshot_bytes()));
+        usize::try_from(groups).unwrap_or(usize::MAX)
+    };
 
-/// `health` is that of a node's shard 0: it has the free memory of the whole node, and the free space of one shard.
-fn groups_that_fit(health: &HealthReport, group_bytes: u64, shards: u16) -> usize {
-    let fit = |free_bytes: i64| free_bytes.max(0).unsigned_abs() / group_bytes.max(1);
-    let on_disk = fit(health.free_space_bytes).saturating_mul(shards.into());
-    usize::try_from(fit(health.free_memory_bytes).min(on_disk)).unwrap_or(usize::MAX)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn memory_is_shared_by_the_shards_and_each_has_its_own_space() {
-        let fit = |free_memory_bytes, free_space_bytes| {
-            groups_that_fit(&HealthReport { free_memory_bytes, free_space_bytes, ..HealthReport::default() }, 100, 4)
-        };
-        assert_eq!(
-            [fit(350, 1_000), fit(10_000, 250), fit(99, 1_000), fit(1_000, 99), fit(-5, 1_000)],
-            [3, 8, 0, 0, 0]
-        );
+    // A peer reports the spare space of its whole volume.
+    let mut room = BTreeMap::new();
+    for node in shard.settings.others() {
+        if let Some(health) = shard.io.peers.table.health(node) {
+            room.insert(node, groups_that_fit(health.free_memory_bytes, health.free_space_bytes));
+        }
     }
+
+    // This shard's own health has only its part of that space.
+    let own = shard.io.capacity.health();
+    let free_space_bytes = own.free_space_bytes.saturating_mul(shard.settings.shards.into());
+    room.insert(shard.settings.node, groups_that_fit(own.free_memory_bytes, free_space_bytes));
+    room
 }

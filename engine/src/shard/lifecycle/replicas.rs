@@ -106,6 +106,9 @@ impl Replicas {
                 _ => {}
             }
             if let Ok(target) = Target::new(voters.to_vec(), topology.learners(group)) {
+                // The voters of group 0 do not follow the factor down.
+                let is_data = group != CONTROL_GROUP;
+                let target = if is_data { target.of_factor(topology.replication_factor()) } else { target };
                 shard.groups.set_target(group, target.of_epoch(topology.epoch()));
             }
         }

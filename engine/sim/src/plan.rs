@@ -24,6 +24,7 @@ mod fault;
 mod growth;
 mod handicap;
 mod members;
+mod placement;
 mod shortage;
 mod single_fault;
 mod tenants;
@@ -33,6 +34,7 @@ pub use fault::Fault;
 pub(crate) use growth::SHARDS_MAX;
 pub(crate) use handicap::{FarNode, Handicap, Handicapped};
 pub(crate) use members::MembershipChurn;
+pub(crate) use placement::{FACTOR_MAX, PlacementSetting};
 pub(crate) use shortage::{Desertion, Resources, Sequel, Shortage};
 pub(crate) use single_fault::{SingleFault, Struck};
 pub(crate) use tenants::Tenancy;
@@ -106,6 +108,8 @@ pub(crate) struct RunPlan {
     pub(crate) resharding_pause_us: Option<u64>,
     /// The nodes are in this many zones; 0: in none.
     pub(crate) zones: usize,
+    /// The setting `placement` of each node; empty if all have `ring`.
+    pub(crate) placements: Vec<PlacementSetting>,
     pub(crate) groups: u32,
     pub(crate) tick_us: u64,
     /// Length of each node's tick.
@@ -237,6 +241,7 @@ impl RunPlan {
             plan.commands_per_million = 300_000;
         }
         growth::draw(&mut plan);
+        placement::draw(&mut plan);
         plan
     }
 
@@ -261,6 +266,7 @@ impl RunPlan {
             shards,
             resharding_pause_us: None,
             zones: 0,
+            placements: Vec::new(),
             groups,
             tick_us,
             node_tick_us: vec![tick_us; nodes],
@@ -371,10 +377,11 @@ impl RunPlan {
         if self.seed.is_multiple_of(4) { 100 + node as u32 % 3 } else { 100 }
     }
 
-    /// The added settings. Leaders are balanced group by group in every third run.
-    pub(crate) fn tuning(&self) -> Tuning {
+    /// The added settings of a node at this time. Leaders are balanced group by group in every third run.
+    pub(crate) fn tuning(&self, node: usize, at_us: u64) -> Tuning {
+        let places_evenly = self.places_evenly(node, at_us);
         let script_time = Some(std::time::Duration::from_micros(50));
-        Tuning { spreads_leaders: self.seed.is_multiple_of(3), script_time, ..Tuning::default() }
+        Tuning { spreads_leaders: self.seed.is_multiple_of(3), places_evenly, script_time, ..Tuning::default() }
     }
 
     /// A time in ticks of the nominal clock.

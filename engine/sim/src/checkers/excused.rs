@@ -30,6 +30,8 @@
 //!   snapshot. Their shares are not counted.
 //! - `leaders`, `catch_up` and `zones` are excused while the faults last. They judge the time afterwards, in which
 //!   volumes are large and budgets hold the data.
+//! - `placement` judges a move for balance only if two nodes have disagreed for seconds in which nothing hindered them
+//!   and no process ended. Its share is not counted.
 //! - `readiness` is excused once messages have travelled outside connections, which TCP does not allow. A replica need
 //!   then only reach the leader's term.
 //! - `durability`, `membership` and `committed` are excused for a node whose disk is damaged, erased or dead, or has

@@ -29,7 +29,10 @@
 //! | a cluster without space refuses and stays up | `shortage` | every tick, every refusal |
 //! | a node stays within 9/8 of its budget; data that fits is not refused | `memory` | every turn, every start, every refusal |
 //! | every node goes by the present users | `users` | every second |
-//! | no zone holds a majority, if there are three | `zones` | after the faults |
+//! | no zone holds a majority, if the nodes allow that | `zones` | after the faults |
+//! | no move raises a risk from zones; none is for balance while the nodes disagree | `placement` | every new topology |
+//! | groups follow the replication factor; with `even`, the cores of a shard hold equally many | `placement` | after the faults |
+//! | the cluster survives as many failures as `status` says | `survival` | every second, after the faults |
 //! | a healthy majority serves its clients, also after a stop that `wait` allows | `service` | after the faults |
 //! | under one fault that is no crash, clients see the latency of the healthy majority | `latency` | during that fault |
 //! | stale reads go on without a majority | `stale_reads` | every second |
@@ -82,6 +85,7 @@ pub(crate) mod losses;
 mod membership;
 pub(crate) mod memory;
 pub(crate) mod pipelines;
+pub(crate) mod placement;
 mod promises;
 mod readiness;
 mod repairs;
@@ -92,6 +96,7 @@ mod stale_reads;
 pub(crate) mod staleness;
 mod stalled_leader;
 mod state_hash;
+mod survival;
 #[cfg(test)]
 mod testing;
 pub(crate) mod turns;
@@ -186,6 +191,7 @@ pub(crate) struct Checkers {
     pub(crate) readiness: readiness::Readiness,
     commit_rule: commit_rule::CommitRule,
     members: membership::MembershipChecker,
+    pub(crate) moves: placement::Moves,
     pub(crate) losses: losses::Losses,
     repairs: repairs::Repairs,
     pub(crate) chronicle: chronicle::Chronicle,
@@ -218,6 +224,7 @@ impl Checkers {
             readiness: readiness::Readiness::default(),
             commit_rule: commit_rule::CommitRule::new(nodes, groups),
             members: membership::MembershipChecker::new(topology),
+            moves: placement::Moves::new(topology),
             losses: losses::Losses::default(),
             repairs: repairs::Repairs::default(),
             chronicle: chronicle::Chronicle::default(),
@@ -486,6 +493,7 @@ impl Checkers {
     /// Notes which replicas run, checks stale reads and users, and counts the excuses.
     pub(crate) fn each_second(&mut self, plan: &RunPlan, nodes: &[SimNode], has_faults: bool, now_us: u64) -> Checked {
         self.chronicle.observe(nodes, now_us);
+        self.moves.observe(nodes, now_us);
         self.stale_reads.check(nodes, &self.chronicle, &self.was_sent_snapshot)?;
         self.excused.count("service", self.service.groups().next().is_none());
         if plan.users {

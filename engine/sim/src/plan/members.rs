@@ -20,6 +20,8 @@ pub(crate) struct MembershipChurn {
     pub(crate) jobs: [u32; 4],
     /// The chance per million that a fault hits a leader right after it proposes a membership change.
     pub(crate) ambush_per_million: u32,
+    /// The operator also changes the replication factor, but never below `floor`.
+    pub(crate) changes_factor: bool,
 }
 
 /// Replicas per group, once there are enough nodes.
@@ -30,7 +32,7 @@ const LOSING: [Fault; 4] = [Fault::Damage, Fault::Wipe, Fault::DeadDisk, Fault::
 impl MembershipChurn {
     /// Only a script triggers changes.
     pub(crate) fn scripted() -> Self {
-        Self { pause_us: u64::MAX, floor: 1, jobs: [0; 4], ambush_per_million: 0 }
+        Self { pause_us: u64::MAX, floor: 1, jobs: [0; 4], ambush_per_million: 0, changes_factor: false }
     }
 }
 
@@ -52,6 +54,7 @@ pub(super) fn draw(plan: &mut RunPlan) {
             losses * random.between(0, 2) as u32,
         ],
         ambush_per_million: *random.pick(&[0, 100_000, 400_000]),
+        changes_factor: false, // drawn in `placement.rs`
     });
     plan.groups = random.between(u64::from(plan.shards).max(2), 5) as u32;
     plan.report_us = *random.pick(&[SECOND_US / 4, SECOND_US / 2, SECOND_US]);

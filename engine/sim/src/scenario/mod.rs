@@ -7,10 +7,10 @@
 mod plans;
 
 use self::plans::{
-    busy, changes_of_shards, far_follower, five, leased, one_wrong_clock, outgrown_for_long, shards_on_a_full_volume,
-    short_of_memory, single, skewed, slow_reads, small_cache, snapshots_under_load, three, watched, with_handicap,
-    with_large_values, with_locks, with_many_spares, with_scripts, with_spares, with_tenant, without_snapshots,
-    wrong_clocks,
+    busy, changes_of_shards, evenly_in_zones, evenly_placed, far_follower, five, leased, one_wrong_clock,
+    outgrown_for_long, shards_on_a_full_volume, short_of_memory, single, skewed, slow_reads, small_cache,
+    snapshots_under_load, three, watched, with_handicap, with_large_values, with_locks, with_many_spares,
+    with_one_ring_node, with_scripts, with_spares, with_tenant, without_snapshots, wrong_clocks,
 };
 use crate::checkers::Violation;
 use crate::checkers::excused::Excused;
@@ -213,6 +213,19 @@ fn grow_and_shrink() -> Vec<(u64, FaultAction)> {
     (1..).zip(tasks).map(|(turn, task)| at(2 * turn, FaultAction::Change(task))).collect()
 }
 
+fn grow_late() -> Vec<(u64, FaultAction)> {
+    again(8 * SECOND_US, 2 * SECOND_US, 3, FaultAction::Change(OperatorTask::Add))
+}
+
+/// The cluster grows, and goes to five replicas and back. Everybody loses power during each change.
+fn raise_and_lower_the_factor() -> Vec<(u64, FaultAction)> {
+    let mut script = again(2 * SECOND_US, SECOND_US, 3, FaultAction::Change(OperatorTask::Add));
+    let crash = FaultAction::CrashAll { ending: ProcessEnding::PowerLost, down_us: 200 * MILLISECOND_US };
+    script.extend([at(8, FaultAction::Change(OperatorTask::Factor(5))), at(10, crash)]);
+    script.extend([at(18, FaultAction::Change(OperatorTask::Factor(3))), at(20, crash)]);
+    script
+}
+
 fn replace_everybody() -> Vec<(u64, FaultAction)> {
     (1..=4).map(|turn| at(2 * turn, FaultAction::Change(OperatorTask::Replace))).collect()
 }
@@ -375,6 +388,16 @@ pub const SCENARIOS: &[Scenario] = &[
         with_many_spares,
         replace_burnt_nodes,
         "machines burn down and are replaced while everybody loses power",
+    ),
+    scenario("even-growth", 90, evenly_placed, grow_late, "three nodes join, and the groups even out over the cores"),
+    scenario("even-in-zones", 90, evenly_in_zones, grow_late, "the same in three zones"),
+    scenario("placements-disagree", 90, with_one_ring_node, grow_late, "nodes join while one has another placement"),
+    scenario(
+        "five-replicas-and-back",
+        50,
+        evenly_placed,
+        raise_and_lower_the_factor,
+        "the replication factor goes up and down while everybody loses power",
     ),
     scenario(
         "faults-inside-changes",

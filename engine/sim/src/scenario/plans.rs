@@ -1,7 +1,7 @@
 //! The clusters and loads on which the scenarios run.
 
 use super::{MILLISECOND_US, SECOND_US};
-use crate::plan::{Calendar, FarNode, Handicap, Handicapped, RunPlan, Shortage, Tenancy};
+use crate::plan::{Calendar, FarNode, Handicap, Handicapped, PlacementSetting, RunPlan, Shortage, Tenancy};
 use crate::random::Random;
 
 pub(super) fn three(seed: u64) -> RunPlan {
@@ -47,6 +47,27 @@ pub(super) fn with_spares(seed: u64) -> RunPlan {
 /// Enough spares to replace every founder, and then one node more.
 pub(super) fn with_many_spares(seed: u64) -> RunPlan {
     RunPlan::calm(seed, 3, 2, 4).with_spares(4)
+}
+
+/// Three nodes with many groups, and three that may join. All have the placement `even`.
+pub(super) fn evenly_placed(seed: u64) -> RunPlan {
+    let mut plan = RunPlan::calm(seed, 3, 3, 12).with_spares(3);
+    plan.placements = vec![PlacementSetting { is_even: true, changes_us: Vec::new() }; plan.nodes];
+    plan.faults_until_us = 24 * SECOND_US;
+    plan
+}
+
+/// The same in three zones.
+pub(super) fn evenly_in_zones(seed: u64) -> RunPlan {
+    RunPlan { zones: 3, ..evenly_placed(seed) }
+}
+
+/// The same, but one founder has `ring` until shortly before the end.
+pub(super) fn with_one_ring_node(seed: u64) -> RunPlan {
+    let mut plan = evenly_placed(seed);
+    plan.placements[seed as usize % plan.founders] =
+        PlacementSetting { is_even: false, changes_us: vec![20 * SECOND_US] };
+    plan
 }
 
 pub(super) fn busy(seed: u64) -> RunPlan {

@@ -131,6 +131,7 @@ impl World {
     /// Runs the checkers on a shard.
     pub(crate) fn observe(&mut self, node: usize, shard: usize) -> Checked {
         let seen = self.checkers.observe(node, shard, &self.nodes, self.events.now_us())?;
+        self.judge_moves(node)?;
         if let Some(allowance) = self.allowance(node) {
             memory::check(node, &self.nodes[node], allowance)?;
         }

@@ -132,7 +132,7 @@ impl World {
     }
 
     /// What `ringraft wait` learns in one poll.
-    fn poll_status(&self) -> (Topology, ClusterReport) {
+    pub(super) fn poll_status(&self) -> (Topology, ClusterReport) {
         let mut report = ClusterReport::default();
         let mut nodes = Vec::new();
         for node in self.member_nodes() {

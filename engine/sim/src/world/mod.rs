@@ -28,6 +28,7 @@ mod maintenance;
 mod operator;
 mod peers;
 mod pipelines;
+mod placement;
 pub(crate) mod probes;
 mod process;
 mod scripts;
@@ -288,6 +289,8 @@ impl World {
     fn check_all(&mut self) -> Checked {
         self.events.after(CHECK_US, Event::Check);
         self.note_shortage()?;
+        self.reload_placements();
+        self.judge_survival()?;
         self.checkers.each_second(&self.plan, &self.nodes, self.stage < Stage::Unlimited, self.events.now_us())?;
         self.checkers.compare(&self.nodes)
     }

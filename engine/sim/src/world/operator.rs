@@ -1,4 +1,5 @@
-//! The operator: adds, removes and replaces nodes during load and faults, and changes the number of shards.
+//! The operator: adds, removes and replaces nodes during load and faults, and changes the number of shards and the
+//! replication factor.
 //!
 //! The operator sends the frames of `ringraft join` and `ringraft remove` to the apparent leader of group 0. It retries
 //! until it succeeds, because replies get lost, leaders change and nodes die.
@@ -32,7 +33,7 @@ use crate::disk::{Medium, ProcessEnding};
 use crate::events::Event;
 use crate::nemesis::{FaultAction, OperatorTask};
 use crate::node::{Lost, Process, SimNodeState};
-use crate::plan::{self, RunPlan};
+use crate::plan::{self, FACTOR_MAX, RunPlan};
 use crate::random::Random;
 
 /// The operator's current task, with node indexes.
@@ -52,6 +53,9 @@ enum Job {
     Reshard {
         shards: u16,
     },
+    Factor {
+        factor: u32,
+    },
 }
 
 /// An admin request in flight.
@@ -70,6 +74,8 @@ pub(crate) struct Operator {
     pub(super) random: Random,
     /// Indexes of the nodes that are meant to stay.
     members: Vec<usize>,
+    /// The replication factor that was granted last.
+    pub(super) factor: u32,
     tasks: VecDeque<OperatorTask>,
     next_task_us: u64,
     job: Option<Job>,
@@ -88,6 +94,8 @@ const CONTROL_SHARD: usize = 0;
 const TIMEOUT_US: u64 = 6_000_000;
 /// The chance that a removal in progress is hidden from one node.
 const MISLED_PER_MILLION: u32 = 400_000;
+/// The share of its tasks that change the replication factor, in a plan that has such changes.
+const FACTOR_PER_MILLION: u32 = 400_000;
 /// The minimum interval between the operator's steps.
 const STEP_US: u64 = 150_000;
 
@@ -96,6 +104,7 @@ impl Operator {
         Self {
             random: Random::stream(plan.seed, "operator"),
             members: (0..plan.founders).collect(),
+            factor: plan.replication_factor,
             tasks: VecDeque::new(),
             next_task_us: plan.faults_from_us,
             job: None,
@@ -129,6 +138,11 @@ impl Operator {
             return;
         }
         self.next_task_us = now_us + self.random.waiting_us(members.pause_us);
+        if members.changes_factor && self.random.chance(FACTOR_PER_MILLION) {
+            let factor = self.random.between(members.floor as u64, FACTOR_MAX.into());
+            return self.tasks.push_back(OperatorTask::Factor(factor as u32));
+        }
+
         let all = [OperatorTask::Add, OperatorTask::Remove, OperatorTask::Replace, OperatorTask::ReplaceBurnt];
         if let Some(drawn) = self.random.weighted(&members.jobs) {
             self.tasks.push_back(all[drawn]);
@@ -208,6 +222,10 @@ impl World {
         let newest_goes = task == OperatorTask::Remove && self.operator.random.chance(500_000);
         let old = members.last().copied().filter(|_| newest_goes).unwrap_or_else(|| self.somebody(&members));
         let job = match (task, new) {
+            (OperatorTask::Factor(factor), _) => {
+                let is_allowed = factor <= self.operator.factor || factor as usize <= members.len();
+                is_allowed.then_some(Job::Factor { factor })
+            }
             (OperatorTask::Remove, _) => (members.len() > floor).then_some(Job::Remove { old }),
             (OperatorTask::ReplaceBurnt, _) if members.len() > 3 && self.operator.random.chance(500_000) => {
                 one_burns.then_some(Job::Remove { old })
@@ -294,6 +312,7 @@ impl World {
             },
             Job::Reshard { shards: 0 } => AdminCommand::EndResharding.request(),
             Job::Reshard { shards } => AdminCommand::BeginResharding(shards).request(),
+            Job::Factor { factor } => AdminCommand::ReplicationFactor(factor).request(),
             Job::Remove { old } => AdminRequest::RemoveNode { node: number(old) },
             Job::Replace { old, new } => AdminRequest::ReplaceNode {
                 old: number(old),
@@ -390,6 +409,10 @@ impl World {
         self.operator.job = None;
         let (new, old) = match job {
             Job::Reshard { .. } => (None, None),
+            Job::Factor { factor } => {
+                self.operator.factor = factor;
+                (None, None)
+            }
             Job::Add { new } => (Some(new), None),
             Job::Remove { old } => (None, Some(old)),
             Job::Replace { old, new } => (Some(new), Some(old)),

@@ -274,7 +274,7 @@ impl World {
             connections_per_address_max: CONNECTIONS_PER_ADDRESS_MAX,
             stop_ticks_max: self.plan.ticks(STOP_TIMEOUT_US),
         };
-        machine.tune(self.plan.tuning());
+        machine.tune(self.plan.tuning(node, self.events.now_us()));
         Ok(Ok(SimHost::new(ShardServer::new(machine, local))))
     }
 

@@ -2,6 +2,7 @@
 //!
 //! Invariants that must hold within a bounded time after the faults:
 //! - All of the operator's requests are done, and no node is joining or leaving.
+//! - No group moves any more.
 //! - The members of every group are exactly its placement.
 //! - Every node holds replicas of exactly the groups that it is a member of.
 //! - Every removed node has learnt of its removal and stopped.
@@ -21,6 +22,8 @@ use crate::node::{Process, SimNodeState};
 
 /// Pending changes end within this.
 const SETTLE_US: u64 = 120_000_000;
+/// A topology that has lasted for this many report intervals has no moves left to make.
+const LASTING_REPORTS: u64 = 7;
 /// The polling interval.
 const STEP_US: u64 = 250_000;
 
@@ -31,13 +34,23 @@ impl World {
             return Ok(());
         }
         let until_us = self.now_us() + SETTLE_US;
+        let (mut epoch, mut changed_us) = (None, self.now_us());
         loop {
             self.switch_strangers_off()?;
-            let Some(reason) = self.why_not_settled() else { return Ok(()) };
-            if self.now_us() >= until_us {
-                self.describe_leaders();
-                return Err(Violation::new("changes of members end", reason));
+
+            // Between two moves everything matches too, so only a topology that lasts is the last one.
+            let epoch_before = std::mem::replace(&mut epoch, self.newest_topology().map(|newest| newest.epoch()));
+            let moves_on = || (epoch != epoch_before).then(|| format!("the topology still changes: epoch {epoch:?}"));
+            if let Some(reason) = self.why_not_settled().or_else(moves_on) {
+                if self.now_us() >= until_us {
+                    self.describe_leaders();
+                    return Err(Violation::new("changes of members end", reason));
+                }
+                changed_us = self.now_us();
+            } else if self.now_us() >= changed_us + LASTING_REPORTS * self.plan.report_us {
+                return self.judge_settled();
             }
+
             let step_us = self.now_us() + STEP_US;
             self.run_until(step_us)?;
         }

@@ -53,6 +53,7 @@ mod recover;
 mod redis_pipeline;
 mod released_data;
 mod repair;
+mod replicas;
 mod resharding;
 mod scripts;
 mod second_day;

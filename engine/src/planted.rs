@@ -4,6 +4,8 @@
 #[path = "rules.rs"]
 mod sound;
 
+use std::ops::BitAnd;
+
 use ringraft_mutants::internal::{Mutant, is_active};
 
 /// The number of steps that a start may take to create missing logs.
@@ -19,4 +21,23 @@ pub(crate) fn lost_groups(groups: &[u32], is_damaged: impl Fn(u32) -> bool) -> V
 
 pub(crate) fn replicas_per_zone(size: usize) -> usize {
     sound::replicas_per_zone(size) + usize::from(is_active(Mutant::ZonesIgnored))
+}
+
+pub(crate) fn shards_to_balance(shards: u16) -> usize {
+    sound::shards_to_balance(if is_active(Mutant::OnlyNodesEven) { 1 } else { shards })
+}
+
+pub(crate) fn evens_out(on_shard: isize, in_all: isize, taker_has_lower_id: bool) -> bool {
+    sound::evens_out(on_shard, in_all, taker_has_lower_id || is_active(Mutant::SpareReplicaCircles))
+}
+
+pub(crate) fn takers_for_balance<Nodes: BitAnd<Output = Nodes>>(without_replica: Nodes, in_safe_zone: Nodes) -> Nodes {
+    if is_active(Mutant::BalanceBeforeZones) {
+        return without_replica;
+    }
+    sound::takers_for_balance(without_replica, in_safe_zone)
+}
+
+pub(crate) fn moves_for_balance(nodes_agree: bool) -> bool {
+    sound::moves_for_balance(nodes_agree || is_active(Mutant::BalanceWithoutAgreement))
 }

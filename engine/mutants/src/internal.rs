@@ -167,6 +167,10 @@ mutants! {
     LeaderWaitsForOwnDisk, "leader-waits-for-own-disk", "no commit round begins while the leader's own disk pauses";
     FullLinkExcusesLeader, "full-link-excuses-leader", "a leader behind a slow link stays, because a link that is full is not judged";
     IdleLinksCompared, "idle-links-compared", "a leader hands over to peers whose links are as slow, because theirs are idle";
+    SpareReplicaCircles, "spare-replica-circles", "a node with one replica more than another gives it away, and so the moves never end";
+    OnlyNodesEven, "only-nodes-even", "the placement `even` evens out the nodes, and leaves a whole shard on one core";
+    BalanceBeforeZones, "balance-before-zones", "a move for balance puts the majority of a group into one zone";
+    BalanceWithoutAgreement, "balance-without-agreement", "groups are evened out although some nodes have the placement `ring`";
 }
 
 const NONE: u32 = u32::MAX;

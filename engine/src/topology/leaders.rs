@@ -9,7 +9,8 @@
 //! last. The last link moves first, so every transfer shortens the shortest chain. The process therefore terminates,
 //! with the most even assignment (optimal semi-matching by cost-reducing paths; Harvey, Ladner, Lovász, Tamir).
 //!
-//! The caller decides which nodes are candidates for each group.
+//! The caller decides which nodes are candidates for each group. It may balance one shard at a time. What the nodes lead
+//! on the other shards then breaks ties, and decides which of them lead one group more on this one.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -24,6 +25,16 @@ pub(super) struct Leaders {
     groups: Vec<LedGroup>,
     /// The number of groups with an unknown leader. Any node may lead up to this many more.
     unknown: usize,
+    elsewhere: Elsewhere,
+}
+
+/// The groups of the other shards.
+#[derive(Clone, Default)]
+pub(super) struct Elsewhere {
+    /// How many of them each node leads.
+    pub(super) led: BTreeMap<NodeId, usize>,
+    /// How many of them have an unknown leader.
+    pub(super) unknown: usize,
 }
 
 /// Possible transfers: source node -> target node -> index of the group.
@@ -51,7 +62,18 @@ pub(super) struct Move {
 impl Leaders {
     /// Starts balancing `nodes`, each with a load of zero.
     pub(super) fn new(nodes: impl IntoIterator<Item = NodeId>) -> Self {
-        Self { loads: nodes.into_iter().map(|node| (node, 0)).collect(), groups: Vec::new(), unknown: 0 }
+        let loads = nodes.into_iter().map(|node| (node, 0)).collect();
+        Self { loads, groups: Vec::new(), unknown: 0, elsewhere: Elsewhere::default() }
+    }
+
+    /// Takes the groups of the other shards into account.
+    pub(super) fn beside(self, elsewhere: Elsewhere) -> Self {
+        Self { elsewhere, ..self }
+    }
+
+    /// The groups that a node leads on all shards. It must be among the nodes being balanced.
+    fn total(&self, node: NodeId) -> usize {
+        self.loads[&node] + self.elsewhere.led.get(&node).copied().unwrap_or(0)
     }
 
     /// Counts a group for the node that leads it.
@@ -66,10 +88,11 @@ impl Leaders {
         self.unknown += 1;
     }
 
-    /// The candidate that leads the fewest groups, among the nodes being balanced. The lowest id breaks ties.
+    /// The candidate that leads the fewest groups, among the nodes being balanced. The lowest total breaks ties, and then
+    /// the lowest id.
     pub(super) fn least(&self, candidates: impl IntoIterator<Item = NodeId>) -> Option<NodeId> {
-        let compared = candidates.into_iter().filter_map(|node| self.loads.get(&node).map(|load| (*load, node)));
-        compared.min().map(|(_, node)| node)
+        let compared = candidates.into_iter().filter(|node| self.loads.contains_key(node));
+        compared.min_by_key(|node| (self.loads[node], self.total(*node), *node))
     }
 
     /// Makes a group movable if its leader is among the nodes being balanced. The group must already be counted.
@@ -90,7 +113,26 @@ impl Leaders {
                 moves.push(self.follow(position, to));
             }
         }
+
+        // Only an even shard serves the totals. Otherwise this could take back the first move of an unfinished chain.
+        if moves.is_empty()
+            && moves_max > 0
+            && let Some((position, to)) = self.link_for_totals()
+        {
+            moves.push(self.follow(position, to));
+        }
         moves
+    }
+
+    /// A link (group index, target node) that leaves the loads as even as they are, and is known to even out the totals.
+    fn link_for_totals(&self) -> Option<(usize, NodeId)> {
+        let unknown_in_all = self.unknown + self.elsewhere.unknown;
+        self.groups.iter().enumerate().find_map(|(position, led)| {
+            let to = self.least(led.candidates.iter().copied())?;
+            let keeps_loads_even = self.loads[&to] + self.unknown < self.loads[&led.leader];
+            let evens_totals = self.total(to) + unknown_in_all + 2 <= self.total(led.leader);
+            (keeps_loads_even && evens_totals).then_some((position, to))
+        })
     }
 
     /// Applies one link of a chain, and excludes its group from further moves.
@@ -108,8 +150,13 @@ impl Leaders {
     /// The links (group index, target node) of the shortest chain that makes the loads more even. Ties go to the chain
     /// whose ends differ most in load.
     fn shortest_chain(&self) -> Option<Vec<(usize, NodeId)>> {
+        // A search from any other node would visit all nodes in vain.
+        let fewest = self.loads.values().min()?;
+        let mut starts = self.loads.iter().filter(|(_, load)| fewest + self.unknown + 2 <= **load).peekable();
+        starts.peek()?;
+
         let links = self.links();
-        let chains = self.loads.iter().filter_map(|(first, most)| {
+        let chains = starts.filter_map(|(first, most)| {
             let (last, came_by) = self.best_end(*first, &links)?;
             let chain = trace(last, &came_by);
             Some((chain.len(), Reverse(most - self.loads[&last]), chain))

@@ -19,13 +19,20 @@
 //! This module proposes nothing, and only `file.rs` does I/O. It knows a group's actual members only from reports.
 //! Slots never move between groups: `slots::group_of_key` and the number of groups determine the mapping.
 
+mod at_rest;
 mod bundles;
 mod changes;
 mod controller;
 mod document;
+mod even;
 mod factor;
 pub mod file;
+mod layout;
 mod leaders;
+mod mean_load;
+mod moves;
+mod node_set;
+mod planner;
 mod reports;
 mod resharding;
 mod ring;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use ringraft_raft::{GroupId, Membership, NodeId};
 
-use super::{CONTROL_GROUP, Topology};
+use super::{CONTROL_GROUP, NodeState, Topology};
 
 /// A leader's report on its group.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -26,6 +26,13 @@ pub struct GroupReport {
 impl GroupReport {
     pub(super) fn has_caught_up(&self, node: NodeId) -> bool {
         self.membership.contains(node) && !self.behind.contains(&node)
+    }
+
+    /// Whether the members match the group's target. The learners of group 0 are ignored.
+    fn matches_target(&self, topology: &Topology) -> bool {
+        let membership = &self.membership;
+        let no_strangers = self.group == CONTROL_GROUP || membership.learners().is_empty();
+        !membership.is_joint() && no_strangers && membership.voters() == topology.replicas(self.group)
     }
 }
 
@@ -52,7 +59,10 @@ pub(super) struct ControllerView<'a> {
     pub(super) topology: &'a Topology,
     /// The report of each group; `None` if there is no current one.
     reports: Vec<Option<&'a GroupReport>>,
-    alive: &'a [LiveNode],
+    /// Whether each group is settled.
+    settled: Vec<bool>,
+    /// The leader priority of each node that is alive.
+    alive: BTreeMap<NodeId, u32>,
     pub(super) rules: &'a LeaderRules,
 }
 
@@ -70,7 +80,11 @@ impl<'a> ControllerView<'a> {
                 *slot = Some(report);
             }
         }
-        Self { topology, reports: known, alive, rules }
+
+        let is_settled = |report: &Option<&GroupReport>| report.is_some_and(|report| report.matches_target(topology));
+        let settled = known.iter().map(is_settled).collect();
+        let alive = alive.iter().map(|live| (live.node, live.leader_priority)).collect();
+        Self { topology, reports: known, settled, alive, rules }
     }
 
     pub(super) fn groups(&self) -> impl Iterator<Item = GroupId> + use<> {
@@ -91,19 +105,43 @@ impl<'a> ControllerView<'a> {
 
     /// A node's leader priority; `None` if it is not alive.
     pub(super) fn priority(&self, node: NodeId) -> Option<u32> {
-        self.alive.iter().find(|live| live.node == node).map(|live| live.leader_priority)
+        self.alive.get(&node).copied()
+    }
+
+    pub(super) fn has_live_majority(&self, voters: &[NodeId]) -> bool {
+        voters.iter().filter(|node| self.is_alive(**node)).count() > voters.len() / 2
+    }
+
+    pub(super) fn joining(&self) -> impl Iterator<Item = NodeId> {
+        self.topology.nodes.iter().filter(|node| node.state == NodeState::Joining).map(|node| node.id)
     }
 
     pub(super) fn is_leaving(&self, node: NodeId) -> bool {
         self.topology.node(node).is_none_or(|record| !record.is_placeable())
     }
 
-    /// Whether a group's members match its target. The learners of group 0 are ignored.
+    /// Whether a group's members are known to match its target.
     pub(super) fn is_settled(&self, group: GroupId) -> bool {
-        self.report(group).is_some_and(|report| {
-            let membership = &report.membership;
-            let no_strangers = group == CONTROL_GROUP || membership.learners().is_empty();
-            !membership.is_joint() && no_strangers && membership.voters() == self.topology.replicas(group)
+        self.settled[group.0 as usize]
+    }
+
+    /// The nodes of a group's target that are known to have no vote yet.
+    pub(super) fn newcomers(&self, group: GroupId) -> impl Iterator<Item = NodeId> {
+        let report = self.report(group);
+        let target = self.topology.replicas(group).iter().copied();
+        target.filter(move |node| report.is_some_and(|report| !report.membership.is_voter(*node)))
+    }
+
+    /// Whether a member of a group is leaving, and is dead or behind. A group without a report may have one.
+    pub(super) fn holds_absent_leaver(&self, group: GroupId) -> bool {
+        self.report(group).is_none_or(|report| {
+            let is_absent = |node: NodeId| !self.is_alive(node) || !report.has_caught_up(node);
+            report.membership.members().into_iter().any(|node| self.is_leaving(node) && is_absent(node))
         })
+    }
+
+    /// Whether a group's target includes a leaving node.
+    pub(super) fn is_draining(&self, group: GroupId) -> bool {
+        self.topology.replicas(group).iter().any(|node| self.is_leaving(*node))
     }
 }

@@ -26,7 +26,7 @@ use ringraft_raft::{GroupId, NodeId};
 
 use super::CONTROL_GROUP;
 use super::bundles::bundle;
-use super::leaders::{Leaders, LedGroup, Move};
+use super::leaders::{Elsewhere, Leaders, LedGroup, Move};
 use super::reports::{ControllerView, GroupReport};
 
 /// The unit in which leadership is spread evenly over the nodes.
@@ -34,7 +34,7 @@ use super::reports::{ControllerView, GroupReport};
 pub(crate) enum Balance {
     /// Whole shards, as far as the placement of their groups allows.
     Shards,
-    /// Single groups.
+    /// Single groups, in each shard by itself.
     Groups,
 }
 
@@ -63,11 +63,11 @@ struct Bundle<'a> {
 /// even out the leaders. With `Balance::Shards` the limit applies to each shard separately, so that a shard whose
 /// transfers are refused does not delay the others.
 pub(super) fn transfers(view: &ControllerView<'_>, balance: Balance, transfers_max: usize) -> Vec<PlannedTransfer> {
-    let mut bundles: Vec<Bundle<'_>> = match balance {
-        Balance::Shards => (0..view.topology.shards()).flat_map(|shard| bundles_of_shard(view, shard)).collect(),
-        Balance::Groups => view.groups().map(|group| as_it_is(view, &[group])).collect(),
+    let (bundles, moved) = match balance {
+        Balance::Shards => gather(view, transfers_max),
+        Balance::Groups => spread(view, transfers_max),
     };
-    let moved = even_out(view, &mut bundles, transfers_max);
+
     let mut transfers = Vec::new();
     for bundle in &bundles {
         for report in bundle.reports.iter().rev().filter(|report| must_go(view, report)) {
@@ -101,8 +101,53 @@ fn transfer(report: &GroupReport, to: NodeId) -> PlannedTransfer {
     PlannedTransfer { group: report.group, from: report.leader, to }
 }
 
+/// Makes few bundles of each shard, and evens out all of them together. Also returns what [`even_out`] does.
+fn gather<'a>(view: &ControllerView<'a>, moves_max: usize) -> (Vec<Bundle<'a>>, Vec<usize>) {
+    let mut bundles: Vec<_> = (0..view.topology.shards()).flat_map(|shard| bundles_of_shard(view, shard)).collect();
+    let moved = even_out(view, &mut bundles, Elsewhere::default(), moves_max);
+    (bundles, moved)
+}
+
+/// Makes a bundle of each group, and evens out each shard by itself. Even totals would not be enough: each node could
+/// then lead one whole shard, on one core. Also returns what [`even_out`] does.
+fn spread<'a>(view: &ControllerView<'a>, moves_max: usize) -> (Vec<Bundle<'a>>, Vec<usize>) {
+    let singly = |shard| groups_of_shard(view, shard).map(|group| as_it_is(view, &[group])).collect();
+    let shards: Vec<Vec<Bundle<'a>>> = (0..view.topology.shards()).map(singly).collect();
+    let mut elsewhere = Elsewhere::default();
+    for of_shard in &shards {
+        count_homes(&mut elsewhere, of_shard, 1);
+    }
+
+    let mut bundles = Vec::new();
+    let mut moved = Vec::new();
+    for mut of_shard in shards {
+        count_homes(&mut elsewhere, &of_shard, -1);
+        let positions = even_out(view, &mut of_shard, elsewhere.clone(), moves_max - moved.len());
+        count_homes(&mut elsewhere, &of_shard, 1);
+
+        moved.extend(positions.into_iter().map(|position| bundles.len() + position));
+        bundles.append(&mut of_shard);
+    }
+    (bundles, moved)
+}
+
+/// Adds `change` to the count of each bundle's home.
+fn count_homes(counts: &mut Elsewhere, bundles: &[Bundle<'_>], change: isize) {
+    for bundle in bundles {
+        let count = match bundle.home {
+            Some(home) => counts.led.entry(home).or_default(),
+            None => &mut counts.unknown,
+        };
+        *count = count.saturating_add_signed(change);
+    }
+}
+
+fn groups_of_shard(view: &ControllerView<'_>, shard: u16) -> impl Iterator<Item = GroupId> + use<> {
+    (u32::from(shard)..view.topology.groups()).step_by(view.topology.shards().into()).map(GroupId)
+}
+
 fn bundles_of_shard<'a>(view: &ControllerView<'a>, shard: u16) -> Vec<Bundle<'a>> {
-    let groups: Vec<GroupId> = view.groups().skip(shard.into()).step_by(view.topology.shards().into()).collect();
+    let groups: Vec<GroupId> = groups_of_shard(view, shard).collect();
     let whole = as_it_is(view, &groups);
     // Form the bundles without regard to which voters lag, because that changes by the second. Lag only decides when a
     // group is transferred, not to which node.
@@ -140,9 +185,14 @@ fn main_leader(reports: &[&GroupReport], may_stay: impl Fn(&GroupReport) -> bool
 
 /// Assigns a home to each bundle without one, and changes the home of at most `moves_max` bundles to even out the load.
 /// Returns the positions of the changed bundles, in the order in which they should move.
-fn even_out(view: &ControllerView<'_>, bundles: &mut [Bundle<'_>], moves_max: usize) -> Vec<usize> {
+fn even_out(
+    view: &ControllerView<'_>,
+    bundles: &mut [Bundle<'_>],
+    elsewhere: Elsewhere,
+    moves_max: usize,
+) -> Vec<usize> {
     let staying = view.topology.placeable().map(|node| node.id).filter(|node| view.is_alive(*node));
-    let mut leaders = Leaders::new(staying);
+    let mut leaders = Leaders::new(staying).beside(elsewhere);
     for (position, bundle) in (0..).zip(bundles.iter()) {
         let Some(first) = bundle.reports.first() else {
             leaders.count_unknown();

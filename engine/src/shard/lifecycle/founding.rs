@@ -68,7 +68,10 @@ impl Founding {
 fn preferred<D: Disk>(group: &Group, shard: &ShardPort<'_, D>) -> Option<NodeId> {
     let voters = group.core().membership().voters();
     if shard.io.tuning.spreads_leaders {
-        voters.get(group.id().0 as usize % voters.len().max(1)).copied()
+        // The voters take turns within each shard. Each shard begins with another one, to even out their totals.
+        let position_in_shard = group.id().0 as usize / usize::from(shard.settings.shards);
+        let turn = position_in_shard + usize::from(shard.settings.shard);
+        voters.get(turn % voters.len().max(1)).copied()
     } else {
         voters.iter().copied().min_by_key(|node| shard.settings.topology.rank(shard.settings.shard, *node))
     }

@@ -39,6 +39,10 @@ const SOUGHT_IN_SCENARIOS: &[(&str, &[Listed])] = &[
     ("one-wrong-clock", &[Listed::OwnClockBelieved]),
     ("failovers-in-pauses", &[Listed::TimeCountsFromArrival]),
     ("restart-after-a-correction", &[Listed::SmallCorrectionIgnored]),
+    // Random plans have too few groups for a shard to be uneven, and seldom a calm time in which nodes disagree.
+    ("even-growth", &[Listed::SpareReplicaCircles, Listed::OnlyNodesEven]),
+    ("even-in-zones", &[Listed::BalanceBeforeZones]),
+    ("placements-disagree", &[Listed::BalanceWithoutAgreement]),
     // Only a few plans in a hundred have one of these as their only fault.
     ("leader-disk-pauses", &[Listed::LeaderWaitsForOwnDisk]),
     ("narrow-leader-link", &[Listed::FullLinkExcusesLeader]),

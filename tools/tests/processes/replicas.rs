@@ -30,7 +30,10 @@ fn says(cluster: &TestCluster, code: i32, words: &[&str]) -> String {
 fn voters(cluster: &TestCluster) -> Vec<usize> {
     let status = ringraft_tools::status::cluster_report(&cluster.file().addresses());
     let replicas = status.shards.iter().flat_map(|shard| &shard.groups);
-    replicas.filter(|replica| replica.role == "leader" && replica.group > 0).map(|replica| replica.voters.len()).collect()
+    replicas
+        .filter(|replica| replica.role == "leader" && replica.group > 0)
+        .map(|replica| replica.voters.len())
+        .collect()
 }
 
 /// Runs `bench --verify` again and again until `is_done`, and demands that no operation fails.
@@ -103,10 +106,23 @@ fn a_change_goes_on_after_all_nodes_have_crashed_and_can_be_repeated() {
 #[test]
 fn nothing_changes_while_a_node_is_silent_or_lacks_the_memory() {
     let mut shape = even_shape(4);
-    shape.node_arguments[shape.node_arguments.len() - 2] = String::from("--replication-factor=1");
+    shape.node_arguments.retain(|argument| !argument.starts_with("--replication-factor"));
+    shape.node_arguments.push(String::from("--replication-factor=1"));
     let mut cluster = TestCluster::start(&shape);
     says(&cluster, 0, &["wait", "--settled", "--timeout-ms=100000"]);
-    says(&cluster, 0, &["bench", "--keys=3000", "--value-bytes=100000", "--preload", "--rate=10", "--duration=1s"]);
+    says(
+        &cluster,
+        0,
+        &[
+            "bench",
+            "--keys=3000",
+            "--value-size=100000",
+            "--preload=always",
+            "--keep-keys",
+            "--rate=10",
+            "--duration=1s",
+        ],
+    );
 
     stop(&mut cluster, 4);
     assert!(says(&cluster, 1, &["cluster", "replicas", "4"]).contains("node 4 does not answer"));

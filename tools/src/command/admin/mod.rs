@@ -8,6 +8,7 @@ pub(super) mod dashboard;
 mod drain;
 pub(super) mod members;
 mod relocate;
+pub(super) mod replicas;
 pub(super) mod settle;
 mod shards;
 pub(super) mod snapshot;

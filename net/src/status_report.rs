@@ -90,6 +90,14 @@ pub struct ShardReport {
     pub silent_peers: Vec<u64>,
     /// The shard started only seconds ago, so its links may still be coming up.
     pub just_started: bool,
+    /// The replication factor of the topology; `None` if the node's release cannot change it.
+    pub replication_factor: Option<u32>,
+    /// The node's setting `placement`; `None` if its release has no such setting.
+    pub placement: Option<String>,
+    /// The moves that are still to come. Only the shard that leads group 0 reports this.
+    pub outlook: Option<OutlookReport>,
+    /// How often in a row the node has ended without being asked to. It is 0 again after a calm time.
+    pub recent_crashes: u32,
     /// Makes a [`StatusRefusal`] fail to parse as a status: its `error` is a string, which does not deserialize as
     /// `()`.
     #[serde(skip_serializing)]
@@ -112,6 +120,24 @@ impl ShardReport {
 #[serde(deny_unknown_fields)]
 pub struct StatusRefusal {
     pub error: String,
+}
+
+/// What the controller still has to do, as of its latest plan.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct OutlookReport {
+    /// The epoch of the topology that was planned from.
+    pub epoch: u64,
+    /// The groups whose members are not known to match their target. Right after a change of the topology, these are all.
+    pub groups_moving: u32,
+    /// The other groups that get a new target now, or as soon as earlier moves have ended. More may follow them.
+    pub groups_waiting: u32,
+    /// The groups that should move but cannot, because a node is down or has no room.
+    pub groups_held_back: u32,
+    /// The setting `placement` of all running nodes; `None` while they disagree, or one may not have reported yet.
+    pub placement: Option<String>,
+    /// The nodes that have no memory or disk space for another group.
+    pub short_nodes: Vec<u64>,
 }
 
 /// The state of one replica.

@@ -3,9 +3,14 @@
 //! `ringraft wait` and the simulator's operator both ask here.
 //! Two consecutive polls show whether the members keep up: entries committed at the first must be applied everywhere at
 //! the second.
+//! `survival.rs` counts the nodes that may still fail, and `moves.rs` says whether the groups have settled.
 //! Invariant: missing information counts as a problem.
 
+mod moves;
 mod resharding;
+mod survival;
+#[cfg(test)]
+mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,9 +18,14 @@ use ringraft_net::internal::{ReplicaReport, ShardReport};
 use ringraft_net::wire::Topology;
 
 pub use self::resharding::Resharding;
+pub(crate) use self::survival::spare_voters;
 
 /// The maximum number of groups named in one problem.
 const NAMED_MAX: usize = 4;
+
+/// A node keeps crashing if it has crashed this often in a row. One power cut, or two, is no pattern.
+/// The alert `RingraftNodeKeepsCrashing` has the same number.
+const CRASH_LOOP_MIN: u32 = 3;
 
 /// The result of one poll.
 #[derive(Debug, Default)]
@@ -69,7 +79,34 @@ impl ClusterReport {
     pub fn warnings(&self) -> Vec<String> {
         let is_full = |shard: &ShardReport| shard.room.is_some_and(|room| room.memory_room_bytes == Some(0));
         let refusals = self.nodes_where(is_full).into_iter().filter_map(|node| self.write_refusal(node));
-        refusals.chain(self.missing_links()).collect()
+
+        let crash_loops = self.crashing_nodes().into_iter().map(|(node, crashes)| {
+            format!(
+                "node {node} keeps crashing: it has ended {crashes} times in a row without being asked to stop. Its log \
+                 or that of its supervisor says why (tools/docs/troubleshoot.md, A node keeps crashing)"
+            )
+        });
+        refusals.chain(self.missing_links()).chain(crash_loops).collect()
+    }
+
+    /// The nodes that run now but keep crashing, each with the number of its crashes in a row.
+    #[must_use]
+    pub fn crashing_nodes(&self) -> BTreeMap<u64, u32> {
+        let crashing = self.shards.iter().filter(|shard| shard.recent_crashes >= CRASH_LOOP_MIN);
+        crashing.map(|shard| (shard.node, shard.recent_crashes)).collect()
+    }
+
+    /// The replication factor in the newest topology; `None` if no node that answers is new enough to report it.
+    #[must_use]
+    pub fn replication_factor(&self) -> Option<u32> {
+        let reported = self.shards.iter().filter_map(|shard| Some((shard.topology_epoch, shard.replication_factor?)));
+        reported.max().map(|(_, factor)| factor)
+    }
+
+    /// A shard with the newest topology.
+    #[must_use]
+    pub fn newest_shard(&self) -> Option<&ShardReport> {
+        self.shards.iter().max_by_key(|shard| shard.topology_epoch)
     }
 
     /// The warning for a node that is out of memory, if it votes in any group.
@@ -121,6 +158,17 @@ impl ClusterReport {
         all.filter(|(_, replica)| replica.group == group).map(|found| (found.0.node, found)).collect()
     }
 
+    /// The replicas of every group of which one has answered.
+    fn replicas_by_group(&self) -> BTreeMap<u32, Replicas<'_>> {
+        let mut by_group: BTreeMap<u32, Replicas<'_>> = BTreeMap::new();
+        for shard in &self.shards {
+            for replica in &shard.groups {
+                by_group.entry(replica.group).or_default().insert(shard.node, (shard, replica));
+            }
+        }
+        by_group
+    }
+
     fn of_nodes(&self, topology: &Topology, without: Option<u64>) -> Vec<String> {
         let mut problems = Vec::new();
         let counts = |node: &u64| Some(*node) != without;
@@ -165,6 +213,12 @@ fn missing_link(shard: &ShardReport, peer: u64) -> Option<String> {
     shard.silent_peers.contains(&peer).then(|| format!("node {peer} does not reach node {}", shard.node))
 }
 
+/// The leader that serves. If a deposed leader still claims to, the one with the highest term.
+fn serving_leader<'a>(replicas: &Replicas<'a>) -> Option<(&'a ShardReport, &'a ReplicaReport)> {
+    let leaders = replicas.values().filter(|(_, replica)| replica.role == "leader" && replica.serving);
+    leaders.max_by_key(|(_, replica)| replica.term).copied()
+}
+
 fn of_group(
     replicas: &Replicas<'_>,
     committed: Option<u64>,
@@ -180,8 +234,7 @@ fn of_group(
     if resharding.is_some() && replicas.values().any(is_halved) {
         return Vec::new(); // the group has no majority until the next node has restarted
     }
-    let leaders = replicas.values().filter(|(_, replica)| replica.role == "leader" && replica.serving);
-    let Some((leading, leader)) = leaders.max_by_key(|(_, replica)| replica.term) else {
+    let Some((leading, leader)) = serving_leader(replicas) else {
         return vec!["no leader serves requests".to_owned()];
     };
     let voters = &leader.voters;

@@ -30,6 +30,8 @@ pub const ACCESS: &str = "access.json";
 pub const BUDGET: &str = "BUDGET";
 /// A running node holds an advisory lock on this file.
 pub const LOCK: &str = "LOCK";
+/// The node runs, or its last run did not end with an orderly stop. Holds the number of its crashes in a row.
+pub const RUNNING: &str = "RUNNING";
 /// An operator has drained the node, so it leads no group.
 pub const DRAINED: &str = "DRAINED";
 /// A backup is being restored, so the directory holds no usable node yet.

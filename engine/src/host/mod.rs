@@ -36,9 +36,10 @@ use ringraft_raft::{Membership, NodeId};
 use tracing::{info, warn};
 
 use self::logging::audit::AuditLog;
-use self::machine::resources;
+use self::machine::{clock, resources};
 use self::reload::{Reload, Reloader};
 use self::startup::{old_peers, start};
+use self::supervision::crash_record::CrashRecord;
 use self::supervision::service::Service;
 use self::supervision::signals;
 use self::threads::ShardThreads;
@@ -47,6 +48,7 @@ use crate::config::{NodeConfig, Switch, ValidNodeConfig};
 use crate::data_dir::layout;
 use crate::exit;
 use crate::identity::{NodeIdentity, instances};
+use crate::metrics::crashes::RecentCrashes;
 use crate::ports::fatal::Fatal;
 use crate::shard::board::{Board, NodeBoard};
 use crate::shard::lifecycle::introductions::Introductions;
@@ -248,9 +250,15 @@ pub fn run_as(
         );
     }
     let reloader = Reloader::new(reload, config.clone())?;
-    let node = Arc::new(NodeContext::new(&config, &identity, tls, Arc::clone(&stop), observer)?);
+    let mut node = NodeContext::new(&config, &identity, tls, Arc::clone(&stop), observer)?;
     old_peers::check(&config, &node)?;
+
+    // A start that was refused above leaves the directory as it was. From here on, any end but a stop is a crash.
+    let crash_record = CrashRecord::begin(&config.data_dir);
+    node.crashes = RecentCrashes::new(crash_record.crashes, clock::now_us());
+    let node = Arc::new(node);
     observer.attach(&node);
+
     let config = Arc::new(config);
     let counters: Vec<watchdog::TurnCounter> = (0..config.shards).map(|_| Arc::new(AtomicU64::new(0))).collect();
     let run = {
@@ -267,8 +275,12 @@ pub fn run_as(
         .map_err(|error| HostError::Setup { what: "the housekeeping thread", reason: error.to_string() })?;
     resources::start(Arc::clone(&node), Arc::clone(&config), Arc::clone(&done))
         .map_err(|error| HostError::Setup { what: "the monitoring of memory and disk", reason: error.to_string() })?;
+
     let result = executors.join();
     done.store(true, Ordering::Relaxed);
+    if result.is_ok() {
+        crash_record.end(); // before the lock is released, because the next process writes the same file
+    }
     drop(identity);
     info!(node = config.id, "stopped");
     result?;
@@ -303,6 +315,8 @@ struct NodeContext {
     /// The access permissions, as shard 0 knows them.
     access: RwLock<Arc<Access>>,
     audit: AuditLog,
+    /// The crashes that came before this process.
+    crashes: RecentCrashes,
     /// The housekeeping thread. It is woken when a shard waits for one of its writes.
     housekeeping: OnceLock<Thread>,
     /// Locked by each shard once a tick, never across an await.
@@ -396,6 +410,7 @@ impl NodeContext {
             tls,
             access: RwLock::new(Arc::clone(board.access())),
             audit: AuditLog::new(config)?,
+            crashes: RecentCrashes::default(),
             housekeeping: OnceLock::new(),
             board: Mutex::new(board),
             stop,

@@ -92,10 +92,15 @@ impl Observer {
         let process = ProcessSample { certificate_ends_us, plain_connections, plain_connections_ever, ..process() };
         let board = node.board();
         let (samples, readings) = (board.samples(), board.readings());
+        let failures_survived = board.failures_survived();
         drop(board);
+
         let mut requests = self.requests.lock().unwrap_or_else(PoisonError::into_inner).clone();
         readings.iter().for_each(|shard| requests.add(&shard.requests));
-        render_readings(NodeReadings { sample: NodeSample::new(samples, process), readings, requests })
+
+        let sample = NodeSample::new(samples, process);
+        let recent_crashes = node.crashes.count_at(now_us());
+        render_readings(NodeReadings { sample, readings, requests, failures_survived, recent_crashes })
     }
 
     /// The current access permissions. Before the node runs, only nodes have permissions, unless TLS is off.

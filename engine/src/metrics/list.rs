@@ -151,6 +151,10 @@ pub const METRICS: &[Metric] = &[
     metric("ringraft_groups_without_leader", Node(|node| node.sums.without_leader), "Number of replicas that know no leader."),
     metric("ringraft_groups_not_serving", Node(|node| node.sums.not_serving),
         "Number of replicas that have not applied yet what was committed before the node started."),
+    metric("ringraft_failures_survived", Node(|node| node.failures_survived.into()),
+        "How many further nodes may fail before a group of the cluster loses its majority, as far as this node can tell; 0 too if one has lost it. The lowest value of all nodes counts."),
+    metric("ringraft_voters_wanted", Node(|node| node.largest_reading(|shard| shard.voters_wanted)),
+        "The voters that every group should have at least: the replication factor, but no more than there are nodes, and at most 5."),
     metric("ringraft_keys", Node(|node| node.sums.keys), "Number of keys in all replicas, not counting keys that the cluster uses itself."),
     metric("ringraft_sessions", Node(|node| node.sums.sessions), "Number of client sessions in all replicas."),
 
@@ -270,6 +274,8 @@ pub const METRICS: &[Metric] = &[
         "1 if an operator has drained this node, so that it leads no group."),
     metric("ringraft_needs_operator", Node(|node| node.largest_reading(|shard| shard.needs_operator.into())),
         "1 if a replica cannot get back until an operator acts. `ringraft status` says what to do."),
+    metric("ringraft_recent_crashes", Node(|node| node.recent_crashes.into()),
+        "How often in a row this node has ended without being asked to stop. It is 0 again after a run of 30 minutes, or an orderly restart."),
     metric("ringraft_warnings", Node(|node| node.sum(|shard| shard.warnings)), "Number of warnings that `ringraft status` shows for this node."),
 
     metric("ringraft_follower_lag_max_entries", Node(|node| node.sums.follower_lag_max),

@@ -14,6 +14,7 @@
 //! The metrics are declared in `list.rs` and documented in `tools/docs/metrics.md`.
 
 pub mod counters;
+pub(crate) mod crashes;
 pub mod exposition;
 pub(crate) mod group_requests;
 pub mod histogram;

@@ -43,6 +43,10 @@ pub(crate) struct ShardReadings {
     pub(crate) is_slow: bool,
     pub(crate) is_drained: bool,
     pub(crate) needs_operator: bool,
+    /// How many further nodes may fail before a group of this shard loses its majority.
+    pub(crate) failures_survived: u32,
+    /// The number of voters that every group should have at least.
+    pub(crate) voters_wanted: u64,
     pub(crate) unplanned_elections: u64,
     /// When a backup has last read its final group here, in milliseconds since 1970, or 0.
     pub(crate) backup_ms: u64,
@@ -62,6 +66,10 @@ pub(crate) struct NodeReadings {
     pub(crate) readings: Vec<ShardReadings>,
     /// The request statistics of the shards and of the gateway.
     pub(crate) requests: RequestStats,
+    /// How many further nodes may fail before any group loses its majority.
+    pub(crate) failures_survived: u32,
+    /// The node's crashes in a row. No shard has to run for this, so it is known from the start.
+    pub(crate) recent_crashes: u32,
 }
 
 impl NodeReadings {

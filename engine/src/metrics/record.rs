@@ -11,6 +11,7 @@ use std::collections::VecDeque;
 use ringraft_net::wire::Outcome;
 use ringraft_wal::BatchSize;
 
+use super::crashes::RecentCrashes;
 use super::group_requests::GroupRequests;
 use super::histogram::{Histogram, Maximum};
 use super::requests::RequestStats;
@@ -222,6 +223,7 @@ pub(crate) struct Recorder {
     pub(crate) group_requests: GroupRequests,
     /// The CPU time of the shard's thread, as the host last told it.
     pub(crate) cpu_us: u64,
+    pub(crate) crashes: RecentCrashes,
     /// The most requests that waited in a single group.
     pub(crate) waiting: Maximum,
     pub(crate) timeline: Timeline,

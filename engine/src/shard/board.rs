@@ -488,6 +488,13 @@ impl NodeBoard {
         self.posts.iter().filter_map(|post| post.readings.clone()).collect()
     }
 
+    /// How many further nodes may fail, by the readings of all shards. It is 0 while a shard has published none, because
+    /// nothing is known of that shard's groups.
+    pub(crate) fn failures_survived(&self) -> u32 {
+        let of_shard = |post: &ShardPost| post.readings.as_ref().map_or(0, |readings| readings.failures_survived);
+        self.posts.iter().map(of_shard).min().unwrap_or(0)
+    }
+
     /// The groups that this node leads.
     pub(super) fn led(&self) -> impl Iterator<Item = &LedGroup> {
         self.posts.iter().flat_map(|post| &post.led)
@@ -572,6 +579,16 @@ mod tests {
         // Shard 0 has spent its 500 bytes. Shard 1 may have spent the other 500.
         assert_eq!(board.take_share(0, 500), 500 / 2);
         assert_eq!([board.take_share(1, 500), board.take_share(0, 500)], [0, 0]);
+    }
+
+    #[test]
+    fn the_worst_shard_decides_how_many_nodes_may_fail_and_one_that_starts_is_the_worst() {
+        let mut board = NodeBoard::new(topology(5, 0));
+        let mut after_readings = |shard: usize, failures_survived| {
+            board.posts[shard].readings = Some(ShardReadings { failures_survived, ..ShardReadings::default() });
+            board.failures_survived()
+        };
+        assert_eq!([after_readings(0, 2), after_readings(1, 1), after_readings(1, 2)], [0, 1, 2]);
     }
 
     #[test]

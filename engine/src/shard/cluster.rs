@@ -70,7 +70,7 @@ impl<D: Disk> Shard<D> {
             link_tests.others_bytes = board.exchange_sent_bytes(self.settings.shard, link_tests.own_bytes());
             self.watch_disk_queue(board);
             self.io.metrics.end_second();
-            board.publish_sample(self.settings.shard, self.sample(), self.readings());
+            board.publish_sample(self.settings.shard, self.sample(), self.readings(board.known()));
             board.note_transitions(self.io.metrics.take_transitions());
             self.follow_topology();
             if self.is_short_of_memory() {

@@ -96,6 +96,7 @@ async fn run_shard(
     let opening = Opening { shard: number, config, node: &node, completions: &disk.completions, counter: &counter };
     let Some(mut shard) = open(&opening, &repair).await? else { return Ok(()) };
     configure(&mut shard, number, config, fallback.as_deref());
+    shard.observe_crashes(node.crashes);
 
     // A quick start can be ahead of the thread that measures the volume. The log would then grow without a limit.
     resources::measure_volume_if_unknown(&node, config);

@@ -8,3 +8,4 @@ pub(super) mod metrics;
 pub(super) mod report;
 pub mod status;
 pub(super) mod stragglers;
+mod survival;

@@ -6,8 +6,8 @@
 use std::collections::BTreeMap;
 
 use ringraft_net::internal::{
-    CounterReport, LatencyTotals, LossReport, PeerNodeReport, RepairProgress, ReplicaReport, RoomReport, ShardReport,
-    StatusRefusal, TargetReport, WalReport,
+    CounterReport, LatencyTotals, LossReport, OutlookReport, PeerNodeReport, RepairProgress, ReplicaReport, RoomReport,
+    ShardReport, StatusRefusal, TargetReport, WalReport,
 };
 use ringraft_net::{ElsewhereView, FollowerView};
 use ringraft_wal::Disk;
@@ -18,7 +18,7 @@ use crate::metrics::readings::ShardCounters;
 use crate::ports::losses::LossStatus;
 use crate::shard::control::{ElsewhereStatus, NodeStatus};
 use crate::shard::{RepairStatus, Shard};
-use crate::topology::{CONTROL_VOTERS_MAX, NodeState};
+use crate::topology::{CONTROL_VOTERS_MAX, NodeState, Outlook, Placement};
 
 /// Report intervals after a start in which all peers should have dialled a shard again.
 const LINKING_REPORTS: u64 = 5;
@@ -36,6 +36,7 @@ impl<D: Disk> Shard<D> {
         let topology = &self.settings.topology;
         let own_node = topology.node(self.settings.node);
         let joining = topology.nodes().iter().filter(|node| node.state == NodeState::Joining);
+        let placement = if self.io.tuning.places_evenly { Placement::Even } else { Placement::Ring };
 
         ShardReport {
             // What the frozen status has too.
@@ -96,12 +97,16 @@ impl<D: Disk> Shard<D> {
             stopped_by_zones: if self.settings.shard == 0 { topology.stopped_by_zones() } else { BTreeMap::new() },
             silent_peers: self.silent_peers(),
             just_started: self.ticks < self.settings.reports(LINKING_REPORTS),
+            replication_factor: Some(topology.replication_factor()),
+            placement: Some(placement.name().to_owned()),
+            outlook: self.control.outlook().map(outlook_report),
+            recent_crashes: self.io.metrics.crashes.count_at(self.io.now_us),
             error: (),
         }
     }
 
     /// The number of voters that every group has at least, once its members have been changed.
-    fn voters_wanted(&self) -> u64 {
+    pub(super) fn voters_wanted(&self) -> u64 {
         let topology = &self.settings.topology;
         let staying_nodes = topology.nodes().iter().filter(|node| node.is_placeable()).count();
         staying_nodes.min(topology.replication_factor() as usize).min(CONTROL_VOTERS_MAX) as u64
@@ -109,7 +114,7 @@ impl<D: Disk> Shard<D> {
 
     /// The peers that have stopped reporting, or whose round trip exceeds the election timeout. No election succeeds
     /// over such a slow link, so it counts as silent too.
-    fn silent_peers(&self) -> Vec<u64> {
+    pub(super) fn silent_peers(&self) -> Vec<u64> {
         let consensus = &self.settings.consensus;
         let timeout_us = u64::from(consensus.election_ticks_min) * consensus.tick_us;
         self.io.peers.table.silent_or_slower(timeout_us.max(1)).map(|node| node.0).collect()
@@ -194,6 +199,17 @@ fn replica_report(status: GroupStatus) -> ReplicaReport {
         target: status.target.map(|target| TargetReport { voters: target.voters, learners: target.learners }),
         change: status.change.to_owned(),
         followers: status.followers.into_iter().map(follower).collect(),
+    }
+}
+
+fn outlook_report(outlook: &Outlook) -> OutlookReport {
+    OutlookReport {
+        epoch: outlook.epoch,
+        groups_moving: outlook.groups_moving,
+        groups_waiting: outlook.groups_waiting,
+        groups_held_back: outlook.groups_held_back,
+        placement: outlook.placement.map(|placement| placement.name().to_owned()),
+        short_nodes: outlook.short.iter().map(|node| node.0).collect(),
     }
 }
 

@@ -8,6 +8,8 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, bail, ensure};
 use clap::{Args, Subcommand};
 use ringraft_engine::host::restore;
+use ringraft_engine::internal::ClusterReport;
+use ringraft_net::wire::Topology;
 use ringraft_tools::admin::TopologyPoller;
 use ringraft_tools::local_cluster::{ClusterFile, Http, Lifetime, LocalCluster, Shape};
 use ringraft_tools::status::{self, ClusterStatus, GroupStatus, ShardStatus};
@@ -247,6 +249,9 @@ const PAUSE: Duration = Duration::from_millis(100);
 /// How long a node may take to join a restored cluster. The limit is long, because the node must receive all the data.
 const JOIN_TIMEOUT: Duration = Duration::from_secs(3_600);
 
+/// How long a start waits for replicas that are still catching up, before it says how many nodes may fail.
+const CATCH_UP_WAIT_MAX: Duration = Duration::from_secs(3);
+
 /// The number of groups of a new cluster.
 fn groups(arguments: &Start) -> u32 {
     let restored = arguments.restore.first().and_then(|backup| restore::groups_of(backup));
@@ -319,14 +324,26 @@ fn start(arguments: &Start) -> Result<CommandOutcome> {
     let ids = cluster.file().nodes.iter().map(|node| node.id);
     let started: Vec<u64> = ids.filter(|id| cluster.has_started(*id)).collect();
     let leaders = status.leaders();
+
+    let topology = Roster::from(cluster.file().clone()).topology();
+    let report = wait_for_followers(status.report(), &topology, &cluster.file().addresses());
+
     if arguments.json {
         let leaders: Vec<_> =
             leaders.iter().map(|(group, (node, term))| json!({ "group": group, "node": node, "term": term })).collect();
         let file = cluster.file();
         let http: Vec<_> = file.nodes.iter().filter_map(|node| node.http.as_ref()).collect();
-        println!("{}", json!({ "started": started, "endpoints": file.endpoints(), "http": http, "leaders": leaders }));
+        let summary = json!({
+            "started": started,
+            "endpoints": file.endpoints(),
+            "http": http,
+            "leaders": leaders,
+            "failures_survived": report.failures_survived(&topology),
+        });
+        println!("{summary}");
         return Ok(SUCCESS);
     }
+
     for node in &cluster.file().nodes {
         let note = if started.contains(&node.id) { "started" } else { "ran already" };
         let http = node.http.as_deref().unwrap_or("off");
@@ -337,8 +354,24 @@ fn start(arguments: &Start) -> Result<CommandOutcome> {
             node.pid.unwrap_or(0)
         );
     }
+    if let Some(line) = status_command::survival_line(&report, &topology, Some(&arguments.dir)) {
+        println!("{line}");
+    }
+
+    // Scripts take the endpoints from the end of the output.
     println!("serving: {} group(s) have leaders; endpoints: {}", leaders.len(), cluster.file().endpoints().join(","));
     Ok(SUCCESS)
+}
+
+/// Polls briefly until the cluster survives as many failures as it should, and returns the last report. A group serves a
+/// moment before its last follower has caught up, and that follower does not count yet.
+fn wait_for_followers(mut report: ClusterReport, topology: &Topology, addresses: &[String]) -> ClusterReport {
+    let deadline = Instant::now() + CATCH_UP_WAIT_MAX;
+    while report.failures_survived(topology) < Some(report.failures_planned()) && Instant::now() < deadline {
+        thread::sleep(PAUSE);
+        report = status::cluster_report(addresses);
+    }
+    report
 }
 
 /// Waits until the cluster serves and each node has a link to another node. The link needs its own check: a majority

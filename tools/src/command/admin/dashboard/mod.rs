@@ -27,6 +27,7 @@ use ringraft_tools::status;
 use self::model::{Model, StatusSample};
 use self::view::ViewSelection;
 use super::settle::settled_status;
+use super::status::Roster;
 use crate::command::shared::client::{ClusterArgs, or_own_node};
 use crate::command::shared::outcome::{CommandOutcome, SUCCESS};
 use crate::command::shared::signals;
@@ -86,7 +87,8 @@ fn once(arguments: &Dashboard, addresses: &[String]) -> Result<CommandOutcome> {
     let settled = || settled_status(addresses, arguments.target.timeout());
     let sample = |status| StatusSample { at: started.elapsed(), status, members: Vec::new() };
     if arguments.target.json {
-        return super::status::print_json(&settled());
+        let roster = Roster::of(&arguments.target)?;
+        return super::status::print_json(&settled(), &roster);
     }
     let nodes = arguments.target.topology().map(|topology| topology.nodes).unwrap_or_default();
     let before = sample(status::cluster(addresses));

@@ -3,29 +3,38 @@
 //! Three nodes of 28 shards have 504 replicas. A person cannot read a line for each, but scripts parse those lines. So a
 //! terminal gets the nodes and whatever is wrong (`troubles.rs`), and a pipe gets everything.
 //!
-//! Invariants: the exit code does not depend on the view. What a pipe gets without a flag never changes.
+//! Both end with the same verdict (`verdict.rs`).
+//!
+//! Invariants: the exit code does not depend on the view. A pipe keeps the lines that it has got in any release, and new
+//! lines come after them.
 
 mod notes;
 pub(super) mod roster;
+mod survival;
 mod tables;
 #[cfg(test)]
 mod tests;
 pub(super) mod troubles;
+mod verdict;
 
 use std::collections::BTreeSet;
 use std::io::{self, IsTerminal};
 
 use anyhow::Result;
 use clap::Args;
+use ringraft_engine::internal::ClusterReport;
 use ringraft_net::wire::Topology;
 use ringraft_tools::admin;
 use ringraft_tools::greeting::SeveralClusters;
 use ringraft_tools::resharding::{self, Resharding};
 use ringraft_tools::status::{self, ClusterStatus};
+use serde::Serialize;
 
 pub(crate) use self::roster::Roster;
+pub(crate) use self::survival::survival_line;
 use self::troubles::{Troubles, leaderless_groups};
 pub(crate) use self::troubles::{named, silent_nodes};
+use self::verdict::verdict;
 use super::settle::{poll_until_settled, settled_status};
 use crate::command::shared::client::{ClusterArgs, or_own_node};
 use crate::command::shared::outcome::CommandOutcome;
@@ -38,13 +47,15 @@ Examples:
   watch ringraft status --dir ./cluster --short
   ringraft status --endpoints 10.0.0.1:7100,10.0.0.2:7100 --json | jq '.shards[].groups[]'
 
-On a terminal it shows the nodes, and whatever is wrong. A pipe gets a line for every replica, and every warning of every shard.
+On a terminal it shows the nodes, and whatever is wrong. A pipe gets a line for every replica, and every warning of every shard. \
+The last line is the verdict, such as `node 3 is down; 4 groups are moving; no further node may fail`. With --json it is in \
+`verdict`, and `failures_survived` has the number of nodes that may still fail.
 
 Exit code 1: a group has no leader that serves requests, a shard does not reply, a disk is full, the nodes belong to different clusters, a group has fewer copies than it should, or a replica cannot get back until you act. The lines below the table say what to do.
 
 If a group has no leader but a majority of its voters replies, the command first waits about 2 seconds for one, or for --timeout-ms if that is shorter. Each poll also waits for the nodes that are silent, so the command can take longer than --timeout-ms.
 
-While the cluster refuses writes for lack of memory, or one node does not reach another, a warning on standard error says so.";
+While the cluster refuses writes for lack of memory, one node does not reach another, or a node keeps crashing, a warning on standard error says so.";
 
 /// Shows the nodes, their memory and disk space, and whatever is wrong; on request also every replica.
 #[derive(Debug, Args)]
@@ -149,49 +160,80 @@ fn observe(target: &ClusterArgs) -> Result<(ClusterStatus, Roster)> {
 /// Prints a status. The exit code says whether the cluster is healthy.
 pub(crate) fn print(status: &ClusterStatus, roster: &Roster, view: ViewArgs, as_json: bool) -> Result<CommandOutcome> {
     if as_json {
-        return print_json(status);
+        return print_json(status, roster);
     }
-    println!("{}", text(status, roster, view.view(io::stdout().is_terminal())));
-    Ok(conclude(status))
+    let report = status.report();
+    println!("{}", text(status, &report, roster, view.view(io::stdout().is_terminal())));
+
+    // A terminal shows standard error too, and the verdict must be its last line.
+    warn(&report);
+    println!("{}", verdict(status, &report, &roster.topology()));
+    Ok(CommandOutcome::of(is_whole(status)))
+}
+
+/// What `--json` prints: the answers of the shards, and what follows from them.
+#[derive(Serialize)]
+struct JudgedStatus<'a> {
+    #[serde(flatten)]
+    status: &'a ClusterStatus,
+    /// How many further nodes may fail; `None` if a group has no majority now.
+    failures_survived: Option<u32>,
+    verdict: String,
 }
 
 /// Like [`print`], as JSON.
-pub(crate) fn print_json(status: &ClusterStatus) -> Result<CommandOutcome> {
-    println!("{}", serde_json::to_string_pretty(status)?);
-    Ok(conclude(status))
+pub(crate) fn print_json(status: &ClusterStatus, roster: &Roster) -> Result<CommandOutcome> {
+    let report = status.report();
+    let topology = roster.topology();
+    let judged = JudgedStatus {
+        status,
+        failures_survived: report.failures_survived(&topology),
+        verdict: verdict(status, &report, &topology),
+    };
+    println!("{}", serde_json::to_string_pretty(&judged)?);
+
+    warn(&report);
+    Ok(CommandOutcome::of(is_whole(status)))
 }
 
-fn text(status: &ClusterStatus, roster: &Roster, view: View) -> String {
+/// All lines above the verdict. `report` is that of `status`.
+fn text(status: &ClusterStatus, report: &ClusterReport, roster: &Roster, view: View) -> String {
     let mut lines = Vec::new();
     if view != View::Nodes {
         lines.push(tables::replicas(status).to_string());
     }
     if view == View::ForScripts {
         lines.extend(notes::lines(status, Troubles::one_by_one(status)));
+        lines.extend(prospects(report, roster));
         return lines.join("\n");
     }
 
     // The nodes and their troubles come last, so that they stay on the screen when the replicas have scrolled by.
-    let report = status.report();
     if view == View::ReplicasAndNodes {
         lines.push(String::new());
     }
-    lines.push(tables::nodes(&report, roster).to_string());
+    lines.push(tables::nodes(report, roster).to_string());
 
     let hint = if view == View::Nodes { "; `ringraft status --groups` shows every replica" } else { "" };
     let led = status.leaders().range(..roster.groups).count();
     lines.push(format!("{led} of {} group(s) have a leader{hint}", roster.groups));
 
-    lines.extend(notes::lines(status, Troubles::summed_up(status, &report, roster)));
+    lines.extend(notes::lines(status, Troubles::summed_up(status, report, roster)));
+    lines.extend(prospects(report, roster));
     lines.join("\n")
 }
 
-/// Prints the warnings that go to standard error in every view, and returns the exit code.
-fn conclude(status: &ClusterStatus) -> CommandOutcome {
-    for warning in status.report().warnings() {
+/// The lines on what keeps groups from moving, and on the failures that the cluster survives.
+fn prospects(report: &ClusterReport, roster: &Roster) -> impl Iterator<Item = String> {
+    let survival = survival_line(report, &roster.topology(), None);
+    [report.held_moves(), report.placement_disagreement(), survival].into_iter().flatten()
+}
+
+/// Prints the warnings that go to standard error in every view.
+fn warn(report: &ClusterReport) {
+    for warning in report.warnings() {
         eprintln!("ringraft: warning: {warning}");
     }
-    CommandOutcome::of(is_whole(status))
 }
 
 /// Whether every group is led, every shard answers, and no node needs an operator.

@@ -62,7 +62,11 @@ pub(super) fn lines(status: &ClusterStatus, troubles: Troubles) -> Vec<String> {
         ));
     }
     lines.extend(troubles.losses);
-    if let Some(step) = tls::next_step(status).filter(|step| step.is_pressing) {
+
+    // While a node is silent, that is what the operator must see to. `ringraft tls status` still names the step.
+    if status.unreachable.is_empty()
+        && let Some(step) = tls::next_step(status).filter(|step| step.is_pressing)
+    {
         lines.push(format!("next step for the security of this cluster: {}", step.text));
     }
     lines

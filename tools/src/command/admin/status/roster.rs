@@ -22,6 +22,11 @@ impl Roster {
         })
     }
 
+    /// The roster in the form that the judgements of a cluster take. They read only its nodes and its number of groups.
+    pub(crate) fn topology(&self) -> Topology {
+        Topology { epoch: 0, groups: self.groups, shards: 0, nodes: self.nodes.clone(), leaders: Vec::new() }
+    }
+
     /// The addresses of a node, by shard. A node that is not a member has none.
     pub(super) fn addresses(&self, node: u64) -> &[String] {
         self.nodes.iter().find(|member| member.node == node).map_or(&[], |member| &member.addresses)

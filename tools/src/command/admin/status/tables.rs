@@ -24,15 +24,17 @@ pub(super) fn nodes(report: &ClusterReport, roster: &Roster) -> Table {
     }
 
     let joining: BTreeSet<u64> = report.shards.iter().flat_map(|shard| shard.joining_nodes.clone()).collect();
+    let crashing = report.crashing_nodes();
     let mut table = table::headed(["node", "address", "state", "release", "shards", "replicas", "leads", "keys"]);
     for ((node, _), shards) in nodes {
-        table.add_row(node_row(node, &shards, roster.addresses(node), joining.contains(&node)));
+        let state = state(&shards, joining.contains(&node), crashing.contains_key(&node));
+        table.add_row(node_row(node, &shards, roster.addresses(node), state));
     }
     table
 }
 
 /// `shards` are those that have answered, and `addresses` those at which the cluster expects the node.
-fn node_row(node: u64, shards: &[&ShardReport], addresses: &[String], is_joining: bool) -> Vec<String> {
+fn node_row(node: u64, shards: &[&ShardReport], addresses: &[String], state: &str) -> Vec<String> {
     // A node knows its own shards best, for example while their number changes. Older releases do not report them.
     let own = shards.first().map(|shard| shard.shard_addresses.as_slice());
     let addresses = own.filter(|own| !own.is_empty()).unwrap_or(addresses);
@@ -45,7 +47,7 @@ fn node_row(node: u64, shards: &[&ShardReport], addresses: &[String], is_joining
     };
 
     let is_complete = shards.len() >= addresses.len();
-    let state = if is_complete { state(shards, is_joining) } else { "partly up" };
+    let state = if is_complete { state } else { "partly up" };
     let release = if first.release.is_empty() { "?" } else { &first.release };
     row.extend([state, release].map(String::from));
     row.push(if is_complete { shards.len().to_string() } else { format!("{} of {}", shards.len(), addresses.len()) });
@@ -58,13 +60,14 @@ fn node_row(node: u64, shards: &[&ShardReport], addresses: &[String], is_joining
 }
 
 /// The most pressing thing that a shard says of its node. The lines below the table explain it.
-fn state(shards: &[&ShardReport], is_joining: bool) -> &'static str {
+fn state(shards: &[&ShardReport], is_joining: bool, keeps_crashing: bool) -> &'static str {
     let any = |holds: fn(&ShardReport) -> bool| shards.iter().any(|shard| holds(shard));
     let states = [
         (any(|shard| shard.stopping), "stopping"),
         (any(|shard| shard.disk_stalled), "disk stalled"),
         (any(|shard| shard.wal.full), "disk full"),
         (any(|shard| shard.repair.is_some()), "repairing"),
+        (keeps_crashing, "crashing"),
         (is_joining, "joining"),
         (any(|shard| shard.drained), "drained"),
         (any(|shard| shard.slow || shard.disk_slow), "slow"),

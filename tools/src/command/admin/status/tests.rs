@@ -25,7 +25,11 @@ fn healthy() -> ClusterStatus {
     };
     let shard = |node: u64, shard: u16| {
         let groups = (u32::from(shard)..GROUPS).step_by(SHARDS.into()).map(|group| replica(node, group));
-        json!({ "node": node, "shard": shard, "groups": groups.collect::<Vec<_>>(), "release": "0.1.4", "cluster_id": "a" })
+        let peers: Vec<u64> = (1..=3).filter(|peer| *peer != node).collect();
+        json!({
+            "node": node, "shard": shard, "groups": groups.collect::<Vec<_>>(), "release": "0.1.4", "cluster_id": "a",
+            "peers_connected": peers, "voters_wanted": 3, "replication_factor": 3, "placement": "even",
+        })
     };
     let shards: Vec<Value> = (1..=3).flat_map(|node| (0..SHARDS).map(move |number| shard(node, number))).collect();
     serde_json::from_value(json!({ "shards": shards, "unreachable": [] })).unwrap()
@@ -43,11 +47,33 @@ fn silence(status: &mut ClusterStatus, node: u64, shards: std::ops::Range<u16>) 
     }
 }
 
-/// The lines of a view, with one blank between words.
+/// Silences a node for its peers too.
+fn kill(status: &mut ClusterStatus, node: u64) {
+    silence(status, node, 0..SHARDS);
+    set_on_all(status, "silent_peers", &json!([node]));
+}
+
+fn set_on_all(status: &mut ClusterStatus, key: &str, value: &Value) {
+    for shard in &mut status.shards {
+        shard.rest.insert(key.into(), value.clone());
+    }
+}
+
+fn roster(nodes: u64) -> Roster {
+    Roster { nodes: (1..=nodes).map(|node| NodeInfo { node, addresses: addresses(node) }).collect(), groups: GROUPS }
+}
+
+fn verdict_of(status: &ClusterStatus) -> String {
+    verdict(status, &status.report(), &roster(3).topology())
+}
+
+/// The lines of a view, with one blank between words. The last one is left out if it says what the cluster survives.
 fn shown(status: &ClusterStatus, view: View) -> Vec<String> {
-    let nodes = (1..=3).map(|node| NodeInfo { node, addresses: addresses(node) }).collect();
-    let text = text(status, &Roster { nodes, groups: GROUPS }, view);
-    text.lines().map(|line| line.split_whitespace().collect::<Vec<_>>().join(" ")).collect()
+    let text = text(status, &status.report(), &roster(3), view);
+    let mut lines: Vec<String> =
+        text.lines().map(|line| line.split_whitespace().collect::<Vec<_>>().join(" ")).collect();
+    lines.pop_if(|last| last.contains("the cluster survives"));
+    lines
 }
 
 /// The lines of the short view below the nodes and the count of leaders.
@@ -181,4 +207,122 @@ fn nodes_of_two_clusters_with_one_id_have_a_row_each() {
     let lines = shown(&status, View::Nodes);
     assert_eq!(lines[1..3], ["1 10.0.0.1:7100 up 0.1.4 28 168 84 1680", "1 10.9.9.9:7100 up 0.1.4 1 6 6 60"]);
     assert!(lines[6].starts_with("these nodes belong to 2 clusters"), "{lines:#?}");
+}
+
+#[test]
+fn the_verdict_names_the_nodes_then_the_groups_and_what_may_still_fail() {
+    let mut status = healthy();
+    assert_eq!(verdict_of(&status), "all 3 nodes are up; 1 node may fail");
+
+    kill(&mut status, 3);
+    for shard in shards_of(&mut status, 1).take(8).step_by(2) {
+        shard.groups[0].rest.insert("target".into(), json!({ "voters": [1, 2, 4] }));
+    }
+    assert_eq!(verdict_of(&status), "node 3 is down; 4 groups are moving; no further node may fail");
+
+    silence(&mut status, 2, 0..SHARDS);
+    set_on_all(&mut status, "peers_connected", &json!([]));
+    let lost = "nodes 2, 3 are down; groups 0, 1, 2, 3, 4, 5 and 162 more have no majority that answers";
+    assert_eq!(verdict_of(&status), format!("{lost}; 4 groups are moving"));
+
+    silence(&mut status, 1, 0..SHARDS);
+    assert_eq!(verdict_of(&status), "nodes 1, 2, 3 do not answer");
+}
+
+#[test]
+fn a_node_that_its_peers_hear_is_not_called_down() {
+    let mut status = healthy();
+    silence(&mut status, 3, 4..5);
+    assert_eq!(verdict_of(&status), "node 3 is partly down; no further node may fail");
+    silence(&mut status, 3, 0..SHARDS);
+    assert_eq!(verdict_of(&status), "node 3 does not answer; no further node may fail");
+}
+
+#[test]
+fn whatever_fails_the_command_is_in_the_verdict() {
+    for (key, value, expected) in [
+        ("wal", json!({ "full": true }), "node 1 has a full disk; no further node may fail"),
+        ("needs_operator", json!(true), "node 1 asks you to act; 1 node may fail"),
+        ("doubled_nodes", json!([2]), "node 2 runs twice; 1 node may fail"),
+        ("missing_founders", json!([2]), "node 1 waits for other nodes; no further node may fail"),
+        ("cluster_id", json!("b"), "these nodes belong to 2 clusters"),
+        (
+            "voters_wanted",
+            json!(4),
+            "all 3 nodes are up; groups 0, 28, 56, 84, 112, 140 have too few copies; 1 node may fail",
+        ),
+    ] {
+        let mut status = healthy();
+        status.shards[0].rest.insert(key.into(), value);
+        assert_eq!((is_whole(&status), verdict_of(&status).as_str()), (false, expected));
+    }
+}
+
+#[test]
+fn crashes_and_moves_that_cannot_go_on_are_told_and_do_not_fail_the_command() {
+    let mut status = healthy();
+    status.shards[0].rest.insert("outlook".into(), json!({ "groups_held_back": 5, "short_nodes": [2] }));
+    status.shards[0].rest.insert("placement".into(), json!("ring"));
+    status.shards[0].rest.insert("recent_crashes".into(), json!(4));
+
+    let expected = "node 1 keeps crashing; moves are held back, because a node is short of memory or disk space; the nodes \
+                    disagree on `placement`; 1 node may fail";
+    assert_eq!((is_whole(&status), verdict_of(&status).as_str()), (true, expected));
+    assert!(shown(&status, View::Nodes)[1].contains(" crashing "));
+
+    for view in [View::Nodes, View::ForScripts] {
+        let lines = shown(&status, view);
+        let [.., held, disagreement] = &lines[..] else { panic!("{lines:#?}") };
+        assert!(held.starts_with("5 groups cannot move, because node 2 is short of memory"), "{held}");
+        assert!(disagreement.contains("`even` on nodes 2, 3, and `ring` on node 1"), "{disagreement}");
+    }
+}
+
+#[test]
+fn security_is_no_topic_while_a_node_is_down() {
+    let speaks_of_security = |status: &ClusterStatus| shown(status, View::ForScripts).concat().contains("security");
+    for (tls, is_pressing) in [("require", false), ("accept", true)] {
+        let mut status = healthy();
+        set_on_all(&mut status, "tls", &json!(tls));
+        assert_eq!(speaks_of_security(&status), is_pressing);
+        kill(&mut status, 3);
+        assert!(!speaks_of_security(&status));
+    }
+}
+
+#[test]
+fn the_way_to_survive_more_failures_fits_the_cluster() {
+    // Each group has the first `voters` of the nodes.
+    let line = |nodes: u64, voters: u64, factor: Option<u32>| {
+        let ids: Vec<u64> = (1..=voters).collect();
+        let shard = |node: &u64| {
+            let group = json!({ "group": 0, "serving": true, "voters": ids });
+            let shard = json!({
+                "node": node, "groups": [group], "peers_connected": ids, "voters_wanted": voters.min(5),
+                "replication_factor": factor,
+            });
+            serde_json::from_value(shard).unwrap()
+        };
+        let report = ClusterReport { shards: ids.iter().map(shard).collect(), silent: Vec::new() };
+        survival_line(&report, &Roster { groups: 1, ..roster(nodes) }.topology(), None).unwrap()
+    };
+
+    let command = "run `ringraft cluster replicas 5`";
+    assert_eq!(
+        line(5, 3, Some(3)),
+        format!(
+            "with replication factor 3, the cluster survives the loss of 1 node; to survive the loss of 2 nodes, {command}"
+        )
+    );
+    assert!(line(3, 3, Some(3)).ends_with(&format!("2 nodes, add 2 nodes, then {command}")));
+    assert!(line(5, 3, None).ends_with(&format!("2 nodes, upgrade all nodes, then {command}")));
+    assert!(line(4, 4, Some(5)).ends_with("of 1 node; to survive the loss of 2 nodes, add 1 node"));
+    assert!(line(1, 1, Some(3)).ends_with("of no node; to survive the loss of 1 node, add 2 nodes"));
+    assert!(line(3, 1, Some(1)).ends_with("1 node, run `ringraft cluster replicas 3`"));
+    assert_eq!(line(9, 5, Some(5)), "with replication factor 5, the cluster survives the loss of 2 nodes");
+
+    let mut status = healthy();
+    kill(&mut status, 3);
+    let degraded = survival_line(&status.report(), &roster(3).topology(), None).unwrap();
+    assert!(degraded.ends_with("of no further node now, and of 1 node once all nodes work and no group moves"));
 }

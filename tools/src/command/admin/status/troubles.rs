@@ -16,7 +16,7 @@ use super::roster::Roster;
 /// The most groups that one line names; `--json` has all.
 const GROUPS_NAMED_MAX: usize = 24;
 /// The most groups or shards that a line names if it sums up.
-const SUMMED_NAMED_MAX: usize = 6;
+pub(super) const SUMMED_NAMED_MAX: usize = 6;
 /// The most lines for the warnings of one node, and for lost entries.
 const LINES_MAX: usize = 5;
 
@@ -66,7 +66,7 @@ pub(crate) fn named(groups: &[u32]) -> String {
 }
 
 /// Names up to `named_max` things and counts the rest: `shards 0, 1 and 26 more`.
-fn listed(noun: &str, numbers: &[impl Display], named_max: usize) -> String {
+pub(super) fn listed(noun: &str, numbers: &[impl Display], named_max: usize) -> String {
     let plural = if numbers.len() == 1 { "" } else { "s" };
     let named: Vec<String> = numbers.iter().take(named_max).map(ToString::to_string).collect();
     match numbers.len().saturating_sub(named_max) {

@@ -1,0 +1,82 @@
+//! The line that says how many failed nodes a cluster survives, and how to raise that.
+//!
+//! People expect that five nodes can lose two. With three replicas of each group they cannot, and they must learn that
+//! before it happens.
+
+use std::path::Path;
+
+use ringraft_engine::internal::ClusterReport;
+use ringraft_engine::topology::CONTROL_VOTERS_MAX;
+use ringraft_net::internal::shell_word;
+use ringraft_net::wire::Topology;
+
+/// The line; `None` if a group has no majority now. With the `directory` of a local cluster, its commands name that.
+pub(crate) fn survival_line(report: &ClusterReport, topology: &Topology, directory: Option<&Path>) -> Option<String> {
+    let survived = report.failures_survived(topology)?;
+    let planned = report.failures_planned();
+    let subject = match report.replication_factor() {
+        Some(factor) => format!("with replication factor {factor}, the cluster"),
+        None => String::from("the cluster"),
+    };
+
+    // More replicas are no remedy for a node that is down, or for a move that has not ended. Old releases report no plan.
+    let has_plan = report.newest_shard()?.voters_wanted > 0;
+    if has_plan && survived != planned {
+        return Some(format!(
+            "{subject} survives the loss of {} now, and of {} once all nodes work and no group moves",
+            nodes(survived, "further "),
+            nodes(planned, "")
+        ));
+    }
+
+    let state = format!("{subject} survives the loss of {}", nodes(survived, ""));
+    let raised = survived + 1;
+    Some(match steps_to_survive(raised, report, topology, directory) {
+        Some(steps) => format!("{state}; to survive the loss of {}, {steps}", nodes(raised, "")),
+        None => state,
+    })
+}
+
+/// What an operator must do so that the cluster survives this many failures; `None` if nothing helps.
+fn steps_to_survive(
+    failures: u32,
+    report: &ClusterReport,
+    topology: &Topology,
+    directory: Option<&Path>,
+) -> Option<String> {
+    // Group 0 never has more voters, however many replicas the other groups have.
+    let replicas = 2 * failures + 1;
+    if replicas as usize > CONTROL_VOTERS_MAX {
+        return None;
+    }
+
+    let target = directory.map(|path| format!(" --dir {}", shell_word(&path.to_string_lossy()))).unwrap_or_default();
+    let mut steps = Vec::new();
+
+    let missing = replicas.saturating_sub(topology.nodes.len() as u32);
+    if missing > 0 {
+        let command = directory.map(|_| format!(" with `ringraft cluster add{target}`")).unwrap_or_default();
+        steps.push(format!("add {}{command}", nodes(missing, "")));
+    }
+
+    // An older release does not report the factor. Three replicas are its default, so only five need a change there.
+    let factor = report.replication_factor();
+    let is_enough = factor.map_or(missing > 0 && replicas <= 3, |factor| factor >= replicas);
+    if !is_enough {
+        if report.shards.iter().any(|shard| shard.replication_factor.is_none()) {
+            steps.push(String::from("upgrade all nodes"));
+        }
+        steps.push(format!("run `ringraft cluster replicas {replicas}{target}`"));
+    }
+
+    (!steps.is_empty()).then(|| steps.join(", then "))
+}
+
+/// `no node`, `1 further node` or `2 nodes`. `adjective` is empty, or ends with a blank.
+pub(super) fn nodes(count: u32, adjective: &str) -> String {
+    match count {
+        0 => format!("no {adjective}node"),
+        1 => format!("1 {adjective}node"),
+        _ => format!("{count} {adjective}nodes"),
+    }
+}

@@ -168,6 +168,10 @@ pub struct ReplicaReport {
     pub target: Option<TargetReport>,
     pub change: String,
     pub followers: Vec<FollowerView>,
+    /// The memory of its keys and sessions; 0 up to 0.1.3.
+    pub data_bytes: u64,
+    /// The size that a snapshot of them would have; 0 up to 0.1.3.
+    pub snapshot_bytes: u64,
 }
 
 impl ReplicaReport {

@@ -10,6 +10,7 @@ use ringraft_net::internal::{
     ShardReport, StatusRefusal, TargetReport, WalReport,
 };
 use ringraft_net::{ElsewhereView, FollowerView};
+use ringraft_raft::GroupId;
 use ringraft_wal::Disk;
 
 use super::status::{FollowerStatus, GroupStatus, ShardStatus};
@@ -17,7 +18,9 @@ use crate::metrics::counters::{LatencyStatus, RoomStatus, WalStatus};
 use crate::metrics::readings::ShardCounters;
 use crate::ports::losses::LossStatus;
 use crate::shard::control::{ElsewhereStatus, NodeStatus};
+use crate::shard::groups::Groups;
 use crate::shard::{RepairStatus, Shard};
+use crate::state_machine::StateMachine;
 use crate::topology::{CONTROL_VOTERS_MAX, NodeState, Outlook, Placement};
 
 /// Report intervals after a start in which all peers should have dialled a shard again.
@@ -63,7 +66,7 @@ impl<D: Disk> Shard<D> {
             warnings: status.warnings,
             tls: status.tls.to_owned(),
             clients: status.clients as u64,
-            groups: status.groups.into_iter().map(replica_report).collect(),
+            groups: status.groups.into_iter().map(|group| replica_report(group, &self.groups)).collect(),
             nodes: status.nodes.into_iter().map(node_report).collect(),
             elsewhere: status.elsewhere.into_iter().map(elsewhere_view).collect(),
             losses: status.losses.into_iter().map(loss_report).collect(),
@@ -172,7 +175,8 @@ impl From<ShardCounters> for CounterReport {
     }
 }
 
-fn replica_report(status: GroupStatus) -> ReplicaReport {
+fn replica_report(status: GroupStatus, groups: &Groups) -> ReplicaReport {
+    let state = groups.get(GroupId(status.group)).map(|replica| replica.state.machine());
     let follower = |FollowerStatus { node, match_index, next_index }| FollowerView { node, match_index, next_index };
     ReplicaReport {
         group: status.group,
@@ -199,6 +203,8 @@ fn replica_report(status: GroupStatus) -> ReplicaReport {
         target: status.target.map(|target| TargetReport { voters: target.voters, learners: target.learners }),
         change: status.change.to_owned(),
         followers: status.followers.into_iter().map(follower).collect(),
+        data_bytes: state.map_or(0, StateMachine::data_bytes),
+        snapshot_bytes: state.map_or(0, StateMachine::snapshot_bytes),
     }
 }
 

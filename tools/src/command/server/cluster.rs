@@ -16,6 +16,7 @@ use ringraft_tools::status::{self, ClusterStatus, GroupStatus, ShardStatus};
 use serde_json::json;
 
 use super::prepare::{self, Prepare};
+use crate::command::admin::replicas::{self, Replicas};
 use crate::command::admin::settle::{LEADER_WAIT_MAX, settled_status};
 use crate::command::admin::status::{self as status_command, Roster, ViewArgs};
 use crate::command::shared::outcome::{CommandOutcome, FAILURE, SUCCESS, Usage};
@@ -31,6 +32,7 @@ Examples:
   ringraft cluster add --dir ./cluster
   ringraft cluster remove 4 --dir ./cluster
   ringraft cluster stop --dir ./cluster
+  ringraft cluster replicas 5 --endpoints 10.0.0.1:7100
   ringraft cluster prepare --dir ./prod --cores 32 10.0.0.1 10.0.0.2 10.0.0.3";
 
 const START_EXAMPLES: &str = "\
@@ -83,7 +85,8 @@ Examples:
   ringraft cluster stop --dir ./cluster
   ringraft cluster stop --dir ./cluster --patience-seconds 30";
 
-/// Starts, stops and shows a cluster whose nodes all run on this machine, or prepares one for several machines.
+/// Starts, stops and shows a cluster whose nodes all run on this machine, or prepares one for several machines. Changes the
+/// replication factor of any cluster.
 #[derive(Debug, Subcommand)]
 #[command(after_help = EXAMPLES)]
 pub(crate) enum ClusterCommand {
@@ -93,14 +96,17 @@ pub(crate) enum ClusterCommand {
     Leader(ShowLeaders),
     Add(Add),
     Remove(Remove),
+    Replicas(Replicas),
     Stop(Stop),
 }
 
 impl ClusterCommand {
-    /// Whether the subcommand prepares, starts, stops, adds or removes nodes.
+    /// Whether the subcommand prepares, starts, stops, adds or removes nodes, or changes their replicas.
     pub(crate) fn makes_a_change(&self) -> bool {
         match self {
-            Self::Prepare(_) | Self::Start(_) | Self::Add(_) | Self::Remove(_) | Self::Stop(_) => true,
+            Self::Prepare(_) | Self::Start(_) | Self::Add(_) | Self::Remove(_) | Self::Replicas(_) | Self::Stop(_) => {
+                true
+            }
             Self::Status(_) | Self::Leader(_) => false,
         }
     }
@@ -240,6 +246,7 @@ pub(crate) fn run(arguments: ClusterCommand) -> Result<CommandOutcome> {
         ClusterCommand::Leader(arguments) => leader(&arguments),
         ClusterCommand::Add(arguments) => add(&arguments),
         ClusterCommand::Remove(arguments) => remove(&arguments),
+        ClusterCommand::Replicas(arguments) => replicas::run(&arguments),
         ClusterCommand::Stop(arguments) => stop(&arguments),
     }
 }

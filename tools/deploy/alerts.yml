@@ -8,6 +8,20 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Node {{ $labels.instance }} does not answer."
+      - alert: RingraftNodeKeepsCrashing
+        # The node counts its crashes on its disk, so a single scrape is enough, and the alert outlasts the next crash.
+        # A node that never lives until a scrape fires RingraftNodeDown.
+        expr: last_over_time(ringraft_recent_crashes[30m]) >= 3
+        labels: { severity: warning }
+        annotations:
+          summary: "Node {{ $labels.instance }} has crashed {{ $value }} times in a row. Its log or that of its supervisor says why."
+      - alert: RingraftNoNodeMayFail
+        # A cluster with one or two voters in each group never survives a failure, and is left alone.
+        expr: min by (job) (ringraft_failures_survived) == 0 and max by (job) (ringraft_voters_wanted) >= 3
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The loss of one more node may stop groups. `ringraft status` says why. Do not stop another node."
       - alert: RingraftNoLeader
         expr: ringraft_groups_without_leader > 0
         for: 15s

@@ -64,3 +64,35 @@ tests:
         exp_alerts:
           - exp_labels: { job: ringraft, instance: a, severity: warning }
             exp_annotations: { summary: Node a does not answer. }
+
+  - name: a crash loop is told from a single scrape, and until the node is calm
+    interval: 1m
+    input_series:
+      - { series: 'ringraft_recent_crashes{job="ringraft", instance="a"}', values: 0 stale _ 7 stale _x9 9x5 0x5 }
+      - { series: 'ringraft_recent_crashes{job="ringraft", instance="b"}', values: 0 1 2x25 }
+    alert_rule_test:
+      - { alertname: RingraftNodeKeepsCrashing, eval_time: 2m }
+      - alertname: RingraftNodeKeepsCrashing
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: { job: ringraft, instance: a, severity: warning }
+            exp_annotations:
+              summary: Node a has crashed 7 times in a row. Its log or that of its supervisor says why.
+      - { alertname: RingraftNodeKeepsCrashing, eval_time: 22m }
+
+  - name: a cluster that has had no node to spare for long is told, unless it never had one
+    interval: 1m
+    input_series:
+      - { series: 'ringraft_failures_survived{job="ringraft", instance="a"}', values: 1 0x3 1x4 0x20 }
+      - { series: 'ringraft_failures_survived{job="ringraft", instance="b"}', values: 1x30 }
+      - { series: 'ringraft_voters_wanted{job="ringraft", instance="a"}', values: 3x30 }
+      - { series: 'ringraft_failures_survived{job="single", instance="c"}', values: 0x30 }
+      - { series: 'ringraft_voters_wanted{job="single", instance="c"}', values: 1x30 }
+    alert_rule_test:
+      - { alertname: RingraftNoNodeMayFail, eval_time: 15m }
+      - alertname: RingraftNoNodeMayFail
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: { job: ringraft, severity: warning }
+            exp_annotations:
+              summary: The loss of one more node may stop groups. `ringraft status` says why. Do not stop another node.

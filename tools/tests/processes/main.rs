@@ -74,5 +74,6 @@ mod transfer;
 mod tune;
 mod upgrade;
 mod users;
+mod verdicts;
 mod watch_and_list;
 mod whole_transactions;

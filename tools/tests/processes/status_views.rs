@@ -70,10 +70,13 @@ fn a_terminal_gets_the_nodes_and_a_pipe_the_replicas() {
         let (code, shown) = on_terminal(command);
         assert_eq!((code, shown.matches(&down).count()), (Some(1), 1), "{shown}");
         assert!(shown.contains("groups 0, 1, 2, 3: the replica on node 3 does not answer"), "{shown}");
+        let verdict = Some("node 3 is down; no further node may fail");
+        assert_eq!(shown.lines().last(), verdict);
 
         let (code, piped) = in_pipe(command);
         let is_listed = |address: &String| piped.contains(&format!("\n{address}: "));
         assert!(code == Some(1) && cluster.file().nodes[2].addresses.iter().all(is_listed), "{piped}");
+        assert_eq!(piped.lines().last(), verdict);
     }
     assert!(on_terminal(&["tls", "status", "--endpoints", &address]).1.contains(&down));
 

@@ -16,7 +16,17 @@ import sys
 import tempfile
 from pathlib import Path
 
-from figures import comparison, cores, failover, faults, matrix, move, pages, size, tables
+from figures import (
+    comparison,
+    cores,
+    failover,
+    faults,
+    matrix,
+    move,
+    pages,
+    size,
+    tables,
+)
 from figures.lab import CHECKOUT, WAL_BENCH, WAL_RIVAL, Failure, Lab
 from figures.quiet import disk_gate
 

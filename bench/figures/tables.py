@@ -10,7 +10,17 @@ import time
 from contextlib import ExitStack
 from pathlib import Path
 
-from . import comparison, cores, failover, faults, gateway, losses, matrix, move, scaling
+from . import (
+    comparison,
+    cores,
+    failover,
+    faults,
+    gateway,
+    losses,
+    matrix,
+    move,
+    scaling,
+)
 from .comparison import SHAPES, WARM_SECONDS
 from .lab import (
     CHECKOUT,

@@ -28,10 +28,11 @@ impl Topology {
     }
 
     /// Records the zones that nodes have reported. An empty name means none. `None` if nothing changes.
-    pub(crate) fn with_zones<'a>(
-        &self,
-        zones: impl Iterator<Item = (NodeId, &'a str)>,
-    ) -> Result<Option<Self>, ChangeError> {
+    ///
+    /// # Errors
+    /// A name is invalid, or the cluster allows no change now.
+    #[doc(hidden)]
+    pub fn with_zones<'a>(&self, zones: impl Iterator<Item = (NodeId, &'a str)>) -> Result<Option<Self>, ChangeError> {
         let mut next = self.clone();
         next.zones.extend(zones.map(|(node, zone)| (node, zone.to_owned())));
         next.zones.retain(|node, zone| !zone.is_empty() && self.node(*node).is_some());

@@ -47,6 +47,7 @@ mod names;
 mod node_news;
 mod operator;
 mod other_names;
+mod placement;
 mod prepared;
 mod raw;
 mod recover;

@@ -1,4 +1,4 @@
-//! Tests the balance by shards: few leaders for each shard, equal shares, and few transfers on the way.
+//! Tests the balance of leaders: few for each shard, or spread over each; equal shares; and few transfers on the way.
 
 use std::collections::BTreeSet;
 
@@ -19,6 +19,7 @@ struct Model {
     reports: Vec<GroupReport>,
     alive: Vec<LiveNode>,
     rules: LeaderRules,
+    balance: Balance,
 }
 
 impl Model {
@@ -41,13 +42,12 @@ impl Model {
         };
         let reports = (0..).zip(leaders).map(report).collect();
         let alive = (1..=nodes).map(|id| LiveNode { node: NodeId(id), leader_priority: 100 }).collect();
-        Self { topology, reports, alive, rules: LeaderRules::default() }
+        Self { topology, reports, alive, rules: LeaderRules::default(), balance: Balance::Shards }
     }
 
     fn plan(&self) -> Vec<PlannedTransfer> {
         let placing = PlacementRules::agreed(Placement::Ring);
-        plan_around(&self.topology, &self.reports, &self.alive, (&self.rules, Balance::Shards), &placing, BOUNDS)
-            .transfers
+        plan_around(&self.topology, &self.reports, &self.alive, (&self.rules, self.balance), &placing, BOUNDS).transfers
     }
 
     /// Makes the planned transfers until there are none, and counts them. Those that `fails` names are not made.
@@ -80,6 +80,12 @@ impl Model {
     fn leaders(&self) -> Vec<Vec<u64>> {
         let of = |shard| self.of_shard(shard).map(|report| report.leader.0).collect::<BTreeSet<_>>();
         (0..self.topology.shards()).map(|shard| of(shard).into_iter().collect()).collect()
+    }
+
+    /// How many groups of a shard each node leads.
+    fn led(&self, shard: u16) -> Vec<usize> {
+        let led_by = |live: &LiveNode| self.of_shard(shard).filter(|report| report.leader == live.node).count();
+        self.alive.iter().map(led_by).collect()
     }
 
     /// The fewest nodes that can lead a shard, by trying every set of nodes.
@@ -160,7 +166,42 @@ fn a_shard_with_a_silent_group_is_left_as_it_is() {
     assert_eq!((model.settle(), model.leaders()), (1, vec![vec![1, 2], vec![3]]));
 }
 
+#[test]
+fn spread_leaders_do_not_leave_a_whole_shard_to_each_node() {
+    let mut model = Model { balance: Balance::Groups, ..Model::new(3, 3, &[0, 1, 2].repeat(6)) };
+    assert_eq!(model.settle(), 12);
+    assert_eq!([0, 1, 2].map(|shard| model.led(shard)), [[2, 2, 2]; 3]);
+}
+
+#[test]
+fn spread_leaders_even_out_the_nodes_if_each_shard_has_one_group() {
+    let mut model = Model { balance: Balance::Groups, ..Model::new(3, 3, &[0; 3]) };
+    assert_eq!((model.settle(), model.leaders()), (2, vec![vec![1], vec![2], vec![3]]));
+}
+
 proptest! {
+    #[test]
+    fn spread_leaders_come_to_rest_evenly_also_if_transfers_fail(
+        nodes in 1_u64..=7, shards in 1_u16..=7, leaders in prop::collection::vec(0_usize..5, 7..50), mut failures: u64,
+    ) {
+        let mut model = Model { balance: Balance::Groups, ..Model::new(nodes, shards, &leaders) };
+        model.settle_with(|| {
+            failures >>= 2;
+            failures & 3 == 3
+        });
+
+        // With more nodes, the placement may not allow equal shares.
+        if nodes <= 3 {
+            let led: Vec<Vec<usize>> = (0..shards).map(|shard| model.led(shard)).collect();
+            let totals: Vec<usize> = (0..nodes as usize).map(|node| led.iter().map(|shard| shard[node]).sum()).collect();
+            let spread = |counts: &Vec<usize>| counts.iter().max().unwrap() - counts.iter().min().unwrap();
+            prop_assert!(led.iter().all(|shard| spread(shard) <= 1), "{led:?}");
+
+            // Group 0 does not move, which can leave its leader one group more.
+            prop_assert!(spread(&totals) <= 2, "{led:?}");
+        }
+    }
+
     #[test]
     fn plans_end_and_move_no_pinned_group(
         nodes in 3..=7_u64,

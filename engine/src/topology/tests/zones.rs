@@ -8,7 +8,7 @@ use super::{addresses, cluster, load_of};
 use crate::topology::{GroupReport, LiveNode, NodeState, PlanBounds, Topology, plan};
 use ringraft_raft::{GroupId, NodeId};
 
-const ZONES: [&str; 5] = ["", "a", "b", "c", "d"];
+pub(super) const ZONES: [&str; 5] = ["", "a", "b", "c", "d"];
 
 fn zoned(zones: &[&str], groups: u32, factor: u32) -> Topology {
     let topology = cluster(&(1..=zones.len() as u64).collect::<Vec<_>>(), groups, factor);
@@ -16,7 +16,7 @@ fn zoned(zones: &[&str], groups: u32, factor: u32) -> Topology {
 }
 
 /// The zones that hold several of these replicas, and whose loss leaves no majority.
-fn fatal(topology: &Topology, replicas: &[NodeId]) -> BTreeSet<&'static str> {
+pub(super) fn fatal(topology: &Topology, replicas: &[NodeId]) -> BTreeSet<&'static str> {
     let lost = |zone| replicas.iter().filter(|node| topology.zone(**node) == Some(zone)).count();
     ZONES.into_iter().filter(|zone| lost(zone) > 1 && 2 * lost(zone) >= replicas.len()).collect()
 }

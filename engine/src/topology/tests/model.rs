@@ -1,0 +1,157 @@
+//! A cluster for tests of the planners. A move ends at once, unless the test holds it up.
+
+use std::collections::BTreeMap;
+
+use ringraft_raft::{GroupId, Membership, NodeId};
+
+use super::addresses;
+use crate::topology::controller::next_topology;
+use crate::topology::reports::ControllerView;
+use crate::topology::{
+    GroupReport, LeaderRules, LiveNode, NodeState, Outlook, Placement, PlacementRules, Topology, outlook,
+};
+
+#[derive(Clone, Debug)]
+pub(super) struct Model {
+    pub(super) topology: Topology,
+    pub(super) placing: PlacementRules,
+    pub(super) moves_max: usize,
+    pub(super) dead: Vec<NodeId>,
+    /// The nodes that lag in all their groups.
+    pub(super) behind: Vec<NodeId>,
+    /// The groups whose move has not ended, with the voters that they still have.
+    pub(super) held_up: BTreeMap<GroupId, Vec<NodeId>>,
+}
+
+impl Model {
+    /// A new cluster of the nodes from 1 on, which agree on `even`. Its groups are still where the ring has put them.
+    pub(super) fn new(nodes: u64, groups: u32, shards: u16, factor: u32) -> Self {
+        let founders = (1..=nodes).map(|id| (NodeId(id), addresses(id, shards)));
+        Self {
+            topology: Topology::initial(founders, groups, shards, factor).expect("a valid cluster"),
+            placing: PlacementRules::agreed(Placement::Even),
+            moves_max: usize::from(shards).max(4),
+            dead: Vec::new(),
+            behind: Vec::new(),
+            held_up: BTreeMap::new(),
+        }
+    }
+
+    pub(super) fn add(&mut self, id: u64) {
+        self.change(self.topology.add(NodeId(id), &addresses(id, self.topology.shards), 0).expect("granted"));
+    }
+
+    pub(super) fn remove(&mut self, id: u64) {
+        self.change(self.topology.remove(NodeId(id)).expect("granted"));
+    }
+
+    pub(super) fn set_factor(&mut self, factor: u32) {
+        self.change(self.topology.with_replication_factor(factor).expect("granted"));
+    }
+
+    /// Gives the nodes these zones, in the order of their ids.
+    pub(super) fn set_zones(&mut self, zones: &[&str]) {
+        let nodes = self.topology.nodes.iter().map(|node| node.id);
+        self.change(self.topology.with_zones(nodes.zip(zones.iter().copied())).expect("granted"));
+    }
+
+    pub(super) fn change(&mut self, next: Option<Topology>) {
+        if let Some(next) = next {
+            self.topology = next;
+        }
+    }
+
+    /// Gives the groups from 1 on these targets.
+    pub(super) fn place(&mut self, targets: &[&[u64]]) {
+        for (replicas, target) in self.topology.placements[1..].iter_mut().zip(targets) {
+            *replicas = super::ids(target);
+        }
+    }
+
+    pub(super) fn reports(&self) -> Vec<GroupReport> {
+        let mut reports = self.topology.settled_reports();
+        for (group, voters) in &self.held_up {
+            reports[group.0 as usize].membership = Membership::new(voters.clone());
+        }
+        for report in &mut reports {
+            let absent = self.behind.iter().chain(&self.dead).copied();
+            report.behind = absent.filter(|node| report.membership.contains(*node)).collect();
+        }
+        reports
+    }
+
+    pub(super) fn alive(&self) -> Vec<LiveNode> {
+        self.topology.all_alive().into_iter().filter(|live| !self.dead.contains(&live.node)).collect()
+    }
+
+    pub(super) fn next(&self) -> Option<Topology> {
+        let (reports, rules) = (self.reports(), LeaderRules::default());
+        next_topology(
+            &ControllerView::new(&self.topology, &reports, &self.alive(), &rules),
+            &self.placing,
+            self.moves_max,
+        )
+    }
+
+    pub(super) fn outlook(&self) -> Outlook {
+        outlook(&self.topology, &self.reports(), &self.alive(), &self.placing)
+    }
+
+    /// The groups that have another target in `next`, without group 0.
+    pub(super) fn moved(&self, next: &Topology) -> Vec<GroupId> {
+        (1..next.groups())
+            .map(GroupId)
+            .filter(|group| next.replicas(*group) != self.topology.replicas(*group))
+            .collect()
+    }
+
+    /// Begins the moves of one plan, and holds them up. Returns their number.
+    pub(super) fn begin(&mut self) -> usize {
+        let Some(next) = self.next() else { return 0 };
+        let moved = self.moved(&next);
+        for group in &moved {
+            self.held_up.entry(*group).or_insert_with(|| self.topology.replicas(*group).to_vec());
+        }
+        self.topology = next;
+        moved.len()
+    }
+
+    /// Follows the plans until there is none. `judge` sees each next topology first, and may take moves back.
+    pub(super) fn settle_with(&mut self, mut judge: impl FnMut(&Self, &mut Topology)) {
+        for _ in 0..2_000 {
+            let Some(mut next) = self.next() else { return };
+            judge(self, &mut next);
+            self.topology = next;
+        }
+        panic!("the moves do not end: {:?}", self.topology);
+    }
+
+    /// Follows the plans until there is none. Returns the number of moves.
+    pub(super) fn settle(&mut self) -> usize {
+        let mut moves = 0;
+        self.settle_with(|model, next| moves += model.moved(next).len());
+        moves
+    }
+
+    /// By shard, the replicas on each node, without group 0.
+    pub(super) fn cores(&self) -> Vec<Vec<usize>> {
+        let topology = &self.topology;
+        let mut cores = vec![vec![0; topology.nodes.len()]; topology.shards.into()];
+        for (group, replicas) in topology.placements.iter().enumerate().skip(1) {
+            for node in topology.set_of(replicas).iter() {
+                cores[group % usize::from(topology.shards)][node] += 1;
+            }
+        }
+        cores
+    }
+
+    /// The replicas on each node, without group 0.
+    pub(super) fn loads(&self) -> Vec<usize> {
+        let cores = self.cores();
+        (0..self.topology.nodes.len()).map(|node| cores.iter().map(|shard| shard[node]).sum()).collect()
+    }
+
+    pub(super) fn state(&self, id: u64) -> Option<NodeState> {
+        self.topology.node(NodeId(id)).map(|node| node.state)
+    }
+}

@@ -8,12 +8,15 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, bail, ensure};
 use clap::{Args, Subcommand};
 use ringraft_engine::host::restore;
+use ringraft_engine::internal::ClusterReport;
+use ringraft_net::wire::Topology;
 use ringraft_tools::admin::TopologyPoller;
 use ringraft_tools::local_cluster::{ClusterFile, Http, Lifetime, LocalCluster, Shape};
 use ringraft_tools::status::{self, ClusterStatus, GroupStatus, ShardStatus};
 use serde_json::json;
 
 use super::prepare::{self, Prepare};
+use crate::command::admin::replicas::{self, Replicas};
 use crate::command::admin::settle::{LEADER_WAIT_MAX, settled_status};
 use crate::command::admin::status::{self as status_command, Roster, ViewArgs};
 use crate::command::shared::outcome::{CommandOutcome, FAILURE, SUCCESS, Usage};
@@ -29,6 +32,7 @@ Examples:
   ringraft cluster add --dir ./cluster
   ringraft cluster remove 4 --dir ./cluster
   ringraft cluster stop --dir ./cluster
+  ringraft cluster replicas 5 --endpoints 10.0.0.1:7100
   ringraft cluster prepare --dir ./prod --cores 32 10.0.0.1 10.0.0.2 10.0.0.3";
 
 const START_EXAMPLES: &str = "\
@@ -81,7 +85,8 @@ Examples:
   ringraft cluster stop --dir ./cluster
   ringraft cluster stop --dir ./cluster --patience-seconds 30";
 
-/// Starts, stops and shows a cluster whose nodes all run on this machine, or prepares one for several machines.
+/// Starts, stops and shows a cluster whose nodes all run on this machine, or prepares one for several machines. Changes the
+/// replication factor of any cluster.
 #[derive(Debug, Subcommand)]
 #[command(after_help = EXAMPLES)]
 pub(crate) enum ClusterCommand {
@@ -91,14 +96,17 @@ pub(crate) enum ClusterCommand {
     Leader(ShowLeaders),
     Add(Add),
     Remove(Remove),
+    Replicas(Replicas),
     Stop(Stop),
 }
 
 impl ClusterCommand {
-    /// Whether the subcommand prepares, starts, stops, adds or removes nodes.
+    /// Whether the subcommand prepares, starts, stops, adds or removes nodes, or changes their replicas.
     pub(crate) fn makes_a_change(&self) -> bool {
         match self {
-            Self::Prepare(_) | Self::Start(_) | Self::Add(_) | Self::Remove(_) | Self::Stop(_) => true,
+            Self::Prepare(_) | Self::Start(_) | Self::Add(_) | Self::Remove(_) | Self::Replicas(_) | Self::Stop(_) => {
+                true
+            }
             Self::Status(_) | Self::Leader(_) => false,
         }
     }
@@ -238,6 +246,7 @@ pub(crate) fn run(arguments: ClusterCommand) -> Result<CommandOutcome> {
         ClusterCommand::Leader(arguments) => leader(&arguments),
         ClusterCommand::Add(arguments) => add(&arguments),
         ClusterCommand::Remove(arguments) => remove(&arguments),
+        ClusterCommand::Replicas(arguments) => replicas::run(&arguments),
         ClusterCommand::Stop(arguments) => stop(&arguments),
     }
 }
@@ -246,6 +255,9 @@ pub(crate) fn run(arguments: ClusterCommand) -> Result<CommandOutcome> {
 const PAUSE: Duration = Duration::from_millis(100);
 /// How long a node may take to join a restored cluster. The limit is long, because the node must receive all the data.
 const JOIN_TIMEOUT: Duration = Duration::from_secs(3_600);
+
+/// How long a start waits for replicas that are still catching up, before it says how many nodes may fail.
+const CATCH_UP_WAIT_MAX: Duration = Duration::from_secs(3);
 
 /// The number of groups of a new cluster.
 fn groups(arguments: &Start) -> u32 {
@@ -319,14 +331,26 @@ fn start(arguments: &Start) -> Result<CommandOutcome> {
     let ids = cluster.file().nodes.iter().map(|node| node.id);
     let started: Vec<u64> = ids.filter(|id| cluster.has_started(*id)).collect();
     let leaders = status.leaders();
+
+    let topology = Roster::from(cluster.file().clone()).topology();
+    let report = wait_for_followers(status.report(), &topology, &cluster.file().addresses());
+
     if arguments.json {
         let leaders: Vec<_> =
             leaders.iter().map(|(group, (node, term))| json!({ "group": group, "node": node, "term": term })).collect();
         let file = cluster.file();
         let http: Vec<_> = file.nodes.iter().filter_map(|node| node.http.as_ref()).collect();
-        println!("{}", json!({ "started": started, "endpoints": file.endpoints(), "http": http, "leaders": leaders }));
+        let summary = json!({
+            "started": started,
+            "endpoints": file.endpoints(),
+            "http": http,
+            "leaders": leaders,
+            "failures_survived": report.failures_survived(&topology),
+        });
+        println!("{summary}");
         return Ok(SUCCESS);
     }
+
     for node in &cluster.file().nodes {
         let note = if started.contains(&node.id) { "started" } else { "ran already" };
         let http = node.http.as_deref().unwrap_or("off");
@@ -337,8 +361,24 @@ fn start(arguments: &Start) -> Result<CommandOutcome> {
             node.pid.unwrap_or(0)
         );
     }
+    if let Some(line) = status_command::survival_line(&report, &topology, Some(&arguments.dir)) {
+        println!("{line}");
+    }
+
+    // Scripts take the endpoints from the end of the output.
     println!("serving: {} group(s) have leaders; endpoints: {}", leaders.len(), cluster.file().endpoints().join(","));
     Ok(SUCCESS)
+}
+
+/// Polls briefly until the cluster survives as many failures as it should, and returns the last report. A group serves a
+/// moment before its last follower has caught up, and that follower does not count yet.
+fn wait_for_followers(mut report: ClusterReport, topology: &Topology, addresses: &[String]) -> ClusterReport {
+    let deadline = Instant::now() + CATCH_UP_WAIT_MAX;
+    while report.failures_survived(topology) < Some(report.failures_planned()) && Instant::now() < deadline {
+        thread::sleep(PAUSE);
+        report = status::cluster_report(addresses);
+    }
+    report
 }
 
 /// Waits until the cluster serves and each node has a link to another node. The link needs its own check: a majority

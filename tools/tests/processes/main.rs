@@ -49,6 +49,7 @@ mod operator;
 mod other_names;
 mod placement;
 mod prepared;
+mod printed_steps;
 mod raw;
 mod recover;
 mod redis_pipeline;

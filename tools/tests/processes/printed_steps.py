@@ -22,10 +22,12 @@ TIMEOUT_S = 300
 SETTINGS = "--segment-bytes 32MiB --segment-pool 1 --flush-method fdatasync --io-backend auto"
 
 # $MACHINES/HOST is a link to the home directory of a machine, and $MACHINES/HOST.pid names a process in its namespaces.
+# As with real ssh, neither the operator's variables nor the operator's programs reach the machine.
 SSH = """\
 #!/bin/bash
 host=${1#root@}
-exec nsenter --target "$(cat "$MACHINES/$host.pid")" --net --mount --pid bash -c "cd $(realpath "$MACHINES/$host") && ${*:2}"
+exec env -i PATH="${PATH#*:}" nsenter --target "$(cat "$MACHINES/$host.pid")" --net --mount --pid \\
+    bash -c "cd $(realpath "$MACHINES/$host") && ${*:2}"
 """
 SCP = """\
 #!/bin/bash

@@ -1,6 +1,7 @@
 //! Recovers a new cluster from the surviving disks after a majority is lost for good, or from all disks after a stop.
 
 use std::fs;
+use std::net::TcpStream;
 use std::path::Path;
 
 use ringraft_net::slots::group_of_key;
@@ -9,7 +10,7 @@ use serde_json::Value;
 
 use crate::backup::{Stopped, does, fails, listed};
 use crate::client::Session;
-use crate::harness::{SMALL_LOG, START_TIMEOUT, TestCluster, shape, temp_dir};
+use crate::harness::{SMALL_LOG, START_TIMEOUT, TestCluster, eventually, shape, temp_dir};
 
 const GROUPS: u32 = 6;
 const SURVIVORS: [u64; 2] = [1, 3];
@@ -166,10 +167,17 @@ fn a_stopped_cluster_gives_every_write_and_its_changed_replication_factor_counts
     assert!(code == 1 && said.contains("there is no report of node 5: --all-stopped needs"), "{said}");
 
     let of_all = [&make_plan[..], &reports, &["--all-stopped"]].concat();
-    let listener = std::net::TcpListener::bind(old.cluster.address(2)).expect("the node has left its port");
+    old.cluster.start_node(2).expect("a report changes nothing");
+    eventually(START_TIMEOUT, || TcpStream::connect(old.cluster.address(2)).ok()).expect("it listens");
     let (code, said) = fails(&of_all);
     assert!(code == 1 && said.contains("the address of node 2"), "{said}");
-    drop(listener);
+    old.cluster.kill(2).expect("it runs");
+    fs::remove_file(reports[1]).expect("a file");
+    does(&["recover", "inspect", &old.data(2), "--to", reports[1]]);
+
+    // The kernel takes a while to close the ports of a killed node.
+    let is_silent = || TcpStream::connect(old.cluster.address(2)).is_err().then_some(());
+    eventually(START_TIMEOUT, is_silent).expect("nothing listens");
 
     let said = does(&of_all);
     assert!(said.contains("3 groups, all complete") && said.contains("`-- --replication-factor 5`"), "{said}");

@@ -23,13 +23,13 @@ fn predicted(steps: &str) -> BTreeMap<u64, usize> {
 }
 
 /// The number of groups on each core, by node and shard.
-fn cores(nodes: u64, port: u16) -> BTreeMap<(u64, u64), usize> {
+fn cores(nodes: u64, port: u16) -> BTreeMap<(u64, u16), usize> {
     let of_node = |id| [port, port + 1].map(|port| format!("127.0.0.{id}:{port}"));
     let addresses: Vec<String> = (1..=nodes).flat_map(of_node).collect();
     status::cluster(&addresses).shards.iter().map(|shard| ((shard.node, shard.shard), shard.groups.len())).collect()
 }
 
-fn by_node(cores: &BTreeMap<(u64, u64), usize>) -> BTreeMap<u64, usize> {
+fn by_node(cores: &BTreeMap<(u64, u16), usize>) -> BTreeMap<u64, usize> {
     let mut nodes = BTreeMap::new();
     for ((node, _), groups) in cores {
         *nodes.entry(*node).or_default() += groups;
@@ -42,7 +42,7 @@ fn assert_comes_true(shares: &BTreeMap<u64, usize>, port: u16) {
     let mut last = BTreeMap::new();
     let reached = eventually(SETTLE_TIMEOUT, || {
         last = cores(shares.len() as u64, port);
-        let is_level = |((_, shard), groups): (&(u64, u64), &usize)| {
+        let is_level = |((_, shard), groups): (&(u64, u16), &usize)| {
             last.iter().all(|((_, other), more)| other != shard || *more <= groups + 1)
         };
         (by_node(&last) == *shares && last.iter().all(is_level)).then_some(())

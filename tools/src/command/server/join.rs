@@ -340,7 +340,7 @@ fn node_flags(arguments: &Join, newcomer: &Newcomer, id: u64, view: &TopologyVie
     let peers = format!("{id}={}", newcomer.address.trim());
     let mut flags: Vec<String> =
         [flag("--id", id.to_string()), flag("--data-dir", data), flag("--peers", peers)].concat();
-    flags.extend(shared_flags(&view.shared));
+    flags.extend(shared_flags(&view.shared, &arguments.node_arguments));
     flags.extend(arguments.listen.iter().flat_map(|listen| flag("--listen", listen.clone())));
     flags.extend(arguments.zone.iter().map(|zone| format!("--zone={zone}")));
     flags.extend(arguments.node_arguments.iter().cloned());
@@ -352,10 +352,16 @@ fn flag(name: &str, value: String) -> [String; 2] {
 }
 
 /// Turns the cluster's shared values into flags, skipping those that are not settings.
-fn shared_flags(shared: &[(String, String)]) -> Vec<String> {
+///
+/// A flag must not stand twice, so those among the `given` arguments are skipped too. If such a flag has another value
+/// than the cluster, the node's identity refuses it.
+fn shared_flags(shared: &[(String, String)], given: &[String]) -> Vec<String> {
     let is_setting = |key: &str| SETTINGS.iter().any(|setting| setting.shared && setting.key == key);
-    let given = shared.iter().filter(|(key, _)| is_setting(key));
-    given.flat_map(|(key, value)| [format!("--{}", key.replace('_', "-")), value.clone()]).collect()
+    let is_given = |name: &str| given.iter().any(|argument| argument.split('=').next() == Some(name));
+
+    let settings = shared.iter().filter(|(key, _)| is_setting(key));
+    let flags = settings.map(|(key, value)| [format!("--{}", key.replace('_', "-")), value.clone()]);
+    flags.filter(|[name, _]| !is_given(name)).flatten().collect()
 }
 
 #[cfg(test)]
@@ -367,6 +373,9 @@ mod tests {
         let settings =
             [("groups", "4"), ("key_bytes_max", "64"), ("slots", "16384"), ("nodes", "1,2,3"), ("tick_ms", "9")];
         let shared = settings.map(|(key, value)| (key.to_owned(), value.to_owned()));
-        assert_eq!(shared_flags(&shared), ["--groups", "4", "--key-bytes-max", "64"]);
+        assert_eq!(shared_flags(&shared, &[]), ["--groups", "4", "--key-bytes-max", "64"]);
+        for given in ["--groups", "--groups=4"] {
+            assert_eq!(shared_flags(&shared, &[given.to_owned()]), ["--key-bytes-max", "64"]);
+        }
     }
 }

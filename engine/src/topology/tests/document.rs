@@ -52,8 +52,8 @@ fn zones_and_a_change_of_shards_need_format_2() {
 
 #[test]
 fn another_format_is_named_before_its_fields() {
-    let text = r#"{"format":3,"colour":"blue"}"#;
-    assert_eq!(problem(text), "the topology has format 3, this release reads format 2: run a release that knows both");
+    let text = r#"{"format":4,"colour":"blue"}"#;
+    assert_eq!(problem(text), "the topology has format 4, this release reads format 3: run a release that knows both");
 }
 
 #[test]
@@ -81,7 +81,11 @@ fn numbers_have_bounds() {
     let factor = |to: &str| changed(r#""replication_factor":2"#, &format!(r#""replication_factor":{to}"#));
     assert_eq!(factor("0"), "replication factor: 0, allowed are 1 to 64");
     assert_eq!(factor("65"), "replication factor: 65, allowed are 1 to 64");
-    assert_eq!(factor("1"), "group 2: replicas: 2, allowed are 1 to 1");
+    assert_eq!(
+        factor("1"),
+        "the topology cannot be read: its fields do not match format 1",
+        "a larger group needs format 3"
+    );
     assert_eq!(changed("[[1,4],[4],[1,3]]", "[]"), "groups: 0, allowed are 1 to 16384");
     let groups = format!("[{}[4]]", "[4],".repeat(16_384));
     assert_eq!(changed("[[1,4],[4],[1,3]]", &groups), "groups: 16385, allowed are 1 to 16384");
@@ -92,7 +96,7 @@ fn numbers_have_bounds() {
 
 #[test]
 fn placements_name_nodes_in_order_once() {
-    assert_eq!(changed("[4]", "[]"), "group 1: replicas: 0, allowed are 1 to 2");
+    assert_eq!(changed("[4]", "[]"), "group 1: replicas: 0, allowed are 1 to 9");
     assert_eq!(changed("[4]", "[2]"), "group 1: it has a replica on node 2, but there is no such node");
     for wrong in ["[4,4]", "[4,3]"] {
         let expected = "group 1: a replica is named twice, or they are not in the order of their ids";

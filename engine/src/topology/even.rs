@@ -15,7 +15,7 @@
 //!
 //! Invariants:
 //! - Every move makes a shard more even; or leaves it so, and makes the nodes more even; or leaves both so, and takes a
-//!   replica to a lower id. That holds whichever other moves of its plan are made. So the moves come to an end.
+//!   replica to a lower id. So does any part of a plan, if the rest is not made. So the moves come to an end.
 //! - Without zones they end only when the cores of each shard differ by at most one replica, and every node has its share.
 //! - A plan moves at most one replica of a group.
 //! - The work is one pass over all groups, and for each move a few passes over one shard's groups and the pairs of nodes.
@@ -35,6 +35,8 @@ const EQUAL_MOVES_MAX: usize = 64;
 struct Gain {
     /// How many more replicas the giver has on the shard than the taker.
     on_shard: isize,
+    /// Whether the giver is above its share and the taker below. After any other move, one of them needs a second one.
+    is_direct: bool,
     /// How much further the giver is above its share than the taker.
     in_all: isize,
 }
@@ -99,8 +101,10 @@ impl<'a> EvenPlan<'a> {
     /// Plans up to `moves_max` further moves, those with the largest difference on their shard first. `allowance` has the
     /// most replicas that each node may take.
     pub(super) fn extend(&mut self, mut allowance: Vec<usize>, moves_max: usize) -> Vec<GroupMove> {
-        // A plan only lowers the differences. So a shard waits with the last one that it had, which is an upper bound.
-        let mut waiting: BinaryHeap<_> = (0..self.shards.len()).map(|shard| (isize::MAX, Reverse(shard))).collect();
+        // A plan only lowers the gains. So a shard waits with the last one that it had, which is an upper bound. The
+        // bound leaves out `in_all`, which each move changes for all shards: they would all be searched again.
+        let unknown = (isize::MAX, true);
+        let mut waiting: BinaryHeap<_> = (0..self.shards.len()).map(|shard| (unknown, Reverse(shard))).collect();
         let mut moves = Vec::new();
         while moves.len() < moves_max
             && let Some((bound, Reverse(shard))) = waiting.pop()
@@ -108,12 +112,13 @@ impl<'a> EvenPlan<'a> {
             let takers = self.layout.staying.iter().filter(|node| allowance[*node] > 0).collect();
             let Some(step) = self.find_step(shard, takers) else { continue };
 
-            // If the difference is below its bound, another shard may have a larger one.
-            if step.gain.on_shard == bound {
+            // If the gain is below its bound, another shard may have a larger one.
+            let gain = (step.gain.on_shard, step.gain.is_direct);
+            if gain == bound {
                 allowance[step.taker] -= 1;
                 moves.push(self.take_step(shard, step));
             }
-            waiting.push((step.gain.on_shard, Reverse(shard)));
+            waiting.push((gain, Reverse(shard)));
         }
         moves
     }
@@ -144,7 +149,10 @@ impl<'a> EvenPlan<'a> {
             if !rules::evens_out(on_shard, in_all, taker < giver) {
                 return None;
             }
-            Some((taker, Gain { on_shard, in_all: in_all - lead(self.shares[giver], self.shares[taker]) }))
+
+            let surplus = lead(self.giving.of_node(giver), self.shares[giver]);
+            let lack = lead(self.shares[taker], self.taking.of_node(taker));
+            Some((taker, Gain { on_shard, is_direct: surplus > 0 && lack > 0, in_all: surplus + lack }))
         })
     }
 

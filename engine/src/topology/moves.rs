@@ -30,9 +30,9 @@ use super::reports::ControllerView;
 use super::{CONTROL_GROUP, Placement, PlacementRules, Topology};
 use crate::rules;
 
-/// A forecast stops when its moves for balance have looked at this many groups and pairs of nodes. That is 3,495 moves
-/// with 12 nodes and 6 groups on each shard, and 25 with 64 nodes and 16,384 groups on one shard.
-const FORECAST_WORK_MAX: usize = 1 << 19;
+/// A forecast stops when its moves for balance have looked at this many groups and pairs of nodes. That is 873 moves
+/// with 12 nodes and 6 groups on each shard, and 6 with 64 nodes and 16,384 groups on one shard.
+const FORECAST_WORK_MAX: usize = 1 << 17;
 
 /// The moves that have not begun. More may follow them.
 #[derive(Default)]

@@ -56,12 +56,12 @@ fn a_cluster_ends_with_the_predicted_shares_also_after_a_node_has_joined() {
     let files = dir.path().join("files").display().to_string();
     let port = ports::free_run(3).expect("ports");
     let first = format!("127.0.0.1:{port}");
+    let data = |id: u64| format!("--data-dir={}/data-{id}", dir.path().display());
     let start = |id: u64, creation: &[&str]| {
         let config = format!("--config={files}/node-{id}/node.toml");
-        let data = format!("--data-dir={}/data-{id}", dir.path().display());
-        does(&[creation, &[&config, &data]].concat());
+        does(&[creation, &[&config]].concat());
         let mut node = Command::new(binary());
-        node.args(["node", "--stop-on-stdin-end", &config, &data]).stdin(Stdio::piped()).stderr(Stdio::null());
+        node.args(["node", "--stop-on-stdin-end", &config, &data(id)]).stdin(Stdio::piped()).stderr(Stdio::null());
         LoneNode(node.spawn().expect("it runs"))
     };
 
@@ -71,10 +71,10 @@ fn a_cluster_ends_with_the_predicted_shares_also_after_a_node_has_joined() {
     let settings = ["--", "--placement=even", "--io-backend=auto", QUICK_START];
     let shares = predicted(&does(&[&prepare[..], &founders, &settings, &SMALL_LOG].concat()));
     assert_eq!(shares, [(1, 10), (2, 9), (3, 9), (4, 9)].into());
-    let _founders = [1, 2, 3, 4].map(|id| start(id, &["format"]));
+    let _founders = [1, 2, 3, 4].map(|id| start(id, &["format", &data(id)]));
     assert_comes_true(&shares, port);
 
-    let shares = predicted(&does(&[&prepare[..], &["--add", "127.0.0.5"]].concat()));
+    let shares = predicted(&does(&[&prepare[..], &["--add", "127.0.0.5", "--", &data(5)]].concat()));
     assert_eq!(shares, [(1, 8), (2, 8), (3, 8), (4, 7), (5, 7)].into());
     let _added = start(5, &["join", "--seed", &first]);
     does(&["wait", "--healthy", "--endpoints", &first, &format!("--timeout-ms={}", SETTLE_TIMEOUT.as_millis())]);

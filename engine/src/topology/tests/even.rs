@@ -38,8 +38,7 @@ fn a_grown_cluster_relieves_its_busiest_core_and_copies_little_more_than_the_new
     for (nodes, busiest) in [(4, 5), (6, 3), (12, 2)] {
         let mut model = Model::new(3, 168, 28, 3);
         (4..=nodes).for_each(|id| model.add(id));
-        let mut copies = 0;
-        model.settle_with(|model, next| copies += model.moved(next).len());
+        let copies = model.settle();
         assert_even(&model);
         assert_eq!(model.cores().concat().into_iter().max(), Some(busiest));
 
@@ -173,26 +172,27 @@ fn unevenness(model: &Model) -> [usize; 3] {
 
 proptest! {
     #[test]
-    fn whichever_moves_of_a_plan_are_made_each_improves_and_they_end(
+    fn whichever_moves_of_a_plan_are_made_they_improve_and_they_end(
         mut model in cluster(), zones in zones(), changes in changes(), mut random: u64,
     ) {
         live(&mut model, &zones, &changes, |model, next| {
             let moved = model.moved(next);
             assert!(moved.len() <= model.moves_max);
-            let mut made = model.clone();
             for group in moved {
-                let number = group.0 as usize;
                 random = random.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
                 if random >> 63 == 0 {
-                    next.placements[number].clone_from(&model.topology.placements[number]);
-                    continue;
+                    next.placements[group.0 as usize] = model.topology.replicas(group).to_vec();
                 }
-
-                let before = unevenness(&made);
-                made.topology.placements[number].clone_from(&next.placements[number]);
-                let is_safer = risk(next, next.replicas(group)) < risk(next, model.topology.replicas(group));
-                assert!(!is_free(model, next, group) || is_safer || unevenness(&made) < before, "{group}");
             }
+
+            let is_for_balance = |group: &GroupId| {
+                is_free(model, next, *group) && risk(next, next.replicas(*group)) == risk(next, model.topology.replicas(*group))
+            };
+            let mut made = model.clone();
+            for group in model.moved(next).into_iter().filter(is_for_balance) {
+                made.topology.placements[group.0 as usize] = next.replicas(group).to_vec();
+            }
+            assert!(made.topology == model.topology || unevenness(&made) < unevenness(model));
         });
 
         let outlook = model.outlook();

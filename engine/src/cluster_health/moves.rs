@@ -35,6 +35,7 @@ impl ClusterReport {
         let mut reasons: Vec<String> =
             [self.moves(), self.held_moves(), self.placement_disagreement()].into_iter().flatten().collect();
         reasons.extend(self.problems(topology, before, None));
+        reasons.extend(self.calls_for_operator());
 
         // The rest holds for a moment after every step of a move. It is worth a sentence only if nothing else is.
         if reasons.is_empty() {
@@ -127,6 +128,16 @@ impl ClusterReport {
         ))
     }
 
+    /// Whether the cluster cannot settle until an operator acts, for a cause that [`Self::unsettled`] names.
+    ///
+    /// A node that is silent is no such cause, because it may be starting.
+    #[must_use]
+    pub fn is_held_back(&self) -> bool {
+        let is_blocked = self.groups_held_back() > 0 && self.silent.is_empty();
+        let needs_operator = self.shards.iter().any(|shard| shard.needs_operator);
+        is_blocked || needs_operator || self.lacks_room_for_moves() || self.placement_disagreement().is_some()
+    }
+
     /// A number that grows while data reaches replicas that lack it. Only its growth between two polls has a meaning.
     ///
     /// One large group can take an hour to move, and no other figure of the cluster changes meanwhile.
@@ -173,6 +184,16 @@ impl ClusterReport {
             placements.entry(placement).or_default().insert(shard.node);
         }
         placements
+    }
+
+    /// The warnings of each node that cannot get a replica back until an operator acts. They name the remedy.
+    fn calls_for_operator(&self) -> impl Iterator<Item = String> {
+        // One shard speaks for its node: the others mostly have the same cause.
+        let mut calls = BTreeMap::new();
+        for shard in self.shards.iter().filter(|shard| shard.needs_operator) {
+            calls.entry(shard.node).or_insert_with(|| shard.warnings.join("; "));
+        }
+        calls.into_iter().map(|(node, warnings)| format!("node {node} asks you to act: {warnings}"))
     }
 
     /// The reason why the latest plan does not prove that nothing is to come.

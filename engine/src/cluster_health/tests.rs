@@ -237,9 +237,12 @@ fn moves_that_are_held_back_name_their_cause() {
     outlook_of(&mut report).groups_held_back = 2;
     assert!(unsettled(&report).starts_with("2 groups cannot move, because node 3 is short of memory or disk space: "));
 
+    assert!(report.is_held_back());
+
     outlook_of(&mut report).short_nodes.clear();
     report.silent.push((String::from("db4:7100"), String::from("refused")));
     assert_eq!(report.held_moves().unwrap(), "2 groups cannot move while a node is down");
+    assert!(!report.is_held_back(), "that node may be starting");
 
     // A group's own leader holds a move back too, also one of an older release.
     let mut report = cluster(3, &[&[1, 2, 3]]);
@@ -247,6 +250,17 @@ fn moves_that_are_held_back_name_their_cause() {
     report.shards[0].groups[0].target = Some(TargetReport { voters: vec![1, 2, 4], learners: Vec::new() });
     report.shards[0].groups[0].change = String::from("no_room");
     assert!(unsettled(&report).starts_with("1 group cannot move, because a new member is short of memory"));
+}
+
+#[test]
+fn a_replica_that_needs_an_operator_holds_the_cluster_back() {
+    let mut report = cluster(3, &[&[1, 2, 3]]);
+    report.shards[2].warnings = vec![String::from("no memory: delete keys")];
+    assert_eq!((unsettled(&report).as_str(), report.is_held_back()), ("", false));
+
+    report.shards[2].needs_operator = true;
+    assert_eq!(unsettled(&report), "node 3 asks you to act: no memory: delete keys");
+    assert!(report.is_held_back());
 }
 
 #[test]

@@ -35,9 +35,9 @@ fn await_metric(cluster: &TestCluster, node: u64, line: &str) {
     assert!(eventually(START_TIMEOUT, || has_line().then_some(())).is_some(), "node {node} lacks {line}");
 }
 
-fn shape_with(nodes: u64, groups: u32, argument: &str) -> Shape {
+fn quick_shape(nodes: u64, groups: u32) -> Shape {
     let mut shape = Shape { groups, ..shape(nodes) };
-    shape.node_arguments.extend([QUICK_START, argument].map(String::from));
+    shape.node_arguments.push(String::from(QUICK_START));
     shape
 }
 
@@ -48,7 +48,7 @@ fn stop(cluster: &mut TestCluster, node: u64) {
 
 #[test]
 fn five_nodes_with_three_replicas_survive_one_failure_and_say_so() {
-    let mut cluster = http::cluster(&shape_with(5, 6, "--replication-factor=3"));
+    let mut cluster = http::cluster(&quick_shape(5, 6));
     await_verdict(&cluster, "all 5 nodes are up; 1 node may fail");
     (1..=5).for_each(|node| await_metric(&cluster, node, "ringraft_failures_survived 1"));
     assert_eq!(json(&cluster, &["status"])["failures_survived"], 1);
@@ -74,7 +74,7 @@ fn five_nodes_with_three_replicas_survive_one_failure_and_say_so() {
 
 #[test]
 fn a_cluster_has_settled_only_when_a_new_node_has_all_its_groups() {
-    let mut cluster = TestCluster::start(&shape_with(3, 24, "--replication-factor=3"));
+    let mut cluster = TestCluster::start(&quick_shape(3, 24));
     cluster.add_node(None, 4 * START_TIMEOUT, |_| {}).unwrap();
 
     let (code, said, progress) = run(&cluster, &["wait", "--settled"]);
@@ -96,7 +96,7 @@ fn a_cluster_has_settled_only_when_a_new_node_has_all_its_groups() {
 
 #[test]
 fn nodes_that_disagree_on_the_placement_end_the_wait() {
-    let mut cluster = TestCluster::start(&shape_with(3, 1, "--replication-factor=3"));
+    let mut cluster = TestCluster::start(&quick_shape(3, 1));
     stop(&mut cluster, 2);
     cluster.add_arguments(2, &["--placement=even"]).unwrap();
     cluster.start_node(2).unwrap();
@@ -112,7 +112,7 @@ fn nodes_that_disagree_on_the_placement_end_the_wait() {
 
 #[test]
 fn a_node_that_keeps_crashing_is_reported_while_it_is_up_and_orderly_restarts_are_not() {
-    let mut cluster = http::cluster(&shape_with(3, 1, "--replication-factor=3"));
+    let mut cluster = http::cluster(&quick_shape(3, 1));
     for _ in 0..3 {
         stop(&mut cluster, 3);
         cluster.start_node(3).unwrap();

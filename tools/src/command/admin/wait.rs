@@ -29,7 +29,7 @@ shards, --node allows the restart of a node that has the old number, although it
 
 A cluster can be healthy between two moves. So use --settled after you have created or restored a cluster, or changed its \
 nodes, its placement or its replication factor. It waits for up to a day while the cluster makes progress, and gives up after \
-2 minutes without any. If moves are held back, because a node has no room or the nodes disagree on `placement`, it gives up \
+2 minutes without any. If only you can help, as when a node has no room or the nodes disagree on `placement`, it gives up \
 after 15 seconds without progress, also with --timeout-ms.
 
 While the cluster refuses writes for lack of memory, one node does not reach another, or a node keeps crashing, a warning says \

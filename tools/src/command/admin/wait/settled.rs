@@ -100,7 +100,7 @@ struct Poll {
     warnings: Vec<String>,
     is_healthy: bool,
     has_outlook: bool,
-    /// Moves wait for something that only an operator can give.
+    /// The cluster waits for something that only an operator can give.
     is_held_back: bool,
     progress: Progress,
 }
@@ -123,15 +123,12 @@ impl Poll {
         let report = resharding::report(&mut topology);
         let before = std::mem::replace(commits, report.commits());
 
-        // A node that is silent may be starting, so the moves that wait for it get the longer time.
-        let is_blocked = report.groups_held_back() > 0 && report.silent.is_empty();
-
         Self {
             reasons: report.unsettled(&topology, &before),
             warnings: report.warnings(),
             is_healthy: report.problems(&topology, &before, None).is_empty(),
             has_outlook: report.outlook().is_some(),
-            is_held_back: is_blocked || report.lacks_room_for_moves() || report.placement_disagreement().is_some(),
+            is_held_back: report.is_held_back(),
             progress: Progress {
                 epoch: report.epoch(),
                 answering_shards: report.shards.len(),

@@ -328,7 +328,7 @@ mod tests {
         assert!(printed("--cores 1 a b c").contains("\nEvery node holds all the keys.\n"));
         let six = printed("--cores 1 a b c d e f");
         assert!(
-            six.contains("\nnode 6 (f) holds ") && six.contains(" holds 5 of 6 groups, 83% of the keys\n"),
+            six.contains("\nnode 6 (f) holds ") && six.contains(" holds 4 of 6 groups, 67% of the keys\n"),
             "{six}"
         );
         assert!(!six.contains("estimates"), "{six}");

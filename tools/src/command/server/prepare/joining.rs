@@ -67,6 +67,10 @@ pub(super) fn add(arguments: &Prepare, hosts: Vec<Host>) -> Result<String> {
         }
     }
 
+    // If the only node is replaced, the new one must ask that node, which need not be one of the first.
+    if let ([], Some(old)) = (&known.present[..], &known.replaced) {
+        plan.endpoints = vec![old.address.clone()];
+    }
     let steps = steps(dir, &plan, &known.present, &nodes, arguments.replicas);
     authority::write(&dir.join(format!("operator/steps-{first_id}.txt")), &steps, true)?;
     Ok(steps)
@@ -296,6 +300,10 @@ mod tests {
         assert!(steps.contains("--seed 'd:7100,e:7100' --replace 3\n") && !steps.contains("mv -T"), "{steps}");
         assert!(steps.contains("RINGRAFT_ENDPOINTS='d:7100,e:7100,f:7100'\n"), "{steps}");
         assert_eq!(prepared.listed_ids(), [4, 5, 6]);
+
+        let alone = Prepared::new("a");
+        alone.steps("--replace 1 b");
+        assert!(alone.steps("--replace 2 c").contains("--seed b:7100 --replace 2\n"));
     }
 
     #[test]

@@ -22,7 +22,7 @@ fn growing() -> Model {
 #[test]
 fn the_outlook_counts_each_move_once() {
     let mut model = growing();
-    assert_eq!(counts(&model), [0, 18, 0]);
+    assert_eq!(counts(&model), [0, 19, 0], "group 0 gets a fourth voter too");
     assert_eq!((model.begin(), counts(&model)), (4, [4, 14, 0]));
     model.held_up.clear();
     assert_eq!((model.settle(), counts(&model)), (14, [0, 0, 0]));

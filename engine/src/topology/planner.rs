@@ -118,7 +118,7 @@ impl<'a> Planner<'a> {
 
         let shard = self.loads.shard_of(draft.group);
         let lightest = nodes.iter().min_by_key(|node| self.weight(shard, *node));
-        draft.replicas = draft.replicas.with(lightest.expect("a group is no larger than the nodes that stay"));
+        draft.replicas = draft.replicas.with(lightest.expect("a group has at most as many replicas as nodes stay"));
     }
 
     fn drop_replica(&self, draft: &mut Draft) {

@@ -239,6 +239,17 @@ fn a_node_that_its_peers_hear_is_not_called_down() {
 }
 
 #[test]
+fn the_verdict_says_why_no_node_may_fail_although_all_run() {
+    let mut status = healthy();
+    status.shards[5].rest.insert("peers_connected".into(), json!([2]));
+    assert_eq!(verdict_of(&status), "all 3 nodes are up; not all nodes reach each other; no further node may fail");
+
+    let mut status = healthy();
+    shards_of(&mut status, 3).next().unwrap().groups[0].serving = false;
+    assert_eq!(verdict_of(&status), "node 3 is behind; no further node may fail");
+}
+
+#[test]
 fn whatever_fails_the_command_is_in_the_verdict() {
     for (key, value, expected) in [
         ("wal", json!({ "full": true }), "node 1 has a full disk; no further node may fail"),

@@ -35,6 +35,8 @@ pub(super) fn verdict(status: &ClusterStatus, report: &ClusterReport, topology: 
         });
     }
 
+    clauses.extend(has_broken_link(report).then(|| String::from("not all nodes reach each other")));
+
     // Without any answer, the groups may well be fine.
     if report.shards.is_empty() {
         return clauses.join("; ");
@@ -63,10 +65,7 @@ fn clause(noun: &str, numbers: impl IntoIterator<Item = u64>, of_one: &str, of_s
 /// The members that have not answered, or only with some of their shards.
 fn absent_nodes(report: &ClusterReport, topology: &Topology) -> Vec<String> {
     let is_silent = |address: &String| report.silent.iter().any(|(silent, _)| silent == address);
-    let is_heard = |node: u64| {
-        let hears = |shard: &ShardReport| shard.peers_connected.contains(&node) && !shard.silent_peers.contains(&node);
-        report.shards.iter().any(hears)
-    };
+    let is_heard = |node: u64| report.shards.iter().any(|shard| hears(shard, node));
 
     let mut down = Vec::new();
     let mut unanswered = Vec::new();
@@ -112,8 +111,27 @@ fn troubled_nodes(status: &ClusterStatus, report: &ClusterReport) -> Vec<String>
         (nodes_where(|shard| !shard.missing_founders.is_empty()), "waits for other nodes", "wait for other nodes"),
         (nodes_where(|shard| shard.stopping), "is stopping", "are stopping"),
         (status.joining_nodes(), "is joining", "are joining"),
+        (nodes_where(|shard| shard.groups.iter().any(|replica| !replica.serving)), "is behind", "are behind"),
     ];
     troubles.into_iter().filter_map(|(nodes, one, several)| clause("node", nodes, one, several)).collect()
+}
+
+/// Whether a shard does not hear a peer that has answered. Unlike the warning, this holds right after a start too, because it
+/// explains why fewer nodes may fail.
+fn has_broken_link(report: &ClusterReport) -> bool {
+    // Nodes with different numbers of shards refuse each other on purpose.
+    if Resharding::of(report).is_some() {
+        return false;
+    }
+
+    report.shards.iter().any(|from| {
+        let mut peers = report.shards.iter().filter(|to| to.shard == from.shard && to.node != from.node);
+        peers.any(|to| !hears(from, to.node))
+    })
+}
+
+fn hears(shard: &ShardReport, node: u64) -> bool {
+    shard.peers_connected.contains(&node) && !shard.silent_peers.contains(&node)
 }
 
 fn troubled_groups(status: &ClusterStatus, report: &ClusterReport, topology: &Topology) -> Vec<String> {

@@ -11,11 +11,8 @@
 //!
 //! Invariant: a topology with a placement above its factor has format 3. No older release accepts such a placement.
 
-use super::valid::demand;
+use super::valid::{REPLICATION_FACTOR_MAX, demand};
 use super::{ChangeError, Topology};
-
-/// The highest replication factor that an operator can choose, as for the setting.
-pub const REPLICATION_FACTOR_MAX: u32 = 9;
 
 /// The peer protocol version from which nodes follow a change of the factor.
 pub(crate) const FACTOR_CHANGE_SINCE: u16 = 11;

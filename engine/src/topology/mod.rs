@@ -46,7 +46,6 @@ pub use changes::ChangeError;
 pub use controller::{ControllerPlan, PlanBounds, plan};
 pub(crate) use controller::{outlook, plan_around, unrest};
 pub(crate) use factor::FACTOR_CHANGE_SINCE;
-pub use factor::REPLICATION_FACTOR_MAX;
 pub(crate) use reports::LeaderRules;
 pub use reports::{GroupReport, LiveNode};
 use ring::Ring;
@@ -55,7 +54,8 @@ pub(crate) use rules_of_placement::{Outlook, PlacementRules};
 pub(crate) use transfers::Balance;
 pub use transfers::PlannedTransfer;
 pub use valid::{
-    ADDRESS_BYTES_MAX, BYTES_MAX, GROUPS_MAX, NODE_ID_MAX, NODES_MAX, REMOVED_MAX, SHARDS_MAX, TopologyError,
+    ADDRESS_BYTES_MAX, BYTES_MAX, GROUPS_MAX, NODE_ID_MAX, NODES_MAX, REMOVED_MAX, REPLICATION_FACTOR_MAX, SHARDS_MAX,
+    TopologyError,
 };
 
 use std::collections::BTreeMap;

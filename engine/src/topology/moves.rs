@@ -14,11 +14,12 @@
 //! *held back* if it has not, while it waits for a node that is down or has no room.
 //!
 //! Invariants:
-//! - A moving group gets a new target only to release a leaving node.
+//! - A moving group gets a new target only to release a leaving node, or because the replication factor was lowered.
 //! - No new replica is placed on a dead node, and a majority of every new target is alive.
 //! - A group becomes smaller only if a majority of its new target has caught up, unless a node leaves it.
 //! - No move for balance goes to a node without room.
-//! - Except with `ring`, a move that is stuck or held back delays no move that could end.
+//! - Except with `ring`, a move that is stuck or held back delays no move that could end. The room of a node is only an
+//!   estimate here, so a move of a far larger group than the others can wait for room without counting as stuck.
 
 use ringraft_raft::{GroupId, NodeId};
 
@@ -78,8 +79,7 @@ impl<'a> Moves<'a> {
             return changed.map(|(group, target)| GroupMove { group, target }).collect();
         }
 
-        let roomy = topology.set_where(|node| self.has_room(node.id));
-        let mut placements = Planner::new(layout, self.view, roomy, self.is_ring()).placements();
+        let mut placements = Planner::new(layout, self.view, self.room_left(), self.is_ring()).placements();
         if self.is_ring() && placements[1..] == layout.placements[1..] {
             approach_mean_load(layout, &mut placements);
         }
@@ -235,19 +235,27 @@ impl<'a> Moves<'a> {
             return false;
         }
         let target = view.topology.replicas(group);
-        let keeps_voters = |voters| group != CONTROL_GROUP && self.keeps_sound_voters(voters, target);
         !view.has_live_majority(target)
             || view.newcomers(group).any(|node| !view.is_alive(node) || !self.has_room(node))
-            || view.report(group).is_some_and(|report| keeps_voters(report.membership.voters()))
+            || self.keeps_sound_voters(group, target)
     }
 
-    /// Whether a lower replication factor would drop a live node of `voters`, but keep a dead one. The group's leader
-    /// refuses that, because the next failure would stop the group.
-    fn keeps_sound_voters(&self, voters: &[NodeId], target: &[NodeId]) -> bool {
-        let is_alive = |node: &NodeId| self.view.is_alive(*node);
+    /// Whether a lower replication factor would drop a sound voter of a group, but keep one that is dead or lags. The
+    /// group's leader refuses that, because the next failure would stop the group.
+    fn keeps_sound_voters(&self, group: GroupId, target: &[NodeId]) -> bool {
+        let Some(report) = self.view.report(group).filter(|_| group != CONTROL_GROUP) else { return false };
+        let voters = report.membership.voters();
+        let is_sound = |node: &NodeId| self.view.is_alive(*node) && !report.behind.contains(node);
+        let keeps_unsound = target.iter().any(|node| voters.contains(node) && !is_sound(node));
         voters.len() > self.view.topology.replication_factor as usize
-            && !target.iter().all(is_alive)
-            && voters.iter().any(|node| !target.contains(node) && is_alive(node))
+            && keeps_unsound
+            && voters.iter().any(|node| !target.contains(node) && is_sound(node))
+    }
+
+    /// Whether a group's target has more replicas than the replication factor, which was lowered since.
+    fn is_oversized(&self, group: GroupId) -> bool {
+        let topology = self.view.topology;
+        group != CONTROL_GROUP && topology.replicas(group).len() > topology.replication_factor as usize
     }
 
     /// The nodes that get a replica by this move.
@@ -260,17 +268,17 @@ impl<'a> Moves<'a> {
         planned.group != CONTROL_GROUP && self.added(planned).any(|node| !self.has_room(node))
     }
 
-    /// Whether a move must wait for a node that is down.
+    /// Whether a move must wait for a node that is down, or for one that lags in a group that is to shrink.
     fn lacks_nodes(&self, planned: &GroupMove) -> bool {
         let GroupMove { group, target } = planned;
-        let is_urgent = *group == CONTROL_GROUP || self.view.is_draining(*group);
         !self.view.has_live_majority(target)
             || self.added(planned).any(|node| !self.view.is_alive(node))
-            || (!is_urgent && self.keeps_sound_voters(self.view.topology.replicas(*group), target))
+            || (!self.view.is_draining(*group) && self.keeps_sound_voters(*group, target))
     }
 
     fn is_held_back(&self, planned: &GroupMove) -> bool {
-        let waits_for_earlier_move = self.is_stuck(planned.group) && !self.view.is_draining(planned.group);
+        let may_turn = self.view.is_draining(planned.group) || self.is_oversized(planned.group);
+        let waits_for_earlier_move = self.is_stuck(planned.group) && !may_turn;
         waits_for_earlier_move || self.lacks_nodes(planned) || self.lacks_room(planned)
     }
 
@@ -296,6 +304,9 @@ impl<'a> Moves<'a> {
         // A node that is added gets its vote only when it has caught up.
         let is_current = |node: &&NodeId| self.view.is_alive(**node) && !report.behind.contains(node);
         let shrinks = target.len() < self.view.topology.replicas(*group).len();
-        self.view.is_settled(*group) && (!shrinks || target.iter().filter(is_current).count() > target.len() / 2)
+
+        // A group that is stuck on its way to a higher factor must be able to turn back.
+        let is_free = self.view.is_settled(*group) || (self.is_oversized(*group) && !report.membership.is_joint());
+        is_free && (!shrinks || target.iter().filter(is_current).count() > target.len() / 2)
     }
 }

@@ -35,7 +35,9 @@ pub(super) struct Planner<'a> {
     /// Whether the nodes agree on the placement `ring`, which knows only the loads of whole nodes.
     is_ring: bool,
     alive: NodeSet,
-    /// The nodes that have room for another group.
+    /// By node: how many groups it can take after the moves that are planned so far.
+    room: Vec<usize>,
+    /// The nodes for which that is not 0.
     roomy: NodeSet,
     /// The loads after the moves that are planned so far.
     loads: Loads,
@@ -53,9 +55,10 @@ struct Draft {
 }
 
 impl<'a> Planner<'a> {
-    pub(super) fn new(layout: &'a Layout<'a>, view: &'a ControllerView<'a>, roomy: NodeSet, is_ring: bool) -> Self {
+    pub(super) fn new(layout: &'a Layout<'a>, view: &'a ControllerView<'a>, room: Vec<usize>, is_ring: bool) -> Self {
         let alive = layout.topology.set_where(|node| view.is_alive(node.id));
-        Self { layout, view, is_ring, alive, roomy, loads: layout.loads.clone() }
+        let roomy = (0..room.len()).filter(|node| room[*node] > 0).collect();
+        Self { layout, view, is_ring, alive, room, roomy, loads: layout.loads.clone() }
     }
 
     /// Where each group has to be.
@@ -66,6 +69,14 @@ impl<'a> Planner<'a> {
             let after = self.safest(group, size);
             self.loads.remove(group, before - after);
             self.loads.add(group, after - before);
+
+            // The lightest node is often the smallest, and would otherwise get every group.
+            for node in (after - before).iter() {
+                self.room[node] = self.room[node].saturating_sub(1);
+                if self.room[node] == 0 {
+                    self.roomy = self.roomy.without(node);
+                }
+            }
             placements.push(after);
         }
         placements
@@ -124,9 +135,11 @@ impl<'a> Planner<'a> {
     fn drop_replica(&self, draft: &mut Draft) {
         let mut nodes = self.layout.zones.safest_to_drop(draft.replicas, draft.size, draft.was_fatal);
         if draft.minds_health {
-            let report = self.view.report(GroupId(draft.group as u32));
+            let group = GroupId(draft.group as u32);
+            let report = self.view.report(group);
             let behind = report.map_or(NodeSet::EMPTY, |report| self.layout.topology.set_of(&report.behind));
-            nodes = nodes.prefer(nodes - self.alive).prefer(behind).prefer(nodes - self.roomy);
+            let newcomers = self.layout.topology.set_of(&Vec::from_iter(self.view.newcomers(group)));
+            nodes = nodes.prefer(nodes - self.alive).prefer(newcomers).prefer(behind).prefer(nodes - self.roomy);
         }
 
         let shard = self.loads.shard_of(draft.group);

@@ -9,7 +9,7 @@ use ringraft_net::internal::{ZONE_BYTES_MAX, is_zone};
 use ringraft_net::slots::SLOTS;
 use ringraft_raft::{GroupId, NodeId};
 
-use super::{CONTROL_GROUP, CONTROL_VOTERS_MAX, NodeRecord, REPLICATION_FACTOR_MAX, Topology};
+use super::{CONTROL_GROUP, CONTROL_VOTERS_MAX, NodeRecord, Topology};
 use crate::address::Address;
 
 /// Highest id of a new node. JavaScript and others parse JSON numbers as floating point, and would round a higher id to
@@ -18,6 +18,9 @@ pub const NODE_ID_MAX: u64 = (1 << 53) - 1;
 
 /// Maximum number of nodes, including leaving ones.
 pub const NODES_MAX: usize = 64;
+
+/// The highest replication factor that an operator can choose, as for the setting.
+pub const REPLICATION_FACTOR_MAX: u32 = 9;
 
 /// Maximum number of groups: each needs at least one slot.
 pub const GROUPS_MAX: usize = SLOTS as usize;

@@ -35,22 +35,39 @@ fn agreed_placement<D: Disk>(gossip: &Gossip, shard: &ShardPort<'_, D>) -> Optio
     shard.settings.others().all(agrees).then_some(own)
 }
 
-/// How many more groups fit on each node. Keys spread evenly, so the size of group 0 stands for that of every group.
-fn room<D: Disk>(shard: &ShardPort<'_, D>) -> BTreeMap<NodeId, usize> {
-    let Some(control) = shard.groups.get(CONTROL_GROUP) else { return BTreeMap::new() };
-    let state = control.state.machine();
-    let groups_that_fit = |free_memory_bytes: i64, free_space_bytes: i64| {
-        let fit = |free_bytes: i64, group_bytes: u64| free_bytes.max(0).unsigned_abs() / group_bytes.max(1);
-        let groups = fit(free_memory_bytes, state.data_bytes()).min(fit(free_space_bytes, state.snapshot_bytes()));
-        usize::try_from(groups).unwrap_or(usize::MAX)
+/// The size that a group which moves is taken to have. A shard hears only of its own groups, so the largest of shard 0
+/// stands for all. Group 0 does not move, and counts only if there is no other.
+fn group_bytes<D: Disk>(shard: &ShardPort<'_, D>) -> u64 {
+    let bytes_of = |group| match shard.groups.get(group) {
+        Some(replica) => Some(replica.state.machine().data_bytes()),
+        None => shard.io.peers.table.newest_state(group).map(|state| state.data_bytes),
     };
+    let movable = shard.groups.ids().filter(|group| *group != CONTROL_GROUP);
+    movable.filter_map(bytes_of).max().or_else(|| bytes_of(CONTROL_GROUP)).unwrap_or(0)
+}
+
+/// How many more groups fit on each node. A group takes no more space in a snapshot than in memory.
+fn room<D: Disk>(shard: &ShardPort<'_, D>) -> BTreeMap<NodeId, usize> {
+    let group_bytes = group_bytes(shard).max(1);
+    let groups_that_fit = |free_memory_bytes: i64, free_space_bytes: i64| {
+        let free_bytes = free_memory_bytes.min(free_space_bytes).max(0).unsigned_abs();
+        usize::try_from(free_bytes / group_bytes).unwrap_or(usize::MAX)
+    };
+
+    let table = &shard.io.peers.table;
+    let control_bytes = shard.groups.get(CONTROL_GROUP).map_or(0, |replica| replica.state.machine().data_bytes());
 
     // A peer reports the spare space of its whole volume.
     let mut room = BTreeMap::new();
     for node in shard.settings.others() {
-        if let Some(health) = shard.io.peers.table.health(node) {
-            room.insert(node, groups_that_fit(health.free_memory_bytes, health.free_space_bytes));
-        }
+        let Some(health) = table.last_health(node) else { continue };
+
+        // A node that joins looks empty, but is about to get group 0 whatever its room is.
+        let held_bytes = table.state_on(node, CONTROL_GROUP).map_or(0, |state| state.data_bytes);
+        let due_bytes = control_bytes.saturating_sub(held_bytes);
+        let free_memory_bytes = health.free_memory_bytes.saturating_sub_unsigned(due_bytes);
+        let free_space_bytes = health.free_space_bytes.saturating_sub_unsigned(due_bytes);
+        room.insert(node, groups_that_fit(free_memory_bytes, free_space_bytes));
     }
 
     // This shard's own health has only its part of that space.

@@ -129,16 +129,14 @@ fn a_lower_factor_drops_the_dead_and_the_lagging_first() {
 }
 
 #[test]
-fn on_the_ring_a_group_shrinks_only_to_nodes_that_are_alive_and_mostly_caught_up() {
+fn on_the_ring_a_group_shrinks_only_to_nodes_that_are_alive_and_have_caught_up() {
     let mut model = Model::new(5, 2, 1, 5);
     model.placing.placement = Some(Placement::Ring);
     model.set_factor(3);
     let target = model.next().unwrap().replicas(GroupId(1)).to_vec();
 
-    model.behind = target[..2].to_vec();
-    assert_eq!((model.next(), counts(&model)), (None, [0, 1, 0]));
-    model.behind.pop();
-    assert!(model.next().is_some());
+    model.behind = target[..1].to_vec();
+    assert_eq!((model.next(), counts(&model)), (None, [0, 0, 1]));
     model.dead = std::mem::take(&mut model.behind);
     assert_eq!((model.next(), counts(&model)), (None, [0, 0, 1]));
 }
@@ -155,4 +153,46 @@ fn group_0_has_as_many_voters_as_the_factor_demands_and_at_most_five() {
             assert_eq!(model.topology.replicas(CONTROL_GROUP).len(), voters, "factor {factor}");
         }
     }
+}
+
+#[test]
+fn a_node_that_lags_is_relieved_by_a_lower_factor_although_other_groups_wait_for_it() {
+    let mut model = Model::new(5, 25, 4, 5);
+    model.placing.placement = Some(Placement::Ring);
+    model.set_factor(3);
+    let share = model.topology.clone().at_rest(Some(Placement::Ring));
+    model.behind = ids(&[3]);
+    model.settle();
+    for group in (1..25).map(GroupId) {
+        let size = if share.replicas(group).contains(&NodeId(3)) { 5 } else { 3 };
+        assert_eq!(model.topology.replicas(group).len(), size, "group {}", group.0);
+    }
+}
+
+#[test]
+fn a_higher_factor_that_is_stuck_can_be_taken_back() {
+    for placement in [Placement::Ring, Placement::Even] {
+        let mut model = Model::new(5, 25, 4, 3);
+        model.placing.placement = Some(placement);
+        model.settle();
+        let before = model.topology.placements.clone();
+        model.set_factor(5);
+        assert_eq!(model.begin(), model.moves_max);
+
+        model.placing.room.insert(NodeId(5), 0);
+        model.set_factor(3);
+        model.settle();
+        assert_eq!(model.topology.placements, before, "{placement:?}");
+    }
+}
+
+#[test]
+fn a_small_node_gets_no_more_groups_of_a_leaving_one_than_it_has_room_for() {
+    let mut model = Model::new(5, 25, 4, 3);
+    model.settle();
+    model.add(6);
+    model.placing.room.insert(NodeId(6), 1);
+    model.remove(1);
+    assert_eq!(model.begin(), model.moves_max);
+    assert_eq!(model.loads()[5], 1);
 }

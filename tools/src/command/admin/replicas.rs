@@ -86,8 +86,8 @@ pub(crate) fn run(Replicas { factor, waiting, target }: &Replicas) -> Result<Com
         eprintln!("ringraft: warning: {warning}");
     }
 
-    let patience = Duration::from_secs(waiting.timeout);
-    let progress = if waiting.no_wait { None } else { Some(watch(*factor, target, patience)?) };
+    let timeout = Duration::from_secs(waiting.timeout);
+    let progress = if waiting.no_wait { None } else { Some(watch(*factor, target, timeout)?) };
     let done = progress.as_ref().filter(|progress| progress.groups_done == progress.groups);
 
     if target.json {
@@ -135,10 +135,10 @@ fn survival(failures_survived: Option<u32>) -> String {
     }
 }
 
-/// Prints the progress until every group has its voters or `patience` has passed, and returns the last.
-fn watch(factor: u32, target: &ClusterArgs, patience: Duration) -> Result<Progress> {
+/// Prints the progress until every group has its voters or `timeout` has passed, and returns the last.
+fn watch(factor: u32, target: &ClusterArgs, timeout: Duration) -> Result<Progress> {
     let mut poller = TopologyPoller::new(&target.endpoints()?);
-    let mut deadline = Instant::now() + patience;
+    let mut deadline = Instant::now() + timeout;
     let mut printed = String::new();
     loop {
         // All nodes may restart meanwhile, so only the last failure of a poll counts.
@@ -203,7 +203,7 @@ fn groups_done(report: &ClusterReport, topology: &Topology, factor: u32) -> u32 
     // Group 0 is on every node. It keeps up to five voters whatever the factor is.
     let has_size = |leader: &ReplicaReport| match leader.group {
         0 => leader.voters.len() >= size.min(CONTROL_VOTERS_MAX),
-        _ => leader.voters.len() == size,
+        _ => leader.voters.len() == size && leader.target.as_ref().is_some_and(|target| target.voters.len() == size),
     };
     let is_committed =
         |leader: &ReplicaReport| leader.outgoing.is_empty() && leader.membership_index <= leader.commit_index;

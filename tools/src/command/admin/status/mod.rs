@@ -6,7 +6,7 @@
 //! Both end with the same verdict (`verdict.rs`).
 //!
 //! Invariants: the exit code does not depend on the view. A pipe keeps the lines that it has got in any release, and new
-//! lines come after them.
+//! lines come after them. Only the advice on security is left out while a node is down.
 
 mod notes;
 pub(super) mod roster;

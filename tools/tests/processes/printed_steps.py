@@ -3,7 +3,8 @@
     printed_steps.py BINARY secured|open|move
 
 No printed command is changed. The machines are those of life.py: namespaces with their own address, /etc, /usr and /var,
-and a stand-in for systemctl. The operator has stand-ins for ssh and scp. Needs root; its files go to the working directory.
+and a stand-in for systemctl. The operator has stand-ins for ssh and scp. Needs root.
+Its files go to the working directory, which must be outside /etc, /usr and /var: the machines do not share those.
 """
 
 import json

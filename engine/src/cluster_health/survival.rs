@@ -70,6 +70,7 @@ fn failures_of_group(replicas: &Replicas<'_>) -> Option<u32> {
         spare_voters(&replica.voters, &replica.outgoing, |voter| dependable.contains(&voter))
     };
     let spare = configurations.iter().map(spare_in).min().flatten();
+    let spare = if shows_committed_voters(&configurations) { spare } else { spare.map(|_| 0) };
 
     // A group can serve with voters that we would not rely on, such as one that is still catching up.
     spare.or_else(|| is_led_by_majority(replicas).then_some(0))
@@ -83,6 +84,17 @@ fn possible_configurations<'a>(replicas: &Replicas<'a>) -> Vec<&'a ReplicaReport
     let committed = informed().filter(|replica| replica.membership_index <= replica.commit_index);
     let newest_committed = committed.map(|replica| replica.membership_index).max().unwrap_or(0);
     informed().filter(|replica| replica.membership_index >= newest_committed).collect()
+}
+
+/// Whether one of the replicas shows the voters of the newest committed configuration. A replica reports only the last
+/// one in its log, so for a moment during a change all may report one that is not committed.
+fn shows_committed_voters(replicas: &[&ReplicaReport]) -> bool {
+    let commit_index = replicas.iter().map(|replica| replica.commit_index).max().unwrap_or(0);
+    replicas.iter().any(|replica| {
+        // A joint configuration includes the voters of the one before it.
+        let is_committed = replica.membership_index <= commit_index;
+        replica.last_index >= commit_index && (is_committed || !replica.outgoing.is_empty())
+    })
 }
 
 /// Those of the `voters` that work, and that all reach each other. Any majority of them can then elect a leader.

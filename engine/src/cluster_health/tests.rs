@@ -17,6 +17,7 @@ fn cluster(nodes: u64, groups: &[&[u64]]) -> ClusterReport {
         serving: true,
         commit_index: 9,
         last_applied: 9,
+        last_index: 9,
         voters: voters.to_vec(),
         membership_index: 5,
         target: Some(TargetReport { voters: voters.to_vec(), learners: Vec::new() }),
@@ -139,7 +140,15 @@ fn a_joint_configuration_counts_until_its_end_is_committed() {
     // Only the leader has the entry that leaves it.
     report.shards[0].groups[0].outgoing.clear();
     report.shards[0].groups[0].membership_index = 10;
+    report.shards[0].groups[0].last_index = 10;
     assert_eq!(survived(&report), Some(1));
+
+    // All have it, so none shows the voters that are still committed.
+    let mut unknown = cluster(5, &[FIVE]);
+    for replica in unknown.shards.iter_mut().map(|shard| &mut shard.groups[0]) {
+        (replica.membership_index, replica.last_index) = (10, 10);
+    }
+    assert_eq!(survived(&unknown), Some(0));
 
     report.shards[0].groups[0].commit_index = 10;
     assert_eq!(survived(&report), Some(2));

@@ -221,7 +221,9 @@ impl<'a> Acceptor<'a> {
         if self.proven.is_none_or(|proven| proven.is_node(self.identity.cluster, node)) {
             return Ok(());
         }
-        let message = format!("node {node} needs a certificate of its own: `ringraft tls node --id {node}` makes one");
+        let message = format!(
+            "node {node} needs a certificate of its own: `ringraft tls node --dir CA_DIR --id {node} --host HOST` makes one"
+        );
         Err(Refused { code: RefusalCode::NotMember, message })
     }
 }

@@ -36,7 +36,18 @@ impl Checkers {
     fn failures_survived(&self, nodes: &[SimNode]) -> (Option<u32>, u32) {
         let runs = |node: &usize| nodes[*node].state == SimNodeState::Running;
         let running: Vec<NodeId> = (0..nodes.len()).filter(runs).map(|node| NodeId(node as u64 + 1)).collect();
-        let of_group = |group| (fewest_fatal(self.committed_members(group), &running).checked_sub(1), group);
+
+        // A replica goes by the last configuration in its log. So a group may have a majority by one that is about to be
+        // committed, although no failure is safe yet.
+        let has_next_majority = |group| {
+            let shards = nodes.iter().filter_map(|node| node.process.as_ref()?.shard_of(group));
+            let mut next = shards.filter_map(|shard| shard.membership(group)).filter(|view| !view.is_committed());
+            next.any(|view| fewest_fatal(&view.members, &running) > 0)
+        };
+        let of_group = |group| {
+            let survived = fewest_fatal(self.committed_members(group), &running).checked_sub(1);
+            (survived.or_else(|| has_next_majority(group).then_some(0)), group)
+        };
         (0..self.groups).map(of_group).min().expect("a cluster has a group")
     }
 }

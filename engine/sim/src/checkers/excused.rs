@@ -5,10 +5,11 @@
 //!
 //! - `service` is excused while faults come and go. A majority needs one number of shards. With users, a group of which
 //!   a member has restarted needs group 0 too. A node does not count for the majority if it has lost data, if its
-//!   budget was lowered below its data, if its volume is full and too small even for groups without keys, or if a group
-//!   without a majority has filled its log. Nor does it if `segments_max` leaves it no file to borrow, and its log is
-//!   full behind uncommitted entries. Puts are not demanded while the data takes two thirds of a node's budget, or
-//!   needs seven eighths of its volume. A node that only the clients cannot reach is healed of that fault.
+//!   budget was lowered below its data, or its machine below the old states that its start must pass through, if its
+//!   volume is full and too small even for groups without keys, or if a group without a majority has filled its log.
+//!   Nor does it if `segments_max` leaves it no file to borrow, and its log is full behind uncommitted entries. Puts
+//!   are not demanded while the data takes two thirds of a node's budget, or needs seven eighths of its volume. A node
+//!   that only the clients cannot reach is healed of that fault.
 //! - `wait`, the stop of a node that `ringraft wait` allows, is excused during a change of shards, and while a member's
 //!   disk is damaged or dead. Faults that `wait` has not seen because no write has met them, such as a full disk, end
 //!   before the stop.

@@ -80,14 +80,24 @@ impl DataSize {
         self.sizes.iter().map(|(_, bytes)| *bytes).max().unwrap_or(0)
     }
 
+    /// The largest size that a group has had between two entries.
+    fn peak_bytes(&self, group: u32, first: u64, last: u64) -> u64 {
+        let sizes = self.by_index[group as usize].iter().take(last as usize + 1);
+        sizes.skip(first as usize).max().copied().unwrap_or(0)
+    }
+
+    /// The memory that a node needs until its replicas have caught up: each must pass through its largest size from where it is.
+    pub(crate) fn catch_up_bytes(&self, node: &SimNode) -> u64 {
+        let views = node.process.iter().flat_map(Process::shards).flat_map(Shard::group_views);
+        views.map(|view| self.peak_bytes(view.group, view.last_applied, view.commit_index)).sum()
+    }
+
     /// Checks that the replicas of a node which serve would fit together, each with its largest size since its snapshot.
     pub(crate) fn check_replay(&self, node_index: usize, node: &SimNode, allowance: Allowance) -> Checked {
         let groups = node.process.iter().flat_map(Process::shards).flat_map(|shard| shard.status().groups);
-        let peaks = groups.filter(|group| group.serving).filter_map(|group| {
-            let sizes = self.by_index[group.group as usize].iter().take(group.last_applied as usize + 1);
-            sizes.skip(group.snapshot_index as usize).max()
-        });
-        let bytes: u64 = peaks.sum();
+        let serving = groups.filter(|group| group.serving);
+        let bytes: u64 =
+            serving.map(|group| self.peak_bytes(group.group, group.snapshot_index, group.last_applied)).sum();
         if allowance.is_lowered || bytes <= allowance.budget_bytes / 8 * 9 {
             return Ok(());
         }

@@ -117,7 +117,12 @@ impl World {
         let has_handicap =
             self.plan.handicapped.is_some_and(|handicapped| handicapped.node.is_none_or(|of| of == node));
         let is_too_small = self.allowance(node).is_some_and(|allowance| {
-            allowance.is_lowered && self.checkers.memory.largest_bytes() > allowance.budget_bytes
+            // The old states of the groups may not fit together although the present ones do. A lowered budget comes
+            // with a smaller machine.
+            let memory = &self.checkers.memory;
+            allowance.is_lowered
+                && (memory.largest_bytes() > allowance.budget_bytes
+                    || memory.catch_up_bytes(&self.nodes[node]) > allowance.limit_bytes)
         });
         self.nodes[node].is_healed
             && self.is_sound(node)

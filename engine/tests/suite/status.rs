@@ -13,6 +13,12 @@ fn assert_contains(whole: &Value, part: &Value, path: &str) {
                 assert_contains(whole.get(key).unwrap_or_else(|| panic!("{path} is missing")), value, &path);
             }
         }
+        Value::Array(items) => {
+            assert_eq!(whole.as_array().map(Vec::len), Some(items.len()), "{path}");
+            for (position, item) in items.iter().enumerate() {
+                assert_contains(&whole[position], item, &format!("{path}[{position}]"));
+            }
+        }
         _ => assert_eq!(whole, part, "{path}"),
     }
 }

@@ -159,11 +159,19 @@
         - name: Join
           ansible.builtin.command:
             argv: >-
-              {{ ringraft_as_service + ['ringraft', 'join', '--config', ringraft_config, '--seed', ringraft_endpoints]
-                 + (['--replace', ringraft_replaces | string] if ringraft_replaces is defined else [])
-                 + (['--or-add'] if ringraft_or_add | default(false) else []) }}
+              {{ ringraft_join + (['--replace', ringraft_replaces | string] if ringraft_replaces is defined else [])
+                 + (['--or-add'] if ringraft_or_add | default(false) and ringraft_can_settle else []) }}
+          register: ringraft_joined
           changed_when: true
+          failed_when: ringraft_joined.rc != 0 and (ringraft_can_settle or not ringraft_or_add | default(false))
           when: not ringraft_has_run and not ringraft_is_noted
+
+        # A release before 0.1.4 has no --or-add, and refuses to replace a node that was removed.
+        - name: Join as a further node
+          ansible.builtin.command:
+            argv: "{{ ringraft_join }}"
+          changed_when: true
+          when: ringraft_joined.rc | default(0) != 0
 
         - name: Note
           ansible.builtin.import_tasks: tasks/note.yml
@@ -172,9 +180,7 @@
           ansible.builtin.import_tasks: tasks/start.yml
 
         - name: Wait until it has its data
-          ansible.builtin.command:
-            argv: "{{ ringraft_settle }}"
-          changed_when: false
+          ansible.builtin.import_tasks: tasks/settle.yml
           when: not ringraft_has_run
 
 - name: Wait until the cluster is healthy and no group moves

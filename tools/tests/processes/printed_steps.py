@@ -180,6 +180,12 @@ def secured(site):
     # A machine comes back after its node was removed as the manual says.
     site.here("ringraft node remove 4 --timeout-ms 60000 && sed -i /node-4:/d prod/inventory.yml && rm prod/prometheus/node-4.json")
     site.prepare("--dir ./prod --add --cores 1 10.0.0.4", [4], [5, 6, 7, 8])
+
+    # The files of node 9 are given up before it has joined.
+    site.boot(1)
+    site.here("ringraft cluster prepare --dir ./prod --add --cores 1 10.0.0.1 && sed -i /node-9:/d prod/inventory.yml")
+    site.here("rm prod/prometheus/node-9.json")
+    site.prepare("--dir ./prod --add --cores 1 10.0.0.1", [1], [5, 6, 7, 8, 10])
     assert site.keys() == written
 
 
@@ -245,6 +251,7 @@ def move(site):
 
     site.exports = ["export RINGRAFT_ENDPOINTS=10.0.0.1:7100"]
     site.here(go_back)
+    site.here(go_back)  # whoever repeats it must not lose the old data
     assert json.loads(site.here(f"ringraft node list --json {old_credentials}"))["groups"] == 6
     assert acknowledged.items() <= site.keys(old_credentials).items()
 

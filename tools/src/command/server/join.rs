@@ -89,7 +89,7 @@ pub(crate) struct Join {
     /// Id of the node that this one replaces; that node leaves the cluster.
     #[arg(long, value_name = "NODE", value_parser = clap::value_parser!(u64).range(1..))]
     replace: Option<u64>,
-    /// If the cluster has already removed the node of --replace, join as a further node.
+    /// If the node of --replace was removed already, or has never joined, join as a further node.
     #[arg(long, requires = "replace")]
     or_add: bool,
     /// Do not run the node: write its configuration to this new file, and exit when the cluster has accepted it.
@@ -231,7 +231,7 @@ fn join(arguments: &Join, newcomer: &Newcomer, seeds: &[String]) -> Result<Resul
         until(Instant::now() + PORT_TIMEOUT, || check_addresses(&node.config, arguments.makes_a_change()))?;
         let instance = identity.instance();
         let request = match arguments.replace {
-            Some(old) if arguments.or_add && view.topology.removed().contains(&old) => {
+            Some(old) if arguments.or_add && view.topology.nodes().iter().all(|node| node.id.0 != old) => {
                 AdminRequest::AddNode { node: id, addresses, instance }
             }
             Some(old) => AdminRequest::ReplaceNode { old, node: id, addresses, instance },

@@ -55,6 +55,12 @@ pub(super) fn add(arguments: &Prepare, hosts: Vec<Host>) -> Result<String> {
         nodes.push(known.configure(arguments, &plan, host, id).map_err(Usage::of)?);
     }
     warn(arguments, &known.present, &nodes);
+    if let Some(old) = arguments.replace.filter(|_| known.replaced.is_none()) {
+        eprintln!(
+            "ringraft: warning: node {old} has no node.toml here, so its machine is not known. If the new node is on \
+             that machine, first stop node {old} there, and move its data directory away"
+        );
+    }
 
     let signer = (!plan.open).then(|| Authority::open(&dir.join("operator"))).transpose()?;
     for node in &nodes {

@@ -43,9 +43,14 @@ pub(super) fn steps(
     let mut steps = Vec::new();
     steps.extend(nodes.iter().filter_map(|node| by_hand::retire_predecessor(node, survival.failures())));
     steps.push(firewall(plan, &nodes[0].config));
+
+    // The playbook asks the nodes of its inventory, and a replaced node is no longer among them.
+    let is_alone = present.is_empty() && nodes[0].replaces.is_some();
+    let seeds_variable = format!("ringraft_seeds={}", seeds.join(","));
+    let seeds_flag = if is_alone { format!(" -e {}", quoted(&seeds_variable)) } else { String::new() };
     steps.push(format!(
         "Let Ansible install and start the nodes. The package has the playbooks in /usr/share/ringraft/ansible too:\n  \
-         ansible-playbook -i {} tools/deploy/ansible/deploy.yml -e ringraft_package=FILE.deb\n\n{}",
+         ansible-playbook -i {} tools/deploy/ansible/deploy.yml -e ringraft_package=FILE.deb{seeds_flag}\n\n{}",
         here(dir, INVENTORY),
         by_hand::deploy(dir, plan, nodes, &seeds)
     ));

@@ -91,6 +91,8 @@ def start():
     sys.exit(f"ringraft.service failed: exit code {node.returncode}, see /var/log/ringraft.log")
 
 def stop():
+    if not (STATE / "pid").exists():
+        return
     pid = int((STATE / "pid").read_text())
     if runs(pid):
         os.kill(pid, signal.SIGTERM)

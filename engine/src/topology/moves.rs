@@ -89,7 +89,10 @@ impl<'a> Moves<'a> {
     /// Gives groups their new targets, so that at most `moves_max` move at once. Group 0 does not count.
     pub(super) fn begin(&self, next: &mut Topology, moves_max: usize) {
         let view = self.view;
-        let is_counted = |group: &GroupId| self.is_ring() || !self.is_stuck(*group);
+        let is_counted = |group: &GroupId| match self.is_ring() {
+            true => !self.keeps_unsound_voter(*group, view.topology.replicas(*group)),
+            false => !self.is_stuck(*group),
+        };
         let mut moves_left = moves_max.saturating_sub(self.moving().filter(is_counted).count());
 
         // Moves off leaving nodes that are dead or lag have a limit of their own, which avoids a deadlock: other moves
@@ -237,19 +240,17 @@ impl<'a> Moves<'a> {
         let target = view.topology.replicas(group);
         !view.has_live_majority(target)
             || view.newcomers(group).any(|node| !view.is_alive(node) || !self.has_room(node))
-            || self.keeps_sound_voters(group, target)
+            || self.keeps_unsound_voter(group, target)
     }
 
-    /// Whether a lower replication factor would drop a sound voter of a group, but keep one that is dead or lags. The
-    /// group's leader refuses that, because the next failure would stop the group.
-    fn keeps_sound_voters(&self, group: GroupId, target: &[NodeId]) -> bool {
+    /// Whether a group would shrink to a lower replication factor, but keep a voter that is dead or lags. The group's
+    /// leader refuses that, because the next failure would stop the group.
+    fn keeps_unsound_voter(&self, group: GroupId, target: &[NodeId]) -> bool {
         let Some(report) = self.view.report(group).filter(|_| group != CONTROL_GROUP) else { return false };
         let voters = report.membership.voters();
-        let is_sound = |node: &NodeId| self.view.is_alive(*node) && !report.behind.contains(node);
-        let keeps_unsound = target.iter().any(|node| voters.contains(node) && !is_sound(node));
-        voters.len() > self.view.topology.replication_factor as usize
-            && keeps_unsound
-            && voters.iter().any(|node| !target.contains(node) && is_sound(node))
+        let shrinks = voters.len() > target.len().max(self.view.topology.replication_factor as usize);
+        let is_unsound = |node: &NodeId| !self.view.is_alive(*node) || report.behind.contains(node);
+        shrinks && target.iter().any(|node| voters.contains(node) && is_unsound(node))
     }
 
     /// Whether a group's target has more replicas than the replication factor, which was lowered since.
@@ -273,7 +274,7 @@ impl<'a> Moves<'a> {
         let GroupMove { group, target } = planned;
         !self.view.has_live_majority(target)
             || self.added(planned).any(|node| !self.view.is_alive(node))
-            || (!self.view.is_draining(*group) && self.keeps_sound_voters(*group, target))
+            || (!self.view.is_draining(*group) && self.keeps_unsound_voter(*group, target))
     }
 
     fn is_held_back(&self, planned: &GroupMove) -> bool {

@@ -145,7 +145,10 @@ impl MembershipDriver {
                     (ChangeStage::NoSpace, Some(MembershipAction::AwaitSpace(node)))
                 }
                 Some(_) => {
-                    let has_caught_up = |node| core.has_caught_up(node, self.catch_up_bytes);
+                    // A node that has just died still looks caught up, and must not be kept in place of a sound one.
+                    let needs_link = target.lowers_factor_of(core.membership());
+                    let has_caught_up =
+                        |node| core.has_caught_up(node, self.catch_up_bytes) && (!needs_link || peers.is_reached(node));
                     let step = next_step(core.membership(), target, core.config().id, has_caught_up);
                     let around =
                         (step == MembershipStep::CatchUp).then(|| around_repair(target, core, peers, has_caught_up));

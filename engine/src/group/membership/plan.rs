@@ -93,6 +93,11 @@ impl Target {
         &self.learners
     }
 
+    /// Whether these members have more voters than the target, because the replication factor was lowered.
+    pub(super) fn lowers_factor_of(&self, membership: &Membership) -> bool {
+        membership.voters().len() > self.voters_max.max(self.voters.len())
+    }
+
     fn is_voter(&self, node: NodeId) -> bool {
         self.voters.binary_search(&node).is_ok()
     }
@@ -142,11 +147,9 @@ pub(crate) fn next_step(
         return MembershipStep::CatchUp;
     }
 
-    // Nothing is urgent about a lower replication factor. So it takes no sound voter from a group while one of those
-    // that remain is away: the next failure would stop the group.
-    let is_lowered = voters.len() > target.voters_max && target.voters.len() < voters.len();
-    let drops_sound_voter = voters.iter().any(|node| !target.is_voter(*node) && is_current(*node));
-    if is_lowered && drops_sound_voter && !target.voters.iter().copied().all(is_current) {
+    // Nothing is urgent about a lower replication factor. So it drops no voter while one of those that remain is away:
+    // the next failure would stop the group. The dropped ones may only seem away, for example to a new leader.
+    if target.lowers_factor_of(membership) && !target.voters.iter().copied().all(is_current) {
         return MembershipStep::CatchUp;
     }
 
@@ -201,11 +204,12 @@ mod tests {
     }
 
     #[test]
-    fn a_lower_factor_drops_sound_voters_only_while_all_that_remain_answer() {
+    fn a_lower_factor_drops_voters_only_while_all_that_remain_answer() {
         let (me, five) = (NodeId(1), members(&[1, 2, 3, 4, 5], &[], &[]));
         let three = target(&[1, 2, 3], &[]).of_factor(3);
         let joint = MembershipStep::Propose(members(&[1, 2, 3], &[1, 2, 3, 4, 5], &[]));
         assert_eq!(next_step(&five, &three, me, |node| node.0 != 3), MembershipStep::CatchUp);
+        assert_eq!(next_step(&five, &three, me, |node| node.0 == 2), MembershipStep::CatchUp);
         assert_eq!(next_step(&five, &three, me, |node| node.0 <= 3), joint);
 
         // The removal of a node does not wait for another one that is down.

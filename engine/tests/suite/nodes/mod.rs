@@ -8,7 +8,8 @@ mod leaders;
 
 use ringraft_engine::ports::settings::{LargeRound, LiveSettings, SnapshotSettings};
 use ringraft_engine::shard::board::Reloaded;
-use ringraft_engine::topology::{NodeState, Topology};
+use ringraft_engine::topology::{NodeState, Placement, Topology};
+use ringraft_net::internal::AdminCommand;
 use ringraft_net::wire::{AdminRefusal, AdminReply, AdminRequest, Operation, Outcome, Request};
 use ringraft_raft::{GroupId, NodeId};
 
@@ -337,6 +338,33 @@ fn a_dead_node_is_replaced_by_a_new_one() {
     cluster.start(2);
     cluster.tick(40);
     assert!(cluster.node(2).removed);
+}
+
+#[test]
+fn a_lower_factor_keeps_no_node_that_has_just_died_in_place_of_a_sound_one() {
+    for ticks_before in 0..12 {
+        let mut cluster = cluster(5);
+        cluster.change(&AdminCommand::ReplicationFactor(5).request());
+        cluster.tick(300);
+        assert!((1..GROUPS).all(|group| cluster.newest().replicas(GroupId(group)).len() == 5));
+        let controller = cluster.leader(0);
+        let dead = controller % 5 + 1;
+
+        cluster.tick(ticks_before);
+        cluster.crash(dead);
+        let lowered = cluster.change(&AdminCommand::ReplicationFactor(3).request());
+        cluster.tick(300);
+
+        // The groups whose place on the ring has no dead node do not wait for the others.
+        let planned = lowered.at_rest(Some(Placement::Ring));
+        for group in 1..GROUPS {
+            let leader = cluster.leader(group);
+            let members =
+                cluster.node(leader).shard(group as usize % usize::from(SHARDS)).membership(group).unwrap().members;
+            let voters = if planned.replicas(GroupId(group)).contains(&NodeId(dead)) { 5 } else { 3 };
+            assert_eq!(members.voters().len(), voters, "group {group}, after {ticks_before} ticks");
+        }
+    }
 }
 
 #[test]

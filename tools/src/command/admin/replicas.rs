@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use anyhow::Result;
+use anyhow::{Result, bail};
 use clap::Args;
 use ringraft_engine::internal::ClusterReport;
 use ringraft_engine::topology::{CONTROL_VOTERS_MAX, REPLICATION_FACTOR_MAX, Topology};
@@ -34,8 +34,8 @@ Examples:
 The cluster serves meanwhile, and goes on with the change after any crash. Repeat the command to watch it again. Leave the \
 setting replication_factor as it is, also for new nodes (tools/docs/operate.md, Change the replication factor).
 
-Exit code 1: the change was refused, because the nodes are too few or too old, or lack memory or disk space. Or it is not \
-complete yet; then it continues without this command.";
+Exit code 1: the change was refused, because the nodes are too few or too old, or lack memory or disk space. Or another \
+command has changed the factor again. Or it is not complete yet; then it continues without this command.";
 
 /// The pause between two polls of the cluster's status.
 const PAUSE: Duration = Duration::from_millis(300);
@@ -58,6 +58,8 @@ pub(crate) struct Replicas {
 
 /// How far a change has got.
 struct Progress {
+    /// The factor of the newest topology.
+    present_factor: u32,
     groups: u32,
     /// The groups that have their new number of voters.
     groups_done: u32,
@@ -140,9 +142,18 @@ fn watch(factor: u32, target: &ClusterArgs, timeout: Duration) -> Result<Progres
     let mut poller = TopologyPoller::new(&target.endpoints()?);
     let mut deadline = Instant::now() + timeout;
     let mut printed = String::new();
+    let mut has_seen_factor = false;
     loop {
         // All nodes may restart meanwhile, so only the last failure of a poll counts.
         let polled = poller.look().and_then(|view| Progress::poll(&view.topology, factor, target));
+
+        // A node may answer with the topology from before the change, so only a later factor means another change.
+        match polled.as_ref().map(|progress| progress.present_factor) {
+            Ok(present) if present == factor => has_seen_factor = true,
+            Ok(present) if has_seen_factor => bail!("another command has changed the replication factor to {present}"),
+            _ => {}
+        }
+
         let line = match &polled {
             Ok(progress) => progress.line(factor),
             Err(error) => format!("waiting: {error:#}"),
@@ -169,6 +180,7 @@ impl Progress {
         let report = resharding::report(&mut nodes);
         let failures_survived = report.failures_survived(&nodes);
         Ok(Self {
+            present_factor: topology.replication_factor(),
             groups: topology.groups(),
             groups_done: groups_done(&report, topology, factor),
             hindrance: report.held_moves(),

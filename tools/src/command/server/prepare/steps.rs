@@ -31,7 +31,10 @@ pub(super) fn steps(
     text.push_str(&survival.describe());
     text.push_str(&shares_with(survival.replicas, present, nodes));
     text.push_str(advice_on_placement(survival.replicas, present, nodes));
-    text.push_str(&disk::describe(&nodes[0].config, plan.disk_shards));
+
+    // A node that joins must have the shards of its cluster, so advice on fewer would not help.
+    let fixed_shards = (nodes[0].creation == Creation::Join).then_some(nodes[0].config.shards);
+    text.push_str(&disk::describe(&nodes[0].config, plan.disk_shards.or(fixed_shards)));
 
     // The first machines may all have been replaced, so a node that joins asks those that are there now.
     let mut seeds: Vec<String> = present.iter().map(|node| node.address.clone()).collect();

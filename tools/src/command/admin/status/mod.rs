@@ -181,7 +181,7 @@ struct JudgedStatus<'a> {
     verdict: String,
 }
 
-/// Like [`print`], as JSON.
+/// Like [`print()`], as JSON.
 pub(crate) fn print_json(status: &ClusterStatus, roster: &Roster) -> Result<CommandOutcome> {
     let report = status.report();
     let topology = roster.topology();

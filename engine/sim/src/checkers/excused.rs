@@ -12,7 +12,7 @@
 //!   that only the clients cannot reach is healed of that fault.
 //! - `wait`, the stop of a node that `ringraft wait` allows, is excused during a change of shards, and while a member's
 //!   disk is damaged or dead. Faults that `wait` has not seen because no write has met them, such as a full disk, end
-//!   before the stop.
+//!   before the stop, and a flapping node is not cut off again meanwhile.
 //! - `latency` judges only the runs with a single fault. Where that fault keeps a leader from running or sending, or the
 //!   nodes must first compare their disks, it is excused for the time that `plan/single_fault.rs` allows for that.
 //! - `users` is excused while only a majority is healed, if group 0 has no healthy majority. At other times it is

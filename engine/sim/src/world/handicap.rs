@@ -52,6 +52,7 @@ impl World {
                 Handicap::SlowDisk => self.nodes[node].trouble.handicap_us = SLOW_DISK_US,
                 Handicap::Distant => self.network.uplinks[node].one_way_us = 60_000,
                 Handicap::Lossy => self.network.uplinks[node].lost_per_million = 200_000,
+                Handicap::Flapping if self.active_faults.is_stop_judged => {}
                 Handicap::Flapping => {
                     self.act(FaultAction::Cut { cut: Cut::Isolate(FaultTarget::Node(node)), for_us: AWAY_US })?;
                 }

@@ -112,6 +112,7 @@ impl World {
         let node = *self.streams.nemesis.pick(&allowed);
         self.note(format_args!("operator: `wait` allows the stop of n{}", node + 1));
         (0..self.plan.nodes).for_each(|node| self.cancel_coming_faults(node));
+        self.active_faults.is_stop_judged = true;
         self.stop_gracefully(node, u64::MAX);
         let until_us = self.now_us() + GRACE_US;
         while self.nodes[node].state == SimNodeState::Running {
@@ -128,6 +129,7 @@ impl World {
         self.run_until(now_us + election_us)?;
         self.await_service(BRIEF_US)?;
         self.prober.trusts_verdict = false;
+        self.active_faults.is_stop_judged = false;
         Ok(())
     }
 

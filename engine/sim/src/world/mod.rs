@@ -87,6 +87,8 @@ pub(crate) struct ActiveFaults {
     pub(crate) next_cut: u64,
     /// By node: until when a firewall refuses the links between it and its peers.
     pub(crate) refusing_until_us: BTreeMap<usize, u64>,
+    /// A stop that `wait` has allowed is being judged. `wait` cannot foresee a further fault, so none may begin.
+    pub(crate) is_stop_judged: bool,
     /// Faults of an earlier epoch are over.
     pub(crate) epoch: u32,
 }

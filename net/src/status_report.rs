@@ -98,6 +98,9 @@ pub struct ShardReport {
     pub outlook: Option<OutlookReport>,
     /// How often in a row the node has ended without being asked to. It is 0 again after a calm time.
     pub recent_crashes: u32,
+    /// The start and end of each time in the last seconds in which the running shard waited unusually long for a flush,
+    /// by the clock of `now_us`.
+    pub slow_flushes_us: Vec<[u64; 2]>,
     /// Makes a [`StatusRefusal`] fail to parse as a status: its `error` is a string, which does not deserialize as
     /// `()`.
     #[serde(skip_serializing)]

@@ -15,6 +15,7 @@ use super::crashes::RecentCrashes;
 use super::group_requests::GroupRequests;
 use super::histogram::{Histogram, Maximum};
 use super::requests::RequestStats;
+use super::slow_flushes::SlowFlushes;
 use super::timeline::Timeline;
 
 /// Why a request was rejected.
@@ -227,6 +228,7 @@ pub(crate) struct Recorder {
     /// The most requests that waited in a single group.
     pub(crate) waiting: Maximum,
     pub(crate) timeline: Timeline,
+    pub(crate) slow_flushes: SlowFlushes,
     /// Elections that began because no leader was heard.
     pub(crate) unplanned_elections: u64,
     /// When a backup has last read each group to its end, in milliseconds since 1970.
@@ -239,6 +241,9 @@ pub(crate) struct Recorder {
 impl Recorder {
     /// A flush batch was handed to the disk.
     pub(crate) fn submitted(&mut self, sequence: u64, size: BatchSize, now_us: u64) {
+        if self.flushes.is_empty() {
+            self.slow_flushes.begin_waiting(now_us);
+        }
         self.flushes.push_back((sequence, now_us));
         self.latencies.batch_bytes.record(size.bytes as u64);
         self.latencies.batch_records.record(u64::from(size.records));
@@ -248,6 +253,7 @@ impl Recorder {
     pub(crate) fn durable(&mut self, sequence: u64, now_us: u64) {
         while let Some((batch, begun_us)) = self.flushes.pop_front_if(|(first, _)| *first <= sequence) {
             self.timeline.durable(batch, begun_us, now_us);
+            self.slow_flushes.on_durable(now_us);
             self.latencies.flush.record(now_us.saturating_sub(begun_us));
         }
     }

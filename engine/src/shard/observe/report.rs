@@ -104,6 +104,7 @@ impl<D: Disk> Shard<D> {
             placement: Some(placement.name().to_owned()),
             outlook: self.control.outlook().map(outlook_report),
             recent_crashes: self.io.metrics.crashes.count_at(self.io.now_us),
+            slow_flushes_us: self.io.metrics.slow_flushes.recent_us(self.io.now_us),
             error: (),
         }
     }

@@ -2,7 +2,7 @@
 //!
 //! It keeps that work away from the load threads, whose delays would count as latency. The *window* is the measured
 //! part of the round, after the warm-up.
-//! Invariant: its memory does not grow with the length of the round.
+//! Invariant: its memory does not grow with the number of operations, and only the ledger's with the length of the round.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::mpsc::Receiver;
@@ -16,6 +16,7 @@ use crate::load::progress;
 use crate::load::team::GeneratorReport;
 use crate::load::timeline::{Slice, Timeline};
 use crate::load::verification::{Verification, Verifier};
+use crate::watch::ledger::{Delay, Ledger, Suspect};
 use crate::watch::nodes::{EVENTS_MAX, EventKind, NodeNews, RunEvent, RunEvents};
 use crate::watch::steps::{AcknowledgedWrite, StepSums, Tracer};
 
@@ -28,6 +29,7 @@ pub(crate) type NodeUse = [Option<f64>; 2];
 pub(crate) struct Collected {
     pub(crate) timeline: Timeline,
     pub(crate) steps: StepSums,
+    pub(crate) ledger: Ledger,
     pub(crate) events: RunEvents,
     /// The resource usage that each node reported for the window.
     pub(crate) used: BTreeMap<u64, NodeUse>,
@@ -57,6 +59,7 @@ pub(crate) struct Collector {
 /// The state that the collector accumulates while it runs.
 #[derive(Default)]
 struct RoundTally {
+    ledger: Ledger,
     events: RunEvents,
     used: BTreeMap<u64, NodeUse>,
     caveats: BTreeSet<(u64, String)>,
@@ -88,7 +91,7 @@ struct Unfinished {
 impl Collector {
     /// Runs until all senders are gone.
     pub(crate) fn run(mut self, messages: Receiver<ToCollector>) -> Collected {
-        let mut tally = RoundTally::default();
+        let mut tally = RoundTally { ledger: Ledger::new(self.window_start_ns), ..RoundTally::default() };
         for message in messages {
             match message {
                 ToCollector::Page(page) => self.read_page(&page, &mut tally),
@@ -107,6 +110,7 @@ impl Collector {
         Collected {
             timeline: self.timeline,
             steps: self.tracer.map(Tracer::finish).unwrap_or_default(),
+            ledger: tally.ledger,
             events: tally.events,
             used: tally.used,
             caveats: tally.caveats,
@@ -118,7 +122,7 @@ impl Collector {
 
     fn read_page(&mut self, page: &JournalPage, tally: &mut RoundTally) {
         for (operation, count) in &page.finished {
-            self.record(operation, *count);
+            self.record(operation, *count, &mut tally.ledger);
             if self.label.is_some() {
                 add_to_slice(&mut tally.since_line, operation, *count);
             }
@@ -133,6 +137,11 @@ impl Collector {
             verifier.add(page.thread, &page.calls, page.reported_before_ns);
         }
         tally.threads.insert(page.thread, Unfinished { outstanding: page.outstanding, backlog: page.backlog });
+        for span_ns in &page.absences_ns {
+            // The mean of the threads counts, so that a pause of the whole process counts once.
+            let absence = Delay::throughout(Suspect::Generator, None, span_ns.clone());
+            tally.ledger.add_delay(&Delay { lost_ns: absence.lost_ns / tally.threads.len() as u64, ..absence });
+        }
         if tally.last_line_ns == 0 {
             tally.last_line_ns = now_ns;
         } else if let Some(label) = self.label.filter(|_| now_ns >= tally.last_line_ns + SECOND_NS) {
@@ -142,7 +151,7 @@ impl Collector {
     }
 
     /// Records `count` identical operations. An operation that started in the warm-up counts only for the throughput.
-    fn record(&mut self, operation: &Finished, count: u32) {
+    fn record(&mut self, operation: &Finished, count: u32, ledger: &mut Ledger) {
         let Finished { intended_ns, sent_ns, ended_ns, .. } = *operation;
         let Some(since_ns) = ended_ns.checked_sub(self.window_start_ns) else { return };
         let interval = self.timeline.at(since_ns, self.intervals_max);
@@ -153,6 +162,7 @@ impl Collector {
         add_to_slice(interval, operation, count);
         interval.slowest = interval.slowest.max((ended_ns.saturating_sub(intended_ns), since_ns));
         let wait = intended_ns.saturating_sub(self.window_start_ns) as f64 / 1e9..since_ns as f64 / 1e9;
+        ledger.add_wait(wait.clone(), operation.error.is_some());
         self.timeline.stalls.note(wait, operation.error.map_or(0, |_| count.into()));
         if let (Some(tracer), Some(entry)) = (&mut self.tracer, operation.entry) {
             tracer.add_write(AcknowledgedWrite { intended_ns, sent_ns, ended_ns, entry }, count);
@@ -171,7 +181,23 @@ impl Collector {
             }
             NodeNews::OfNode { at_ns, length_ns, node, kind, text } => {
                 let event = self.event_after_warmup(at_ns, length_ns, kind, text);
+                if let Some(task) = event.as_ref().filter(|_| kind == EventKind::Background) {
+                    tally.ledger.add_task(&task.text, node, task.at_s..task.at_s + task.length_s);
+                }
                 self.keep_event(event.map(|event| RunEvent { node: Some(node), ..event }), &mut tally.events);
+            }
+            NodeNews::OfLeaders { at_ns, length_ns, node, kind, text, led_before } => {
+                let event = self.event_after_warmup(at_ns, length_ns, kind, text);
+                self.keep_event(
+                    event.map(|event| RunEvent { node: Some(node), led_before, ..event }),
+                    &mut tally.events,
+                );
+            }
+            NodeNews::DiskDelay { at_ns, length_ns, node } => {
+                tally.ledger.add_delay(&Delay::throughout(Suspect::Disk, Some(node), at_ns..at_ns + length_ns));
+            }
+            NodeNews::LinkDelay { at_ns, length_ns, node } => {
+                tally.ledger.add_delay(&Delay::throughout(Suspect::Link, Some(node), at_ns..at_ns + length_ns));
             }
             NodeNews::Caveat { node, text } => _ = tally.caveats.insert((node, text)),
             NodeNews::Used { at_ns, node, cpu_us, log_flushes } => {

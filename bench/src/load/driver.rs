@@ -516,7 +516,14 @@ impl<'a, T: LoadTarget + ?Sized, C: Clock> Driver<'a, T, C> {
         // The buffer leaves `self` for a moment, because `complete` borrows all of `self`.
         let mut completions = std::mem::take(&mut self.completions);
         self.target.poll(timeout, &mut completions)?;
+
+        // No target waits for a server beyond the timeout. So if more time has passed, the generator is to blame.
+        let due_ns = self.polled_ns.saturating_add(timeout.as_nanos() as u64);
         self.polled_ns = self.clock.now();
+        if let Some(journal) = &mut self.journal {
+            journal.polled(due_ns, self.polled_ns);
+        }
+
         for completion in completions.drain(..) {
             self.complete(completion);
         }

@@ -8,6 +8,7 @@ use hdrhistogram::Histogram;
 use ringraft_page::internal::{Chart, Grid};
 use serde::{Deserialize, Serialize};
 
+use super::causes::Witness;
 use super::conditions::FailCondition;
 use super::error::BenchError;
 use super::findings::{Findings, JudgedReport};
@@ -19,6 +20,7 @@ use super::{hgrm, hlog, pictures, report_page, table};
 use crate::load::recorder::Recorder;
 use crate::load::samples::OperationSample;
 use crate::load::timeline::{Timeline, placed, placed_stalls};
+use crate::watch::ledger::Ledger;
 use crate::watch::nodes::EVENTS_MAX;
 use crate::watch::steps::StepSums;
 use crate::watch::system::DeviceNumber;
@@ -36,19 +38,29 @@ pub(crate) struct Recording {
     /// One for each round.
     pub(crate) windows: Vec<Timeline>,
     pub(crate) steps: StepSums,
+    /// One for each round. A merged report has none, and comes with the causes that its generators have named.
+    #[serde(skip)]
+    pub(crate) ledgers: Vec<Ledger>,
 }
 
 impl Recording {
     /// Completes the findings, and the system's verdict on the machine.
-    pub(crate) fn conclude(&mut self, system: &mut SystemReport, steal_ordered_percent: Option<u8>) {
+    pub(crate) fn conclude(&mut self, system: &mut SystemReport) {
         self.findings.conclude(system, &self.total);
         let noted = &placed_stalls(&self.windows);
         self.findings.events.keep(EVENTS_MAX, &noted.spans());
-        let (intervals, events) = (&placed(&self.windows), &self.findings.events);
-        let story = Evidence { system, intervals, noted, events, sums: events.sums(), steal_ordered_percent }.story();
+
+        let Findings { events, causes, generator, .. } = &self.findings;
+        let witness = if self.ledgers.is_empty() { Witness::Reports(causes) } else { Witness::Ledgers(&self.ledgers) };
+        let is_generator_limit = generator.limit.is_some();
+        let intervals = &placed(&self.windows);
+        let story = Evidence { system, intervals, noted, events, witness, is_generator_limit }.story();
+
         self.findings.verdict = story.sentences;
-        self.findings.disturbances = story.disturbances.into_iter().map(String::from).collect();
+        self.findings.causes = story.causes;
+        self.findings.disturbances = story.disturbances;
         self.findings.stalls_s = story.stalls_s;
+        self.findings.keeps_up_outside_stalls = story.keeps_up_outside_stalls;
         if let Some(machine) = &mut system.machine {
             machine.verdict = story.of_tail;
         }

@@ -9,6 +9,7 @@ use crate::load::recorder::Recorder;
 use crate::load::team::GeneratorReport;
 use crate::load::verification::Verification;
 use crate::load::workload::{LoadKind, Mix};
+use crate::reporting::causes::Cause;
 use crate::reporting::report::{BenchReport, Floor, KindReport, Ratio, RunFacts, SystemReport, kind_report};
 use crate::watch::host::HostFacts;
 use crate::watch::nodes::RunEvents;
@@ -69,12 +70,18 @@ pub(crate) struct Findings {
     /// What happened, the most important first; empty for a calm run.
     #[serde(default)]
     pub(crate) verdict: Vec<String>,
-    /// What the machine did while the slowest operations waited, the largest cause first.
+    /// The causes that the verdict names.
+    #[serde(default)]
+    pub(crate) causes: Vec<Cause>,
+    /// The cause of the p99 in words, if it lies in the machine.
     #[serde(default)]
     pub(crate) disturbances: Vec<String>,
     /// The start and end of each stall, in seconds.
     #[serde(default)]
     pub(crate) stalls_s: Vec<[f64; 2]>,
+    /// Whether there were stalls, and the system answered at the offered rate for most of the time beside them.
+    #[serde(skip)]
+    pub(crate) keeps_up_outside_stalls: bool,
     /// How many cores a temporary cluster left unused, and the flags that would use more of them.
     pub(crate) unused_cores: Option<String>,
 }
@@ -166,6 +173,13 @@ impl JudgedSystem<'_> {
                 misses => (false, format!("{name} did not reach {goal}: {}", misses.join(", "))),
             };
         }
+
+        // A stall at the end of the window pushes answers beyond it, which says nothing about the system's rate.
+        if is_behind && self.findings.keeps_up_outside_stalls {
+            let ending = errors.unwrap_or(format!("p99 {p99}"));
+            return (false, format!("{name} kept up with {} ops/s except while it stalled: {ending}", count(asked)));
+        }
+
         let misses: Vec<String> =
             is_behind.then(|| format!("only {rate} ops/s answered")).into_iter().chain(errors).collect();
         if misses.is_empty() {

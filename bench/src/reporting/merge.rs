@@ -11,6 +11,7 @@ use thiserror::Error;
 use crate::figures::{LatencyPercentiles, rounded};
 use crate::load::timeline::{INTERVAL_NS, INTERVALS_MAX, Timeline};
 use crate::load::workload::LoadKind;
+use crate::reporting::causes::Cause;
 use crate::reporting::ended::{Ended, REPORT, Recording};
 use crate::reporting::findings::Findings;
 use crate::reporting::hlog;
@@ -183,7 +184,8 @@ pub fn merge(paths: &[PathBuf]) -> Result<Ended, MergeError> {
         (round.p50_us, round.p99_us) = (system.latency_us.p50, system.latency_us.p99);
         round.server_cpu_us_per_op = system.server_cpu_us_per_op;
     }
-    recording.conclude(system, report.run.steal_ordered_percent);
+    recording.findings.causes = named_causes(&all);
+    recording.conclude(system);
     let limit = all.iter().find_map(|it| it.recording.findings.generator.limit.clone());
     recording.findings.generator.limit = limit.or(recording.findings.generator.limit);
     report.run.interrupted = all.iter().any(|it| it.report.run.interrupted);
@@ -200,7 +202,7 @@ fn merged_recording(all: &[Generator]) -> Recording {
     sum.findings.mix.clone_from(&first.findings.mix);
     let mut asked = all.iter().map(|it| it.recording.findings.asked_ops_s);
     sum.findings.asked_ops_s = asked.try_fold(0, |sum: u64, rate| sum.checked_add(rate?));
-    for Recording { total, findings, windows, steps } in all.iter().map(|it| &it.recording) {
+    for Recording { total, findings, windows, steps, .. } in all.iter().map(|it| &it.recording) {
         window.merge(&windows[0]);
         sum.total.merge(total);
         sum.total.conflicts += findings.conflicts.unwrap_or(0);
@@ -240,6 +242,25 @@ fn merged_recording(all: &[Generator]) -> Recording {
     }
     sum.windows.push(window);
     sum
+}
+
+/// The causes of the stalls that any generator has named, on the time axis of the first. The causes of the p99 are those
+/// of the generator with the highest, because its operations make up most of the merged tail.
+fn named_causes(all: &[Generator]) -> Vec<Cause> {
+    let p99_us = |generator: &Generator| generator.report.system.latency_us.p99;
+    let slowest = (0..all.len()).max_by(|one, other| p99_us(&all[*one]).total_cmp(&p99_us(&all[*other])));
+
+    let mut causes = Vec::new();
+    for (index, generator) in all.iter().enumerate() {
+        let later_s = (generator.times().0 - all[0].times().0) as f64 / 1e9;
+        for cause in &generator.recording.findings.causes {
+            if cause.wait_s.is_some() || Some(index) == slowest {
+                let wait_s = cause.wait_s.map(|wait_s| wait_s.map(|at_s| at_s + later_s));
+                causes.push(Cause { wait_s, ..cause.clone() });
+            }
+        }
+    }
+    causes
 }
 
 fn add_counts(sum: &mut SystemReport, all: &[Generator]) {

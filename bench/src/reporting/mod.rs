@@ -1,8 +1,10 @@
 //! Reports a run: its figures, the verdict on them, and both as text, as a page and as files.
 //!
-//! `report` and `findings` have the figures, and `story` says what happened. Every kind of benchmark shows its results
-//! as a `Page` of the crate `ringraft-page`, which prints itself as text or as HTML.
+//! `report` and `findings` have the figures, `causes` finds why operations waited, and `story` says what happened.
+//! Every kind of benchmark shows its results as a `Page` of the crate `ringraft-page`, which prints itself as text or as
+//! HTML.
 
+pub(crate) mod causes;
 pub mod conditions;
 pub(crate) mod ended;
 pub(crate) mod error;

@@ -45,7 +45,7 @@ fn event_mark(event: &RunEvent) -> Mark {
     match event.kind {
         EventKind::Steal => line.band(to_s, STEAL_COLOUR, CPU_OPACITY),
         EventKind::OtherPrograms => line.band(to_s, PROGRAMS_COLOUR, CPU_OPACITY),
-        EventKind::DiskStall => line.band(to_s, DISK_COLOUR, DISK_OPACITY),
+        EventKind::DiskStall | EventKind::SlowFlush => line.band(to_s, DISK_COLOUR, DISK_OPACITY),
         _ => line,
     }
 }

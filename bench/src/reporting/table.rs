@@ -1,5 +1,6 @@
 //! The report as text: the details first, and then what was asked for: rate, percentiles and verdict.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
@@ -40,10 +41,11 @@ pub(crate) fn format_judged(report: &JudgedReport<'_>) -> String {
     printable(&lines.join("\n"))
 }
 
-/// Whether the system fell behind an open loop, and neither the generator nor a failure explains that.
+/// Whether the system fell behind an open loop, and neither the generator nor a failure or a stall explains that.
 fn is_overloaded(system: JudgedSystem<'_>) -> bool {
     let has_failure = system.findings.events.listed.iter().any(|event| event.kind == EventKind::Election);
-    system.is_behind() && system.findings.generator.limit.is_none() && !has_failure
+    let is_explained = system.findings.generator.limit.is_some() || system.findings.keeps_up_outside_stalls;
+    system.is_behind() && !is_explained && !has_failure
 }
 
 /// The violations, and then each system's verdict.
@@ -243,7 +245,8 @@ fn events(system: JudgedSystem<'_>) -> Vec<String> {
     if shown.len() > EVENTS_SHOWN_MAX {
         counted.append(&mut shown);
     }
-    let mut counts: BTreeMap<&str, u64> = events.unlisted.iter().map(|(kind, sum)| (kind.name(), sum.0)).collect();
+    let mut counts: BTreeMap<Cow<'_, str>, u64> =
+        events.unlisted.iter().map(|(kind, sum)| (kind.name().into(), sum.0)).collect();
     for event in counted {
         *counts.entry(topic(event)).or_default() += 1;
     }
@@ -256,8 +259,12 @@ fn events(system: JudgedSystem<'_>) -> Vec<String> {
 }
 
 /// The name under which an event is counted.
-fn topic(event: &RunEvent) -> &str {
-    if event.kind == EventKind::Background { &event.text } else { event.kind.name() }
+fn topic(event: &RunEvent) -> Cow<'_, str> {
+    match (event.kind, event.node) {
+        (EventKind::Background, _) => event.text.as_str().into(),
+        (EventKind::SlowFlush, Some(node)) => format!("slow flush of node {node}").into(),
+        (kind, _) => kind.name().into(),
+    }
 }
 
 fn named(system: &SystemReport, lines: impl IntoIterator<Item = String>) -> Vec<String> {

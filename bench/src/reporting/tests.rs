@@ -41,6 +41,13 @@ impl MadeUpDay {
         self.messages.push(ToCollector::News(NodeNews::OfNode { at_ns, length_ns, node, kind, text }));
     }
 
+    /// An event that concerns node 1 as a leader.
+    fn event_of_leader(&mut self, kind: EventKind, node: u64, at_ns: u64, length_ns: u64) {
+        let text = format!("{} {node}", kind.name());
+        let news = NodeNews::OfLeaders { at_ns, length_ns, node, kind, text, led_before: vec![1] };
+        self.messages.push(ToCollector::News(news));
+    }
+
     /// Its report, the one that `merge` makes of its files, and its page.
     fn reported(self) -> ([Value; 2], String) {
         let (sender, messages) = mpsc::channel();
@@ -62,7 +69,8 @@ impl MadeUpDay {
         let mut system = SystemReport { duration_s: DAY_S as f64, ..system };
         let mut recording = Recording { total: self.total, windows: vec![collected.timeline], ..Recording::default() };
         recording.findings.events = collected.events;
-        recording.conclude(&mut system, None);
+        recording.ledgers.push(collected.ledger);
+        recording.conclude(&mut system);
         recording.findings.generator.limit = Some("busy".to_owned());
         let (rivals, ratios, devices, conditions, samples) = Default::default();
         let report = BenchReport {
@@ -107,6 +115,24 @@ fn a_known_delay_is_reported_from_microseconds_to_hours() {
 }
 
 #[test]
+fn the_cause_of_a_stall_is_known_after_a_day_and_after_a_merge() {
+    let mut day = MadeUpDay::default();
+    for second in 0..DAY_S {
+        day.put(second * S, if second == 50_000 { 400 * MS } else { MS }, None);
+    }
+    day.messages.push(ToCollector::News(NodeNews::DiskDelay { at_ns: 50_000 * S, length_ns: 390 * MS, node: 2 }));
+
+    for report in day.reported().0 {
+        let said = report["verdict"][0].as_str().unwrap();
+        assert!(said.ends_with("400.00 ms, while the disk of node 2 was slow"), "{said}");
+        assert_eq!(
+            report["causes"],
+            json!([{"cause": "disk", "nodes": [2], "task": null, "wait_s": [50_000.0, 50_000.4]}])
+        );
+    }
+}
+
+#[test]
 fn a_day_of_hiccups_hides_no_failover() {
     let mut day = MadeUpDay::default();
     for second in 0..DAY_S {
@@ -119,8 +145,8 @@ fn a_day_of_hiccups_hides_no_failover() {
             _ => day.put(now, if second % 80 == 9 { 150 * MS } else { MS }, None),
         }
         if let Some(seconds) = [(70_005, 4), (70_033, 2)].iter().find(|it| it.0 == second).map(|it| it.1) {
-            day.event(EventKind::Election, 2, now, 0);
-            day.event(EventKind::SilentNode, 1, now - seconds * S, seconds * S);
+            day.event_of_leader(EventKind::Election, 2, now, 0);
+            day.event_of_leader(EventKind::SilentNode, 1, now - seconds * S, seconds * S);
         } else if second % 10 == 7 {
             day.event(EventKind::SilentNode, 3, now, 230 * MS);
             day.event(EventKind::Election, 4, now, 0);

@@ -511,12 +511,12 @@ impl<'a> SystemRounds<'a> {
     }
 
     /// Adds a round to the totals of all rounds.
-    fn add_to_totals(&mut self, round: MeasuredRound, mut collected: Collected) {
+    fn add_to_totals(&mut self, mut round: MeasuredRound, mut collected: Collected) {
         if round.outcome.samples.len() >= SAMPLES_MAX {
             self.warnings.push(format!("over_time and failover times cover only the first {SAMPLES_MAX} operations"));
         }
 
-        let Recording { total, findings, windows, steps } = &mut self.recording;
+        let Recording { total, findings, windows, steps, ledgers } = &mut self.recording;
         total.merge(&round.outcome.recorder);
         steps.merge(&collected.steps);
         findings.generator.take_busier(&collected.busiest);
@@ -526,10 +526,15 @@ impl<'a> SystemRounds<'a> {
 
         // The report has one time axis, on which each window follows the previous one without a gap.
         let earlier_windows_s = windows.iter().map(|window| window.window_ns).sum::<u64>() as f64 / 1e9;
-        if let Some(watched) = &round.watched {
+        if let Some(watched) = &mut round.watched {
             collected.events.listed.extend(watched.events(round.outcome.window_start_ns));
+            for delay in std::mem::take(&mut watched.delays) {
+                collected.ledger.add_delay(&delay);
+            }
         }
         findings.events.add(collected.events, earlier_windows_s);
+        collected.ledger.placed_at_s = earlier_windows_s;
+        ledgers.push(collected.ledger);
 
         // The window may have ended earlier than planned.
         collected.timeline.window_ns = round.outcome.window_ns;
@@ -562,7 +567,7 @@ impl<'a> SystemRounds<'a> {
         }
         self.add_warnings(&mut report);
 
-        self.recording.conclude(&mut report, self.args.steal);
+        self.recording.conclude(&mut report);
         report
     }
 

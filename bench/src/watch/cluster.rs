@@ -2,13 +2,14 @@
 //!
 //! ```text
 //!   a thread per given address ── the topology ──┐
-//!   a thread per shard (`polling`) ── answers ────┴─▶ the caller's thread (`news`) ─▶ report_news
+//!   a thread per shard (`polling`) ── answers ────┴─▶ the caller's thread (`news`, `slow_steps`) ─▶ report_news
 //! ```
 //! Invariant: the caller's thread never waits for a node. So a silent node delays neither the news of the others nor the
 //! end of the watch. A thread that still waits for one then ends at its own time limit.
 
 mod news;
 mod polling;
+mod slow_steps;
 
 use std::collections::BTreeMap;
 use std::net::{SocketAddr, ToSocketAddrs, UdpSocket};
@@ -28,6 +29,7 @@ use ringraft_net::wire::Topology;
 
 use news::News;
 use polling::{Received, ShardAddress, ShardPoller, TIMEOUT};
+use slow_steps::SlowSteps;
 
 /// How often the queued answers are collected. Blocking on the queue would instead cost a wake-up for each answer.
 const ROUND: Duration = Duration::from_millis(100);
@@ -111,17 +113,19 @@ pub fn watch(
     let (sender, answers) = mpsc::sync_channel(WAITING_MAX);
     let poller = ShardPoller { tls: tls.clone(), clock, received: sender };
     let mut news = News::new(clock.now());
+    let mut slow_steps = SlowSteps::default();
     let mut finders: Vec<_> = addresses.iter().map(|address| poller.find_cluster(address.clone())).collect();
     let mut shards = BTreeMap::new();
     while !stop.load(Ordering::Relaxed) {
         thread::sleep(ROUND);
         for received in answers.try_iter().take(WAITING_MAX) {
-            if let Some(topology) = take(received, &mut news, report_news) {
+            if let Some(topology) = take(received, &mut news, &mut slow_steps, report_news) {
                 finders.clear();
                 follow(&topology, &mut shards, &poller);
             }
         }
         news.take_ready(clock.now()).into_iter().for_each(report_news);
+        slow_steps.take_ready(clock.now()).into_iter().for_each(report_news);
     }
     let (stopped_ns, deadline) = (clock.now(), Instant::now() + LAST_TIMEOUT);
     for shard in shards.values() {
@@ -132,9 +136,10 @@ pub fn watch(
     while let Some(rest) = deadline.checked_duration_since(Instant::now())
         && let Ok(received) = answers.recv_timeout(rest)
     {
-        take(received, &mut news, report_news);
+        take(received, &mut news, &mut slow_steps, report_news);
     }
     news.finish(stopped_ns).into_iter().for_each(report_news);
+    slow_steps.take_ready(u64::MAX).into_iter().for_each(report_news);
 }
 
 /// The flushes of each node's logs so far; empty if a shard does not report them.
@@ -156,15 +161,27 @@ pub(crate) fn flushes_by_node(addresses: &[String], tls: &Tls) -> BTreeMap<u64, 
 }
 
 /// Takes in one answer. Returns a topology if it is the newest so far.
-fn take(received: Received, news: &mut News, report_news: &dyn Fn(NodeNews)) -> Option<Topology> {
+fn take(
+    received: Received,
+    news: &mut News,
+    slow_steps: &mut SlowSteps,
+    report_news: &dyn Fn(NodeNews),
+) -> Option<Topology> {
     match received {
         Received::Topology { at_ns, topology } => return news.topology(at_ns, &topology).then_some(topology),
-        Received::Answer { node, asked_ns, at_ns } => news.answer(node, asked_ns, at_ns),
+        Received::Answer { node, shard, asked_ns, at_ns } => {
+            news.answer(node, asked_ns, at_ns);
+            slow_steps.sign_of_life((node, shard), at_ns);
+        }
         Received::Status { at_ns, status } => {
             news.status(at_ns, &status);
+            slow_steps.status(at_ns, &status);
             status.caveats.into_iter().for_each(|text| report_news(NodeNews::Caveat { node: status.node, text }));
         }
-        Received::Times { node, entries } => report_news(NodeNews::Times { node, entries }),
+        Received::Times { node, shard, at_ns, entries } => {
+            slow_steps.times((node, shard), &entries, at_ns);
+            report_news(NodeNews::Times { node, entries });
+        }
     }
     None
 }

@@ -1,7 +1,7 @@
-//! Measures how the machine disturbed a run: CPU steal, other programs and disk stalls.
+//! Measures how the machine disturbed a run: CPU steal, waits for a core, other programs and disk stalls.
 //!
-//! One thread samples ten times per second. It reads `/proc/stat`, and writes and flushes one block of a probe file
-//! next to the servers' data.
+//! One thread samples ten times per second. It reads `/proc/stat` and the waits of the servers' threads, and writes
+//! and flushes one block of a probe file next to the servers' data.
 //!
 //! Invariants: run-queue wait and steal are subtracted from a slow flush, since the disk causes neither; a figure that
 //! could not be measured is absent.
@@ -17,6 +17,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::clock::{Clock, MonotonicClock};
 use crate::figures::{rounded, time};
+use crate::watch::core_waits::CoreWaits;
+use crate::watch::ledger::{Delay, Suspect};
 use crate::watch::nodes::{EventKind, RunEvent};
 use crate::watch::scratch::Scratch;
 use crate::watch::system::{Sampler, processors, steal_by_processor_us, steal_us, waited_for_processor_us};
@@ -71,7 +73,7 @@ pub struct MachineReport {
     pub disk_flush_max_us: Option<u64>,
     /// Share of the time in which a new flush would have taken more than 10 ms.
     pub disk_stalled_percent: Option<f64>,
-    /// Whether the machine explains the tail of the latency, in one sentence; none: there is nothing to explain.
+    /// What explains the tail of the latency, in one sentence; none: there is nothing to explain.
     pub verdict: Option<String>,
 }
 
@@ -87,6 +89,8 @@ pub struct Watched {
     pub(crate) flushes: Vec<(u64, u64)>,
     /// The periods in which other programs disturbed the run, in ns, each with their CPU time in µs.
     pub(crate) crowded: Vec<(Range<u64>, f64)>,
+    /// What steal, the cores and the disk have cost. The drain is included, since a wait can reach into it.
+    pub(crate) delays: Vec<Delay>,
     /// Flushes of the nodes' logs at the window's edges.
     pub log_flushes: Vec<BTreeMap<u64, u64>>,
 }
@@ -155,6 +159,7 @@ pub(crate) fn watch_beside(
     edges: &Receiver<()>,
 ) -> Watched {
     let (mut seen, mut last) = (Watched::default(), None);
+    let mut cores = CoreSampler::default();
     loop {
         match edges.recv_timeout(STEP) {
             Ok(()) => seen.log_flushes.extend(count.map(|count| count())),
@@ -163,10 +168,39 @@ pub(crate) fn watch_beside(
                 if let Some(((from_ns, before), (to_ns, after))) = std::mem::replace(&mut last, now).zip(now) {
                     seen.note_programs(from_ns..to_ns, after[0] - before[0], after[1] - before[1]);
                 }
+                seen.delays.extend(cores.take_delays(servers, clock.now()));
                 seen.observe(clock, scratch);
             }
             Err(RecvTimeoutError::Disconnected) => return seen,
         }
+    }
+}
+
+/// The counters of lost processor time, as they were at the previous sample.
+#[derive(Default)]
+struct CoreSampler {
+    at_ns: u64,
+    steal_us: Vec<u64>,
+    waits: CoreWaits,
+}
+
+impl CoreSampler {
+    /// What steal and the wait for a core have cost since the previous call.
+    fn take_delays(&mut self, servers: &Sampler, now_ns: u64) -> impl Iterator<Item = Delay> + use<> {
+        let previous_ns = std::mem::replace(&mut self.at_ns, now_ns);
+
+        // One stolen core stops whatever runs on it, so the worst hit core counts, and not the mean of all.
+        let before_us = std::mem::replace(&mut self.steal_us, steal_by_processor_us());
+        let stolen_us = self.steal_us.iter().zip(before_us).map(|(now, before)| now.saturating_sub(before)).max();
+        let stolen_ns = stolen_us.unwrap_or(0) * 1_000;
+        let waited_ns = self.waits.take_longest_ns(servers.servers());
+
+        // The kernel counts a wait when it ends, so a long one began before the previous sample.
+        let delay = move |(suspect, lost_ns): (Suspect, u64)| {
+            let span_ns = previous_ns.min(now_ns.saturating_sub(lost_ns))..now_ns;
+            (lost_ns > 0).then_some(Delay { suspect, node: None, span_ns, lost_ns })
+        };
+        [(Suspect::Steal, stolen_ns), (Suspect::Cores, waited_ns)].into_iter().filter_map(delay)
     }
 }
 
@@ -177,6 +211,10 @@ impl Watched {
         // Ignore errors: a failing disk also stops the nodes, which report the cause.
         let flushed = scratch.and_then(|scratch| flush_us(scratch, at_ns / STEP.as_nanos() as u64).ok());
         self.flushes.extend(flushed.map(|took_us| (at_ns, took_us)));
+
+        if let Some(took_us) = flushed.filter(|took_us| *took_us > STALL_US) {
+            self.delays.push(Delay::throughout(Suspect::BareDisk, None, at_ns..at_ns + took_us * 1_000));
+        }
     }
 
     fn note_programs(&mut self, step: Range<u64>, busy_us: f64, foreign_us: f64) {

@@ -51,6 +51,15 @@ pub enum NodeNews {
     /// A node's warning about something that its machine does not provide.
     #[doc(hidden)]
     Caveat { node: u64, text: String },
+    /// An event of one node that concerns leaders: the silence of one, or an election that replaced some.
+    #[doc(hidden)]
+    OfLeaders { at_ns: u64, length_ns: u64, node: u64, kind: EventKind, text: String, led_before: Vec<u64> },
+    /// Commits waited for the disk of a node.
+    #[doc(hidden)]
+    DiskDelay { at_ns: u64, length_ns: u64, node: u64 },
+    /// Commits of a leader waited for messages.
+    #[doc(hidden)]
+    LinkDelay { at_ns: u64, length_ns: u64, node: u64 },
 }
 
 /// The most events of a system that are kept.
@@ -71,13 +80,16 @@ pub(crate) struct RunEvent {
     pub(crate) node: Option<u64>,
     /// For steal and other programs: the percentage of the processor time that was taken.
     pub(crate) percent: Option<f64>,
+    /// For an election, the leaders that it replaced. For a silence, the node itself if it led a group.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) led_before: Vec<u64>,
 }
 
 impl RunEvent {
     /// `since_ns` counts from the start of the window.
     pub(crate) fn new(since_ns: u64, length_ns: u64, kind: EventKind, text: String) -> Self {
         let [at_s, length_s] = [since_ns, length_ns].map(|ns| rounded(ns as f64 / 1e9));
-        Self { at_s, kind, text, length_s, node: None, percent: None }
+        Self { at_s, kind, text, length_s, node: None, percent: None, led_before: Vec::new() }
     }
 }
 
@@ -160,6 +172,8 @@ pub enum EventKind {
     Background,
     /// The cores were busy, much of it with programs other than the servers and the generator.
     OtherPrograms,
+    /// A node's disk was slow to flush its log, while the node was running.
+    SlowFlush,
 }
 
 impl EventKind {
@@ -175,6 +189,7 @@ impl EventKind {
             Self::Steal => "steal",
             Self::Background => "background work",
             Self::OtherPrograms => "other programs",
+            Self::SlowFlush => "slow flush",
         }
     }
 }

@@ -56,7 +56,11 @@ impl Watch {
     /// The times of the events whose text begins like this.
     fn events(&self, begin: &str) -> Vec<u64> {
         let time = |news| match news {
-            NodeNews::Event { at_ns, text, .. } | NodeNews::OfNode { at_ns, text, .. } if text.starts_with(begin) => {
+            NodeNews::Event { at_ns, text, .. }
+            | NodeNews::OfNode { at_ns, text, .. }
+            | NodeNews::OfLeaders { at_ns, text, .. }
+                if text.starts_with(begin) =>
+            {
                 Some(at_ns)
             }
             _ => None,

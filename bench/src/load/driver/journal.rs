@@ -2,6 +2,7 @@
 //!
 //! Invariant: the queue of pages is bounded. If it is full the load thread waits, and the report says so.
 
+use std::ops::Range;
 use std::sync::mpsc::SyncSender;
 use std::time::{Duration, Instant};
 
@@ -15,6 +16,8 @@ use crate::watch::nodes::NodeNews;
 /// can delay a request.
 const PAGE_NS: u64 = 200_000_000;
 const PAGE_OPERATIONS_MAX: usize = 16_384;
+/// A poll that ends less than this after its timeout is on time. Some targets have timers that count milliseconds.
+const ABSENCE_NS_MIN: u64 = 2_000_000;
 
 /// An operation that ended. Times are nanoseconds of the run's clock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -43,6 +46,8 @@ pub(crate) struct JournalPage {
     pub(crate) outstanding: usize,
     /// Due and unsent.
     pub(crate) backlog: u64,
+    /// The times in which the thread should have polled its connections, and did not.
+    pub(crate) absences_ns: Vec<Range<u64>>,
 }
 
 /// A message to the collector.
@@ -84,6 +89,13 @@ impl Journal {
 
     pub(super) fn call(&mut self, call: KeyCall) {
         self.page.calls.push(call);
+    }
+
+    /// Notes that a poll has ended at `ended_ns`, which should have ended at `due_ns` at the latest.
+    pub(super) fn polled(&mut self, due_ns: u64, ended_ns: u64) {
+        if ended_ns >= due_ns.saturating_add(ABSENCE_NS_MIN) {
+            self.page.absences_ns.push(due_ns..ended_ns);
+        }
     }
 
     pub(super) fn is_due(&self, now_ns: u64) -> bool {

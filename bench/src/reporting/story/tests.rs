@@ -1,5 +1,8 @@
 //! Tests of the verdict, on made-up runs of 10 s with one operation per millisecond.
 
+use rand::rngs::SmallRng;
+use rand::{Rng, SeedableRng};
+
 use super::*;
 use crate::figures::LatencyPercentiles;
 use crate::load::arguments::{BenchArgs, TargetName};
@@ -8,33 +11,56 @@ use crate::load::timeline::{INTERVALS_MAX, Timeline, placed, placed_stalls};
 use crate::load::workload::LoadKind;
 use crate::reporting::report::{Deployment, of_system};
 use crate::targets::TargetFacts;
-use crate::watch::machine::MachineReport;
+use crate::watch::ledger::{Delay, Ledger};
 
 const MS: u64 = 1_000_000;
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct MadeUp {
     /// From and to which millisecond nothing is answered.
     pauses: Vec<Range<u64>>,
     events: Vec<RunEvent>,
-    steal_percent: f64,
-    steal_ordered_percent: Option<u8>,
+    delays: Vec<Delay>,
+    /// Background tasks of node 2, in milliseconds.
+    tasks: Vec<(&'static str, Range<u64>)>,
     /// Instead of 1 ms.
     usual_ms: Option<u64>,
+    /// From this millisecond on, the system answers only every other operation in time.
+    overloaded_from: Option<u64>,
     timeout_ms: Option<u64>,
     intervals_max: Option<usize>,
 }
 
-fn event(kind: EventKind, span: Range<u64>) -> RunEvent {
-    RunEvent::new(span.start * MS, (span.end - span.start) * MS, kind, String::new())
-}
-
 fn of_node(kind: EventKind, node: u64, span: Range<u64>) -> RunEvent {
-    RunEvent { node: Some(node), ..event(kind, span) }
+    RunEvent { node: Some(node), ..RunEvent::new(span.start * MS, (span.end - span.start) * MS, kind, String::new()) }
 }
 
-fn steal(percent: f64, span: Range<u64>) -> RunEvent {
-    RunEvent { percent: Some(percent), ..event(EventKind::Steal, span) }
+fn silent_follower(node: u64, span: Range<u64>) -> RunEvent {
+    of_node(EventKind::SilentNode, node, span)
+}
+
+fn silent_leader(node: u64, span: Range<u64>) -> RunEvent {
+    RunEvent { led_before: vec![node], ..silent_follower(node, span) }
+}
+
+fn election(from: u64, to: u64, at_ms: u64) -> RunEvent {
+    RunEvent { led_before: vec![from], ..of_node(EventKind::Election, to, at_ms..at_ms) }
+}
+
+/// A suspect costs this percentage of these milliseconds. A disk or link is that of node 1.
+fn lost(suspect: Suspect, percent: u64, span: Range<u64>) -> Delay {
+    let node = matches!(suspect, Suspect::Disk | Suspect::Link).then_some(1);
+    Delay {
+        suspect,
+        node,
+        span_ns: span.start * MS..span.end * MS,
+        lost_ns: (span.end - span.start) * MS * percent / 100,
+    }
+}
+
+/// Twenty pauses of 40 ms, which make the p99 but are no stalls.
+fn hiccups() -> Vec<Range<u64>> {
+    (0..20).map(|number| number * 500 + 10..number * 500 + 50).collect()
 }
 
 impl MadeUp {
@@ -42,42 +68,53 @@ impl MadeUp {
         Self { pauses: vec![pause], events: events.to_vec(), ..Self::default() }
     }
 
+    fn delayed(pause: Range<u64>, delays: &[Delay]) -> Self {
+        Self { pauses: vec![pause], delays: delays.to_vec(), ..Self::default() }
+    }
+
     fn story(&self) -> Story {
         let (mut window, mut total) = (Timeline::new(0, 10_000 * MS), Recorder::new());
+        let mut ledger = Ledger::new(0);
+        let mut answered_in_window = 0;
         for due in 0..10_000 {
             let pause = self.pauses.iter().find(|pause| pause.contains(&due));
-            let ended = pause.map_or(due + self.usual_ms.unwrap_or(1), |pause| pause.end);
+            let queued = self.overloaded_from.map_or(0, |from| due.saturating_sub(from));
+            let ended = pause.map_or(due + queued + self.usual_ms.unwrap_or(1), |pause| pause.end);
             let failed = self.timeout_ms.map(|timeout| due + timeout).filter(|failed| *failed < ended);
             let ended = failed.unwrap_or(ended);
+
             let slice = window.at(ended * MS, self.intervals_max.unwrap_or(INTERVALS_MAX));
             *if failed.is_some() { &mut slice.errors } else { &mut slice.achieved } += 1;
             slice.latencies.add(LoadKind::Put, (ended - due) * MS, 1);
             slice.slowest = slice.slowest.max(((ended - due) * MS, ended * MS));
             window.stalls.note(due as f64 / 1e3..ended as f64 / 1e3, failed.is_some().into());
+            ledger.add_wait(due as f64 / 1e3..ended as f64 / 1e3, failed.is_some());
             total.record(LoadKind::Put, Ok(1), (ended - due) * MS);
+            answered_in_window += u32::from(failed.is_none() && ended < 10_000);
         }
+
+        for delay in &self.delays {
+            ledger.add_delay(delay);
+        }
+        for (task, span) in &self.tasks {
+            ledger.add_task(task, 2, span.start as f64 / 1e3..span.end as f64 / 1e3);
+        }
+
         let (args, deployment) = (BenchArgs::defaults(), Deployment::default());
-        let watched = Some(0.0);
         let system = SystemReport {
             latency_us: LatencyPercentiles::of(&total.response()),
-            steal_percent: Some(self.steal_percent),
-            machine: Some(MachineReport {
-                steal_felt_percent: watched,
-                disk_stalled_percent: watched,
-                ..Default::default()
-            }),
+            offered_ops_s: 1_000.0,
+            achieved_ops_s: f64::from(answered_in_window) / 10.0,
             ..of_system(TargetName::Ringraft, &args, TargetFacts::default(), deployment, &[], &total)
         };
         let windows = [window];
-        let Self { events, steal_ordered_percent, .. } = self;
-        let events = &RunEvents { listed: events.clone(), ..RunEvents::default() };
         Evidence {
             system: &system,
             noted: &placed_stalls(&windows),
-            sums: events.sums(),
             intervals: &placed(&windows),
-            events,
-            steal_ordered_percent: *steal_ordered_percent,
+            events: &RunEvents { listed: self.events.clone(), ..RunEvents::default() },
+            witness: Witness::Ledgers(&[ledger]),
+            is_generator_limit: false,
         }
         .story()
     }
@@ -87,36 +124,52 @@ impl MadeUp {
         let said = self.story().sentences;
         assert!(matches!(&said[..], [only] if only.starts_with(begin) && only.ends_with(end)), "{said:?}");
     }
+
+    fn named(&self) -> BTreeSet<Suspect> {
+        self.story().causes.iter().map(|cause| cause.cause).collect()
+    }
 }
 
-const CLEARED: &str = "neither steal nor the bare disk explains it";
+const UNKNOWN: &str = "and the cause is not known";
+const MEASURED: [(Suspect, &str); 6] = [
+    (Suspect::Steal, "the host took processor time away (steal)"),
+    (Suspect::Cores, "the servers or the generator waited for a core"),
+    (Suspect::Generator, "the load generator was held up"),
+    (Suspect::Disk, "the disk of node 1 was slow"),
+    (Suspect::BareDisk, "the bare disk stood still"),
+    (Suspect::Link, "messages between node 1 and the followers were slow"),
+];
+
+// Stalls and the nodes
 
 #[test]
 fn a_calm_run_has_no_story_whatever_the_machine_did() {
-    let story = MadeUp { events: vec![steal(60.0, 0..10_000)], ..MadeUp::default() }.story();
+    let story = MadeUp { delays: vec![lost(Suspect::Steal, 60, 0..4_000)], ..MadeUp::default() }.story();
     assert!(story.sentences.is_empty() && story.stalls_s.is_empty() && story.of_tail.is_none());
+    assert_eq!(story.causes, []);
 }
 
 #[test]
 fn a_dead_leader_comes_first_however_coarse_the_intervals_are() {
     let events = [
-        steal(20.0, 1_000..9_000),
-        of_node(EventKind::SilentNode, 3, 2_000..10_000),
-        of_node(EventKind::Election, 3, 500..500),
-        of_node(EventKind::SilentNode, 1, 7_030..10_000),
-        of_node(EventKind::Election, 2, 8_480..8_480),
+        silent_follower(3, 2_000..10_000),
+        election(1, 3, 500),
+        silent_leader(1, 7_030..10_000),
+        election(1, 2, 8_480),
     ];
     for intervals_max in [None, Some(4)] {
-        let run = MadeUp { steal_percent: 16.0, intervals_max, ..MadeUp::paused(7_100..8_500, &events) };
+        let delays = vec![lost(Suspect::Steal, 20, 1_000..9_000)];
+        let run = MadeUp { delays, intervals_max, ..MadeUp::paused(7_100..8_500, &events) };
         run.says("node 1 went silent at 7.1 s, and node 2 took over at 8.5 s: ", "operations waited up to 1.40 s");
-        assert!(run.story().of_tail.unwrap().starts_with("neither steal nor"));
+        assert!(run.story().of_tail.unwrap().ends_with("comes from the stalls"));
+        assert_eq!(run.named(), [Suspect::SilentNode].into());
     }
 }
 
 #[test]
 fn a_failover_that_is_quicker_than_a_stall_is_reported() {
-    let silence = of_node(EventKind::SilentNode, 1, 4_000..10_000);
-    let events = [silence.clone(), of_node(EventKind::Election, 2, 4_100..4_100)];
+    let silence = silent_leader(1, 4_000..10_000);
+    let events = [silence.clone(), election(1, 2, 4_100)];
     let expected = "node 1 went silent at 4.0 s, and node 2 took over at 4.1 s: ";
     let quick = MadeUp::paused(4_020..4_090, &events);
     // The histogram rounds the waits up.
@@ -133,47 +186,34 @@ fn a_failover_that_is_quicker_than_a_stall_is_reported() {
         assert_eq!(said[1], format!("{expected}operations waited up to 70.06 ms"));
     }
 
-    let unrelated = [silence, of_node(EventKind::Election, 2, 8_000..8_000)];
+    let unrelated = [silence, election(1, 2, 8_000)];
     assert!(MadeUp::paused(4_020..4_090, &unrelated).story().sentences.is_empty());
 }
 
 #[test]
-fn a_cause_at_another_time_or_a_small_one_is_not_named() {
-    for (events, steal_percent) in [
-        (vec![steal(90.0, 1_000..2_000), event(EventKind::DiskStall, 5_000..6_000)], 9.0),
-        (vec![steal(15.0, 2_900..3_600), event(EventKind::DiskStall, 3_100..3_130)], 1.0),
-        (vec![steal(50.0, 0..10_000), event(EventKind::DiskStall, 3_400..3_900)], 50.0),
-        (vec![of_node(EventKind::SilentNode, 2, 3_000..3_120), of_node(EventKind::Election, 1, 9_000..9_000)], 0.0),
-    ] {
-        let run = MadeUp { steal_percent, steal_ordered_percent: Some(20), ..MadeUp::paused(3_000..3_500, &events) };
-        run.says("answers stalled from 3.0 s to 3.5 s", CLEARED);
-        assert!(run.story().of_tail.unwrap().starts_with("neither steal nor"));
+fn a_silence_before_the_transfer_of_another_node_is_no_failover() {
+    // Node 3 may lead other groups, which it keeps.
+    for silence in [silent_follower(3, 4_000..4_400), silent_leader(3, 4_000..4_400)] {
+        let events = [silence, election(1, 2, 4_100)];
+        assert_eq!(MadeUp::paused(4_020..4_090, &events).story().sentences, [""; 0]);
+
+        let said = MadeUp::paused(4_000..4_250, &events).story().sentences.concat();
+        assert!(!(said.contains("silent") && said.contains("took over")), "{said}");
     }
 }
 
 #[test]
-fn a_large_cause_at_the_same_time_is_named() {
-    for (event, said) in [
-        (steal(50.0, 3_000..3_500), "while the host took processor time away (steal)"),
-        (event(EventKind::DiskStall, 3_050..3_490), "while the bare disk stood still"),
-    ] {
-        let run = MadeUp { steal_percent: 2.5, ..MadeUp::paused(3_000..3_500, &[event]) };
-        run.says("answers stalled from 3.0 s to 3.5 s", said);
-        assert!(run.story().of_tail.unwrap().starts_with("this machine can explain"));
-    }
+fn a_follower_explains_a_stall_only_if_another_node_is_missing_too() {
+    let follower = silent_follower(2, 3_000..3_500);
+    MadeUp::paused(3_000..3_500, std::slice::from_ref(&follower)).says("answers stalled", UNKNOWN);
+    MadeUp::paused(3_000..3_500, &[silent_follower(3, 500..10_000), follower])
+        .says("node 2 went silent at 3.0 s", "ms");
 }
 
 #[test]
-fn a_tail_of_short_waits_is_explained_as_far_as_their_times_agree() {
-    let pauses: Vec<Range<u64>> = (0..20).map(|number| number * 500 + 10..number * 500 + 50).collect();
-    let run = |events: &[RunEvent]| MadeUp { pauses: pauses.clone(), events: events.to_vec(), ..MadeUp::default() };
-    run(&[]).says("neither steal nor the bare disk explains the p99 of ", "ms");
-    run(&[steal(20.0, 0..7_800)]).says(
-        "this machine can explain",
-        "80% of the slowest operations waited while the host took processor time away (steal)",
-    );
-    run(&[steal(20.0, 0..1_800)]).says("this machine explains only a part", "(steal)");
-    MadeUp { steal_ordered_percent: Some(20), ..run(&[]) }.says("this machine can explain", "--steal took the cores");
+fn a_short_silence_and_a_later_election_are_not_named() {
+    let run = MadeUp::paused(3_000..3_500, &[silent_leader(2, 3_000..3_120), election(2, 1, 9_000)]);
+    run.says("answers stalled from 3.0 s to 3.5 s", UNKNOWN);
 }
 
 #[test]
@@ -187,47 +227,131 @@ fn the_longest_stalls_are_reported_and_a_slow_system_has_none() {
 
 #[test]
 fn an_outage_is_a_stall_however_short_the_timeout_is() {
-    let events = [1, 2, 3].map(|node| of_node(EventKind::SilentNode, node, 2_950..5_000));
+    let events = [1, 2, 3].map(|node| silent_follower(node, 2_950..5_000));
     let run = MadeUp { timeout_ms: Some(50), ..MadeUp::paused(3_000..5_000, &events) };
     run.says("nodes 1, 2 and 3 went silent at 3.", "and 1,950 failed");
 }
 
 #[test]
 fn a_takeover_follows_its_silence_and_late_answers_are_reported() {
-    let events = [
-        of_node(EventKind::Election, 1, 3_050..3_050),
-        of_node(EventKind::SilentNode, 1, 3_200..10_000),
-        of_node(EventKind::Election, 2, 3_700..3_700),
-    ];
+    let events = [election(3, 1, 3_050), silent_leader(1, 3_200..10_000), election(1, 2, 3_700)];
     let expected = "node 1 went silent at 3.2 s, and node 2 took over at 3.7 s, and answers were back at 4.5 s";
     MadeUp::paused(3_000..4_500, &events).says(expected, "1.50 s");
 }
 
 #[test]
-fn the_background_task_that_fits_the_tail_is_named() {
-    let task = |text: &str, span| RunEvent { text: text.to_owned(), ..of_node(EventKind::Background, 2, span) };
-    let said = |events| {
-        let pauses = (30..50).map(|tenth| tenth * 100..tenth * 100 + 40).collect();
-        MadeUp { pauses, events, ..MadeUp::default() }.story().sentences.join(". ")
-    };
-    let both = said(vec![task("scrubbing", 0..9_000), task("sorting keys", 3_000..5_000)]);
-    assert!(both.ends_with("background work: sorting keys on node 2"), "{both}");
-    assert!(!said(vec![task("scrubbing", 6_000..9_000)]).contains("scrubbing"));
+fn a_late_stall_is_no_overload() {
+    for pause in [9_000..10_100, 3_000..10_100] {
+        assert!(MadeUp::paused(pause, &[]).story().keeps_up_outside_stalls);
+    }
+    for from in [0, 3_000] {
+        let story = MadeUp { overloaded_from: Some(from), ..MadeUp::default() }.story();
+        assert!(!story.keeps_up_outside_stalls, "{from}");
+        assert!(!story.sentences.concat().contains("p99"), "{:?}", story.sentences);
+    }
+}
+
+// Measured causes
+
+#[test]
+fn a_large_cause_at_the_same_time_is_named() {
+    for (suspect, clause) in MEASURED {
+        let run = MadeUp::delayed(3_000..3_500, &[lost(suspect, 90, 3_000..3_500)]);
+        run.says("answers stalled from 3.0 s to 3.5 s", &format!("while {clause}"));
+        assert!(run.story().of_tail.unwrap().ends_with(clause));
+
+        let is_of_machine = matches!(suspect, Suspect::Steal | Suspect::Cores | Suspect::BareDisk);
+        assert_eq!(run.story().disturbances, Vec::from_iter(is_of_machine.then_some(clause)));
+    }
 }
 
 #[test]
-fn the_largest_cause_of_a_tail_comes_first() {
-    let programs = RunEvent { kind: EventKind::OtherPrograms, ..steal(40.0, 0..10_000) };
-    for (stolen, [first, second]) in [(20.0, [PROGRAMS, STEAL]), (60.0, [STEAL, PROGRAMS])] {
-        let pauses = (0..20).map(|turn| turn * 500..turn * 500 + 40).collect();
-        let run = MadeUp { pauses, events: vec![steal(stolen, 0..10_000), programs.clone()], ..MadeUp::default() };
-        run.says(
-            "this machine can explain",
-            &format!("100% of the slowest operations waited while {first}, or {second}"),
-        );
-        let long = MadeUp { intervals_max: Some(2), ..run };
-        long.says("this machine may have a part", &format!("{second} in 100.0% of the time"));
-        assert_eq!(long.story().disturbances, [first, second]);
+fn a_cause_at_another_time_a_small_one_and_a_steady_one_are_not_named() {
+    for (suspect, _) in MEASURED {
+        for delay in [lost(suspect, 90, 1_000..2_000), lost(suspect, 30, 3_000..3_500), lost(suspect, 100, 0..10_000)] {
+            let run = MadeUp::delayed(3_000..3_500, &[delay]);
+            run.says("answers stalled from 3.0 s to 3.5 s", UNKNOWN);
+            assert_eq!(run.named(), [].into());
+        }
     }
-    MadeUp::paused(3_000..6_000, &[programs]).says("answers stalled", PROGRAMS);
+}
+
+#[test]
+fn a_cause_goes_before_its_symptoms() {
+    let during = |suspects: &[Suspect]| {
+        let delays: Vec<Delay> = suspects.iter().map(|suspect| lost(*suspect, 90, 3_000..3_500)).collect();
+        MadeUp { events: vec![silent_leader(1, 3_000..3_500)], ..MadeUp::delayed(3_000..3_500, &delays) }.named()
+    };
+
+    assert_eq!(during(&[Suspect::Cores, Suspect::Generator, Suspect::Disk]), [Suspect::Cores].into());
+    assert_eq!(during(&[Suspect::Disk, Suspect::Link]), [Suspect::Disk].into());
+    assert_eq!(during(&[Suspect::Link]), [Suspect::Link].into());
+    assert_eq!(during(&[]), [Suspect::SilentNode].into());
+}
+
+#[test]
+fn disks_that_take_turns_are_named_together() {
+    let of = |node, span| Delay { node: Some(node), ..lost(Suspect::Disk, 100, span) };
+    let run = MadeUp::delayed(3_000..3_500, &[of(1, 3_000..3_020), of(2, 3_020..3_240), of(3, 3_240..3_480)]);
+    run.says("answers stalled", "while the disks of nodes 2 and 3 were slow");
+}
+
+#[test]
+fn a_tail_of_short_waits_is_explained_if_most_of_them_are() {
+    let with_steal = |count: usize| {
+        let delays = hiccups().into_iter().take(count).map(|pause| lost(Suspect::Steal, 100, pause)).collect();
+        MadeUp { pauses: hiccups(), delays, ..MadeUp::default() }
+    };
+
+    for intervals_max in [None, Some(2)] {
+        let run = MadeUp { intervals_max, ..with_steal(16) };
+        run.says("the p99 of ", "comes from times in which the host took processor time away (steal)");
+    }
+    with_steal(4).says("the cause of the p99 of ", "is not known");
+    with_steal(0).says("the cause of the p99 of ", "is not known");
+}
+
+#[test]
+fn nothing_is_named_without_a_calm_part() {
+    let run = MadeUp { usual_ms: Some(30), delays: vec![lost(Suspect::Link, 100, 0..10_000)], ..MadeUp::default() };
+    run.says("the cause of the p99 of ", "is not known");
+}
+
+/// On a busy machine the servers wait for a core all the time, and for more or less by chance.
+#[test]
+fn the_noise_of_a_busy_machine_gets_no_blame() {
+    for seed in 0..20 {
+        let mut random = SmallRng::seed_from_u64(seed);
+        let noise =
+            (0..100).map(|slot| lost(Suspect::Cores, random.random_range(20..70), slot * 100..slot * 100 + 100));
+        let noise: Vec<Delay> = noise.collect();
+
+        for pauses in [hiccups(), vec![3_000..3_500], vec![3_000..5_000]] {
+            let mut run = MadeUp { pauses, delays: noise.clone(), ..MadeUp::default() };
+            assert_eq!(run.named(), [].into(), "seed {seed}");
+
+            run.delays.extend(run.pauses.iter().map(|pause| lost(Suspect::Disk, 95, pause.clone())));
+            assert_eq!(run.named(), [Suspect::Disk].into(), "seed {seed}");
+        }
+    }
+}
+
+#[test]
+fn the_background_task_that_sets_the_tail_apart_is_named() {
+    let with = |pauses: &[Range<u64>], tasks| MadeUp { pauses: pauses.to_vec(), tasks, ..MadeUp::default() };
+    let pauses: Vec<Range<u64>> = (30..50).map(|tenth| tenth * 100..tenth * 100 + 40).collect();
+
+    let run = with(&pauses, vec![("scrubbing", 0..9_000), ("sorting keys", 3_000..5_000)]);
+    run.says("the p99 of ", "comes from times in which node 2 was sorting keys");
+    let delays = pauses.iter().map(|pause| lost(Suspect::Disk, 100, pause.clone())).collect();
+    MadeUp { delays, ..run.clone() }.says("the p99 of ", "the disk of node 1 was slow, and node 2 was sorting keys");
+
+    // The task did not make the host steal.
+    let delays = pauses.iter().map(|pause| lost(Suspect::Steal, 100, pause.clone())).collect();
+    assert_eq!(MadeUp { delays, ..run }.named(), [Suspect::Steal].into());
+
+    // It ran at another time, or nearly always; or a single pause may have fallen into it by chance.
+    assert_eq!(with(&pauses, vec![("scrubbing", 6_000..9_000)]).named(), [].into());
+    assert_eq!(with(&pauses, vec![("scrubbing", 0..9_000)]).named(), [].into());
+    assert_eq!(with(&[3_000..3_900], vec![("scrubbing", 2_900..4_000)]).named(), [].into());
 }

@@ -5,6 +5,7 @@
 //! node that follow each other closely are one event.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 
 use crate::watch::nodes::{EventKind, NodeNews};
 use ringraft_net::internal::{ReplicaReport, ShardReport};
@@ -28,11 +29,14 @@ enum Fact {
 }
 
 /// An event that still gathers facts: the groups in which the same change happened to one node.
+#[derive(Default)]
 struct OpenEvent {
     at_ns: u64,
     first_received_ns: u64,
     last_received_ns: u64,
     groups: BTreeSet<u32>,
+    /// For an election: the nodes that led these groups before.
+    led_before: BTreeSet<u64>,
 }
 
 impl OpenEvent {
@@ -49,7 +53,7 @@ impl OpenEvent {
             (Some(group), 1) => format!("node {node} {verb} group {group}"),
             (_, count) => format!("node {node} {verb} {count} {more}groups"),
         };
-        NodeNews::OfNode { at_ns: self.at_ns, length_ns: 0, node, kind, text }
+        of_node(self.at_ns..self.at_ns, node, kind, text, self.led_before.iter().copied().collect())
     }
 }
 
@@ -68,12 +72,16 @@ struct WatchedNode {
     snapshots: BTreeMap<u32, u64>,
     /// By shard: for how long each of its background tasks has been under way.
     background_us: BTreeMap<u16, BTreeMap<String, u64>>,
+    /// How many groups it leads, and when another node last took one from it.
+    groups_led: usize,
+    deposed_ns: u64,
 }
 
 #[derive(Default)]
 struct WatchedGroup {
     /// The highest term that is known to have a leader.
     term: u64,
+    leader: Option<u64>,
     /// The members, as a leader last reported them, and whether they vote.
     members: Option<BTreeMap<u64, bool>>,
 }
@@ -130,7 +138,7 @@ impl News {
             // Date the silence at most `SILENCE_NS` before the request: a longer pause between requests means that this
             // process was delayed, while the node may have been healthy.
             let since_ns = last_ns.max(asked_ns.saturating_sub(SILENCE_NS));
-            self.ready.push(silence(id, since_ns, at_ns - since_ns, ""));
+            self.ready.push(node.silence(id, since_ns..at_ns, ""));
         }
     }
 
@@ -147,31 +155,50 @@ impl News {
             }
         }
         let mut facts = Vec::new();
+        let mut successions = Vec::new();
         for replica in &status.groups {
             let snapshot_index = node.snapshots.insert(replica.group, replica.snapshot_index).unwrap_or(0);
             // A status shows a snapshot only once it is finished, so date the snapshot at the previous poll.
             if let Some(polled_ns) = polled_ns.filter(|_| replica.snapshot_index > snapshot_index) {
-                facts.push((Fact::Snapshot, status.node, replica.group, polled_ns));
+                facts.push((Fact::Snapshot, status.node, replica.group, polled_ns, None));
             }
             let group = self.groups.entry(replica.group).or_default();
             if let Some(leader) = replica.leader.filter(|_| replica.term > group.term) {
                 group.term = replica.term;
                 let age_us = replica.leader_since_us.map_or(0, |since_us| status.now_us.saturating_sub(since_us));
                 let since_ns = at_ns.saturating_sub(age_us.saturating_mul(1_000)).max(polled_ns.unwrap_or(0));
+                let predecessor = group.leader.replace(leader);
+                successions.push((predecessor, leader, since_ns));
                 if since_ns > self.started_ns {
-                    facts.push((Fact::Leads, leader, replica.group, since_ns));
+                    facts.push((Fact::Leads, leader, replica.group, since_ns, predecessor));
                 }
             }
             // Take the members only from the leader of the newest term, because followers learn of changes late.
             if replica.leader == Some(status.node) && replica.term == group.term {
-                facts.extend(group.changes(replica).into_iter().map(|(fact, id)| (fact, id, replica.group, at_ns)));
+                facts.extend(
+                    group.changes(replica).into_iter().map(|(fact, id)| (fact, id, replica.group, at_ns, None)),
+                );
             }
         }
-        for (fact, id, group, since_ns) in facts {
-            let new = OpenEvent { at_ns, first_received_ns: at_ns, last_received_ns: at_ns, groups: BTreeSet::new() };
+        for (predecessor, leader, since_ns) in successions {
+            self.pass_leadership(predecessor, leader, since_ns);
+        }
+        for (fact, id, group, since_ns, predecessor) in facts {
+            let new = OpenEvent { at_ns, first_received_ns: at_ns, ..OpenEvent::default() };
             let gathered = self.gathered.entry((fact, id)).or_insert(new);
             (gathered.at_ns, gathered.last_received_ns) = (gathered.at_ns.min(since_ns), at_ns);
             gathered.groups.insert(group);
+            gathered.led_before.extend(predecessor.filter(|predecessor| *predecessor != id));
+        }
+    }
+
+    fn pass_leadership(&mut self, predecessor: Option<u64>, leader: u64, since_ns: u64) {
+        if let Some(node) = predecessor.and_then(|id| self.nodes.get_mut(&id)) {
+            node.groups_led = node.groups_led.saturating_sub(1);
+            node.deposed_ns = node.deposed_ns.max(since_ns);
+        }
+        if let Some(node) = self.nodes.get_mut(&leader) {
+            node.groups_led += 1;
         }
     }
 
@@ -210,8 +237,20 @@ impl WatchedNode {
     /// The event for a node that is still silent when its watch ends at `end_ns`; `None` if it answered recently.
     fn gone(&self, id: u64, end_ns: u64) -> Option<NodeNews> {
         let (at_ns, fastest_ns) = self.answered?;
-        let silent_ns = end_ns.checked_sub(at_ns).filter(|silent_ns| *silent_ns >= 2 * SILENCE_NS + fastest_ns)?;
-        Some(silence(id, at_ns, silent_ns, " and is gone"))
+        let is_gone = end_ns.saturating_sub(at_ns) >= 2 * SILENCE_NS + fastest_ns;
+        is_gone.then(|| self.silence(id, at_ns..end_ns, " and is gone"))
+    }
+
+    fn silence(&self, id: u64, span_ns: Range<u64>, ending: &str) -> NodeNews {
+        let length = match (span_ns.end - span_ns.start) / 1_000_000 {
+            ms @ ..1_000 => format!("{ms} ms"),
+            ms => format!("{:.1} s", ms as f64 / 1e3),
+        };
+        let text = format!("node {id} did not answer for {length}{ending}");
+
+        // A silence is reported at its end, when the node may have lost its groups because of it.
+        let has_led = self.groups_led > 0 || self.deposed_ns >= span_ns.start;
+        of_node(span_ns, id, EventKind::SilentNode, text, if has_led { vec![id] } else { Vec::new() })
     }
 }
 
@@ -234,13 +273,14 @@ impl WatchedGroup {
     }
 }
 
-fn silence(node: u64, at_ns: u64, length_ns: u64, ending: &str) -> NodeNews {
-    let length = match length_ns / 1_000_000 {
-        ms @ ..1_000 => format!("{ms} ms"),
-        ms => format!("{:.1} s", ms as f64 / 1e3),
-    };
-    let text = format!("node {node} did not answer for {length}{ending}");
-    NodeNews::OfNode { at_ns, length_ns, node, kind: EventKind::SilentNode, text }
+fn of_node(span_ns: Range<u64>, node: u64, kind: EventKind, text: String, led_before: Vec<u64>) -> NodeNews {
+    let at_ns = span_ns.start;
+    let length_ns = span_ns.end - span_ns.start;
+    if led_before.is_empty() {
+        NodeNews::OfNode { at_ns, length_ns, node, kind, text }
+    } else {
+        NodeNews::OfLeaders { at_ns, length_ns, node, kind, text, led_before }
+    }
 }
 
 #[cfg(test)]
@@ -277,9 +317,9 @@ mod tests {
 
     fn events(news: Vec<NodeNews>) -> Vec<String> {
         let shown = |news| match news {
-            NodeNews::Event { at_ns, text, .. } | NodeNews::OfNode { at_ns, text, .. } => {
-                Some(format!("{}: {text}", at_ns / MS))
-            }
+            NodeNews::Event { at_ns, text, .. }
+            | NodeNews::OfNode { at_ns, text, .. }
+            | NodeNews::OfLeaders { at_ns, text, .. } => Some(format!("{}: {text}", at_ns / MS)),
             _ => None,
         };
         news.into_iter().filter_map(shown).collect()
@@ -304,6 +344,26 @@ mod tests {
         report(&mut news, 2_000, 1, 1, &led(2, 2, 1_990));
         report(&mut news, 2_100, 2, 1, &led(2, 3, 2_090));
         assert_eq!(events(news.finish(2_200 * MS)), ["2090: node 2 leads group 0"]);
+    }
+
+    #[test]
+    fn a_silence_and_an_election_tell_who_led() {
+        let mut news = started();
+        report(&mut news, 1_100, 2, 1, &led(1, 1, 0));
+        (1..=3).for_each(|node| news.answer(node, 1_099 * MS, 1_100 * MS));
+
+        // Nodes 1 and 3 fall silent, and node 2 takes over. Later node 1 is silent again, as a follower.
+        report(&mut news, 1_600, 2, 1, &led(2, 2, 1_500));
+        for (node, asked_ms, at_ms) in [(1, 1_200, 1_900), (3, 1_200, 1_900), (1, 2_000, 2_500)] {
+            news.answer(node, asked_ms * MS, at_ms * MS);
+        }
+
+        let concerning_leaders = news.take_ready(3_000 * MS).into_iter().filter_map(|news| match news {
+            NodeNews::OfLeaders { text, led_before, .. } => Some(format!("{text}: {led_before:?}")),
+            _ => None,
+        });
+        let expected = ["node 1 did not answer for 800 ms: [1]", "node 2 leads group 0: [1]"];
+        assert_eq!(concerning_leaders.collect::<Vec<_>>(), expected);
     }
 
     #[test]

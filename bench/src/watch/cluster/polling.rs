@@ -50,6 +50,7 @@ pub(super) enum Received {
     /// The node has answered something.
     Answer {
         node: u64,
+        shard: u16,
         asked_ns: u64,
         at_ns: u64,
     },
@@ -60,6 +61,8 @@ pub(super) enum Received {
     /// The entries that are new or have changed.
     Times {
         node: u64,
+        shard: u16,
+        at_ns: u64,
         entries: Vec<EntryTimes>,
     },
 }
@@ -185,7 +188,7 @@ impl PolledShard {
     fn answered(&mut self) {
         let at_ns = self.poller.clock.now();
         let asked_ns = self.asked_ns.replace(at_ns).unwrap_or(at_ns);
-        self.poller.send(Received::Answer { node: self.target.node, asked_ns, at_ns });
+        self.poller.send(Received::Answer { node: self.target.node, shard: self.target.shard, asked_ns, at_ns });
     }
 
     /// Passes a status on, and returns the epoch of its topology.
@@ -209,7 +212,8 @@ impl PolledShard {
         self.pace.times_seen(step_ns, if self.pace.times_pause_ns == 0 { &[] } else { &entries });
         self.times = times;
         if !entries.is_empty() {
-            self.poller.send(Received::Times { node: self.target.node, entries });
+            let ShardAddress { node, shard, .. } = self.target;
+            self.poller.send(Received::Times { node, shard, at_ns: self.poller.clock.now(), entries });
         }
     }
 }

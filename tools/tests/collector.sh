@@ -37,12 +37,15 @@ collector=$!
 "$binary" cluster start --dir "$work/cluster" -- --segment-bytes 32MiB --segment-pool 1 \
     --tracing-enabled on --tracing-endpoint "127.0.0.1:$port" --tracing-service-name seen-from-outside >/dev/null
 address=$(python3 -c 'import json, sys; print(json.load(open(sys.argv[1]))["nodes"][0]["http"])' "$work/cluster/cluster.json")
+
+# The scrape comes first, so that a span of it would arrive before those of the write.
+curl --silent --show-error --fail --max-time 20 "http://$address/metrics" >/dev/null
 trace=0af7651916cd43dd8448eb211c80319c
 curl --silent --show-error --fail --location --max-time 20 --request PUT --data '{"value":"never-in-a-span"}' \
     --header "traceparent: 00-$trace-b7ad6b7169203331-01" "http://$address/kv/never-in-a-span" >/dev/null
 
 # Batches are exported once a second.
-wanted=("$trace" b7ad6b7169203331 '/kv/{*key}' seen-from-outside raft.transition)
+wanted=("$trace" b7ad6b7169203331 '/kv/{*key}' seen-from-outside raft.transition raft.round raft.flush raft.apply)
 for _ in $(seq 1 60); do
     missing=
     for text in "${wanted[@]}"; do
@@ -60,4 +63,8 @@ if grep -qF 'never-in-a-span' "$work/collector.log"; then
     echo 'a span tells a key or a value' >&2
     exit 1
 fi
-echo "$("$agent" version 2>&1 | tail -n 1): a request and elections arrived, without keys and values"
+if grep -qF '/metrics' "$work/collector.log"; then
+    echo 'a scrape of /metrics has a span' >&2
+    exit 1
+fi
+echo "$("$agent" version 2>&1 | tail -n 1): a write, its steps and elections arrived, without keys and values"

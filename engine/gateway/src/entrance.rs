@@ -53,7 +53,8 @@ impl Guards {
     ) -> Answering {
         let settings = self.state.settings();
         let counted = CountedRequest::of(&request, &self.node);
-        let traced = self.spans.as_ref().and_then(|spans| TracedRequest::begin(spans, &request, route, source.scheme));
+        let traced =
+            self.spans.as_ref().and_then(|spans| TracedRequest::begin(spans, &mut request, route, source.scheme));
         let leftovers = Leftovers::of(&mut request, settings);
         let refusal = callers::refusal(&request, &source.identity, &self.state)
             .or_else(|| origin::refusal(&request, source.is_loopback, settings).map(IntoResponse::into_response));

@@ -165,19 +165,26 @@ impl Operator {
     /// # Errors
     /// The node refuses or times out. After a timeout the request may have taken effect.
     pub async fn ask_node(&self, node: u64, group: u32, request: &AdminRequest) -> AdminAnswer {
-        let topology = self.topology().await?;
-        check_group(&topology, group)?;
-        let known = topology.nodes.iter().find(|known| known.node == node);
-        let known = known.ok_or_else(|| Failure::new(Code::NotFound, format!("there is no node {node}")))?;
-        // During a change of the number of shards, only the node itself knows how many it has.
-        let topology = self.connector.open(address_of(known, 0, &topology)?).await?.1.topology;
-        let own = topology.nodes.iter().find(|own| own.node == node).unwrap_or(known);
-        let (mut connection, _) = self.connector.open(address_of(own, group, &topology)?).await?;
+        let mut connection = self.connect(node, group).await?;
         match timeout(self.time_limit, connection.administrate(request)).await {
             Ok(Ok(reply)) => judged(reply),
             Ok(Err(error)) => Err(lost(&error.to_string())),
             Err(_) => Err(lost(&format!("no answer within {:?}", self.time_limit))),
         }
+    }
+
+    /// Opens a connection to the shard of `node` that hosts `group`.
+    pub(crate) async fn connect(&self, node: u64, group: u32) -> Result<ShardConnection, Failure> {
+        let topology = self.topology().await?;
+        check_group(&topology, group)?;
+        let known = topology.nodes.iter().find(|known| known.node == node);
+        let known = known.ok_or_else(|| Failure::new(Code::NotFound, format!("there is no node {node}")))?;
+
+        // During a change of the number of shards, only the node itself knows how many it has.
+        let topology = self.connector.open(address_of(known, 0, &topology)?).await?.1.topology;
+        let own = topology.nodes.iter().find(|own| own.node == node).unwrap_or(known);
+        let (connection, _) = self.connector.open(address_of(own, group, &topology)?).await?;
+        Ok(connection)
     }
 
     /// Sends a request to the group's leader, trying nodes in turn.

@@ -242,7 +242,7 @@ async fn run(
     tokio::select! {
         () = end_watches(&state, stopped) => {}
         () = serve(sockets, listeners, &guards, &sources) => {}
-        () = watch_changes(spans.as_ref(), &sources) => {}
+        () = report_spans(spans.as_ref(), &sources, &state) => {}
     }
     if let Some(spans) = spans {
         spans.finish(&sources).await;
@@ -261,9 +261,10 @@ async fn end_watches(state: &GatewayState, mut stopped: watch::Receiver<bool>) {
     future::pending::<()>().await;
 }
 
-async fn watch_changes(spans: Option<&Spans>, sources: &Sources) {
+/// Makes the spans that no request makes itself: those of replica changes, and of the steps of writes.
+async fn report_spans(spans: Option<&Spans>, sources: &Sources, state: &GatewayState) {
     match spans {
-        Some(spans) => spans.watch(sources).await,
+        Some(spans) => _ = tokio::join!(spans.watch(sources), spans.report_writes(state.timelines())),
         None => future::pending().await,
     }
 }

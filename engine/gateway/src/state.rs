@@ -26,6 +26,7 @@ use crate::limits::answers::Lane;
 use crate::operator::Operator;
 use crate::pacing;
 use crate::settings::{Settings, Sources};
+use crate::telemetry::{SampledWrites, Timelines};
 use crate::view::{ClusterView, Views};
 
 /// Polling interval while waiting for the cluster to become known.
@@ -48,6 +49,8 @@ const CONFIRMED: Duration = Duration::from_millis(5);
 pub struct GatewayState {
     inner: Arc<OfThread>,
     who: Who,
+    /// Where the writes are noted, if this state serves a sampled request.
+    sampled: Option<Arc<SampledWrites>>,
 }
 
 /// The caller that a state acts for.
@@ -189,14 +192,18 @@ impl GatewayState {
             refusals,
             started,
         });
-        Self { inner: Arc::new(OfThread { client, operator, shared }), who: Who::Nobody }
+        Self { inner: Arc::new(OfThread { client, operator, shared }), who: Who::Nobody, sampled: None }
     }
 
     /// The state for another thread of this gateway, whose requests go through `client`.
     pub(crate) fn for_thread(&self, client: Client) -> Self {
         let operator = Operator::new(client.clone(), self.settings());
         let shared = Arc::clone(&self.inner.shared);
-        Self { inner: Arc::new(OfThread { client, operator, shared }), who: Who::Nobody }
+        Self { inner: Arc::new(OfThread { client, operator, shared }), who: Who::Nobody, sampled: None }
+    }
+
+    fn for_caller(&self, who: Who) -> Self {
+        Self { inner: Arc::clone(&self.inner), who, sampled: None }
     }
 
     /// A copy of the state with this client's permissions.
@@ -205,7 +212,7 @@ impl GatewayState {
     /// The client has no access at all.
     pub(crate) fn for_client(&self, names: ClientNames) -> Result<Self, Failure> {
         let unverified = names.unverified.clone();
-        let state = Self { inner: Arc::clone(&self.inner), who: Who::Client(names) };
+        let state = self.for_caller(Who::Client(names));
         state.caller()?;
         unverified.iter().for_each(|unverified| unverified.met());
         Ok(state)
@@ -213,7 +220,17 @@ impl GatewayState {
 
     /// A copy of the state for listeners that only serve metrics and node status.
     pub(crate) fn for_watchers(&self) -> Self {
-        Self { inner: Arc::clone(&self.inner), who: Who::Watcher }
+        self.for_caller(Who::Watcher)
+    }
+
+    /// This state, which from now on notes its writes in `sampled`.
+    pub(crate) fn noting_writes(self, sampled: Option<Arc<SampledWrites>>) -> Self {
+        Self { sampled, ..self }
+    }
+
+    /// Looks up the steps of sampled writes, with the permissions of the node.
+    pub(crate) fn timelines(&self) -> Timelines {
+        Timelines::new(self.inner.operator.clone(), Arc::clone(&self.inner.shared.views))
     }
 
     /// The caller's current permissions. They may change during a long request.
@@ -251,7 +268,7 @@ impl GatewayState {
     pub(crate) fn unknown_from(&self, from: IpAddr, error: TokenError) -> Failure {
         let proven = Proven::named([name_of_token("")]);
         let who = Who::Client(ClientNames { proven, from: Some(from), unverified: None });
-        Self { inner: Arc::clone(&self.inner), who }.unknown(error)
+        self.for_caller(who).unknown(error)
     }
 
     /// Records a refusal in the audit log.
@@ -362,11 +379,18 @@ impl GatewayState {
             .map(|timeout| if is_bound { timeout.min(self.inner.shared.settings.request_timeout) } else { timeout });
         let bytes = operations.iter().map(|operation| operation.as_operation_ref().payload_bytes()).sum();
         self.take(caller, operations.len(), bytes)?;
-        let _open = pacing::begin_request(operations.iter().any(is_write));
+
+        let writes = operations.iter().any(is_write);
+        let _open = pacing::begin_request(writes);
+        let sent = self.sampled.as_deref().filter(|_| writes).map(SampledWrites::begin);
         let answer = match self.inner.client.request_with(operations, consistency, max_staleness_ms, timeout).await {
             Ok(answer) => answer,
             failed => Box::pin(self.inner.client.explained(failed)).await?,
         };
+        if let Some(sent) = sent {
+            sent.end(answer.position);
+        }
+
         if caller.limits().is_some() {
             self.add(answer.value.iter().map(answer_bytes).sum());
         }

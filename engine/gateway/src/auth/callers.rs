@@ -78,11 +78,13 @@ impl RequestSource {
         Arc::new(Self { identity, ..**self })
     }
 
-    /// The state with the caller's permissions.
-    pub(crate) fn authorize(&self, state: &GatewayState) -> Result<GatewayState, Failure> {
+    /// The state with the caller's permissions, for the request that has these `extensions`.
+    pub(crate) fn authorize(&self, state: &GatewayState, extensions: &Extensions) -> Result<GatewayState, Failure> {
         match &self.identity {
             ClientIdentity::Watching => Ok(state.for_watchers()),
-            ClientIdentity::Named(names) => state.for_client(names.clone()),
+            ClientIdentity::Named(names) => {
+                Ok(state.for_client(names.clone())?.noting_writes(extensions.get().cloned()))
+            }
             ClientIdentity::Unnamed(unverified) => Err(state.unknown_from(unverified.from, TokenError::Missing)),
             ClientIdentity::Wrong(from, error) => Err(state.unknown_from(*from, *error)),
         }
@@ -127,7 +129,7 @@ pub(crate) struct CallerState(pub(crate) GatewayState);
 
 /// The state with the caller's permissions, for gRPC requests.
 pub(crate) fn asked(state: &GatewayState, extensions: &Extensions) -> Result<GatewayState, Failure> {
-    RequestSource::of(extensions).authorize(state)
+    RequestSource::of(extensions).authorize(state, extensions)
 }
 
 impl FromRequestParts<GatewayState> for CallerState {

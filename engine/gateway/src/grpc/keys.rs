@@ -76,8 +76,8 @@ impl KeyCalls {
         let Some(message) = only_message(request.body_mut(), self.state.settings().body_bytes_max).await else {
             return self.by_tonic(source, request).await;
         };
+        let state = source.authorize(&self.state, request.extensions()).map_err(status::of);
         let metadata = MetadataMap::from_headers(request.into_parts().0.headers);
-        let state = source.authorize(&self.state).map_err(status::of);
         let call = state.and_then(|state| CallContext::of(state, &metadata));
         drop(metadata);
         match call {

@@ -74,7 +74,7 @@ pub(super) async fn routed(State(state): State<GatewayState>, request: Request<B
 
 /// Answers a request for one key.
 pub(crate) fn answer(state: &GatewayState, source: &RequestSource, request: Request<Body>) -> Handling {
-    let state = match source.authorize(state) {
+    let state = match source.authorize(state, request.extensions()) {
         Ok(state) => state,
         Err(failure) => return Box::pin(ready(failure.into_response())),
     };

@@ -1,38 +1,54 @@
-//! Tracing: sends spans for requests and for changes of role, leader and term to a collector, by OTLP over gRPC.
+//! Tracing: sends spans for requests, for the steps of their writes, and for changes of role, leader and term to a
+//! collector, by OTLP over gRPC.
 //!
 //! Without [`Telemetry`] in the settings there is no span and no thread.
 //!
 //! ```text
 //!   request ── request.rs: from its head to the end of the answer ──────────────┐
+//!   its writes ── writes.rs ── timelines.rs asks the shards ── steps.rs ────────┤
 //!   shards ── board ── Sources::changes, twice a second ── a span per change ───┴─▶ queue ── thread: batches ──▶ collector
 //! ```
-//! Invariants: shards never create or send spans; a request never waits for the collector, since a full queue drops
-//! spans; spans contain no keys or values; shutdown waits at most [`FLUSH_TIMEOUT`] for the collector.
+//! Invariants: shards never create or send spans, and do not know which requests are sampled;
+//! a request never waits for the collector, since a full queue drops spans; spans contain no keys or values;
+//! shutdown waits at most [`FLUSH_TIMEOUT`] for the collector.
 //!
 //! Metrics belong to the engine.
 
 mod exporter;
 mod request;
+mod steps;
+mod timelines;
+mod writes;
 
+use std::sync::Arc;
 use std::time::Duration;
 
-use opentelemetry::trace::{Span, SpanKind, TraceId, Tracer, TracerProvider};
+use opentelemetry::trace::{Span, SpanContext, SpanKind, TraceContextExt, TraceId, Tracer, TracerProvider};
 use opentelemetry::{Context, KeyValue};
 use opentelemetry_sdk::Resource;
 use opentelemetry_sdk::trace::{
     BatchConfigBuilder, BatchSpanProcessor, Sampler, SamplingResult, SdkTracer, SdkTracerProvider, ShouldSample,
     SpanProcessor,
 };
-use tokio::task::spawn_blocking;
+use tokio::task::{spawn_blocking, yield_now};
 use tokio::time::sleep;
 use tracing::debug;
 
 use self::exporter::Exporter;
 pub(crate) use self::request::TracedRequest;
+use self::steps::{Flush, Step, WriteSteps, steps_of};
+pub(crate) use self::timelines::Timelines;
+pub(crate) use self::writes::SampledWrites;
+use self::writes::{AnsweredWrite, WriteQueue};
 use crate::settings::{ReplicaChange, Sources, Telemetry};
 
 /// Polling interval for replica state changes.
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
+/// How long sampled writes gather for one lookup of their steps. A shard remembers 4,096 entries, so it may make 20,000
+/// in a second before steps are lost.
+const LOOKUP_DELAY: Duration = Duration::from_millis(200);
+/// After the spans of this many writes, the thread serves its requests again.
+const SLICE_WRITES: usize = 16;
 /// Spans that wait to be sent; more are dropped.
 const QUEUE_MAX: usize = 4_096;
 /// Maximum spans per batch.
@@ -48,6 +64,7 @@ pub(crate) struct Spans {
     node: u64,
     tracer: SdkTracer,
     provider: SdkTracerProvider,
+    writes: Arc<WriteQueue>,
 }
 
 impl Spans {
@@ -72,7 +89,7 @@ impl Spans {
         let sampling = Sampling::new(telemetry.sample_ratio);
         let provider = SdkTracerProvider::builder().with_span_processor(processor).with_sampler(sampling);
         let provider = provider.with_resource(resource).build();
-        Self { node, tracer: provider.tracer("ringraft"), provider }
+        Self { node, tracer: provider.tracer("ringraft"), provider, writes: Arc::default() }
     }
 
     /// Creates a span for each replica state change, until the future is dropped.
@@ -81,6 +98,60 @@ impl Spans {
             sleep(CHECK_INTERVAL).await;
             self.report_changes(sources);
         }
+    }
+
+    /// Creates the spans for the steps of sampled writes, until the future is dropped. Without such writes it asks no
+    /// shard.
+    pub(crate) async fn report_writes(&self, mut timelines: Timelines) {
+        loop {
+            self.writes.filled().await;
+            sleep(LOOKUP_DELAY).await;
+
+            let writes = self.writes.take();
+            let Some(found) = timelines.look_up(writes.iter().map(|write| write.entry)).await else { continue };
+            for slice in writes.chunks(SLICE_WRITES) {
+                for write in slice {
+                    if let Some(leader) = found.of_leader(write.entry)
+                        && let Some(steps) = steps_of(write, leader, found.of_follower(&leader))
+                    {
+                        self.report_steps(write, &steps);
+                    }
+                }
+                yield_now().await;
+            }
+        }
+    }
+
+    fn report_steps(&self, write: &AnsweredWrite, steps: &WriteSteps) {
+        let report = |name, parent: &SpanContext, step: Step, more: Option<KeyValue>| {
+            let (group, index) = write.entry;
+            let attributes = [
+                KeyValue::new("raft.node", number(step.node)),
+                KeyValue::new("raft.group", i64::from(group)),
+                KeyValue::new("raft.index", number(index)),
+                KeyValue::new("raft.clock_error_us", number(step.error_ns.unsigned_abs().div_ceil(1_000))),
+            ];
+            let builder = self.tracer.span_builder(name).with_kind(SpanKind::Internal);
+            let builder = builder.with_start_time(write.time_of(step.begin_ns));
+            let builder = builder.with_attributes(attributes.into_iter().chain(more));
+            let parent = Context::new().with_remote_span_context(parent.clone());
+            let mut span = self.tracer.build_with_context(builder, &parent);
+            span.end_with_timestamp(write.time_of(step.end_ns));
+            span.span_context().clone()
+        };
+        let report_flush = |parent: &SpanContext, Flush { step, queued_us }| {
+            report("raft.flush", parent, step, Some(KeyValue::new("raft.queued_us", number(queued_us))));
+        };
+
+        report("raft.round", &write.parent, steps.round, None);
+        if let Some(flush) = steps.flush {
+            report_flush(&write.parent, flush);
+        }
+        if let Some((step, flush)) = steps.follower {
+            let follower = report("raft.follower", &write.parent, step, None);
+            report_flush(&follower, flush);
+        }
+        report("raft.apply", &write.parent, steps.apply, None);
     }
 
     /// Flushes the remaining spans.

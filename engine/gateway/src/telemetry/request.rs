@@ -4,10 +4,12 @@
 //!   head: traceparent, method, route ──▶ span ──▶ handler ──▶ status ──▶ body ──▶ its end, or trailers: the span's end
 //! ```
 //! Invariants: names and attributes come from the route patterns, never from keys or values; the only request text used
-//! is an alphanumeric gRPC method name; an unsampled request costs only the sampling decision.
+//! is an alphanumeric gRPC method name; an unsampled request costs only the sampling decision; probes and scrapes are
+//! never traced.
 //! Names follow OpenTelemetry's semantic conventions for HTTP and RPC.
 
 use std::pin::Pin;
+use std::sync::Arc;
 use std::task::{self, Poll, ready};
 
 use axum::body::{Body, Bytes, HttpBody};
@@ -22,6 +24,7 @@ use opentelemetry_sdk::propagation::TraceContextPropagator;
 use opentelemetry_sdk::trace::Span;
 use tonic::Code;
 
+use super::writes::{SampledWrites, WriteQueue};
 use super::{Spans, number};
 use crate::request_head::is_grpc;
 
@@ -45,21 +48,41 @@ static METHODS: [Method; 9] = [
     Method::PATCH,
 ];
 
+/// Whether supervisors and monitoring call this route on a schedule. Its spans would bury those of the clients.
+fn is_polled(route: &str) -> bool {
+    matches!(
+        route,
+        "/metrics"
+            | "/health"
+            | "/livez"
+            | "/readyz"
+            | "/grpc.health.v1.Health/{*method}"
+            | "/debug/pprof/profile"
+            | "/debug/pprof/heap"
+    )
+}
+
 /// A request in flight. Its span ends with the response, or when the client stops waiting.
 #[derive(Debug)]
 pub(crate) struct TracedRequest {
     span: Span,
     is_grpc: bool,
+    writes: Arc<SampledWrites>,
+    queue: Arc<WriteQueue>,
 }
 
 impl TracedRequest {
-    /// Begins the span of a request, if it is sampled.
+    /// Begins the span of a request, if it is sampled. Its handler then finds [`SampledWrites`] among the extensions.
     pub(crate) fn begin(
         spans: &Spans,
-        request: &Request,
+        request: &mut Request,
         route: Option<&str>,
         scheme: &'static str,
     ) -> Option<Box<Self>> {
+        if route.is_some_and(is_polled) {
+            return None;
+        }
+
         let parent = TraceContextPropagator::new().extract_with_context(&Context::new(), &Headers(request.headers()));
         let service = route.filter(|_| is_grpc(request.headers())).and_then(|route| route.strip_suffix(GRPC_ROUTE_END));
         // Decide on sampling first, and only name spans that are recorded.
@@ -68,17 +91,24 @@ impl TracedRequest {
         if !span.is_recording() {
             return None;
         }
+
         span.set_attribute(KeyValue::new("raft.node", number(spans.node)));
         match service {
             Some(service) => name_grpc(&mut span, service.trim_start_matches('/'), request.uri().path()),
             None => name_http(&mut span, request, route, scheme),
         }
-        Some(Box::new(Self { span, is_grpc: service.is_some() }))
+
+        let writes = SampledWrites::new(span.span_context().clone());
+        request.extensions_mut().insert(Arc::clone(&writes));
+        Some(Box::new(Self { span, is_grpc: service.is_some(), writes, queue: Arc::clone(&spans.writes) }))
     }
 
     /// Lets the span end with the body of this response.
     pub(crate) fn end_with(mut self, response: Response) -> Response {
         self.answered(&response);
+
+        // The writes are queued only here. A handler may outlive a client that has left, and with it the span.
+        self.queue.add(&self.writes);
         response.map(|body| Body::new(TracedBody { body, call: self }))
     }
 

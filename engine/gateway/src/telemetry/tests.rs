@@ -1,5 +1,6 @@
 //! Tests the names, parents, sampling and ends of spans with an in-memory exporter.
 
+use std::future::pending;
 use std::net::TcpListener;
 use std::sync::{Arc, Mutex};
 use std::time::{Instant, SystemTime};
@@ -9,7 +10,8 @@ use axum::body::{Body, Bytes};
 use axum::extract::Request;
 use axum::http::{HeaderMap, HeaderValue, StatusCode};
 use axum::response::Response;
-use axum::routing::{get, post};
+use axum::routing::{any, get, post};
+use futures_lite::future::poll_once;
 use http_body_util::{BodyExt, Full};
 use hyper::service::Service;
 use hyper_util::service::TowerToHyperService;
@@ -17,10 +19,13 @@ use opentelemetry::Key;
 use opentelemetry::trace::{SpanId, Status};
 use opentelemetry_sdk::error::OTelSdkResult;
 use opentelemetry_sdk::trace::{SamplingDecision, SimpleSpanProcessor, SpanData, SpanExporter};
+use ringraft_net::wire::Position;
 
+use super::writes::WRITES_MAX;
 use super::*;
 use crate::auth::callers::RequestSource;
 use crate::fake::guards;
+use crate::http::profile_router;
 use crate::settings::Settings;
 
 const TRACE: &str = "0af7651916cd43dd8448eb211c80319c";
@@ -124,6 +129,48 @@ async fn names_come_from_routes_and_never_from_keys() {
         let text = format!("{span:?}").to_lowercase();
         assert!(!text.contains("secret"), "{text}");
     }
+}
+
+#[tokio::test]
+async fn profiles_are_not_traced() {
+    let (spans, memory) = spans(1.0);
+    let routes = guards(&Settings::default(), Some(spans)).before(profile_router(Sources::default().profile));
+    for path in ["/debug/pprof/profile?seconds=none", "/debug/pprof/heap"] {
+        assert_ne!(ask(&routes, "GET", path, &[]).await.status(), StatusCode::NOT_FOUND, "{path}");
+    }
+    assert!(memory.take().is_empty());
+}
+
+/// Routes whose handler notes one write, if its request is sampled. It never answers a `DELETE`.
+fn writing_routes(spans: &Spans) -> Router {
+    let write = async |request: Request| {
+        if let Some(writes) = request.extensions().get::<Arc<SampledWrites>>() {
+            writes.begin().end(Position::default());
+        }
+        if request.method() == "DELETE" {
+            pending::<()>().await;
+        }
+    };
+    guards(&Settings::default(), Some(spans.clone())).before(Router::new().route("/kv/{*key}", any(write)))
+}
+
+#[tokio::test]
+async fn only_the_writes_of_sampled_requests_wait_for_their_steps_and_not_too_many() {
+    for (ratio, expected) in [(0.0, 0), (1.0, WRITES_MAX)] {
+        let (spans, _memory) = spans(ratio);
+        let routes = writing_routes(&spans);
+        for _ in 0..WRITES_MAX + 10 {
+            drop(ask(&routes, "PUT", "/kv/a", &[]).await);
+        }
+        assert_eq!(spans.writes.take().len(), expected, "{ratio}");
+    }
+}
+
+#[tokio::test]
+async fn a_request_whose_client_has_left_gets_no_steps() {
+    let (spans, memory) = spans(1.0);
+    assert!(poll_once(ask(&writing_routes(&spans), "DELETE", "/kv/a", &[])).await.is_none());
+    assert_eq!((memory.take().len(), spans.writes.take().len()), (1, 0));
 }
 
 #[tokio::test]

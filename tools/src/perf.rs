@@ -1,7 +1,7 @@
 //! Records with `perf` where threads run and wait, and folds the samples into stacks.
 //!
-//! Invariants: only `perf` inspects the processes, and it does not change them. Output lines that cannot be parsed are
-//! skipped.
+//! Invariants: the processes are only observed, never changed. Output lines that cannot be parsed are skipped. Names come
+//! from the code that a process runs (`code.rs`), and samples that are missing appear as [`LOST`] (`losses.rs`).
 //!
 //! ```text
 //!   samples of running threads ─────────────────▶ on_cpu    weight: samples
@@ -14,6 +14,10 @@
 //! copy with DWARF. A broken sample of `on_cpu` gets the callers that its thread showed last, which is an estimate. DWARF
 //! alone would need 8 KiB and more for every sample, and a `perf` that was built with an unwinder.
 
+mod code;
+mod losses;
+mod symbols;
+
 use std::collections::{BTreeMap, HashMap};
 use std::fs;
 use std::io::{BufRead, BufReader, ErrorKind, Read, Write};
@@ -25,8 +29,14 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
 
-/// Samples per second of a running thread. Not a round number, to avoid lockstep with periodic work.
-pub const FREQUENCY: u32 = 997;
+use self::code::{Code, Frame, Names, UNKNOWN, is_unknown};
+pub use self::losses::FREQUENCY;
+#[doc(hidden)]
+pub use self::losses::Losses;
+
+/// Stands for the function of the samples that a process lacks, so that its total time is right.
+#[doc(hidden)]
+pub const LOST: &str = "[lost samples]";
 /// The suffix of kernel functions; flame graphs give them their own colour.
 pub const KERNEL: &str = "_[k]";
 /// The name of the `perf` event that samples running threads.
@@ -51,7 +61,6 @@ const BEGINNINGS: [&str; 9] = [
     "main",
     "thread_start",
 ];
-const UNKNOWN: &str = "[unknown]";
 /// The interval for polling whether a recording should end.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// How long `perf` may need to start.
@@ -97,7 +106,7 @@ pub struct Stacks {
     pub off_cpu: BTreeMap<String, u64>,
     /// The number of samples in `on_cpu` whose stack reaches the entry point of its thread.
     pub whole: u64,
-    /// The time from the first event to the last.
+    /// How long the recording ran.
     pub duration: Duration,
 }
 
@@ -106,6 +115,18 @@ pub struct Stacks {
 pub struct Recording {
     processes: Vec<Process>,
     threads: HashMap<u32, String>,
+    /// By process id.
+    code: HashMap<u32, Code>,
+    usage: Usage,
+    is_throttled: bool,
+}
+
+/// What the kernel has counted while `perf` was certainly recording.
+#[derive(Debug, Default)]
+struct Usage {
+    duration: Duration,
+    /// By process id.
+    cpu_times: BTreeMap<u32, Duration>,
 }
 
 /// What is recorded.
@@ -135,8 +156,11 @@ pub fn record(
     stop: &AtomicBool,
 ) -> Result<Recording> {
     ensure!(!processes.is_empty(), "there is no process to profile");
-    let pids: Vec<String> = processes.iter().map(|process| process.pid.to_string()).collect();
-    let threads = processes.iter().flat_map(|process| threads(process.pid)).collect();
+    let pids: Vec<u32> = processes.iter().map(|process| process.pid).collect();
+    let threads = pids.iter().flat_map(|pid| threads(*pid)).collect();
+    let mut code: HashMap<u32, Code> = pids.iter().map(|pid| (*pid, Code::open(*pid))).collect();
+    let is_throttled = losses::is_throttled();
+
     let mut command = Command::new("perf");
     command.args(["record", "-q", "-N", "--call-graph", "fp", "-e", RUNS]);
     if looks == RecordMode::OnAndOffCpu {
@@ -144,18 +168,25 @@ pub fn record(
         // Without `--data`, `perf` does not note where the unwind tables are mapped.
         command.args(["-e", &format!("{RUNS}/name={CALLS},{CALLS_TERMS}/"), "--data"]);
     }
-    command.args(["-F", &FREQUENCY.to_string(), "-p", &pids.join(","), "-o"]).arg(data);
+    let pid_list = pids.iter().map(u32::to_string).collect::<Vec<_>>().join(",");
+    command.args(["-F", &FREQUENCY.to_string(), "-p", &pid_list, "-o"]).arg(data);
     // `perf` records until this process closes the input of `cat`, so it never outlives this process.
     command.args(["--", "cat"]).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
     let mut perf = command.spawn().context("cannot run `perf`")?;
-    let said = wait(&mut perf, duration, stop)?;
+    let (said, usage) = wait(&mut perf, &pids, duration, stop)?;
+
+    // A process that has ended maps no file. So this precedes the check that all still run.
+    for (pid, code) in &mut code {
+        code.note_replaced(*pid);
+    }
+
     if let Some(process) = processes.iter().find(|process| !is_running(process.pid)) {
         bail!("{} ended while it was recorded", process.name);
     }
     let status = perf.wait()?;
     let first_lines = said.lines().take(SAID_LINES).collect::<Vec<_>>().join("\n");
     ensure!(status.success(), "`perf` failed ({status}): {PERMISSIONS}\n{first_lines}");
-    Ok(Recording { processes, threads })
+    Ok(Recording { processes, threads, code, usage, is_throttled })
 }
 
 /// Whether the process is there and has not ended.
@@ -164,8 +195,8 @@ fn is_running(pid: u32) -> bool {
     stat.rsplit(") ").next().is_some_and(|rest| !rest.is_empty() && !rest.starts_with(['Z', 'X']))
 }
 
-/// Ends the recording after `duration`, and returns the error output of `perf`.
-fn wait(perf: &mut Child, duration: Duration, stop: &AtomicBool) -> Result<String> {
+/// Ends the recording after `duration`, and returns the error output of `perf` and what the processes have used.
+fn wait(perf: &mut Child, pids: &[u32], duration: Duration, stop: &AtomicBool) -> Result<(String, Usage)> {
     let (mut handle, echo) = perf.stdin.take().zip(perf.stdout.take()).context("`perf` has no pipes")?;
     // `perf` may need seconds to start. It is recording once `cat` echoes. A failure shows in its exit code.
     let _ = handle.write_all(b"\n");
@@ -178,18 +209,25 @@ fn wait(perf: &mut Child, duration: Duration, stop: &AtomicBool) -> Result<Strin
         }
         thread::sleep(POLL_INTERVAL);
     }
-    let end = Instant::now() + duration;
+
+    let began = Instant::now();
+    let cpu_before: Vec<_> = pids.iter().map(|pid| losses::cpu_time(*pid)).collect();
     let mut stopped = false;
-    while !stopped && Instant::now() < end && perf.try_wait()?.is_none() {
+    while !stopped && began.elapsed() < duration && perf.try_wait()?.is_none() {
         thread::sleep(POLL_INTERVAL);
         stopped = stop.load(Ordering::Relaxed);
     }
+
+    // Read the times while `perf` still records, so that none of them lacks samples by our doing.
+    let used = |(pid, before): (&u32, Option<Duration>)| Some((*pid, losses::cpu_time(*pid)?.saturating_sub(before?)));
+    let usage = Usage { cpu_times: pids.iter().zip(cpu_before).filter_map(used).collect(), duration: began.elapsed() };
+
     drop(handle);
     let mut said = String::new();
     perf.stderr.take().context("`perf` has no standard error")?.read_to_string(&mut said)?;
     perf.wait()?;
     ensure!(!stopped, "stopped before the recording was complete");
-    Ok(said)
+    Ok((said, usage))
 }
 
 /// The threads of a process: id and name.
@@ -207,8 +245,18 @@ fn threads(pid: u32) -> Vec<(u32, String)> {
 /// # Errors
 /// When it cannot be read, or when `stop` is raised.
 pub fn read(data: &Path, recording: Recording, stop: &AtomicBool) -> Result<Stacks> {
+    read_with_losses(data, recording, stop).map(|(stacks, _)| stacks)
+}
+
+/// Like [`read`], and also says what the recording lacks.
+///
+/// # Errors
+/// Those of [`read`].
+#[doc(hidden)]
+pub fn read_with_losses(data: &Path, recording: Recording, stop: &AtomicBool) -> Result<(Stacks, Losses)> {
     let mut command = Command::new("perf");
-    command.args(["script", "--show-switch-events", "--no-inline", "-F", "comm,pid,tid,time,event,ip,sym", "-i"]);
+    command.args(["script", "--show-switch-events", "--show-lost-events", "--no-inline"]);
+    command.args(["-F", "comm,pid,tid,time,event,ip,sym,dso", "-i"]);
     let mut script = command.arg(data).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null()).spawn()?;
     let output = script.stdout.take().context("`perf script` has no output")?;
     let mut reader = PerfScriptReader::new(recording);
@@ -247,6 +295,8 @@ enum SampleKind {
         preempted: bool,
     },
     In,
+    /// The kernel has dropped this many records of any threads.
+    Lost(u64),
 }
 
 impl Event {
@@ -266,6 +316,7 @@ impl Event {
         let kind = match (words.nth(1)?, words.next(), words.next()) {
             ("PERF_RECORD_SWITCH", Some("IN"), _) => SampleKind::In,
             ("PERF_RECORD_SWITCH", Some("OUT"), how) => SampleKind::Out { preempted: how == Some("preempt") },
+            ("PERF_RECORD_LOST", Some("lost"), Some(records)) => SampleKind::Lost(records.parse().ok()?),
             (event, ..) => match event.trim_end_matches(':') {
                 RUNS => SampleKind::Runs,
                 CALLS => SampleKind::Calls,
@@ -287,16 +338,24 @@ fn microseconds(seconds: &str) -> Option<u64> {
 struct PerfScriptReader {
     processes: HashMap<u32, String>,
     threads: HashMap<u32, String>,
+    /// By process id.
+    names: HashMap<u32, Names>,
+    usage: Usage,
     /// The sample whose frames are being read, innermost first.
     event: Option<Event>,
     frames: Vec<String>,
+    /// The further frames of that sample cannot be trusted.
+    is_cut: bool,
     /// By thread id: the thread's stack when it stopped running, and the time in microseconds when it was switched out.
     stopped: HashMap<u32, (String, Option<u64>)>,
     /// By thread and function: its latest known caller.
     callers: HashMap<u32, HashMap<String, String>>,
     /// The time of the first event.
     began_us: Option<u64>,
+    /// By process id: the number of its samples in `on_cpu`.
+    sampled: HashMap<u32, u64>,
     stacks: Stacks,
+    losses: Losses,
 }
 
 impl PerfScriptReader {
@@ -304,20 +363,26 @@ impl PerfScriptReader {
         Self {
             processes: recording.processes.into_iter().map(|process| (process.pid, process.name)).collect(),
             threads: recording.threads,
+            names: recording.code.into_iter().map(|(pid, code)| (pid, code.into_names())).collect(),
+            usage: recording.usage,
             event: None,
             frames: Vec::new(),
+            is_cut: false,
             stopped: HashMap::new(),
             callers: HashMap::new(),
             began_us: None,
+            sampled: HashMap::new(),
             stacks: Stacks::default(),
+            losses: Losses { is_throttled: recording.is_throttled, ..Losses::default() },
         }
     }
 
     fn line(&mut self, line: &str) {
-        if line.starts_with(char::is_whitespace) {
-            self.frames.extend(frame(line));
-            return;
+        // Only a frame begins with a tab. `perf` may pad the name of a thread with spaces.
+        if line.starts_with('\t') {
+            return self.add_frame(line);
         }
+
         self.end_event();
         let Some(event) = Event::parse(line) else { return };
         let began_us = *self.began_us.get_or_insert(event.at_us);
@@ -337,14 +402,33 @@ impl PerfScriptReader {
                     *self.stacks.off_cpu.entry(stack).or_default() += event.at_us.saturating_sub(since);
                 }
             }
+            SampleKind::Lost(records) => {
+                self.losses.records = self.losses.records.saturating_add(records);
+                // Any thread may have run and stopped elsewhere in the gap, so its next start proves no wait.
+                self.stopped.clear();
+            }
         }
     }
 
+    fn add_frame(&mut self, line: &str) {
+        let Some(event) = self.event.as_ref().filter(|_| !self.is_cut) else { return };
+        let Some(frame) = Frame::parse(line) else { return };
+        let named = self.names.entry(event.pid).or_default().of(&frame);
+
+        // Only these samples are unwound by `perf`. The kernel follows frame pointers, and needs no file.
+        self.is_cut = named.is_foreign_to_perf && event.kind == SampleKind::Calls;
+
+        // The kernel has the upper half of all addresses. Semicolons are reserved as the separator between functions.
+        let is_kernel = frame.address >= 1 << 63;
+        self.frames.push(named.function.replace(';', ",") + if is_kernel { KERNEL } else { "" });
+    }
+
     fn end_event(&mut self) {
+        self.is_cut = false;
         let mut frames = std::mem::take(&mut self.frames);
         let Some(event) = self.event.take() else { return };
         // Drop the meaningless addresses that follow a function without frame pointers.
-        while frames.len() > 1 && frames.last().is_some_and(|outermost| outermost == UNKNOWN) {
+        while frames.len() > 1 && frames.last().is_some_and(|outermost| is_unknown(outermost)) {
             frames.pop();
         }
         if frames.is_empty() {
@@ -364,6 +448,7 @@ impl PerfScriptReader {
         let stack = frames.join(";");
         if event.kind == SampleKind::Runs {
             *self.stacks.on_cpu.entry(stack).or_default() += 1;
+            *self.sampled.entry(event.pid).or_default() += 1;
             self.stacks.whole += u64::from(is_whole);
         } else {
             self.stopped.insert(event.thread, (stack, None));
@@ -383,9 +468,20 @@ impl PerfScriptReader {
         }
     }
 
-    fn finish(mut self) -> Stacks {
+    fn finish(mut self) -> (Stacks, Losses) {
         self.end_event();
-        self.stacks
+
+        for (pid, cpu_time) in &self.usage.cpu_times {
+            let lost = self.losses.add_process(*cpu_time, self.sampled.get(pid).copied().unwrap_or(0));
+            if lost > 0 {
+                // It is not known which threads they belong to, so they are a thread of their own.
+                *self.stacks.on_cpu.entry(format!("{};{LOST};{LOST}", self.process_name(*pid))).or_default() += lost;
+            }
+        }
+
+        // The events span less than the recording if its last ones were lost.
+        self.stacks.duration = self.stacks.duration.max(self.usage.duration);
+        (self.stacks, self.losses)
     }
 }
 
@@ -397,7 +493,7 @@ fn is_whole(frames: &[String]) -> bool {
 /// Notes the caller of each named function outside the kernel, except for the `skipped` innermost ones.
 fn note_callers(callers: &mut HashMap<String, String>, frames: &[String], skipped: usize) {
     let functions = frames.iter().filter(|function| !function.ends_with(KERNEL)).skip(skipped);
-    let named = functions.filter(|function| *function != UNKNOWN).cloned();
+    let named = functions.filter(|function| !is_unknown(function)).cloned();
     callers.extend(named.clone().zip(named.skip(1)));
 }
 
@@ -406,15 +502,6 @@ fn add_callers(callers: &HashMap<String, String>, frames: &mut Vec<String>) {
     while let Some(caller) = frames.last().and_then(|last| callers.get(last)).filter(|next| !frames.contains(next)) {
         frames.push(caller.clone());
     }
-}
-
-/// The function name in a stack line of the form `ADDRESS FUNCTION`, with a suffix if the function is in the kernel.
-fn frame(line: &str) -> Option<String> {
-    let (address, function) = line.trim().split_once(' ')?;
-    // The kernel has the upper half of all addresses.
-    let is_kernel = address.len() == 16 && address.starts_with(|digit: char| digit >= '8');
-    // Semicolons are reserved as the separator between functions.
-    Some(function.replace(';', ",") + if is_kernel { KERNEL } else { "" })
 }
 
 #[cfg(test)]
@@ -444,10 +531,15 @@ iou-wrk-8 7/9 11.000402: PERF_RECORD_SWITCH IN
 a line of another kind
 ";
 
+    fn recording() -> Recording {
+        let (threads, code) = (HashMap::new(), HashMap::new());
+        Recording { processes: Vec::new(), threads, code, usage: Usage::default(), is_throttled: false }
+    }
+
     #[test]
     fn a_perf_that_never_begins_can_be_stopped() {
         let mut silent = Command::new("sleep").arg("60").stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
-        let error = wait(&mut silent, Duration::ZERO, &AtomicBool::new(true)).unwrap_err().to_string();
+        let error = wait(&mut silent, &[], Duration::ZERO, &AtomicBool::new(true)).unwrap_err().to_string();
         assert!(error.ends_with("before `perf` had begun to record"), "{error}");
         assert!(!silent.wait().unwrap().success());
     }
@@ -456,9 +548,10 @@ a line of another kind
     fn samples_become_stacks_of_running_and_of_waiting() {
         let processes = [Process { pid: 7, name: String::from("node 1") }];
         let threads = HashMap::from([(8, String::from("shard-0-2"))]);
-        let mut reader = PerfScriptReader::new(Recording { processes: processes.to_vec(), threads });
+        let mut reader = PerfScriptReader::new(Recording { processes: processes.to_vec(), threads, ..recording() });
         SCRIPT.lines().for_each(|line| reader.line(line));
-        let stacks = reader.finish();
+        let (stacks, losses) = reader.finish();
+        assert_eq!(losses, Losses::default());
         let running = "node 1;shard-0-2;__clone3;ringraft::turn<[u8, 4]>;syscall;schedule_[k]";
         assert_eq!(stacks.on_cpu, BTreeMap::from([(running.to_owned(), 1)]));
         assert_eq!((stacks.whole, stacks.duration), (1, Duration::from_micros(1_000_302)));
@@ -469,12 +562,48 @@ a line of another kind
 
     /// Reads samples of process 7: thread, event, and functions with the innermost first.
     fn read_samples(samples: &[(u32, &str, &str)]) -> Stacks {
-        let mut reader = PerfScriptReader::new(Recording { processes: Vec::new(), threads: HashMap::new() });
+        let mut reader = PerfScriptReader::new(recording());
         for (thread, event, functions) in samples {
             reader.line(&format!("t{thread} 7/{thread} 1.000000: {event}:"));
             functions.split(' ').for_each(|function| reader.line(&format!("\t1000 {function}")));
         }
-        reader.finish()
+        reader.finish().0
+    }
+
+    #[test]
+    fn lost_samples_keep_their_time_and_a_gap_is_no_wait() {
+        let usage = Usage { duration: Duration::from_secs(20), cpu_times: [(7, Duration::from_secs(1))].into() };
+        let mut reader = PerfScriptReader::new(Recording { usage, ..recording() });
+        let script = "\
+t 7/8 1.000000: cpu-clock:
+\t1000 main
+t 7/8 1.000001: cs/period=1/:
+\t1000 recv
+t 7/8 1.000002: PERF_RECORD_SWITCH OUT
+   t 7/9 11.000000: PERF_RECORD_LOST lost 43722
+t 7/8 11.000001: PERF_RECORD_SWITCH IN";
+        script.lines().for_each(|line| reader.line(line));
+        let (stacks, losses) = reader.finish();
+        assert_eq!((losses.records, losses.samples), (43_722, 996));
+        let lost = format!("process 7;{LOST};{LOST}");
+        assert_eq!(stacks.on_cpu, [(String::from("process 7;t;main"), 1), (lost, 996)].into());
+        assert_eq!((stacks.off_cpu.len(), stacks.duration), (0, Duration::from_secs(20)));
+    }
+
+    #[test]
+    fn callers_that_were_unwound_with_the_tables_of_another_file_are_ignored() {
+        // No process has this id, so all files of this one count as replaced.
+        let mut code = Code::open(std::process::id());
+        code.note_replaced(u32::MAX);
+        let binary = fs::read_link("/proc/self/exe").unwrap();
+        let mut reader = PerfScriptReader::new(Recording { code: [(7, code)].into(), ..recording() });
+        reader.line("t 7/8 1.000000: calls:");
+        reader.line("\t1000 send (/libc)");
+        reader.line(&format!("\t0 of_another_build ({})", binary.display()));
+        reader.line("\t1000 not_its_caller (/libc)");
+        reader.line("t 7/8 1.000001: cpu-clock:");
+        reader.line("\t1000 send (/libc)");
+        assert_eq!(reader.finish().0.on_cpu, [(String::from("process 7;t;send"), 1)].into());
     }
 
     #[test]

@@ -50,6 +50,7 @@ mod other_names;
 mod placement;
 mod prepared;
 mod printed_steps;
+mod profiles;
 mod raw;
 mod recover;
 mod redis_pipeline;

@@ -31,7 +31,9 @@ pub(super) struct Costs {
     load: Vec<String>,
     /// The percentage of the stacks that unwind to their thread's entry point.
     whole_percent: f64,
+    /// Without the lost ones.
     samples: u64,
+    lost_samples: u64,
     /// Nanoseconds, by stack without the number of its node.
     by_stack: BTreeMap<String, f64>,
 }
@@ -74,7 +76,8 @@ impl Costs {
             *by_stack.entry(anonymous(stack)).or_default() += *samples as f64 * sample_ns;
         }
         let (load, whole_percent) = (report.load_arguments.clone(), report.whole_stacks_percent);
-        Self { per, load, whole_percent, samples: on_cpu.values().sum(), by_stack }
+        let samples = on_cpu.values().sum::<u64>().saturating_sub(report.lost_samples);
+        Self { per, load, whole_percent, samples, lost_samples: report.lost_samples, by_stack }
     }
 
     /// Reads the costs of an earlier profile, for comparison with a profile in the unit `per`.
@@ -114,6 +117,12 @@ impl Costs {
             let samples = before.samples;
             doubts.push(format!(
                 "the baseline has only {samples} samples, so differences may be chance: record it for longer"
+            ));
+        }
+        if before.lost_samples > 0 {
+            let lost = before.lost_samples;
+            doubts.push(format!(
+                "the baseline lost about {lost} samples, so its functions seem cheaper than they were: record it again"
             ));
         }
         if !self.has_whole_stacks() || !before.has_whole_stacks() {
@@ -176,7 +185,14 @@ mod tests {
 
     fn costs(per: Per, stacks: &[(&str, f64)]) -> Costs {
         let by_stack = stacks.iter().map(|(stack, ns)| ((*stack).to_owned(), *ns)).collect();
-        Costs { per, load: vec![String::from("--closed")], whole_percent: 90.0, samples: SAMPLES_MIN, by_stack }
+        Costs {
+            per,
+            load: vec![String::from("--closed")],
+            whole_percent: 90.0,
+            samples: SAMPLES_MIN,
+            lost_samples: 0,
+            by_stack,
+        }
     }
 
     #[test]

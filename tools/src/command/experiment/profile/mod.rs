@@ -20,7 +20,7 @@ use inferno::flamegraph::{self, Options};
 use ringraft_bench::duration;
 use ringraft_bench::internal::Cluster;
 use ringraft_tools::local_cluster::{Lifetime, LocalCluster};
-use ringraft_tools::perf::{self, FREQUENCY, Process, RecordMode, Recording, Stacks};
+use ringraft_tools::perf::{self, FREQUENCY, Losses, Process, RecordMode, Recording, Stacks};
 use ringraft_tools::status;
 use serde::{Deserialize, Serialize};
 use tempfile::TempDir;
@@ -143,6 +143,12 @@ struct ProfileReport {
     functions: Vec<Function>,
     /// The share of stacks that unwind to their thread's entry point.
     whole_stacks_percent: f64,
+    /// An estimate of the samples that are missing. They appear as a thread and a function named [`perf::LOST`].
+    #[serde(default)]
+    lost_samples: u64,
+    /// The records that the kernel has dropped: samples, and the beginnings and ends of waits.
+    #[serde(default)]
+    lost_records: u64,
 }
 
 #[derive(Debug, PartialEq, Serialize, Deserialize)]
@@ -193,15 +199,12 @@ pub(crate) fn run(arguments: &Profile) -> Result<CommandOutcome> {
         (record(processes.collect::<Result<Vec<_>>>()?)?, None)
     };
     eprintln!("reading the recording ...");
-    let stacks = perf::read(&data, recording, &stop)?;
+    let (stacks, losses) = perf::read_with_losses(&data, recording, &stop)?;
     ensure!(!stacks.on_cpu.is_empty(), "no process used the processor while it was recorded");
-    let samples: u64 = stacks.on_cpu.values().sum();
-    if samples < costs::SAMPLES_MIN {
-        eprintln!(
-            "ringraft: the recording has only {samples} samples, so its figures are rough: use a longer --duration"
-        );
+    for warning in warnings(&stacks, losses) {
+        eprintln!("ringraft: {warning}");
     }
-    let report = report(&stacks, seen, &arguments.bench_arguments);
+    let report = report(&stacks, losses, seen, &arguments.bench_arguments);
     let now = Costs::new(&report, &stacks.on_cpu);
     let comparison = before.as_ref().map(|before| now.compare(before, SHOWN));
     write(dir.path(), &report, &stacks)?;
@@ -220,6 +223,41 @@ pub(crate) fn run(arguments: &Profile) -> Result<CommandOutcome> {
         print_report(&report, comparison.as_ref(), now.has_whole_stacks(), output);
     }
     Ok(SUCCESS)
+}
+
+/// The reasons not to trust the figures of a recording.
+fn warnings(stacks: &Stacks, losses: Losses) -> Vec<String> {
+    let mut warnings = Vec::new();
+    let all: u64 = stacks.on_cpu.values().sum();
+
+    if losses.samples > 0 {
+        let (lost, percent) = (losses.samples, losses.samples as f64 * 100.0 / all as f64);
+        warnings.push(format!(
+            "about {lost} of {all} samples ({percent:.0}%) were lost, so the times of threads and functions are too low; \
+             the missing time is shown as {}",
+            perf::LOST
+        ));
+    }
+    if losses.records > 0 {
+        warnings.push(format!(
+            "`perf` did not keep up, and the kernel dropped {} records, so off-cpu.svg may lack waits: record again, \
+             with --output on a disk that is not busy",
+            losses.records
+        ));
+    }
+    if losses.is_throttled {
+        warnings.push(format!(
+            "the kernel allows fewer than {FREQUENCY} samples per second: raise the sysctl kernel.perf_event_max_sample_rate"
+        ));
+    }
+
+    let samples = all - losses.samples;
+    if samples < costs::SAMPLES_MIN {
+        warnings.push(format!(
+            "the recording has only {samples} samples, so its figures are rough: use a longer --duration"
+        ));
+    }
+    warnings
 }
 
 /// Creates a temporary directory next to `output`, which holds the profile until it is complete.
@@ -325,7 +363,7 @@ fn draw(path: &Path, title: &str, unit: &str, lines: &[String]) -> Result<()> {
         .with_context(|| format!("cannot draw {}", path.display()))
 }
 
-fn report(stacks: &Stacks, load: Option<System>, load_arguments: &[String]) -> ProfileReport {
+fn report(stacks: &Stacks, losses: Losses, load: Option<System>, load_arguments: &[String]) -> ProfileReport {
     let all: u64 = stacks.on_cpu.values().sum();
     let samples_of_a_core = f64::from(FREQUENCY) * stacks.duration.as_secs_f64();
     let mut threads: BTreeMap<(&str, &str), (u64, u64)> = BTreeMap::new();
@@ -360,7 +398,10 @@ fn report(stacks: &Stacks, load: Option<System>, load_arguments: &[String]) -> P
             .take(SHOWN)
             .map(|(name, samples)| Function { name: name.to_owned(), own_percent: percent(samples, all as f64) })
             .collect(),
-        whole_stacks_percent: percent(stacks.whole, all as f64),
+        // A lost sample has no stack, and says nothing about frame pointers.
+        whole_stacks_percent: percent(stacks.whole, (all - losses.samples).max(1) as f64),
+        lost_samples: losses.samples,
+        lost_records: losses.records,
     }
 }
 
@@ -429,8 +470,9 @@ mod tests {
             stack("node 1;shard;main;turn;write_[k]", 1_994),
             stack("node 2;shard;main;turn", 997),
         ]);
-        let report =
-            report(&Stacks { on_cpu, whole: 997, duration: Duration::from_secs(10), ..Stacks::default() }, None, &[]);
+        let stacks = Stacks { on_cpu, whole: 997, duration: Duration::from_secs(10), ..Stacks::default() };
+        assert_eq!(warnings(&stacks, Losses::default()), [""; 0]);
+        let report = report(&stacks, Losses::default(), None, &[]);
         let thread = |process: &str, cpu_percent, kernel_percent| Thread {
             process: process.to_owned(),
             thread: String::from("shard"),
@@ -441,6 +483,34 @@ mod tests {
         let function = |name: &str| Function { name: name.to_owned(), own_percent: 50.0 };
         assert_eq!(report.functions, [function("turn"), function("write_[k]")]);
         assert_eq!(report.whole_stacks_percent, 25.0);
+    }
+
+    #[test]
+    fn lost_samples_are_told_and_are_not_taken_for_broken_stacks() {
+        let lost = format!("node 1;{0};{0}", perf::LOST);
+        let on_cpu = BTreeMap::from([(String::from("node 1;shard;main"), 997), (lost, 2_991)]);
+        let stacks = Stacks { on_cpu, whole: 997, duration: Duration::from_secs(10), ..Stacks::default() };
+        let mut losses = Losses::default();
+        (losses.samples, losses.records) = (2_991, 50_000);
+
+        let warnings = warnings(&stacks, losses).join("\n");
+        for told in ["about 2991 of 3988 samples (75%) were lost", "dropped 50000 records", "only 997 samples"] {
+            assert!(warnings.contains(told), "{warnings}");
+        }
+
+        let report = report(&stacks, losses, None, &[]);
+        assert_eq!((report.lost_samples, report.lost_records, report.whole_stacks_percent), (2_991, 50_000, 100.0));
+        assert_eq!(report.threads.iter().map(|thread| thread.cpu_percent).sum::<f64>(), 40.0);
+        let costs = Costs::new(&report, &stacks.on_cpu);
+        let doubts = costs.doubts(&costs).join("\n");
+        assert!(doubts.contains("the baseline lost") && doubts.contains("the baseline has only 997"), "{doubts}");
+    }
+
+    #[test]
+    fn a_baseline_without_counts_of_losses_is_read() {
+        let text = r#"{"duration_s": 1.0, "load": null, "load_arguments": [], "threads": [], "functions": [],
+                       "whole_stacks_percent": 99.0}"#;
+        assert_eq!(serde_json::from_str::<ProfileReport>(text).expect("a report").lost_samples, 0);
     }
 
     #[test]
@@ -469,7 +539,7 @@ mod tests {
         let dir = tempfile::tempdir().expect("a directory");
         let on_cpu = BTreeMap::from([(String::from("node 1 (leader);shard;<A as B<&'_ C>>::\"d\" 3"), 5)]);
         let stacks = Stacks { on_cpu, duration: Duration::from_secs(2), ..Stacks::default() };
-        let report = report(&stacks, None, &[]);
+        let report = report(&stacks, Losses::default(), None, &[]);
         write(dir.path(), &report, &stacks).expect("it is written");
         let graph = fs::read_to_string(dir.path().join("on-cpu.svg")).expect("it is there");
         assert!(graph.starts_with("<?xml") && graph.contains("&lt;A as B"), "{graph}");

@@ -5,6 +5,7 @@
 //! node, and reuses its files. Each ratio is the median over the rounds of (WAL in the round / bare loop in the round), because devices
 //! drift. Arguments: `--rounds N`, `--milliseconds N` (per contender and round), `--directory D`, `--test` (one short
 //! round), `--kibibytes N` (only this batch size), `--only NAME` (only what has NAME in its name; for profiling).
+//! Like the criterion benches it takes `--list` and a filter, but the filter is a part of a name and no regular expression.
 
 use std::fs::{self, File};
 use std::os::unix::fs::{FileExt, OpenOptionsExt};
@@ -26,6 +27,41 @@ const FILE_BYTES: usize = 64 << 20;
 /// Batch header and record header.
 const OVERHEAD_BYTES: usize = 64 + 32;
 
+const BARE_LOOPS: [&str; 4] =
+    ["system calls, fdatasync", "system calls, O_DSYNC", "glommio, fdatasync", "glommio, O_DSYNC"];
+/// The name of a WAL, how many of its flushes overlap, and how it flushes.
+const WALS: [(&str, usize, FlushMethod); 6] = [
+    ("wal, 1 flush at a time, fdatasync", 1, FlushMethod::Fdatasync),
+    ("wal, 2 overlapping, fdatasync", 2, FlushMethod::Fdatasync),
+    ("wal, 4 overlapping, fdatasync", 4, FlushMethod::Fdatasync),
+    ("wal, 1 flush at a time, O_DSYNC", 1, FlushMethod::DsyncWrite),
+    ("wal, 2 overlapping, O_DSYNC", 2, FlushMethod::DsyncWrite),
+    ("wal, 4 overlapping, O_DSYNC", 4, FlushMethod::DsyncWrite),
+];
+
+/// The flags of criterion that take a value. Cargo gives every bench the same arguments, and such a value is no filter.
+const CRITERION_FLAGS: [&str; 19] = [
+    "-b",
+    "-c",
+    "-s",
+    "--baseline",
+    "--baseline-lenient",
+    "--color",
+    "--confidence-level",
+    "--format",
+    "--load-baseline",
+    "--measurement-time",
+    "--noise-threshold",
+    "--nresamples",
+    "--output-format",
+    "--plotting-backend",
+    "--profile-time",
+    "--sample-size",
+    "--save-baseline",
+    "--significance-level",
+    "--warm-up-time",
+];
+
 #[derive(Clone)]
 struct Arguments {
     rounds: usize,
@@ -33,13 +69,27 @@ struct Arguments {
     directory: PathBuf,
     sizes: Vec<usize>,
     only: String,
+    lists: bool,
+}
+
+impl Arguments {
+    /// The names of the rows that are measured with batches of this size.
+    fn selected(&self, bytes: usize) -> Vec<&'static str> {
+        let names = BARE_LOOPS.into_iter().chain(WALS.map(|(name, ..)| name));
+        names.filter(|name| full_name(bytes, name).contains(&self.only)).collect()
+    }
+}
+
+fn full_name(bytes: usize, name: &str) -> String {
+    format!("device/{} KiB/{name}", bytes >> 10)
 }
 
 fn arguments() -> Arguments {
     let target = std::env::var("CARGO_TARGET_DIR").map_or_else(|_| PathBuf::from("target"), PathBuf::from);
     let sizes = vec![4 << 10, 16 << 10, 256 << 10];
     let only = String::new();
-    let mut parsed = Arguments { rounds: 15, slice: Duration::from_millis(400), directory: target, sizes, only };
+    let mut parsed =
+        Arguments { rounds: 15, slice: Duration::from_millis(400), directory: target, sizes, only, lists: false };
     let mut given = std::env::args().skip(1);
     while let Some(argument) = given.next() {
         let mut number = || given.next().and_then(|value| value.parse().ok()).expect("a number");
@@ -50,7 +100,10 @@ fn arguments() -> Arguments {
             "--only" => parsed.only = given.next().expect("a name"),
             "--directory" => parsed.directory = PathBuf::from(given.next().expect("a directory")),
             "--test" => (parsed.rounds, parsed.slice) = (1, Duration::from_millis(30)),
-            _ => {} // ignore arguments that cargo adds
+            "--list" => parsed.lists = true,
+            flag if CRITERION_FLAGS.contains(&flag) => _ = given.next(),
+            flag if flag.starts_with('-') => {} // of cargo or criterion
+            filter => parsed.only = filter.to_owned(),
         }
     }
     parsed
@@ -216,31 +269,28 @@ fn cpu_seconds() -> f64 {
 
 async fn compare(arguments: &Arguments, bytes: usize, json: &mut Vec<String>) {
     let scratch = tempfile::tempdir_in(&arguments.directory).expect("a scratch directory");
+    let selected = arguments.selected(bytes);
     let bare = scratch.path().join("bare");
-    zeroed_file(&bare);
-    let methods = [
-        ("wal, 1 flush at a time, fdatasync", 1, FlushMethod::Fdatasync),
-        ("wal, 2 overlapping, fdatasync", 2, FlushMethod::Fdatasync),
-        ("wal, 4 overlapping, fdatasync", 4, FlushMethod::Fdatasync),
-        ("wal, 1 flush at a time, O_DSYNC", 1, FlushMethod::DsyncWrite),
-        ("wal, 2 overlapping, O_DSYNC", 2, FlushMethod::DsyncWrite),
-        ("wal, 4 overlapping, O_DSYNC", 4, FlushMethod::DsyncWrite),
-    ];
+    if BARE_LOOPS.iter().any(|name| selected.contains(name)) {
+        zeroed_file(&bare);
+    }
     let mut contenders = Vec::new();
-    for (number, (name, flushes, method)) in methods.into_iter().enumerate() {
+    for (number, (name, flushes, method)) in WALS.into_iter().filter(|(name, ..)| selected.contains(name)).enumerate() {
         let directory = scratch.path().join(format!("wal{number}"));
         contenders.push(Contender::new(name, &directory, bytes, flushes, method).await);
     }
-    let bare_names = ["system calls, fdatasync", "system calls, O_DSYNC", "glommio, fdatasync", "glommio, O_DSYNC"];
-    let mut rows: Vec<Row> = bare_names.iter().map(|name| Row::new(name)).collect();
-    rows.extend(contenders.iter().map(|contender| Row::new(contender.name)));
+
+    let mut rows: Vec<Row> = selected.into_iter().map(Row::new).collect();
     for _ in 0..arguments.rounds {
-        for (position, row) in rows.iter_mut().enumerate().filter(|(_, row)| row.name.contains(&arguments.only)) {
+        for row in &mut rows {
+            let dsync = row.name.ends_with("O_DSYNC");
             let (start, cpu) = (Instant::now(), cpu_seconds());
-            let rate = match position {
-                0 | 1 => bare_system_calls(&bare, bytes, arguments.slice, position == 1),
-                2 | 3 => BareLog::in_glommio(bare_glommio(&bare, bytes, arguments.slice, position == 3)).await,
-                _ => contenders[position - 4].run(arguments.slice).await,
+            let rate = match contenders.iter_mut().find(|contender| contender.name == row.name) {
+                Some(contender) => contender.run(arguments.slice).await,
+                None if row.name.starts_with("glommio") => {
+                    BareLog::in_glommio(bare_glommio(&bare, bytes, arguments.slice, dsync)).await
+                }
+                None => bare_system_calls(&bare, bytes, arguments.slice, dsync),
             };
             row.rates.push(rate);
             row.cpu_us.push((cpu_seconds() - cpu) * 1e6 / (rate * start.elapsed().as_secs_f64()));
@@ -258,22 +308,43 @@ fn print_rows(bytes: usize, rows: &[Row], json: &mut Vec<String>) {
     println!("{:<36} {:>11} {:>9} {:>13} {:>15} {:>11}", "", heads[0], heads[1], heads[2], heads[3], heads[4]);
     for row in rows {
         let rate = median(&row.rates);
-        let ratio =
-            |to: &Row| median(&row.rates.iter().zip(&to.rates).map(|(own, bare)| own / bare).collect::<Vec<_>>());
-        let (system_calls, glommio) = (ratio(&rows[0]), ratio(&rows[2]));
+        // A filter may have left out the bare loop, and then there is no ratio.
+        let ratio = |to: &str| {
+            let to = rows.iter().find(|row| row.name == to)?;
+            Some(median(&row.rates.iter().zip(&to.rates).map(|(own, bare)| own / bare).collect::<Vec<_>>()))
+        };
+        let ratios = [BARE_LOOPS[0], BARE_LOOPS[2]].map(ratio);
         let mebibytes = rate * bytes as f64 / f64::from(1 << 20);
         let cpu_us = row.cpu_us.iter().sum::<f64>() / row.cpu_us.len() as f64;
-        println!("{:<36} {rate:>11.0} {mebibytes:>9.1} {cpu_us:>13.1} {system_calls:>15.2} {glommio:>11.2}", row.name);
+
+        let [system_calls, glommio] =
+            ratios.map(|ratio| ratio.map_or(String::from("-"), |ratio| format!("{ratio:.2}")));
+        println!("{:<36} {rate:>11.0} {mebibytes:>9.1} {cpu_us:>13.1} {system_calls:>15} {glommio:>11}", row.name);
+
+        let [system_calls, glommio] =
+            ratios.map(|ratio| ratio.map_or(String::from("null"), |ratio| format!("{ratio:.3}")));
         json.push(format!(
             "{{\"bytes\":{bytes},\"name\":\"{}\",\"batches_per_s\":{rate:.0},\"mib_per_s\":{mebibytes:.1},\"cpu_us\":{cpu_us:.1},\
-             \"to_system_calls\":{system_calls:.3},\"to_glommio\":{glommio:.3}}}",
+             \"to_system_calls\":{system_calls},\"to_glommio\":{glommio}}}",
             row.name
         ));
     }
 }
 
 fn main() {
-    let arguments = arguments();
+    let mut arguments = arguments();
+    arguments.sizes = arguments.sizes.iter().copied().filter(|bytes| !arguments.selected(*bytes).is_empty()).collect();
+    if arguments.lists {
+        for bytes in &arguments.sizes {
+            for name in arguments.selected(*bytes) {
+                println!("{}: benchmark", full_name(*bytes, name));
+            }
+        }
+    }
+    if arguments.lists || arguments.sizes.is_empty() {
+        return;
+    }
+
     fs::create_dir_all(&arguments.directory).expect("the directory");
     ringraft_heap::start_purging().expect("a thread");
     let ended = BareLog::host(async move || {

@@ -2,17 +2,24 @@
 //!
 //! Figures are per iteration of one request in an entry of 64; keys are visited in a scattered order, so that a large
 //! store shows its cache misses.
+//!
+//! A store takes seconds to fill. So each is a `LazyCell`, which only a bench that runs evaluates.
 
+use std::cell::LazyCell;
 use std::hint::black_box;
 use std::time::{Duration, Instant};
 
-use criterion::{BatchSize, Criterion, Throughput, criterion_group, criterion_main};
+use criterion::{BatchSize, Criterion, Throughput, criterion_group};
 use ringraft_engine::limits::Limits;
 use ringraft_engine::payload;
 use ringraft_engine::snapshot::{Chunk, ChunkBytes, ChunkReader, ChunkWriter, Expected, FileHead, SnapshotMembers};
 use ringraft_engine::state_machine::{StateLoader, StateMachine};
 use ringraft_net::wire::{self, Operation, OperationResultRef, OutcomeRef, Request};
 use ringraft_raft::{GroupId, NodeId};
+
+/// The allocator of a node.
+#[global_allocator]
+static ALLOCATOR: ringraft_heap::Allocator = ringraft_heap::Allocator;
 
 /// Bytes of the latest changes of a group.
 const RING_BYTES: usize = 4 << 20;
@@ -28,6 +35,9 @@ const SMALL_SLICE_BYTES: usize = 16 << 10;
 
 /// Entries made beforehand; sequences go on from one to the next.
 const ENTRIES: u64 = 256;
+
+/// Keys in a snapshot.
+const SNAPSHOT_KEYS: u64 = 300_000;
 
 fn key(number: u64) -> Vec<u8> {
     format!("key:{number:012}").into_bytes()
@@ -71,21 +81,26 @@ fn entry(client: u64, sequence: u64, keys: u64) -> Vec<u8> {
     payload
 }
 
-/// `encode`: the reply's frame is written too, as the group does for its own clients.
-fn apply(criterion: &mut Criterion, name: &str, keys: u64, with_session: bool, encode: bool) {
-    let (machine, client) = filled(keys);
-    apply_to(criterion, name, machine, if with_session { client } else { 0 }, keys, encode);
+/// Checks the digest of a machine, if a bench has used it.
+fn check_digest(state: &LazyCell<(StateMachine, u64), impl FnOnce() -> (StateMachine, u64)>) {
+    if let Some((machine, _)) = LazyCell::get(state) {
+        assert_eq!(machine.digest(), machine.recompute_digest());
+    }
 }
 
-fn apply_to(criterion: &mut Criterion, name: &str, mut machine: StateMachine, client: u64, keys: u64, encode: bool) {
+/// `make` gives the machine with `keys` keys, and the session or 0. With `encode` the reply's frame is written too, as the
+/// group does for its own clients.
+fn apply(criterion: &mut Criterion, name: &str, keys: u64, encode: bool, make: fn(u64) -> (StateMachine, u64)) {
+    let mut state = LazyCell::new(|| make(keys));
     let mut group = criterion.benchmark_group("state_machine");
     group.throughput(Throughput::Elements(BATCH));
     let mut sequence = 1;
     let mut replies = Vec::with_capacity(64 << 10);
     group.bench_function(name, |bencher| {
+        let (machine, client) = &mut *state;
         bencher.iter_batched(
             || {
-                let payload = entry(client, sequence, keys);
+                let payload = entry(*client, sequence, keys);
                 sequence += BATCH;
                 payload
             },
@@ -105,21 +120,31 @@ fn apply_to(criterion: &mut Criterion, name: &str, mut machine: StateMachine, cl
             BatchSize::NumIterations(ENTRIES),
         );
     });
-    assert_eq!(machine.digest(), machine.recompute_digest());
+    check_digest(&state);
     group.finish();
 }
 
 fn applies(criterion: &mut Criterion) {
-    apply(criterion, "put 128 B with session, 10 k keys, entry of 64", 10_000, true, false);
-    apply(criterion, "put 128 B with session and reply, 10 k keys, entry of 64", 10_000, true, true);
-    apply(criterion, "put 128 B with session, 1 M keys, entry of 64", 1_000_000, true, false);
-    apply(criterion, "put 128 B without session, 10 k keys, entry of 64", 10_000, false, false);
-    let (mut watched, client) = filled(10_000);
-    watched.keep_recent(RING_BYTES);
-    apply_to(criterion, "put 128 B with session, 10 k keys, entry of 64, changes kept", watched, client, 10_000, false);
-    let (mut listed, client) = filled(1_000_000);
-    order(&mut listed);
-    apply_to(criterion, "put 128 B with session, 1 M keys in order, entry of 64", listed, client, 1_000_000, false);
+    apply(criterion, "put 128 B with session, 10 k keys, entry of 64", 10_000, false, filled);
+    apply(criterion, "put 128 B with session and reply, 10 k keys, entry of 64", 10_000, true, filled);
+    apply(criterion, "put 128 B with session, 1 M keys, entry of 64", 1_000_000, false, filled);
+    apply(criterion, "put 128 B without session, 10 k keys, entry of 64", 10_000, false, |keys| (filled(keys).0, 0));
+    apply(criterion, "put 128 B with session, 10 k keys, entry of 64, changes kept", 10_000, false, watched);
+    apply(criterion, "put 128 B with session, 1 M keys in order, entry of 64", 1_000_000, false, ordered);
+}
+
+/// Like [`filled`], and it keeps its latest changes.
+fn watched(keys: u64) -> (StateMachine, u64) {
+    let (mut machine, client) = filled(keys);
+    machine.keep_recent(RING_BYTES);
+    (machine, client)
+}
+
+/// Like [`filled`], with a sorted key index.
+fn ordered(keys: u64) -> (StateMachine, u64) {
+    let (mut machine, client) = filled(keys);
+    order(&mut machine);
+    (machine, client)
 }
 
 /// Builds the sorted key index and returns the duration of the longest slice.
@@ -140,12 +165,10 @@ fn new_keys(criterion: &mut Criterion) {
     let mut group = criterion.benchmark_group("state_machine");
     group.throughput(Throughput::Elements(BATCH)).sample_size(10);
     for (name, in_order) in [("new keys at 300 k", false), ("new keys at 300 k, in order", true)] {
-        let (mut machine, _) = filled(300_000);
-        if in_order {
-            order(&mut machine);
-        }
+        let mut machine = LazyCell::new(|| if in_order { ordered(300_000).0 } else { filled(300_000).0 });
         let mut next = 300_000_u64;
         group.bench_function(name, |bencher| {
+            let machine = &mut *machine;
             bencher.iter_batched(
                 || {
                     let mut payload = Vec::new();
@@ -172,7 +195,6 @@ fn new_keys(criterion: &mut Criterion) {
 fn ranges(criterion: &mut Criterion) {
     let mut group = criterion.benchmark_group("range");
     group.sample_size(10);
-    let (mut machine, _) = filled(1_000_000);
     group.bench_function("1 M keys are put in order (per key)", |bencher| {
         bencher.iter_custom(|iterations| {
             let (mut measured, mut longest) = (Duration::ZERO, Duration::ZERO);
@@ -186,11 +208,12 @@ fn ranges(criterion: &mut Criterion) {
             measured * iterations as u32 / (iterations.div_ceil(1_000_000) as u32 * 1_000_000)
         });
     });
-    order(&mut machine);
+    let machine = LazyCell::new(|| ordered(1_000_000).0);
     for limit in [1_u32, 100] {
         group.throughput(Throughput::Elements(u64::from(limit)));
         let (mut archive, mut start) = (Vec::new(), 0);
         group.bench_function(format!("of {limit} keys of 1 M"), |bencher| {
+            let machine = &*machine;
             bencher.iter(|| {
                 start = (start + 7_919) % 999_000;
                 let range = Operation::Range { group: 0, start: key(start), end: vec![], limit, keys_only: false };
@@ -209,10 +232,11 @@ fn parts(criterion: &mut Criterion) {
     let operations = vec![Operation::Put { key: key(7), value: vec![2; 128] }];
     Request { client: 9, sequence: 1, acknowledged: 1, operations, ..Request::default() }.append_to(&mut archive);
     group.bench_function("view of a put", |bencher| bencher.iter(|| wire::view_request(black_box(&archive)).is_ok()));
-    let (machine, _) = filled(10_000);
+    let machine = LazyCell::new(|| filled(10_000).0);
     let mut read = Vec::new();
     Request { operations: vec![Operation::Get { key: key(77) }], ..Request::default() }.append_to(&mut read);
     group.bench_function("get, view included", |bencher| {
+        let machine = &*machine;
         bencher.iter(|| {
             let request = wire::view_request(black_box(&read)).expect("a valid request");
             machine.read(request, 0, |outcome| {
@@ -220,7 +244,10 @@ fn parts(criterion: &mut Criterion) {
             });
         });
     });
-    group.bench_function("digest", |bencher| bencher.iter(|| black_box(&machine).digest()));
+    group.bench_function("digest", |bencher| {
+        let machine = &*machine;
+        bencher.iter(|| black_box(machine).digest());
+    });
     group.finish();
 }
 
@@ -228,13 +255,14 @@ fn parts(criterion: &mut Criterion) {
 fn apply_during_snapshots(criterion: &mut Criterion) {
     let mut group = criterion.benchmark_group("state_machine");
     group.throughput(Throughput::Elements(BATCH));
-    let (mut machine, client) = filled(1_000_000);
+    let mut state = LazyCell::new(|| filled(1_000_000));
     let (mut sequence, mut slice) = (1, Vec::new());
     group.bench_function("put 128 B with session, 1 M keys, entry of 64, a snapshot runs", |bencher| {
+        let (machine, client) = &mut *state;
         bencher.iter_custom(|iterations| {
             let mut measured = Duration::ZERO;
             for _ in 0..iterations {
-                let payload = entry(client, sequence, 1_000_000);
+                let payload = entry(*client, sequence, 1_000_000);
                 sequence += BATCH;
                 if !machine.snapshot_runs() {
                     machine.begin_snapshot().expect("none runs");
@@ -251,7 +279,7 @@ fn apply_during_snapshots(criterion: &mut Criterion) {
             measured
         });
     });
-    assert_eq!(machine.digest(), machine.recompute_digest());
+    check_digest(&state);
     group.finish();
 }
 
@@ -266,46 +294,67 @@ fn slices(machine: &mut StateMachine, slice: &mut Vec<u8>, mut each: impl FnMut(
     }
 }
 
+/// A machine, and a snapshot of it.
+struct Snapshot {
+    machine: StateMachine,
+    head: FileHead,
+    chunks: Vec<Vec<u8>>,
+}
+
+impl Snapshot {
+    fn new() -> Self {
+        let (mut machine, _) = filled(SNAPSHOT_KEYS);
+        let members = SnapshotMembers::new(vec![NodeId(1)], Vec::new(), Vec::new()).expect("a member");
+        let head = FileHead {
+            identity: 7,
+            limits_digest: Limits::default().digest(),
+            source: NodeId(1),
+            chunk_bytes: ChunkBytes::default(),
+            state: machine.snapshot_head(),
+            members,
+        };
+
+        let mut chunks = Vec::new();
+        let mut emit = |chunk: &[u8]| chunks.push(chunk.to_vec());
+        let mut writer = ChunkWriter::new(GroupId(0), &head, &mut emit);
+        slices(&mut machine, &mut Vec::new(), |bytes| writer.push(bytes, &mut emit));
+        writer.finish(&mut emit);
+        Self { machine, head, chunks }
+    }
+}
+
 fn snapshots(criterion: &mut Criterion) {
     let mut group = criterion.benchmark_group("snapshot");
-    group.sample_size(10);
-    let (mut machine, _) = filled(300_000);
-    let (identity, limits) = (7, Limits::default());
-    let members = SnapshotMembers::new(vec![NodeId(1)], Vec::new(), Vec::new()).expect("a member");
-    let (chunk_bytes, state) = (ChunkBytes::default(), machine.snapshot_head());
-    let head = FileHead { identity, limits_digest: limits.digest(), source: NodeId(1), chunk_bytes, state, members };
-    let (mut slice, mut chunks, mut stream_bytes) = (Vec::new(), Vec::new(), 0);
-    let mut emit = |chunk: &[u8]| chunks.push(chunk.to_vec());
-    let mut writer = ChunkWriter::new(GroupId(0), &head, &mut emit);
-    slices(&mut machine, &mut slice, |bytes| {
-        stream_bytes += bytes.len() as u64;
-        writer.push(bytes, &mut emit);
-    });
-    writer.finish(&mut emit);
-    group.throughput(Throughput::Bytes(stream_bytes));
+    // In keys, because only the setup could tell the bytes.
+    group.throughput(Throughput::Elements(SNAPSHOT_KEYS)).sample_size(10);
+    let mut snapshot = LazyCell::new(Snapshot::new);
+    let mut slice = Vec::new();
     group.bench_function("slices, 300 k keys of 128 B", |bencher| {
+        let machine = &mut snapshot.machine;
         bencher.iter(|| {
-            slices(&mut machine, &mut slice, |bytes| {
+            slices(machine, &mut slice, |bytes| {
                 black_box(bytes);
             });
         });
     });
     group.bench_function("slices and chunks, 300 k keys of 128 B", |bencher| {
+        let Snapshot { machine, head, .. } = &mut *snapshot;
         bencher.iter(|| {
             let mut emit = |chunk: &[u8]| {
                 black_box(chunk);
             };
-            let mut writer = ChunkWriter::new(GroupId(0), &head, &mut emit);
-            slices(&mut machine, &mut slice, |bytes| writer.push(bytes, &mut emit));
+            let mut writer = ChunkWriter::new(GroupId(0), head, &mut emit);
+            slices(machine, &mut slice, |bytes| writer.push(bytes, &mut emit));
             writer.finish(&mut emit)
         });
     });
     group.bench_function("chunks checked and loaded, 300 k keys of 128 B", |bencher| {
+        let Snapshot { head, chunks, .. } = &*snapshot;
         bencher.iter_with_large_drop(|| {
-            let expected = Expected { group: GroupId(0), identity, limits_digest: limits.digest() };
+            let expected = Expected { group: GroupId(0), identity: head.identity, limits_digest: head.limits_digest };
             let mut reader = ChunkReader::new(expected);
-            let mut loader = StateLoader::new(GroupId(0), limits, state);
-            for chunk in &chunks {
+            let mut loader = StateLoader::new(GroupId(0), Limits::default(), head.state);
+            for chunk in chunks {
                 if let Chunk::Data(bytes) = reader.take(chunk).expect("an intact chunk") {
                     loader.push(bytes).expect("records");
                 }
@@ -317,4 +366,9 @@ fn snapshots(criterion: &mut Criterion) {
 }
 
 criterion_group!(benches, applies, apply_during_snapshots, new_keys, ranges, parts, snapshots);
-criterion_main!(benches);
+
+fn main() {
+    ringraft_heap::start_purging().expect("a thread");
+    benches();
+    Criterion::default().configure_from_args().final_summary();
+}

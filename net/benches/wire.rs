@@ -2,7 +2,7 @@
 
 #![allow(clippy::unwrap_used, missing_docs, reason = "a benchmark may panic and has no callers")]
 
-use criterion::{Criterion, Throughput, criterion_group, criterion_main};
+use criterion::{Criterion, Throughput, criterion_group};
 use ringraft_net::frame;
 use ringraft_net::limits::Limits;
 use ringraft_net::slots;
@@ -10,6 +10,10 @@ use ringraft_net::wire::{
     self, Consistency, OperationRef, OperationResultRef, PeerBody, PeerMessage, Position, RequestRef,
 };
 use std::hint::black_box;
+
+/// The allocator of a node.
+#[global_allocator]
+static ALLOCATOR: ringraft_heap::Allocator = ringraft_heap::Allocator;
 
 const KEY: &[u8] = b"key-0123456789ab";
 const VALUE: [u8; 128] = [0x5A; 128];
@@ -117,4 +121,9 @@ fn frames(criterion: &mut Criterion) {
 }
 
 criterion_group!(benches, requests, replies, frames);
-criterion_main!(benches);
+
+fn main() {
+    ringraft_heap::start_purging().expect("a thread");
+    benches();
+    Criterion::default().configure_from_args().final_summary();
+}

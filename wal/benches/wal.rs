@@ -1,14 +1,24 @@
 //! What the WAL costs in CPU, without a device: appending with checksums, appending a leader's records, recovery.
+//!
+//! Each log is a `LazyCell`, which only a bench that runs evaluates.
 
+use std::cell::LazyCell;
 use std::hint::black_box;
 use std::rc::Rc;
 
-use criterion::{BatchSize, Criterion, Throughput, criterion_group, criterion_main};
+use criterion::{BatchSize, Criterion, Throughput, criterion_group};
 use ringraft_wal::mem::MemDisk;
 use ringraft_wal::{
     Disk, DiskCompletion, DiskOperation, Done, Recovery, SnapshotMark, Ticket, ValidConfig, Wal, WalConfig,
     WalIdentity, record,
 };
+
+/// The allocator of a node.
+#[global_allocator]
+static ALLOCATOR: ringraft_heap::Allocator = ringraft_heap::Allocator;
+
+/// The segments of the log that is recovered.
+const SEGMENTS: u32 = 3;
 
 /// A disk that completes every write at once and keeps nothing.
 #[derive(Default)]
@@ -94,8 +104,9 @@ fn append(criterion: &mut Criterion) {
     for (requests, bytes) in [(1, 160), (16, 160), (64, 160), (256, 1024)] {
         let request = vec![7; bytes];
         group.throughput(Throughput::Bytes((requests * bytes) as u64));
-        let mut log = Log::new();
+        let mut log = LazyCell::new(Log::new);
         group.bench_function(format!("{requests}x{bytes}B, one batch"), |bencher| {
+            let log = &mut *log;
             bencher.iter(|| {
                 log.entry(requests, &request);
                 log.flush();
@@ -110,11 +121,12 @@ fn take_over(criterion: &mut Criterion) {
     for bytes in [160, 2560, 65_536] {
         group.throughput(Throughput::Bytes(bytes as u64));
         let payload = vec![7; bytes];
-        let mut log = Log::new();
+        let mut log = LazyCell::new(Log::new);
         let mut record = Vec::new();
         record::encode_entry(&mut record, 1, 1, 1, 1, &payload);
         // Always the same index: it replaces itself.
         group.bench_function(format!("{bytes}B, one batch"), |bencher| {
+            let log = &mut *log;
             bencher.iter(|| {
                 log.wal.append_record(&record, &mut log.disk).expect("space");
                 log.flush();
@@ -124,35 +136,41 @@ fn take_over(criterion: &mut Criterion) {
     group.finish();
 }
 
+/// A disk whose first segment is nearly full of records of this size.
+fn written_disk(config: &ValidConfig, bytes: usize) -> MemDisk {
+    let mut disk = MemDisk::new(config, SEGMENTS);
+    let recovered = disk.recover(config).expect("zeros are sound");
+    let mut wal = Wal::new(config.clone(), recovered, &mut disk);
+    let payload = vec![7; bytes];
+    let mut written = 0;
+    for index in 1.. {
+        wal.begin_entry(1, 1, index, bytes, &mut disk).expect("space");
+        wal.put(&payload);
+        wal.finish_entry(1);
+        written += bytes;
+        if wal.stats().bytes_written > 60 << 20 {
+            break;
+        }
+        if written % (64 << 10) < bytes {
+            wal.submit(&mut disk).expect("nothing fails");
+            disk.run(&mut wal, &mut Vec::new()).expect("nothing fails");
+        }
+    }
+    wal.submit(&mut disk).expect("nothing fails");
+    disk.run(&mut wal, &mut Vec::new()).expect("nothing fails");
+    assert_eq!(disk.files().len(), SEGMENTS as usize, "the throughput counts this many");
+    disk
+}
+
 fn recover(criterion: &mut Criterion) {
     let mut group = criterion.benchmark_group("recovery");
     let config = config(1 << 20);
+    // The segments that are ready are read as well, as at a start.
+    group.throughput(Throughput::Bytes(u64::from(SEGMENTS) * config.segment_bytes)).sample_size(10);
     for bytes in [128, 2048, 65_536] {
-        let mut disk = MemDisk::new(&config, 3);
-        let recovered = disk.recover(&config).expect("zeros are sound");
-        let mut wal = Wal::new(config.clone(), recovered, &mut disk);
-        let payload = vec![7; bytes];
-        let mut written = 0;
-        for index in 1.. {
-            wal.begin_entry(1, 1, index, bytes, &mut disk).expect("space");
-            wal.put(&payload);
-            wal.finish_entry(1);
-            written += bytes;
-            if written > 60 << 20 {
-                break;
-            }
-            if written % (64 << 10) < bytes {
-                wal.submit(&mut disk).expect("nothing fails");
-                disk.run(&mut wal, &mut Vec::new()).expect("nothing fails");
-            }
-        }
-        wal.submit(&mut disk).expect("nothing fails");
-        disk.run(&mut wal, &mut Vec::new()).expect("nothing fails");
-        // The segments that are ready are read as well, as at a start.
-        let images = disk.files();
-        group.throughput(Throughput::Bytes(images.values().map(|image| image.len() as u64).sum()));
-        group.sample_size(10);
+        let disk = LazyCell::new(|| written_disk(&config, bytes));
         group.bench_function(format!("three segments, 64 MiB of {bytes}B records"), |bencher| {
+            let images = disk.files();
             bencher.iter_batched(
                 || Recovery::new(&config, images.len() as u32),
                 |mut recovery| {
@@ -169,4 +187,9 @@ fn recover(criterion: &mut Criterion) {
 }
 
 criterion_group!(benches, append, take_over, recover);
-criterion_main!(benches);
+
+fn main() {
+    ringraft_heap::start_purging().expect("a thread");
+    benches();
+    Criterion::default().configure_from_args().final_summary();
+}

@@ -5,12 +5,16 @@
 //!
 //! Deliberately absent: bytes; nothing here copies a payload.
 
-use criterion::{Criterion, criterion_group, criterion_main};
+use criterion::{Criterion, criterion_group};
 use ringraft_raft::{
     AppendResult, Config, EntryId, EntryMeta, HardState, IncomingEntries, LogTerms, Membership, Memberships, Message,
     NodeId, RaftCore, Ready,
 };
 use std::hint::black_box;
+
+/// The allocator of a node.
+#[global_allocator]
+static ALLOCATOR: ringraft_heap::Allocator = ringraft_heap::Allocator;
 
 const PEERS: [NodeId; 2] = [NodeId(2), NodeId(3)];
 
@@ -40,8 +44,8 @@ fn leader() -> (RaftCore, Ready) {
 }
 
 fn leader_write(criterion: &mut Criterion) {
-    let (mut core, mut ready) = leader();
     criterion.bench_function("leader: propose, send, flush, two answers, commit", |bencher| {
+        let (mut core, mut ready) = leader();
         bencher.iter(|| {
             let entry = core.propose(4096).expect("space");
             black_box(core.ready(&mut ready));
@@ -51,17 +55,17 @@ fn leader_write(criterion: &mut Criterion) {
             core.step(PEERS[1], accepted(entry.index));
             black_box(core.ready(&mut ready));
         });
+        assert_eq!(core.commit_index(), core.last().index);
     });
-    assert_eq!(core.commit_index(), core.last().index);
 }
 
 fn follower_append(criterion: &mut Criterion) {
-    let (mut core, mut ready) = (core(), Ready::new());
-    core.step(PEERS[0], Message::Heartbeat { term: 1, leader_commit: 0, read_sequence: 0, sent_us: 0 });
-    core.ready(&mut ready);
-    core.hard_state_durable(ready.hard_state.expect("a term"));
-    let mut prev = EntryId::ZERO;
     criterion.bench_function("follower: append, flush, answer", |bencher| {
+        let (mut core, mut ready) = (core(), Ready::new());
+        core.step(PEERS[0], Message::Heartbeat { term: 1, leader_commit: 0, read_sequence: 0, sent_us: 0 });
+        core.ready(&mut ready);
+        core.hard_state_durable(ready.hard_state.expect("a term"));
+        let mut prev = EntryId::ZERO;
         bencher.iter(|| {
             let entries = [EntryMeta { term: 1, length: 4096 }];
             let incoming =
@@ -72,13 +76,13 @@ fn follower_append(criterion: &mut Criterion) {
             prev = core.last();
             core.durable(prev);
         });
+        assert_eq!(core.commit_index(), core.last().index - 1);
     });
-    assert_eq!(core.commit_index(), core.last().index - 1);
 }
 
 fn read_round(criterion: &mut Criterion) {
-    let (mut core, mut ready) = leader();
     criterion.bench_function("leader: read round", |bencher| {
+        let (mut core, mut ready) = leader();
         bencher.iter(|| {
             let context = core.read_index().expect("ready");
             core.ready(&mut ready);
@@ -97,8 +101,8 @@ fn read_round(criterion: &mut Criterion) {
 }
 
 fn tick(criterion: &mut Criterion) {
-    let (mut core, mut ready) = leader();
     criterion.bench_function("leader: tick with answers", |bencher| {
+        let (mut core, mut ready) = leader();
         bencher.iter(|| {
             core.tick();
             PEERS.into_iter().for_each(|peer| {
@@ -110,4 +114,9 @@ fn tick(criterion: &mut Criterion) {
 }
 
 criterion_group!(benches, leader_write, follower_append, read_round, tick);
-criterion_main!(benches);
+
+fn main() {
+    ringraft_heap::start_purging().expect("a thread");
+    benches();
+    Criterion::default().configure_from_args().final_summary();
+}

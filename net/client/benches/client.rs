@@ -2,12 +2,16 @@
 
 #![allow(clippy::unwrap_used, missing_docs, reason = "a benchmark may panic and has no callers")]
 
-use criterion::{BatchSize, Criterion, Throughput, criterion_group, criterion_main};
+use criterion::{Bencher, Criterion, Throughput, criterion_group};
 use ringraft_client::{Action, Core, Options, Submission};
 use ringraft_net::frame;
 use ringraft_net::handshake::{Acceptor, Identity};
 use ringraft_net::limits::Limits;
 use ringraft_net::wire::{self, NodeInfo, OperationRef, OperationResultRef, Position, Topology};
+
+/// The allocator of a node.
+#[global_allocator]
+static ALLOCATOR: ringraft_heap::Allocator = ringraft_heap::Allocator;
 
 const KEY: &[u8] = b"key-0123456789ab";
 const VALUE: [u8; 128] = [0x5A; 128];
@@ -40,8 +44,8 @@ fn ready_core() -> (Core, ringraft_client::ConnectionId) {
     (core, connection)
 }
 
-/// A put through the client core: submit, bytes out, reply in, completion out.
-fn client(criterion: &mut Criterion) {
+/// Puts through the client core: submit, bytes out, reply in, completion out.
+fn puts(bencher: &mut Bencher<'_>) {
     let (mut core, connection) = ready_core();
     let operation = [OperationRef::Put { key: KEY, value: &VALUE }];
     let mut replies = Vec::new();
@@ -67,17 +71,20 @@ fn client(criterion: &mut Criterion) {
     };
     turn(&mut core, 1, OperationResultRef::Session { client: 5 });
     turn(&mut core, 0, OperationResultRef::Put { replaced: true });
+    bencher.iter(|| assert_eq!(turn(&mut core, 64, OperationResultRef::Put { replaced: true }), 64));
+}
+
+fn client(criterion: &mut Criterion) {
     let mut group = criterion.benchmark_group("client");
     group.throughput(Throughput::Elements(64));
-    group.bench_function("64_puts_in_a_session", |bencher| {
-        bencher.iter_batched(
-            || (),
-            |()| turn(&mut core, 64, OperationResultRef::Put { replaced: true }),
-            BatchSize::SmallInput,
-        );
-    });
+    group.bench_function("64_puts_in_a_session", puts);
     group.finish();
 }
 
 criterion_group!(benches, client);
-criterion_main!(benches);
+
+fn main() {
+    ringraft_heap::start_purging().expect("a thread");
+    benches();
+    Criterion::default().configure_from_args().final_summary();
+}

@@ -168,6 +168,11 @@ fn mutants_only_under_their_feature() {
 }
 
 #[test]
+fn benches_use_the_allocator_of_a_node() {
+    check(rules::benches_use_the_allocator_of_a_node);
+}
+
+#[test]
 fn glommio_only_in_hosts() {
     check(rules::glommio_only_in_hosts);
 }

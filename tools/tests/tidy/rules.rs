@@ -6,10 +6,10 @@ use crate::source::{ItemPath, SourceFile};
 pub(crate) const CRATES: [(&str, &str, &[&str], &[&str]); 15] = [
     ("ringraft-heap", "engine/heap/", &[], &[]),
     ("ringraft-mutants", "engine/mutants/", &[], &[]),
-    ("ringraft-raft", "engine/raft/", &["mutants"], &[]),
-    ("ringraft-wal", "wal/", &["mutants"], &[]),
-    ("ringraft-net", "net/", &["mutants"], &[]),
-    ("ringraft-client", "net/client/", &["net"], &[]),
+    ("ringraft-raft", "engine/raft/", &["mutants"], &["heap"]),
+    ("ringraft-wal", "wal/", &["mutants"], &["heap"]),
+    ("ringraft-net", "net/", &["mutants"], &["heap"]),
+    ("ringraft-client", "net/client/", &["net"], &["heap"]),
     ("ringraft-access", "engine/access/", &["net"], &[]),
     ("ringraft-scripts", "engine/lua/", &["net"], &[]),
     ("ringraft-checker", "engine/checker/", &["net"], &[]),
@@ -79,6 +79,14 @@ pub(crate) fn raft_stands_alone(files: &[SourceFile]) -> Vec<String> {
 /// Says `problem` of each file that is `wrong`.
 fn each(files: &[SourceFile], problem: &str, wrong: impl Fn(&SourceFile) -> bool) -> Vec<String> {
     files.iter().filter(|file| wrong(file)).map(|file| format!("{}: {problem}", file.path)).collect()
+}
+
+/// Every bench allocates as a node does.
+pub(crate) fn benches_use_the_allocator_of_a_node(files: &[SourceFile]) -> Vec<String> {
+    each(files, "a bench needs `ringraft_heap::Allocator` as its global allocator, and `start_purging`", |file| {
+        let needed = ["#[global_allocator]", "ringraft_heap::Allocator", "ringraft_heap::start_purging()"];
+        file.path.contains("/benches/") && !needed.iter().all(|text| file.text.contains(text))
+    })
 }
 
 /// Only host code uses glommio.

@@ -54,6 +54,8 @@ pub(crate) struct Findings {
     #[serde(default)]
     pub(crate) error_rate: f64,
     pub(crate) value_bytes_max: usize,
+    /// The number in the first key; `None` if merged generators had different ones.
+    pub(crate) first_key: Option<u64>,
     pub(crate) insert: Option<KindReport>,
     pub(crate) scan: Option<KindReport>,
     pub(crate) read_modify_write: Option<KindReport>,

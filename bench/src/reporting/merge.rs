@@ -1,6 +1,7 @@
 //! `bench merge`: one report from the `--output` directories of generators that loaded one system at the same time.
 //!
 //! Counts, rates and histograms add up exactly. Every generator saw the whole cost of the servers, so those are averaged.
+//! A key counts once, however many generators used it.
 
 use std::path::{Path, PathBuf};
 
@@ -72,6 +73,7 @@ impl Generator {
             findings.conflicts.unwrap_or(0),
             system.clients as u64,
             system.connections as u64,
+            report.run.keys,
         ];
         if counts.iter().chain(system.errors_by_kind.values()).any(|count| *count > COUNT_MAX) {
             return Err(problem(&path, "its counts are impossible"));
@@ -115,6 +117,12 @@ impl Generator {
     fn times(&self) -> (u64, u64) {
         let window = &self.recording.windows[0];
         (window.began_unix_ns, window.began_unix_ns + window.window_ns)
+    }
+
+    /// Whether both reports name their keys, and have some in common. Both must have as many.
+    fn shares_keys_with(&self, other: &Self) -> bool {
+        let first_keys = self.recording.findings.first_key.zip(other.recording.findings.first_key);
+        first_keys.is_some_and(|(ours, theirs)| ours.abs_diff(theirs) < self.report.run.keys)
     }
 
     /// Checks that this generator's figures can be added to those of one that began no later.
@@ -171,6 +179,8 @@ pub fn merge(paths: &[PathBuf]) -> Result<Ended, MergeError> {
         all.first().ok_or_else(|| problem(Path::new("bench merge"), "no directory is given"))?.report.clone();
     let mut recording = merged_recording(&all);
     add_counts(&mut report.system, &all);
+    add_keys(&mut report, &mut recording.findings, &all);
+    add_verifications(&mut report.system, &mut recording.findings, &all);
     average_costs(&mut report.system, &all);
     let (system, total) = (&mut report.system, &recording.total);
     (system.latency_us, system.service_us) =
@@ -225,9 +235,6 @@ fn merged_recording(all: &[Generator]) -> Recording {
                 .any(|old| old.kind == new.kind && old.node == new.node && (old.at_s - new.at_s).abs() < 0.5)
         });
         sum.findings.events.listed.extend(events);
-        if let Some(verification) = &findings.verification {
-            sum.findings.verification.get_or_insert_default().merge(verification);
-        }
     }
     // For each kind of event, the highest count of any generator is the total. Count what the merged list lacks as
     // unlisted.
@@ -256,6 +263,46 @@ fn add_counts(sum: &mut SystemReport, all: &[Generator]) {
         sum.warnings.extend(new);
     }
     sum.settings.remove("sessions");
+}
+
+/// Counts the keys of all generators.
+fn add_keys(sum: &mut BenchReport, findings: &mut Findings, all: &[Generator]) {
+    let first_keys: Option<Vec<u64>> = all.iter().map(|it| it.recording.findings.first_key).collect();
+    let Some(mut first_keys) = first_keys else {
+        if all.len() > 1 {
+            let warning = "the keys are counted as shared, because an older release does not report which it used";
+            sum.system.warnings.push(warning.to_owned());
+        }
+        return;
+    };
+
+    // All ranges have the same length. So each adds its keys up to the start of the next range.
+    first_keys.sort_unstable();
+    let keys_of_each = sum.run.keys;
+    let before_last_range: u64 = first_keys.windows(2).map(|pair| keys_of_each.min(pair[1] - pair[0])).sum();
+    sum.run.keys = before_last_range + keys_of_each;
+
+    if before_last_range == 0 {
+        findings.first_key = Some(first_keys[0]);
+    }
+}
+
+/// Adds the results of `--verify`. A violation is left undecided if the writes of another generator can explain it.
+fn add_verifications(sum: &mut SystemReport, findings: &mut Findings, all: &[Generator]) {
+    for generator in all {
+        let Some(mut verification) = generator.recording.findings.verification.clone() else { continue };
+
+        let has_company = all.iter().any(|other| !std::ptr::eq(other, generator) && other.shares_keys_with(generator));
+        if has_company && !verification.violation.is_empty() {
+            verification.violation.clear();
+            verification.undecided = verification.undecided.saturating_add(1);
+
+            let name = excerpt(generator.dir.display(), MESSAGE_CHARS_MAX);
+            let reason = "another generator wrote the same keys; give each a --seed of its own";
+            sum.warnings.push(format!("the violation in {name} proves nothing, because {reason}"));
+        }
+        findings.verification.get_or_insert_default().merge(&verification);
+    }
 }
 
 /// Computes the costs per operation of the merged run. `sum` must already hold the total rate of all generators.

@@ -608,6 +608,14 @@ impl<'a> SystemRounds<'a> {
 
         report.warnings.extend(self.warnings.iter().cloned());
 
+        // A generator cannot see whether another one was given its seed, and thus its keys.
+        let verification = self.recording.findings.verification.as_ref();
+        if self.args.run.start_at.is_some() && verification.is_some_and(|found| found.linearizable == Some(false)) {
+            let doubt =
+                "the violation proves nothing if another generator had the same --seed; `bench merge` checks that";
+            report.warnings.push(doubt.to_owned());
+        }
+
         let caveats = self.caveats.iter().map(|(node, text)| (*node, text.as_str()));
         report.warnings.extend(ringraft_net::internal::caveat_lines(caveats));
 
@@ -639,6 +647,7 @@ fn new_recording(args: &Arguments) -> Recording {
     findings.mix = args.run.blend().map(|blend| blend.description());
     findings.asked_ops_s = (!args.closed).then_some(args.rate);
     findings.value_bytes_max = args.run.value_size_max.unwrap_or(args.value_size) as usize;
+    findings.first_key = Some(args.first_key);
     findings.generator.processes = 1;
     findings.generator.threads = args.run.threads;
 

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use clap::Args;
+use clap::{Args, ValueEnum};
 use thiserror::Error;
 
 use crate::load::arguments::{BenchArgs, PreloadWhen, Protocol, TargetName};
@@ -12,7 +12,18 @@ use crate::reporting::conditions::FailCondition;
 
 /// The most keys with `--verify`, which keeps a few hundred bytes for each.
 const VERIFIED_KEYS_MAX: u64 = 10_000_000;
+/// The most keys with `--key-range own`. It is more than any preload has, and fits 64 times into all key numbers.
+pub(super) const OWN_KEYS_MAX: u64 = 150_000_000;
 const START_DELAY_MAX: Duration = Duration::from_secs(86_400);
+
+/// Whether other generators use the keys of a run; see `key_range.rs`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub(crate) enum KeyRange {
+    /// Keys that no generator with another --seed uses.
+    Own,
+    /// The keys from bench-0000000000 on. They are not deleted afterwards.
+    Shared,
+}
 
 /// Further flags of `ringraft bench`, beside [`BenchArgs`], which is frozen. A new flag is a field here.
 #[derive(Args, Clone, Debug)]
@@ -38,6 +49,11 @@ pub struct RunArgs {
     /// Give values every size from --value-size up to this one, equally often
     #[arg(long, value_name = "BYTES", help_heading = "Data", value_parser = clap::value_parser!(u32).range(0..=1_048_576))]
     pub value_size_max: Option<u32>,
+
+    /// Whether generators that load one running system have keys of their own, or share them [default: own if they are
+    /// deleted afterwards, and with --start-at if --verify or --deletes needs that; otherwise shared]
+    #[arg(long, value_name = "WHOSE", help_heading = "Data")]
+    pub(crate) key_range: Option<KeyRange>,
 
     /// Check while measuring that the replies are linearizable, and read every key at the end. A violation gives exit
     /// code 4. Nobody else may write the keys of the load
@@ -65,6 +81,7 @@ impl Default for RunArgs {
             start_at: None,
             workload: None,
             value_size_max: None,
+            key_range: None,
             verify: false,
             fail_if: Vec::new(),
             wait_replicas: None,
@@ -114,6 +131,14 @@ impl RunArgs {
             ),
             (self.verify && args.keys > VERIFIED_KEYS_MAX, "--keys must be at most 10000000 with --verify"),
             (
+                self.key_range == Some(KeyRange::Shared) && self.needs_own_keys(args),
+                "--verify and --deletes would take the writes of other generators for faults, so they cannot have --key-range shared",
+            ),
+            (
+                self.key_range == Some(KeyRange::Own) && args.keys > OWN_KEYS_MAX,
+                "--keys must be at most 150000000 with --key-range own",
+            ),
+            (
                 is_redis_port && self.has(LoadKind::Scan),
                 "a workload with scans, such as e, needs another --protocol than redis, which has no scan in the order of the keys",
             ),
@@ -134,6 +159,12 @@ impl RunArgs {
     #[must_use]
     pub fn inserts(&self) -> bool {
         self.has(LoadKind::Insert)
+    }
+
+    /// Whether the load checks its answers in a way that the writes of another generator would upset. After a preload,
+    /// a delete fails if its key is missing.
+    pub(super) fn needs_own_keys(&self, args: &BenchArgs) -> bool {
+        self.verify || (args.deletes && args.preloads())
     }
 
     /// The operations of `--workload`.
@@ -199,6 +230,9 @@ mod tests {
             ("--verify --value-size 7", "at least 8"),
             ("--workload cas --preload never", "--preload never"),
             ("--verify --keys 10000001", "at most 10000000"),
+            ("--verify --key-range shared", "cannot have --key-range shared"),
+            ("--deletes --key-range shared", "cannot have --key-range shared"),
+            ("--key-range own --keys 150000001", "at most 150000000"),
             ("--workload a --keys 100000001", "when they are preloaded"),
             ("--start-at 2001-01-01T00:00:00Z", "in the past"),
             ("--start-at 99999999999", "more than a day"),

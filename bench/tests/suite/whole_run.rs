@@ -144,6 +144,17 @@ fn a_value_that_is_cut_off_is_a_violation() {
 }
 
 #[test]
+fn a_violation_beside_other_generators_says_that_their_seeds_must_differ() {
+    let address = serve(Planted::ShortValues).0;
+    let start_at = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs() + 3;
+    for (start, is_doubted) in [(format!(" --start-at {start_at}"), true), (String::new(), false)] {
+        let ended = run(&address, &format!("--verify --keys 5 --operations 20{start}"));
+        let has_doubt = ended.report.system.warnings.iter().any(|warning| warning.contains("the same --seed"));
+        assert_eq!((ended.has_violation(), has_doubt), (true, is_doubted));
+    }
+}
+
+#[test]
 fn a_failed_write_may_take_effect_in_a_later_round_and_failed_reads_at_the_end_are_repeated() {
     let (address, store) = serve(Planted::LateWrite);
     let ended = run(&address, "--verify --keys 1 --operations 1 --repeat 2");
@@ -226,6 +237,38 @@ fn two_reports_merge_into_one_and_wrong_ones_are_refused() {
     fs::write(dirs[1].join("report.json"), foreign.to_string()).unwrap();
     let said = refusal(&dirs);
     assert!(said.contains("report.json") && said.len() < 4_000 && !said.contains(char::is_control), "{}", said.len());
+}
+
+#[test]
+fn a_merge_counts_each_key_once_and_believes_a_violation_only_on_keys_of_one_generator() {
+    let temporary = tempfile::tempdir().unwrap();
+    let dirs = two_generators(temporary.path());
+    let merged = |first_keys: [Option<u64>; 2]| {
+        for (dir, first_key) in dirs.iter().zip(first_keys) {
+            let mut changed = report(dir);
+            changed["first_key"] = first_key.into();
+            changed["verification"] = serde_json::json!({
+                "linearizable": false, "operations": 9, "undecided": 0, "unread_keys": 0, "violation": ["no order"],
+            });
+            fs::write(dir.join("report.json"), changed.to_string()).unwrap();
+        }
+        let ended = merge(&dirs).unwrap();
+        assert!(ended.judge(&[]).is_err(), "a violation that is withdrawn is not a pass");
+        (ended.report.run.keys, ended.has_violation(), ended.report.system.warnings.join("\n"))
+    };
+
+    for (first_keys, keys, has_violation) in [
+        ([Some(0), Some(0)], 100_000, false),
+        ([Some(99_999), Some(0)], 199_999, false),
+        ([Some(0), Some(100_000)], 200_000, true),
+        ([Some(u64::MAX), Some(0)], 200_000, true),
+        ([None, Some(0)], 100_000, true),
+    ] {
+        let found = merged(first_keys);
+        assert_eq!((found.0, found.1), (keys, has_violation), "{first_keys:?}");
+        assert_eq!(found.2.contains("proves nothing"), !has_violation, "{}", found.2);
+        assert_eq!(found.2.contains("an older release"), first_keys.contains(&None), "{}", found.2);
+    }
 }
 
 #[test]

@@ -22,6 +22,7 @@ mod failover;
 mod flawed_certificates;
 mod founders;
 mod full_disks;
+mod generators;
 mod grpc;
 mod harness;
 mod hot_spots;

@@ -13,7 +13,7 @@ use clap::{Args, Subcommand};
 use ringraft_bench::clock::MonotonicClock;
 use ringraft_bench::conditions::FailCondition;
 use ringraft_bench::internal::{Arguments, Cluster, LocalRun, SHARDS_MAX};
-use ringraft_bench::workload::{KEY_PREFIX, KEYS_MAX, number_of};
+use ringraft_bench::workload::{KEY_PREFIX, number_of};
 use ringraft_bench::{Ended, Floor, Protocol, RunSignals, TargetName};
 use ringraft_client::tokio::Client;
 use ringraft_client::{Options, RangeQuery};
@@ -255,11 +255,10 @@ fn save_and_print(ended: &Ended, dir: Option<&Path>, json: bool, trouble: Option
     }
 }
 
-/// Runs against an existing cluster and cleans up. Returns the result and any error after the run. Keys that will be
-/// deleted start at a random number, so they are unlikely to collide with those of a user or another run.
+/// Runs against an existing cluster and cleans up. Returns the result and any error after the run.
 fn in_cluster_of_others(bench: &Arguments, stop: &AtomicBool) -> Result<(Ended, Option<Error>)> {
     let is_ringraft = bench.target == TargetName::Ringraft;
-    let is_cleaned = is_ringraft && bench.protocol == Protocol::Native && !bench.keep_keys;
+    let is_cleaned = bench.deletes_its_keys();
     // The addresses of the gateways do not speak the native protocol.
     let are_shards = matches!(bench.protocol, Protocol::Native | Protocol::Redis);
     if is_ringraft && are_shards && bench.endpoints.len() > 1 {
@@ -269,11 +268,12 @@ fn in_cluster_of_others(bench: &Arguments, stop: &AtomicBool) -> Result<(Ended, 
         let afterwards = if is_cleaned { "It deletes them afterwards" } else { "They stay there" };
         eprintln!("ringraft: the load writes keys that begin with {KEY_PREFIX} into this cluster. {afterwards}.");
     }
-    // Inserts need space behind the keys.
-    let first_key_max = (KEYS_MAX - bench.keys) / if bench.run.inserts() { 2 } else { 1 };
-    let first_key = if is_cleaned { rand::random_range(0..=first_key_max) } else { 0 };
-    let (mut load, endpoints) = (bench.clone(), bench.endpoints.clone());
-    load.bench.first_key = first_key;
+
+    let mut load = bench.clone();
+    load.place_keys(&mut rand::rng());
+    let first_key = load.first_key;
+
+    let endpoints = bench.endpoints.clone();
     let watched = if are_shards { endpoints.clone() } else { Vec::new() };
     let signals = RunSignals { begun: &AtomicBool::new(false), stop };
     let cluster = Cluster { endpoints, watched, ..Cluster::default() };

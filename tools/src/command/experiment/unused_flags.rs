@@ -47,7 +47,7 @@ const CLUSTER_FLAGS: [&str; 6] = ["nodes", "groups", "shards", "dir", "secure", 
 pub(super) fn warnings(load: &Arguments, kind: RunKind) -> Vec<String> {
     let is_ringraft = load.target == TargetName::Ringraft;
     let has_gets = load.read_percent > 0 || load.run.workload.is_some() || load.run.verify;
-    let rules: [(bool, &[&str], &str); 10] = [
+    let rules: [(bool, &[&str], &str); 11] = [
         (kind == RunKind::Idle, &LOAD_FLAGS, "with --idle, which sends no load"),
         (
             kind == RunKind::Steps,
@@ -61,6 +61,7 @@ pub(super) fn warnings(load: &Arguments, kind: RunKind) -> Vec<String> {
         (load.protocol == Protocol::Redis, &["read_consistency"], "with --protocol redis"),
         (!has_gets, &["read_consistency"], "without gets; add --read-percent"),
         (load.protocol != Protocol::Native, &["keep_keys"], "with this --protocol, which always leaves its keys"),
+        (load.needs_cluster(), &["key_range"], "with a temporary cluster"),
         (!load.needs_cluster(), &CLUSTER_FLAGS, "without a temporary cluster"),
     ];
     let warning = |id: &String| {
@@ -96,6 +97,7 @@ mod tests {
             ("--target redis --redis a:1 --protocol http", RunKind::Load, "--protocol has no effect unless"),
             ("--endpoints a:1 --nodes 5", RunKind::Load, "--nodes has no effect without a temporary cluster"),
             ("--endpoints a:1 -- --tick-ms=4", RunKind::Load, "what follows `--` has no effect"),
+            ("--key-range own", RunKind::Load, "--key-range has no effect with a temporary cluster"),
             ("--outage --duration 5s", RunKind::Steps, "--duration has no effect here"),
             ("--idle --clients 5", RunKind::Idle, "--clients has no effect with --idle"),
         ] {

@@ -61,6 +61,7 @@ def main() -> None:
         "--matrix", nargs="?", const="", metavar="PATTERN",
         help="only print many loads beside Valkey, the worst first, in 10 minutes; or those that match a regular expression",
     )
+    parser.add_argument("--main-job", action="store_true", help="only the default benchmark, with even and with Poisson arrivals, in 4 minutes")
     parser.add_argument("--capacity", action="store_true", help="only the highest rate within 10 ms, in 3 minutes")
     parser.add_argument("--cores", action="store_true", help="only the rate, the p99 and the costs by the number of shards, in 4 minutes")
     parser.add_argument("--failover", action="store_true", help="only the time without a leader, in 3 minutes")
@@ -72,7 +73,7 @@ def main() -> None:
     parser.add_argument("--release", type=Path, help="with --size or --gateway: the binary of a release to compare with; the comparison is only printed")
     arguments = parser.parse_args()
     parts = (
-        arguments.comparison, arguments.gateway, arguments.capacity, arguments.cores,
+        arguments.comparison, arguments.gateway, arguments.main_job, arguments.capacity, arguments.cores,
         arguments.failover, arguments.large_failover, arguments.faults, arguments.move, arguments.size,
     )
     is_part = any(parts) or arguments.matrix is not None
@@ -89,6 +90,7 @@ def main() -> None:
     with tempfile.TemporaryDirectory(prefix="ringraft-", dir=arguments.dir.resolve()) as name, disk_gate(Path(name)) as when_quiet:
         directory = Path(name)
         measure = comparison.measure_alone if arguments.comparison else tables.measure
+        measure = tables.measure_main_job if arguments.main_job else measure
         measure = tables.measure_capacity if arguments.capacity else measure
         measure = cores.measure if arguments.cores else measure
         measure = failover.measure if arguments.failover else measure

@@ -80,13 +80,8 @@ def measure(lab: Lab) -> dict[str, str]:
     ):
         if not is_there:
             lab.say(f"warning: without {wanted} some figures are left out")
-    lab.say("the main job")
-    short = "--duration 1s --warmup 0s" if lab.is_check else ""
-    main = lab.in_turns({"": short}, 3)[""]
-    lab.run([*lab.when_quiet, lab.binary, "bench", "--output", lab.directory / "main", *short.split()])
-    if (steal := main.median("steal_percent")) >= 5:
-        lab.say(f"warning: the host takes {steal:.0f}% of the CPU away, and the latencies will show that")
-    blocks = {"main-job": table(("command", *LATENCY_HEAD), [("`ringraft bench`, 3 runs", *latencies(main))])}
+    main, blocks = main_job(lab)
+    lab.run([*lab.when_quiet, lab.binary, "bench", "--output", lab.directory / "main", *main_job_length(lab).split()])
     with lab.rivals() as rivals:
         with ExitStack() as running:
             lab.say("warming up")
@@ -114,13 +109,36 @@ def measure(lab: Lab) -> dict[str, str]:
     blocks |= cores.measure(lab) | faults.measure(lab) | failover.measure_large(lab) | move.measure(lab)
 
     blocks["machine"] = machine(lab, main, [runs[CLOSE][name].reports[0] for name in rivals])
-    p50, p99, p99_range, *_ = latencies(main)
-    blocks["headline-latency"] = (
-        f"At 10,000 puts/s, three nodes reply in {p50} ms (median), and 99% within {p99} ms. "
-        f"Those are medians of the runs; in single runs the p99 was {p99_range} ms."
-    )
     lab.say("done")
     return blocks
+
+
+def main_job_length(lab: Lab) -> str:
+    return "--duration 1s --warmup 0s" if lab.is_check else ""
+
+
+def main_job(lab: Lab) -> tuple[Runs, dict[str, str]]:
+    """The runs of the default benchmark, and the blocks that show them beside those with Poisson arrivals."""
+    lab.say("the main job")
+    length = main_job_length(lab)
+    runs = lab.in_turns({"even": length, "poisson": f"{length} --arrivals poisson"}, 3)
+    even, poisson = runs["even"], runs["poisson"]
+    if (steal := even.median("steal_percent")) >= 5:
+        lab.say(f"warning: the host takes {steal:.0f}% of the CPU away, and the latencies will show that")
+
+    rows = [("`ringraft bench`, 3 runs", *latencies(even)), ("`ringraft bench --arrivals poisson`, 3 runs", *latencies(poisson))]
+    p50, p99, p99_range, *_ = latencies(even)
+    poisson_p50, poisson_p99, *_ = latencies(poisson)
+    headline = (
+        f"At 10,000 puts/s, three nodes reply in {p50} ms (median), and 99% within {p99} ms. "
+        f"Those are medians of the runs; in single runs the p99 was {p99_range} ms. "
+        f"If the puts arrive at random, the median is {poisson_p50} ms and the p99 {poisson_p99} ms."
+    )
+    return even, {"main-job": table(("command", *LATENCY_HEAD), rows), "headline-latency": headline}
+
+
+def measure_main_job(lab: Lab) -> dict[str, str]:
+    return main_job(lab)[1]
 
 
 def latencies(runs: Runs) -> list[str]:

@@ -81,6 +81,8 @@ pub enum PreloadWhen {
 const EXAMPLES: &str = "Examples:
   ringraft bench
       10,000 puts/s for 30 s against a temporary cluster of three nodes
+  ringraft bench --arrivals poisson
+      the same rate at random times, as from many independent clients
   ringraft bench --closed --clients 256 --duration 15s
       as many puts as 256 clients can make
   ringraft bench --closed --clients 1 --read-percent 100
@@ -159,7 +161,8 @@ pub struct BenchArgs {
     pub outstanding: u32,
 
     /// Open loop: shortest sleep between two sends. Lower values use more CPU; higher values add up to that much
-    /// latency. With --protocol http or grpc, whose servers need more of a shared CPU, the default is 400us
+    /// latency. With --protocol http or grpc, whose servers need more of a shared CPU, the default is 400us. With
+    /// --arrivals poisson it is 0s
     #[arg(long, value_name = "TIME", default_value = "100us", value_parser = duration::parse, help_heading = "Load")]
     pub wake: Duration,
 
@@ -224,7 +227,7 @@ pub struct BenchArgs {
     #[arg(long, value_name = "KIND", default_value = "linearizable", help_heading = "Data")]
     pub read_consistency: Consistency,
 
-    /// Seed of the random keys, values and order
+    /// Seed of the random keys, values, order and arrivals
     #[arg(long, value_name = "N", default_value_t = 1, help_heading = "Data")]
     pub seed: u64,
 

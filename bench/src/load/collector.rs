@@ -36,6 +36,8 @@ pub(crate) struct Collected {
     pub(crate) verification: Option<Verification>,
     /// The failed writes, which may still take effect in a later round.
     pub(crate) failed_writes: Vec<KeyCall>,
+    /// The latest intended start of an operation of the window; 0 if it had none.
+    pub(crate) last_due_ns: u64,
     /// The utilization of the busiest load thread. The caller fills it in, since the load threads measure it.
     pub(crate) busiest: GeneratorReport,
 }
@@ -62,6 +64,7 @@ struct RoundTally {
     caveats: BTreeSet<(u64, String)>,
     /// The latest counters of each node, and their time.
     readings: BTreeMap<u64, NodeReading>,
+    last_due_ns: u64,
     /// The operations that have ended since the last progress line.
     since_line: Slice,
     /// The time of the last progress line, or else of the first journal page; 0 before that page.
@@ -112,6 +115,7 @@ impl Collector {
             caveats: tally.caveats,
             verification,
             failed_writes: failed_writes.unwrap_or_default(),
+            last_due_ns: tally.last_due_ns,
             busiest: GeneratorReport::default(),
         }
     }
@@ -119,6 +123,9 @@ impl Collector {
     fn read_page(&mut self, page: &JournalPage, tally: &mut RoundTally) {
         for (operation, count) in &page.finished {
             self.record(operation, *count);
+            if operation.is_measured {
+                tally.last_due_ns = tally.last_due_ns.max(operation.intended_ns);
+            }
             if self.label.is_some() {
                 add_to_slice(&mut tally.since_line, operation, *count);
             }

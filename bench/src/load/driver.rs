@@ -6,7 +6,7 @@
 //! sending, a stall would show in only a few operations (*coordinated omission*). So latency counts from an operation's
 //! *intended start*, the time at which a user would have asked for it:
 //!
-//! - In an *open loop*, that time comes from a schedule with a constant rate.
+//! - In an *open loop*, that time comes from a schedule with even or random gaps (`arrivals.rs`).
 //! - In a *closed loop*, it is the time at which the operation's slot became free.
 //!
 //! A *slot* holds one operation in flight, and the number of slots is fixed (`flights.rs`).
@@ -40,7 +40,7 @@
 //!   them to the collector thread, allocates per page.
 //! - The loop does not spin. With nothing due, it sleeps in the target's poll until an answer comes, or for at least
 //!   `wake_ns_min`. So an open loop sends at most that late (plus the kernel's timer slack), and the lateness is inside
-//!   the latency that it reports.
+//!   the latency that it reports. That minimum is 0 by default with random arrivals, which it would bunch.
 
 mod flights;
 pub(crate) mod journal;
@@ -56,9 +56,9 @@ use self::journal::{Finished, Journal};
 use self::key_pass::{Failures, KeyPass};
 pub use self::load_spec::{LoadSpec, Pacing};
 use crate::clock::Clock;
+use crate::load::arrivals::{Arrivals, Timetable};
 use crate::load::recorder::{ErrorKind, Recorder};
 use crate::load::samples::OperationSample;
-use crate::load::schedule::Schedule;
 use crate::load::share::Share;
 use crate::load::workload::{LoadKind, Workload};
 use crate::targets::{Busy, Completion, LoadTarget, Observation, TargetError};
@@ -151,6 +151,9 @@ pub struct Driver<'a, T: ?Sized, C> {
     load: LoadSpec,
     /// This thread's part of the schedule.
     share: Share,
+    arrivals: Arrivals,
+    /// The seed of random arrivals. It is the same for all threads.
+    arrivals_seed: u64,
     /// When the warm-up begins.
     start_ns: u64,
 
@@ -201,6 +204,8 @@ impl<'a, T: LoadTarget + ?Sized, C: Clock> Driver<'a, T, C> {
             workload,
             load,
             share: Share::WHOLE,
+            arrivals: Arrivals::Even,
+            arrivals_seed: 0,
             start_ns,
             flights: Flights::new(slots, start_ns, 0),
             burst: BURST,
@@ -234,6 +239,11 @@ impl<'a, T: LoadTarget + ?Sized, C: Clock> Driver<'a, T, C> {
         Self { burst: BURST * shards, ..self }
     }
 
+    /// Sets how an open loop spreads its operations over time.
+    pub(crate) fn with_arrivals(self, arrivals: Arrivals, arrivals_seed: u64) -> Self {
+        Self { arrivals, arrivals_seed, ..self }
+    }
+
     // Before and after the measurement
 
     /// Writes every key once, in a closed loop, before the measurement. Gives up after too many failures, or after
@@ -265,7 +275,9 @@ impl<'a, T: LoadTarget + ?Sized, C: Clock> Driver<'a, T, C> {
     /// Runs warm-up, window and drain. `stop` ends the run early, with what was measured until then.
     pub fn run(mut self, observer: &mut impl Observer, stop: &AtomicBool) -> Result<Measurement, TargetError> {
         let mut schedule = match self.load.pace {
-            Pacing::Open { rate, .. } => Some(Schedule::new(self.start_ns, rate).shared(self.share)),
+            Pacing::Open { rate, .. } => {
+                Some(Timetable::new(self.arrivals, self.arrivals_seed, self.start_ns, rate, self.share))
+            }
             Pacing::Closed { .. } => None,
         };
 
@@ -277,7 +289,7 @@ impl<'a, T: LoadTarget + ?Sized, C: Clock> Driver<'a, T, C> {
         self.drain()?;
 
         // Once `operations_max` are sent, the rest of the schedule was never meant to be sent.
-        if let Some(schedule) = &schedule
+        if let Some(schedule) = &mut schedule
             && !self.all_are_sent()
         {
             self.record_overruns(schedule);
@@ -313,7 +325,7 @@ impl<'a, T: LoadTarget + ?Sized, C: Clock> Driver<'a, T, C> {
     /// Runs warm-up and window, and returns whether `stop` has ended them. A closed loop has no `schedule`.
     fn run_until_window_ends(
         &mut self,
-        mut schedule: Option<&mut Schedule>,
+        mut schedule: Option<&mut Timetable>,
         observer: &mut impl Observer,
         stop: &AtomicBool,
     ) -> Result<bool, TargetError> {
@@ -349,7 +361,7 @@ impl<'a, T: LoadTarget + ?Sized, C: Clock> Driver<'a, T, C> {
                 Some(schedule) => self.send_due(schedule, now_ns, self.burst),
                 None => self.fill_free_slots(now_ns),
             };
-            if let Some(schedule) = &schedule {
+            if let Some(schedule) = &mut schedule {
                 self.backlog = count_backlog(schedule, next, now_ns);
             }
 
@@ -393,12 +405,12 @@ impl<'a, T: LoadTarget + ?Sized, C: Clock> Driver<'a, T, C> {
 
     /// Records the operations that were due in the window but never sent as errors, with their wait until now as
     /// latency. Without them, a server that cannot keep up would be judged only by the operations that it took.
-    fn record_overruns(&mut self, schedule: &Schedule) {
+    fn record_overruns(&mut self, schedule: &mut Timetable) {
         let now_ns = self.clock.now();
-        let unsent = schedule.next_number()..schedule.count_before(self.window_end_ns());
 
-        for number in unsent {
-            let intended_ns = schedule.intended(number);
+        while schedule.next_start() < self.window_end_ns() {
+            let intended_ns = schedule.next_start();
+            schedule.advance();
             if !self.is_in_window(intended_ns) {
                 continue; // the backlog reaches back into the warm-up
             }
@@ -449,7 +461,7 @@ impl<'a, T: LoadTarget + ?Sized, C: Clock> Driver<'a, T, C> {
     // Sending
 
     /// Open loop: sends up to `burst` operations whose intended start has come.
-    fn send_due(&mut self, schedule: &mut Schedule, now_ns: u64, burst: usize) -> Next {
+    fn send_due(&mut self, schedule: &mut Timetable, now_ns: u64, burst: usize) -> Next {
         let end_ns = self.window_end_ns();
         let mut passed_over = 0;
 
@@ -684,10 +696,10 @@ impl<'a, T: LoadTarget + ?Sized, C: Clock> Driver<'a, T, C> {
 }
 
 /// The number of operations of an open loop that are due and unsent, after a burst that ended with `next`.
-fn count_backlog(schedule: &Schedule, next: Next, now_ns: u64) -> u64 {
+fn count_backlog(schedule: &mut Timetable, next: Next, now_ns: u64) -> u64 {
     match next {
         Next::Until(_) => 0,
-        Next::Again | Next::Blocked => schedule.count_before(now_ns).saturating_sub(schedule.next_number()),
+        Next::Again | Next::Blocked => schedule.count_backlog(now_ns),
     }
 }
 

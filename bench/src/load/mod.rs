@@ -1,9 +1,10 @@
 //! Makes the load: which operation is due when, and what its latency was.
 //!
-//! Each thread of a `team` runs one `driver` over one target. It takes operations from a `workload` when the `schedule`
-//! says so, and reports to the `collector` what has ended.
+//! Each thread of a `team` runs one `driver` over one target. It takes operations from a `workload` when the timetable
+//! of `arrivals` says so, and reports to the `collector` what has ended.
 
 pub mod arguments;
+pub(crate) mod arrivals;
 pub(crate) mod collector;
 pub mod driver;
 pub mod progress;

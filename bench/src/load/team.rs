@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::clock::{Clock, MonotonicClock};
 use crate::figures::rounded;
+use crate::load::arrivals::Arrivals;
 use crate::load::driver::journal::{Journal, ToCollector};
 use crate::load::driver::{Driver, LoadSpec, Measurement, Observer, Pacing, ProgressView};
 use crate::load::progress::RunObserver;
@@ -143,6 +144,8 @@ impl Observer for OwnWindow<'_, '_> {
 pub(crate) struct TeamLoad<'a> {
     pub(crate) clock: &'a MonotonicClock,
     pub(crate) load: LoadSpec,
+    pub(crate) arrivals: Arrivals,
+    pub(crate) arrivals_seed: u64,
     pub(crate) start_ns: u64,
     pub(crate) stop: &'a AtomicBool,
 }
@@ -158,7 +161,7 @@ impl TeamLoad<'_> {
         let mut parts = on_threads(workers.iter_mut().zip(journals), |(worker, journal)| {
             let (mut window, share) = (OwnWindow { common, clock: self.clock, counters: [0; 4] }, worker.share);
             let driver = worker.driver(self.clock, self.load).in_team(self.start_ns, share, journal);
-            let measured = driver.run(&mut window, self.stop)?;
+            let measured = driver.with_arrivals(self.arrivals, self.arrivals_seed).run(&mut window, self.stop)?;
             let [_, wall_ns, cpu_ns, core_ns] = window.counters;
             let percent = |part_ns: u64, whole_ns: u64| rounded(part_ns as f64 * 100.0 / whole_ns.max(1) as f64);
             let busy = GeneratorReport {

@@ -17,7 +17,7 @@ const PERCENTILES: &str = "p50 p90 p99 p999 p9999 max mean samples";
 const OF_SYSTEM: [(&str, &str); 10] = [
     (
         "",
-        "offered_ops_s achieved_ops_s asked_ops_s operations errors error_rate conflicts server_cpu_us_per_op generator_cpu_us_per_op \
+        "offered_ops_s achieved_ops_s asked_ops_s drawn_ops_s operations errors error_rate conflicts server_cpu_us_per_op generator_cpu_us_per_op \
          machine_cpu_us_per_op steal_percent device_writes_per_op device_written_bytes_per_op device_flushes_per_op \
          server_written_bytes_per_op server_rss_bytes server_rss_peak_bytes nodes groups value_bytes value_bytes_max \
          key_bytes first_key clients pipeline connections duration_s events warnings stalls_s",

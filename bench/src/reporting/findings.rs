@@ -5,6 +5,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::figures::{count, time};
+use crate::load::arrivals::Arrivals;
 use crate::load::recorder::Recorder;
 use crate::load::team::GeneratorReport;
 use crate::load::verification::Verification;
@@ -50,6 +51,10 @@ pub(crate) struct Findings {
     pub(crate) mix: Option<String>,
     /// The rate of an open loop.
     pub(crate) asked_ops_s: Option<u64>,
+    /// How an open loop spread its operations over time.
+    pub(crate) arrivals: Option<Arrivals>,
+    /// The rate that random arrivals really had. It differs from the asked one by chance.
+    pub(crate) drawn_ops_s: Option<f64>,
     /// The share of the operations that failed.
     #[serde(default)]
     pub(crate) error_rate: f64,
@@ -92,7 +97,10 @@ impl Findings {
         self.error_rate = system.errors as f64 / system.operations.max(1) as f64;
         self.generator.find_limit(system);
 
-        self.goal_reached = misses(system, true).is_empty();
+        // Half of all runs with random arrivals are offered less than the rate that they ask for.
+        let judged = JudgedSystem { report: system, findings: self };
+        let is_rate_met = self.drawn_ops_s.is_some() && judged.asked_ops_s() >= GOAL_OPS_S && !judged.is_behind();
+        self.goal_reached = misses(system, !is_rate_met).is_empty();
     }
 
     /// The operations and keys in words, such as `workload c (100% get, zipfian keys)`.
@@ -145,7 +153,10 @@ impl JudgedSystem<'_> {
     pub(crate) fn is_behind(&self) -> bool {
         // The answer to the last operation may come after the window.
         let answered = self.report.achieved_ops_s + 1.0 / self.report.duration_s;
-        self.report.mode == "open" && answered < KEEPS_UP * self.asked_ops_s()
+
+        // Random arrivals may have brought fewer operations than were asked for.
+        let due = self.asked_ops_s().min(self.findings.drawn_ops_s.unwrap_or(f64::INFINITY));
+        self.report.mode == "open" && answered < KEEPS_UP * due
     }
 
     /// Whether the system did what was asked of it, and one line that says so. The p99 is judged only at the default

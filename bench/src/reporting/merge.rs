@@ -3,6 +3,7 @@
 //! Counts, rates and histograms add up exactly. Every generator saw the whole cost of the servers, so those are averaged.
 //! A key counts once, however many generators used it.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use ringraft_net::internal::{MESSAGE_CHARS_MAX, excerpt};
@@ -10,6 +11,7 @@ use ringraft_net::text;
 use thiserror::Error;
 
 use crate::figures::{LatencyPercentiles, rounded};
+use crate::load::arrivals::Arrivals;
 use crate::load::timeline::{INTERVAL_NS, INTERVALS_MAX, Timeline};
 use crate::load::workload::LoadKind;
 use crate::reporting::ended::{Ended, REPORT, Recording};
@@ -132,6 +134,7 @@ impl Generator {
             [
                 ("system", format!("{} over {}", system.target.name(), system.protocol)),
                 ("loop", system.mode.to_owned()),
+                ("kind of arrivals", format!("{:?}", findings.arrivals.unwrap_or_default()).to_lowercase()),
                 ("workload", findings.operations(run)),
                 ("use of keys", run.keys.to_string()),
                 ("kind of reads", system.settings.get("reads").cloned().unwrap_or_default()),
@@ -181,6 +184,7 @@ pub fn merge(paths: &[PathBuf]) -> Result<Ended, MergeError> {
     add_counts(&mut report.system, &all);
     add_keys(&mut report, &mut recording.findings, &all);
     add_verifications(&mut report.system, &mut recording.findings, &all);
+    report.system.warnings.extend(warning_of_equal_arrivals(&all));
     average_costs(&mut report.system, &all);
     let (system, total) = (&mut report.system, &recording.total);
     (system.latency_us, system.service_us) =
@@ -210,6 +214,8 @@ fn merged_recording(all: &[Generator]) -> Recording {
     sum.findings.mix.clone_from(&first.findings.mix);
     let mut asked = all.iter().map(|it| it.recording.findings.asked_ops_s);
     sum.findings.asked_ops_s = asked.try_fold(0, |sum: u64, rate| sum.checked_add(rate?));
+    sum.findings.arrivals = first.findings.arrivals;
+    sum.findings.drawn_ops_s = all.iter().map(|it| it.recording.findings.drawn_ops_s).sum::<Option<f64>>().map(rounded);
     for Recording { total, findings, windows, steps } in all.iter().map(|it| &it.recording) {
         window.merge(&windows[0]);
         sum.total.merge(total);
@@ -303,6 +309,15 @@ fn add_verifications(sum: &mut SystemReport, findings: &mut Findings, all: &[Gen
         }
         findings.verification.get_or_insert_default().merge(&verification);
     }
+}
+
+/// Poisson arrivals add up to Poisson arrivals only if they are independent.
+fn warning_of_equal_arrivals(all: &[Generator]) -> Option<String> {
+    let are_random = all[0].recording.findings.arrivals == Some(Arrivals::Poisson);
+    let seeds: BTreeSet<u64> = all.iter().map(|it| it.report.run.seed).collect();
+
+    let warning = "generators with the same --seed drew the same arrivals; give each a --seed of its own";
+    (are_random && seeds.len() < all.len()).then(|| warning.to_owned())
 }
 
 /// Computes the costs per operation of the merged run. `sum` must already hold the total rate of all generators.

@@ -7,6 +7,7 @@ use ringraft_page::internal::{Grid, printable};
 
 pub use crate::compat::format;
 use crate::figures::{LatencyPercentiles, count, time};
+use crate::load::arrivals::Arrivals;
 use crate::reporting::findings::{Findings, JudgedReport, JudgedSystem};
 use crate::reporting::report::{NodeReport, SystemReport};
 use crate::watch::nodes::{EventKind, NODE_SLACK_S, RunEvent};
@@ -97,7 +98,8 @@ pub(crate) fn head(report: &JudgedReport<'_>) -> String {
     let (system, findings, run) = (report.first.report, report.first.findings, report.run);
     let load = if system.mode == "open" {
         format!(
-            "open loop, {} ops/s offered",
+            "open loop{}, {} ops/s offered",
+            if findings.arrivals == Some(Arrivals::Poisson) { " with Poisson arrivals" } else { "" },
             count(findings.asked_ops_s.map_or(system.offered_ops_s, |asked| asked as f64))
         )
     } else {

@@ -11,6 +11,7 @@ use clap::{Arg, ArgMatches, Args, Command, FromArgMatches, ValueEnum};
 use ringraft_net::internal::{MESSAGE_CHARS_MAX, excerpt};
 
 use crate::load::arguments::BenchArgs;
+use crate::load::arrivals::Arrivals;
 use crate::load::workload::Mix;
 use crate::load::ycsb::WorkloadFile;
 use crate::runner::run_arguments::RunArgs;
@@ -60,6 +61,11 @@ impl Arguments {
         self.unset.clients = false;
     }
 
+    /// Whether this is an open loop with Poisson arrivals.
+    pub(crate) fn has_random_arrivals(&self) -> bool {
+        !self.closed && self.run.arrivals == Arrivals::Poisson
+    }
+
     /// Reads the workload file, if there is one, and finds contradictions.
     ///
     /// # Errors
@@ -74,6 +80,10 @@ impl Arguments {
             self.run.of_file = Some(file.apply(&mut self.bench, &|flag| self.given.contains(flag)).map_err(refused)?);
             let ignored = file.ignored().join(", ");
             self.warnings.extend((!ignored.is_empty()).then(|| format!("{name}: ignored properties: {ignored}")));
+        }
+        if self.has_random_arrivals() && !self.wake.is_zero() {
+            let effect = "so operations that are due within that time arrive together, and not at random";
+            self.warnings.push(format!("--wake lets the generator sleep for at least {:?}, {effect}", self.wake));
         }
         if self.run.wait_replicas.is_some() && self.redis.is_none() && self.valkey.is_none() {
             return Err("--wait-replicas needs --redis or --valkey; ringraft always waits for a majority".to_owned());
@@ -117,9 +127,12 @@ const WORKLOAD_HELP: &str = "A workload file of YCSB, or one of the names below.
 
 impl Args for Arguments {
     fn augment_args(command: Command) -> Command {
+        // The first that applies counts. A shortest sleep would send random arrivals in evenly spaced bunches.
+        let wakes = [("arrivals", "poisson", "0s"), ("protocol", "http", "400us"), ("protocol", "grpc", "400us")];
+
         RunArgs::augment_args(BenchArgs::augment_args(command))
             .mut_arg("value_size", |size| size.default_value_if("workload", ArgPredicate::IsPresent, "1000"))
-            .mut_arg("wake", |wake| wake.default_value_ifs(["http", "grpc"].map(|name| ("protocol", name, "400us"))))
+            .mut_arg("wake", |wake| wake.default_value_ifs(wakes))
             .mut_arg("workload", |name| name.value_parser(NameOrFile).value_name("NAME|FILE").help(WORKLOAD_HELP))
     }
 
@@ -146,5 +159,32 @@ impl FromArgMatches for Arguments {
 
     fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
         Self::from_arg_matches(matches).map(|new| *self = new)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+
+    #[test]
+    fn a_shortest_sleep_bunches_random_arrivals_only_if_it_is_given_and_then_with_a_warning() {
+        for (line, wake_us, warnings) in [
+            ("bench", 100, 0),
+            ("bench --protocol http", 400, 0),
+            ("bench --arrivals poisson", 0, 0),
+            ("bench --arrivals poisson --protocol grpc", 0, 0),
+            ("bench --arrivals poisson --wake 50us", 50, 1),
+        ] {
+            let matches = Arguments::augment_args(Command::new("bench")).get_matches_from(line.split(' '));
+            let mut arguments = Arguments::from_arg_matches(&matches).unwrap();
+            arguments.prepare().unwrap();
+            assert_eq!(
+                (arguments.wake, arguments.warnings.len()),
+                (Duration::from_micros(wake_us), warnings),
+                "{line}"
+            );
+        }
     }
 }

@@ -43,7 +43,7 @@ use crate::figures::rounded;
 use crate::load::arguments::{BenchArgs, Protocol, TargetName};
 use crate::load::collector::{Collected, Collector, NodeUse};
 use crate::load::driver::journal::{Journal, ToCollector};
-use crate::load::driver::{LoadSpec, Pacing};
+use crate::load::driver::{LoadSpec, Measurement, Pacing};
 use crate::load::progress::{self, RunObserver};
 use crate::load::samples::SAMPLES_MAX;
 use crate::load::share::Share;
@@ -119,6 +119,8 @@ pub(super) struct SystemRounds<'a> {
     // What the report is made of.
     pub(super) rounds: Vec<MeasuredRound>,
     pub(super) recording: Recording,
+    /// The time over which the operations of all windows became due.
+    due_span_ns: u64,
     /// What the system said about itself in the latest round.
     facts: TargetFacts,
     /// The resource usage that each node has reported, summed over all windows.
@@ -175,6 +177,7 @@ impl<'a> SystemRounds<'a> {
             failed_writes: Vec::new(),
             rounds: Vec::new(),
             recording: new_recording(args),
+            due_span_ns: 0,
             facts: TargetFacts::default(),
             used: BTreeMap::new(),
             warnings: Vec::new(),
@@ -345,7 +348,10 @@ impl<'a> SystemRounds<'a> {
                 }
             }
         }
-        TeamLoad { clock, load, start_ns, stop }
+
+        // Each round has other arrivals, but all systems get the same.
+        let arrivals_seed = self.args.seed.wrapping_add((self.rounds.len() as u64) << 32);
+        TeamLoad { clock, load, arrivals: self.args.run.arrivals, arrivals_seed, start_ns, stop }
     }
 
     // The load
@@ -516,6 +522,12 @@ impl<'a> SystemRounds<'a> {
             self.warnings.push(format!("over_time and failover times cover only the first {SAMPLES_MAX} operations"));
         }
 
+        // With `--operations` the window lasts until the last answer, and so is longer for a slower system.
+        let Measurement { offered, window_start_ns, window_ns, .. } = round.outcome;
+        let is_ended_by_count = offered >= self.args.operations;
+        self.due_span_ns +=
+            if is_ended_by_count { collected.last_due_ns.saturating_sub(window_start_ns) } else { window_ns };
+
         let Recording { total, findings, windows, steps } = &mut self.recording;
         total.merge(&round.outcome.recorder);
         steps.merge(&collected.steps);
@@ -555,6 +567,11 @@ impl<'a> SystemRounds<'a> {
         let total = &self.recording.total;
         let mut report = report::of_system(self.name, self.args, self.facts.clone(), deployment, &self.rounds, total);
         report.steps = self.recording.steps.report();
+
+        if self.args.has_random_arrivals() {
+            let due: u64 = self.rounds.iter().map(|round| round.outcome.offered).sum();
+            self.recording.findings.drawn_ops_s = Some(rounded(due as f64 * 1e9 / self.due_span_ns.max(1) as f64));
+        }
 
         // The costs come before the warnings, one of which says which costs are still missing.
         if !self.are_servers_given {
@@ -646,6 +663,7 @@ fn new_recording(args: &Arguments) -> Recording {
     findings.workload = args.run.workload;
     findings.mix = args.run.blend().map(|blend| blend.description());
     findings.asked_ops_s = (!args.closed).then_some(args.rate);
+    findings.arrivals = (!args.closed).then_some(args.run.arrivals);
     findings.value_bytes_max = args.run.value_size_max.unwrap_or(args.value_size) as usize;
     findings.first_key = Some(args.first_key);
     findings.generator.processes = 1;

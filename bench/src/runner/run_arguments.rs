@@ -6,6 +6,7 @@ use clap::{Args, ValueEnum};
 use thiserror::Error;
 
 use crate::load::arguments::{BenchArgs, PreloadWhen, Protocol, TargetName};
+use crate::load::arrivals::Arrivals;
 use crate::load::share::Share;
 use crate::load::workload::{Blend, KeyChoice, KeyDistribution, LoadKind, MARK_BYTES, Mix, Variety};
 use crate::reporting::conditions::FailCondition;
@@ -34,6 +35,10 @@ pub struct RunArgs {
     #[arg(long, value_name = "N", default_value_t = 1, help_heading = "Load",
           value_parser = clap::value_parser!(u32).range(1..=256))]
     pub threads: u32,
+
+    /// Open loop: how the operations of --rate are spread over time
+    #[arg(long, value_name = "HOW", default_value = "even", help_heading = "Load")]
+    pub(crate) arrivals: Arrivals,
 
     /// Begin the warm-up at this time, together with other generators: seconds since 1970, as from
     /// `date +%s -d '30 sec'`, or UTC such as 2030-01-31T12:00:00Z. `bench merge` joins their reports
@@ -78,6 +83,7 @@ impl Default for RunArgs {
     fn default() -> Self {
         Self {
             threads: 1,
+            arrivals: Arrivals::Even,
             start_at: None,
             workload: None,
             value_size_max: None,

@@ -189,9 +189,13 @@ fn the_page_loads_nothing_and_keeps_markup_as_text() {
 
 /// The directories of two generators that ran at the same time.
 fn two_generators(parent: &Path) -> [PathBuf; 2] {
+    two_generators_with(parent, "--arrivals even")
+}
+
+fn two_generators_with(parent: &Path, flags: &str) -> [PathBuf; 2] {
     let address = serve(Planted::Nothing).0;
     let start_at = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs() + 3;
-    let words = format!("--rate 1000 --duration 2s --read-percent 30 --preload never --start-at {start_at}");
+    let words = format!("--rate 1000 --duration 2s --read-percent 30 --preload never --start-at {start_at} {flags}");
     std::thread::scope(|scope| {
         let running = ["a", "b"].map(|name| (name, scope.spawn(|| run(&address, &words))));
         running.map(|(name, running)| written(&running.join().unwrap(), parent.join(name)))
@@ -269,6 +273,43 @@ fn a_merge_counts_each_key_once_and_believes_a_violation_only_on_keys_of_one_gen
         assert_eq!(found.2.contains("proves nothing"), !has_violation, "{}", found.2);
         assert_eq!(found.2.contains("an older release"), first_keys.contains(&None), "{}", found.2);
     }
+}
+
+#[test]
+fn poisson_arrivals_follow_from_the_seed_whatever_the_threads() {
+    let address = serve(Planted::Nothing).0;
+    let drawn = |words: &str| {
+        let figures = run(&address, &format!("--arrivals poisson --rate 1000 {words}")).figures();
+        assert_eq!((&figures["arrivals"], &figures["errors"]), (&"poisson".into(), &0.into()));
+        (figures["operations"].as_u64().unwrap(), figures["drawn_ops_s"].as_f64().unwrap())
+    };
+
+    let (operations, rate) = drawn("--duration 250ms");
+    assert_eq!(rate, operations as f64 * 4.0);
+    assert_eq!(drawn("--duration 250ms --threads 3"), (operations, rate));
+    assert_ne!(drawn("--duration 250ms --seed 2"), (operations, rate));
+
+    // The time of the last answer varies, and must have no part in the drawn rate.
+    let counted = drawn("--operations 100");
+    assert!(counted.0 == 100 && (700.0..1_400.0).contains(&counted.1), "{counted:?}");
+    assert_eq!(drawn("--operations 100 --threads 3"), counted);
+}
+
+#[test]
+fn poisson_arrivals_merge_only_with_their_like() {
+    let temporary = tempfile::tempdir().unwrap();
+    let dirs = two_generators_with(temporary.path(), "--arrivals poisson");
+    let merged = written(&merge(&dirs).unwrap(), temporary.path().join("both"));
+
+    let drawn = |dir: &Path| report(dir)["drawn_ops_s"].as_f64().unwrap();
+    assert_eq!(drawn(&merged), drawn(&dirs[0]) + drawn(&dirs[1]));
+    let page = fs::read_to_string(merged.join("report.html")).unwrap();
+    assert!(page.contains("open loop with Poisson arrivals, 2,000 ops/s") && page.contains("drew the same arrivals"));
+
+    let mut even = report(&dirs[1]);
+    even["arrivals"] = "even".into();
+    fs::write(dirs[1].join("report.json"), even.to_string()).unwrap();
+    assert!(merge(&dirs).err().unwrap().to_string().contains("its kind of arrivals is"));
 }
 
 #[test]

@@ -193,6 +193,34 @@ fn open_loop_offers_exactly_the_rate_and_measures_only_the_window() {
     assert!((2..=3).contains(&counter.seconds));
 }
 
+/// The intended starts of a window with Poisson arrivals, and its errors.
+fn run_poisson(mut target: FakeTarget, load: LoadSpec) -> (Vec<u64>, u64) {
+    let clock = target.clock.clone();
+    let mut workload = workload(0);
+    let load = LoadSpec { wake_ns_min: 0, samples_max: usize::MAX, ..load };
+    let driver = Driver::new(&mut target, &clock, &mut workload, load).with_arrivals(Arrivals::Poisson, 1);
+    let outcome = driver.run(&mut Counter::default(), &AtomicBool::new(false)).unwrap();
+
+    let mut starts: Vec<u64> = outcome.samples.iter().map(|sample| sample.intended_ns).collect();
+    starts.sort_unstable();
+    assert_eq!(outcome.offered, starts.len() as u64);
+    (starts, outcome.recorder.errors())
+}
+
+#[test]
+fn random_arrivals_are_the_same_whatever_the_system_does() {
+    let target = |service_ns| FakeTarget::new(&FakeClock::default(), service_ns);
+    let (starts, errors) = run_poisson(target(MICROSECOND), open(1_000, 4));
+    assert!(errors == 0 && starts.len().abs_diff(2_000) < 150, "{errors} errors in {}", starts.len());
+    assert!(starts.windows(2).any(|pair| pair[1] - pair[0] < 10 * MICROSECOND), "some come close together");
+
+    let (of_slow_system, overruns) = run_poisson(target(8 * MILLISECOND), open(1_000, 4));
+    assert!(of_slow_system == starts && overruns > 1_000, "{overruns}");
+
+    let (counted, _) = run_poisson(target(MICROSECOND), LoadSpec { operations_max: 70, ..open(1_000, 4) });
+    assert_eq!(counted, starts[..70]);
+}
+
 /// The test against coordinated omission: everything due during a stall shows the wait it would have had.
 fn stall_shows_in_all_operations_due_during_it(freeze_generator: bool) {
     let clock = FakeClock::default();

@@ -227,6 +227,24 @@ fn repeated_events_are_merged_unless_they_fall_in_a_stall() {
 }
 
 #[test]
+fn random_arrivals_are_judged_by_the_operations_that_were_due() {
+    let calm = SystemReport { mode: "open", ..system(TargetName::Ringraft, &[round(500, 1_000_000)]) };
+
+    // With `--operations`, the offered rate is the answered one.
+    for (drawn_ops_s, answered, is_reached) in
+        [(9_000.0, 9_000.0, true), (9_990.0, 9_990.0, true), (9_990.0, 9_000.0, false)]
+    {
+        let report = SystemReport { offered_ops_s: answered, achieved_ops_s: answered, ..calm.clone() };
+        let mut findings =
+            Findings { asked_ops_s: Some(10_000), drawn_ops_s: Some(drawn_ops_s), ..Findings::default() };
+        findings.conclude(&report, &Recorder::new());
+
+        let (is_good, verdict) = JudgedSystem { report: &report, findings: &findings }.goal();
+        assert_eq!((is_good, findings.goal_reached), (is_reached, is_reached), "{verdict}");
+    }
+}
+
+#[test]
 fn medians() {
     assert_eq!(median(vec![]), None);
     assert_eq!(median(vec![3.0, 1.0, 2.0]), Some(2.0));

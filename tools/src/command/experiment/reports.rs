@@ -24,6 +24,8 @@ use super::interrupt;
 pub(super) struct System {
     pub(super) target: String,
     pub(super) achieved_ops_s: f64,
+    /// The rate that random arrivals really had.
+    pub(super) drawn_ops_s: Option<f64>,
     pub(super) errors: u64,
     pub(super) latency_us: ParsedLatency,
     pub(super) server_cpu_us_per_op: Option<f64>,

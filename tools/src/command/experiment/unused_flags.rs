@@ -17,8 +17,9 @@ pub(super) enum RunKind {
 }
 
 /// The flags that describe a load, or its report. `--idle` refuses some others.
-const LOAD_FLAGS: [&str; 20] = [
+const LOAD_FLAGS: [&str; 21] = [
     "rate",
+    "arrivals",
     "clients",
     "pipeline",
     "connections",
@@ -55,7 +56,7 @@ pub(super) fn warnings(load: &Arguments, kind: RunKind) -> Vec<String> {
             "here: each step runs once, and lasts as long as its work",
         ),
         (!load.closed, &["clients", "pipeline"], "without --closed; an open loop sends at --rate"),
-        (load.closed, &["outstanding", "wake"], "with --closed"),
+        (load.closed, &["arrivals", "outstanding", "wake"], "with --closed"),
         (load.deletes, &["distribution"], "with --deletes, which deletes each key once"),
         (!is_ringraft, &["protocol", "endpoints", "keep_keys", "read_consistency"], "unless --target is ringraft"),
         (load.protocol == Protocol::Redis, &["read_consistency"], "with --protocol redis"),
@@ -92,6 +93,7 @@ mod tests {
         for (line, kind, expected) in [
             ("--clients 64", RunKind::Load, "--clients has no effect without --closed"),
             ("--closed --wake 1ms", RunKind::Load, "--wake has no effect with --closed"),
+            ("--closed --arrivals poisson", RunKind::Load, "--arrivals has no effect with --closed"),
             ("--deletes --distribution zipfian", RunKind::Load, "--distribution has no effect with --deletes"),
             ("--read-consistency stale", RunKind::Load, "--read-consistency has no effect without gets"),
             ("--target redis --redis a:1 --protocol http", RunKind::Load, "--protocol has no effect unless"),

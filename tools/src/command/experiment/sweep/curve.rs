@@ -28,7 +28,10 @@ pub(super) struct Point {
 
 impl Point {
     pub(super) fn shows(&self, system: &System, limit_us: u64) -> Showing {
-        if system.errors > 0 || system.achieved_ops_s < KEEPS_UP * self.rate as f64 {
+        // Random arrivals may have brought fewer operations than the rate.
+        let due_ops_s = (self.rate as f64).min(system.drawn_ops_s.unwrap_or(f64::INFINITY));
+
+        if system.errors > 0 || system.achieved_ops_s < KEEPS_UP * due_ops_s {
             Showing::Overloaded
         } else if system.latency_us.p99 > limit_us as f64 {
             Showing::Slow
@@ -232,6 +235,7 @@ mod tests {
         let system = System {
             target: String::from("ringraft"),
             achieved_ops_s: answered,
+            drawn_ops_s: None,
             errors: 0,
             latency_us: ParsedLatency { p50: 1.0, p99 },
             server_cpu_us_per_op: (rate > 10).then_some(5.0),
@@ -270,6 +274,15 @@ mod tests {
             "With a p99 of at most 10µs over 3s, ringraft takes 30 ops/s or more (the generator was the limit); valkey takes \
              20 ops/s, so ringraft takes at least 1.50 times as much."
         );
+    }
+
+    #[test]
+    fn a_system_need_not_answer_operations_that_random_arrivals_did_not_bring() {
+        for (drawn_ops_s, showing) in [(85.0, Showing::Within), (99.0, Showing::Overloaded)] {
+            let mut point = point(100, 85.0, 1.0);
+            point.systems[0].drawn_ops_s = Some(drawn_ops_s);
+            assert_eq!(point.shows(&point.systems[0], 10), showing);
+        }
     }
 
     #[test]

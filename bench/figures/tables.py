@@ -94,7 +94,7 @@ def measure(lab: Lab) -> dict[str, str]:
             name = "valkey" if "valkey" in rivals else "redis"
             blocks["redis-benchmark"] = scaling.redis_benchmark(lab, clusters["one node"], NAMES[name], rivals.get(name))
             blocks["gateway"] = gateway.measure(lab, clusters["three nodes, 1 group"], rivals)
-            blocks["capacity"] = capacity(lab, clusters["three nodes, 1 group"], rivals)
+            blocks["capacity"] = capacity(lab, clusters["three nodes, 1 group"])
             blocks["sweep"] = sweep(lab, clusters["three nodes, 1 group"], rivals)
         cells = matrix.measure(lab, rivals["valkey"]) if "valkey" in rivals and matrix.has_clients(lab) else []
         blocks["matrix"] = matrix.summary(cells)
@@ -225,22 +225,23 @@ def sweep(lab: Lab, cluster: Cluster, rivals: dict[str, str]) -> str:
     return f"`ringraft bench sweep --output DIR -- --endpoints NODES --keep-keys {load} RIVAL`, one run for each point."
 
 
-def capacity(lab: Lab, cluster: Cluster, rivals: dict[str, str]) -> str:
+def capacity(lab: Lab, cluster: Cluster) -> str:
+    """No rival takes part: where the generator shares the cores, a ratio of such rates tells more about the host."""
     lab.say("the highest rate within 10 ms")
     load = f"--warmup 500ms --duration {lab.size(3000, 200)}ms --timeout 1s"
     rates = ["--rates", "1000"] if lab.is_check else []
     output = lab.directory / "search"
-    run_sweep(lab, cluster, rivals, ["--search", *rates, "--output", output], load)
+    run_sweep(lab, cluster, {}, ["--search", *rates, "--output", output], load)
     curve = json.loads((output / "sweep.json").read_text(encoding="utf-8"))
     longer = [point["systems"][0] for point in curve["points"] if point["confirms"]]
     caveats = sorted({f"In a longer run of {run['target']}, {text}." for run in longer for text in run["warnings"]})
     verdict = " ".join([curve["verdict"], *caveats])
-    return f"`ringraft bench sweep --search -- --endpoints NODES --keep-keys {load} RIVAL`:\n\n> {verdict}"
+    return f"`ringraft bench sweep --search -- --endpoints NODES --keep-keys {load}`:\n\n> {verdict}"
 
 
 def measure_capacity(lab: Lab) -> dict[str, str]:
-    with lab.rivals() as rivals, lab.cluster(3, 1, WARM_SECONDS) as cluster:
-        return {"capacity": capacity(lab, cluster, rivals)}
+    with lab.cluster(3, 1, WARM_SECONDS) as cluster:
+        return {"capacity": capacity(lab, cluster)}
 
 
 def variants(lab: Lab, rivals: dict[str, str]) -> str:

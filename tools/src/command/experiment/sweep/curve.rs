@@ -9,7 +9,7 @@ use ringraft_bench::figures::{count, time};
 use ringraft_bench::internal::{Across, Block, Chart, Grid, KEEPS_UP, Line, Page, Tile, Tone};
 use serde::Serialize;
 
-use super::search::Showing;
+use super::search::{FAILURES_MIN, Showing};
 use crate::command::experiment::reports::{self, System};
 
 pub(super) const REPORT: &str = "sweep.json";
@@ -47,13 +47,15 @@ pub(super) struct Curve<'a> {
     pub(super) p99_limit_us: u64,
     /// The highest rate that each system sustains within the limit; absent if there is none.
     pub(super) highest_rate: BTreeMap<String, u64>,
-    /// The first system's highest rate divided by that of each other system; absent if both rates are only lower
-    /// bounds.
+    /// The first system's highest rate divided by that of each other system; absent if either rate is only a lower
+    /// bound.
     pub(super) ratios: BTreeMap<String, f64>,
     /// The result of a search, in one sentence.
     pub(super) verdict: Option<String>,
     pub(super) interrupted: bool,
     pub(super) points: Vec<Point>,
+    #[serde(skip)]
+    pub(super) is_search: bool,
 }
 
 fn runs(points: &[Point]) -> impl Iterator<Item = (&Point, &System)> {
@@ -75,17 +77,19 @@ impl Curve<'_> {
     /// Computes the highest rates, the ratios and the verdict. After a search, `confirmation` is the length of its
     /// confirming runs.
     pub(super) fn conclude(&mut self, confirmation: Option<Duration>) {
-        let within = runs(&self.points).filter(|(point, system)| {
-            point.confirms == confirmation.is_some() && point.shows(system, self.p99_limit_us) == Showing::Within
-        });
-        self.highest_rate = within.map(|(point, system)| (system.target.clone(), point.rate)).collect();
-        let (names, highest) = (names(&self.points), |name: &str| self.highest_rate.get(name).map(|rate| *rate as f64));
-        self.ratios = names
-            .iter()
-            .skip(1)
-            .filter(|name| self.open_end(name).and(self.open_end(names[0])).is_none())
-            .filter_map(|name| Some(((*name).to_owned(), highest(names[0])? / highest(name)?)))
-            .collect();
+        self.is_search = confirmation.is_some();
+
+        // Once a rate has passed, only higher ones are tried. So the last run that passed has the highest.
+        for (point, system) in runs(&self.points) {
+            if point.confirms == self.is_search && point.shows(system, self.p99_limit_us) == Showing::Within {
+                self.highest_rate.insert(system.target.clone(), point.rate);
+            }
+        }
+
+        let names = names(&self.points);
+        let ratio_to = |name: &str| Some(self.own_limit(names[0])? / self.own_limit(name)?);
+        self.ratios = names.iter().skip(1).filter_map(|name| Some(((*name).to_owned(), ratio_to(name)?))).collect();
+
         self.verdict = confirmation.map(|length| {
             let each: Vec<String> = names.iter().map(|name| self.capacity(name, names[0])).collect();
             format!("With a p99 of at most {:?} over {length:?}, {}.", self.limit(), each.join("; "))
@@ -96,25 +100,55 @@ impl Curve<'_> {
         Duration::from_micros(self.p99_limit_us)
     }
 
-    /// Why a system's highest rate is only a lower bound; `None` if the system itself failed at the next rate, or has
-    /// no highest rate.
+    /// A system's highest rate, if it is more than a lower bound.
+    fn own_limit(&self, name: &str) -> Option<f64> {
+        let rate = *self.highest_rate.get(name)?;
+        self.open_end(name).is_none().then_some(rate as f64)
+    }
+
+    /// Why a system may take more than its runs have shown; `None` if they show its own limit.
     fn open_end(&self, name: &str) -> Option<&'static str> {
-        match by_rate(&self.points, name).range(self.highest_rate.get(name)? + 1..).next() {
-            None => Some("no higher rate was tried"),
-            Some((_, (_, above))) => above.is_generator_bound.then_some("the generator was the limit"),
+        let own_runs = || runs(&self.points).filter(|(_, system)| system.target == name);
+
+        // Any such run counts. A generator without reserve in one run may be close to that in the next, unnoticed.
+        if own_runs().any(|(_, system)| system.is_generator_bound) {
+            return Some("the generator was the limit");
         }
+
+        let highest = self.highest_rate.get(name).copied().unwrap_or(0);
+        let mut failures_by_rate: BTreeMap<u64, usize> = BTreeMap::new();
+        for (point, system) in own_runs() {
+            if point.rate > highest && point.shows(system, self.p99_limit_us) != Showing::Within {
+                *failures_by_rate.entry(point.rate).or_default() += 1;
+            }
+        }
+
+        let has_failed_again = failures_by_rate.values().any(|failures| *failures >= FAILURES_MIN);
+        if failures_by_rate.is_empty() {
+            Some("no higher rate was tried")
+        } else if self.is_search && (self.interrupted || !has_failed_again) {
+            Some("the search did not finish")
+        } else {
+            None
+        }
+    }
+
+    /// What follows a highest rate that is only a lower bound.
+    fn or_more(&self, name: &str) -> String {
+        self.open_end(name).map(|why| format!(" or more ({why})")).unwrap_or_default()
     }
 
     fn capacity(&self, name: &str, first: &str) -> String {
         let Some(&rate) = self.highest_rate.get(name) else {
-            let last = runs(&self.points).filter(|run| run.1.target == name).last().filter(|_| !self.interrupted);
-            let failed = last.map(|run| format!("{name} does not even take {} ops/s", count(run.0.rate as f64)));
-            return failed.unwrap_or_else(|| format!("no rate of {name} is confirmed yet"));
+            let lowest = by_rate(&self.points, name).into_keys().next().unwrap_or(0);
+            return match self.open_end(name) {
+                Some(why) => format!("no rate of {name} is confirmed ({why})"),
+                None => format!("{name} does not even take {} ops/s", count(lowest as f64)),
+            };
         };
-        let more = self.open_end(name).map(|why| format!(" or more ({why})")).unwrap_or_default();
-        let bound = self.open_end(first).map(|_| "at least ").or(self.open_end(name).map(|_| "at most ")).unwrap_or("");
-        let ratio = self.ratios.get(name).map(|ratio| format!(", so {first} takes {bound}{ratio:.2} times as much"));
-        format!("{name} takes {} ops/s{more}{}", count(rate as f64), ratio.unwrap_or_default())
+
+        let ratio = self.ratios.get(name).map(|ratio| format!(", so {first} takes {ratio:.2} times as much"));
+        format!("{name} takes {} ops/s{}{}", count(rate as f64), self.or_more(name), ratio.unwrap_or_default())
     }
 
     /// The p99 at each rate as a bar, for a terminal.
@@ -210,10 +244,15 @@ pub(super) fn page(curve: &Curve<'_>, headline: Option<String>) -> Page {
     for name in names(&curve.points) {
         let highest = curve.highest_rate.get(name);
         let value = highest.map_or("-".to_owned(), |rate| count(*rate as f64));
-        let detail = format!("the highest rate with a p99 of at most {limit:?}");
+        let detail = match curve.open_end(name).filter(|_| highest.is_some()) {
+            Some(why) => format!("or more, with a p99 of at most {limit:?}: {why}"),
+            None => format!("the highest rate with a p99 of at most {limit:?}"),
+        };
         tiles.push(Tile { name: format!("{name} ops/s"), value, detail, tone: Tone::Plain });
         verdicts.push(Block::Note(match highest {
-            Some(rate) => format!("{name} answers {rate} operations/s with a p99 of at most {limit:?}."),
+            Some(rate) => {
+                format!("{name} answers {rate} operations/s{} with a p99 of at most {limit:?}.", curve.or_more(name))
+            }
             None => format!("{name} keeps a p99 of at most {limit:?} at none of these rates."),
         }));
     }
@@ -252,28 +291,70 @@ mod tests {
         curve
     }
 
+    /// The longer runs of a search in which ringraft takes 30 ops/s, and valkey 20.
+    fn searched() -> Vec<Point> {
+        let run = |(name, rate, p99): (&str, u64, f64)| {
+            let mut point = Point { confirms: true, ..point(rate, rate as f64, p99) };
+            point.systems[0].target = name.to_owned();
+            point
+        };
+        let of_ringraft = [(33, 11.0), (30, 9.0), (33, 11.0)].map(|(rate, p99)| ("ringraft", rate, p99));
+        let of_valkey = [(22, 11.0), (20, 9.0), (22, 11.0)].map(|(rate, p99)| ("valkey", rate, p99));
+        of_ringraft.into_iter().chain(of_valkey).map(run).collect()
+    }
+
     #[test]
     fn a_search_tells_the_confirmed_rates_with_their_caveats() {
-        let mut points = [
-            point(40, 40.0, 9.0),
-            point(20, 20.0, 9.0),
-            point(40, 40.0, 11.0),
-            point(30, 30.0, 9.0),
-            point(22, 9.0, 9.0),
-        ];
-        points[1..].iter_mut().for_each(|point| point.confirms = true);
-        points[1].systems[0].target = "valkey".into();
-        points[4].systems[0].target = "valkey".into();
-        points[2].systems[0].is_generator_bound = true;
-        points[2].systems[0].warnings = vec!["careful".into()];
-        assert!(concluded(&points[..4], 10, Some(Duration::ZERO)).ratios.is_empty(), "both could take more");
+        let mut points = searched();
+        points.insert(0, point(33, 33.0, 9.0));
+        points[1].systems[0].warnings = vec!["careful".into()];
+
         let curve = concluded(&points, 10, Some(Duration::from_secs(3)));
-        assert_eq!(curve.caveats(), ["ringraft: careful, at 40 ops/s"]);
+        assert_eq!(curve.caveats(), ["ringraft: careful, at 33 ops/s"]);
         assert_eq!(
             curve.verdict.unwrap(),
-            "With a p99 of at most 10µs over 3s, ringraft takes 30 ops/s or more (the generator was the limit); valkey takes \
-             20 ops/s, so ringraft takes at least 1.50 times as much."
+            "With a p99 of at most 10µs over 3s, ringraft takes 30 ops/s; valkey takes 20 ops/s, so ringraft takes 1.50 \
+             times as much."
         );
+    }
+
+    fn assert_no_ratio(points: Vec<Point>, interrupted: bool, reason: &str) {
+        let mut curve = Curve { points, p99_limit_us: 10, interrupted, ..Curve::default() };
+        curve.conclude(Some(Duration::from_secs(3)));
+
+        let verdict = curve.verdict.clone().unwrap();
+        assert!(curve.ratios.is_empty() && verdict.contains(&format!("or more ({reason})")), "{verdict}");
+        assert!(!page(&curve, Some(verdict)).html().contains("times as much"));
+    }
+
+    #[test]
+    fn there_is_no_ratio_if_the_generator_was_the_limit_in_any_run() {
+        for run in 0..searched().len() {
+            let mut points = searched();
+            points[run].systems[0].is_generator_bound = true;
+            assert_no_ratio(points, false, "the generator was the limit");
+        }
+    }
+
+    #[test]
+    fn there_is_no_ratio_unless_both_systems_failed_twice_at_a_higher_rate() {
+        for top_rate in [33, 22] {
+            let mut points = searched();
+            points.retain(|point| point.rate != top_rate);
+            assert_no_ratio(points, false, "no higher rate was tried");
+        }
+        assert_no_ratio(searched()[1..].to_vec(), false, "the search did not finish");
+        assert_no_ratio(searched(), true, "the search did not finish");
+    }
+
+    #[test]
+    fn a_system_is_not_blamed_for_a_generator_that_reached_no_rate() {
+        let mut points = [point(100, 50.0, 9.0), point(100, 50.0, 9.0)];
+        let verdict = |points: &[Point]| concluded(points, 10, Some(Duration::ZERO)).verdict.unwrap();
+        assert!(verdict(&points).ends_with("ringraft does not even take 100 ops/s."));
+
+        points[0].systems[0].is_generator_bound = true;
+        assert!(verdict(&points).ends_with("no rate of ringraft is confirmed (the generator was the limit)."));
     }
 
     #[test]

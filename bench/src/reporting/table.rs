@@ -59,17 +59,19 @@ pub(crate) fn verification(report: &JudgedReport<'_>) -> Vec<String> {
 /// The ratios to the rivals and to the floor.
 pub(crate) fn comparisons(report: &JudgedReport<'_>) -> Vec<String> {
     let mut text = String::new();
-    for ratio in report.ratios {
+    for (ratio, rival) in report.ratios.iter().zip(report.systems().skip(1)) {
+        let is_limited = [report.first, rival].iter().any(|system| system.findings.generator.limit.is_some());
         let part = |name: &str, value: Option<f64>| value.map_or(String::new(), |v| format!("  {name} {v:.2}x"));
         let _ = writeln!(
             text,
-            "{} / {}:{}{}{}{}",
+            "{} / {}:{}{}{}{}{}",
             report.first.report.target.name(),
             ratio.rival.name(),
             part("throughput", ratio.achieved),
             part("p50", ratio.p50),
             part("p99", ratio.p99),
             part("server CPU", ratio.server_cpu),
+            if is_limited { "  (no ratio of rates or latencies: the generator was the limit)" } else { "" },
         );
     }
     if let Some(floor) = &report.floor {

@@ -151,6 +151,23 @@ fn figures_are_what_was_measured() {
 }
 
 #[test]
+fn rates_and_latencies_have_no_ratio_if_the_generator_was_the_limit_for_either_system() {
+    let mut report = report();
+    let rivals = [report.rivals[0].clone(), report.rivals[0].clone()];
+    let whole = report.ratios[0].clone();
+    let only_cpu = Ratio { achieved: None, p50: None, p99: None, ..whole.clone() };
+
+    assert_eq!(ratios(&report.system, &rivals, &[false, false, true]), [whole, only_cpu.clone()]);
+    assert_eq!(ratios(&report.system, &rivals, &[true, false, false]), [only_cpu.clone(), only_cpu.clone()]);
+
+    report.ratios = vec![only_cpu];
+    let mut findings = Findings::default();
+    findings.generator.limit = Some("busy".to_owned());
+    let text = text_with(&report, &findings);
+    assert!(text.contains("ringraft / etcd:  server CPU 1.00x  (no ratio of rates or latencies"), "{text}");
+}
+
+#[test]
 fn one_failure_anywhere_is_not_ok() {
     let mut report = report();
     assert!(report.ok());

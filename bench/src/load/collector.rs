@@ -5,6 +5,7 @@
 //! Invariant: its memory does not grow with the length of the round.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::io::IsTerminal as _;
 use std::sync::mpsc::Receiver;
 
 use ringraft_checker::linearizability::stream::KeyCall;
@@ -12,7 +13,7 @@ use ringraft_checker::linearizability::stream::KeyCall;
 use crate::clock::{Clock, MonotonicClock};
 use crate::figures::{LatencyPercentiles, count, time};
 use crate::load::driver::journal::{Finished, JournalPage, ToCollector};
-use crate::load::progress;
+use crate::load::progress::{self, Field, ProgressLine};
 use crate::load::team::GeneratorReport;
 use crate::load::timeline::{Slice, Timeline};
 use crate::load::verification::{Verification, Verifier};
@@ -65,6 +66,8 @@ struct RoundTally {
     /// The latest counters of each node, and their time.
     readings: BTreeMap<u64, NodeReading>,
     last_due_ns: u64,
+    /// The failed operations of the window.
+    errors: u64,
     /// The operations that have ended since the last progress line.
     since_line: Slice,
     /// The time of the last progress line, or else of the first journal page; 0 before that page.
@@ -125,6 +128,7 @@ impl Collector {
             self.record(operation, *count);
             if operation.is_measured {
                 tally.last_due_ns = tally.last_due_ns.max(operation.intended_ns);
+                tally.errors += operation.error.map_or(0, |_| u64::from(*count));
             }
             if self.label.is_some() {
                 add_to_slice(&mut tally.since_line, operation, *count);
@@ -143,8 +147,7 @@ impl Collector {
         if tally.last_line_ns == 0 {
             tally.last_line_ns = now_ns;
         } else if let Some(label) = self.label.filter(|_| now_ns >= tally.last_line_ns + SECOND_NS) {
-            let done = now_ns.saturating_sub(self.window_start_ns) as f64 / self.timeline.window_ns.max(1) as f64;
-            progress::show_line_with_bar(&self.progress_line(label, now_ns, tally), self.has_known_end.then_some(done));
+            self.progress_line(label, now_ns, std::io::stderr().is_terminal(), tally).show();
         }
     }
 
@@ -224,23 +227,43 @@ impl Collector {
     }
 
     /// Formats the progress line for the last second, and resets the counts for the next.
-    fn progress_line(&self, label: &str, now_ns: u64, tally: &mut RoundTally) -> String {
+    fn progress_line(&self, label: &str, now_ns: u64, is_terminal: bool, tally: &mut RoundTally) -> ProgressLine {
         let second = std::mem::take(&mut tally.since_line);
         let began_ns = std::mem::replace(&mut tally.last_line_ns, now_ns);
+
+        let mut line = ProgressLine::default();
+        if is_terminal && self.has_known_end {
+            line.add_bar(now_ns.saturating_sub(self.window_start_ns) as f64 / self.timeline.window_ns.max(1) as f64);
+        }
+        line.add(Field::Label, label.to_owned());
+
         // The time since the window began, rounded to whole seconds; `None` until that rounds to 1.
         let measured_s = now_ns.checked_sub(self.window_start_ns + SECOND_NS / 2).map(|ns| ns / SECOND_NS + 1);
         let phase = measured_s.map_or("warm-up".to_owned(), |seconds| format!("{seconds} s"));
+        line.add(Field::Phase, format!(" {phase:>7}"));
+
         let rate = count(second.achieved as f64 * 1e9 / (now_ns - began_ns) as f64);
-        let mut line = format!("{label} {phase:>7} {rate:>7} ops/s");
+        line.add(Field::Rate, format!(" {rate:>7} ops/s"));
+
         let latency = LatencyPercentiles::of(&second.latencies.histogram(None));
         if latency.samples > 0 {
-            line += &format!("  p50 {}  p99 {}  max {}", time(latency.p50), time(latency.p99), time(latency.max));
+            line.add(Field::P50, format!("  p50 {}", time(latency.p50)));
+            line.add(Field::P99, format!("  p99 {}", time(latency.p99)));
+            line.add(Field::Max, format!("  max {}", time(latency.max)));
         }
+
+        // On a terminal the next line replaces this one, so it counts all errors of the window. The warm-up has only
+        // those of the second.
+        let errors = if is_terminal && tally.errors > 0 { tally.errors } else { second.errors };
         let outstanding: usize = tally.threads.values().map(|thread| thread.outstanding).sum();
         let backlog: u64 = tally.threads.values().map(|thread| thread.backlog).sum();
-        for (name, number) in [("outstanding", outstanding as u64), ("behind", backlog), ("errors", second.errors)] {
+        for (field, name, number) in [
+            (Field::Outstanding, "outstanding", outstanding as u64),
+            (Field::Behind, "behind", backlog),
+            (Field::Errors, "errors", errors),
+        ] {
             if number > 0 {
-                line += &format!("  {name} {}", count(number as f64));
+                line.add(field, format!("  {name} {}", count(number as f64)));
             }
         }
         line
@@ -256,5 +279,65 @@ fn add_to_slice(interval: &mut Slice, operation: &Finished, count: u32) {
     }
     if operation.error.is_none_or(|error| error.is_a_latency(latency_ns)) {
         interval.latencies.add(operation.kind, latency_ns, count);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::load::recorder::ErrorKind;
+    use crate::load::workload::LoadKind;
+
+    /// The lines for a second in which 1,200 operations time out, and for a calm second after it.
+    fn lines(is_terminal: bool, columns: usize) -> [String; 2] {
+        let mut collector = Collector {
+            clock: MonotonicClock::start(),
+            window_start_ns: 0,
+            timeline: Timeline::new(0, 10 * SECOND_NS),
+            intervals_max: 100,
+            tracer: None,
+            verifier: None,
+            label: Some("ringraft"),
+            has_known_end: true,
+        };
+        let timeout = Finished {
+            kind: LoadKind::Put,
+            error: Some(ErrorKind::Timeout),
+            is_measured: true,
+            intended_ns: 0,
+            sent_ns: 0,
+            ended_ns: SECOND_NS / 2,
+            entry: None,
+        };
+        let page = JournalPage {
+            finished: vec![(timeout, 1_200)],
+            outstanding: 16_384,
+            backlog: 9_000,
+            ..JournalPage::default()
+        };
+
+        let mut tally = RoundTally::default();
+        collector.read_page(&page, &mut tally);
+        tally.last_line_ns = 0;
+        [1, 2].map(|second| {
+            collector.progress_line("ringraft", second * SECOND_NS, is_terminal, &mut tally).fitted(columns)
+        })
+    }
+
+    #[test]
+    fn a_terminal_of_any_width_shows_the_errors_and_keeps_them() {
+        for columns in 12..=140 {
+            for line in lines(true, columns) {
+                assert!(line.len() <= columns && line.ends_with("errors 1,200"), "{columns} columns: {line}");
+            }
+        }
+        assert_eq!(lines(true, 80)[0], "ringraft     1 s       0 ops/s  p99 500.17 ms  behind 9,000  errors 1,200");
+    }
+
+    #[test]
+    fn a_log_gets_all_fields_and_the_errors_of_each_second() {
+        let [failing, calm] = lines(false, usize::MAX);
+        assert!(failing.ends_with("max 500.17 ms  outstanding 16,384  behind 9,000  errors 1,200"), "{failing}");
+        assert_eq!(calm, "ringraft     2 s       0 ops/s  outstanding 16,384  behind 9,000");
     }
 }

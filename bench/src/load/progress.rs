@@ -1,6 +1,13 @@
 //! One line per second on standard error while a run goes on.
 //!
-//! On a terminal the line is rewritten in place, else lines follow each other; both are flushed.
+//! On a terminal the line is rewritten in place, else lines follow each other; both are flushed. A line that wrapped
+//! could not be rewritten, so it must fit the terminal. With a stalled server it needs more than 100 columns:
+//!
+//! ```text
+//!   [######    ] ringraft     4 s       0 ops/s  p50 503.32 ms  p99 505.15 ms  max 505.41 ms  outstanding 100  errors 200
+//! ```
+//!
+//! So the line consists of fields, and the least important ones are left out until it fits. The errors go last.
 
 use std::io::{IsTerminal as _, Write as _};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -37,14 +44,17 @@ impl<'a> RunObserver<'a> {
         let _ = self.edge.as_ref().map(|edge| edge.send(()));
     }
 
-    fn line(&mut self, view: &ProgressView<'_>) -> String {
+    fn line(&mut self, view: &ProgressView<'_>) -> ProgressLine {
         let (last_ns, last_completed) = std::mem::replace(&mut self.last, (view.now_ns, view.completed));
         let seconds = view.now_ns.saturating_sub(last_ns).max(1) as f64 / 1e9;
         let rate = (view.completed - last_completed.min(view.completed)) as f64 / seconds;
-        let mut line = format!("{} {rate:>9.0} ops/s", self.label);
-        line.push_str(&format!("  outstanding {}", view.outstanding));
+
+        let mut line = ProgressLine::default();
+        line.add(Field::Label, self.label.clone());
+        line.add(Field::Rate, format!(" {rate:>9.0} ops/s"));
+        line.add(Field::Outstanding, format!("  outstanding {}", view.outstanding));
         if view.backlog > 0 {
-            line.push_str(&format!("  behind {}", view.backlog));
+            line.add(Field::Behind, format!("  behind {}", view.backlog));
         }
         line
     }
@@ -69,30 +79,67 @@ impl Observer for RunObserver<'_> {
 
     fn second(&mut self, view: &ProgressView<'_>) {
         if self.enabled {
-            show_line(&self.line(view));
+            self.line(view).show();
         }
     }
 }
 
-pub(crate) fn show_line(line: &str) {
-    let mut stderr = std::io::stderr().lock();
-    // A closed standard error must not end a run. A line that wrapped could not be rewritten, so wrapping is off.
-    let _ = if stderr.is_terminal() {
-        write!(stderr, "\r\x1b[2K\x1b[?7l{line}\x1b[?7h")
-    } else {
-        writeln!(stderr, "{line}")
-    };
-    let _ = stderr.flush();
+/// The parts of a line of progress, the least important first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Field {
+    Max,
+    P50,
+    Outstanding,
+    Bar,
+    Label,
+    P99,
+    Behind,
+    Phase,
+    Rate,
+    Errors,
 }
 
-/// Shows a line of progress. On a terminal it begins with a bar, if the share that is `done` is known.
-pub(crate) fn show_line_with_bar(line: &str, done: Option<f64>) {
-    if let Some(done) = done
-        && std::io::stderr().is_terminal()
-    {
-        show_line(&format!("{} {line}", bar(done)));
-    } else {
-        show_line(line);
+/// A line of progress: its fields from left to right. Their texts are ASCII, and include the spaces between them.
+#[derive(Debug, Default)]
+pub(crate) struct ProgressLine(Vec<(Field, String)>);
+
+impl ProgressLine {
+    pub(crate) fn add(&mut self, field: Field, text: String) {
+        self.0.push((field, text));
+    }
+
+    /// Adds a bar for the share that is `done`.
+    pub(crate) fn add_bar(&mut self, done: f64) {
+        self.add(Field::Bar, format!("{} ", bar(done)));
+    }
+
+    /// The text with the most important fields that fit. The last one stays even if it does not.
+    pub(crate) fn fitted(mut self, columns: usize) -> String {
+        loop {
+            let whole: String = self.0.iter().map(|(_, text)| text.as_str()).collect();
+            let text = whole.trim_start();
+            if text.len() <= columns || self.0.len() == 1 {
+                return text.to_owned();
+            }
+
+            let least_important = self.0.iter().map(|(field, _)| *field).min();
+            self.0.retain(|(field, _)| Some(*field) != least_important);
+        }
+    }
+
+    pub(crate) fn show(self) {
+        let mut stderr = std::io::stderr().lock();
+
+        // A closed standard error must not end a run.
+        let _ = if stderr.is_terminal() {
+            // The width is asked anew for each line, because a window can be resized. It is 80 if the terminal does not
+            // tell it, which may be too much, so wrapping is turned off too.
+            let (_, columns) = console::Term::stderr().size();
+            write!(stderr, "\r\x1b[2K\x1b[?7l{}\x1b[?7h", self.fitted(columns.into()))
+        } else {
+            writeln!(stderr, "{}", self.fitted(usize::MAX))
+        };
+        let _ = stderr.flush();
     }
 }
 

@@ -3,17 +3,20 @@
 Every command of a shell block must succeed, and so must every request of curl and redis-cli.
 In a console block, every command must also print what follows it, apart from numbers, roles and lines left out as `...`.
 A Python block, and each program in tools/recipes, must print what the comments behind its calls of `print` say.
+The Python block of benchmarking.md must find the figures of a report in its interval log.
 The pages for operators are the job of life.py.
 """
 
 import contextlib
 import json
+import math
 import os
 import re
 import shutil
 import socket
 import subprocess
 import sys
+import tempfile
 from pathlib import Path
 
 CHECKOUT = Path(__file__).resolve().parents[2]
@@ -186,12 +189,31 @@ def run_page(page, directory):
     print(f"{page}: {len(examples)} examples")
 
 
+def read_interval_log(directory):
+    """Runs the example for Python's HdrHistogram with each kind of tag."""
+    (example,) = (text for language, text in blocks("tools/docs/benchmarking.md")[0] if language == "python")
+
+    # With 100 operations, the p99 does not depend on how a library rounds its rank.
+    load = "--nodes 1 --rate 100 --operations 100 --warmup 0s --timeout 1m --output results --json"
+    report = json.loads(run(directory, BINARY, "bench", *load.split(), "--", "--segment-bytes=32MiB", "--segment-pool=1"))
+
+    of_tag = {None: report["latency_us"], "put": report["put"]["latency_us"], "put-service": report["put"]["service_us"]}
+    for tag, figures in of_tag.items():
+        printed = run(directory, sys.executable, "-c", example.replace("TAG = None", f"TAG = {tag!r}"))
+        count, p99_ms = re.fullmatch(r"(\d+) operations, p99 ([\d.]+) ms\n", printed).groups()
+        assert int(count) == figures["samples"], f"{tag}: {printed}, but the report has {figures}"
+        assert math.isclose(float(p99_ms), figures["p99"] / 1000, rel_tol=0.002, abs_tol=0.01), f"{tag}: {printed} {figures}"
+    print(f"tools/docs/benchmarking.md: the interval log, with {len(of_tag)} tags")
+
+
 def main():
     (DIRECTORY / "bin").mkdir()
     for name, text in PROGRAMS.items():
         assert name in ("ringraft", "python3") or shutil.which(name), f"{name} is missing: `.ci/run packages` installs it"
         (DIRECTORY / "bin" / name).write_text(f"#!/bin/sh\n{text}\n")
         (DIRECTORY / "bin" / name).chmod(0o755)
+    with tempfile.TemporaryDirectory(dir=DIRECTORY) as name:
+        read_interval_log(name)
     for page in PAGES:
         directory = DIRECTORY / Path(page).stem
         directory.mkdir()

@@ -80,13 +80,8 @@ def measure(lab: Lab) -> dict[str, str]:
     ):
         if not is_there:
             lab.say(f"warning: without {wanted} some figures are left out")
-    lab.say("the main job")
-    short = "--duration 1s --warmup 0s" if lab.is_check else ""
-    main = lab.in_turns({"": short}, 3)[""]
-    lab.run([*lab.when_quiet, lab.binary, "bench", "--output", lab.directory / "main", *short.split()])
-    if (steal := main.median("steal_percent")) >= 5:
-        lab.say(f"warning: the host takes {steal:.0f}% of the CPU away, and the latencies will show that")
-    blocks = {"main-job": table(("command", *LATENCY_HEAD), [("`ringraft bench`, 3 runs", *latencies(main))])}
+    main, blocks = main_job(lab)
+    lab.run([*lab.when_quiet, lab.binary, "bench", "--output", lab.directory / "main", *main_job_length(lab).split()])
     with lab.rivals() as rivals:
         with ExitStack() as running:
             lab.say("warming up")
@@ -99,7 +94,7 @@ def measure(lab: Lab) -> dict[str, str]:
             name = "valkey" if "valkey" in rivals else "redis"
             blocks["redis-benchmark"] = scaling.redis_benchmark(lab, clusters["one node"], NAMES[name], rivals.get(name))
             blocks["gateway"] = gateway.measure(lab, clusters["three nodes, 1 group"], rivals)
-            blocks["capacity"] = capacity(lab, clusters["three nodes, 1 group"], rivals)
+            blocks["capacity"] = capacity(lab, clusters["three nodes, 1 group"])
             blocks["sweep"] = sweep(lab, clusters["three nodes, 1 group"], rivals)
         cells = matrix.measure(lab, rivals["valkey"]) if "valkey" in rivals and matrix.has_clients(lab) else []
         blocks["matrix"] = matrix.summary(cells)
@@ -114,13 +109,36 @@ def measure(lab: Lab) -> dict[str, str]:
     blocks |= cores.measure(lab) | faults.measure(lab) | failover.measure_large(lab) | move.measure(lab)
 
     blocks["machine"] = machine(lab, main, [runs[CLOSE][name].reports[0] for name in rivals])
-    p50, p99, p99_range, *_ = latencies(main)
-    blocks["headline-latency"] = (
-        f"At 10,000 puts/s, three nodes reply in {p50} ms (median), and 99% within {p99} ms. "
-        f"Those are medians of the runs; in single runs the p99 was {p99_range} ms."
-    )
     lab.say("done")
     return blocks
+
+
+def main_job_length(lab: Lab) -> str:
+    return "--duration 1s --warmup 0s" if lab.is_check else ""
+
+
+def main_job(lab: Lab) -> tuple[Runs, dict[str, str]]:
+    """The runs of the default benchmark, and the blocks that show them beside those with Poisson arrivals."""
+    lab.say("the main job")
+    length = main_job_length(lab)
+    runs = lab.in_turns({"even": length, "poisson": f"{length} --arrivals poisson"}, 3)
+    even, poisson = runs["even"], runs["poisson"]
+    if (steal := even.median("steal_percent")) >= 5:
+        lab.say(f"warning: the host takes {steal:.0f}% of the CPU away, and the latencies will show that")
+
+    rows = [("`ringraft bench`, 3 runs", *latencies(even)), ("`ringraft bench --arrivals poisson`, 3 runs", *latencies(poisson))]
+    p50, p99, p99_range, *_ = latencies(even)
+    poisson_p50, poisson_p99, *_ = latencies(poisson)
+    headline = (
+        f"At 10,000 puts/s, three nodes reply in {p50} ms (median), and 99% within {p99} ms. "
+        f"Those are medians of the runs; in single runs the p99 was {p99_range} ms. "
+        f"If the puts arrive at random, the median is {poisson_p50} ms and the p99 {poisson_p99} ms."
+    )
+    return even, {"main-job": table(("command", *LATENCY_HEAD), rows), "headline-latency": headline}
+
+
+def measure_main_job(lab: Lab) -> dict[str, str]:
+    return main_job(lab)[1]
 
 
 def latencies(runs: Runs) -> list[str]:
@@ -207,22 +225,23 @@ def sweep(lab: Lab, cluster: Cluster, rivals: dict[str, str]) -> str:
     return f"`ringraft bench sweep --output DIR -- --endpoints NODES --keep-keys {load} RIVAL`, one run for each point."
 
 
-def capacity(lab: Lab, cluster: Cluster, rivals: dict[str, str]) -> str:
+def capacity(lab: Lab, cluster: Cluster) -> str:
+    """No rival takes part: where the generator shares the cores, a ratio of such rates tells more about the host."""
     lab.say("the highest rate within 10 ms")
     load = f"--warmup 500ms --duration {lab.size(3000, 200)}ms --timeout 1s"
     rates = ["--rates", "1000"] if lab.is_check else []
     output = lab.directory / "search"
-    run_sweep(lab, cluster, rivals, ["--search", *rates, "--output", output], load)
+    run_sweep(lab, cluster, {}, ["--search", *rates, "--output", output], load)
     curve = json.loads((output / "sweep.json").read_text(encoding="utf-8"))
     longer = [point["systems"][0] for point in curve["points"] if point["confirms"]]
     caveats = sorted({f"In a longer run of {run['target']}, {text}." for run in longer for text in run["warnings"]})
     verdict = " ".join([curve["verdict"], *caveats])
-    return f"`ringraft bench sweep --search -- --endpoints NODES --keep-keys {load} RIVAL`:\n\n> {verdict}"
+    return f"`ringraft bench sweep --search -- --endpoints NODES --keep-keys {load}`:\n\n> {verdict}"
 
 
 def measure_capacity(lab: Lab) -> dict[str, str]:
-    with lab.rivals() as rivals, lab.cluster(3, 1, WARM_SECONDS) as cluster:
-        return {"capacity": capacity(lab, cluster, rivals)}
+    with lab.cluster(3, 1, WARM_SECONDS) as cluster:
+        return {"capacity": capacity(lab, cluster)}
 
 
 def variants(lab: Lab, rivals: dict[str, str]) -> str:

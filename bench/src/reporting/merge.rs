@@ -1,7 +1,9 @@
 //! `bench merge`: one report from the `--output` directories of generators that loaded one system at the same time.
 //!
 //! Counts, rates and histograms add up exactly. Every generator saw the whole cost of the servers, so those are averaged.
+//! A key counts once, however many generators used it.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use ringraft_net::internal::{MESSAGE_CHARS_MAX, excerpt};
@@ -9,6 +11,7 @@ use ringraft_net::text;
 use thiserror::Error;
 
 use crate::figures::{LatencyPercentiles, rounded};
+use crate::load::arrivals::Arrivals;
 use crate::load::timeline::{INTERVAL_NS, INTERVALS_MAX, Timeline};
 use crate::load::workload::LoadKind;
 use crate::reporting::causes::Cause;
@@ -73,6 +76,7 @@ impl Generator {
             findings.conflicts.unwrap_or(0),
             system.clients as u64,
             system.connections as u64,
+            report.run.keys,
         ];
         if counts.iter().chain(system.errors_by_kind.values()).any(|count| *count > COUNT_MAX) {
             return Err(problem(&path, "its counts are impossible"));
@@ -118,6 +122,12 @@ impl Generator {
         (window.began_unix_ns, window.began_unix_ns + window.window_ns)
     }
 
+    /// Whether both reports name their keys, and have some in common. Both must have as many.
+    fn shares_keys_with(&self, other: &Self) -> bool {
+        let first_keys = self.recording.findings.first_key.zip(other.recording.findings.first_key);
+        first_keys.is_some_and(|(ours, theirs)| ours.abs_diff(theirs) < self.report.run.keys)
+    }
+
     /// Checks that this generator's figures can be added to those of one that began no later.
     fn check_beside(&self, other: &Self) -> Result<(), MergeError> {
         let load = |it: &Self| {
@@ -125,6 +135,7 @@ impl Generator {
             [
                 ("system", format!("{} over {}", system.target.name(), system.protocol)),
                 ("loop", system.mode.to_owned()),
+                ("kind of arrivals", format!("{:?}", findings.arrivals.unwrap_or_default()).to_lowercase()),
                 ("workload", findings.operations(run)),
                 ("use of keys", run.keys.to_string()),
                 ("kind of reads", system.settings.get("reads").cloned().unwrap_or_default()),
@@ -172,6 +183,9 @@ pub fn merge(paths: &[PathBuf]) -> Result<Ended, MergeError> {
         all.first().ok_or_else(|| problem(Path::new("bench merge"), "no directory is given"))?.report.clone();
     let mut recording = merged_recording(&all);
     add_counts(&mut report.system, &all);
+    add_keys(&mut report, &mut recording.findings, &all);
+    add_verifications(&mut report.system, &mut recording.findings, &all);
+    report.system.warnings.extend(warning_of_equal_arrivals(&all));
     average_costs(&mut report.system, &all);
     let (system, total) = (&mut report.system, &recording.total);
     (system.latency_us, system.service_us) =
@@ -202,6 +216,8 @@ fn merged_recording(all: &[Generator]) -> Recording {
     sum.findings.mix.clone_from(&first.findings.mix);
     let mut asked = all.iter().map(|it| it.recording.findings.asked_ops_s);
     sum.findings.asked_ops_s = asked.try_fold(0, |sum: u64, rate| sum.checked_add(rate?));
+    sum.findings.arrivals = first.findings.arrivals;
+    sum.findings.drawn_ops_s = all.iter().map(|it| it.recording.findings.drawn_ops_s).sum::<Option<f64>>().map(rounded);
     for Recording { total, findings, windows, steps, .. } in all.iter().map(|it| &it.recording) {
         window.merge(&windows[0]);
         sum.total.merge(total);
@@ -227,9 +243,6 @@ fn merged_recording(all: &[Generator]) -> Recording {
                 .any(|old| old.kind == new.kind && old.node == new.node && (old.at_s - new.at_s).abs() < 0.5)
         });
         sum.findings.events.listed.extend(events);
-        if let Some(verification) = &findings.verification {
-            sum.findings.verification.get_or_insert_default().merge(verification);
-        }
     }
     // For each kind of event, the highest count of any generator is the total. Count what the merged list lacks as
     // unlisted.
@@ -277,6 +290,55 @@ fn add_counts(sum: &mut SystemReport, all: &[Generator]) {
         sum.warnings.extend(new);
     }
     sum.settings.remove("sessions");
+}
+
+/// Counts the keys of all generators.
+fn add_keys(sum: &mut BenchReport, findings: &mut Findings, all: &[Generator]) {
+    let first_keys: Option<Vec<u64>> = all.iter().map(|it| it.recording.findings.first_key).collect();
+    let Some(mut first_keys) = first_keys else {
+        if all.len() > 1 {
+            let warning = "the keys are counted as shared, because an older release does not report which it used";
+            sum.system.warnings.push(warning.to_owned());
+        }
+        return;
+    };
+
+    // All ranges have the same length. So each adds its keys up to the start of the next range.
+    first_keys.sort_unstable();
+    let keys_of_each = sum.run.keys;
+    let before_last_range: u64 = first_keys.windows(2).map(|pair| keys_of_each.min(pair[1] - pair[0])).sum();
+    sum.run.keys = before_last_range + keys_of_each;
+
+    if before_last_range == 0 {
+        findings.first_key = Some(first_keys[0]);
+    }
+}
+
+/// Adds the results of `--verify`. A violation is left undecided if the writes of another generator can explain it.
+fn add_verifications(sum: &mut SystemReport, findings: &mut Findings, all: &[Generator]) {
+    for generator in all {
+        let Some(mut verification) = generator.recording.findings.verification.clone() else { continue };
+
+        let has_company = all.iter().any(|other| !std::ptr::eq(other, generator) && other.shares_keys_with(generator));
+        if has_company && !verification.violation.is_empty() {
+            verification.violation.clear();
+            verification.undecided = verification.undecided.saturating_add(1);
+
+            let name = excerpt(generator.dir.display(), MESSAGE_CHARS_MAX);
+            let reason = "another generator wrote the same keys; give each a --seed of its own";
+            sum.warnings.push(format!("the violation in {name} proves nothing, because {reason}"));
+        }
+        findings.verification.get_or_insert_default().merge(&verification);
+    }
+}
+
+/// Poisson arrivals add up to Poisson arrivals only if they are independent.
+fn warning_of_equal_arrivals(all: &[Generator]) -> Option<String> {
+    let are_random = all[0].recording.findings.arrivals == Some(Arrivals::Poisson);
+    let seeds: BTreeSet<u64> = all.iter().map(|it| it.report.run.seed).collect();
+
+    let warning = "generators with the same --seed drew the same arrivals; give each a --seed of its own";
+    (are_random && seeds.len() < all.len()).then(|| warning.to_owned())
 }
 
 /// Computes the costs per operation of the merged run. `sum` must already hold the total rate of all generators.

@@ -8,6 +8,7 @@ use ringraft_page::internal::{Grid, printable};
 
 pub use crate::compat::format;
 use crate::figures::{LatencyPercentiles, count, time};
+use crate::load::arrivals::Arrivals;
 use crate::reporting::findings::{Findings, JudgedReport, JudgedSystem};
 use crate::reporting::report::{NodeReport, SystemReport};
 use crate::watch::nodes::{EventKind, NODE_SLACK_S, RunEvent};
@@ -60,17 +61,19 @@ pub(crate) fn verification(report: &JudgedReport<'_>) -> Vec<String> {
 /// The ratios to the rivals and to the floor.
 pub(crate) fn comparisons(report: &JudgedReport<'_>) -> Vec<String> {
     let mut text = String::new();
-    for ratio in report.ratios {
+    for (ratio, rival) in report.ratios.iter().zip(report.systems().skip(1)) {
+        let is_limited = [report.first, rival].iter().any(|system| system.findings.generator.limit.is_some());
         let part = |name: &str, value: Option<f64>| value.map_or(String::new(), |v| format!("  {name} {v:.2}x"));
         let _ = writeln!(
             text,
-            "{} / {}:{}{}{}{}",
+            "{} / {}:{}{}{}{}{}",
             report.first.report.target.name(),
             ratio.rival.name(),
             part("throughput", ratio.achieved),
             part("p50", ratio.p50),
             part("p99", ratio.p99),
             part("server CPU", ratio.server_cpu),
+            if is_limited { "  (no ratio of rates or latencies: the generator was the limit)" } else { "" },
         );
     }
     if let Some(floor) = &report.floor {
@@ -99,7 +102,8 @@ pub(crate) fn head(report: &JudgedReport<'_>) -> String {
     let (system, findings, run) = (report.first.report, report.first.findings, report.run);
     let load = if system.mode == "open" {
         format!(
-            "open loop, {} ops/s offered",
+            "open loop{}, {} ops/s offered",
+            if findings.arrivals == Some(Arrivals::Poisson) { " with Poisson arrivals" } else { "" },
             count(findings.asked_ops_s.map_or(system.offered_ops_s, |asked| asked as f64))
         )
     } else {

@@ -151,6 +151,23 @@ fn figures_are_what_was_measured() {
 }
 
 #[test]
+fn rates_and_latencies_have_no_ratio_if_the_generator_was_the_limit_for_either_system() {
+    let mut report = report();
+    let rivals = [report.rivals[0].clone(), report.rivals[0].clone()];
+    let whole = report.ratios[0].clone();
+    let only_cpu = Ratio { achieved: None, p50: None, p99: None, ..whole.clone() };
+
+    assert_eq!(ratios(&report.system, &rivals, &[false, false, true]), [whole, only_cpu.clone()]);
+    assert_eq!(ratios(&report.system, &rivals, &[true, false, false]), [only_cpu.clone(), only_cpu.clone()]);
+
+    report.ratios = vec![only_cpu];
+    let mut findings = Findings::default();
+    findings.generator.limit = Some("busy".to_owned());
+    let text = text_with(&report, &findings);
+    assert!(text.contains("ringraft / etcd:  server CPU 1.00x  (no ratio of rates or latencies"), "{text}");
+}
+
+#[test]
 fn one_failure_anywhere_is_not_ok() {
     let mut report = report();
     assert!(report.ok());
@@ -224,6 +241,24 @@ fn repeated_events_are_merged_unless_they_fall_in_a_stall() {
     let lines: Vec<&str> =
         text.lines().filter(|line| line.starts_with("ringraft") && line.contains("zeroing")).collect();
     assert_eq!(lines, ["ringraft: at 7.0 s zeroing", "ringraft: events: 3 x zeroing"]);
+}
+
+#[test]
+fn random_arrivals_are_judged_by_the_operations_that_were_due() {
+    let calm = SystemReport { mode: "open", ..system(TargetName::Ringraft, &[round(500, 1_000_000)]) };
+
+    // With `--operations`, the offered rate is the answered one.
+    for (drawn_ops_s, answered, is_reached) in
+        [(9_000.0, 9_000.0, true), (9_990.0, 9_990.0, true), (9_990.0, 9_000.0, false)]
+    {
+        let report = SystemReport { offered_ops_s: answered, achieved_ops_s: answered, ..calm.clone() };
+        let mut findings =
+            Findings { asked_ops_s: Some(10_000), drawn_ops_s: Some(drawn_ops_s), ..Findings::default() };
+        findings.conclude(&report, &Recorder::new());
+
+        let (is_good, verdict) = JudgedSystem { report: &report, findings: &findings }.goal();
+        assert_eq!((is_good, findings.goal_reached), (is_reached, is_reached), "{verdict}");
+    }
 }
 
 #[test]

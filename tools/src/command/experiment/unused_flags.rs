@@ -17,8 +17,9 @@ pub(super) enum RunKind {
 }
 
 /// The flags that describe a load, or its report. `--idle` refuses some others.
-const LOAD_FLAGS: [&str; 20] = [
+const LOAD_FLAGS: [&str; 21] = [
     "rate",
+    "arrivals",
     "clients",
     "pipeline",
     "connections",
@@ -47,7 +48,7 @@ const CLUSTER_FLAGS: [&str; 6] = ["nodes", "groups", "shards", "dir", "secure", 
 pub(super) fn warnings(load: &Arguments, kind: RunKind) -> Vec<String> {
     let is_ringraft = load.target == TargetName::Ringraft;
     let has_gets = load.read_percent > 0 || load.run.workload.is_some() || load.run.verify;
-    let rules: [(bool, &[&str], &str); 10] = [
+    let rules: [(bool, &[&str], &str); 11] = [
         (kind == RunKind::Idle, &LOAD_FLAGS, "with --idle, which sends no load"),
         (
             kind == RunKind::Steps,
@@ -55,12 +56,13 @@ pub(super) fn warnings(load: &Arguments, kind: RunKind) -> Vec<String> {
             "here: each step runs once, and lasts as long as its work",
         ),
         (!load.closed, &["clients", "pipeline"], "without --closed; an open loop sends at --rate"),
-        (load.closed, &["outstanding", "wake"], "with --closed"),
+        (load.closed, &["arrivals", "outstanding", "wake"], "with --closed"),
         (load.deletes, &["distribution"], "with --deletes, which deletes each key once"),
         (!is_ringraft, &["protocol", "endpoints", "keep_keys", "read_consistency"], "unless --target is ringraft"),
         (load.protocol == Protocol::Redis, &["read_consistency"], "with --protocol redis"),
         (!has_gets, &["read_consistency"], "without gets; add --read-percent"),
         (load.protocol != Protocol::Native, &["keep_keys"], "with this --protocol, which always leaves its keys"),
+        (load.needs_cluster(), &["key_range"], "with a temporary cluster"),
         (!load.needs_cluster(), &CLUSTER_FLAGS, "without a temporary cluster"),
     ];
     let warning = |id: &String| {
@@ -91,11 +93,13 @@ mod tests {
         for (line, kind, expected) in [
             ("--clients 64", RunKind::Load, "--clients has no effect without --closed"),
             ("--closed --wake 1ms", RunKind::Load, "--wake has no effect with --closed"),
+            ("--closed --arrivals poisson", RunKind::Load, "--arrivals has no effect with --closed"),
             ("--deletes --distribution zipfian", RunKind::Load, "--distribution has no effect with --deletes"),
             ("--read-consistency stale", RunKind::Load, "--read-consistency has no effect without gets"),
             ("--target redis --redis a:1 --protocol http", RunKind::Load, "--protocol has no effect unless"),
             ("--endpoints a:1 --nodes 5", RunKind::Load, "--nodes has no effect without a temporary cluster"),
             ("--endpoints a:1 -- --tick-ms=4", RunKind::Load, "what follows `--` has no effect"),
+            ("--key-range own", RunKind::Load, "--key-range has no effect with a temporary cluster"),
             ("--outage --duration 5s", RunKind::Steps, "--duration has no effect here"),
             ("--idle --clients 5", RunKind::Idle, "--clients has no effect with --idle"),
         ] {

@@ -11,7 +11,7 @@ pub use crate::redis::pattern_prefix::matched_prefix;
 pub use crate::shared_settings::with_differences;
 pub use crate::status::caveat_lines;
 pub use crate::status_report::*;
-pub use crate::tls::keys::is_of_other_authority;
+pub use crate::tls::keys::{is_of_other_authority, read_authorities_of, read_chain};
 pub use crate::tls::lineage::successor_names;
 pub use crate::wire::admin::{admin_timeout_ms, append_admin_request};
 pub use crate::wire::bulletin::{BULLETIN_SINCE, Bulletin};

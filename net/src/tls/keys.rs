@@ -302,6 +302,22 @@ pub fn read_key(path: &Path) -> Result<PrivateKeyDer<'static>, KeysError> {
     read(path, pem::key)
 }
 
+/// Reads the certificates of a PEM file.
+///
+/// # Errors
+/// The file cannot be read, or the error says what it holds instead.
+pub fn read_chain(path: &Path) -> Result<Vec<CertificateDer<'static>>, KeysError> {
+    read_certificates(path, &mut Vec::new())
+}
+
+/// Reads the certificates of a PEM file as authorities.
+///
+/// # Errors
+/// As for [`read_chain`].
+pub fn read_authorities_of(path: &Path) -> Result<Arc<RootCertStore>, KeysError> {
+    read_authorities(path, &mut Vec::new()).map(|(authorities, _)| authorities)
+}
+
 /// The certificates in a file. Adds a warning to `left_out` for each that cannot be read.
 fn read_certificates(path: &Path, left_out: &mut Vec<String>) -> Result<Vec<CertificateDer<'static>>, KeysError> {
     let (found, problems) = read(path, pem::certificates)?;

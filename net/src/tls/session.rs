@@ -21,13 +21,23 @@ use crate::buffer::ReceiveBuffer;
 /// Minimum buffer space for each read of decrypted bytes.
 const OPENED_BYTES: usize = 16 << 10;
 
-/// The TLS state of one connection. An incoming session also holds its cluster's `Lineage`, so that it can accept the
-/// users of a cluster that this one was restored from.
+/// The TLS state of one connection.
 #[derive(Debug)]
-pub struct Session(Box<Connection>, Option<Arc<Lineage>>);
+pub struct Session {
+    connection: Box<Connection>,
+    /// An incoming session has its cluster's, so that it can accept the users of a cluster that this one was restored
+    /// from.
+    lineage: Option<Arc<Lineage>>,
+    /// Makes the error for the caller.
+    failed: fn(Error) -> io::Error,
+}
 
-fn failed(error: rustls::Error) -> io::Error {
-    explained(io::Error::new(io::ErrorKind::InvalidData, error))
+fn failed(error: Error) -> io::Error {
+    explained(unexplained(error))
+}
+
+fn unexplained(error: Error) -> io::Error {
+    io::Error::new(io::ErrorKind::InvalidData, error)
 }
 
 /// Replaces a known rustls error with a message that a user can act on.
@@ -97,27 +107,35 @@ impl Session {
         if let Some(token) = &own.token {
             let mut first = Vec::new();
             token.append_frame(&mut first);
-            session.0.writer().write_all(&first)?; // kept until the handshake is done
+            session.connection.writer().write_all(&first)?; // kept until the handshake is done
         }
         Ok(session)
     }
 
+    /// A session with a server that is not ringraft. Its errors are those of rustls: [`explained`] speaks of nodes and
+    /// tokens.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_other_system(connection: ClientConnection) -> Self {
+        Self { failed: unexplained, ..Self::of(Connection::Client(connection), None) }
+    }
+
     fn of(mut connection: Connection, lineage: Option<Arc<Lineage>>) -> Self {
         connection.set_buffer_limit(None); // encrypted bytes are drained at once
-        Self(Box::new(connection), lineage)
+        Self { connection: Box::new(connection), lineage, failed }
     }
 
     /// Whether the handshake is still in progress.
     #[must_use]
     pub fn is_greeting(&self) -> bool {
-        self.0.is_handshaking()
+        self.connection.is_handshaking()
     }
 
     /// The identity in the remote certificate, after the handshake; `None` if none was presented.
     #[must_use]
     pub fn proven(&self) -> Option<Proven> {
-        let proven = Proven::of(self.0.peer_certificates()?.first()?);
-        Some(self.1.as_ref().map(|lineage| lineage.adopt(&proven)).unwrap_or(proven))
+        let proven = Proven::of(self.connection.peer_certificates()?.first()?);
+        Some(self.lineage.as_ref().map(|lineage| lineage.adopt(&proven)).unwrap_or(proven))
     }
 
     /// Decrypts received bytes. Returns `false` if the remote side closed the session. This may produce bytes to send,
@@ -127,11 +145,11 @@ impl Session {
     /// The remote side failed authentication, or the data was altered in transit. The bytes to send then hold an alert.
     pub fn open(&mut self, wire: &mut ReceiveBuffer, plain: &mut ReceiveBuffer) -> io::Result<bool> {
         while !wire.filled().is_empty() {
-            let taken = self.0.read_tls(&mut wire.filled())?;
+            let taken = self.connection.read_tls(&mut wire.filled())?;
             wire.consume(taken);
-            self.0.process_new_packets().map_err(failed)?;
+            self.connection.process_new_packets().map_err(self.failed)?;
             loop {
-                match self.0.reader().read(plain.spare(OPENED_BYTES)) {
+                match self.connection.reader().read(plain.spare(OPENED_BYTES)) {
                     Ok(0) => return Ok(false),
                     Ok(count) => plain.fill(count),
                     Err(error) if error.kind() == io::ErrorKind::WouldBlock => break,
@@ -147,7 +165,7 @@ impl Session {
     /// # Errors
     /// An error from rustls.
     pub fn seal(&mut self, plain: &[u8], sealed: &mut Vec<u8>) -> io::Result<()> {
-        self.0.writer().write_all(plain)?;
+        self.connection.writer().write_all(plain)?;
         self.take_sealed(sealed)
     }
 
@@ -156,8 +174,8 @@ impl Session {
     /// # Errors
     /// An error from rustls.
     pub fn take_sealed(&mut self, sealed: &mut Vec<u8>) -> io::Result<()> {
-        while self.0.wants_write() {
-            self.0.write_tls(sealed)?;
+        while self.connection.wants_write() {
+            self.connection.write_tls(sealed)?;
         }
         Ok(())
     }

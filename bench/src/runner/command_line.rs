@@ -42,7 +42,8 @@ pub struct Arguments {
 }
 
 impl Arguments {
-    pub(crate) fn of(bench: BenchArgs, run: RunArgs) -> Self {
+    pub(crate) fn of(mut bench: BenchArgs, mut run: RunArgs) -> Self {
+        run.rivals.take_from_addresses(&mut bench);
         Self {
             bench,
             run,
@@ -78,6 +79,7 @@ impl Arguments {
         if self.run.wait_replicas.is_some() && self.redis.is_none() && self.valkey.is_none() {
             return Err("--wait-replicas needs --redis or --valkey; ringraft always waits for a majority".to_owned());
         }
+        self.warnings.extend(self.run.rivals.check(&self.bench)?);
         self.run.validate(&self.bench).map_err(|error| error.to_string())
     }
 }

@@ -36,6 +36,7 @@ use ringraft_checker::linearizability::stream::KeyCall;
 use ringraft_client::listed;
 
 use super::command_line::Arguments;
+use super::rival_flags::Rival;
 use super::sizing;
 use crate::clock::{Clock, MonotonicClock};
 use crate::duration::SECONDS_MAX;
@@ -54,6 +55,7 @@ use crate::load::workload::{Workload, WorkloadOptions};
 use crate::reporting::ended::Recording;
 use crate::reporting::error::BenchError;
 use crate::reporting::report::{self, Deployment, MeasuredRound, NodeReport, SystemReport};
+use crate::targets::access::Access;
 use crate::targets::etcd::{EtcdApi, EtcdTarget};
 use crate::targets::redis::RedisTarget;
 use crate::targets::ringraft::RingraftTarget;
@@ -94,6 +96,8 @@ pub(super) struct SystemRounds<'a> {
     pub(super) name: TargetName,
     args: &'a Arguments,
     endpoints: Vec<String>,
+    /// The login and the TLS of a rival.
+    access: Access,
     /// `None` for a rival, and if no native address has answered.
     layout: Option<Layout>,
 
@@ -145,7 +149,7 @@ impl<'a> SystemRounds<'a> {
         layout: Option<Layout>,
         asking: Asking<'a>,
     ) -> Result<Self, BenchError> {
-        let endpoints = endpoints_of(name, args, cluster);
+        let (endpoints, access) = way_to(name, args, cluster)?;
         if endpoints.is_empty() {
             return Err(BenchError::NoEndpoints);
         }
@@ -164,6 +168,7 @@ impl<'a> SystemRounds<'a> {
             name,
             args,
             endpoints,
+            access,
             layout: layout.filter(|_| is_ringraft),
             are_servers_given,
             sampler,
@@ -276,7 +281,7 @@ impl<'a> SystemRounds<'a> {
             endpoints.rotate_left(first_connection % self.endpoints.len());
 
             let connections = share.of(args.connections.into()).max(1) as usize;
-            let target = connect_target(self.name, args, &endpoints, connections, clock)?;
+            let target = connect_target(self.name, args, &endpoints, &self.access, connections, clock)?;
             Ok(Worker { share, target, workload, spread: self.spread() })
         });
         workers.map_err(|source| self.failed(source))
@@ -618,16 +623,18 @@ impl<'a> SystemRounds<'a> {
     }
 }
 
-/// The addresses or URLs of a system. For ringraft, those of the caller's cluster take precedence over the flag.
-fn endpoints_of(name: TargetName, args: &Arguments, cluster: &Cluster) -> Vec<String> {
-    let comma_separated = match name {
-        TargetName::Ringraft if cluster.endpoints.is_empty() => args.endpoints.as_slice(),
-        TargetName::Ringraft => cluster.endpoints.as_slice(),
-        TargetName::Etcd => args.etcd.as_slice(),
-        TargetName::Redis => args.redis.as_slice(),
-        TargetName::Valkey => args.valkey.as_slice(),
-    };
-    listed(comma_separated)
+/// The addresses or URLs of a system, and what it demands of a client. For ringraft, the addresses of the caller's
+/// cluster take precedence over the flag.
+fn way_to(name: TargetName, args: &Arguments, cluster: &Cluster) -> Result<(Vec<String>, Access), BenchError> {
+    match args.run.rivals.rival(name, args) {
+        Ok(Some(Rival { endpoints, access })) => Ok((endpoints, access)),
+        Ok(None) if cluster.endpoints.is_empty() => Ok((listed(&args.endpoints), Access::default())),
+        Ok(None) => Ok((listed(&cluster.endpoints), Access::default())),
+        Err(reason) => {
+            let source = TargetError::Address { address: "its flags".to_owned(), reason };
+            Err(BenchError::Target { system: name.name(), source })
+        }
+    }
 }
 
 /// A recording without rounds, whose findings describe the load that the arguments ask for.
@@ -689,6 +696,7 @@ fn connect_target(
     name: TargetName,
     args: &Arguments,
     endpoints: &[String],
+    access: &Access,
     connections: usize,
     clock: MonotonicClock,
 ) -> Result<Box<dyn LoadTarget + Send>, TargetError> {
@@ -696,11 +704,14 @@ fn connect_target(
     let timeout = args.timeout;
 
     Ok(match (name, args.protocol) {
-        (TargetName::Etcd, _) => Box::new(EtcdTarget::connect(EtcdApi, endpoints, connections, timeout, clock)?),
+        (TargetName::Etcd, _) => {
+            Box::new(EtcdTarget::connect_with(EtcdApi, endpoints, access, connections, timeout, clock)?)
+        }
         (TargetName::Redis | TargetName::Valkey, _) => {
-            let mut target = RedisTarget::connect(&endpoints[0], connections, clock)?.with_timeout(timeout);
+            let mut target =
+                RedisTarget::connect_with(&endpoints[0], access, connections, clock)?.with_timeout(timeout);
             if let Some(replicas) = args.run.wait_replicas {
-                target.wait_for_replicas(&endpoints[0], replicas)?;
+                target.wait_for_replicas(replicas)?;
             }
             Box::new(target)
         }

@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use super::command_line::Arguments;
+use super::hidden::hidden_words;
 use super::rounds::{Asking, SystemRounds};
 use super::sizing;
 use crate::clock::MonotonicClock;
@@ -154,7 +155,7 @@ pub(crate) fn run_facts(args: &BenchArgs, started_unix_s: u64, interrupted: bool
     RunFacts {
         version: env!("CARGO_PKG_VERSION"),
         started_unix_s,
-        command: std::env::args().collect(),
+        command: hidden_words(&Vec::from_iter(std::env::args_os().map(|word| word.to_string_lossy().into_owned()))),
         keys: args.keys,
         distribution: args.distribution,
         read_percent: args.read_percent,

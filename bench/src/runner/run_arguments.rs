@@ -9,6 +9,7 @@ use crate::load::arguments::{BenchArgs, PreloadWhen, Protocol, TargetName};
 use crate::load::share::Share;
 use crate::load::workload::{Blend, KeyChoice, KeyDistribution, LoadKind, MARK_BYTES, Mix, Variety};
 use crate::reporting::conditions::FailCondition;
+use crate::runner::rival_flags::RivalArgs;
 
 /// The most keys with `--verify`, which keeps a few hundred bytes for each.
 const VERIFIED_KEYS_MAX: u64 = 10_000_000;
@@ -53,6 +54,9 @@ pub struct RunArgs {
     #[arg(long, value_name = "N", help_heading = "Systems", value_parser = clap::value_parser!(u16).range(1..))]
     pub(crate) wait_replicas: Option<u16>,
 
+    #[command(flatten)]
+    pub(crate) rivals: RivalArgs,
+
     /// The operations of a workload file.
     #[arg(skip)]
     pub(crate) of_file: Option<Blend>,
@@ -68,6 +72,7 @@ impl Default for RunArgs {
             verify: false,
             fail_if: Vec::new(),
             wait_replicas: None,
+            rivals: RivalArgs::default(),
             of_file: None,
         }
     }

@@ -1,142 +1,247 @@
-//! Unary gRPC calls on one HTTP/2 connection, which reconnects when it breaks.
+//! Unary gRPC calls over a few HTTP/2 connections, which are replaced when they end.
 //!
-//! This needs much less CPU than the clients of tonic and h2. On the
-//! cluster's machine, the generator's CPU time is taken from the servers.
+//! # The problem
 //!
-//! Invariants: calls that begin in one turn of the runtime share writes; calls wait while there is no connection, and
-//! fail with [`Code::Cancelled`](tonic::Code::Cancelled) when their connection breaks. Callers must apply their own
-//! timeout.
+//! A healthy server ends connections too: nginx does after 1,000 calls. Its `GOAWAY` names the last call that it will
+//! answer, and by then further calls are on their way. gRPC clients repeat those, so they are not errors of the system.
+//!
+//! # Invariants
+//!
+//! - A call is repeated only if it was not sent, or the server says that it has not processed it (RFC 9113, 8.7). Any
+//!   other call fails with [`Code::Cancelled`] when its connection breaks.
+//! - Calls wait while there is no connection, and are repeated without a limit. Callers must apply their own timeout.
+//! - A request counts against the bound of its link for as long as its bytes exist. That may be longer than its call
+//!   lasts: `h2` keeps the bytes of an abandoned call until the socket takes data again.
 
-mod http2;
+mod batched;
+mod link;
 
-use std::io;
+use std::panic::{RefUnwindSafe, UnwindSafe};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use h2::client::{ResponseFuture, SendRequest};
+use h2::{Reason, RecvStream};
 use prost::Message;
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::TcpStream;
-use tokio::sync::{mpsc, oneshot};
-use tokio::time::{interval, sleep, timeout};
-use tonic::Status;
-use tonic::codegen::http::Uri;
+use tokio::sync::{Notify, OwnedSemaphorePermit, RwLock};
+use tonic::codegen::Bytes;
+use tonic::codegen::http::header::{CONTENT_TYPE, TE};
+use tonic::codegen::http::{HeaderName, HeaderValue, Method, Request, Response};
+use tonic::{Code, Status};
 
-use self::http2::{Http2Calls, UnaryCall};
+pub(super) use self::link::Origin;
+use self::link::{ANSWER_BYTES_MAX, Link};
+use super::TargetError;
+use super::access::{Access, Login};
 
-/// How often the calls that nobody awaits any more are cancelled.
-const CANCEL_INTERVAL: Duration = Duration::from_secs(1);
-const READ_BYTES: usize = 64 << 10;
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
-/// Pause between reconnect attempts.
-const RECONNECT_PAUSE: Duration = Duration::from_millis(20);
+/// The bytes of requests that all links together hold, unless that leaves each less than [`LINK_BYTES_MIN`].
+const HELD_BYTES_MAX: usize = 128 << 20;
+/// It exceeds the largest request, a compare-and-set with two values of 1 MiB.
+const LINK_BYTES_MIN: usize = 4 << 20;
+/// What a call counts beside its key and values, for its task, headers and stream.
+const CALL_BYTES: usize = 1 << 10;
+/// The pause before a refused call is repeated. It doubles with each refusal, up to the second bound.
+const REFUSAL_PAUSE_MIN: Duration = Duration::from_millis(1);
+const REFUSAL_PAUSE_MAX: Duration = Duration::from_millis(100);
 
-/// A connection; clones share it.
+const TOKEN: HeaderName = HeaderName::from_static("token");
+const GRPC_STATUS: HeaderName = HeaderName::from_static("grpc-status");
+const GRPC_MESSAGE: HeaderName = HeaderName::from_static("grpc-message");
+
+/// The connections to a system; clones share them.
 #[derive(Clone)]
 pub struct Channel {
-    /// The callers bound the number of calls.
-    calls: mpsc::UnboundedSender<UnaryCall>,
-    is_connected: Arc<AtomicBool>,
+    shared: Arc<SharedLinks>,
+    /// The link that calls use while it is connected.
+    own: usize,
+    /// The part of that link's bound that is set aside for one call.
+    reserved: Option<Arc<OwnedSemaphorePermit>>,
+}
+
+// Each change of the shared state is one assignment, so a panic cannot leave it half done.
+impl UnwindSafe for Channel {}
+impl RefUnwindSafe for Channel {}
+
+struct SharedLinks {
+    links: Vec<Arc<Link>>,
+    /// Wakes the calls that wait for any connection.
+    connected: Arc<Notify>,
+    login: Option<Login>,
+    token: RwLock<Option<HeaderValue>>,
+}
+
+/// The body of a request, which gives its part of the bound back when it is dropped.
+struct HeldBody {
+    bytes: Vec<u8>,
+    _reserved: Option<Arc<OwnedSemaphorePermit>>,
+}
+
+impl AsRef<[u8]> for HeldBody {
+    fn as_ref(&self) -> &[u8] {
+        &self.bytes
+    }
 }
 
 impl Channel {
-    /// Connects to `http://HOST:PORT`, and reconnects as needed while the runtime runs.
-    pub(super) async fn connect(origin: Uri) -> io::Result<Self> {
-        let stream = dial(&origin).await?;
-        let (calls, new_calls) = mpsc::unbounded_channel();
-        let is_connected = Arc::new(AtomicBool::new(true));
-        tokio::spawn(keep(origin, stream, new_calls, Arc::clone(&is_connected)));
-        Ok(Self { calls, is_connected })
-    }
+    /// Makes one link to each origin, and keeps them connected while the runtime runs. No call outlasts `timeout`.
+    pub(super) async fn connect(origins: Vec<Origin>, access: &Access, timeout: Duration) -> Result<Self, TargetError> {
+        let bytes_max = (HELD_BYTES_MAX / origins.len().max(1)).max(LINK_BYTES_MIN);
+        let connected = Arc::new(Notify::new());
 
-    pub(super) fn is_connected(&self) -> bool {
-        self.is_connected.load(Ordering::Relaxed)
-    }
-}
-
-async fn keep(
-    origin: Uri,
-    stream: TcpStream,
-    mut new_calls: mpsc::UnboundedReceiver<UnaryCall>,
-    is_connected: Arc<AtomicBool>,
-) {
-    let authority = origin.authority().map_or("", |authority| authority.as_str());
-    let mut calls = Http2Calls::new(authority);
-    let mut dialed = Ok(stream);
-    while !new_calls.is_closed() {
-        if let Ok(stream) = dialed {
-            let ended = serve(stream, &mut calls, &mut new_calls, &is_connected).await;
-            is_connected.store(false, Ordering::Relaxed);
-            let reason = ended.map_or_else(|error| error.to_string(), |()| "the connection was closed".to_owned());
-            std::mem::replace(&mut calls, Http2Calls::new(authority)).fail_all(&reason);
+        let mut links = Vec::with_capacity(origins.len());
+        for origin in origins {
+            let address = origin.to_string();
+            let link = Link::connect(origin, bytes_max, timeout, Arc::clone(&connected)).await;
+            links.push(link.map_err(|error| TargetError::Connect { address, reason: access.explained(&error) })?);
         }
-        sleep(RECONNECT_PAUSE).await;
-        dialed = dial(&origin).await;
-        calls.queued.extend(std::iter::from_fn(|| new_calls.try_recv().ok()));
-        calls.cancel_abandoned();
-    }
-}
 
-/// Moves bytes between the socket and `calls` until the connection ends.
-async fn serve(
-    mut stream: TcpStream,
-    calls: &mut Http2Calls,
-    new_calls: &mut mpsc::UnboundedReceiver<UnaryCall>,
-    is_connected: &AtomicBool,
-) -> io::Result<()> {
-    let (mut reader, mut writer) = stream.split();
-    let mut input = Vec::with_capacity(READ_BYTES);
-    let mut cancels = interval(CANCEL_INTERVAL);
-    while !calls.is_over() {
-        calls.queued.extend(std::iter::from_fn(|| new_calls.try_recv().ok()));
-        calls.send_more();
-        is_connected.store(calls.takes_calls(), Ordering::Relaxed);
-        tokio::select! {
-            biased;
-            count = writer.write(calls.output.pending()), if !calls.output.is_empty() => calls.output.sent(count?),
-            count = reader.read_buf(&mut input) => {
-                if count? == 0 {
-                    break;
+        let shared = SharedLinks { links, connected, login: access.login.clone(), token: RwLock::default() };
+        Ok(Self { shared: Arc::new(shared), own: 0, reserved: None })
+    }
+
+    /// A channel for one call of `client`, whose key and values have `bytes`. `None` if its link holds too much.
+    pub(super) fn reserve(&self, client: usize, bytes: usize) -> Option<Self> {
+        let links = &self.shared.links;
+
+        // Like a real client, it uses another connection while its own is broken.
+        let usual = client % links.len();
+        let own = self.numbers_from(usual).find(|number| links[*number].is_connected()).unwrap_or(usual);
+
+        let reserved = links[own].reserve((CALL_BYTES + bytes).min(LINK_BYTES_MIN))?;
+        Some(Self { shared: Arc::clone(&self.shared), own, reserved: Some(Arc::new(reserved)) })
+    }
+
+    /// The user of the calls, if there is one, and the place for the token that proves it.
+    pub(super) fn login(&self) -> Option<(&Login, &RwLock<Option<HeaderValue>>)> {
+        self.shared.login.as_ref().map(|login| (login, &self.shared.token))
+    }
+
+    /// Encodes a request after its gRPC prefix: a zero for "not compressed", and the length.
+    #[allow(clippy::needless_pass_by_value, reason = "a call must not hold its request twice")]
+    pub(super) fn body(&self, request: impl Message) -> Bytes {
+        let length = request.encoded_len();
+        let mut bytes = Vec::with_capacity(5 + length);
+        bytes.push(0);
+        bytes.extend((length as u32).to_be_bytes());
+        request.encode(&mut bytes).expect("a vector grows");
+        Bytes::from_owner(HeldBody { bytes, _reserved: self.reserved.clone() })
+    }
+
+    /// One call with one message each way ("gRPC over HTTP2", doc/PROTOCOL-HTTP2.md of grpc).
+    pub(super) async fn call<A: Message + Default>(
+        &self,
+        path: &'static str,
+        body: &Bytes,
+        token: Option<&HeaderValue>,
+    ) -> Result<A, Status> {
+        let mut pause = REFUSAL_PAUSE_MIN;
+        loop {
+            let (link, sender) = self.connection().await;
+            if let Some(response) = send(sender, head(link.origin(), path, token), body) {
+                match response.await {
+                    Ok(response) => {
+                        link.note_answer();
+                        return decoded(&answer_of(response).await?);
+                    }
+
+                    // `h2` gives the server's GOAWAY only to the calls behind the last one that it names. The link has
+                    // given that connection up, so the next attempt needs no pause.
+                    Err(error) if error.is_remote() && error.is_go_away() => continue,
+                    Err(error) if error.is_remote() && error.reason() == Some(Reason::REFUSED_STREAM) => {}
+                    Err(error) => return Err(broken(&error)),
                 }
-                let consumed = calls.receive(&input).map_err(io::Error::other)?;
-                input.drain(..consumed);
             }
-            call = new_calls.recv() => match call {
-                Some(call) => calls.queued.push_back(call),
-                None => break,
-            },
-            _ = cancels.tick() => calls.cancel_abandoned(),
+
+            // The box keeps the timer out of the tasks of all calls that need none.
+            Box::pin(tokio::time::sleep(pause)).await;
+            pause = (2 * pause).min(REFUSAL_PAUSE_MAX);
         }
     }
-    Ok(())
+
+    /// The numbers of all links, round robin.
+    fn numbers_from(&self, first: usize) -> impl Iterator<Item = usize> {
+        (first..self.shared.links.len()).chain(0..first)
+    }
+
+    /// Waits until a link is connected. Another link must do too: a server that is going away may not come back.
+    async fn connection(&self) -> (&Link, SendRequest<Bytes>) {
+        loop {
+            let connected = self.shared.connected.notified();
+            for number in self.numbers_from(self.own) {
+                let link = &self.shared.links[number];
+                if let Some(sender) = link.sender() {
+                    return (link, sender);
+                }
+            }
+            connected.await;
+        }
+    }
 }
 
-async fn dial(origin: &Uri) -> io::Result<TcpStream> {
-    let address = (origin.host().unwrap_or_default(), origin.port_u16().unwrap_or(80));
-    let stream = timeout(CONNECT_TIMEOUT, TcpStream::connect(address)).await??;
-    stream.set_nodelay(true)?;
-    Ok(stream)
-}
-
-/// One call with one message each way ("gRPC over HTTP2", doc/PROTOCOL-HTTP2.md of grpc).
+/// A call without a token.
 pub(super) async fn unary<A: Message + Default>(
     channel: Channel,
     path: &'static str,
     request: impl Message,
 ) -> Result<A, Status> {
-    let (reply, answer) = oneshot::channel();
-    _ = channel.calls.send(UnaryCall { path, request: framed(&request), reply }); // a failure drops `reply`
-    decoded(&answer.await.map_err(|_| Status::cancelled("the connection is given up"))??)
+    let body = channel.body(request);
+    channel.call(path, &body, None).await
 }
 
-/// Encodes a message after its gRPC prefix: a zero for "not compressed", and the length.
-fn framed(message: &impl Message) -> Vec<u8> {
-    let length = message.encoded_len();
-    let mut bytes = Vec::with_capacity(5 + length);
-    bytes.push(0);
-    bytes.extend((length as u32).to_be_bytes());
-    message.encode(&mut bytes).expect("a vector grows");
-    bytes
+fn head(origin: &Origin, path: &'static str, token: Option<&HeaderValue>) -> Request<()> {
+    let mut request = Request::new(());
+    *request.method_mut() = Method::POST;
+    *request.uri_mut() = origin.uri(path);
+
+    let headers = request.headers_mut();
+    headers.insert(CONTENT_TYPE, const { HeaderValue::from_static("application/grpc") });
+    headers.insert(TE, const { HeaderValue::from_static("trailers") });
+    if let Some(token) = token {
+        headers.insert(TOKEN, token.clone());
+    }
+    request
+}
+
+/// Queues a request. `None` if the connection takes no further call, so that nothing was sent.
+fn send(mut sender: SendRequest<Bytes>, head: Request<()>, body: &Bytes) -> Option<ResponseFuture> {
+    let (response, mut stream) = sender.send_request(head, false).ok()?;
+
+    // This fails only if the stream has ended, and then the response says why.
+    _ = stream.send_data(body.clone(), true);
+    Some(response)
+}
+
+fn broken(error: &h2::Error) -> Status {
+    Status::cancelled(error.to_string())
+}
+
+/// Reads a response to its end. Returns its body, if its status is a success.
+async fn answer_of(response: Response<RecvStream>) -> Result<Vec<u8>, Status> {
+    let (head, mut stream) = response.into_parts();
+
+    let mut answer = Vec::new();
+    while let Some(data) = stream.data().await {
+        let data = data.map_err(|error| broken(&error))?;
+        if answer.len() + data.len() > ANSWER_BYTES_MAX {
+            return Err(Status::out_of_range(format!("the answer is longer than {ANSWER_BYTES_MAX} bytes")));
+        }
+        answer.extend_from_slice(&data);
+        stream.flow_control().release_capacity(data.len()).map_err(|error| broken(&error))?;
+    }
+
+    // A response without a body has its status in its head. `Status::from_header_map` would panic on damaged details.
+    let trailers = stream.trailers().await.map_err(|error| broken(&error))?;
+    let fields = trailers.as_ref().unwrap_or(&head.headers);
+    let Some(code) = fields.get(GRPC_STATUS) else {
+        return Err(Status::unknown(format!("the answer has no gRPC status; its HTTP status is {}", head.status)));
+    };
+    match Code::from_bytes(code.as_bytes()) {
+        Code::Ok => Ok(answer),
+        code => {
+            let message = fields.get(GRPC_MESSAGE).map_or(&[][..], HeaderValue::as_bytes);
+            Err(Status::new(code, percent_encoding::percent_decode(message).decode_utf8_lossy()))
+        }
+    }
 }
 
 /// The message in the body of an answer.
@@ -150,110 +255,4 @@ fn decoded<A: Message + Default>(bytes: &[u8]) -> Result<A, Status> {
 }
 
 #[cfg(test)]
-mod tests {
-    use tokio::net::TcpListener;
-    use tonic::codegen::Bytes;
-    use tonic::codegen::http::{HeaderMap, Response};
-
-    use super::super::grpc::Empty;
-    use super::*;
-
-    /// Answers one call of a connection with an empty message, and hangs up.
-    async fn answer_one(listener: &TcpListener) {
-        let mut connection = h2::server::handshake(listener.accept().await.unwrap().0).await.unwrap();
-        let (_, mut answer) = connection.accept().await.unwrap().unwrap();
-        let mut stream = answer.send_response(Response::new(()), false).unwrap();
-        stream.send_data(Bytes::from_static(&[0; 5]), false).unwrap();
-        let ended = HeaderMap::from_iter([("grpc-status".parse().unwrap(), "0".parse().unwrap())]);
-        stream.send_trailers(ended).unwrap();
-        connection.graceful_shutdown();
-        while connection.accept().await.is_some() {}
-    }
-
-    #[test]
-    fn only_one_whole_message_is_a_success() {
-        let code = |bytes: &[u8]| decoded::<u32>(bytes).map_err(|status| status.code());
-        let seven = framed(&7_u32);
-        assert_eq!(*seven, [0, 0, 0, 0, 2, 8, 7]);
-        assert_eq!(code(&seven), Ok(7));
-        for wrong in [&[][..], &seven[..6], &seven.repeat(2), &[1, 0, 0, 0, 0]] {
-            assert_eq!(code(wrong), Err(tonic::Code::Internal), "{wrong:?}");
-        }
-    }
-
-    /// Echoes each call, and ends it with the status that its path names.
-    async fn echo(listener: TcpListener, builder: h2::server::Builder) {
-        let mut connection = builder.handshake::<_, Bytes>(listener.accept().await.unwrap().0).await.unwrap();
-        while let Some(Ok((mut request, mut answer))) = connection.accept().await {
-            tokio::spawn(async move {
-                assert_eq!(request.headers()["content-type"], "application/grpc");
-                let mut stream = answer.send_response(Response::new(()), false).unwrap();
-                while let Some(Ok(data)) = request.body_mut().data().await {
-                    request.body_mut().flow_control().release_capacity(data.len()).unwrap();
-                    stream.send_data(data, false).unwrap();
-                }
-                let headers = match &request.uri().path()[1..] {
-                    "reset" => return,
-                    "never" => std::future::pending().await,
-                    "none" => [("other", "1"), ("grpc-message", "")],
-                    // So long a message needs a CONTINUATION frame.
-                    "14" => [("grpc-status", "14"), ("grpc-message", &*"X".repeat(20_000).leak())],
-                    code => [("grpc-status", code), ("other", "1")],
-                };
-                let headers = headers.map(|(name, value)| (name.parse().unwrap(), value.parse().unwrap()));
-                stream.send_trailers(HeaderMap::from_iter(headers)).unwrap();
-            });
-        }
-    }
-
-    #[tokio::test]
-    async fn calls_keep_to_the_limits_of_the_server_and_end_with_its_status() {
-        for (streams_max, window_bytes, table_bytes) in [(100, 1 << 20, 4_096), (1, 10_000, 0)] {
-            let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-            let origin = format!("http://{}", listener.local_addr().unwrap()).parse().unwrap();
-            let mut builder = h2::server::Builder::new();
-            builder
-                .max_concurrent_streams(streams_max)
-                .initial_window_size(window_bytes)
-                .header_table_size(table_bytes);
-            tokio::spawn(echo(listener, builder));
-            let channel = Channel::connect(origin).await.unwrap();
-            assert!(timeout(Duration::from_millis(50), unary::<u32>(channel.clone(), "/never", 1)).await.is_err());
-            // Together they exceed the windows in both directions.
-            let values = [0, 1, 16_384, 3 << 20, 3 << 20, 3 << 20, 9].map(|length| vec![7_u8; length]);
-            let calls = values.clone().map(|value| tokio::spawn(unary::<Vec<u8>>(channel.clone(), "/0", value)));
-            for (call, value) in calls.into_iter().zip(values) {
-                assert!(call.await.unwrap().unwrap() == value);
-            }
-            for (path, code) in
-                [("/14", tonic::Code::Unavailable), ("/none", tonic::Code::Unknown), ("/reset", tonic::Code::Cancelled)]
-            {
-                assert_eq!(unary::<u32>(channel.clone(), path, 1).await.unwrap_err().code(), code);
-            }
-        }
-    }
-
-    #[test]
-    fn a_connection_that_broke_is_made_again() {
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-        runtime.block_on(async {
-            let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-            let origin = format!("http://{}", listener.local_addr().unwrap()).parse().unwrap();
-            let server = tokio::spawn(async move {
-                for _ in 0..3 {
-                    answer_one(&listener).await;
-                }
-            });
-            let channel = Channel::connect(origin).await.unwrap();
-            let mut answered = 0;
-            while answered < 3 {
-                // A call that starts while the connection is closing is cancelled.
-                match unary::<Empty>(channel.clone(), "/service/Method", Empty {}).await {
-                    Ok(Empty {}) => answered += 1,
-                    Err(status) => assert_eq!(status.code(), tonic::Code::Cancelled, "{status}"),
-                }
-            }
-            server.await.unwrap();
-        });
-    }
-}
+mod tests;

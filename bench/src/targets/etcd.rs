@@ -3,10 +3,15 @@
 //! The messages are declared by hand, with only the fields that are used: etcd's API is stable and the rest would only
 //! cost decoding.
 
-use super::channel::{Channel, unary};
+mod login;
+
+use tonic::{Code, Status};
+
+use self::login::{log_in, unary};
+use super::channel::Channel;
 use super::grpc::{Api, Empty, GrpcTarget};
 use super::{KEYS_END, Observation, TargetFacts};
-use crate::targets::operation::ErrorKind;
+use crate::targets::operation::{ErrorKind, KEY_PREFIX};
 
 /// An etcd cluster under load.
 pub type EtcdTarget = GrpcTarget<EtcdApi>;
@@ -27,7 +32,7 @@ struct PutRequest {
 #[derive(Clone, PartialEq, prost::Message)]
 struct PutResponse {}
 
-/// Without a range end: one key. `serializable` stays false: a linearizable read.
+/// Without a range end: one key. Unless it is `serializable`, the read is linearizable.
 #[derive(Clone, PartialEq, prost::Message)]
 struct RangeRequest {
     #[prost(bytes = "vec", tag = "1")]
@@ -36,6 +41,8 @@ struct RangeRequest {
     range_end: Vec<u8>,
     #[prost(int64, tag = "3")]
     limit: i64,
+    #[prost(bool, tag = "7")]
+    serializable: bool,
 }
 
 impl RangeRequest {
@@ -163,7 +170,8 @@ impl Api for EtcdApi {
     }
 
     async fn scan(self, channel: Channel, start: Vec<u8>, keys: u32) -> Result<Observation, ErrorKind> {
-        range(channel, RangeRequest { key: start, range_end: KEYS_END.into(), limit: keys.into() }).await
+        let request = RangeRequest { key: start, range_end: KEYS_END.into(), limit: keys.into(), serializable: false };
+        range(channel, request).await
     }
 
     async fn delete(self, channel: Channel, key: Vec<u8>) -> Result<Observation, ErrorKind> {
@@ -172,13 +180,34 @@ impl Api for EtcdApi {
         Ok(if answer.deleted > 0 { Observation::Deleted } else { Observation::Missing })
     }
 
-    /// Version and number of members.
-    async fn ask(self, channel: Channel, facts: &mut TargetFacts) -> Result<(), tonic::Status> {
-        let status: StatusResponse = unary(channel.clone(), "/etcdserverpb.Maintenance/Status", Empty {}).await?;
-        let members: MemberListResponse = unary(channel, "/etcdserverpb.Cluster/MemberList", Empty {}).await?;
-        facts.nodes = members.members.len();
-        facts.settings.insert("version".to_owned(), status.version);
+    /// Logs in, and asks for the version and the number of members.
+    async fn ask(self, channel: Channel, facts: &mut TargetFacts) -> Result<(), Status> {
+        log_in(&channel).await?;
+
+        // etcd 3.4 describes itself to anybody, so only a read shows a missing login. This one needs no leader.
+        let read = RangeRequest { serializable: true, ..RangeRequest::of_key(format!("{KEY_PREFIX}0").into_bytes()) };
+        if if_permitted::<Empty>(unary(channel.clone(), "/etcdserverpb.KV/Range", read).await)?.is_none() {
+            facts.warnings.push(format!("the user may not read the keys that begin with {KEY_PREFIX}"));
+        }
+
+        let status = unary(channel.clone(), "/etcdserverpb.Maintenance/Status", Empty {}).await;
+        if let Some(StatusResponse { version }) = if_permitted(status)? {
+            facts.settings.insert("version".to_owned(), version);
+        }
+        let members = unary(channel, "/etcdserverpb.Cluster/MemberList", Empty {}).await;
+        if let Some(MemberListResponse { members }) = if_permitted(members)? {
+            facts.nodes = members.len();
+        }
         Ok(())
+    }
+}
+
+/// `None` if the user may not make the call, which need not keep it from making those of the load.
+fn if_permitted<A>(result: Result<A, Status>) -> Result<Option<A>, Status> {
+    match result {
+        Ok(answer) => Ok(Some(answer)),
+        Err(status) if status.code() == Code::PermissionDenied => Ok(None),
+        Err(status) => Err(status),
     }
 }
 

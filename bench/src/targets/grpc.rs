@@ -1,7 +1,7 @@
 //! gRPC targets: operations as unary calls, on a current-thread tokio runtime.
 //!
-//! Each channel is one HTTP/2 connection. Channels are spread round robin over the endpoints, so followers forward
-//! calls as they would for clients that know only one address. An [`Api`] defines the calls.
+//! The HTTP/2 connections are spread round robin over the endpoints, so followers forward calls as they would for
+//! clients that know only one address. An [`Api`] defines the calls.
 //! The runtime runs on the loop's thread, and only while the loop polls. Sub-millisecond timeouts use a timerfd,
 //! because tokio's timer counts milliseconds.
 //!
@@ -16,9 +16,10 @@ use rustix::time::{Itimerspec, TimerfdClockId, TimerfdFlags, TimerfdTimerFlags, 
 use tokio::net::unix::pipe::Receiver;
 use tokio::runtime::Runtime;
 use tokio::sync::Notify;
-use tonic::codegen::http::Uri;
+use tonic::{Code, Status};
 
-use super::channel::Channel;
+use super::access::Access;
+use super::channel::{Channel, Origin};
 use super::{Busy, Completion, LoadTarget, Observation, TargetError, TargetFacts};
 use crate::clock::{Clock, MonotonicClock};
 use crate::targets::operation::{ErrorKind, Operation, OperationKind};
@@ -70,7 +71,7 @@ pub trait Api: Copy + Send + 'static {
     }
 
     /// Queries the system for the facts shown in the report.
-    fn ask(self, channel: Channel, facts: &mut TargetFacts) -> impl Future<Output = Result<(), tonic::Status>> + Send;
+    fn ask(self, channel: Channel, facts: &mut TargetFacts) -> impl Future<Output = Result<(), Status>> + Send;
 }
 
 /// Completions that request tasks pass to the loop. Everything runs on one thread, so the lock is never contended.
@@ -95,6 +96,7 @@ impl TaskResults {
 /// An operation that has not begun.
 struct QueuedCall {
     kind: CallKind,
+    channel: Channel,
     key: Vec<u8>,
     value: Vec<u8>,
     tag: u64,
@@ -110,7 +112,7 @@ enum CallKind {
 pub struct GrpcTarget<A> {
     api: A,
     runtime: Runtime,
-    channels: Vec<Channel>,
+    channel: Channel,
     shared: Arc<TaskResults>,
     /// Calls that begin with the next poll.
     queued: Vec<QueuedCall>,
@@ -122,7 +124,7 @@ pub struct GrpcTarget<A> {
 }
 
 impl<A: Api> GrpcTarget<A> {
-    /// Connects `connections` channels over the endpoints (`HOST:PORT` or a URL) round robin. A call ends after `timeout`.
+    /// Makes `connections` connections to the endpoints (`HOST:PORT` or a URL), round robin. A call ends after `timeout`.
     pub fn connect(
         api: A,
         endpoints: &[String],
@@ -130,22 +132,41 @@ impl<A: Api> GrpcTarget<A> {
         timeout: Duration,
         clock: MonotonicClock,
     ) -> Result<Self, TargetError> {
+        Self::connect_with(api, endpoints, &Access::default(), connections, timeout, clock)
+    }
+
+    /// Like [`connect`](Self::connect), for a system that may demand a login or TLS.
+    pub(crate) fn connect_with(
+        api: A,
+        endpoints: &[String],
+        access: &Access,
+        connections: usize,
+        timeout: Duration,
+        clock: MonotonicClock,
+    ) -> Result<Self, TargetError> {
+        let mut origins = Vec::with_capacity(connections);
+        for address in endpoints.iter().cycle().take(connections) {
+            let origin = Origin::parse(address, access.tls.clone());
+            origins.push(origin.map_err(|reason| TargetError::Address { address: address.clone(), reason })?);
+        }
+
         let runtime =
             tokio::runtime::Builder::new_current_thread().event_interval(TASKS_PER_TURN).enable_all().build()?;
+        let ask_timeout = timeout.max(ASK_TIMEOUT);
+        let channel = runtime.block_on(Channel::connect(origins, access, ask_timeout))?;
+
         let mut facts = TargetFacts { connections, ..TargetFacts::default() };
-        let channels = runtime.block_on(async {
-            let mut channels = Vec::with_capacity(connections);
-            for number in 0..connections {
-                channels.push(connect(&endpoints[number % endpoints.len()]).await?);
-            }
-            let failed = |status: tonic::Status| TargetError::Handshake {
-                address: endpoints[0].clone(),
-                reason: format!("{}: {}", status.code(), status.message()),
-            };
-            let asked = tokio::time::timeout(timeout.max(ASK_TIMEOUT), api.ask(channels[0].clone(), &mut facts)).await;
-            asked.unwrap_or_else(|_| Err(tonic::Status::deadline_exceeded("no answer in time"))).map_err(failed)?;
-            Ok::<_, TargetError>(channels)
-        })?;
+        if access.tls.is_some() {
+            facts.settings.insert("tls".to_owned(), "on".to_owned());
+        }
+        let asked = runtime.block_on(async {
+            let asked = tokio::time::timeout(ask_timeout, api.ask(channel.clone(), &mut facts)).await;
+            asked.unwrap_or_else(|_| Err(Status::deadline_exceeded("no answer in time")))
+        });
+        if let Err(status) = asked {
+            return Err(TargetError::Handshake { address: endpoints[0].clone(), reason: explained(&status, access) });
+        }
+
         let shared = Arc::new(TaskResults { completions: Mutex::default(), arrived: Notify::new(), clock });
         let flags = TimerfdFlags::NONBLOCK | TimerfdFlags::CLOEXEC;
         let timer = rustix::time::timerfd_create(TimerfdClockId::Monotonic, flags).map_err(std::io::Error::from)?;
@@ -153,20 +174,22 @@ impl<A: Api> GrpcTarget<A> {
             let _entered = runtime.enter();
             Receiver::from_owned_fd_unchecked(timer)?
         };
-        Ok(Self { api, runtime, channels, shared, queued: Vec::new(), timeout, timer, facts })
+        Ok(Self { api, runtime, channel, shared, queued: Vec::new(), timeout, timer, facts })
     }
 
     fn queue(&mut self, kind: CallKind, operation: &Operation<'_>, tag: u64) -> Result<(), Busy> {
-        self.queued.push(QueuedCall { kind, key: operation.key.to_vec(), value: operation.value.to_vec(), tag });
+        let expected_bytes = if let CallKind::CompareAndSet { expected } = &kind { expected.len() } else { 0 };
+        let bytes = operation.key.len() + operation.value.len() + expected_bytes;
+        let channel = self.channel.reserve(tag as u32 as usize, bytes).ok_or(Busy)?;
+
+        let (key, value) = (operation.key.to_vec(), operation.value.to_vec());
+        self.queued.push(QueuedCall { kind, channel, key, value, tag });
         Ok(())
     }
 
     /// Spawns the queued calls from inside the runtime. Returns the emptied list for reuse.
     fn begin(&self, mut queued: Vec<QueuedCall>) -> Vec<QueuedCall> {
-        for QueuedCall { kind, key, value, tag } in queued.drain(..) {
-            // Like a real client, it uses another connection while its own is broken.
-            let (before, from_own) = self.channels.split_at((tag as u32) as usize % self.channels.len());
-            let channel = from_own.iter().chain(before).find(|it| it.is_connected()).unwrap_or(&from_own[0]).clone();
+        for QueuedCall { kind, channel, key, value, tag } in queued.drain(..) {
             match kind {
                 CallKind::Plain(OperationKind::Put) => self.spawn(tag, self.api.put(channel, key, value)),
                 CallKind::Plain(OperationKind::Get) => self.spawn(tag, self.api.get(channel, key)),
@@ -189,27 +212,28 @@ impl<A: Api> GrpcTarget<A> {
     }
 }
 
-async fn connect(address: &str) -> Result<Channel, TargetError> {
-    let url = if address.contains("://") { address.to_owned() } else { format!("http://{address}") };
-    let wrong = |reason: String| TargetError::Address { address: address.to_owned(), reason };
-    let origin: Uri = url.parse().map_err(|error| wrong(format!("{error}")))?;
-    if origin.scheme_str() != Some("http") {
-        return Err(wrong("only http:// is possible".to_owned()));
+/// Says why the first calls to a system have failed.
+fn explained(status: &Status, access: &Access) -> String {
+    let is_rival = access.names.is_some();
+    match status.code() {
+        Code::Unauthenticated if is_rival && access.login.is_some() => access.wrong_login(),
+        Code::Unauthenticated if is_rival => access.missing_login(),
+        code @ (Code::Cancelled | Code::DeadlineExceeded) => {
+            format!("{code}: {}{}", status.message(), access.advice_on_silence())
+        }
+        code => format!("{code}: {}", status.message()),
     }
-    let failed =
-        |error: std::io::Error| TargetError::Connect { address: address.to_owned(), reason: error.to_string() };
-    Channel::connect(origin).await.map_err(failed)
 }
 
 /// Classifies a failed call.
-impl From<tonic::Status> for ErrorKind {
-    fn from(status: tonic::Status) -> Self {
+impl From<Status> for ErrorKind {
+    fn from(status: Status) -> Self {
         match status.code() {
-            tonic::Code::ResourceExhausted => ErrorKind::Overloaded,
-            tonic::Code::Unavailable => ErrorKind::Unavailable,
-            tonic::Code::DeadlineExceeded | tonic::Code::Unknown => ErrorKind::OutcomeUnknown,
-            tonic::Code::InvalidArgument => ErrorKind::BadRequest,
-            tonic::Code::Cancelled => ErrorKind::Disconnected,
+            Code::ResourceExhausted => ErrorKind::Overloaded,
+            Code::Unavailable => ErrorKind::Unavailable,
+            Code::DeadlineExceeded | Code::Unknown => ErrorKind::OutcomeUnknown,
+            Code::InvalidArgument => ErrorKind::BadRequest,
+            Code::Cancelled => ErrorKind::Disconnected,
             _ => ErrorKind::ServerError,
         }
     }

@@ -55,6 +55,18 @@ pub fn parse(input: &[u8]) -> Result<Option<(Response<'_>, usize)>, HttpError> {
     Ok(Some((Response { status, body }, begin + length)))
 }
 
+/// Whether a whole response says `connection: close`. The server then processes no later request of that connection
+/// (RFC 9112, 9.6).
+pub(super) fn announces_close(response: &[u8]) -> bool {
+    const NAME: &[u8] = b"connection:";
+
+    let lines = response.split(|&byte| byte == b'\n').map(<[u8]>::trim_ascii_end);
+    let fields = lines.take_while(|line| !line.is_empty()).filter_map(|line| line.split_at_checked(NAME.len()));
+    let values = fields.filter(|(name, _)| name.eq_ignore_ascii_case(NAME)).map(|(_, value)| value);
+    let mut options = values.flat_map(|value| value.split(|&byte| byte == b','));
+    options.any(|option| option.trim_ascii().eq_ignore_ascii_case(b"close"))
+}
+
 fn status_of(line: &[u8]) -> Result<u16, HttpError> {
     let digits = line.strip_prefix(b"HTTP/1.1 ").and_then(|rest| rest.get(..3)).ok_or(HttpError)?;
     u16::try_from(number(digits)?).map_err(|_| HttpError)
@@ -184,6 +196,19 @@ mod tests {
                 let early = parse(&bytes[..end]);
                 assert!(early == Ok(None) || early == answer, "{end} bytes of {}", bytes.escape_ascii());
             }
+        }
+    }
+
+    #[test]
+    fn only_the_head_can_announce_a_close() {
+        for (rest, expected) in [
+            ("Connection: close\r\n\r\n", true),
+            ("x: y\r\nconnection:TE , Close \r\n\r\n", true),
+            ("Connection: keep-alive\r\n\r\n", false),
+            ("proxy-connection: close\r\n\r\n", false),
+            ("x: y\r\n\r\nconnection: close\r\n", false),
+        ] {
+            assert_eq!(announces_close(format!("HTTP/1.1 200 OK\r\n{rest}").as_bytes()), expected, "{rest}");
         }
     }
 

@@ -6,8 +6,10 @@
 //!   completes its operations as failed.
 //! - A target's queue is bounded; when it is full, `submit` returns [`Busy`].
 
+pub(crate) mod access;
 pub mod channel;
 pub mod etcd;
+mod greeting;
 pub mod grpc;
 pub mod http1;
 pub(crate) mod operation;
@@ -19,6 +21,7 @@ pub mod ringraft_grpc;
 pub mod ringraft_http;
 mod slot_map;
 pub mod socket;
+pub(crate) mod tls;
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -1,7 +1,8 @@
 //! Targets that answer each connection's requests in order: one loop over their connections.
 //!
 //! Invariant: answers arrive in request order, so each connection keeps its requests in a queue. A broken connection
-//! fails its requests in flight and reconnects while the others continue.
+//! fails its requests in flight and reconnects while the others continue. Only if the server has announced the close
+//! is it known to have processed none of them, and they are sent again.
 //!
 //! A [`Wire`] implements the protocol, and `routing.rs` chooses the connection. A *link* is a connection with its queue
 //! of requests; it persists across reconnects.
@@ -13,6 +14,7 @@ use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
 use self::routing::Routing;
+use super::greeting::Greeting;
 use super::resp::{self, RespReply};
 use super::socket::{BufferedSocket, Poller};
 use super::{Busy, Completion, LoadTarget, Observation, TargetError, TargetFacts};
@@ -23,6 +25,8 @@ use crate::targets::operation::{ErrorKind, Operation, OperationKind};
 pub(super) const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 const RECONNECT_PAUSE: Duration = Duration::from_millis(100);
 const RECONNECT_TIMEOUT: Duration = Duration::from_millis(200);
+/// A link takes no further request while the copies of its unanswered ones have this size.
+const COPIES_BYTES_MAX: usize = 64 << 20;
 
 /// A parsed answer and its size in bytes.
 pub type Parsed = (Result<Observation, ErrorKind>, usize);
@@ -68,6 +72,8 @@ enum Awaited {
     Scan,
     /// The reply to a `WAITAOF`, which confirms the writes before it.
     Replicas,
+    /// The reply to an `ASKING`. If that is refused, the reply to the next command shows it.
+    Asking,
 }
 
 /// A request that has no answer yet.
@@ -79,25 +85,45 @@ struct SentRequest {
     copy_bytes: usize,
     /// How often it was redirected.
     redirects: u8,
+    /// The slot of its key, if it goes to a cluster.
+    slot: u16,
 }
 
 impl SentRequest {
+    fn new(tag: u64, awaited: Awaited) -> Self {
+        Self { tag, awaited, copy_bytes: 0, redirects: 0, slot: 0 }
+    }
+
+    /// Whether it is an operation of the load, and so must end in a completion.
+    fn is_operation(&self) -> bool {
+        matches!(self.awaited, Awaited::Answer(_) | Awaited::Scan)
+    }
+
     fn is_write(&self) -> bool {
         matches!(self.awaited, Awaited::Answer(OperationKind::Put | OperationKind::Delete))
     }
+}
+
+/// What a read has shown about a connection.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum LinkState {
+    Open,
+    /// The server has announced that it answers nothing more.
+    Closed,
+    Broken,
 }
 
 struct Pipeline {
     address: SocketAddr,
     /// `None` while broken. During a reconnect, the pending connection.
     connection: Option<BufferedSocket>,
-    /// The link broke and its requests have been failed. It accepts nothing until it has reconnected.
+    /// The link accepts nothing until it has reconnected. Its requests have been failed, or wait to be sent again.
     mending: bool,
     /// Whether it has ever broken, or failed to connect.
     has_failed: bool,
     /// Requests sent and not answered, oldest first.
     waiting: VecDeque<SentRequest>,
-    /// The bytes of those requests, if they may be redirected.
+    /// The bytes of those requests, if they may have to be sent again.
     copies: VecDeque<u8>,
     /// Whether a write was queued since the last `WAITAOF`.
     has_new_writes: bool,
@@ -122,6 +148,9 @@ pub struct PipelinedTarget<W> {
     /// Broken links that have not yet reconnected, including those that broke outside `poll`.
     broken: Vec<usize>,
     routing: Routing,
+    pub(super) greeting: Greeting,
+    /// Tells whether an answer is the last one of its connection, if the protocol can say so.
+    pub(super) announces_close: Option<fn(&[u8]) -> bool>,
     /// If set, a write to Redis succeeds only once this many replicas have flushed it.
     pub(super) replicas: Option<u16>,
     pub(super) facts: TargetFacts,
@@ -135,12 +164,22 @@ impl<W: Wire> PipelinedTarget<W> {
         connections: usize,
         clock: MonotonicClock,
     ) -> Result<Self, TargetError> {
+        Self::open_with(wire, addresses, Greeting::default(), connections, clock)
+    }
+
+    /// Like [`open`](Self::open), where each connection begins with `greeting`.
+    pub(super) fn open_with(
+        wire: W,
+        addresses: &[SocketAddr],
+        greeting: Greeting,
+        connections: usize,
+        clock: MonotonicClock,
+    ) -> Result<Self, TargetError> {
         let poller = Poller::new()?;
         let mut links = Vec::with_capacity(connections);
         for token in 0..connections as u64 {
             let address = addresses[token as usize % addresses.len()];
-            let connection = BufferedSocket::connect(address, CONNECT_TIMEOUT)
-                .map_err(|error| TargetError::Connect { address: address.to_string(), reason: error.to_string() })?;
+            let connection = greeting.connect(address, CONNECT_TIMEOUT)?;
             poller.add(&connection, token)?;
             links.push(Pipeline::new(address, Some(connection)));
         }
@@ -155,38 +194,37 @@ impl<W: Wire> PipelinedTarget<W> {
             dirty,
             broken,
             routing: Routing::default(),
+            greeting,
+            announces_close: None,
             replicas: None,
             facts,
         })
     }
 
-    /// Sends one request on the first connection, before any load. `read` gets the bytes received so far. It returns
-    /// how many of them it consumed, and whether the reply is complete.
+    /// Sends one request on the link `number`, before any load. `read` gets the bytes received so far. It returns how
+    /// many of them it consumed, and whether the reply is complete.
     pub(super) fn ask(
         &mut self,
+        number: usize,
         write_request: impl FnOnce(&mut Vec<u8>),
         mut read: impl FnMut(&[u8]) -> Result<(usize, bool), String>,
     ) -> Result<(), String> {
-        let Some(connection) = self.links.first_mut().and_then(|link| link.connection.as_mut()) else {
+        let Some(connection) = self.links.get_mut(number).and_then(|link| link.connection.as_mut()) else {
             return Err("no connection".to_owned());
         };
-        let deadline = Instant::now() + CONNECT_TIMEOUT;
         write_request(connection.output());
-        connection.flush(&self.poller, 0).map_err(|error| error.to_string())?;
-        let mut ready = Vec::new();
-        loop {
-            let (consumed, done) = read(connection.input())?;
+
+        let is_last = connection.block_on(CONNECT_TIMEOUT, |connection, poller, token| {
+            connection.exchange(poller, token)?;
+            let (consumed, is_complete) = read(connection.input()).map_err(std::io::Error::other)?;
+            let is_last = self.announces_close.is_some_and(|announces| announces(&connection.input()[..consumed]));
             connection.consume(consumed);
-            if done {
-                return Ok(());
-            }
-            if Instant::now() > deadline {
-                return Err("no answer in time".to_owned());
-            }
-            ready.clear();
-            self.poller.wait(Duration::from_millis(10), &mut ready).map_err(|error| error.to_string())?;
-            connection.fill().map_err(|error| error.to_string())?;
+            Ok(is_complete.then_some(is_last))
+        });
+        if is_last.map_err(|error| self.greeting.access.explained(&error))? {
+            self.reopen(number);
         }
+        Ok(())
     }
 
     /// Lets `encode` append a request to the link `number`, which must have room for it.
@@ -200,7 +238,7 @@ impl<W: Wire> PipelinedTarget<W> {
         let output = link.connection.as_mut().ok_or(Busy)?.output();
         let start = output.len();
         encode(&self.wire, output)?;
-        if self.routing.needs_copies() {
+        if self.routing.needs_copies(self.announces_close.is_some()) {
             request.copy_bytes = output.len() - start;
             link.copies.extend(&output[start..]);
         }
@@ -213,37 +251,70 @@ impl<W: Wire> PipelinedTarget<W> {
         Ok(())
     }
 
-    fn receive(&mut self, number: usize, completions: &mut Vec<Completion>) {
+    /// Sends the output of a link.
+    fn flush(&mut self, number: usize, completions: &mut Vec<Completion>) {
+        if self.links[number].flush(&self.poller, number as u64, self.replicas).is_ok() {
+            return;
+        }
+
+        // The last answers can still be read, and one of them may announce the close that has made the write fail.
+        while self.receive(number, completions) {}
+        self.broken.push(number);
+    }
+
+    /// Reads once from a link, and handles its answers. Returns whether another read may bring more.
+    fn receive(&mut self, number: usize, completions: &mut Vec<Completion>) -> bool {
         let link = &mut self.links[number];
-        let Some(connection) = &mut link.connection else { return };
+        let Some(connection) = &mut link.connection else { return false };
         if link.mending {
-            return self.receive_mending(number);
+            self.receive_mending(number, completions);
+            return false;
         }
-        match connection.fill() {
-            Ok(true) => {}
-            Ok(false) => return,
-            Err(_) => return self.broken.push(number),
+
+        let next = match connection.fill() {
+            Ok(true) => self.take_answers(number, completions),
+            Ok(false) => return false,
+            Err(_) => LinkState::Broken,
+        };
+        match next {
+            LinkState::Open => {}
+            LinkState::Closed => self.reopen(number),
+            LinkState::Broken => self.broken.push(number),
         }
+        next == LinkState::Open
+    }
+
+    /// Handles the whole answers in the input of a link.
+    fn take_answers(&mut self, number: usize, completions: &mut Vec<Completion>) -> LinkState {
+        let link = &mut self.links[number];
+        let Some(connection) = &mut link.connection else { return LinkState::Broken };
+
         let at_ns = self.clock.now();
         while !connection.input().is_empty() {
-            let Some(&request) = link.waiting.front() else { return self.broken.push(number) };
+            let Some(&request) = link.waiting.front() else { return LinkState::Broken };
             let parsed = match request.awaited {
                 Awaited::Answer(kind) => self.wire.answer(kind, connection.input()),
                 Awaited::Scan => self.wire.scan_answer(connection.input()),
                 Awaited::Replicas => confirmation(connection.input()),
+                Awaited::Asking => self.wire.answer(OperationKind::Put, connection.input()),
             };
             let (result, consumed) = match parsed {
-                Ok(None) => return,
+                Ok(None) => break,
                 Ok(Some(parsed)) => parsed,
-                Err(Malformed) => return self.broken.push(number),
+                Err(Malformed) => return LinkState::Broken,
             };
+
             link.waiting.pop_front();
+            let answer = &connection.input()[..consumed];
             let copy = link.copies.drain(..request.copy_bytes);
-            let is_redirected = self.routing.answered(number, request, copy, &connection.input()[..consumed]);
+            let is_redirected = self.routing.answered(number, link.address, request, copy, answer);
+            let is_last = self.announces_close.is_some_and(|announces| announces(answer));
             connection.consume(consumed);
+
             let completion = Completion { tag: request.tag, at_ns, result, entry: None };
             match request.awaited {
                 _ if is_redirected => {}
+                Awaited::Asking => {}
                 Awaited::Replicas => {
                     link.awaits_replicas = false;
                     let confirmed = |write: Completion| Completion { at_ns, result: result.and(write.result), ..write };
@@ -254,65 +325,78 @@ impl<W: Wire> PipelinedTarget<W> {
                 }
                 _ => completions.push(completion),
             }
+
+            if is_last {
+                return LinkState::Closed;
+            }
         }
+        LinkState::Open
     }
 
-    /// Handles an event of a pending connection, which has either connected or failed.
-    fn receive_mending(&mut self, number: usize) {
+    /// Replaces a connection whose close the server has announced. The link keeps its requests for the next one, which
+    /// is made without a pause: nothing has failed.
+    fn reopen(&mut self, number: usize) {
         let link = &mut self.links[number];
-        match link.connection.as_ref().map(BufferedSocket::established) {
-            Some(Ok(true)) => {
+        link.connection = None;
+        link.mending = true;
+        link.next_at = Instant::now();
+        self.broken.push(number);
+    }
+
+    /// Handles an event of a pending connection, which has connected, gone on with its greeting, or failed.
+    fn receive_mending(&mut self, number: usize, completions: &mut Vec<Completion>) {
+        let link = &mut self.links[number];
+        let Some(connection) = &mut link.connection else { return };
+
+        let is_ready = match connection.established() {
+            Ok(true) => self.greeting.advance(connection, &self.poller, number as u64),
+            other => other,
+        };
+        match is_ready {
+            Ok(true) => {
+                connection.output().extend(&link.copies);
                 link.mending = false;
                 self.routing.connected(number);
                 self.broken.retain(|&broken| broken != number);
             }
-            Some(Err(_)) => link.retry(),
-            Some(Ok(false)) | None => {}
+            Ok(false) => {}
+            Err(_) => link.give_up(self.clock.now(), completions),
         }
     }
 
     /// Fails the in-flight requests of broken links and reconnects them without blocking, pausing between attempts.
     fn mend(&mut self, completions: &mut Vec<Completion>) {
         let now = Instant::now();
+
         // A link may have been found broken more than once.
         self.broken.sort_unstable();
         self.broken.dedup();
+
         for &number in &self.broken {
             let link = &mut self.links[number];
-            if !link.mending {
-                link.mending = true;
-                link.retry();
-                let at_ns = self.clock.now();
-                link.copies.clear();
-                link.has_new_writes = false;
-                link.awaits_replicas = false;
-                let unanswered = link.waiting.drain(..).filter(|request| !matches!(request.awaited, Awaited::Replicas));
-                let failed =
-                    unanswered.map(|request| request.tag).chain(link.unconfirmed.drain(..).map(|write| write.tag));
-                completions.extend(failed.map(|tag| Completion {
-                    tag,
-                    at_ns,
-                    result: Err(ErrorKind::Disconnected),
-                    entry: None,
-                }));
-            }
-            if now < link.next_at {
+            let is_due = now >= link.next_at;
+            let has_timed_out = is_due && link.connection.is_some();
+            if !link.mending || has_timed_out {
+                link.give_up(self.clock.now(), completions);
                 continue;
             }
-            if link.connection.is_some() {
-                link.retry();
+            if !is_due {
                 continue;
             }
+
             let begun = BufferedSocket::begin(link.address).and_then(|mut connection| {
+                self.greeting.begin(&mut connection, link.address)?;
                 self.poller.add_connecting(&mut connection, number as u64)?;
                 Ok(connection)
             });
             match begun {
                 Ok(connection) => {
+                    // A greeting takes further round trips, and requests that wait would fail with the attempt.
+                    let is_cheap = self.greeting.is_empty() && link.waiting.is_empty();
+                    link.next_at = now + if is_cheap { RECONNECT_TIMEOUT } else { CONNECT_TIMEOUT };
                     link.connection = Some(connection);
-                    link.next_at = now + RECONNECT_TIMEOUT;
                 }
-                Err(_) => link.retry(),
+                Err(_) => link.give_up(self.clock.now(), completions),
             }
         }
     }
@@ -352,7 +436,8 @@ impl Pipeline {
     }
 
     fn takes_more(&self) -> bool {
-        !self.mending && self.connection.as_ref().is_some_and(BufferedSocket::has_room)
+        let has_room = self.connection.as_ref().is_some_and(BufferedSocket::has_room);
+        !self.mending && has_room && self.copies.len() < COPIES_BYTES_MAX
     }
 
     /// Appends one `WAITAOF` for all new writes. The command blocks its connection, so the next one is sent only after
@@ -364,7 +449,7 @@ impl Pipeline {
         {
             self.awaits_replicas = true;
             resp::encode(connection.output(), &[b"WAITAOF", b"1", replicas.to_string().as_bytes(), b"0"]);
-            self.waiting.push_back(SentRequest { tag: 0, awaited: Awaited::Replicas, copy_bytes: 0, redirects: 0 });
+            self.waiting.push_back(SentRequest::new(0, Awaited::Replicas));
         }
     }
 
@@ -376,11 +461,21 @@ impl Pipeline {
         self.connection.as_mut().filter(|_| !self.mending).map_or(Ok(()), |connection| connection.flush(poller, token))
     }
 
-    /// Drops the connection and schedules another attempt.
-    fn retry(&mut self) {
+    /// Drops the connection, fails its requests, and schedules another attempt.
+    fn give_up(&mut self, at_ns: u64, completions: &mut Vec<Completion>) {
         self.connection = None;
+        self.mending = true;
         self.has_failed = true;
         self.next_at = Instant::now() + RECONNECT_PAUSE;
+
+        self.copies.clear();
+        self.has_new_writes = false;
+        self.awaits_replicas = false;
+
+        let unanswered = self.waiting.drain(..).filter(SentRequest::is_operation).map(|request| request.tag);
+        for tag in unanswered.chain(self.unconfirmed.drain(..).map(|write| write.tag)) {
+            completions.push(Completion { tag, at_ns, result: Err(ErrorKind::Disconnected), entry: None });
+        }
     }
 }
 
@@ -408,13 +503,12 @@ impl<W: Wire> LoadTarget for PipelinedTarget<W> {
 
     fn poll(&mut self, timeout: Duration, completions: &mut Vec<Completion>) -> Result<(), TargetError> {
         self.send_parked(completions);
-        for number in self.dirty.drain(..) {
-            let link = &mut self.links[number];
-            link.dirty = false;
-            if link.flush(&self.poller, number as u64, self.replicas).is_err() {
-                self.broken.push(number);
-            }
+        for index in 0..self.dirty.len() {
+            let number = self.dirty[index];
+            self.links[number].dirty = false;
+            self.flush(number, completions);
         }
+        self.dirty.clear();
         if !self.broken.is_empty() {
             self.mend(completions);
         }
@@ -425,9 +519,7 @@ impl<W: Wire> LoadTarget for PipelinedTarget<W> {
         for &token in &ready {
             let number = token as usize;
             self.receive(number, completions);
-            if self.links[number].flush(&self.poller, token, self.replicas).is_err() {
-                self.broken.push(number);
-            }
+            self.flush(number, completions);
         }
         self.ready = ready;
         // No request may choose a link that has just been found broken.

@@ -1,5 +1,5 @@
 //! Redis, Valkey and others that speak RESP2: SET, GET and DEL, pipelined over a few connections.
-//! In a cluster each command goes to the master of its slot, and follows `MOVED`.
+//! In a cluster each command goes to the master of its slot, and follows `MOVED` and `ASK`.
 //!
 //! A compare-and-set is a script. Redis has no scan in the order of keys, but the keys of the load are consecutive
 //! numbers, so a scan is an MGET of them. It fails at ringraft and in a Redis Cluster, which want all keys in one slot.
@@ -7,9 +7,11 @@
 //! It reports which server answered and how it is configured (`appendonly`, `appendfsync`), because figures without
 //! `always` compare a memory cache with a durable store.
 
+use super::access::Access;
+use super::greeting::Greeting;
 use super::pipelined::{Malformed, Parsed, PipelinedTarget, Wire};
 use super::resp::{self, RespReply};
-use super::slot_map::{self, FIRST_TIMEOUT, SlotMap};
+use super::slot_map::{self, FIRST_TIMEOUT, ListedNode, SlotMap};
 use super::socket::resolve;
 use super::{Busy, Observation, TargetError};
 use crate::clock::MonotonicClock;
@@ -18,6 +20,9 @@ use crate::targets::operation::{ErrorKind, KEY_BYTES, KEY_PREFIX, Operation, Ope
 /// Answers as SET does if the key has the first argument as its value, and otherwise as GET does.
 const COMPARE_AND_SET: &[u8] =
     b"local v=redis.call('GET',KEYS[1]) if v==ARGV[1] then return redis.call('SET',KEYS[1],ARGV[2]) end return v";
+
+/// How many keys are tried to find one that a master of a cluster serves.
+const PROBE_KEYS_MAX: usize = 1_000;
 
 /// A Redis or a Valkey under load.
 pub type RedisTarget = PipelinedTarget<RedisWire>;
@@ -92,12 +97,33 @@ fn count_up(key: &mut [u8; KEY_BYTES]) {
 impl RedisTarget {
     /// Connects and asks for the settings. If the server is a node of a cluster, each master gets `connections`.
     pub fn connect(address: &str, connections: usize, clock: MonotonicClock) -> Result<Self, TargetError> {
-        let mut target = Self::open(RedisWire, &[resolve(address)?], connections, clock)?;
-        if target.describe(address)?.lines().any(|line| line.ends_with("_mode:cluster")) {
-            drop(target);
-            return Self::connect_to_leader(&[address.to_owned()], connections, clock);
-        }
-        Ok(target)
+        Self::connect_with(address, &Access::default(), connections, clock)
+    }
+
+    /// Like [`connect`](Self::connect), for a server that may demand a login or TLS.
+    pub(crate) fn connect_with(
+        address: &str,
+        access: &Access,
+        connections: usize,
+        clock: MonotonicClock,
+    ) -> Result<Self, TargetError> {
+        let resolved = resolve(address)?;
+        let greeting = Greeting::new(access, address, resolved);
+        let mut target = Self::open_with(RedisWire, &[resolved], greeting.clone(), connections, clock)?;
+
+        let fetch_nodes = || slot_map::fetch(resolved, &greeting, FIRST_TIMEOUT);
+        let listed = match target.describe(address)? {
+            Some(info) if info.lines().any(|line| line.ends_with("_mode:cluster")) => fetch_nodes()?,
+            Some(_) => return Ok(target),
+
+            // A user without `@dangerous` may not ask for INFO. A server that names its nodes is part of a cluster.
+            None => match fetch_nodes() {
+                Ok(listed) => listed,
+                Err(_) => return Ok(target),
+            },
+        };
+        drop(target);
+        Self::connect_to_masters(listed, greeting, connections, clock)
     }
 
     /// Connects to each node of a cluster that serves slots. The first endpoint that answers names them.
@@ -106,60 +132,94 @@ impl RedisTarget {
         connections: usize,
         clock: MonotonicClock,
     ) -> Result<Self, TargetError> {
-        let fetch = |address: &str| {
-            slot_map::fetch(resolve(address)?, FIRST_TIMEOUT)
-                .map_err(|error| TargetError::Connect { address: address.to_owned(), reason: error.to_string() })
-        };
+        let greeting = Greeting::default();
+        let fetch = |address: &str| slot_map::fetch(resolve(address)?, &greeting, FIRST_TIMEOUT);
         let listed = fetch(endpoints.first().map_or("", String::as_str))
             .or_else(|error| endpoints.iter().skip(1).find_map(|address| fetch(address).ok()).ok_or(error))?;
+        Self::connect_to_masters(listed, greeting, connections, clock)
+    }
+
+    fn connect_to_masters(
+        listed: Vec<ListedNode>,
+        greeting: Greeting,
+        connections: usize,
+        clock: MonotonicClock,
+    ) -> Result<Self, TargetError> {
         let nodes = listed.len();
-        let map = SlotMap::new(listed);
-        let mut target = Self::open(RedisWire, &map.masters, connections * map.masters.len(), clock)?;
+        let map = SlotMap::new(listed, greeting.clone());
+        let mut target = Self::open_with(RedisWire, &map.masters, greeting, connections * map.masters.len(), clock)?;
         target.describe(&map.masters[0].to_string())?;
         target.facts.nodes = nodes;
         target.route_by(map);
         Ok(target)
     }
 
-    /// Counts a write only once so many replicas have flushed it. Fails if the server has fewer, or lacks `WAITAOF`.
-    pub(crate) fn wait_for_replicas(&mut self, address: &str, replicas: u16) -> Result<(), TargetError> {
-        let failed = |reason| TargetError::Handshake { address: address.to_owned(), reason };
-        // Without a write, `WAITAOF` also counts replicas that flush nothing.
-        ask(self, &[b"SET", b"bench-wait-replicas", b"", b"PX", b"1000"], 1).map_err(failed)?;
-        let wanted = replicas.to_string();
-        let reply = ask(self, &[b"WAITAOF", b"1", wanted.as_bytes(), b"1500"], 3).map_err(failed)?;
-        match reply.last().and_then(|count| count.parse::<u16>().ok()) {
-            Some(count) if count >= replicas => {}
-            Some(count) => {
-                return Err(failed(format!("--wait-replicas {replicas}: only {count} replica(s) flush its writes")));
-            }
-            None => {
-                return Err(failed(
-                    "--wait-replicas needs a primary of version 7.2 or later with appendonly yes".into(),
-                ));
-            }
+    /// Counts a write only once so many replicas have flushed it. Fails if a master has fewer, or lacks `WAITAOF`.
+    pub(crate) fn wait_for_replicas(&mut self, replicas: u16) -> Result<(), TargetError> {
+        for (link, address) in self.link_to_each_master() {
+            let checked = self.check_replicas(link, replicas);
+            checked.map_err(|reason| TargetError::Handshake { address: address.to_string(), reason })?;
         }
+
         self.replicas = Some(replicas);
         self.facts.warnings.push("the CPU and memory of the replicas are not counted".to_owned());
-        self.facts.settings.insert("wait_replicas".to_owned(), wanted);
+        self.facts.settings.insert("wait_replicas".to_owned(), replicas.to_string());
         Ok(())
     }
 
-    /// Notes the settings of the first connection's server. Returns its reply to `INFO server`.
-    fn describe(&mut self, address: &str) -> Result<String, TargetError> {
+    fn check_replicas(&mut self, link: usize, replicas: u16) -> Result<(), String> {
+        // Without a write, `WAITAOF` also counts replicas that flush nothing. In a cluster, the key of that write must
+        // be in a slot that this master has, and is not giving away.
+        for number in 0..PROBE_KEYS_MAX {
+            let key = format!("{KEY_PREFIX}wait-replicas-{number}");
+            match ask(self, link, &[b"SET", key.as_bytes(), b"", b"PX", b"1000"], 1)? {
+                Reply::Refused(text) if text.starts_with("MOVED ") || text.starts_with("ASK ") => {}
+                _ => break,
+            }
+        }
+
+        let reply = ask(self, link, &[b"WAITAOF", b"1", replicas.to_string().as_bytes(), b"1500"], 3)?;
+        match reply.last_word().and_then(|count| count.parse::<u16>().ok()) {
+            Some(count) if count >= replicas => Ok(()),
+            Some(count) => Err(format!("--wait-replicas {replicas}: only {count} replica(s) flush its writes")),
+            None if reply.is_forbidden() => Err("--wait-replicas needs a user who may run WAITAOF".to_owned()),
+            None => Err("--wait-replicas needs a primary of version 7.2 or later with appendonly yes".to_owned()),
+        }
+    }
+
+    /// Notes the settings of the first connection's server. Returns its reply to `INFO server`, unless that is refused.
+    fn describe(&mut self, address: &str) -> Result<Option<String>, TargetError> {
         let failed = |reason| TargetError::Handshake { address: address.to_owned(), reason };
+
         for name in ["appendonly", "appendfsync", "save"] {
-            if let [_, _, value] = &ask(self, &[b"CONFIG", b"GET", name.as_bytes()], 3).map_err(failed)?[..] {
+            if let Reply::Words(words) = ask(self, 0, &[b"CONFIG", b"GET", name.as_bytes()], 3).map_err(failed)?
+                && let [_, _, value] = &words[..]
+            {
                 self.facts.settings.insert(name.to_owned(), value.clone());
             }
         }
-        let has = |name: &str, value: &str| self.facts.settings.get(name).is_some_and(|set| set == value);
-        if !has("appendonly", "yes") || !has("appendfsync", "always") {
-            let warning = "the server does not flush before it answers (appendonly yes and appendfsync always would)";
-            self.facts.warnings.push(warning.to_owned());
+        let setting = |name: &str| self.facts.settings.get(name).map(String::as_str);
+        let warning = match (setting("appendonly"), setting("appendfsync")) {
+            (Some("yes"), Some("always")) => None,
+            (None, _) => Some("the server refuses CONFIG GET, so it is not known whether it flushes before it answers"),
+            _ => Some("the server does not flush before it answers (appendonly yes and appendfsync always would)"),
+        };
+        self.facts.warnings.extend(warning.map(str::to_owned));
+
+        if self.greeting.access.tls.is_some() {
+            self.facts.settings.insert("tls".to_owned(), "on".to_owned());
         }
-        let info = ask(self, &[b"INFO", b"server"], 1).map_err(failed)?.concat();
-        if let Some((server, version)) = identity(&info) {
+
+        // The report would count the refusals of the load as errors of the server, without their reason.
+        let key = format!("{KEY_PREFIX}0");
+        if self.greeting.access.login.is_some()
+            && ask(self, 0, &[b"GET", key.as_bytes()], 1).map_err(failed)?.is_forbidden()
+        {
+            self.facts.warnings.push(format!("the user may not read the keys that begin with {KEY_PREFIX}"));
+        }
+
+        let info = ask(self, 0, &[b"INFO", b"server"], 1).map_err(failed)?.last_word().map(str::to_owned);
+        if let Some((server, version)) = info.as_deref().and_then(identity) {
             self.facts.settings.insert("server".to_owned(), server.to_owned());
             self.facts.settings.insert("version".to_owned(), version.to_owned());
         }
@@ -186,35 +246,57 @@ fn identity(info: &str) -> Option<(&str, &str)> {
     Some((server, field(&format!("{server}_version"))?))
 }
 
-/// Sends a command and waits for `replies` replies (an array header counts as one) or one error.
-fn ask(target: &mut RedisTarget, command: &[&[u8]], replies: usize) -> Result<Vec<String>, String> {
+/// The reply to a command before the load.
+enum Reply {
+    /// Its parts as text. The header of an array is one of them.
+    Words(Vec<String>),
+    /// The text of an error. It may name the user.
+    Refused(String),
+}
+
+impl Reply {
+    fn last_word(&self) -> Option<&str> {
+        match self {
+            Self::Words(words) => words.last().map(String::as_str),
+            Self::Refused(_) => None,
+        }
+    }
+
+    fn is_forbidden(&self) -> bool {
+        matches!(self, Self::Refused(text) if text.starts_with("NOPERM"))
+    }
+}
+
+/// Sends a command on a link, and waits for `parts` parts of its reply or one error.
+fn ask(target: &mut RedisTarget, link: usize, command: &[&[u8]], parts: usize) -> Result<Reply, String> {
     let mut words = Vec::new();
+    let mut refusal = None;
     let read = |input: &[u8]| {
         let mut consumed = 0;
-        while words.len() < replies {
+        while words.len() < parts && refusal.is_none() {
             let parsed = resp::parse(&input[consumed..]).map_err(|error| error.to_string())?;
             let Some((reply, bytes)) = parsed else { return Ok((consumed, false)) };
             consumed += bytes;
-            words.push(match reply {
-                RespReply::Simple(text) | RespReply::Bulk(Some(text)) => String::from_utf8_lossy(text).into_owned(),
-                RespReply::Error(text) => {
-                    let text = String::from_utf8_lossy(text).into_owned();
-                    // A managed Redis may refuse CONFIG; one that wants a password refuses everything.
-                    if text.starts_with("NOAUTH") {
-                        return Err(text);
-                    }
-                    words.clear();
-                    return Ok((consumed, true));
+            match reply {
+                RespReply::Error(text) => refusal = Some(String::from_utf8_lossy(text).into_owned()),
+                RespReply::Simple(text) | RespReply::Bulk(Some(text)) => {
+                    words.push(String::from_utf8_lossy(text).into_owned());
                 }
-                RespReply::Integer(number) => number.to_string(),
-                RespReply::Bulk(None) => String::new(),
-                RespReply::Array(_) => "array".to_owned(),
-            });
+                RespReply::Integer(number) => words.push(number.to_string()),
+                RespReply::Bulk(None) => words.push(String::new()),
+                RespReply::Array(_) => words.push("array".to_owned()),
+            }
         }
         Ok((consumed, true))
     };
-    target.ask(|output| resp::encode(output, command), read)?;
-    Ok(words)
+    target.ask(link, |output| resp::encode(output, command), read)?;
+
+    // A managed Redis may refuse CONFIG; one that wants a password refuses everything.
+    match refusal {
+        Some(text) if text.starts_with("NOAUTH") => Err(format!("{} (NOAUTH)", target.greeting.access.missing_login())),
+        Some(text) => Ok(Reply::Refused(text)),
+        None => Ok(Reply::Words(words)),
+    }
 }
 
 #[cfg(test)]

@@ -99,6 +99,7 @@ impl RingraftHttpTarget {
     ) -> Result<Self, TargetError> {
         let addresses = endpoints.iter().map(|endpoint| resolve(endpoint)).collect::<Result<Vec<_>, _>>()?;
         let mut target = Self::open(HttpWire { consistency }, &addresses, connections, clock)?;
+        target.announces_close = Some(http1::announces_close);
         let status = ask_status(&mut target)
             .map_err(|reason| TargetError::Handshake { address: endpoints[0].clone(), reason })?;
         let count = |name: &str| status[name].as_u64();
@@ -114,7 +115,7 @@ fn ask_status(target: &mut RingraftHttpTarget) -> Result<serde_json::Value, Stri
     let write_request = |output: &mut Vec<u8>| {
         output.extend_from_slice(b"GET /cluster/status HTTP/1.1\r\nhost: ringraft\r\n\r\n");
     };
-    target.ask(write_request, |input| {
+    target.ask(0, write_request, |input| {
         let Some((response, consumed)) = http1::parse(input).map_err(|error| error.to_string())? else {
             return Ok((0, false));
         };

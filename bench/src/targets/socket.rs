@@ -8,7 +8,7 @@ use std::io::{self, Read as _, Write as _};
 use std::mem::MaybeUninit;
 use std::net::{SocketAddr, TcpStream, ToSocketAddrs};
 use std::os::fd::OwnedFd;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use rustix::event::{PollFd, PollFlags, Timespec, epoll, poll};
 use socket2::{Domain, Protocol, Socket, Type};
@@ -164,7 +164,9 @@ impl BufferedSocket {
     /// Whether more output may be queued.
     #[must_use]
     pub fn has_room(&self) -> bool {
-        self.output.len() - self.output_begin < OUTPUT_BYTES_MAX
+        // With TLS, the output is encrypted at once, and waits for the socket in that form.
+        let encrypted_bytes = self.secured.as_ref().map_or(0, |secured| secured.unsent.pending().len());
+        self.output.len() - self.output_begin + encrypted_bytes < OUTPUT_BYTES_MAX
     }
 
     /// The output buffer, to append to.
@@ -192,10 +194,11 @@ impl BufferedSocket {
     /// poller wakes when the socket is writable.
     pub fn write(&mut self, bytes: &[u8], poller: &Poller, token: u64) -> io::Result<usize> {
         let Some(mut secured) = self.secured.take() else { return self.write_plain(bytes, poller, token) };
-        secured.session.seal(bytes, secured.unsent.tail())?;
-        let sent = self.write_plain(secured.unsent.pending(), poller, token)?;
-        secured.unsent.sent(sent);
-        self.secured = Some(secured);
+        let sealed = secured.session.seal(bytes, secured.unsent.tail());
+        let sent = sealed.and_then(|()| self.write_plain(secured.unsent.pending(), poller, token));
+
+        // The session goes back also after a failure, or the next call would send and receive plaintext.
+        self.secured.insert(secured).unsent.sent(sent?);
         Ok(bytes.len()) // the next call sends the remaining encrypted bytes
     }
 
@@ -266,6 +269,35 @@ impl BufferedSocket {
             }
             Err(error) if matches!(error.kind(), io::ErrorKind::WouldBlock | io::ErrorKind::Interrupted) => Ok(false),
             Err(error) => Err(error),
+        }
+    }
+
+    /// Sends what is queued, and receives once.
+    pub(super) fn exchange(&mut self, poller: &Poller, token: u64) -> io::Result<()> {
+        // If both fail, the error of the read is the better one: it may be an alert of TLS that names the cause.
+        let sent = self.flush(poller, token);
+        self.fill()?;
+        sent
+    }
+
+    /// Calls `step` now and whenever the socket is ready, until it has a result. It must not be called under load.
+    pub(super) fn block_on<T>(
+        &mut self,
+        timeout: Duration,
+        mut step: impl FnMut(&mut Self, &Poller, u64) -> io::Result<Option<T>>,
+    ) -> io::Result<T> {
+        let deadline = Instant::now() + timeout;
+        let mut poller = Poller::new()?;
+        poller.add(self, 0)?;
+
+        loop {
+            if let Some(result) = step(self, &poller, 0)? {
+                return Ok(result);
+            }
+            let Some(left) = deadline.checked_duration_since(Instant::now()) else {
+                return Err(io::Error::new(io::ErrorKind::TimedOut, "no answer in time"));
+            };
+            poller.wait(left, &mut Vec::new())?;
         }
     }
 

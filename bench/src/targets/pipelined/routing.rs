@@ -13,11 +13,11 @@ use ringraft_net::slots;
 use super::{Awaited, Pipeline, PipelinedTarget, SentRequest, Wire};
 use crate::clock::Clock;
 use crate::targets::operation::ErrorKind;
-use crate::targets::slot_map::SlotMap;
-use crate::targets::{Busy, Completion};
+use crate::targets::slot_map::{Redirect, SlotMap};
+use crate::targets::{Busy, Completion, resp};
 
 const REDIRECTS_MAX: u8 = 16;
-/// From its second redirect on, a request waits this long for the nodes to agree.
+/// How long a request waits for the nodes to agree, or for the keys of a slot to move.
 const REDIRECT_PAUSE: Duration = Duration::from_millis(10);
 const PARKED_BYTES_MAX: usize = 16 << 20;
 /// Every this many requests, a pool uses the connection that has been idle longest, so that no server closes it as
@@ -50,20 +50,21 @@ enum RoutingRule {
         links_max: usize,
     },
     /// Like `ByTag`, among the links to the master of the key's slot.
-    BySlot { map: SlotMap, links_of_master: Vec<Vec<usize>> },
+    BySlot { map: Box<SlotMap>, links_of_master: Vec<Vec<usize>> },
 }
 
 struct ParkedRequest {
     request: SentRequest,
     bytes: Vec<u8>,
-    slot: u16,
+    /// The master that an `ASK` has named for this request alone.
+    asked: Option<usize>,
     due: Instant,
 }
 
 impl RoutingRule {
-    /// A link that takes a request now.
-    fn choose(&mut self, links: &[Pipeline], tag: u64, slot: impl FnOnce() -> u16) -> Option<usize> {
-        let client = tag as u32 as usize;
+    /// A link that takes a request now. In a cluster, it leads to the master `asked`, if there is one.
+    fn choose(&mut self, links: &[Pipeline], request: &SentRequest, asked: Option<usize>) -> Option<usize> {
+        let client = request.tag as u32 as usize;
         match self {
             Self::ByTag => Some(client % links.len()).filter(|number| links[*number].takes_more()),
             Self::Pool { idle, requests, .. } => {
@@ -72,7 +73,7 @@ impl RoutingRule {
                 std::iter::from_fn(take).find(|number| links[*number].takes_more())
             }
             Self::BySlot { map, links_of_master } => {
-                let own = links_of_master.get(if map.masters.len() == 1 { 0 } else { map.master_of(slot()) })?;
+                let own = links_of_master.get(asked.unwrap_or_else(|| map.master_of(request.slot)))?;
                 let number = own[client % own.len()];
                 if links[number].mending {
                     map.refresh();
@@ -84,9 +85,14 @@ impl RoutingRule {
 }
 
 impl Routing {
-    /// Whether a reply may send a request elsewhere.
-    pub(super) fn needs_copies(&self) -> bool {
-        matches!(self.rule, RoutingRule::BySlot { .. })
+    /// Whether a request may have to be sent again: after a redirect, or because it was behind the last answer of its
+    /// connection. In a pool no request is behind another.
+    pub(super) fn needs_copies(&self, may_announce_close: bool) -> bool {
+        match self.rule {
+            RoutingRule::ByTag => may_announce_close,
+            RoutingRule::Pool { .. } => false,
+            RoutingRule::BySlot { .. } => true,
+        }
     }
 
     /// Notes that a new or broken link works.
@@ -98,21 +104,50 @@ impl Routing {
         }
     }
 
-    /// Notes the reply to a request. Returns whether the request will be sent again.
+    /// Notes the reply of `server` to a request. Returns whether the request will be sent again.
     #[inline]
-    pub(super) fn answered(&mut self, link: usize, request: SentRequest, copy: Drain<'_, u8>, reply: &[u8]) -> bool {
+    pub(super) fn answered(
+        &mut self,
+        link: usize,
+        server: SocketAddr,
+        request: SentRequest,
+        copy: Drain<'_, u8>,
+        reply: &[u8],
+    ) -> bool {
         match &mut self.rule {
             RoutingRule::Pool { idle, .. } => idle.push_back(link),
             RoutingRule::BySlot { map, .. } if request.copy_bytes > 0 && request.redirects < REDIRECTS_MAX => {
-                let Some(slot) = map.follow(reply) else { return false };
-                let due = Instant::now() + if request.redirects == 0 { Duration::ZERO } else { REDIRECT_PAUSE };
+                // One MOVED, and an ASK behind it, are the usual way. Anything more means that the nodes disagree.
+                let (asked, is_usual) = match map.follow(reply, server) {
+                    Some(Redirect::Moved) => (None, request.redirects == 0),
+                    Some(Redirect::Ask { master }) => (Some(master), request.redirects <= 1),
+                    Some(Redirect::Later) => (None, false),
+                    None => return false,
+                };
+                let due = Instant::now() + if is_usual { Duration::ZERO } else { REDIRECT_PAUSE };
+
                 let request = SentRequest { redirects: request.redirects + 1, ..request };
-                self.park(ParkedRequest { request, bytes: copy.collect(), slot, due });
+                self.park(ParkedRequest { request, bytes: copy.collect(), asked, due });
                 return true;
             }
             RoutingRule::ByTag | RoutingRule::BySlot { .. } => {}
         }
         false
+    }
+
+    /// Whether a master has failed, and no link to it has been mended since.
+    fn is_down(&self, links: &[Pipeline], master: usize) -> bool {
+        let RoutingRule::BySlot { links_of_master, .. } = &self.rule else { return false };
+        let is_down = |number: &usize| links[*number].mending && links[*number].has_failed;
+        links_of_master.get(master).is_some_and(|own| own.iter().all(is_down))
+    }
+
+    /// The number of links, from the first on, that lead to different masters. Without a cluster that is one.
+    fn first_links(&self) -> usize {
+        match &self.rule {
+            RoutingRule::BySlot { links_of_master, .. } => links_of_master.len(),
+            RoutingRule::ByTag | RoutingRule::Pool { .. } => 1,
+        }
     }
 
     fn park(&mut self, parked: ParkedRequest) {
@@ -167,7 +202,12 @@ impl<W: Wire> PipelinedTarget<W> {
     pub(in crate::targets) fn route_by(&mut self, map: SlotMap) {
         let masters = map.masters.len();
         let links_of_master = (0..masters).map(|first| (first..self.links.len()).step_by(masters).collect()).collect();
-        self.routing.rule = RoutingRule::BySlot { map, links_of_master };
+        self.routing.rule = RoutingRule::BySlot { map: Box::new(map), links_of_master };
+    }
+
+    /// Before any load: one link to each master, and its address.
+    pub(in crate::targets) fn link_to_each_master(&self) -> Vec<(usize, SocketAddr)> {
+        self.links.iter().map(|link| link.address).enumerate().take(self.routing.first_links()).collect()
     }
 
     /// Lets `encode` append a request for `key` to a link, or parks it.
@@ -178,10 +218,12 @@ impl<W: Wire> PipelinedTarget<W> {
         awaited: Awaited,
         encode: impl FnOnce(&W, &mut Vec<u8>) -> Result<(), Busy>,
     ) -> Result<(), Busy> {
-        let request = SentRequest { tag, awaited, copy_bytes: 0, redirects: 0 };
         let Routing { rule, parked, parked_bytes, .. } = &mut self.routing;
+        let slot = if matches!(rule, RoutingRule::BySlot { .. }) { slots::slot(key) } else { 0 };
+        let request = SentRequest { slot, ..SentRequest::new(tag, awaited) };
+
         let must_queue_up = matches!(rule, RoutingRule::Pool { .. }) && !parked.is_empty();
-        if !must_queue_up && let Some(number) = rule.choose(&self.links, tag, || slots::slot(key)) {
+        if !must_queue_up && let Some(number) = rule.choose(&self.links, &request, None) {
             return self.queue_on(number, request, encode);
         }
         if matches!(rule, RoutingRule::ByTag) || *parked_bytes >= PARKED_BYTES_MAX {
@@ -189,7 +231,7 @@ impl<W: Wire> PipelinedTarget<W> {
         }
         let mut bytes = Vec::new();
         encode(&self.wire, &mut bytes)?;
-        self.routing.park(ParkedRequest { request, bytes, slot: slots::slot(key), due: Instant::now() });
+        self.routing.park(ParkedRequest { request, bytes, asked: None, due: Instant::now() });
         Ok(())
     }
 
@@ -218,7 +260,16 @@ impl<W: Wire> PipelinedTarget<W> {
     }
 
     fn send_one(&mut self, parked: &ParkedRequest) -> Result<(), Busy> {
-        let number = self.routing.rule.choose(&self.links, parked.request.tag, || parked.slot).ok_or(Busy)?;
+        // If the master that an ASK has named is down, the owner of the slot knows who takes its place.
+        let asked = parked.asked.filter(|master| !self.routing.is_down(&self.links, *master));
+        let number = self.routing.rule.choose(&self.links, &parked.request, asked).ok_or(Busy)?;
+
+        // ASKING holds for one command, which may be a script, so nothing must come between the two.
+        let link = &mut self.links[number];
+        if asked.is_some() {
+            resp::encode(link.connection.as_mut().ok_or(Busy)?.output(), &[b"ASKING"]);
+            link.waiting.push_back(SentRequest::new(0, Awaited::Asking));
+        }
         self.queue_on(number, parked.request, |_, output| {
             output.extend_from_slice(&parked.bytes);
             Ok(())

@@ -1,13 +1,16 @@
-//! Broken links, pools, redirects and `WAITAOF`, against small servers that speak RESP.
+//! Broken links, pools, redirects, logins and `WAITAOF`, against small servers that speak RESP or HTTP.
 
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
 use std::net::{Shutdown, TcpListener, TcpStream};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use ringraft_net::wire::Consistency;
 use socket2::SockRef;
 
+use super::super::access::{Access, Login, Secret};
 use super::super::redis::{RedisTarget, RedisWire};
+use super::super::ringraft_http::RingraftHttpTarget;
 use super::*;
 
 const TIMEOUT: Duration = Duration::from_secs(60);
@@ -91,7 +94,7 @@ fn serve(listener: TcpListener, answer: impl Fn(&str) -> Option<String> + Clone 
 }
 
 /// Sends puts as fast as the target takes them, and returns their results.
-fn put_many(target: &mut RedisTarget, count: u64) -> Vec<Result<Observation, ErrorKind>> {
+fn put_many(target: &mut impl LoadTarget, count: u64) -> Vec<Result<Observation, ErrorKind>> {
     let deadline = Instant::now() + TIMEOUT;
     let mut tags = (0..count).peekable();
     let mut ends = Vec::new();
@@ -174,9 +177,174 @@ fn a_write_ends_as_the_wait_for_its_replicas_does() {
         _ => Some(String::from("+OK")),
     });
     let mut target = PipelinedTarget::open(RedisWire, &[address], 1, MonotonicClock::start()).unwrap();
-    assert!(target.wait_for_replicas("", 2).unwrap_err().to_string().contains("only 1 replica"));
-    target.wait_for_replicas("", 1).unwrap();
+    assert!(target.wait_for_replicas(2).unwrap_err().to_string().contains("only 1 replica"));
+    target.wait_for_replicas(1).unwrap();
     for result in [Ok(Observation::Written), Err(ErrorKind::OutcomeUnknown), Err(ErrorKind::Disconnected)] {
         assert_eq!(put_many(&mut target, 3), [result; 3]);
     }
+}
+
+/// The commands of one connection, without the words behind their names.
+type Commands = Vec<String>;
+
+/// Like [`serve`], where `answer` gets all commands of the connection so far.
+fn serve_with_history(listener: TcpListener, answer: impl Fn(&Commands) -> Option<String> + Clone + Send + 'static) {
+    std::thread::spawn(move || {
+        for mut stream in listener.incoming().map_while(Result::ok) {
+            let answer = answer.clone();
+            std::thread::spawn(move || {
+                let mut commands = Commands::new();
+                let mut lines = BufReader::new(stream.try_clone().unwrap()).lines().map_while(Result::ok);
+                while lines.any(|line| line.starts_with('*')) {
+                    commands.extend(lines.nth(1));
+                    let Some(reply) = answer(&commands) else { return };
+                    _ = stream.write_all(format!("{reply}\r\n").as_bytes());
+                }
+            });
+        }
+    });
+}
+
+/// A cluster whose only master gives the slot of [`PUT`] to a new node. `importing` replies to what that node may run.
+fn resharding_cluster(importing: impl Fn(&str) -> Option<String> + Clone + Send + 'static) -> RedisTarget {
+    let ((old_listener, old), (new_listener, new)) = (listen(), listen());
+    let slot = ringraft_net::slots::slot(PUT.key);
+    let map = format!("a {old}@1 master - 0 0 1 connected 0-16383\nb {new}@1 master - 0 0 1 connected");
+    let map = format!("${}\r\n{map}", map.len());
+
+    let old_map = map.clone();
+    serve_with_history(old_listener, move |commands| {
+        Some(match commands.last()?.as_str() {
+            "CLUSTER" => old_map.clone(),
+            "INFO" => String::from("+redis_mode:cluster"),
+            "WAITAOF" => String::from("*2\r\n:1\r\n:1"),
+            _ => format!("-ASK {slot} {new}"),
+        })
+    });
+    serve_with_history(new_listener, move |commands| {
+        match &commands.iter().map(String::as_str).collect::<Vec<_>>()[..] {
+            [.., "CLUSTER"] => Some(map.clone()),
+            [.., "ASKING"] => Some(String::from("+OK")),
+            [.., "ASKING", command] | [.., command @ "WAITAOF"] => importing(command),
+            _ => Some(format!("-MOVED {slot} {old}")),
+        }
+    });
+    RedisTarget::connect(&old.to_string(), 2, MonotonicClock::start()).unwrap()
+}
+
+fn only_result(target: &mut RedisTarget) -> Result<Observation, ErrorKind> {
+    let deadline = Instant::now() + TIMEOUT;
+    let mut ends = Vec::new();
+    while ends.is_empty() {
+        assert!(Instant::now() < deadline, "no answer");
+        target.poll(Duration::from_millis(1), &mut ends).unwrap();
+    }
+    assert_eq!(ends.len(), 1);
+    ends[0].result
+}
+
+#[test]
+fn each_kind_of_command_follows_an_ask_behind_its_own_asking() {
+    let scans = Arc::new(AtomicUsize::new(0));
+    let mut target = resharding_cluster(move |command| {
+        Some(String::from(match command {
+            "MGET" if scans.fetch_add(1, Ordering::SeqCst) == 0 => "-TRYAGAIN Multiple keys request during rehashing",
+            "MGET" => "*1\r\n$-1",
+            _ => "+OK",
+        }))
+    });
+    assert_eq!(put_many(&mut target, 50), [Ok(Observation::Written); 50]);
+
+    target.compare_and_set(&PUT, b"old", 0, 0).unwrap();
+    assert_eq!(only_result(&mut target), Ok(Observation::Written));
+
+    target.scan(&PUT, 1, 0, 0).unwrap();
+    assert_eq!(only_result(&mut target), Ok(Observation::Missing));
+}
+
+#[test]
+fn a_write_that_has_followed_an_ask_waits_for_the_replicas_of_the_new_master() {
+    let mut target =
+        resharding_cluster(|command| Some(String::from(if command == "SET" { "+OK" } else { "-UNBLOCKED" })));
+    target.wait_for_replicas(1).unwrap();
+    assert_eq!(put_many(&mut target, 5), [Err(ErrorKind::OutcomeUnknown); 5]);
+}
+
+#[test]
+fn a_write_that_is_lost_behind_its_asking_ends_once() {
+    let mut target = resharding_cluster(|_| None);
+    target.submit(&PUT, 7, 0).unwrap();
+    assert_eq!(only_result(&mut target), Err(ErrorKind::Disconnected));
+}
+
+#[test]
+fn a_new_connection_takes_requests_only_after_its_login() {
+    let (listener, address) = listen();
+    let (logins, early_writes) = (Arc::new(AtomicUsize::new(0)), Arc::new(AtomicUsize::new(0)));
+    let counted = Arc::clone(&early_writes);
+    serve_with_history(listener, move |commands| match &commands.iter().map(String::as_str).collect::<Vec<_>>()[..] {
+        // The first login succeeds, and its connection breaks at the second write. The next login is refused.
+        ["AUTH"] if logins.fetch_add(1, Ordering::SeqCst) == 1 => Some(String::from("-WRONGPASS")),
+        ["AUTH", "SET", "SET"] => None,
+        ["AUTH", "SET"] if logins.load(Ordering::SeqCst) != 2 => Some(String::from("+OK")),
+        ["AUTH"] => Some(String::from("+OK")),
+        _ => Some(format!("-NOAUTH {}", counted.fetch_add(1, Ordering::SeqCst))),
+    });
+    let login = Some(Login { user: None, password: Secret::new("secret").unwrap() });
+    let greeting = Greeting::new(&Access { login, ..Access::default() }, "localhost:1", address);
+    let mut target = PipelinedTarget::open_with(RedisWire, &[address], greeting, 1, MonotonicClock::start()).unwrap();
+
+    for result in [Ok(Observation::Written), Err(ErrorKind::Disconnected), Ok(Observation::Written)] {
+        assert_eq!(put_many(&mut target, 1), [result]);
+    }
+    assert_eq!(early_writes.load(Ordering::SeqCst), 0);
+}
+
+/// An HTTP server that closes each connection after `requests_max` requests. Returns how many puts it has processed.
+fn serve_http(listener: TcpListener, requests_max: usize, announces: bool) -> Arc<AtomicUsize> {
+    let puts = Arc::new(AtomicUsize::new(0));
+    let counted = Arc::clone(&puts);
+    std::thread::spawn(move || {
+        for mut stream in listener.incoming().map_while(Result::ok) {
+            let puts = Arc::clone(&counted);
+            std::thread::spawn(move || {
+                // The value of a put has no line break, so it begins the first line of the next request.
+                let mut lines = BufReader::new(stream.try_clone().unwrap()).lines().map_while(Result::ok);
+                for number in 1..=requests_max {
+                    let Some(first) = lines.next() else { return };
+                    puts.fetch_add(usize::from(first.contains("PUT ")), Ordering::SeqCst);
+                    lines.find(String::is_empty);
+                    let close = if announces && number == requests_max { "connection: close\r\n" } else { "" };
+                    _ = stream.write_all(format!("HTTP/1.1 200 OK\r\n{close}content-length: 2\r\n\r\n{{}}").as_bytes());
+                }
+                _ = stream.shutdown(Shutdown::Write);
+                lines.for_each(drop);
+            });
+        }
+    });
+    puts
+}
+
+fn http_target(address: SocketAddr) -> RingraftHttpTarget {
+    RingraftHttpTarget::connect(&[address.to_string()], 1, Consistency::Linearizable, MonotonicClock::start()).unwrap()
+}
+
+#[test]
+fn the_requests_behind_an_announced_close_are_processed_once() {
+    for (requests_max, is_pool) in [(1, false), (7, false), (1, true), (7, true)] {
+        let (listener, address) = listen();
+        let puts = serve_http(listener, requests_max, true);
+        let mut target = if is_pool { http_target(address).into_pool(3) } else { http_target(address) };
+
+        assert_eq!(put_many(&mut target, 30), [Ok(Observation::Written); 30]);
+        assert_eq!(puts.load(Ordering::SeqCst), 30);
+    }
+}
+
+#[test]
+fn the_requests_behind_a_silent_close_are_not_repeated() {
+    let (listener, address) = listen();
+    serve_http(listener, 2, false);
+    let lost = Err(ErrorKind::Disconnected);
+    assert_eq!(put_many(&mut http_target(address), 3), [Ok(Observation::Written), lost, lost]);
 }

@@ -1,0 +1,102 @@
+//! What a rival may demand of its clients: a login and TLS.
+//!
+//! Invariant: a user's name and password exist only as a [`Secret`], which cannot be printed.
+
+use std::{fmt, io};
+
+use super::tls::{self, TlsClient};
+
+/// Bytes that no message, report or `Debug` output may show.
+#[derive(Clone, Default, PartialEq, Eq)]
+pub(crate) struct Secret(Vec<u8>);
+
+impl Secret {
+    /// `None` for no bytes, so that an empty variable counts as absent.
+    pub(crate) fn new(bytes: impl Into<Vec<u8>>) -> Option<Self> {
+        Some(Self(bytes.into())).filter(|secret| !secret.0.is_empty())
+    }
+
+    /// The bytes, to send them to the server.
+    pub(crate) fn exposed(&self) -> &[u8] {
+        &self.0
+    }
+}
+
+impl fmt::Debug for Secret {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str("***")
+    }
+}
+
+/// Who the generator is to a server.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Login {
+    /// Without one, Redis takes its default user.
+    pub(crate) user: Option<Secret>,
+    pub(crate) password: Secret,
+}
+
+/// The names by which messages tell the user how to give a rival's credentials.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct RivalNames {
+    /// As in `--redis` and `--redis-password`.
+    pub(crate) flag: &'static str,
+    /// The scheme of an address with TLS.
+    pub(crate) tls_scheme: &'static str,
+    pub(crate) password_variable: &'static str,
+}
+
+/// How the generator gets into a system. The default is plain TCP without a login.
+#[derive(Clone, Default)]
+pub(crate) struct Access {
+    /// `None` for ringraft, to which the flags of the rivals do not apply.
+    pub(crate) names: Option<RivalNames>,
+    pub(crate) login: Option<Login>,
+    pub(crate) tls: Option<TlsClient>,
+    /// The database of Redis.
+    pub(crate) database: u32,
+}
+
+impl Access {
+    /// Says why a new connection has failed, and what the user can do about it.
+    pub(super) fn explained(&self, error: &io::Error) -> String {
+        use io::ErrorKind::{BrokenPipe, ConnectionReset, TimedOut, UnexpectedEof};
+
+        if let Some(explanation) = self.names.and_then(|names| tls::explained(error, names.flag)) {
+            return explanation;
+        }
+        match error.kind() {
+            UnexpectedEof => format!("the server has closed the connection{}", self.advice_on_silence()),
+            BrokenPipe | ConnectionReset | TimedOut => format!("{error}{}", self.advice_on_silence()),
+            _ => error.to_string(),
+        }
+    }
+
+    /// The end of a message about a server that hangs up or says nothing, as it does if only one side uses TLS.
+    pub(super) fn advice_on_silence(&self) -> String {
+        let Some(RivalNames { flag, tls_scheme, .. }) = self.names else { return String::new() };
+        if self.tls.is_some() {
+            format!("; check that this port has TLS, and whether it needs a client certificate (--{flag}-cert)")
+        } else {
+            format!("; if the server uses TLS, begin its address with {tls_scheme}://")
+        }
+    }
+
+    /// The message for a server that serves nobody without a login.
+    pub(super) fn missing_login(&self) -> String {
+        let mut message = String::from("the server requires a password");
+        if let Some(RivalNames { flag, password_variable, .. }) = self.names {
+            message += &format!(": give --{flag}-password or {password_variable}, and for a user --{flag}-user");
+        }
+        message
+    }
+
+    /// The message for a login that the server has refused.
+    pub(super) fn wrong_login(&self) -> String {
+        let mut message = String::from("the server refuses the user or the password");
+        if let Some(RivalNames { flag, password_variable, .. }) = self.names {
+            message += &format!(": check --{flag}-user, --{flag}-password, the address and {password_variable}");
+        }
+        message
+    }
+}

@@ -34,6 +34,7 @@ mod library;
 mod liveness;
 mod load;
 mod load_report;
+mod load_rivals;
 mod load_targets;
 mod local_cluster;
 mod lock_command;

@@ -11,7 +11,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use anyhow::{Context, Result, ensure};
 use clap::Args;
 use ringraft_bench::figures::median;
-use ringraft_bench::internal::{Across, Block, Chart, Grid, Line, MedianRatio, Page, Tile, Tone};
+use ringraft_bench::internal::{Across, Block, Chart, Grid, Line, MedianRatio, Page, Tile, Tone, hidden_words};
 use serde::Serialize;
 
 use super::reports::{self, System};
@@ -187,7 +187,7 @@ fn compare(arguments: &Compare, rounds: &[(System, System)]) -> Comparison {
             .collect(),
         before: arguments.before.clone(),
         now: arguments.now.clone(),
-        bench_arguments: arguments.bench_arguments.clone(),
+        bench_arguments: hidden_words(&arguments.bench_arguments),
         rounds: rounds.len(),
         figures: figures.collect(),
         steal_percent_before: steal(|(before, _)| before.steal_percent),

@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use indicatif::{ProgressBar, ProgressStyle};
-use ringraft_bench::internal::in_turns;
+use ringraft_bench::internal::{hidden_in_message, in_turns};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -115,7 +115,7 @@ pub(super) fn run(binary: &Path, arguments: &[String], label: &str, stop: &Atomi
         output.status.success() || is_explained,
         "{}: {}",
         output.status,
-        String::from_utf8_lossy(&output.stderr).trim()
+        hidden_in_message(String::from_utf8_lossy(&output.stderr).trim())
     );
     systems.map(Some).context("its report is not understood")
 }

@@ -16,6 +16,7 @@ use anyhow::{Context, Result};
 use clap::Args;
 use ringraft_bench::duration;
 use ringraft_bench::figures::time;
+use ringraft_bench::internal::{hidden_words, with_credentials_of};
 
 use self::curve::{Curve, Point};
 use self::search::Showing;
@@ -85,15 +86,17 @@ pub(super) fn run(arguments: &Sweep, stop: &AtomicBool) -> Result<()> {
         reports::prepare_dir(dir, curve::REPORT)?;
     }
     let own = std::env::current_exe().context("cannot find the path of this program")?;
+    let shown = hidden_words(bench_arguments);
     let mut curve =
-        Curve { bench_arguments, p99_limit_us: arguments.limit.as_micros().try_into()?, ..Curve::default() };
+        Curve { bench_arguments: &shown, p99_limit_us: arguments.limit.as_micros().try_into()?, ..Curve::default() };
     let duration = arguments.search.then(|| probe_duration(bench_arguments)).transpose().map_err(Usage::of)?;
     let mut loads = if arguments.search { each_system(bench_arguments) } else { vec![bench_arguments.clone()] }
         .into_iter()
         .map(|words| SweptLoad { binary: &own, words, suffix: "", stop })
         .collect::<Vec<_>>();
     if let Some(binary) = &arguments.before {
-        loads.push(SweptLoad { binary, words: split_flags(&loads[0].words, &RIVAL_FLAGS).0, suffix: ", before", stop });
+        let words = split_flags(&with_credentials_of("ringraft", &loads[0].words), &RIVAL_FLAGS).0;
+        loads.push(SweptLoad { binary, words, suffix: ", before", stop });
     }
     let rates = Vec::from_iter(BTreeSet::from_iter(arguments.rates.iter().copied()));
     let measured = match duration {
@@ -215,7 +218,7 @@ fn each_system(words: &[String]) -> Vec<Vec<String>> {
     let alone = |name: &str| {
         let own = addresses.iter().filter(|it| it.0[2..] == *name).map(|(flag, address)| format!("{flag}={address}"));
         let load = if name == "ringraft" { rest.clone() } else { without_ringraft_flags(&rest) };
-        own.chain([format!("--target={name}")]).chain(load).collect()
+        own.chain([format!("--target={name}")]).chain(with_credentials_of(name, &load)).collect()
     };
     names.into_iter().map(alone).collect()
 }

@@ -10,7 +10,7 @@ use std::sync::atomic::AtomicBool;
 use anyhow::{Context, Result, ensure};
 use clap::Args;
 use ringraft_bench::figures::median;
-use ringraft_bench::internal::{Grid, MedianRatio};
+use ringraft_bench::internal::{Grid, MedianRatio, hidden_in_message, hidden_line};
 use serde_json::{Value, json};
 
 use self::plot::Axis;
@@ -63,7 +63,12 @@ fn figure(report: &Value, path: &str) -> Option<f64> {
 }
 
 fn report_of(output: &Output, figures: &[String]) -> Result<Value> {
-    ensure!(output.status.success(), "{}: {}", output.status, String::from_utf8_lossy(&output.stderr).trim());
+    ensure!(
+        output.status.success(),
+        "{}: {}",
+        output.status,
+        hidden_in_message(String::from_utf8_lossy(&output.stderr).trim())
+    );
     let printed = String::from_utf8_lossy(&output.stdout);
     let last = printed.trim_end().lines().last().unwrap_or_default();
     let report = serde_json::from_str(last).context("its last line is not JSON")?;
@@ -109,13 +114,15 @@ fn write_plots(turns: &Turns, reports: &[Vec<Value>]) -> Result<()> {
 pub(super) fn run(turns: &Turns, stop: &AtomicBool) -> Result<()> {
     let split = |command: &String| {
         let words = shlex::split(command).filter(|words| !words.is_empty());
+        let command = hidden_line(command);
         words.ok_or_else(|| Usage::of(format!("the command `{command}` is empty, or has a quote that is not closed")))
     };
     let commands = turns.commands.iter().map(split).collect::<Result<Vec<_>, _>>()?;
+    let shown: Vec<String> = turns.commands.iter().map(|command| hidden_line(command)).collect();
     prepare_plots(turns)?;
 
     let reports = reports::whole_rounds(commands.len(), turns.rounds, |round, index| {
-        let turn = format!("round {} of {}: {}", round + 1, turns.rounds, turns.commands[index]);
+        let turn = format!("round {} of {}: {}", round + 1, turns.rounds, shown[index]);
         eprintln!("{turn}");
         let output = reports::output(Command::new(&commands[index][0]).args(&commands[index][1..]), "running", stop);
         output.and_then(|output| output.map(|output| report_of(&output, &turns.figure)).transpose()).context(turn)
@@ -126,7 +133,7 @@ pub(super) fn run(turns: &Turns, stop: &AtomicBool) -> Result<()> {
         let values = values_of(&reports, path);
         let interval = if rounds < ROUNDS_MIN { "range" } else { "95% interval" };
         let (mut grid, mut each) = (Grid::new([path, "median", "/ the first", interval]), Vec::new());
-        for (command, own) in turns.commands.iter().zip(&values) {
+        for (command, own) in shown.iter().zip(&values) {
             let over = |other: &Vec<f64>| MedianRatio::of(std::iter::zip(own.clone(), other.clone()), CHANCE_MAX);
             let (middle, over) = (median(own.clone()).unwrap_or_default(), values.iter().map(over).collect::<Vec<_>>());
             let ratio =
@@ -138,14 +145,14 @@ pub(super) fn run(turns: &Turns, stop: &AtomicBool) -> Result<()> {
         figures[path] = each.into();
         text.push(grid.text());
     }
-    for (command, reports) in turns.commands.iter().zip(&reports) {
+    for (command, reports) in shown.iter().zip(&reports) {
         let warnings: BTreeSet<String> = reports.iter().flat_map(reports::caveats).collect();
         text.extend(warnings.iter().map(|warning| format!("warning: {command}: {warning}")));
     }
 
     // The figures are printed even if their plots cannot be written.
     let written = write_plots(turns, &reports);
-    let all = json!({ "commands": turns.commands, "figures": figures, "reports": reports });
+    let all = json!({ "commands": shown, "figures": figures, "reports": reports });
     println!("{}", if turns.json { all.to_string() } else { text.join("\n") });
     ensure!(rounds == turns.rounds, "stopped after {rounds} of {} rounds", turns.rounds);
     written

@@ -34,18 +34,19 @@ pub fn hidden_words(words: &[String]) -> Vec<String> {
 /// Like [`hidden_words`] for a command that a shell would split. One without credentials stays as it is written.
 #[must_use]
 pub fn hidden_line(line: &str) -> String {
-    let Some(words) = shlex::split(line) else {
-        // With a quote that is not closed, nobody knows where a password ends.
-        let words: Vec<String> = line.replace(['\'', '"', '\\'], "").split_whitespace().map(String::from).collect();
-        let shown = hidden_words(&words);
-        return match words.iter().zip(&shown).position(|(word, shown)| word != shown) {
-            Some(first) => shown[..=first].join(" "),
-            None => line.to_owned(),
-        };
-    };
-
+    let words = shlex::split(line).unwrap_or_default();
     let shown = hidden_words(&words);
-    if shown == words { line.to_owned() } else { Vec::from_iter(shown.iter().map(|it| shell_word(it))).join(" ") }
+    if shown != words {
+        return Vec::from_iter(shown.iter().map(|word| shell_word(word))).join(" ");
+    }
+
+    // A credential may still stand in a comment, or behind a quote that is not closed. Nobody knows where it ends then.
+    let words: Vec<String> = line.replace(['\'', '"', '\\'], "").split_whitespace().map(String::from).collect();
+    let shown = hidden_words(&words);
+    match words.iter().zip(&shown).position(|(word, shown)| word != shown) {
+        Some(first) => shown[..=first].join(" "),
+        None => line.to_owned(),
+    }
 }
 
 /// A message of another program, with `***` for the user and password of each URL. An earlier release repeats an
@@ -74,8 +75,10 @@ fn hidden_word(word: &str, previous: &str) -> String {
         }
     }
 
-    // A word with blanks may be a whole command, as that of `sh -c`.
+    // A word with blanks may be a whole command, as that of `sh -c`, which may begin by setting a variable to a URL.
+    let sets_variable = |start: &str| start.contains('=') && !start.contains(' ') && !start.starts_with('-');
     match word.split_once("://") {
+        Some((start, _)) if sets_variable(start) && word.contains(' ') => hidden_address(&hidden_line(word)),
         Some((scheme, _)) if !scheme.contains(' ') => hidden_address(word),
         _ if word.contains(' ') => hidden_line(word),
         _ => word.to_owned(),
@@ -114,6 +117,7 @@ mod tests {
             ("bench --etcd http://u:p@a,http://u:p@b", Some("bench --etcd 'http://***@a,http://***@b'")),
             ("bench --etcd-user=u:p --redis-password p -n", Some("bench '--etcd-user=***' --redis-password '***' -n")),
             ("bench --redis-password 'p q", Some("bench --redis-password ***")),
+            ("bench --redis-password #p", Some("bench --redis-password ***")),
         ] {
             assert_eq!(hidden_line(line), expected.unwrap_or(line));
         }
@@ -130,6 +134,7 @@ mod tests {
             "bench --valkey=u:#@h:1",
             "bench --etcd https://u:#@a:1,https://u:#@b:1",
             "env REDISCLI_AUTH=# bench",
+            "URL=https://h:1 ETCDCTL_USER=u:# bench",
             "/bin/redis-benchmark -a # -n 1",
             "valkey-cli -u valkey://#@h",
             "etcdctl --user u:#",
@@ -145,6 +150,7 @@ mod tests {
             let form = forms.choose(&mut random).unwrap();
             let words: Vec<String> = form.split(' ').map(|word| word.replace('#', &password)).collect();
             let line = shlex::try_join(words.iter().map(String::as_str)).unwrap();
+            let line = line.replace("'URL=https://h:1'", "URL=https://h:1");
             let in_shell = shlex::try_join(["sh", "-c", &line]).unwrap();
 
             for shown in [hidden_words(&words).join(" "), hidden_line(&line), hidden_line(&in_shell)] {

@@ -3,6 +3,7 @@
 //! Invariant: no message repeats an address. One that cannot be read may have a password in any place.
 
 const REDIS_PORT: u16 = 6379;
+const SCHEMES: [&str; 6] = ["http", "https", "redis", "rediss", "valkey", "valkeys"];
 
 /// An address without its user and password.
 #[derive(Debug, PartialEq, Eq)]
@@ -76,13 +77,13 @@ pub(super) fn split_userinfo(address: &str) -> Option<(&str, &str, &str)> {
     Some((scheme, userinfo, rest))
 }
 
-/// Splits a list of etcd's addresses only at the commas before a scheme, because a password may have others.
+/// Splits a list of addresses only at the commas before a scheme, because a password may have others.
 pub(super) fn urls(list: &str) -> Vec<&str> {
     let mut found = Vec::new();
     let mut begin = 0;
     for (comma, _) in list.match_indices(',') {
         let next = list[comma + 1..].trim_start();
-        if next.starts_with("http://") || next.starts_with("https://") {
+        if next.split_once("://").is_some_and(|(scheme, _)| SCHEMES.contains(&scheme)) {
             found.push(&list[begin..comma]);
             begin = comma + 1;
         }

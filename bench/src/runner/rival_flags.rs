@@ -3,8 +3,8 @@
 //! Their names are those of `etcdctl` and `redis-cli`, behind the system's: `--etcd-cacert`, `--redis-user`. A user and
 //! a password come from a flag, or else from the address, or else from the environment.
 //!
-//! Invariant: a variable never turns TLS on, and an empty one counts as absent. A shell may have them set for another
-//! server, and a run against one that demands nothing must work there too.
+//! Invariant: a variable never turns TLS on, and an empty one counts as absent. A shell may have those of `etcdctl`
+//! and `redis-cli` set for another server, and a run against one that demands nothing must work there too.
 
 use std::collections::BTreeSet;
 use std::ffi::OsString;
@@ -88,7 +88,7 @@ impl RivalArgs {
         let [etcd, redis, valkey] = &mut self.0;
         for (credentials, address) in [(redis, &mut args.redis), (valkey, &mut args.valkey)] {
             if let Some(address) = address {
-                *address = credentials.take_from(address);
+                *address = Vec::from_iter(urls(address).into_iter().map(|url| credentials.take_from(url))).join(",");
             }
         }
 
@@ -151,11 +151,13 @@ impl Credentials {
         let value = |setting| matches.get_one::<OsString>(&id(setting)).filter(|value| !value.is_empty()).cloned();
         let secret = |setting| Secret::new(value(setting)?.into_vec());
 
+        // A flag wins over a variable, so authorities that a flag names are really asked.
+        let is_insecure = matches.get_flag(&id("insecure")) && (is_given(&"insecure") || !is_given(&"cacert"));
         let tls = TlsOptions {
             authorities: value("cacert").map(PathBuf::from),
             certificate: value("cert").map(PathBuf::from),
             key: value("key").map(PathBuf::from),
-            is_insecure: matches.get_flag(&id("insecure")),
+            is_insecure,
         };
         let mut all = Self { tls, given: SETTINGS.into_iter().filter(is_given).collect(), ..Self::default() };
         all.source_of("user").user = secret("user");
@@ -324,6 +326,7 @@ mod tests {
             (Redis, "--redis redis://:hunter2@h:1", "", "hunter2"),
             (Redis, "--redis alice:hunter2,/@:%40%20@h:1", "alice", "hunter2,/@:@ "),
             (Redis, "--redis redis://alice:old@h:1 --redis-password=hunter2", "alice", "hunter2"),
+            (Redis, "--redis redis://:hunter2@h:1,redis://:hunter2@h:1", "", "hunter2"),
             (Etcd, "--etcd h:1 --etcd-user alice:hunter2:x", "alice", "hunter2:x"),
             (Etcd, "--etcd h:1 --etcd-user alice:x --etcd-password hunter2", "alice:x", "hunter2"),
             (Etcd, "--etcd http://alice:hunter2,x@h:1,http://alice:hunter2,x@h:1", "alice", "hunter2,x"),

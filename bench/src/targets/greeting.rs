@@ -14,8 +14,8 @@ use super::access::Access;
 use super::resp::{self, RespReply};
 use super::socket::{BufferedSocket, Poller};
 
-/// How Redis 6 and later, and Redis 5, say that they need no password.
-const NO_PASSWORD_NEEDED: [&str; 2] = ["without any password configured", "no password is set"];
+/// How Redis 6 and later, Redis 5, and a proxy without `AUTH` say that they need no password.
+const NO_PASSWORD_NEEDED: [&str; 3] = ["without any password configured", "no password is set", "ERR unknown command"];
 
 /// The first steps of every connection to one system. The default has none.
 #[derive(Clone, Default)]
@@ -106,12 +106,8 @@ impl Greeting {
             let Some((reply, bytes)) = resp::parse(input).map_err(|error| error.to_string())? else { return Ok(None) };
             consumed += bytes;
 
-            // The password may be one of the environment, meant for another server. `redis-cli` goes on too.
-            // Any other refusal is not shown, because a server that lacks a command repeats its arguments.
-            if let RespReply::Error(text) = reply
-                && !NO_PASSWORD_NEEDED.iter().any(|words| String::from_utf8_lossy(text).contains(words))
-            {
-                return Err(self.access.wrong_login());
+            if let RespReply::Error(text) = reply {
+                self.judge_refused_login(&String::from_utf8_lossy(text))?;
             }
         }
 
@@ -128,6 +124,20 @@ impl Greeting {
             }
         }
         Ok(Some(consumed))
+    }
+
+    /// Says why `AUTH` has failed, unless the run can go on. The reply is never shown, because it may repeat the login.
+    fn judge_refused_login(&self, reply: &str) -> Result<(), String> {
+        // The password may be one of the environment, meant for another server. `redis-cli` goes on too.
+        if NO_PASSWORD_NEEDED.iter().any(|words| reply.contains(words)) {
+            Ok(())
+        } else if reply.starts_with("ERR max number of clients") {
+            Err("the server has no room for another client: raise its maxclients".to_owned())
+        } else if reply.starts_with("DENIED") {
+            Err("the server is in protected mode, and accepts only clients on its own machine".to_owned())
+        } else {
+            Err(self.access.wrong_login())
+        }
     }
 }
 
@@ -158,7 +168,7 @@ mod tests {
     #[test]
     fn a_greeting_is_complete_only_with_all_its_replies() {
         let not_needed = "-ERR AUTH <password> called without any password configured for the default user.\r\n+OK\r\n";
-        for replies in ["+OK\r\n+OK\r\n", not_needed] {
+        for replies in ["+OK\r\n+OK\r\n", not_needed, "-ERR unknown command 'AUTH'\r\n+OK\r\n"] {
             for bytes in 0..replies.len() {
                 assert_eq!(greeting().read_replies(&replies.as_bytes()[..bytes]), Ok(None));
             }
@@ -200,7 +210,9 @@ mod tests {
     fn a_refusal_is_an_error_that_does_not_repeat_the_login() {
         for (replies, expected) in [
             ("-WRONGPASS invalid username-password pair\r\n", "refuses the user or the password"),
-            ("-ERR unknown command 'AUTH', with args beginning with: 'alice' 'hunter2'\r\n", "refuses the user"),
+            ("-ERR no such login: 'alice' 'hunter2'\r\n", "refuses the user"),
+            ("-ERR max number of clients reached\r\n", "maxclients"),
+            ("-DENIED Redis is running in protected mode\r\n", "protected mode"),
             ("+OK\r\n-NOPERM User alice has no permissions to run the 'select' command\r\n", "lacks the permission"),
             ("+OK\r\n-ERR DB index is out of range\r\n", "database 3: ERR DB index is out of range"),
         ] {

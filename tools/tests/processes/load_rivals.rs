@@ -147,7 +147,7 @@ fn neither_the_help_nor_a_usage_error_shows_a_credential() {
     lab.assert_refused("--target redis --redis redis://alice:hunter2", "invalid host or port");
     lab.assert_refused("--target redis --redis http://alice:hunter2@127.0.0.1", "unknown scheme");
     lab.assert_refused(
-        "--target redis --redis 127.0.0.1 --redis-cert client.crt --redis-key server.key",
+        "--target redis --redis 127.0.0.1 --redis-cacert ca.crt --redis-cert client.crt --redis-key server.key",
         "not the key",
     );
 }

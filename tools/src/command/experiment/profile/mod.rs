@@ -18,7 +18,7 @@ use clap::{Args, Command, FromArgMatches};
 use inferno::flamegraph::color::{MultiPalette, Palette};
 use inferno::flamegraph::{self, Options};
 use ringraft_bench::duration;
-use ringraft_bench::internal::Cluster;
+use ringraft_bench::internal::{Cluster, hidden_words};
 use ringraft_tools::local_cluster::{Lifetime, LocalCluster};
 use ringraft_tools::perf::{self, FREQUENCY, Losses, Process, RecordMode, Recording, Stacks};
 use ringraft_tools::status;
@@ -383,7 +383,7 @@ fn report(stacks: &Stacks, losses: Losses, load: Option<System>, load_arguments:
     ProfileReport {
         duration_s: stacks.duration.as_secs_f64(),
         load,
-        load_arguments: load_arguments.to_vec(),
+        load_arguments: hidden_words(load_arguments),
         threads: threads
             .into_iter()
             .map(|((process, thread), (samples, in_kernel))| Thread {

@@ -21,7 +21,7 @@
 //! |---|---|
 //! | shared | 0 |
 //! | own, and they stay | the home of the seed, so that the next run reuses them |
-//! | own, and deleted afterwards | a random number; near the home if the run has `--start-at` and `--seed` |
+//! | own, and deleted afterwards | a random number; in a room of the seed if the run has `--start-at` and `--seed` |
 //!
 //! # Invariants
 //!
@@ -74,9 +74,11 @@ impl Arguments {
     /// run of which this one knows nothing.
     fn random_first_key(&self, random: &mut impl Rng) -> u64 {
         // Generators that start together with different seeds need no luck. The numbers at the home itself are left
-        // out, because a run with `--keep-keys` may have left its keys there.
+        // out, because a run with `--keep-keys` may have left its keys there. Shared keys may be any number, so the
+        // seed whose home they use moves to the last room, which is behind all others.
         let has_home = self.run.start_at.is_some() && self.given.contains("seed") && 2 * self.keys <= ROOM;
-        let free = if has_home { home(self.seed) + self.keys..home(self.seed) + ROOM } else { 0..KEYS_MAX };
+        let room = if home(self.seed) == 0 { KEYS_MAX - ROOM } else { home(self.seed) };
+        let free = if has_home { room + self.keys..room + ROOM } else { 0..KEYS_MAX };
 
         // Inserts need space behind the keys.
         let spare = free.end - free.start - self.keys;
@@ -118,6 +120,14 @@ mod tests {
             all.sort_by_key(|run| run.first_key);
             assert!(all.windows(2).all(|pair| pair[0].first_key + pair[0].keys <= pair[1].first_key), "{words}");
         }
+    }
+
+    #[test]
+    fn the_default_seed_deletes_none_of_a_large_shared_set() {
+        let mut random = SmallRng::seed_from_u64(1);
+        let run = placed("TOGETHER --seed 1", &mut random);
+        assert!(run.deletes_its_keys() && run.first_key > home(u64::MAX - 1) + ROOM, "{}", run.first_key);
+        assert!(run.first_key + run.keys <= KEYS_MAX);
     }
 
     #[test]

@@ -112,7 +112,7 @@ impl Curve<'_> {
 
         // Any such run counts. A generator without reserve in one run may be close to that in the next, unnoticed.
         if own_runs().any(|(_, system)| system.is_generator_bound) {
-            return Some("the generator was the limit");
+            return Some("the generator was the limit in a run");
         }
 
         let highest = self.highest_rate.get(name).copied().unwrap_or(0);
@@ -140,7 +140,11 @@ impl Curve<'_> {
 
     fn capacity(&self, name: &str, first: &str) -> String {
         let Some(&rate) = self.highest_rate.get(name) else {
-            let lowest = by_rate(&self.points, name).into_keys().next().unwrap_or(0);
+            // A lower rate may have passed its short run, and never have got a longer one.
+            let own_runs = runs(&self.points).filter(|(_, system)| system.target == name);
+            let failed = own_runs.filter(|(point, system)| point.shows(system, self.p99_limit_us) != Showing::Within);
+            let lowest = failed.map(|(point, _)| point.rate).min().unwrap_or(0);
+
             return match self.open_end(name) {
                 Some(why) => format!("no rate of {name} is confirmed ({why})"),
                 None => format!("{name} does not even take {} ops/s", count(lowest as f64)),
@@ -332,7 +336,7 @@ mod tests {
         for run in 0..searched().len() {
             let mut points = searched();
             points[run].systems[0].is_generator_bound = true;
-            assert_no_ratio(points, false, "the generator was the limit");
+            assert_no_ratio(points, false, "the generator was the limit in a run");
         }
     }
 
@@ -348,13 +352,20 @@ mod tests {
     }
 
     #[test]
+    fn a_rate_that_passed_its_short_run_is_not_called_too_high() {
+        let longer = Point { confirms: true, ..point(200, 200.0, 11.0) };
+        let curve = concluded(&[point(100, 100.0, 9.0), longer.clone(), longer], 10, Some(Duration::ZERO));
+        assert!(curve.verdict.unwrap().ends_with("ringraft does not even take 200 ops/s."));
+    }
+
+    #[test]
     fn a_system_is_not_blamed_for_a_generator_that_reached_no_rate() {
         let mut points = [point(100, 50.0, 9.0), point(100, 50.0, 9.0)];
         let verdict = |points: &[Point]| concluded(points, 10, Some(Duration::ZERO)).verdict.unwrap();
         assert!(verdict(&points).ends_with("ringraft does not even take 100 ops/s."));
 
         points[0].systems[0].is_generator_bound = true;
-        assert!(verdict(&points).ends_with("no rate of ringraft is confirmed (the generator was the limit)."));
+        assert!(verdict(&points).ends_with("no rate of ringraft is confirmed (the generator was the limit in a run)."));
     }
 
     #[test]

@@ -28,7 +28,7 @@ use std::ops::Range;
 use serde::{Deserialize, Serialize};
 
 use crate::load::stalls::length;
-use crate::watch::ledger::{Ledger, Suspect, slots};
+use crate::watch::ledger::{Ledger, SLOT_S, Suspect, slots};
 
 /// The suspects whose cost is measured. Each can make the later ones look slow: a node without a core is late to see
 /// the end of its flush, and a leader holds its messages back while the follower's disk is slow.
@@ -144,7 +144,8 @@ fn calm_slots(ledger: &Ledger, calm_s: f64) -> Vec<usize> {
 #[derive(Default)]
 struct Shares {
     weight: f64,
-    sums: BTreeMap<(Suspect, Option<u64>), f64>,
+    of_suspects: BTreeMap<Suspect, f64>,
+    of_nodes: BTreeMap<(Suspect, u64), f64>,
 }
 
 impl Shares {
@@ -155,23 +156,19 @@ impl Shares {
             return;
         }
 
-        for (suspect, series) in &ledger.lost_s {
-            let lost_s = |slot: usize| series.get(slot).copied().map_or(0.0, f64::from);
-            let calm_level_s = calm.iter().copied().map(lost_s).sum::<f64>() / calm.len() as f64;
+        for suspect in IN_ORDER {
+            let own = || ledger.lost_s.iter().filter(|((of, _), _)| *of == suspect);
+            let at = |series: &[f32], slot: usize| series.get(slot).copied().map_or(0.0, f64::from);
 
-            // A slot is longer than most waits, so the excess is noisy. A wait with less than the calm level counts
-            // against the suspect, which lets the noise cancel out over many waits.
-            for (wait, weight) in waits {
-                let excess_s: f64 = slots(wait).map(|slot| lost_s(slot) - calm_level_s).sum();
-                *self.sums.entry(*suspect).or_default() += weight * (excess_s / length(wait)).clamp(-1.0, 1.0);
+            // Nodes that share a disk all lose the same moment, so a slot counts for the worst hit node alone.
+            let worst_s = |slot| own().map(|(_, series)| at(series, slot)).fold(0.0, f64::max);
+            *self.of_suspects.entry(suspect).or_default() += weighted_share(worst_s, calm, waits);
+
+            for (node, series) in own().filter_map(|((_, node), series)| Some(((*node)?, series))) {
+                let share = weighted_share(|slot| at(series, slot), calm, waits);
+                *self.of_nodes.entry((suspect, node)).or_default() += share;
             }
         }
-    }
-
-    /// The share of a suspect on each of its nodes.
-    fn of(&self, suspect: Suspect) -> impl Iterator<Item = (Option<u64>, f64)> {
-        let own = self.sums.iter().filter(move |((of, _), _)| *of == suspect);
-        own.map(|((_, node), sum)| (*node, sum / self.weight))
     }
 
     fn cause(&self) -> Option<Cause> {
@@ -179,16 +176,38 @@ impl Shares {
         // can have more than half.
         let mut explained = 0.0;
         for suspect in IN_ORDER {
-            let share = self.of(suspect).map(|(_, share)| share).sum::<f64>().min(1.0);
+            let share = self.of_suspects.get(&suspect)? / self.weight;
             if share - explained >= SHARE_MIN {
-                let greatest = self.of(suspect).map(|(_, share)| share).fold(0.0, f64::max);
-                let involved = self.of(suspect).filter(|(_, share)| *share >= NODE_SHARE_MIN * greatest);
-                return Some(Cause::new(suspect, involved.filter_map(|(node, _)| node).collect()));
+                return Some(Cause::new(suspect, self.involved_nodes(suspect)));
             }
             explained = share.max(explained);
         }
         None
     }
+
+    fn involved_nodes(&self, suspect: Suspect) -> BTreeSet<u64> {
+        let own = || self.of_nodes.range((suspect, 0)..=(suspect, u64::MAX));
+        let greatest = own().map(|(_, sum)| *sum).fold(0.0, f64::max);
+        own().filter(|(_, sum)| **sum >= NODE_SHARE_MIN * greatest).map(|((_, node), _)| *node).collect()
+    }
+}
+
+/// The part of each wait that was lost beyond the level of the calm slots, times the wait's weight, and summed up.
+fn weighted_share(lost_s: impl Fn(usize) -> f64, calm: &[usize], waits: &[WeightedWait]) -> f64 {
+    let mut calm_s: Vec<f64> = calm.iter().copied().map(&lost_s).collect();
+    calm_s.sort_by(f64::total_cmp);
+    let mean_s = calm_s.iter().sum::<f64>() / calm_s.len() as f64;
+    let high_s = calm_s[calm_s.len() * 9 / 10].max(mean_s);
+
+    // A slot is longer than most waits, so the excess is noisy. A wait with less than the mean counts against the
+    // suspect, which lets the noise cancel out over many waits. A long wait may be the only one, and may have fallen
+    // into a busy phase, so it must stand out from nine of ten calm slots.
+    let share_of = |wait: &Range<f64>| {
+        let level_s = if length(wait) < SLOT_S { mean_s } else { high_s };
+        let excess_s: f64 = slots(wait).map(|slot| lost_s(slot) - level_s).sum();
+        (excess_s / length(wait)).clamp(-1.0, 1.0)
+    };
+    waits.iter().map(|(wait, weight)| weight * share_of(wait)).sum()
 }
 
 /// How many long waits and calm slots there were, and how many of them fell into each background task.

@@ -198,7 +198,7 @@ pub fn merge(paths: &[PathBuf]) -> Result<Ended, MergeError> {
         (round.p50_us, round.p99_us) = (system.latency_us.p50, system.latency_us.p99);
         round.server_cpu_us_per_op = system.server_cpu_us_per_op;
     }
-    recording.findings.causes = named_causes(&all);
+    recording.findings.causes = named_causes(&all, system.latency_us.p99);
     recording.conclude(system);
     let limit = all.iter().find_map(|it| it.recording.findings.generator.limit.clone());
     recording.findings.generator.limit = limit.or(recording.findings.generator.limit);
@@ -258,10 +258,10 @@ fn merged_recording(all: &[Generator]) -> Recording {
 }
 
 /// The causes of the stalls that any generator has named, on the time axis of the first. The causes of the p99 are those
-/// of the generator with the highest, because its operations make up most of the merged tail.
-fn named_causes(all: &[Generator]) -> Vec<Cause> {
-    let p99_us = |generator: &Generator| generator.report.system.latency_us.p99;
-    let slowest = (0..all.len()).max_by(|one, other| p99_us(&all[*one]).total_cmp(&p99_us(&all[*other])));
+/// of the generator that has most of the operations above the merged one.
+fn named_causes(all: &[Generator], p99_us: f64) -> Vec<Cause> {
+    let in_tail = |index: &usize| all[*index].recording.total.response().count_between((p99_us * 1e3) as u64, u64::MAX);
+    let slowest = (0..all.len()).max_by_key(in_tail);
 
     let mut causes = Vec::new();
     for (index, generator) in all.iter().enumerate() {

@@ -444,16 +444,6 @@ fn protocol(target: TargetName, args: &BenchArgs) -> &'static str {
     }
 }
 
-/// Compares `first` with each rival. `are_limited` says for `first`, and then for each rival, whether the generator was
-/// the limit. Rates and latencies then describe the generator, so only the servers' CPU time is compared.
-pub(crate) fn ratios(first: &SystemReport, rivals: &[SystemReport], are_limited: &[bool]) -> Vec<Ratio> {
-    let compare = |(rival, is_rival_limited): (&SystemReport, &bool)| {
-        let all = ratio(first, rival);
-        if are_limited[0] || *is_rival_limited { Ratio { achieved: None, p50: None, p99: None, ..all } } else { all }
-    };
-    rivals.iter().zip(&are_limited[1..]).map(compare).collect()
-}
-
 /// Compares `first` with `rival`: the median of the ratios of adjacent rounds.
 #[must_use]
 pub fn ratio(first: &SystemReport, rival: &SystemReport) -> Ratio {

@@ -69,7 +69,8 @@ fn summary_section(report: &JudgedReport<'_>, met: &[String]) -> Vec<Block> {
     let mut blocks = vec![Block::Note(table::head(report)), Block::Tiles(headline_tiles(first))];
 
     for (rival, ratio) in rivals(report).zip(report.ratios) {
-        blocks.push(Block::Tiles(ratio_tiles(first, rival, ratio)));
+        let ratio = table::shown_ratio(ratio, table::is_generator_limit(first, rival));
+        blocks.push(Block::Tiles(ratio_tiles(first, rival, &ratio)));
     }
 
     blocks.extend(verdicts(report, met));

@@ -29,7 +29,7 @@
 //!
 //! - Each stall and the tail get the cause that `causes.rs` can prove, or else are said to have no known cause.
 //! - A silence explains a stall only if it begins with it, lasts for half of its longest wait, and can stop a group.
-//!   That of a leader can, and that of one follower alone cannot.
+//!   That of a leader can, and that of a follower only if the others are no majority.
 //! - A silence and an election are a failover only if the election replaced the silent node.
 
 use std::collections::BTreeSet;
@@ -225,11 +225,16 @@ impl Evidence<'_> {
         // A node also seems silent if it gets no core, or if its link is full. So a measured cause goes first.
         let silences = if measured.is_none() { self.silences_behind(stall) } else { Vec::new() };
 
-        let node_clauses = self.node_clauses(stall, &silences);
-        let what_happened = if node_clauses.is_empty() { answers_clause(stall) } else { node_clauses.join(", and ") };
+        // An election without a silence is told too, but it may be the stall's effect, or a mere coincidence.
+        let mut clauses = self.node_clauses(stall, &silences);
+        if silences.is_empty() {
+            clauses.insert(0, answers_clause(stall));
+        }
+
+        let what_happened = clauses.join(", and ");
         let why = match &measured {
             Some(cause) => format!(", while {}", cause_clause(cause)),
-            None if node_clauses.is_empty() => String::from(", and the cause is not known"),
+            None if silences.is_empty() => String::from(", and the cause is not known"),
             None => String::new(),
         };
         story.sentences.push(format!("{what_happened}: {}{why}", cost_clause(stall)));
@@ -245,12 +250,13 @@ impl Evidence<'_> {
     fn silences_behind(&self, stall: &Stall) -> Vec<&RunEvent> {
         let silences = || self.events(EventKind::SilentNode);
 
-        // A follower matters only if another node is missing too, which may have been silent for long.
+        // A follower matters only if half of the nodes are missing, of which some may have been silent for long.
         let middle_s = stall.longest.start.midpoint(stall.longest.end);
         let missing = silences().filter(|silence| (silence.at_s..silence.at_s + silence.length_s).contains(&middle_s));
-        let are_several_missing = missing.count() > 1;
+        let missing: BTreeSet<u64> = missing.filter_map(|silence| silence.node).collect();
+        let lacks_majority = missing.len() >= self.system.nodes.div_ceil(2).max(2);
 
-        let can_stop_group = |silence: &RunEvent| !silence.led_before.is_empty() || are_several_missing;
+        let can_stop_group = |silence: &RunEvent| !silence.led_before.is_empty() || lacks_majority;
         silences().filter(|silence| is_timed_like(stall, silence) && can_stop_group(silence)).collect()
     }
 
@@ -282,7 +288,7 @@ impl Evidence<'_> {
 
         // Answers may resume well after the election: a client leaves a paused leader only after its own timeout.
         let outlasts_election = stall.longest.end > last_election.at_s + NODE_SLACK_S;
-        if outlasts_election && self.is_answered_after(stall) {
+        if outlasts_election && !silences.is_empty() && self.is_answered_after(stall) {
             clauses.push(format!("answers were back at {:.1} s", stall.longest.end));
         }
         clauses

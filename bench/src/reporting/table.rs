@@ -10,7 +10,7 @@ pub use crate::compat::format;
 use crate::figures::{LatencyPercentiles, count, time};
 use crate::load::arrivals::Arrivals;
 use crate::reporting::findings::{Findings, JudgedReport, JudgedSystem};
-use crate::reporting::report::{NodeReport, SystemReport};
+use crate::reporting::report::{NodeReport, Ratio, SystemReport};
 use crate::watch::nodes::{EventKind, NODE_SLACK_S, RunEvent};
 use crate::watch::steps;
 
@@ -58,11 +58,21 @@ pub(crate) fn verification(report: &JudgedReport<'_>) -> Vec<String> {
     violations.chain(verified().map(|it| it.1.verdict(it.0))).collect()
 }
 
+pub(super) fn is_generator_limit(first: JudgedSystem<'_>, rival: JudgedSystem<'_>) -> bool {
+    [first, rival].iter().any(|system| system.findings.generator.limit.is_some())
+}
+
+/// If the generator was the limit, rates and latencies describe it, so only the servers' CPU time is compared.
+pub(super) fn shown_ratio(ratio: &Ratio, is_limited: bool) -> Ratio {
+    if is_limited { Ratio { achieved: None, p50: None, p99: None, ..ratio.clone() } } else { ratio.clone() }
+}
+
 /// The ratios to the rivals and to the floor.
 pub(crate) fn comparisons(report: &JudgedReport<'_>) -> Vec<String> {
     let mut text = String::new();
     for (ratio, rival) in report.ratios.iter().zip(report.systems().skip(1)) {
-        let is_limited = [report.first, rival].iter().any(|system| system.findings.generator.limit.is_some());
+        let is_limited = is_generator_limit(report.first, rival);
+        let ratio = shown_ratio(ratio, is_limited);
         let part = |name: &str, value: Option<f64>| value.map_or(String::new(), |v| format!("  {name} {v:.2}x"));
         let _ = writeln!(
             text,

@@ -140,11 +140,9 @@ fn assemble(args: &Arguments, systems: &mut [SystemRounds<'_>], started_unix_s: 
     let rivals = reports.split_off(1);
     let mut system = reports.remove(0);
     system.warnings.extend(args.warnings.iter().cloned());
-
-    let are_limited: Vec<bool> = systems.iter().map(|it| it.recording.findings.generator.limit.is_some()).collect();
     let devices = systems.iter().flat_map(|system| system.sampler.devices().iter().copied()).collect();
     BenchReport {
-        ratios: report::ratios(&system, &rivals, &are_limited),
+        ratios: rivals.iter().map(|rival| report::ratio(&system, rival)).collect(),
         rivals,
         system,
         floor: None,

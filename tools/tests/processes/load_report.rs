@@ -81,9 +81,8 @@ pub(crate) fn an_early_pause_is_an_event_and_explains_the_tail() {
     assert!(figure("/per_node/0/log_flushes_per_op") > 0.0 && figure("/per_node/0/cpu_us_per_op") > 0.0);
     let mut paths = Vec::new();
     figures_of(&report, "", &mut paths);
-    for path in
-        paths.iter().filter(|path| !["run.", "host.", "events.", "stalls_s."].iter().any(|fact| path.starts_with(fact)))
-    {
+    let facts = ["run.", "host.", "events.", "stalls_s.", "causes."];
+    for path in paths.iter().filter(|path| !facts.iter().any(|fact| path.starts_with(fact))) {
         assert!(["0.5", "1s"].iter().any(|bound| format!("{path}>{bound}").parse::<FailCondition>().is_ok()), "{path}");
     }
 }

@@ -249,6 +249,30 @@ fn a_stalled_generator_shows() {
 }
 
 #[test]
+fn only_a_stall_of_the_generator_counts_as_its_absence() {
+    let absent_ms = |freeze_generator| {
+        let clock = FakeClock::default();
+        let stall = 2_000 * MILLISECOND..2_500 * MILLISECOND;
+        let mut target = FakeTarget { stall, freeze_generator, ..FakeTarget::new(&clock, 100 * MICROSECOND) };
+
+        let (sender, pages) = std::sync::mpsc::sync_channel(1_000);
+        let mut journal = Journal::new(sender, 0, false);
+        let mut workload = workload(0);
+        let driver = Driver::new(&mut target, &clock, &mut workload, open(1_000, 10_000));
+        driver.in_team(0, Share::WHOLE, &mut journal).run(&mut Counter::default(), &AtomicBool::new(false)).unwrap();
+
+        let absences = pages.try_iter().flat_map(|message| match message {
+            journal::ToCollector::Page(page) => page.absences_ns,
+            _ => Vec::new(),
+        });
+        absences.map(|absence| (absence.end - absence.start) / MILLISECOND).collect::<Vec<u64>>()
+    };
+
+    assert_eq!(absent_ms(false), [0; 0]);
+    assert!(matches!(absent_ms(true)[..], [498..=500]), "{:?}", absent_ms(true));
+}
+
+#[test]
 fn a_stall_with_few_slots_still_shows_and_backlog_is_sent_late() {
     let clock = FakeClock::default();
     let mut target = FakeTarget::new(&clock, 100 * MICROSECOND);

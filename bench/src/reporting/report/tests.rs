@@ -151,16 +151,8 @@ fn figures_are_what_was_measured() {
 }
 
 #[test]
-fn rates_and_latencies_have_no_ratio_if_the_generator_was_the_limit_for_either_system() {
-    let mut report = report();
-    let rivals = [report.rivals[0].clone(), report.rivals[0].clone()];
-    let whole = report.ratios[0].clone();
-    let only_cpu = Ratio { achieved: None, p50: None, p99: None, ..whole.clone() };
-
-    assert_eq!(ratios(&report.system, &rivals, &[false, false, true]), [whole, only_cpu.clone()]);
-    assert_eq!(ratios(&report.system, &rivals, &[true, false, false]), [only_cpu.clone(), only_cpu.clone()]);
-
-    report.ratios = vec![only_cpu];
+fn no_ratio_of_rates_or_latencies_is_printed_if_the_generator_was_the_limit() {
+    let report = report();
     let mut findings = Findings::default();
     findings.generator.limit = Some("busy".to_owned());
     let text = text_with(&report, &findings);
@@ -213,6 +205,17 @@ fn a_rate_beyond_the_system_names_the_flags_that_measure_it() {
         let text = text_with(&report, &Findings { asked_ops_s: Some(asked_ops_s), ..Findings::default() });
         assert_eq!(text.contains("--closed") && text.contains("sweep --search"), is_advised, "{text}");
     }
+}
+
+#[test]
+fn a_late_stall_is_no_overload() {
+    let mut report = report();
+    report.system = SystemReport { mode: "open", achieved_ops_s: 500.0, duration_s: 10.0, ..report.system };
+
+    let findings = Findings { asked_ops_s: Some(900), keeps_up_outside_stalls: true, ..Findings::default() };
+    let text = text_with(&report, &findings);
+    assert!(text.contains("ringraft kept up with 900 ops/s except while it stalled"), "{text}");
+    assert!(!text.contains("did not keep up") && !text.contains("sweep --search"), "{text}");
 }
 
 #[test]

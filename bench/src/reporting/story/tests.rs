@@ -1,5 +1,7 @@
 //! Tests of the verdict, on made-up runs of 10 s with one operation per millisecond.
 
+#![expect(clippy::single_range_in_vec_init, reason = "a range is a pause, and a run may have just one")]
+
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
 
@@ -29,6 +31,8 @@ struct MadeUp {
     overloaded_from: Option<u64>,
     timeout_ms: Option<u64>,
     intervals_max: Option<usize>,
+    /// Instead of three.
+    nodes: Option<usize>,
 }
 
 fn of_node(kind: EventKind, node: u64, span: Range<u64>) -> RunEvent {
@@ -103,6 +107,7 @@ impl MadeUp {
         let (args, deployment) = (BenchArgs::defaults(), Deployment::default());
         let system = SystemReport {
             latency_us: LatencyPercentiles::of(&total.response()),
+            nodes: self.nodes.unwrap_or(3),
             offered_ops_s: 1_000.0,
             achieved_ops_s: f64::from(answered_in_window) / 10.0,
             ..of_system(TargetName::Ringraft, &args, TargetFacts::default(), deployment, &[], &total)
@@ -211,6 +216,21 @@ fn a_follower_explains_a_stall_only_if_another_node_is_missing_too() {
 }
 
 #[test]
+fn two_silent_followers_of_five_nodes_explain_nothing() {
+    let events = [silent_follower(2, 3_000..3_500), silent_follower(3, 500..10_000), silent_follower(4, 500..10_000)];
+    let of_five = |events| MadeUp { nodes: Some(5), ..MadeUp::paused(3_000..3_500, events) };
+
+    of_five(&events[..2]).says("answers stalled", UNKNOWN);
+    of_five(&events).says("node 2 went silent at 3.0 s", "ms");
+}
+
+#[test]
+fn an_election_without_a_silence_is_told_but_is_no_cause() {
+    let run = MadeUp::paused(3_000..5_000, &[election(1, 2, 5_200)]);
+    run.says("answers stalled from 3.0 s to 5.0 s, and node 2 took over at 5.2 s: ", UNKNOWN);
+}
+
+#[test]
 fn a_short_silence_and_a_later_election_are_not_named() {
     let run = MadeUp::paused(3_000..3_500, &[silent_leader(2, 3_000..3_120), election(2, 1, 9_000)]);
     run.says("answers stalled from 3.0 s to 3.5 s", UNKNOWN);
@@ -294,6 +314,18 @@ fn disks_that_take_turns_are_named_together() {
     let of = |node, span| Delay { node: Some(node), ..lost(Suspect::Disk, 100, span) };
     let run = MadeUp::delayed(3_000..3_500, &[of(1, 3_000..3_020), of(2, 3_020..3_240), of(3, 3_240..3_480)]);
     run.says("answers stalled", "while the disks of nodes 2 and 3 were slow");
+}
+
+#[test]
+fn a_pause_of_a_shared_disk_counts_once() {
+    let delays = [1, 2, 3].map(|node| Delay { node: Some(node), ..lost(Suspect::Disk, 100, 3_100..3_200) });
+    MadeUp::delayed(3_000..3_500, &delays).says("answers stalled", UNKNOWN);
+}
+
+#[test]
+fn a_busy_phase_gets_no_blame_for_a_frozen_leader() {
+    let run = MadeUp::delayed(3_050..3_250, &[lost(Suspect::Cores, 80, 0..5_000)]);
+    assert_eq!(MadeUp { events: vec![silent_leader(1, 3_050..3_250)], ..run }.named(), [Suspect::SilentNode].into());
 }
 
 #[test]

@@ -2,7 +2,7 @@
 """Injects one known cause at a time into a run of `ringraft bench`, and checks what the report blames.
 
 On a quiet machine the report must name the right cause. On a busy one it may also name none, but never a wrong one.
-Needs root, and a machine on which nothing else runs. It takes about five minutes.
+Needs root, the kernel's limits for block devices, and a machine on which nothing else runs. It takes about seven minutes.
 
     bench/known_causes.py target/release/ringraft
     bench/known_causes.py target/release/ringraft --only link --machine busy
@@ -32,6 +32,12 @@ WINDOW_SECONDS = 8
 CALM_SECONDS = 2
 # Beside the busy programs, the servers and the generator really wait for a core.
 OF_BUSY_MACHINE = {"cores", "generator"}
+OF_SNAPSHOT = frozenset({"cores", "disk"})
+# The kernel's limits for block devices: their directory in cgroup v1 and v2, the file, and its line.
+THROTTLES = (
+    (Path("/sys/fs/cgroup/blkio"), "blkio.throttle.write_bps_device", "{device} {bytes_per_second}"),
+    (Path("/sys/fs/cgroup"), "io.max", "{device} wbps={bytes_per_second}"),
+)
 
 
 @dataclass(frozen=True)
@@ -50,7 +56,7 @@ class Case:
     name: str
     # Causes the fault, ends it, and returns the nodes that deserve the blame.
     strike: Callable[[Scene], Sequence[Machine]]
-    # The `cause` that the report must name; None if the fault delays nobody.
+    # The `cause` that the report must name, if any.
     cause: str | None
     # Whether the other nodes usually hide the fault from the clients, so that there is nothing to explain.
     is_masked: bool = False
@@ -60,6 +66,8 @@ class Case:
     nodes: int = 3
     # Whether each node has a network of its own. The generator then takes them for remote, and does not watch their cores.
     are_apart: bool = False
+    # The keys that the cluster has before the run.
+    stored_keys: int = 0
     load_flags: str = ""
     # The kind of an event that the report must list for each node to blame.
     event: str | None = None
@@ -114,10 +122,35 @@ def take_cores(at: Scene) -> Sequence[Machine]:
 
 
 def take_snapshots(at: Scene) -> Sequence[Machine]:
+    """Nodes slow a snapshot down to protect their clients, unless its timeout is short. The command then gives up first."""
     end = time.monotonic() + 2.5
     while time.monotonic() < end:
-        at.cluster.ask("snapshot --group all")
+        subprocess.run(at.cluster.command("snapshot --all --timeout-ms 100"), capture_output=True, timeout=60)
     return [at.leader, *at.followers]
+
+
+@contextmanager
+def slow_disk(node: "subprocess.Popen[str]", disk: Path) -> Iterator[None]:
+    """The node can write 20 MiB per second to its disk."""
+    root, name, line = next(throttle for throttle in THROTTLES if (throttle[0] / "cgroup.procs").exists())
+    number = os.stat(f"/proc/{node.pid}/root{disk}").st_dev
+
+    with ExitStack() as undoing:
+        group = root / f"ringraft-{node.pid}"
+        group.mkdir()
+        undoing.callback(group.rmdir)
+        (group / name).write_text(line.format(device=f"{os.major(number)}:{os.minor(number)}", bytes_per_second=20 << 20))
+
+        (group / "cgroup.procs").write_text(str(node.pid))
+        undoing.callback((root / "cgroup.procs").write_text, str(node.pid))
+        yield
+
+
+def take_slow_snapshots(at: Scene) -> Sequence[Machine]:
+    with ExitStack() as slowing:
+        for machine in [at.leader, *at.followers]:
+            slowing.enter_context(slow_disk(at.cluster.nodes[machine.number], machine.disk))
+        return take_snapshots(at)
 
 
 def hold_generator(at: Scene) -> Sequence[Machine]:
@@ -138,8 +171,10 @@ CASES = (
     Case("paused disk of a single node", lambda at: pause_disks([at.leader], 100), "disk", nodes=1),
     Case("slow link", slow_link, "link", are_apart=True, load_flags="--value-size 1000"),
     Case("stolen time", take_cores, "cores"),
-    Case("stolen time by --steal", nothing, "cores", nodes=0, load_flags="--steal 30"),
-    Case("snapshot", take_snapshots, "background", through=frozenset({"cores", "disk"})),
+    # This lasts for the whole run, which then has no calm part from which it could stand out.
+    Case("steadily stolen time", nothing, None, through=frozenset({"cores"}), nodes=0, load_flags="--steal 30"),
+    Case("snapshot", take_snapshots, "background", is_masked=True, through=OF_SNAPSHOT, stored_keys=1_000_000),
+    Case("snapshot on slow disks", take_slow_snapshots, "background", through=OF_SNAPSHOT, stored_keys=1_000_000),
     Case("slow generator", hold_generator, "generator"),
 )
 
@@ -204,8 +239,8 @@ def run(lab: Lab, network: Network, case: Case, is_busy: bool) -> tuple[Report, 
 
     with ExitStack() as running:
         cluster = running.enter_context(new_cluster(lab, network, case))
-        if case.strike is take_snapshots:
-            cluster.ask("bench --keep-keys --closed --read-percent 100 --keys 1000000 --value-size 16 --warmup 0s --duration 0.1s")
+        if case.stored_keys:
+            cluster.ask(f"bench --keep-keys --closed --read-percent 100 --keys {case.stored_keys} --value-size 16 --warmup 0s --duration 0.1s")
 
         running.enter_context(busy_programs(lab, is_busy))
 

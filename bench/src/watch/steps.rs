@@ -164,6 +164,16 @@ mod tests {
     }
 
     #[test]
+    fn the_times_of_a_leader_that_applied_a_write_after_its_answer_are_not_used() {
+        let mut tracer = Tracer::new(0);
+        tracer.add_times(2, &[entry(7, [100, 100, 300, 2_000_000], 1)]);
+        tracer.add_write(AcknowledgedWrite { intended_ns: 0, sent_ns: 0, ended_ns: 600_000_000, entry: (3, 7) }, 1);
+
+        let report = tracer.finish().report().expect("there is a write");
+        assert_eq!(slowest_waited_for(&report).as_deref(), Some("not known: no node remembers their entry"));
+    }
+
+    #[test]
     fn writes_that_no_node_remembers_stay_in_the_tail() {
         let report = traced_run(0, |index| index > 1_000);
         assert_eq!(report.slowest.mean_us, 301_000.0);

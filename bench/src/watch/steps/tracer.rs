@@ -105,6 +105,13 @@ impl EntryPath {
         let greatest = nanoseconds(self.led.begun_us) + 1_000 - write.sent_ns as i64;
         (nanoseconds(self.led.applied_us) - write.ended_ns as i64, greatest)
     }
+
+    /// Whether these can be the times of this write. A leader that was frozen applies its entries when it goes on, long
+    /// after its successor has answered them.
+    fn fits(&self, write: &AcknowledgedWrite) -> bool {
+        let (least, greatest) = self.offsets(write);
+        least <= greatest
+    }
 }
 
 /// Breaks the latency of every write in a window down into steps, a few seconds after the write has ended.
@@ -154,7 +161,7 @@ impl Tracer {
         let by_entry = due.chunk_by(|one, other| one.0.entry == other.0.entry);
         let by_entry: Vec<_> = by_entry.map(|writes| (writes, path_of(&self.books, writes[0].0.entry))).collect();
         for (writes, path) in by_entry.iter().filter_map(|(writes, path)| Some((*writes, path.as_ref()?))) {
-            for new in writes.iter().map(|write| path.offsets(&write.0)) {
+            for new in writes.iter().filter(|write| path.fits(&write.0)).map(|write| path.offsets(&write.0)) {
                 let bounds = self.offsets.entry(path.leader).or_insert(new);
                 let narrowed = (bounds.0.max(new.0), bounds.1.min(new.1));
                 // Clocks drift, so old bounds may no longer hold.
@@ -166,7 +173,7 @@ impl Tracer {
             let path = path.map(|path| (path, self.offset_ns(path.leader)));
             for (write, count) in writes {
                 let latency_ns = write.ended_ns.saturating_sub(write.intended_ns) as i64;
-                match path {
+                match path.filter(|(path, _)| path.fits(write)) {
                     Some((path, offset_ns)) => path.steps(write, offset_ns, &mut steps),
                     None => steps = vec![(WriteStep::Round, None, latency_ns)],
                 }

@@ -145,6 +145,7 @@ fn neither_the_help_nor_a_usage_error_shows_a_credential() {
     assert!(lab.run(&format!("{variables} ./ringraft bench --help")).stdout.contains("REDISCLI_AUTH"));
 
     lab.assert_refused("--target redis --redis redis://alice:hunter2", "invalid host or port");
+    lab.assert_refused("redis://alice:hunter2@127.0.0.1", "redis://***@127.0.0.1");
     lab.assert_refused("--target redis --redis http://alice:hunter2@127.0.0.1", "unknown scheme");
     lab.assert_refused(
         "--target redis --redis 127.0.0.1 --redis-cacert ca.crt --redis-cert client.crt --redis-key server.key",

@@ -5,6 +5,7 @@ use std::num::{IntErrorKind, ParseIntError};
 
 use clap::Error;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
+use ringraft_bench::internal::hidden_in_message;
 
 const ADDRESS: &str = "\
 name the cluster in one of these ways:
@@ -28,8 +29,18 @@ const MISTAKEN_COMMANDS: [(&str, &str); 6] = [
     ("keys", "to list keys, run `ringraft list [PREFIX]`"),
 ];
 
-/// Returns `error` with a tip, if there is one for this mistake.
+/// Returns `error` without any password, and with a tip if there is one for this mistake.
 pub(crate) fn added_to(mut error: Error) -> Error {
+    // The error repeats a word that is out of place, which may be the URL of a rival without its flag.
+    for kind in [ContextKind::InvalidArg, ContextKind::InvalidSubcommand, ContextKind::InvalidValue] {
+        let word = context(&error, kind);
+        let shown = hidden_in_message(&word);
+        if shown != word {
+            error.insert(kind, ContextValue::String(shown));
+            error.remove(ContextKind::Suggested);
+        }
+    }
+
     let tip = match error.kind() {
         ErrorKind::MissingRequiredArgument if lacks_cluster_address(&error) => ADDRESS,
         ErrorKind::ValueValidation if has_invalid_digit(&error) => {

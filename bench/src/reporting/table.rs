@@ -256,9 +256,16 @@ fn events(system: JudgedSystem<'_>) -> Vec<String> {
     let recurs = |event: &RunEvent| events.listed.iter().filter(|other| topic(other) == topic(event)).count() > 1;
     let (mut shown, mut counted): (Vec<&RunEvent>, Vec<&RunEvent>) =
         events.listed.iter().partition(|event| is_in_stall(event) || !recurs(event));
+
+    // A failover brings much routine work with it, which must not crowd out the failover itself.
+    if shown.len() > EVENTS_SHOWN_MAX {
+        counted
+            .extend(shown.extract_if(.., |event| !matches!(event.kind, EventKind::Election | EventKind::SilentNode)));
+    }
     if shown.len() > EVENTS_SHOWN_MAX {
         counted.append(&mut shown);
     }
+
     let mut counts: BTreeMap<Cow<'_, str>, u64> =
         events.unlisted.iter().map(|(kind, sum)| (kind.name().into(), sum.0)).collect();
     for event in counted {

@@ -706,8 +706,8 @@ fn check_all_found(found: usize, nodes: usize) -> Result<(), String> {
         return Err("the system does not say how many nodes it has".to_owned());
     }
     Err(format!(
-        "{found} local processes listen at the addresses given, of {nodes} nodes; an address is missing, or a node is \
-         down"
+        "the addresses given lead to a local process for only {found} of {nodes} nodes; an address is missing, or a node \
+         is down"
     ))
 }
 

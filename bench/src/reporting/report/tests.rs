@@ -247,6 +247,17 @@ fn repeated_events_are_merged_unless_they_fall_in_a_stall() {
 }
 
 #[test]
+fn an_election_keeps_its_line_among_many_events() {
+    let event = |kind, text: &str| RunEvent::new(7_000_000_000, 0, kind, text.to_owned());
+    let mut findings = Findings { stalls_s: vec![[6.9, 7.4]], ..Findings::default() };
+    findings.events.listed = vec![event(EventKind::Background, "zeroing"); 9];
+    findings.events.listed.push(event(EventKind::Election, "node 2 leads group 0"));
+
+    let text = text_with(&report(), &findings);
+    assert!(text.contains("at 7.0 s node 2 leads group 0\nringraft: events: 9 x zeroing"), "{text}");
+}
+
+#[test]
 fn random_arrivals_are_judged_by_the_operations_that_were_due() {
     let calm = SystemReport { mode: "open", ..system(TargetName::Ringraft, &[round(500, 1_000_000)]) };
 

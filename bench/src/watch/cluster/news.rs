@@ -238,7 +238,7 @@ impl WatchedNode {
     fn gone(&self, id: u64, end_ns: u64) -> Option<NodeNews> {
         let (at_ns, fastest_ns) = self.answered?;
         let is_gone = end_ns.saturating_sub(at_ns) >= 2 * SILENCE_NS + fastest_ns;
-        is_gone.then(|| self.silence(id, at_ns..end_ns, " and is gone"))
+        is_gone.then(|| self.silence(id, at_ns..end_ns, " and was not heard again"))
     }
 
     fn silence(&self, id: u64, span_ns: Range<u64>, ending: &str) -> NodeNews {
@@ -413,9 +413,9 @@ mod tests {
         assert!(!news.topology(2_700 * MS, &topology(2, &[2, 3, 4])));
         let expected = [
             "2600: node 4 joins the cluster",
-            "1100: node 1 did not answer for 1.5 s and is gone",
+            "1100: node 1 did not answer for 1.5 s and was not heard again",
             "2600: node 1 has left the cluster",
-            "1100: node 2 did not answer for 3.0 s and is gone",
+            "1100: node 2 did not answer for 3.0 s and was not heard again",
         ];
         assert_eq!(events(news.finish(4_100 * MS)), expected);
     }

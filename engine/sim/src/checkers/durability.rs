@@ -25,6 +25,9 @@ struct Durable {
     /// Terms of the entries after the base.
     terms: Vec<Term>,
     hard_state: HardState,
+    /// The end of the durable part of a log that a snapshot was replacing. Its term is that of the snapshot, because the
+    /// replica no longer shows the old entries.
+    replaced: EntryId,
 }
 
 impl Durable {
@@ -63,12 +66,13 @@ impl Durability {
         let hard_state = view.durable_hard_state;
         if view.durable_index < view.base.index {
             // A snapshot is replacing the log: the replica may restart with either.
-            self.known[replica.node][replica.group as usize] = Durable { hard_state, ..Durable::default() };
+            let replaced = EntryId { term: view.base.term, index: view.durable_index };
+            self.known[replica.node][replica.group as usize] = Durable { hard_state, replaced, ..Durable::default() };
             return;
         }
         let base = view.base;
         let terms = (base.index + 1..=view.durable_index).filter_map(term_at).collect();
-        self.known[replica.node][replica.group as usize] = Durable { base, terms, hard_state };
+        self.known[replica.node][replica.group as usize] = Durable { base, terms, hard_state, ..Durable::default() };
     }
 
     /// Forgets a dropped replica, except for its term and vote. Returns its last durable entry: it acknowledged nothing
@@ -105,6 +109,13 @@ impl Durability {
         term_at: impl Fn(Index) -> Option<Term>,
     ) -> Option<EntryId> {
         let known = &mut self.known[replica.node][replica.group as usize];
+
+        // The replica is back with neither the snapshot nor all of the log that it had acknowledged before.
+        let replaced = std::mem::take(&mut known.replaced);
+        if view.last.index < replaced.index {
+            return Some(replaced);
+        }
+
         let behind = known.base.index.max(view.base.index) + 1;
         let first = (behind..=known.last_index()).find(|index| term_at(*index) != known.term_at(*index))?;
         let last = known.last();
@@ -224,6 +235,20 @@ mod tests {
         assert!(may_become((0, &[1, 1]), (4, &ARCHIVED)), "it lay behind");
         assert!(may_become((0, &[1, 1, 1, 1, 1]), (4, &ARCHIVED)), "it held other entries");
         assert!(!may_become((0, &[1, 1, 2, 2, 5]), (4, &ARCHIVED)), "an entry behind the base it agrees with stays");
+    }
+
+    #[test]
+    fn a_log_that_a_snapshot_was_replacing_can_lose_its_tail() {
+        let lost = |base: Index, after: &[Term]| {
+            let (mut durability, archive) = (Durability::new(1, 1), archive(&ARCHIVED));
+            let installing = GroupView { durable_index: 3, ..based(4, &ARCHIVED, &archive) };
+            durability.note(REPLICA, &installing, at(4, &ARCHIVED));
+            durability.lose(REPLICA, &based(base, after, &archive), at(base, after))
+        };
+
+        assert_eq!(lost(0, &ARCHIVED[..2]), Some(EntryId { term: 2, index: 3 }));
+        assert_eq!(lost(0, &ARCHIVED[..3]), None, "the old log is whole");
+        assert_eq!(lost(4, &ARCHIVED), None, "the snapshot has replaced it");
     }
 
     #[test]

@@ -168,9 +168,7 @@ mod tests {
         let mut tracer = Tracer::new(0);
         tracer.add_times(2, &[entry(7, [100, 100, 300, 2_000_000], 1)]);
         tracer.add_write(AcknowledgedWrite { intended_ns: 0, sent_ns: 0, ended_ns: 600_000_000, entry: (3, 7) }, 1);
-
-        let report = tracer.finish().report().expect("there is a write");
-        assert_eq!(slowest_waited_for(&report).as_deref(), Some("not known: no node remembers their entry"));
+        assert_eq!(tracer.finish().report(), None, "no step of any write is known");
     }
 
     #[test]

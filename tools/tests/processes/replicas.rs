@@ -9,7 +9,7 @@ use ringraft_tools::local_cluster::Shape;
 use serde_json::Value;
 
 use crate::backup::listed;
-use crate::harness::{START_TIMEOUT, TestCluster, ringraft_within, shape};
+use crate::harness::{START_TIMEOUT, TestCluster, eventually, ringraft_within, shape};
 use crate::repair::{run, stop};
 
 fn even_shape(nodes: u64) -> Shape {
@@ -34,6 +34,17 @@ fn voters(cluster: &TestCluster) -> Vec<usize> {
         .filter(|replica| replica.role == "leader" && replica.group > 0)
         .map(|replica| replica.voters.len())
         .collect()
+}
+
+/// Waits until no running node takes any of these for alive.
+fn await_known_as_down(cluster: &TestCluster, nodes: &[u64]) {
+    let is_known = || {
+        let status = ringraft_tools::status::cluster_report(&cluster.file().addresses());
+        let mut peers = status.shards.iter().flat_map(|shard| &shard.nodes);
+        let have_all_answered = status.shards.len() + nodes.len() == cluster.file().nodes.len();
+        (have_all_answered && !peers.any(|peer| peer.alive && nodes.contains(&peer.node))).then_some(())
+    };
+    eventually(4 * START_TIMEOUT, is_known).expect("the others notice that the nodes are down");
 }
 
 /// Runs `bench --verify` again and again until `is_done`, and demands that no operation fails.
@@ -76,6 +87,9 @@ fn a_cluster_grows_to_five_replicas_loses_two_nodes_and_goes_back_without_a_fail
 
         cluster.kill(1).unwrap();
         cluster.kill(4).unwrap();
+
+        // A group may be told to keep a replica whose node is not yet known to be down, and would then wait for it.
+        await_known_as_down(&cluster, &[1, 4]);
         says(&cluster, 0, &["cluster", "replicas", "3", "--timeout-ms=60000"]);
         assert_eq!(voters(&cluster), [3; 5]);
     });
